@@ -89,7 +89,6 @@ struct Options {
     quiet: bool,
 }
 
-/// What is to be done.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Command {
     #[default]
@@ -99,11 +98,11 @@ enum Command {
     Refresh,
 }
 
-/// Until when it is waited.
+/// The value of `--wait`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Wait(Option<SyncPoint>);
 
-/// What an option cannot be.
+/// An invalid option value.
 #[derive(Clone, Debug, thiserror::Error)]
 enum ValueError {
     #[error("Unknown value for --lifetime: {0}")]
@@ -170,8 +169,8 @@ pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }
 
-/// The node whose attributes agents mean: the physical one for those in a container that say so, else the one that the
-/// cluster runs them on. `None` outside of agents.
+/// Returns the default node for a resource agent: the physical host with `container-attribute-target=host`, or else the
+/// node that it runs on. `None` outside an agent.
 pub(crate) fn local_node(env: impl Fn(&str) -> Option<String>) -> Option<String> {
     let of_host =
         env("OCF_RESKEY_CRM_meta_container_attribute_target").is_some_and(|target| target == "host");
@@ -237,7 +236,7 @@ fn update_of(options: &Options, kind: UpdateKind, value: Option<String>) -> Upda
 
 fn show_values(answer: &Element, name: &str, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let text = || format!("Could not query value of {name}: attribute does not exist");
-    // The exit code is what it has always been.
+    // Keep this exit code for compatibility.
     let reply = QueryReply::from_xml(answer).map_err(|_| Failure::new(ExitCode::CONFIG, text()))?;
     for (host, value) in &reply.values {
         out.emit(&NodeValue { name, host, value: value.as_deref().unwrap_or_default() })?;
@@ -248,7 +247,7 @@ fn show_values(answer: &Element, name: &str, out: &mut Output<'_>) -> Result<Exi
     Ok(ExitCode::OK)
 }
 
-/// What an attribute is on a node.
+/// An attribute's value on one node.
 struct NodeValue<'a> {
     name: &'a str,
     host: &'a str,
@@ -257,7 +256,7 @@ struct NodeValue<'a> {
 
 impl Message for NodeValue<'_> {
     fn text(&self, _quiet: bool) -> String {
-        // Written as in XML, so that what is in the value does not look like another field.
+        // Use XML escaping so that a value cannot be mistaken for another field.
         let line = Element::new("v").with_attr("name", self.name).with_attr("host", self.host);
         let line = line.with_attr("value", self.value).to_string();
         let fields = line.strip_prefix("<v ").and_then(|rest| rest.strip_suffix("/>")).unwrap_or(&line);
@@ -274,7 +273,7 @@ impl Message for NodeValue<'_> {
 mod tests {
     use super::*;
 
-    /// Runs it with an answer; says what was asked, and what came out.
+    /// Runs the tool with a canned reply. Returns the request, exit code, stdout and stderr.
     fn run_with(args: &[&str], answer: Result<Element, Failure>) -> (Option<Body>, i32, String, String) {
         let args: Vec<OsString> = [Options::NAME].iter().chain(args).map(OsString::from).collect();
         let (mut asked, mut out, mut err) = (None, Vec::new(), Vec::new());

@@ -11,10 +11,10 @@ use xml::Element;
 
 const MANAGER: &str = "the attribute manager";
 
-/// How long a client that waits for all nodes may have to wait.
+/// Reply timeout for requests with a sync point.
 const SYNC_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Says something to the attribute manager and returns what it answers. A refusal is a failure.
+/// Sends a request to the attribute manager and returns the reply. Fails if the request is rejected.
 pub(crate) fn ask(program: &str, body: Body) -> Result<Element, Failure> {
     let timeout = body.sync_point().map(|_| SYNC_TIMEOUT);
     let mut client = Client::connect("attrd", &ClientOptions::from_environment())

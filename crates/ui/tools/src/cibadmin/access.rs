@@ -7,7 +7,7 @@ use ::cib::acl::{self, Acl, Annotated, Level};
 use model::ExitCode;
 use xml::{Element, Node};
 
-/// How the marks of the three levels are put around elements.
+/// The markup for access levels.
 #[derive(Clone, Copy)]
 enum Style {
     Color,
@@ -17,7 +17,7 @@ enum Style {
 
 const NAMESPACE: &str = "http://clusterlabs.org/ns/pacemaker/access/";
 
-/// A CIB as text, with what `user` may do with its parts.
+/// Renders a CIB annotated with `user`'s permissions.
 pub(super) fn rendered(cib: &Element, user: &str, show: ShowAccess) -> Result<String, Failure> {
     let refuse =
         |why: &str| Failure::new(ExitCode::CONFIG, format!("Could not evaluate ACLs for {user}: {why}"));
@@ -45,7 +45,7 @@ pub(super) fn rendered(cib: &Element, user: &str, show: ShowAccess) -> Result<St
     Ok(writer.text)
 }
 
-/// ACLs in their present form came with the second series of schemas. (No series at all counts as older than any.)
+/// Returns whether the schema supports the current ACL syntax (2.0 or later). A missing schema does not.
 fn knows_acls(schema: Option<&str>) -> bool {
     let Some(schema) = schema else { return false };
     let series = schema.strip_prefix("pacemaker-").and_then(|version| version.split('.').next());
@@ -57,7 +57,7 @@ fn knows_acls(schema: Option<&str>) -> bool {
 }
 
 impl Style {
-    /// What marks the beginning of a level.
+    /// Returns the opening marker of an access level.
     fn mark(self, level: Level) -> &'static str {
         match (self, level) {
             (Style::Color, Level::Writable) => "\x1b[32m",
@@ -73,7 +73,7 @@ impl Style {
     }
 }
 
-/// Where an element is: how deep, and what is between it and what comes before.
+/// An element's depth and preceding whitespace.
 #[derive(Clone, Copy)]
 struct Indent<'a> {
     depth: usize,
@@ -95,7 +95,7 @@ impl Writer {
         indent: Indent<'_>,
     ) {
         let level = annotated.level;
-        // Only colors are set anew for each element, as each ends its own.
+        // Each element resets its colour, so colours cannot be inherited.
         let marked = matches!(self.style, Style::Color) || above != Some(level);
         let mark = if marked { self.style.mark(level) } else { "" };
         match self.style {
@@ -148,7 +148,7 @@ impl Writer {
         }
     }
 
-    /// On the root, those that occur.
+    /// Declares the namespaces in use, on the root element.
     fn namespaces(&mut self, annotated: &Annotated) {
         if !matches!(self.style, Style::Namespace) {
             return;

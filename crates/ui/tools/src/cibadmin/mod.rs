@@ -25,7 +25,7 @@ use xml::{Element, Escaping, digest_v1, digest_v2};
 
 /// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
-    // Not locked: what `CIB_file=-` names is read elsewhere.
+    // Do not lock stdin: `CIB_file=-` reads it elsewhere.
     command_line::main(&args, |options, out| work(options, open, &mut io::stdin(), out))
 }
 
@@ -67,7 +67,7 @@ fn work(
     .map(|()| ExitCode::OK)
 }
 
-/// A digest of what was given.
+/// The digest of the input.
 struct Digest(String);
 
 impl Message for Digest {
@@ -137,7 +137,7 @@ fn ask(
             "Invalid value '{scope}' for '--scope'. Operation will apply to the entire CIB\n({expected})"
         ));
     }
-    // What is shown is the user's; it is read by who asks, who sees all of it.
+    // Query as the caller, who can see the whole CIB, then annotate it for `--user`.
     let shown = options.show_access.filter(|_| action == Action::Query);
     let shown = shown.map(|show| match &options.user {
         Some(user) => Ok((show, user.clone())),
@@ -162,7 +162,7 @@ fn ask(
     };
     let mut cib = open()?;
     let answer = cib.call(command, timeout)?;
-    // What an upgrade did is told to those who want to know.
+    // Upgrade notes require `--verbose`.
     let down_to = match options.common.verbose {
         0 => None,
         1 => Some(Severity::Info),
@@ -177,7 +177,7 @@ fn ask(
             out.xml("output", &(text + end))?;
         }
         (Some(data), _) => print_answer(options, data, out)?,
-        // What could not be made is shown with why.
+        // Print the objects that could not be created, with the reasons.
         (None, _) => match &answer.refused {
             Some(failed) if failed.name() == "failed" => print_xml(out, failed)?,
             _ => {}
@@ -188,7 +188,7 @@ fn ask(
     Ok(closed?)
 }
 
-/// Who is restricted cannot see all that decides what others may do.
+/// Warns if the caller is subject to ACLs, which may hide data that determines `user`'s permissions.
 fn warn_of_own_acls(user: &str, out: &mut Output<'_>) -> Result<(), Failure> {
     let id = nix::unistd::geteuid();
     let Some(own) = nix::unistd::User::from_uid(id).ok().flatten() else {
@@ -212,7 +212,7 @@ fn call_options(options: &Options, action: Action) -> u32 {
     let mut set = |when: bool, bit: u32| bits |= if when { bit } else { 0 };
     set(options.xpath.is_some(), option::XPATH);
     set(action == Action::DeleteAll, option::MULTIPLE);
-    // Counting is what it has always done; `--score` is how to say so.
+    // For compatibility, score increments apply even without `--score`.
     set(action == Action::Modify, option::SCORE_UPDATE);
     set(action == Action::Modify && options.allow_create, option::CAN_CREATE);
     set(action == Action::Query && options.node_path, option::XPATH_ADDRESS);
@@ -220,7 +220,7 @@ fn call_options(options: &Options, action: Action) -> u32 {
     bits
 }
 
-/// Says what went wrong, with everything that is known of it.
+/// Reports a failed command with the available details.
 fn report(action: Action, verbose: u8, answer: &Answer, out: &mut Output<'_>) -> Result<(), Failure> {
     if answer.rc.is_ok() {
         return Ok(());
@@ -231,7 +231,7 @@ fn report(action: Action, verbose: u8, answer: &Answer, out: &mut Output<'_>) ->
     }
     let is_invalid = answer.rc == LegacyRc::SCHEMA_VALIDATION;
     let invalid = answer.refused.as_ref().filter(|data| is_invalid && data.name() == "cib");
-    // Scripts get Pacemaker's words alone, unless they ask for more.
+    // Scripts get only Pacemaker's message unless they request details.
     let wants_details = verbose > 0 || out.is_json() || io::stderr().is_terminal();
     match (invalid, &answer.reason) {
         (Some(cib), _) if wants_details => {

@@ -5,7 +5,6 @@ use crate::command_line::{CommonOptions, Group, Order, Tool, integer};
 use clap::{Parser, ValueEnum};
 use std::path::PathBuf;
 
-/// What is to be done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Action {
     Upgrade,
@@ -24,7 +23,7 @@ pub(super) enum Action {
 }
 
 impl Action {
-    /// Its name on the wire; `None` if it needs no CIB.
+    /// Returns the protocol's operation name, or `None` if the action needs no CIB.
     pub const fn operation(self) -> Option<&'static str> {
         match self {
             Action::Upgrade => Some("cib_upgrade"),
@@ -48,7 +47,7 @@ impl Action {
         matches!(self, Action::Delete | Action::DeleteAll)
     }
 
-    /// Likely to destroy much by mistake.
+    /// Returns whether running the action by mistake could lose much data.
     pub const fn is_dangerous(self) -> bool {
         matches!(self, Action::Erase | Action::DeleteAll | Action::Upgrade)
     }
@@ -200,7 +199,7 @@ pub(super) struct Options {
     pub sync_call: bool,
 }
 
-/// The commands by the names of their options.
+/// Commands by argument ID.
 const COMMANDS: [(&str, Action); 13] = [
     ("upgrade", Action::Upgrade),
     ("query", Action::Query),

@@ -7,7 +7,7 @@ fn cibadmin(line: &[&str], stdin: &str) -> (i32, String, String) {
     cibadmin_on(open, line, stdin)
 }
 
-/// The same on a CIB of one's own.
+/// Runs `cibadmin` on the CIB from `open`. Returns the exit code, stdout and stderr.
 pub(crate) fn cibadmin_on(
     open: impl FnOnce() -> Result<CibAccess, Failure>,
     line: &[&str],
@@ -22,7 +22,7 @@ pub(crate) fn cibadmin_on(
 
 #[test]
 fn digests_are_pacemakers() {
-    // What Pacemaker 2.1.5's cibadmin prints for it.
+    // The expected digests are from Pacemaker 2.1.5's cibadmin.
     let cib = r#"<cib epoch="1" crm_feature_set="3.16.1"><configuration/></cib>"#;
     assert_eq!(cibadmin(&["-5", "-p"], cib).1, "faaeb82ab3834479cc1d4c303f607fbd\n");
     assert_eq!(cibadmin(&["--md5-sum-versioned", "-X", cib], "").1, "64a6a6791c13a2cc10ef230d6edd1894\n");

@@ -5,10 +5,10 @@ use super::steps::{Action, Step};
 use shell_quoting::{here_document, quote};
 use xml::Element;
 
-/// XML that is longer stands in lines of its own.
+/// Longer XML is printed on separate lines.
 const LINE_MAX: usize = 100;
 
-/// The call that makes a change.
+/// Returns the command for a step.
 pub(super) fn said(step: &Step<'_>) -> String {
     let scope = step.section.name;
     match step.action {
@@ -26,7 +26,7 @@ pub(super) fn said(step: &Step<'_>) -> String {
     }
 }
 
-/// The call that replaces a configuration as a whole.
+/// Returns the command that replaces the whole configuration.
 pub(super) fn all(configuration: &Element) -> String {
     call("replace", "configuration", configuration)
 }

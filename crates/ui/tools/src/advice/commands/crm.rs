@@ -9,19 +9,19 @@ use super::steps::{Action, Step};
 use shell_quoting::here_document;
 use xml::Element;
 
-/// What keeps `crm` from working on a configuration at all: it writes down what is there, to read it again.
+/// Returns the reason, if any, why `crm` cannot edit this configuration, which it must print and parse again.
 pub(super) fn trap(configuration: &Element) -> Option<&'static str> {
     let is_trap = |value: &str| value.contains('\n') || value.ends_with('\\') || value.contains("\\\"");
     has_value(configuration, is_trap)
         .then_some("a value has a line feed, or a backslash before a quote or at its end")
 }
 
-/// The call that loads lines.
+/// Returns the command that loads `lines`.
 pub(super) fn load(lines: &str) -> String {
     here_document("crm --force configure load update -", lines)
 }
 
-/// A change in `crm`'s words: whole lines to load.
+/// Renders a step as lines to load, or `None` if `crm` cannot express it.
 pub(super) fn said(step: &Step<'_>) -> Option<String> {
     match step.action {
         Action::Make(object) => object_lines(step.section.name, object),
@@ -30,11 +30,12 @@ pub(super) fn said(step: &Step<'_>) -> Option<String> {
     }
 }
 
-/// An object that takes the place of one of its id. What a group or a clone has lost, `crm` would leave behind.
+/// Renders a replacement for the object with the same ID. Excludes groups and clones, whose removed members `crm` would
+/// leave behind.
 fn change(section: &Section<'_>, object: &Element) -> Option<String> {
     match object.name() {
         "cluster_property_set" | "meta_attributes" => {
-            // Pairs are added to what is there.
+            // `crm` merges pairs into the existing set.
             let (old, new) = (pairs(section.before(object)?)?, pairs(object)?);
             let stays = |(name, _): &(&str, &str)| new.iter().any(|(other, _)| name == other);
             let changed: Pairs<'_> = new.iter().copied().filter(|pair| !old.contains(pair)).collect();
@@ -47,7 +48,7 @@ fn change(section: &Section<'_>, object: &Element) -> Option<String> {
     }
 }
 
-/// An object in `crm`'s words, whole lines.
+/// Renders an object as complete lines of `crm` syntax.
 pub(super) fn object_lines(section: &str, object: &Element) -> Option<String> {
     match object.name() {
         "primitive" | "group" | "clone" => resource(&Resource::of(object)?),
@@ -156,7 +157,7 @@ fn tag(tag: &Element) -> Option<String> {
     Some(text + "\n")
 }
 
-/// ` \`, and a line with a word and pairs; nothing if there are none.
+/// Renders a continuation line with a keyword and its pairs. Empty without pairs, except for an operation.
 fn part(word: &str, pairs: &Pairs<'_>) -> Option<String> {
     if pairs.is_empty() && !word.starts_with("op ") {
         return Some(String::new());
@@ -173,7 +174,7 @@ fn part(word: &str, pairs: &Pairs<'_>) -> Option<String> {
     Some(text.replace("\t ", "\t"))
 }
 
-/// A name that is one word without a meaning of its own.
+/// Returns the name if it needs no quoting.
 fn name(text: &str) -> Option<&str> {
     let is_plain = text.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '_')
         && text.chars().all(|c| c.is_ascii_alphanumeric() || "_-.".contains(c));

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
-/// Sections in the order in which they can be made: what refers to something comes after it.
+/// Sections in creation order: each follows those that it refers to.
 const ORDER: [&str; 10] = [
     "crm_config",
     "rsc_defaults",
@@ -19,29 +19,28 @@ const ORDER: [&str; 10] = [
     "acls",
 ];
 
-/// A section in which something is different.
+/// The differences in one section.
 #[derive(Debug)]
 pub(super) struct Section<'c> {
     pub name: &'c str,
     pub old: Option<&'c Element>,
     pub new: Option<&'c Element>,
-    /// What is there no more.
     pub removed: Vec<&'c Element>,
-    /// What is there under the same id, and different.
+    /// Objects with the same ID and different content.
     pub changed: Vec<&'c Element>,
     pub made: Vec<&'c Element>,
-    /// Whether these changes, one after the other, lead to exactly what is new. If not, only the section as a whole does.
+    /// Applying these changes in order yields exactly the new section. Otherwise it must be replaced as a whole.
     pub is_exact: bool,
 }
 
 impl<'c> Section<'c> {
-    /// Whether objects of this section may name resources, or what is in them.
+    /// Returns whether objects of this section may refer to resources or their descendants.
     pub fn refers_to_resources(&self) -> bool {
         let place = |name| ORDER.iter().position(|section| *section == name);
         place(self.name) > place("resources")
     }
 
-    /// An object as it was.
+    /// Returns the old version of an object.
     pub fn before(&self, object: &Element) -> Option<&'c Element> {
         self.old?.child_with_id(object.name(), object.id()?)
     }
@@ -68,7 +67,7 @@ fn section<'c>(name: &'c str, old: Option<&'c Element>, new: Option<&'c Element>
     let (kept, made): (Vec<&Element>, Vec<&Element>) =
         after.iter().copied().partition(|part| known.contains_key(&key(part)));
     let changed = kept.iter().copied().filter(|part| known.get(&key(part)) != Some(part)).collect();
-    // What is made comes after what is there, and what is changed stays at its place.
+    // Created objects are appended; modified ones keep their position.
     let in_order = before.iter().map(|part| key(part)).filter(|key| wanted.contains(key));
     let same_order = in_order.eq(kept.iter().map(|part| key(part)))
         && after.iter().map(|part| key(part)).eq(kept.iter().chain(&made).map(|part| key(part)));
@@ -88,8 +87,8 @@ fn key(part: &Element) -> Key<'_> {
     (part.name(), part.id())
 }
 
-/// Whether nothing moves from one object into another: a resource that joins a group, say. Between two commands it would be
-/// nowhere, or twice there.
+/// Returns false if an element moves between objects, such as a resource that joins a group. It would be missing or
+/// duplicated between two commands.
 fn stays_at_home(before: &[&Element], after: &[&Element]) -> bool {
     let mut homes = BTreeMap::new();
     for part in before {
@@ -100,7 +99,7 @@ fn stays_at_home(before: &[&Element], after: &[&Element]) -> bool {
     inner.all(|(id, home)| id.and_then(|id| homes.get(id)).is_none_or(|before| *before == home))
 }
 
-/// Whether a section is nothing but its objects: no attributes, no comments.
+/// Returns whether a section has only child elements: no attributes or comments.
 fn is_plain(section: Option<&Element>) -> bool {
     section.is_none_or(|section| {
         section.attributes().is_empty() && section.children().iter().all(|child| child.element().is_some())
@@ -115,7 +114,7 @@ mod tests {
         xml::parse(&format!("<configuration><resources>{resources}</resources></configuration>")).unwrap()
     }
 
-    /// What is removed, changed and made; with a mark if only the whole section leads there.
+    /// Summarizes the removed, changed and created IDs, adding "whole" if the section must be replaced.
     fn told(old: &str, new: &str) -> String {
         let (old, new) = (configuration(old), configuration(new));
         let ids =

@@ -116,7 +116,7 @@ fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result
             let (from, to) = (usable(&old, out)?, usable(&new, out)?);
             let mut commands = changing(&from, &to, options.program);
             let claim = |cib: &Element| cib.attr("validate-with").map(str::to_owned);
-            // What is of a newer schema, a CIB of the older one does not take.
+            // A CIB with an older schema rejects newer syntax.
             let is_older = claim(&old) != claim(&from)
                 && (claim(&new) != claim(&old) || old.child("configuration") != from.child("configuration"));
             if is_older && !commands.is_empty() {
@@ -129,17 +129,17 @@ fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result
     Ok(ExitCode::OK)
 }
 
-/// What makes a CIB's configuration where there is none yet.
+/// Returns the commands that create a configuration in an empty CIB.
 fn making(cib: &Element, program: Program) -> Vec<String> {
     changing(&::cib::empty(CompatLevel::NEWEST), cib, program)
 }
 
-/// What makes the configuration of one CIB into that of another.
+/// Returns the commands that change the configuration of `old` to that of `new`.
 fn changing(old: &Element, new: &Element, program: Program) -> Vec<String> {
     let is_unchecked = |cib: &Element| cib.attr("validate-with") == Some("none");
     let mut commands = configuring(old, new, program);
     if is_unchecked(new) && !is_unchecked(old) {
-        // It may hold what no schema allows.
+        // The new configuration may not conform to any schema.
         commands.insert(0, "cibadmin --modify --xml-text '<cib validate-with=\"none\"/>'".to_owned());
     }
     commands
@@ -165,7 +165,7 @@ fn configuring(old: &Element, new: &Element, program: Program) -> Vec<String> {
 fn between(old: &Element, new: &Element, program: Program) -> Vec<String> {
     let sections = differences(old, new);
     let referred = referred(new);
-    // crm and pcs would give other ids to what something refers to.
+    // crm and pcs generate their own IDs, which would break references.
     let is_free = |object: &Element| !is_referred_to(object, &referred);
     let is_made = |section: &Section<'_>, object: &Element| match program {
         Program::Cibadmin => false,
@@ -187,11 +187,12 @@ fn between(old: &Element, new: &Element, program: Program) -> Vec<String> {
     if holds(old, &order) {
         return commands.concat();
     }
-    // Objects that refer to each other in a circle, or to what is removed meanwhile: only all at once is accepted.
+    // Circular references, or references to removed objects, require a single update.
     vec![cibadmin::all(new)]
 }
 
-/// What `crm` has words for is one command; what it has none for comes before that, or after it if it may refer to it.
+/// Combines the steps that `crm` can express into one command. Other steps precede it, or follow it if they may depend
+/// on it.
 fn loaded_at_once<'c>(
     steps: &[Step<'c>],
     said: impl Fn(&Step<'c>) -> Option<String>,
@@ -216,12 +217,12 @@ fn loaded_at_once<'c>(
     before
 }
 
-/// Whether some value in a configuration is such a one.
+/// Returns whether any attribute value satisfies `is_it`.
 fn has_value(configuration: &Element, is_it: impl Fn(&str) -> bool) -> bool {
     configuration.descendants().any(|element| element.attributes().iter().any(|one| is_it(one.value())))
 }
 
-/// The ids that something refers to.
+/// Returns all referenced IDs.
 fn referred(configuration: &Element) -> BTreeSet<&str> {
     let references = configuration.descendants().flat_map(|element| {
         let own = ["id-ref", "reference"].into_iter().filter_map(|name| element.attr(name));
@@ -230,16 +231,16 @@ fn referred(configuration: &Element) -> BTreeSet<&str> {
     references.collect()
 }
 
-/// Whether something refers to what is inside of an object and would get another id there.
+/// Returns whether an object has a referenced descendant whose ID `crm` or `pcs` would regenerate.
 fn is_referred_to(object: &Element, referred: &BTreeSet<&str>) -> bool {
-    // These are resources, and what only names them.
+    // Resources and references keep their IDs.
     let keeps_id =
         |inner: &Element| matches!(inner.name(), "primitive" | "group" | "obj_ref" | "resource_ref");
     let inner = object.descendants().skip(1).filter(|inner| !keeps_id(inner));
     inner.filter_map(Element::id).any(|id| referred.contains(id))
 }
 
-/// The commands, as a script that a shell runs.
+/// The commands as a shell script.
 struct Script {
     program: Program,
     commands: Vec<String>,

@@ -4,7 +4,7 @@
 
 use xml::Element;
 
-/// An element from which one thing after another is taken; what is left over in the end has no terms.
+/// The unconsumed attributes and children of an element. Any that remain at the end prevent its conversion.
 pub(super) struct Rest<'c> {
     attributes: Vec<(&'c str, &'c str)>,
     children: Vec<&'c Element>,
@@ -14,7 +14,7 @@ impl<'c> Rest<'c> {
     pub fn of(element: &'c Element) -> Option<Rest<'c>> {
         let attributes = element.attributes().iter().map(|one| (one.name().as_str(), one.value())).collect();
         let children: Vec<&Element> = element.elements().collect();
-        // Comments and text are said by nobody else.
+        // Only `cibadmin` can express comments and text.
         (children.len() == element.children().len()).then_some(Rest { attributes, children })
     }
 
@@ -29,22 +29,22 @@ impl<'c> Rest<'c> {
         taken
     }
 
-    /// The pairs of the only set of this name, or none.
+    /// Takes the pairs of the set element named `set`. Returns `None` if there are several, or it cannot be converted.
     pub fn pairs(&mut self, set: &str) -> Option<Pairs<'c>> {
         match self.children(&[set]).as_slice() {
             [] => Some(Vec::new()),
-            // An empty set means as much as none.
+            // An empty set is equivalent to a missing one.
             [set] => pairs(set),
             _ => None,
         }
     }
 
-    /// All attributes that are left.
+    /// Takes the remaining attributes.
     pub fn attributes(&mut self) -> Pairs<'c> {
         std::mem::take(&mut self.attributes)
     }
 
-    /// That was all there is.
+    /// Returns `None` unless everything was consumed.
     pub fn end(self) -> Option<()> {
         (self.attributes.is_empty() && self.children.is_empty()).then_some(())
     }
@@ -53,7 +53,7 @@ impl<'c> Rest<'c> {
 /// Names and values.
 pub(super) type Pairs<'c> = Vec<(&'c str, &'c str)>;
 
-/// The pairs of a set that always applies.
+/// Returns a set's pairs, or `None` if it has anything else, such as a rule or score.
 pub(super) fn pairs(set: &Element) -> Option<Pairs<'_>> {
     let mut rest = Rest::of(set)?;
     rest.attribute("id")?;
@@ -76,7 +76,7 @@ pub(super) struct Primitive<'c> {
     pub parameters: Pairs<'c>,
     pub meta: Pairs<'c>,
     pub utilization: Pairs<'c>,
-    /// Each with its name.
+    /// The name and attributes of each operation.
     pub operations: Vec<(&'c str, Pairs<'c>)>,
 }
 
@@ -115,7 +115,7 @@ impl<'c> Primitive<'c> {
     }
 }
 
-/// A resource with what is in it.
+/// A resource and its children.
 pub(super) enum Resource<'c> {
     Primitive(Primitive<'c>),
     Group { id: &'c str, members: Vec<Primitive<'c>>, meta: Pairs<'c> },

@@ -8,16 +8,16 @@ use super::steps::{Action, Step};
 use shell_quoting::quote;
 use xml::Element;
 
-/// Longer calls go on in another line.
+/// Longer commands are wrapped.
 const LINE_MAX: usize = 100;
 
-/// What keeps `pcs` from working on a configuration without harm: it writes all of it anew.
+/// Returns the reason, if any, why `pcs` would corrupt this configuration, which it rewrites in full.
 pub(super) fn trap(configuration: &Element) -> Option<&'static str> {
     has_value(configuration, |value| value.contains('\n'))
         .then_some("it replaces newlines in values with spaces")
 }
 
-/// The calls that make a change, if `pcs` has words for it.
+/// Returns the commands for a step, or `None` if `pcs` cannot express it.
 pub(super) fn said(step: &Step<'_>) -> Option<Vec<String>> {
     match step.action {
         Action::Make(object) => creation(step.section.name, object),
@@ -71,7 +71,7 @@ fn resource(resource: &Resource<'_>) -> Option<Vec<String>> {
         Resource::Primitive(one) => primitive(one),
         Resource::Group { id, members, meta } => {
             let id = name(id)?;
-            // There is no group of fence devices for pcs.
+            // pcs does not allow fence devices in groups.
             if members.iter().any(|member| member.class == "stonith") {
                 return None;
             }
@@ -166,7 +166,7 @@ fn options(rest: &mut Rest<'_>, names: &[&str]) -> String {
     given.collect()
 }
 
-/// A primitive of which only parameters and meta-attributes have changed; or properties of the cluster.
+/// Renders changes to cluster properties, or to a primitive's parameters and meta-attributes; `None` for any other.
 fn update(old: &Element, new: &Element) -> Option<Vec<String>> {
     if new.name() == "cluster_property_set" && new.id() == Some("cib-bootstrap-options") {
         return properties(&pairs(old)?, &pairs(new)?);
@@ -188,11 +188,11 @@ fn update(old: &Element, new: &Element) -> Option<Vec<String>> {
             calls.push(call(&format!("pcs {kind} {word} {id}"), &[changes, "--force".to_owned()]));
         }
     }
-    // What else there may be (an id, an order), pcs does not change.
+    // pcs cannot change only IDs or ordering.
     (!calls.is_empty()).then_some(calls)
 }
 
-/// Properties of the cluster, and those that it gives itself, which `pcs` does not touch.
+/// Renders cluster property changes. Properties that the cluster maintains need `crm_attribute`; `pcs` cannot set them.
 fn properties(old: &Pairs<'_>, new: &Pairs<'_>) -> Option<Vec<String>> {
     let ((own_before, before), (own, others)) = (split(old), split(new));
     let mut calls = Vec::new();
@@ -215,7 +215,7 @@ fn split<'c>(properties: &Pairs<'c>) -> (Pairs<'c>, Pairs<'c>) {
     properties.iter().copied().partition(|(name, _)| OWN.contains(name))
 }
 
-/// Pairs that make new ones of old ones; one without a value is removed.
+/// Returns the arguments that turn `old` into `new`. An empty value removes a pair.
 fn changes(old: &Pairs<'_>, new: &Pairs<'_>) -> Option<String> {
     let changed: Pairs<'_> = new.iter().copied().filter(|pair| !old.contains(pair)).collect();
     let removed = old.iter().filter(|(name, _)| !new.iter().any(|(other, _)| name == other));
@@ -224,7 +224,7 @@ fn changes(old: &Pairs<'_>, new: &Pairs<'_>) -> Option<String> {
     Some(changed.into_iter().chain(removed).collect::<Vec<String>>().join(" "))
 }
 
-/// `name=value name=value`; none if something has no value, which would mean to remove it.
+/// Formats `name=value` arguments. Returns `None` for an unsupported name, or an empty value, which would mean removal.
 fn words(pairs: &Pairs<'_>) -> Option<String> {
     let pair = |(name, value): &(&str, &str)| {
         let is_plain = name.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '_' || c == '#')
@@ -234,7 +234,7 @@ fn words(pairs: &Pairs<'_>) -> Option<String> {
     pairs.iter().map(pair).collect::<Option<Vec<String>>>().map(|words| words.join(" "))
 }
 
-/// A name that is a word of its own everywhere.
+/// Returns the name if it needs no quoting.
 fn name(text: &str) -> Option<&str> {
     let is_plain = text.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '_')
         && text.chars().all(|c| c.is_ascii_alphanumeric() || "_-.".contains(c));

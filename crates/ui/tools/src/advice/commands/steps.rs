@@ -20,16 +20,16 @@ pub(super) enum Action<'c> {
         to: &'c Element,
     },
     Remove(&'c Element),
-    /// The section as a whole is made, replaced or removed.
+    /// Creates, replaces or removes the whole section.
     Whole,
 }
 
-/// All steps. `is_said` tells of what can be made in a section that is not there yet.
+/// Returns the steps in order. `is_said` selects the objects that can be created before their section exists.
 pub(super) fn steps<'c>(
     sections: &'c [Section<'c>],
     is_said: impl Fn(&Section<'_>, &Element) -> bool,
 ) -> Vec<Step<'c>> {
-    // What refers to resources goes before them, and what it may refer to then is there before.
+    // Remove referring objects before the resources, and create them afterwards.
     let place = sections.iter().position(|section| section.refers_to_resources()).unwrap_or(sections.len());
     let (first, later) = sections.split_at(place);
     let additions = sections.iter().flat_map(|section| additions(section, &is_said));
@@ -63,12 +63,12 @@ fn additions<'c>(
 }
 
 impl<'c> Step<'c> {
-    /// What it leaves there.
+    /// Returns the new object, or the old one for a removal.
     pub fn object(&self) -> Option<&'c Element> {
         self.exchange().1.or(self.exchange().0)
     }
 
-    /// What goes and what comes.
+    /// Returns the removed and the added element.
     fn exchange(&self) -> (Option<&'c Element>, Option<&'c Element>) {
         match self.action {
             Action::Make(object) => (None, Some(object)),
@@ -79,7 +79,7 @@ impl<'c> Step<'c> {
     }
 }
 
-/// Whether a configuration is accepted after each of these; several steps that are one command stand together.
+/// Returns whether IDs and references are valid after each command. A command may consist of several steps.
 pub(super) fn holds(old: &Element, commands: &[Vec<Step<'_>>]) -> bool {
     let mut ids = Ids::default();
     ids.count(old, 1);
@@ -94,7 +94,7 @@ pub(super) fn holds(old: &Element, commands: &[Vec<Step<'_>>]) -> bool {
     })
 }
 
-/// How often ids are given to something, and referred to.
+/// The number of definitions of, and references to, each ID.
 #[derive(Default)]
 struct Ids<'c>(BTreeMap<&'c str, [i32; 2]>);
 
@@ -127,7 +127,7 @@ fn names(element: &Element) -> Vec<(&str, Use)> {
         "obj_ref" | "resource_ref" | "role" => Use::Referred,
         _ => Use::Given,
     };
-    // Nodes are called by their names; their ids are numbers of another kind.
+    // Nodes are referenced by name; their IDs are in a separate namespace.
     let id = element.id().filter(|_| element.name() != "node").map(|id| (id, own));
     let others = REFERENCES.into_iter().filter_map(|name| Some((element.attr(name)?, Use::Referred)));
     id.into_iter().chain(others).collect()

@@ -24,7 +24,7 @@ fn run(commands: &[String], file: &Path) {
     }
 }
 
-/// The configuration, whose sections have no order, and mean nothing if they are empty.
+/// Returns the non-empty configuration sections, sorted for comparison.
 fn configuration(cib: &Element) -> Vec<Element> {
     let mut sections: Vec<Element> = cib.child("configuration").unwrap().elements().cloned().collect();
     sections.retain(|section| !section.children().is_empty());
@@ -44,7 +44,7 @@ fn cib(sections: &str) -> Element {
     xml::parse(&text).unwrap()
 }
 
-/// Makes one of the other by the commands that are told, and gives these.
+/// Asserts that the generated commands turn `old` into `new`, and returns them.
 fn turned(old: &Element, new: &Element) -> String {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("cib.xml");
@@ -73,7 +73,7 @@ fn only_what_is_different_is_changed() {
          cibadmin --delete --scope resources --xml-text '<primitive id=\"b\"/>'"
     );
     assert_eq!(turned(&old, &old), "");
-    // One that joins a group is never away in between.
+    // A resource that joins a group must exist after every command.
     let grouped =
         resources(&format!("{}<group id='g'>{}{}</group>", one("a", ""), one("b", ""), one("c", "")));
     assert!(
@@ -105,7 +105,7 @@ fn sections_come_and_go() {
     turned(&tagged, &plain);
 }
 
-/// The CIBs of the corpus, found by `SYSTOLE_CORPUS` or beside the workspace; none if it is not here, which is said then.
+/// Lists the corpus CIBs (in `SYSTOLE_CORPUS` or beside the workspace). Reports the test as not run if there are none.
 fn corpus() -> Vec<PathBuf> {
     let folder = dev_support::corpus();
     let files = std::fs::read_dir(folder.join("scheduler/xml")).into_iter().flatten();
@@ -119,8 +119,8 @@ fn corpus() -> Vec<PathBuf> {
     files
 }
 
-/// Some are made anew, and each then becomes the next one. `SYSTOLE_SEED` says where that begins; `SYSTOLE_ROUNDS`, how many
-/// there are (as many as there are files reach them all).
+/// Creates sampled configurations from scratch, and converts each into the next. `SYSTOLE_SEED` selects the first and
+/// `SYSTOLE_ROUNDS` the sample size; one round per file covers the corpus.
 #[test]
 fn real_configurations_come_out_as_they_went_in() {
     let number = |name: &str, usual: usize| std::env::var(name).map_or(usual, |text| text.parse().unwrap());
@@ -128,7 +128,7 @@ fn real_configurations_come_out_as_they_went_in() {
     let files = corpus();
     let mut last: Option<Element> = None;
     for round in 0..rounds.min(files.len()) {
-        // Steps of a length that has nothing in common with the number of files reach all of them.
+        // A stride coprime to the number of files visits all of them.
         let file = &files[(seed * 7919 + round * 263) % files.len()];
         let read = xml::parse_bytes(&std::fs::read(file).unwrap()).unwrap();
         let Ok(mut cib) = acceptable(&read, |_| {}) else { continue };

@@ -22,12 +22,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use xml::Element;
 
-/// What the program exits with if fencing would work, but something should be mended.
+/// Exit code if fencing would work but there are warnings.
 const WARNINGS: ExitCode = ExitCode::new(1);
-/// What it exits with if some node could not be fenced.
+/// Exit code if any node could not be fenced.
 const DANGERS: ExitCode = ExitCode::new(2);
 
-/// Rules about fencing that hold for the whole configuration; what others find is seen here by trying.
+/// Cluster-wide fencing lint rules. The device tests cover the other fencing rules.
 const RULES: [&str; 6] = ["SL001", "SL002", "SL005", "SL007", "SL008", "SL009"];
 
 /// Test whether nodes can be fenced
@@ -132,7 +132,8 @@ fn judged(
     Report { parts, trials, remarks, findings, style }
 }
 
-/// Every device, on every node that might have to use it; on the target itself only if nobody else can, or it is its own.
+/// Tests each device from every node that might use it. Tests from the target itself only if no other node can use the
+/// device, or it is the watchdog.
 fn try_all(stage: &mut Stage, parts: &[TargetPlan], hosts: &[String]) -> Result<Vec<Trial>, Failure> {
     let mut trials = Vec::new();
     for part in parts {
@@ -166,7 +167,7 @@ fn one(stage: &mut Stage, target: &str, device: &Device, host: &str) -> Result<T
     Ok(Trial { target, device, host, took_ms, outcome })
 }
 
-/// By which names and addresses nodes are known on this one. Nobody outside is asked.
+/// Returns each node's names and addresses from `/etc/hosts`, without DNS lookups.
 fn addresses(parts: &[TargetPlan]) -> BTreeMap<String, BTreeSet<String>> {
     let hosts = std::fs::read_to_string("/etc/hosts").unwrap_or_default();
     let lines: Vec<Vec<String>> = hosts

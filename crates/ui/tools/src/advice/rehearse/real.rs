@@ -13,16 +13,16 @@ use output::{Entry, Message, Output};
 use std::time::{Duration, Instant};
 use xml::Element;
 
-/// The cluster layer has lost a node that is off within this.
+/// Timeout for the cluster layer to detect the loss of a fenced node.
 const NOTICED: Duration = Duration::from_secs(30);
 
-/// What was seen.
+/// The result of a real fencing test.
 struct Proof {
     node: String,
     took_ms: u64,
-    /// Who said that it was off.
+    /// The source that confirmed the power-off.
     witness: String,
-    /// Why it could not be switched on again.
+    /// The error from powering the node on again, if any.
     stays_off: Option<String>,
 }
 
@@ -59,7 +59,8 @@ pub(super) fn fence(
     Ok(ExitCode::OK)
 }
 
-/// Who says that it is off. That somebody says it is not ends the rehearsal: such a device loses data one day.
+/// Returns the source that confirms that the node is off. Fails on contradicting evidence, because such a device risks
+/// data loss.
 fn witness(
     stage: &mut Stage,
     cib: &Element,
@@ -75,7 +76,7 @@ fn witness(
     let mut others = rehearse::hosts(cib, now);
     others.retain(|host| !host.eq_ignore_ascii_case(node));
     let devices: Vec<_> = parts.iter().flat_map(|part| &part.steps).flat_map(|step| &step.devices).collect();
-    // At once: a machine may come up again by itself.
+    // Query immediately: the machine may restart by itself.
     let mut witness = None;
     for (host, device) in others.iter().flat_map(|host| devices.iter().map(move |device| (host, device))) {
         match stage.is_off(host, device, node)? {
@@ -97,17 +98,17 @@ fn witness(
     Ok(witness.unwrap_or_else(|| "the cluster layer".to_owned()))
 }
 
-/// Whether the cluster layer sees a node.
+/// Returns whether the node is a member at the cluster layer.
 fn is_member(node: &str) -> Result<bool, Failure> {
     let cib = live::query_cib().map_err(|error| Failure::new(error.exit_code(), error))?;
     let is_it = |state: &&Element| state.attr("uname").is_some_and(|name| name.eq_ignore_ascii_case(node));
     let state = cib.child("status").and_then(|status| status.elements_named("node_state").find(is_it));
-    // In newer CIBs it is the moment since when, and 0 for not at all.
+    // Newer CIBs store the join time, or 0 for a non-member.
     let is_there = |value: &str| !matches!(value, "" | "0" | "false");
     Ok(state.and_then(|state| state.attr("in_ccm")).is_some_and(is_there))
 }
 
-/// Writes down when it was.
+/// Records the time of the test in a permanent node attribute.
 fn keep(cib: &Element, now: WallTime, node: &str) -> Result<(), Failure> {
     let nodes = cib.descend(&["configuration", "nodes"]);
     let is_it = |known: &&Element| known.attr("uname").is_some_and(|name| name.eq_ignore_ascii_case(node));

@@ -16,7 +16,7 @@ pub(super) struct Report {
 }
 
 impl Report {
-    /// How bad it is.
+    /// Returns the highest severity, or `None` if there are no remarks or findings.
     pub fn worst(&self) -> Option<Severity> {
         let remarks = self.remarks.iter().map(|remark| remark.severity);
         remarks.chain(self.findings.iter().map(|finding| finding.rule.severity)).max()
@@ -30,7 +30,7 @@ impl Report {
         }
     }
 
-    /// Who can use a device for a node, and how long it took them to find out.
+    /// Formats each node's test duration or failure for a device and target.
     fn hosts(&self, target: &str, device: &str) -> String {
         let tried = self.trials.iter().filter(|trial| trial.target == target && trial.device == device);
         let words: Vec<String> = tried
@@ -43,7 +43,7 @@ impl Report {
         if words.is_empty() { self.style.bad("no node can use it") } else { words.join(", ") }
     }
 
-    /// Nodes that nothing would fence.
+    /// Returns the nodes that cannot be fenced.
     fn lost(&self) -> Vec<&str> {
         self.remarks.iter().filter(|remark| remark.is_final).map(|remark| remark.target.as_str()).collect()
     }
@@ -62,7 +62,7 @@ impl Report {
     }
 }
 
-/// For reports.
+/// Converts milliseconds to a report value, saturating.
 pub(super) fn count(ms: u64) -> usize {
     usize::try_from(ms).unwrap_or(usize::MAX)
 }

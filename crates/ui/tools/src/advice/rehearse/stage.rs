@@ -11,9 +11,9 @@ use model::{ExecStatus, ExitCode};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-/// What a fence agent exits with when it says that a plug is off.
+/// A fence agent's `status` exit code for a plug that is off.
 const IS_OFF: i32 = 2;
-/// An answer may take so much longer than what it is about.
+/// Extra time allowed for a reply, beyond the action's timeout.
 const GRACE: Duration = Duration::from_secs(10);
 
 /// A connection to the fencer.
@@ -21,7 +21,7 @@ pub(super) struct Stage {
     client: Client,
     timeout_s: u32,
     last_call: i32,
-    /// Whether agents can tell a status.
+    /// Caches whether each agent supports the `status` action.
     has_status: BTreeMap<String, bool>,
 }
 
@@ -35,7 +35,7 @@ impl Stage {
         Ok(stage)
     }
 
-    /// Has the fencer of a node do something with a device that is not fencing.
+    /// Runs a non-fencing device action through the fencer on `host`.
     fn ask(&mut self, host: &str, device: &str, action: &str, target: &str) -> Result<ActionResult, Failure> {
         let [host, device, action, target] = [host, device, action, target].map(str::to_owned);
         self.last_call += 1;
@@ -46,7 +46,7 @@ impl Stage {
         Ok(Reply::from_xml(&answer).map_or_else(|| ActionResult::read(&answer), |reply| reply.result))
     }
 
-    /// Whether a node can use a device for a target, and how long that took to tell, in milliseconds.
+    /// Tests whether `host` can use a device for a target. Returns the outcome and the duration in milliseconds.
     pub fn try_device(
         &mut self,
         host: &str,
@@ -77,7 +77,7 @@ impl Stage {
         Ok((outcome, took_ms))
     }
 
-    /// Whether a device says, on some node, that the target is off; `None` if it does not say.
+    /// Queries the target's power state from `host`. Returns `None` if the device does not report it.
     pub fn is_off(&mut self, host: &str, device: &Device, target: &str) -> Result<Option<bool>, Failure> {
         if device.id == WATCHDOG || !self.has_status(&device.agent) {
             return Ok(None);
@@ -86,7 +86,7 @@ impl Stage {
         Ok(if result.is_ok() { Some(false) } else { says_off(&result).then_some(true) })
     }
 
-    /// An agent that is not here is asked as most can be.
+    /// Returns whether an agent supports `status`. Most do, so this is assumed if it is not installed locally.
     fn has_status(&mut self, agent: &str) -> bool {
         if let Some(known) = self.has_status.get(agent) {
             return *known;
@@ -101,7 +101,7 @@ impl Stage {
         has_status
     }
 
-    /// Fences, or switches on again; returns when that is done, or has failed.
+    /// Fences or powers on the target, and waits for the result.
     pub fn fence(&mut self, target: &str, action: &str) -> Result<ActionResult, Failure> {
         self.last_call += 1;
         let fence = Fence { target: target.to_owned(), action: action.to_owned(), ..Fence::default() };
