@@ -11,7 +11,7 @@ use xml::Element;
 
 const CONTROLLER: &str = "the controller";
 
-/// How long replies may take by default.
+/// Default reply timeout.
 pub(crate) const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A connection to the controller.
@@ -20,7 +20,7 @@ pub(crate) struct Controller {
     system: String,
     references: References,
     version: FeatureSet,
-    /// Requests that no reply has come to yet.
+    /// The number of outstanding replies.
     expected: usize,
 }
 
@@ -30,13 +30,13 @@ fn now() -> WallTime {
 }
 
 impl Controller {
-    /// Connects and introduces itself.
+    /// Connects and sends the hello message.
     pub fn connect(program: &str) -> Result<Controller, Failure> {
         let mut client = Client::connect("crmd", &ClientOptions::from_environment())
             .map_err(|error| Failure::connection_failed(CONTROLLER, &error))?;
         let version = CompatLevel::NEWEST.feature_set();
         let mut references = References::default();
-        // Unique among this node's clients, which is all it needs to be.
+        // The ID only needs to be unique among local clients.
         let uuid = format!("{program}-{}", std::process::id());
         let greeting = hello(references.next("hello", &uuid, now()), "crmd", &uuid, program);
         client
@@ -46,7 +46,7 @@ impl Controller {
         Ok(Controller { client, system, references, version, expected: 0 })
     }
 
-    /// Sends a request for a host (`None`: any), to which one reply will come.
+    /// Sends a request to `host` (`None`: any), expecting one reply.
     pub fn send(
         &mut self,
         task: &str,
@@ -62,7 +62,7 @@ impl Controller {
         Ok(())
     }
 
-    /// Tells the cluster to forget a node, by its name or number. Nothing answers.
+    /// Removes a node from the controllers' caches, by name or ID. There is no reply.
     pub fn forget_node(&mut self, name: Option<&str>, id: Option<u32>) -> Result<(), Failure> {
         let mut request = self.request("rm_node_cache", "crmd");
         request.extra.extend(id.map(|id| ("id", id.to_string())));
@@ -81,12 +81,12 @@ impl Controller {
         passed.map(drop).map_err(|error| Failure::request_failed(CONTROLLER, &error))
     }
 
-    /// How many replies have not come yet.
+    /// Returns the number of outstanding replies.
     pub const fn expected(&self) -> usize {
         self.expected
     }
 
-    /// The next reply; `None` if none came in time.
+    /// Returns the next reply, or `None` on timeout.
     pub fn reply(&mut self, timeout: Duration) -> Result<Option<Envelope>, Failure> {
         let end = Instant::now() + timeout;
         loop {
@@ -102,7 +102,7 @@ impl Controller {
             let envelope = Envelope::from_xml(&message).map_err(|error| {
                 Failure::new(ExitCode::PROTOCOL, format_args!("bad reply from {CONTROLLER}: {error}"))
             })?;
-            // Some old controllers call certain replies requests; what comes here is for us all the same.
+            // Some old controllers label certain replies as requests.
             if envelope.direction == Direction::Response || envelope.payload.is_some() {
                 self.expected = self.expected.saturating_sub(1);
                 return Ok(Some(envelope));

@@ -117,7 +117,7 @@ fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result
     if patches { apply(options, &original, &target, out) } else { compare(options, &original, target, out) }
 }
 
-/// Where a document comes from; what is earlier here wins.
+/// Input sources, in order of precedence.
 enum Source<'a> {
     Text(&'a str),
     Stdin,
@@ -160,14 +160,14 @@ fn apply(
     let applied = applied.map_err(|error| {
         let rc = error.rc();
         let failure = Failure::new(rc.exit_code(), format_args!("Could not apply patch: {}", rc.text()));
-        // Two digests that differ tell people nothing beyond that.
+        // The mismatched digests would not help the user.
         if matches!(error, PatchError::Digest { .. }) { failure } else { failure.with_detail(error) }
     })?;
     out.xml("updated", &xml::write_indented(&applied.cib))?;
     Ok(ExitCode::OK)
 }
 
-/// Being different is no failure, but told by the exit code all the same, as `diff` does.
+/// Prints the patchset. As with `diff`, the exit code indicates whether the inputs differ.
 fn compare(
     options: &Options,
     original: &Element,

@@ -52,14 +52,14 @@ impl Tool for Options {
     }
 }
 
-/// The languages of numbers.
+/// The kind of result code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Language {
-    /// What daemons answer, in either sign.
+    /// Codes in daemon replies, of either sign.
     Legacy,
-    /// What functions return.
+    /// Function return codes.
     Standard,
-    /// What programs end with.
+    /// Process exit codes.
     Exit,
 }
 
@@ -83,7 +83,7 @@ impl Language {
     }
 }
 
-/// A code with what there is to say of it.
+/// A code with its name and description.
 struct Described {
     code: i32,
     name: &'static str,
@@ -114,7 +114,7 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     Ok(ExitCode::OK)
 }
 
-/// A code as it was typed; one that is too large stands for the largest there is.
+/// Parses a code, saturating on overflow.
 fn number(word: &str) -> Result<i32, Failure> {
     word.parse().or_else(|error: std::num::ParseIntError| match error.kind() {
         IntErrorKind::PosOverflow => Ok(i32::MAX),

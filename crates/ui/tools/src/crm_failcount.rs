@@ -141,8 +141,7 @@ fn work(options: &Options, around: &Surroundings<'_>, out: &mut Output<'_>) -> R
     }
 }
 
-/// The fail count of an operation, or of all of a resource's together; where there is none, the one that older nodes kept
-/// for all of them.
+/// Returns an operation's fail count, or the resource's total. Falls back to the legacy per-resource attribute.
 fn fail_count(
     resource: &str,
     operation: Option<(&str, Interval)>,
@@ -162,7 +161,7 @@ fn fail_count(
         None => {
             let each = format!("{of_resource}#");
             let counts = attributes.iter().filter(|(name, _)| name.starts_with(&each));
-            // What is no count, counts for nothing.
+            // Ignore invalid and negative counts.
             let counts = counts.filter_map(|(_, value)| value.parse::<Score>().ok());
             let sum = counts.filter(|count| *count > Score::ZERO).fold(Score::ZERO, |sum, count| sum + count);
             (of_resource.clone(), sum.to_string())
@@ -174,7 +173,7 @@ fn fail_count(
     }
 }
 
-/// Has the cluster forget it, by the tool that can.
+/// Clears the fail count through `crm_resource --cleanup`.
 fn forget(
     node: &str,
     resource: &str,
@@ -198,7 +197,6 @@ fn forget(
     Ok(code)
 }
 
-/// What it comes to.
 struct FailCount {
     name: String,
     value: String,
@@ -207,7 +205,7 @@ struct FailCount {
 impl Message for FailCount {
     fn text(&self, quiet: bool) -> String {
         let FailCount { name, value } = self;
-        // Two blanks: the place where an id could be.
+        // The two spaces surround the omitted ID field.
         if quiet { format!("{value}\n") } else { format!("scope=status  name={name} value={value}\n") }
     }
 

@@ -90,7 +90,6 @@ impl Tool for Options {
     }
 }
 
-/// What is to be done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Command {
     Check,
@@ -102,7 +101,7 @@ enum Command {
     Unstash,
 }
 
-/// Every command with how many words follow it, and how it is used.
+/// Each command's name, variant, argument count and usage.
 const COMMANDS: [(&str, Command, usize, &str); 7] = [
     ("check", Command::Check, 2, "check <resource-id> <resource-parameter>"),
     ("delete", Command::Delete, 2, "delete <resource-id> <resource-parameter>"),
@@ -165,7 +164,7 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     }
 }
 
-/// Says why not, in words that stand for themselves.
+/// Prints an error without a prefix, and returns `code`.
 fn told(out: &mut Output<'_>, code: ExitCode, text: impl Display) -> ExitCode {
     out.error(text);
     code
@@ -176,12 +175,12 @@ struct Secret<'a> {
     secrets: Secrets,
     resource: &'a str,
     parameter: &'a str,
-    /// What the CIB says of it; none if it must not be asked.
+    /// The parameter in the CIB; `None` if CIB access is disabled.
     cib: Option<Parameter>,
 }
 
 impl Secret<'_> {
-    /// Where the CIB must not be asked, it is believed to say that it is one.
+    /// Returns whether the CIB marks the parameter as secret. Assumed if CIB access is disabled.
     fn is_secret_in_cib(&self) -> bool {
         self.cib.as_ref().is_none_or(|cib| cib.value() == Some(MAGIC))
     }
@@ -190,7 +189,7 @@ impl Secret<'_> {
         self.secrets.file(self.resource, self.parameter)
     }
 
-    /// The value, if it is the one that was stored; what is wrong has been said otherwise.
+    /// Returns the value if it matches its checksum. Otherwise prints the problem and returns the exit code.
     fn check(&self, out: &mut Output<'_>) -> Result<Result<String, ExitCode>, Failure> {
         let Secret { resource, parameter, .. } = self;
         if !self.is_secret_in_cib() {
@@ -301,7 +300,7 @@ impl Secret<'_> {
         self.distribute(out)
     }
 
-    /// Makes the other nodes have what this one has.
+    /// Copies the secret to the peers, or deletes it there if it is absent locally.
     fn distribute(&self, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
         let Some(peers) = Peers::reachable(out)? else { return Ok(ExitCode::OK) };
         let file = self.file();
@@ -316,12 +315,12 @@ impl Secret<'_> {
     }
 }
 
-/// All secrets of this node in place of those of the others.
+/// Replaces all secrets on the peers with the local ones.
 fn synchronize(secrets: &Secrets, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let Some(peers) = Peers::reachable(out)? else { return Ok(ExitCode::OK) };
     let folder = secrets.folder();
     if !folder.is_dir() {
-        // To have none is to want none there: but rather ask twice than take the secrets of a whole cluster away.
+        // Syncing would delete every secret in the cluster, which is probably a mistake.
         let text = format!("There are no secrets on this node to sync: {} does not exist", folder.display());
         return Ok(told(out, ExitCode::NOSUCH, text));
     }

@@ -18,7 +18,7 @@ pub(super) struct Parameter {
 }
 
 impl Parameter {
-    /// That there is no such resource is a failure.
+    /// Looks up the parameter. Fails if the resource does not exist.
     pub fn find(mut session: CibSession, resource: &str, name: &str) -> Result<Parameter, Failure> {
         let cib = session.query()?;
         let resources = cib.descend(&["configuration", "resources"]);
@@ -37,7 +37,7 @@ impl Parameter {
         self.value.as_deref()
     }
 
-    /// Sets it where it is, or else in a set named after the resource.
+    /// Updates the existing pair, or adds one to a set named after the resource.
     pub fn set(&mut self, value: &str) -> Result<(), Failure> {
         let id = self.resource.id().unwrap_or_default();
         let (set, pair) = self.place().unwrap_or_else(|| {
@@ -54,14 +54,14 @@ impl Parameter {
         self.session.modify("resources", change)
     }
 
-    /// Removes it; false if it was not there.
+    /// Removes the parameter. Returns false if it was not set.
     pub fn remove(&mut self) -> Result<bool, Failure> {
         let Some((_, pair)) = self.place() else { return Ok(false) };
         let pair = Element::new("nvpair").with_attr("id", pair).with_attr("name", &self.name);
         self.session.delete("resources", pair).map(|()| true)
     }
 
-    /// The ids of the set and the pair where it is set.
+    /// Returns the IDs of the parameter's set and `nvpair`.
     fn place(&self) -> Option<(String, String)> {
         let pairs = sets(&self.resource).into_iter().flat_map(|set| pairs(set).map(move |pair| (set, pair)));
         let (set, pair) = { pairs }.find(|(_, pair)| pair.attr("name") == Some(&self.name))?;
@@ -73,7 +73,7 @@ fn is_resource(element: &Element) -> bool {
     matches!(element.name(), "primitive" | "group" | "clone" | "master" | "bundle" | "template")
 }
 
-/// Sets that hold whatever a rule says, the one with the highest score first (of equal ones, the first).
+/// Returns the sets without rules, by descending score and then in document order.
 fn sets(resource: &Element) -> Vec<&Element> {
     let score = |set: &Element| set.attr("score").and_then(|text| text.parse().ok()).unwrap_or(Score::ZERO);
     let mut sets: Vec<&Element> =

@@ -15,7 +15,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use xml::Element;
 
-/// New nodes are not asked about.
+/// Accepts unknown host keys without prompting.
 const SSH_OPTIONS: &str = "StrictHostKeyChecking=no";
 
 /// The other nodes that can be reached.
@@ -24,7 +24,7 @@ pub(super) struct Peers {
     shell: Shell,
 }
 
-/// By what they are reached.
+/// The remote shell program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Shell {
     Pssh,
@@ -40,8 +40,8 @@ impl Shell {
 }
 
 impl Peers {
-    /// None if there are none. Those that do not answer are named; if nobody knows which nodes there are, that is said, and
-    /// this node stays the only one.
+    /// Finds the reachable peers and reports unreachable ones. Returns `None` if there are no peers or, after printing
+    /// an error, if the node list is unavailable.
     pub fn reachable(out: &mut Output<'_>) -> Result<Option<Peers>, Failure> {
         let all = match others() {
             Ok(all) => all,
@@ -75,7 +75,7 @@ impl Peers {
         self.hosts.join(" ")
     }
 
-    /// Copies a secret and its digest; false if that failed, which has been said then.
+    /// Copies a secret and its checksum. On failure, prints the error and returns false.
     pub fn copy_with_sum(&self, file: &Path, out: &mut Output<'_>) -> bool {
         let folder = file.parent().unwrap_or(Path::new("/"));
         self.run(&format!("mkdir -p {}", quoted(folder)), out)
@@ -87,7 +87,7 @@ impl Peers {
         self.run(&format!("rm -f {} {}", quoted(file), quoted(&sum_of(file))), out)
     }
 
-    /// Copies a folder with all that is in it, in place of theirs.
+    /// Replaces a directory on the peers with a recursive copy of the local one.
     pub fn replace_folder(&self, folder: &Path, out: &mut Output<'_>) -> bool {
         let above = folder.parent().unwrap_or(Path::new("/"));
         self.run(&format!("rm -rf {}", quoted(folder)), out)
@@ -95,7 +95,7 @@ impl Peers {
             && self.copy(folder, above, out)
     }
 
-    /// Runs a line of shell on all of them.
+    /// Runs a shell command on all peers.
     fn run(&self, line: &str, out: &mut Output<'_>) -> bool {
         match self.shell {
             Shell::Pssh => {
@@ -153,7 +153,7 @@ impl Peers {
     }
 }
 
-/// All nodes of the CIB but this one. For a CIB in a file nobody knows which this one is.
+/// Returns the CIB's nodes except the local one, which is unknown for a CIB file.
 fn others() -> Result<Vec<String>, Failure> {
     let mut session = CibSession::open(PROGRAM)?;
     let cib = session.query()?;
@@ -171,7 +171,7 @@ fn own_name() -> Result<String, Failure> {
     name.ok_or_else(|| Failure::new(ExitCode::TIMEOUT, "Could not get local node name"))
 }
 
-/// Cluster nodes, guests (resources that say which node they are), and remote nodes.
+/// Returns the names of cluster, guest and remote nodes.
 fn nodes(cib: &Element) -> Vec<String> {
     let configuration = |section: &str| cib.descend(&["configuration", section]);
     let members = configuration("nodes").into_iter().flat_map(|nodes| nodes.elements_named("node"));
@@ -192,7 +192,7 @@ fn nodes(cib: &Element) -> Vec<String> {
     names.into_iter().filter(|name| seen.insert(*name)).map(str::to_owned).collect()
 }
 
-/// Those that answer. What is no host's name is asked nothing: it would be taken for an option, or for several hosts.
+/// Returns the nodes that respond to ping. Skips invalid host names, which could parse as an option or several hosts.
 fn answering(all: &[String], out: &mut Output<'_>) -> Vec<String> {
     let (hosts, odd): (Vec<&String>, Vec<&String>) = all.iter().partition(|name| is_host(name));
     for name in odd {
@@ -224,12 +224,12 @@ fn is_installed(program: &str) -> bool {
     std::env::split_paths(&path).any(|folder| folder.join(program).is_file())
 }
 
-/// A path as a shell on another node reads it.
+/// Quotes a path for the remote shell.
 fn quoted(path: &Path) -> String {
     shell_quoting::quote(&path.display().to_string())
 }
 
-/// Runs a program to its end; what it has to say when it fails is passed on.
+/// Runs a command to completion. On failure, prints its output and returns false.
 fn done(command: &mut Command, out: &mut Output<'_>) -> bool {
     let program = command.get_program().to_owned();
     match command.stdin(Stdio::null()).output() {
@@ -248,7 +248,7 @@ fn done(command: &mut Command, out: &mut Output<'_>) -> bool {
             let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
             let said =
                 Said { code: code.unwrap_or(-1), out: text(&output.stdout), err: text(&output.stderr) };
-            // If it cannot be printed, the exit code has to do.
+            // If this write fails, the exit code still reports the error.
             let _ = out.emit(&said);
             false
         }
@@ -263,7 +263,7 @@ fn why_not(program: &OsStr, error: &io::Error) -> String {
     )
 }
 
-/// What a program said that failed.
+/// The exit code and output of a failed command.
 struct Said {
     code: i32,
     out: String,

@@ -9,12 +9,12 @@ use diagnostics::names;
 use std::error::Error as _;
 use std::ffi::OsString;
 
-/// Why a tool's own reader of a value refuses it, where there is no more to say.
+/// A value parser's error without further details.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("invalid value")]
 pub(crate) struct NotUnderstood;
 
-/// The words, without the program's name in front.
+/// Returns the error message, without the program name.
 pub(super) fn words(error: &Error, args: &[OsString], command: &Command) -> String {
     let named = match error.get(ContextKind::InvalidArg) {
         Some(ContextValue::String(named)) => named.as_str(),
@@ -49,7 +49,7 @@ pub(super) fn words(error: &Error, args: &[OsString], command: &Command) -> Stri
                 Some(IntegerError::OutOfRange) => {
                     format!("Integer value \u{201c}{value}\u{201d} for {option} out of range")
                 }
-                // A tool's own reader of values says it in its own words.
+                // Custom value parsers supply their own message.
                 None => source.map_or_else(|| own_words(error), ToString::to_string),
             }
         }
@@ -57,7 +57,7 @@ pub(super) fn words(error: &Error, args: &[OsString], command: &Command) -> Stri
     }
 }
 
-/// What was expected instead, which Pacemaker's words do not say: an option whose name is near, or what the option takes.
+/// Returns a hint to add to Pacemaker's message: a similar option name, or the expected value.
 pub(super) fn expected<T: Tool>(error: &Error, command: &Command) -> Option<String> {
     let Some(ContextValue::String(named)) = error.get(ContextKind::InvalidArg) else { return None };
     match error.kind() {
@@ -85,7 +85,7 @@ pub(super) fn expected<T: Tool>(error: &Error, command: &Command) -> Option<Stri
     }
 }
 
-/// What the parser says, without its own lead and the hints after it.
+/// Returns clap's message without its prefix and usage text.
 fn own_words(error: &Error) -> String {
     let text = error.render().to_string();
     let text = text.strip_prefix("error: ").unwrap_or(&text);
@@ -99,7 +99,7 @@ fn as_typed(option: &str, args: &[OsString]) -> String {
     typed.map_or_else(|| option.to_owned(), |typed| typed.into_owned())
 }
 
-/// An option as it was last typed: `-x` or `--xml-file`. `named` is how the parser shows it, `--xml-file <FILE>`.
+/// Returns an option as last typed: `-x` or `--xml-file`. `named` is clap's form, `--xml-file <FILE>`.
 fn spelling(named: &str, args: &[OsString], command: &Command) -> String {
     let long = first_word(named);
     let option = option_named(named, command);

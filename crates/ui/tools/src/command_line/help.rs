@@ -7,12 +7,12 @@ use output::fold::{hanging, reflowed, wrapped};
 use output::terminal;
 use std::ffi::OsString;
 
-/// However wide a terminal is, longer lines are hard to read.
+/// Maximum help width, for readability on wide terminals.
 const WIDTH_MAX: usize = 100;
-/// Option names wider than this do not push all explanations to the right; theirs starts on the next line.
+/// Maximum width of the name column. A longer name's description starts on the next line.
 const NAMES_MAX: usize = 34;
 
-/// The help that was asked for first.
+/// Returns the text for the first help option in `args`.
 pub(super) fn asked_for<T: Tool>(args: &[OsString], command: &Command) -> String {
     let groups: Vec<_> = groups::<T>().collect();
     let asked = args.iter().skip(1).filter_map(|arg| arg.to_str()?.strip_prefix("--"));
@@ -28,7 +28,7 @@ pub(super) fn asked_for<T: Tool>(args: &[OsString], command: &Command) -> String
     main_options::<T>(command)
 }
 
-/// What `--help` shows.
+/// Returns the text of `--help`.
 pub(super) fn main_options<T: Tool>(command: &Command) -> String {
     page::<T>(command, [None].into_iter())
 }
@@ -57,7 +57,7 @@ fn width() -> usize {
     terminal::columns().min(WIDTH_MAX)
 }
 
-/// The options of one heading; of `None`, those that have none.
+/// Formats the options under a heading, or the ungrouped ones for `None`.
 fn section(command: &Command, heading: Option<&str>) -> String {
     let shown: Vec<(String, &Arg)> = command
         .get_opts()
@@ -72,7 +72,7 @@ fn section(command: &Command, heading: Option<&str>) -> String {
     if in_order.is_empty() {
         return String::new();
     }
-    // On a narrow terminal, most of it is for the explanations.
+    // Leave most of a narrow terminal for the descriptions.
     let names_max = NAMES_MAX.min(width() * 2 / 5);
     let names = in_order.iter().map(|(names, _)| names.len()).filter(|&names| names <= names_max).max();
     let column = names.unwrap_or(names_max / 2) + 4;

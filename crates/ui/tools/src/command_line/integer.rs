@@ -4,18 +4,15 @@
 
 use std::num::IntErrorKind;
 
-/// Why it is none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum IntegerError {
-    /// It is not a number.
     #[error("not an integer")]
     NotANumber,
-    /// It is one, but too large or too small.
     #[error("out of range")]
     OutOfRange,
 }
 
-/// Reads one; for `value_parser`.
+/// Parses an integer, for use as a `value_parser`.
 pub(crate) fn integer(text: &str) -> Result<i32, IntegerError> {
     let text = text.trim_start();
     let (negative, digits) = match text.as_bytes().first() {

@@ -50,7 +50,7 @@ fn work(options: &Options, around: &Surroundings<'_>, out: &mut Output<'_>) -> R
     perform(&options.request(name), around, out).map(|()| ExitCode::OK)
 }
 
-/// The attribute's name; that of a promotion score is made of the resource's.
+/// Returns the attribute name, derived from the resource ID for a promotion score.
 fn attribute_name(options: &Options, around: &Surroundings<'_>) -> Result<Option<String>, Failure> {
     if !options.is_promotion {
         return Ok(options.name.clone());

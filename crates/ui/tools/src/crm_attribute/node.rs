@@ -10,19 +10,18 @@ use model::ExitCode;
 use model::options::meta;
 use xml::Element;
 
-/// A node, as the CIB knows it.
+/// A node in the CIB.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Node {
-    /// Its name.
     pub name: String,
-    /// What its elements are called by.
+    /// The ID of the node's CIB elements.
     pub id: String,
-    /// It runs no cluster layer: a remote node, or a guest.
+    /// True for remote and guest nodes.
     pub is_remote: bool,
 }
 
 impl Node {
-    /// The node that a request is about: the named one, the one that an agent runs on, or this one.
+    /// Resolves the target: the named node, the calling agent's node, or else the local node.
     pub fn of(
         request: &Request,
         cib: &Element,
@@ -41,12 +40,12 @@ impl Node {
     }
 }
 
-/// The best guess where no cluster can be asked: nodes are usually called as their hosts are.
+/// Returns the host name, the best guess at the node name without a cluster.
 fn host_name() -> String {
     std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default().trim().to_owned()
 }
 
-/// This node's name, as its controller knows it.
+/// Queries the controller for the local node name.
 fn asked(program: &str) -> Result<String, Failure> {
     let mut controller = Controller::connect(program)?;
     controller.send("node-info", "crmd", None, None)?;
@@ -55,8 +54,7 @@ fn asked(program: &str) -> Result<String, Failure> {
     name.ok_or_else(|| Failure::new(ExitCode::TIMEOUT, "The controller did not report the local node name"))
 }
 
-/// The node of a name, in whatever case: one of the configured nodes, the connection to a remote node, a guest of a resource, or
-/// a node that is only left in the status.
+/// Finds a node by name, ignoring case: among configured nodes, remote connections, guest nodes and the status section.
 fn find(cib: &Element, name: &str) -> Option<Node> {
     let is = |text: Option<&str>| text.is_some_and(|text| text.eq_ignore_ascii_case(name));
     let node = |id: &str, is_remote| Node { name: name.to_owned(), id: id.to_owned(), is_remote };

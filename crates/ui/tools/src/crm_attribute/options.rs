@@ -116,7 +116,7 @@ Query the cluster option 'cluster-delay', then print only its value:
 	crm_attribute --type crm_config --name cluster-delay --query --quiet
 ";
 
-/// How far a change must have got before the tool ends.
+/// The value of `--wait`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Until {
     Acknowledged,
@@ -133,7 +133,7 @@ fn until(text: &str) -> Result<Until, String> {
 }
 
 impl Options {
-    /// What is asked for; `name` is that of the attribute, if one is meant.
+    /// Builds the request. `name` is the attribute name, if any.
     pub fn request(&self, name: Option<String>) -> Request {
         Request {
             command: self.command.clone(),

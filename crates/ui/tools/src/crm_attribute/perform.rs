@@ -16,23 +16,22 @@ use rules::Pattern;
 use std::collections::BTreeMap;
 use xml::Element;
 
-/// What a request touches besides the streams.
+/// A request's external dependencies, other than the output streams.
 pub(crate) struct Surroundings<'a> {
-    /// Who asks.
+    /// The client name.
     pub program: &'a str,
-    /// A variable of the environment; an empty one is none.
+    /// Looks up an environment variable; empty counts as unset.
     pub env: &'a dyn Fn(&str) -> Option<String>,
-    /// How the CIB is opened.
+    /// Opens the CIB.
     pub open: &'a dyn Fn() -> Result<CibSession, Failure>,
 }
 
-/// Calls with what a program really has around it.
+/// Runs `call` with the real environment and CIB.
 pub(crate) fn with_surroundings<T>(program: &str, call: impl FnOnce(&Surroundings<'_>) -> T) -> T {
     let env = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
     call(&Surroundings { program, env: &env, open: &|| CibSession::open(program) })
 }
 
-/// Does what is asked for.
 pub(crate) fn perform(
     request: &Request,
     around: &Surroundings<'_>,
@@ -55,7 +54,7 @@ pub(crate) fn perform(
     }
 }
 
-/// What a node has of attributes that last as long as it is up, by name; and how the node is called.
+/// Returns a node's name and its transient attributes as (name, value).
 pub(crate) fn transient_attributes(
     node: Option<&str>,
     around: &Surroundings<'_>,
@@ -90,7 +89,7 @@ fn compiled(pattern: &str) -> Result<Pattern, Failure> {
         .map_err(|error| Failure::usage(format_args!("bad pattern '{pattern}': {}", error.reason)))
 }
 
-/// What lives as long as a node is up goes through the attribute manager, which keeps it in the CIB.
+/// Changes a transient attribute through the attribute manager, which writes it to the CIB.
 fn tell_manager(request: &Request, place: &Place, program: &str) -> Result<(), Failure> {
     let set_type = if request.utilization { UTILIZATION } else { INSTANCE_ATTRIBUTES };
     let update = Update {
@@ -114,7 +113,7 @@ fn failed(rc: StandardRc) -> Failure {
     Failure::new(rc.exit_code(), format_args!("Error performing operation: {rc}"))
 }
 
-/// What there is none of.
+/// Not found (`ENXIO`).
 const NOTHING: StandardRc = StandardRc::new(6);
 
 struct Wanted<'r> {
@@ -124,7 +123,7 @@ struct Wanted<'r> {
 }
 
 impl Wanted<'_> {
-    /// Everything in the sets that may be meant.
+    /// Returns all attributes in the selected sets.
     fn all(&self, cib: &Element) -> Vec<Found> {
         self.place.all(cib, self.request.set.as_deref())
     }
@@ -151,7 +150,7 @@ impl Wanted<'_> {
             value: value.to_owned(),
         };
         match &self.request.default {
-            // A pattern that nothing matches says nothing of what the default would be for.
+            // With a pattern, the default applies only if there are no attributes at all.
             Some(default) if wanted.is_empty() && (nothing_at_all || self.pattern.is_none()) => {
                 out.emit(&shown(name.or(self.request.pattern.as_deref()).unwrap_or_default(), default))
             }
@@ -179,7 +178,7 @@ impl Wanted<'_> {
         names.try_for_each(|name| self.set(&all, name, value, session, out))
     }
 
-    /// Sets one attribute: where it is, or else in the usual set.
+    /// Updates an existing attribute, or adds it to the requested or default set.
     fn set(
         &self,
         all: &ByName,
@@ -227,7 +226,7 @@ impl Wanted<'_> {
         names.try_for_each(|name| self.unset(&all, name, session, out))
     }
 
-    /// Unsets one attribute. What is not there is as it should be.
+    /// Deletes an attribute. Succeeds if it does not exist.
     fn unset(
         &self,
         all: &ByName,
@@ -235,7 +234,7 @@ impl Wanted<'_> {
         session: &mut CibSession,
         out: &mut Output<'_>,
     ) -> Result<(), Failure> {
-        // An id is taken at its word: whatever it is that has it, and the name.
+        // An explicit ID needs no lookup: delete any pair with that ID and name.
         let (id, shown_id) = match (&self.request.id, all.of(name)) {
             (Some(id), _) => (id, "(null)"),
             (None, []) => return Ok(()),
@@ -254,7 +253,7 @@ impl Wanted<'_> {
     }
 }
 
-/// Attributes by their names, and the names in the order in which they are there (each as often as it is).
+/// Attributes by name, and the names in document order, including duplicates.
 struct ByName {
     order: Vec<String>,
     found: BTreeMap<String, Vec<Found>>,
@@ -306,7 +305,7 @@ impl Message for Shown {
     }
 }
 
-/// So that no value looks like another line or field.
+/// Escapes a value so that it cannot be mistaken for another line or field.
 fn on_one_line(value: &str) -> String {
     value.replace('"', "\\\"").replace('\n', "\\n").replace('\r', "\\r").replace('\t', "\\t")
 }

@@ -8,7 +8,7 @@ use diagnostics::Failure;
 use model::{ExitCode, StandardRc};
 use xml::Element;
 
-/// An option or attribute that is there.
+/// An existing option or attribute.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Found {
     pub id: String,
@@ -16,31 +16,29 @@ pub(crate) struct Found {
     pub value: String,
 }
 
-/// What sort of thing has the attributes.
+/// The kind of object that owns the attributes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Owner {
-    /// The cluster: its options.
     Cluster,
-    /// All resources or all their operations: their defaults.
+    /// Resource or operation defaults.
     Defaults,
-    /// The tickets, all together.
+    /// The `tickets` element.
     Tickets,
-    /// A node.
     Node,
 }
 
-/// Where to look, and where to write.
+/// The location of attributes in the CIB.
 pub(crate) struct Place {
     owner: Owner,
     /// The section, as it was named.
     pub section: String,
-    /// The node, where there is one.
+    /// `None` unless the owner is a node.
     pub node: Option<Node>,
     utilization: bool,
 }
 
 impl Place {
-    /// The place of a request. `node` is asked for only where there is one.
+    /// Resolves a request's location. Calls `node` only for node attributes.
     pub fn of(request: &Request, node: impl FnOnce() -> Result<Node, Failure>) -> Result<Place, Failure> {
         let section = request.section().to_owned();
         let owner = match section.to_ascii_lowercase().as_str() {
@@ -53,7 +51,7 @@ impl Place {
         Ok(Place { owner, section, node, utilization: request.utilization })
     }
 
-    /// There is no such section.
+    /// Fails if the section name is unknown.
     pub fn check(&self) -> Result<(), Failure> {
         match section_path(self.searched_section()) {
             Some(_) => Ok(()),
@@ -69,7 +67,7 @@ impl Place {
         self.owner == Owner::Node && self.section == "status"
     }
 
-    /// What it is called that is found here.
+    /// Returns the noun to use in messages.
     pub fn noun(&self) -> &'static str {
         match self.owner {
             Owner::Cluster | Owner::Tickets => "option",
@@ -77,12 +75,12 @@ impl Place {
         }
     }
 
-    /// The section of the CIB in which all of it happens.
+    /// Returns the CIB section to query and modify.
     pub fn searched_section(&self) -> &str {
         if self.owner == Owner::Tickets { "status" } else { &self.section }
     }
 
-    /// The elements that lead to an attribute, each somewhere below the one before.
+    /// Returns the path to an attribute. Each step matches a descendant of the previous one.
     fn steps(&self, set_id: Option<&str>) -> Vec<Step> {
         let step = |name, id: Option<&str>| Step { name, id: id.map(str::to_owned) };
         let plain_set = if self.utilization { "utilization" } else { "instance_attributes" };
@@ -91,7 +89,7 @@ impl Place {
             Owner::Cluster => vec![step("cluster_property_set", set_id)],
             Owner::Defaults => vec![step("meta_attributes", set_id)],
             Owner::Tickets => vec![step("tickets", None), step(plain_set, set_id)],
-            // What is below it is all one set, whatever its parts are called.
+            // All sets under `transient_attributes` are treated as one.
             Owner::Node if self.is_transient() => {
                 vec![step("node_state", node), step("transient_attributes", set_id)]
             }
@@ -99,7 +97,7 @@ impl Place {
         }
     }
 
-    /// All attributes here: those in the set of an id, if one is named.
+    /// Returns the attributes, limited to the set `set_id` if given.
     pub fn all(&self, cib: &Element, set_id: Option<&str>) -> Vec<Found> {
         let steps = self.steps(set_id);
         let mut found = Vec::new();
@@ -121,12 +119,12 @@ impl Place {
         found
     }
 
-    /// The change that sets the value of an attribute that is there.
+    /// Builds the update for an existing attribute.
     pub fn change(&self, id: &str, name: &str, value: &str) -> Element {
         Element::new("nvpair").with_attr("id", id).with_attr("name", name).with_attr("value", value)
     }
 
-    /// The change that adds an attribute, and the id of the set that it goes into.
+    /// Returns the update that adds an attribute, and the ID of its set.
     pub fn addition(&self, request: &Request, name: &str, value: &str) -> (Element, String) {
         let set_id = request.set.clone().unwrap_or_else(|| self.usual_set());
         let id = request.id.clone().unwrap_or_else(|| xml::sanitized_id(&format!("{set_id}-{name}")));
@@ -141,7 +139,7 @@ impl Place {
         (self.around(set), set_id)
     }
 
-    /// A set with what it is in.
+    /// Wraps a set in its parent elements.
     fn around(&self, set: Element) -> Element {
         let of = |name: &'static str, id: &str| Element::new(name).with_attr("id", id);
         match (&self.node, self.section.as_str()) {
@@ -152,7 +150,7 @@ impl Place {
                 let transient = of("transient_attributes", &node.id).with_child(set);
                 of("node_state", &node.id).with_child(transient)
             }
-            // It may not be configured as a node yet.
+            // A remote node may not have a `node` element yet.
             (Some(node), "nodes") if node.is_remote => {
                 let element = Element::new("node").with_attr("type", "remote").with_attr("id", &node.id);
                 Element::new("nodes").with_child(element.with_attr("uname", &node.id).with_child(set))
@@ -175,7 +173,7 @@ impl Place {
     }
 }
 
-/// The number for a section that does not exist.
+/// The error code for an unknown section.
 const ENOMSG: i32 = 42;
 
 struct Step {

@@ -3,48 +3,41 @@
 
 use messages::attrd::SyncPoint;
 
-/// What is to be done.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Command {
-    /// Read.
     #[default]
     Query,
-    /// Set to this value.
     Update(String),
-    /// Unset.
     Delete,
 }
 
-/// Of what, and where.
+/// A command and the attributes that it applies to.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Request {
-    /// What is to be done.
     pub command: Command,
-    /// The section of the CIB, or for how long a node's attribute holds (`reboot`, `forever`); `None` for what goes
-    /// with the rest.
+    /// A CIB section or a node attribute lifetime (`reboot`, `forever`). `None` infers it from the other fields.
     pub section: Option<String>,
     /// The attribute is a promotion score.
     pub is_promotion: bool,
-    /// The attribute is of a node's utilization.
+    /// Selects utilization attributes.
     pub utilization: bool,
-    /// The node.
     pub node: Option<String>,
     /// The attribute's name.
     pub name: Option<String>,
-    /// All attributes whose names match.
+    /// A regular expression that selects attributes by name.
     pub pattern: Option<String>,
     /// The id of the set that the attribute is in.
     pub set: Option<String>,
     /// The id of the attribute.
     pub id: Option<String>,
-    /// What is to be shown for what is not there.
+    /// The value to print if the attribute is unset.
     pub default: Option<String>,
-    /// Where a change must be known before the tool ends.
+    /// The sync point to wait for before exiting.
     pub sync_point: Option<SyncPoint>,
 }
 
 impl Request {
-    /// The section that is really meant.
+    /// Returns the CIB section, resolving lifetimes and the default.
     pub fn section(&self) -> &str {
         match &self.section {
             None if self.is_promotion => "status",

@@ -25,7 +25,7 @@ impl Lab {
         Lab { _folder: folder, file }
     }
 
-    /// Exit code, and what was printed on both streams.
+    /// Returns the exit code and the output of both streams.
     fn run(&self, args: &str) -> (i32, String) {
         self.run_as_agent(args, &[])
     }
