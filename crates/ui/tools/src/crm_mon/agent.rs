@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use xml::Element;
 
-/// What an agent is told.
+/// An event to pass to the external agent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct News {
     node: String,
@@ -19,7 +19,7 @@ struct News {
     status: i32,
 }
 
-/// The agent.
+/// The external agent and its running processes.
 pub(super) struct Agent {
     path: PathBuf,
     recipient: Option<String>,
@@ -27,17 +27,16 @@ pub(super) struct Agent {
 }
 
 impl Agent {
-    /// A program, and for whom its message is.
     pub fn new(path: PathBuf, recipient: Option<String>) -> Agent {
         Agent { path, recipient, running: Vec::new() }
     }
 
-    /// Tells of all operations in a patch.
+    /// Runs the agent for each completed operation in a patchset.
     pub fn tell_changes(&mut self, patch: &Element) {
         news_of(patch).iter().for_each(|news| self.run(news));
     }
 
-    /// Tells of a fencing.
+    /// Runs the agent for a fencing event.
     pub fn tell_fencing(&mut self, notice: &FenceNotice) {
         let result = &notice.result;
         let outcome = result.reason.clone().unwrap_or_else(|| result.status.to_string());
@@ -74,12 +73,12 @@ impl Agent {
             .env("CRM_notify_rc", news.rc.to_string())
             .env("CRM_notify_target_rc", news.target_rc.to_string())
             .env("CRM_notify_status", news.status.to_string());
-        // The status is shown whether the agent can be run or not; nobody would read a complaint of a daemon's.
+        // Ignore spawn errors: the display must continue, and a daemon has nowhere to print them.
         self.running.extend(command.spawn().ok());
     }
 }
 
-/// The operations in a patch that are worth telling.
+/// Extracts the completed operations from a patchset.
 fn news_of(patch: &Element) -> Vec<News> {
     let mut news = Vec::new();
     for change in patch.elements_named("change") {

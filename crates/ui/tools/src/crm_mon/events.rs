@@ -11,40 +11,38 @@ use std::thread;
 use std::time::Duration;
 use xml::Element;
 
-/// Something happened.
 #[derive(Debug)]
 pub(super) enum Event {
     /// The CIB has changed, by this patch.
     Changed(Element),
-    /// A node was fenced, or could not be.
+    /// A fencing operation succeeded or failed.
     Fenced(Box<fencer::FenceNotice>),
-    /// What was fenced has changed.
+    /// The fencing history changed.
     History,
-    /// A daemon went away.
+    /// A daemon connection failed or was lost.
     Lost,
-    /// A key was hit.
     Key(u8),
-    /// We are to end.
+    /// SIGTERM or SIGINT was received.
     Ended,
 }
 
-/// How long is waited for one event. Nothing follows from its passing.
+/// Timeout of one wait for an event. The wait restarts on expiry.
 const WAIT: Duration = Duration::from_secs(3600);
 
-/// Tells of signals that end us. They have to be blocked before any thread is begun: call this first.
+/// Forwards termination signals. Call this before spawning any thread, so that all inherit the signal mask.
 pub(super) fn watch_signals(events: Sender<Event>) -> nix::Result<()> {
     let mut signals = SigSet::empty();
     signals.add(Signal::SIGTERM);
     signals.add(Signal::SIGINT);
     signals.thread_block()?;
     thread::spawn(move || {
-        // Whoever waits for events is gone when nobody can be told.
+        // A send fails only after the receiver is dropped.
         while signals.wait().is_ok() && events.send(Event::Ended).is_ok() {}
     });
     Ok(())
 }
 
-/// Tells of keys.
+/// Forwards key presses.
 pub(super) fn watch_keys(events: Sender<Event>) {
     thread::spawn(move || {
         for key in std::io::stdin().lock().bytes() {
@@ -56,7 +54,7 @@ pub(super) fn watch_keys(events: Sender<Event>) {
     });
 }
 
-/// Tells of changes of the CIB. A connection that is lost is tried again after `retry`.
+/// Forwards CIB changes. Reconnects after `retry`.
 pub(super) fn watch_cib(events: Sender<Event>, retry: Duration) {
     watch(events, retry, |events| {
         let mut client =
@@ -72,7 +70,7 @@ pub(super) fn watch_cib(events: Sender<Event>, retry: Duration) {
     });
 }
 
-/// Tells of fencing: of each, or only that there was some.
+/// Forwards fencing events if `each` is set, or else history changes.
 pub(super) fn watch_fencer(events: Sender<Event>, retry: Duration, each: bool) {
     watch(events, retry, move |events| {
         let options = ipc::ClientOptions::from_environment();
@@ -94,7 +92,7 @@ pub(super) fn watch_fencer(events: Sender<Event>, retry: Duration, each: bool) {
     });
 }
 
-/// Does something again and again that only ends when a connection is lost.
+/// Runs `attend` in a thread, restarting it after `retry` whenever it loses its connection.
 fn watch(
     events: Sender<Event>,
     retry: Duration,

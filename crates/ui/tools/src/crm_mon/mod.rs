@@ -54,7 +54,7 @@ pub fn run(args: &[OsString], now: WallTime, out: &mut dyn Write, err: &mut dyn 
     }
 }
 
-/// Says what is wrong with the command line: in a report if one was asked for.
+/// Reports a command-line error, as XML or JSON if requested.
 fn refuse(
     options: &Options,
     args: &[OsString],
@@ -68,13 +68,13 @@ fn refuse(
         _ => output::Format::Text,
     };
     if failure.code == ExitCode::USAGE && format == output::Format::Text {
-        // If nobody can be told, the exit code has to do.
+        // If this write fails, the exit code still reports the error.
         let _ = write!(err, "{}", command_line::help_text::<Options>());
     }
     output::Output::new("crm_mon", &quoted(args), format, false, out, err).finish(Err(failure))
 }
 
-/// What is to be done.
+/// One invocation of `crm_mon`.
 struct Monitor<'a> {
     args: &'a [OsString],
     options: &'a Options,
@@ -96,7 +96,7 @@ impl Monitor<'_> {
             Err(error) => {
                 let path = self.options.file().map(|path| path.display().to_string()).unwrap_or_default();
                 let form = self.options.common().format().unwrap_or("text");
-                // If nobody can be told, the exit code has to do.
+                // If this write fails, the exit code still reports the error.
                 let _ = writeln!(
                     err,
                     "crm_mon: Error creating output format {form}: {path}: {}",
@@ -112,7 +112,7 @@ impl Monitor<'_> {
         })
     }
 
-    /// Why it cannot be a daemon, if it is to be one: nobody would see what it does.
+    /// Returns an error message if daemon mode would have no visible effect.
     fn unfit_daemon(&self) -> Option<&'static str> {
         if self.settings.mode != Mode::Daemon || self.options.external_agent.is_some() {
             return None;
@@ -128,12 +128,12 @@ impl Monitor<'_> {
         }
     }
 
-    /// Does something with everything around what is shown.
+    /// Calls `show` with the rendering context.
     fn framed<T>(&self, show: impl FnOnce(&Frame<'_>) -> T) -> T {
         let page = Page {
             title: self.options.html_title.clone().unwrap_or_else(|| "Cluster Status".to_owned()),
             stylesheet: self.options.html_stylesheet.clone(),
-            // Whoever looks at a file sees what changes in it.
+            // Make browsers reload a page that is written to a file.
             refresh_secs: self.options.file().map(|_| self.settings.interval.as_ms() / 1000),
             ..Page::default()
         };
@@ -149,11 +149,11 @@ impl Monitor<'_> {
     }
 }
 
-/// Shows how the cluster is now.
+/// Shows the current status once.
 fn once(frame: &Frame<'_>, place: CibLocation, now: WallTime, streams: Streams<'_>) -> ExitCode {
     let Streams { out, err } = streams;
     let tell = |line| {
-        // If nobody can be told, the status is still worth showing.
+        // A failed log write must not suppress the status.
         let _ = writeln!(err, "{line}");
     };
     let answer = source::ask(place, now, frame.wants(false), tell);

@@ -226,7 +226,7 @@ impl Tool for Options {
         self.mode = match order.last(&["one_shot", "daemonize", "interval", "xml_file"]) {
             Some("one_shot" | "xml_file") => Some(Mode::Once),
             Some("daemonize") => Some(Mode::Daemon),
-            // How often a daemon looks is no reason not to be one.
+            // `--interval` does not cancel `--daemonize`.
             Some(_) if self.daemonize => Some(Mode::Daemon),
             Some(_) => Some(Mode::Update),
             None => None,
@@ -235,12 +235,12 @@ impl Tool for Options {
 }
 
 impl Options {
-    /// The file the status goes to, if it goes to one.
+    /// Returns the output file; `None` for standard output.
     pub fn file(&self) -> Option<&Path> {
         self.common.file()
     }
 
-    /// The form, and how often it is shown; or what is wrong. `in_file`: the CIB is not the running cluster's.
+    /// Selects the output format and update mode. `in_file` is true unless the CIB is the local live one.
     fn form_and_mode(&self, in_file: bool, on_terminal: bool) -> Result<(Form, Mode), Failure> {
         if self.as_xml {
             return Ok((Form::LegacyXml, Mode::Once));
@@ -248,7 +248,7 @@ impl Options {
         let to_stdout = self.common.file().is_none();
         let form = match self.common.format() {
             None | Some("console") => {
-                // Into a pipe or file, once is enough, unless somebody says how often, or has a program told of what happens.
+                // Redirected output is one-shot unless an interval or external agent is given.
                 let goes_on = on_terminal || self.mode == Some(Mode::Update) || self.external_agent.is_some();
                 let once = matches!(self.mode, Some(Mode::Daemon | Mode::Once)) || !goes_on;
                 match once || in_file || !to_stdout || self.common.asks_version() {
@@ -270,7 +270,7 @@ impl Options {
             }
         };
         let mode = match self.mode {
-            // What is updated needs a screen or a file.
+            // Continuous updates need a console or a file.
             None => Mode::Once,
             Some(Mode::Update) if to_stdout => Mode::Once,
             Some(mode) => mode,
@@ -278,7 +278,7 @@ impl Options {
         Ok((form, mode))
     }
 
-    /// What all options come to; or what is wrong with them.
+    /// Validates the options and derives the display settings.
     pub fn settings(&self, in_file: bool, on_terminal: bool) -> Result<Settings, Failure> {
         let interval = match &self.interval {
             Some(text) => text.parse::<Interval>().map_err(|_| {
@@ -298,7 +298,7 @@ impl Options {
         };
         let (form, mode) = self.form_and_mode(in_file, on_terminal)?;
         let mut sections = form.default_sections();
-        // Before anything else is asked for: what failed, and what goes on.
+        // Failed and pending fencing are shown by default.
         sections.set("fencing-failed", true);
         sections.set("fencing-pending", true);
         let level = if self.watch_fencing { FenceLevel::Off } else { level };

@@ -7,16 +7,16 @@ use output::terminal;
 use status::Sections;
 use std::io::{self, IsTerminal};
 
-/// Puts the cursor of a terminal to the top left, and clears what is there. Elsewhere, one status comes after the other.
+/// Returns the sequence that clears the screen, or an empty string if the output cannot be redrawn.
 pub(super) fn clear() -> &'static str {
     if terminal::is_screen() { "\x1b[H\x1b[2J" } else { "" }
 }
 
-/// Keys come one at a time and are not shown, as long as this lives.
+/// A guard that disables terminal line buffering and echo until dropped.
 pub(super) struct Keys(Termios);
 
 impl Keys {
-    /// If there is a terminal that keys come from.
+    /// Returns `None` unless standard input is a terminal that can be configured.
     pub fn read_singly() -> Option<Keys> {
         let input = io::stdin();
         let before = tcgetattr(&input).ok().filter(|_| input.is_terminal())?;
@@ -29,23 +29,23 @@ impl Keys {
 
 impl Drop for Keys {
     fn drop(&mut self) {
-        // A terminal that is gone needs nothing.
+        // A closed terminal needs no restoring.
         let _ = tcsetattr(io::stdin(), SetArg::TCSANOW, &self.0);
     }
 }
 
-/// What a key leads to.
+/// The action after a key press.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Next {
-    /// The status is drawn.
+    /// Redraw the status.
     Draw,
-    /// The keys are explained.
+    /// Show the help screen.
     Explain,
-    /// That is all.
+    /// Exit.
     End,
 }
 
-/// Does what a key says.
+/// Applies a key press to the settings.
 pub(super) fn press(key: u8, settings: &mut Settings) -> Next {
     let (sections, show) = (&mut settings.sections, &mut settings.show);
     match key {
@@ -69,7 +69,7 @@ pub(super) fn press(key: u8, settings: &mut Settings) -> Next {
         b'A' => sections.attributes ^= true,
         b'L' => sections.bans ^= true,
         b'D' => {
-            // If anything of it is shown, all of it goes.
+            // Hide the whole summary if any part is visible.
             let on = !has_summary(sections);
             sections.set("summary", on);
             sections.options = false;
@@ -87,7 +87,7 @@ fn has_summary(sections: &Sections) -> bool {
     sections.stack || sections.dc || sections.times || sections.counts || sections.maintenance
 }
 
-/// The page that explains the keys.
+/// Returns the help screen.
 pub(super) fn explanation(settings: &Settings) -> String {
     let (sections, show) = (&settings.sections, &settings.show);
     let keys = [

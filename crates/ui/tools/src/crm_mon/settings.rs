@@ -4,38 +4,33 @@
 use model::Interval;
 use status::{Sections, Show};
 
-/// The form of the status.
+/// The output format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Form {
-    /// A terminal that is drawn anew as things change.
+    /// A continuously redrawn terminal.
     Console,
-    /// Text.
     Text,
-    /// A page.
     Html,
-    /// XML.
     Xml,
     /// XML as it was before 2.0, which old agents read.
     LegacyXml,
-    /// JSON.
     Json,
-    /// Not shown at all.
+    /// No output.
     None,
 }
 
 impl Form {
-    /// Programs get everything, and choose themselves.
+    /// Returns whether the format is machine-readable. Such formats include everything by default.
     pub fn is_for_programs(self) -> bool {
         matches!(self, Form::Xml | Form::LegacyXml | Form::Json)
     }
 
-    /// All sections it can show. The configuration's options have no place on a screen.
+    /// Returns the sections that `all` selects. Text and console output omit cluster options.
     pub fn all_sections(self) -> Sections {
         let options = !matches!(self, Form::Text | Form::Console);
         Sections { options, ..Sections::ALL }
     }
 
-    /// The sections it shows if nothing is said.
     pub fn default_sections(self) -> Sections {
         match self {
             Form::Console | Form::Text | Form::Html => Sections::TEXT_DEFAULT,
@@ -45,69 +40,61 @@ impl Form {
     }
 }
 
-/// How often it is shown.
+/// The update mode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Mode {
-    /// Once.
     Once,
-    /// As things change.
+    /// Update continuously.
     Update,
-    /// The same, in the background.
+    /// Update continuously in the background.
     Daemon,
 }
 
-/// How much of what was fenced is shown.
+/// The level of `--fence-history`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum FenceLevel {
-    /// Nothing.
     Off,
-    /// What failed, and what goes on.
+    /// Failed and pending fencing.
     Problems,
-    /// What worked, too.
+    /// Successful fencing as well.
     All,
-    /// All of it, outdated or not.
+    /// The full history, including superseded events.
     Full,
 }
 
 impl FenceLevel {
-    /// By its number.
+    /// Converts a level from 0 to 3.
     pub fn numbered(number: u8) -> Option<FenceLevel> {
         [FenceLevel::Off, FenceLevel::Problems, FenceLevel::All, FenceLevel::Full]
             .get(usize::from(number))
             .copied()
     }
 
-    /// Its number.
     pub fn number(self) -> u8 {
         self as u8
     }
 }
 
-/// Everything that says how the status is shown.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Settings {
-    /// The form.
     pub form: Form,
-    /// How often.
     pub mode: Mode,
-    /// How often at least, where it is updated.
+    /// Maximum time between updates.
     pub interval: Interval,
-    /// Which sections.
     pub sections: Sections,
-    /// In which way.
     pub show: Show,
-    /// How ids of bans that are shown begin.
+    /// Only bans whose ID has this prefix are shown.
     pub ban_prefix: String,
-    /// The fencer is asked what was fenced.
+    /// Query the fencing history.
     pub ask_fencer: bool,
-    /// Only what has to do with this node, or nodes with this tag.
+    /// Filter by node name or tag.
     pub only_node: Option<String>,
-    /// Only what has to do with this resource, or resources with this tag.
+    /// Filter by resource ID or tag.
     pub only_resource: Option<String>,
 }
 
 impl Settings {
-    /// How much of what was fenced is shown.
+    /// Derives the history level from the selected sections.
     pub fn fence_level(&self) -> FenceLevel {
         let sections = &self.sections;
         if !self.ask_fencer {
@@ -123,7 +110,7 @@ impl Settings {
         }
     }
 
-    /// Shows so much of what was fenced.
+    /// Selects the sections for a history level.
     pub fn set_fence_level(&mut self, level: FenceLevel) {
         self.ask_fencer = level != FenceLevel::Off;
         self.sections.fencing_failed = level >= FenceLevel::Problems;

@@ -14,33 +14,30 @@ use output::{Entry, Message, Output};
 use status::{Daemons, NameFilter, Sections, View, friendly_state};
 use std::io::Write;
 
-/// What is said as long as no cluster answers.
+/// The message shown while disconnected.
 const AWAY: [&str; 3] = ["Not connected to CIB", ": ", "Latest connection attempt failed"];
 
-/// What every look has in common.
+/// The rendering context, shared by all snapshots.
 pub(super) struct Frame<'a> {
-    /// How it is shown.
     pub settings: &'a Settings,
     /// The command line, as reports repeat it.
     pub request: &'a str,
-    /// The page around what is shown.
+    /// The enclosing HTML page.
     pub page: &'a Page,
-    /// What servers have to say before a page.
+    /// Print CGI headers before the page.
     pub cgi: bool,
-    /// How much is told besides.
     pub verbose: u8,
-    /// How wide the terminal is, if text goes to one.
+    /// Terminal width; `None` unless text goes to a terminal.
     pub columns: Option<usize>,
 }
 
-/// Where it goes.
 pub(super) struct Streams<'a> {
     pub out: &'a mut dyn Write,
     pub err: &'a mut dyn Write,
 }
 
 impl Frame<'_> {
-    /// What is to be asked for. Displays that go on leave out of what was fenced what is outdated.
+    /// Returns the query options. Continuous displays (`goes_on`) may omit superseded fencing events.
     pub fn wants(&self, goes_on: bool) -> Wants {
         let sections = &self.settings.sections;
         let level = self.settings.fence_level();
@@ -52,7 +49,7 @@ impl Frame<'_> {
         }
     }
 
-    /// Shows what was answered; the exit code.
+    /// Prints a query result and returns the exit code.
     pub fn show(&self, answer: Result<&Answer, Failure>, now: WallTime, streams: Streams<'_>) -> ExitCode {
         match self.settings.form {
             Form::Console | Form::Text | Form::None => self.show_text(answer, now, streams),
@@ -156,13 +153,13 @@ impl Frame<'_> {
         report.finish(ended)
     }
 
-    /// Looks at a cluster as it is to be shown.
+    /// Calls `look` with the view that the settings select.
     fn view<T>(&self, snapshot: &Snapshot, look: impl FnOnce(View<'_>) -> T) -> T {
         let Settings { sections, show, ban_prefix, only_node, only_resource, .. } = self.settings;
         let cluster = &snapshot.cluster;
         let nodes = NameFilter::nodes(cluster, only_node.as_deref());
         let resources = NameFilter::resources(cluster, only_resource.as_deref());
-        // That nobody decides is said whatever is left out.
+        // Always report a missing DC.
         let sections = Sections { dc: sections.dc || cluster.dc.is_none(), ..*sections };
         look(View {
             nodes: &nodes,
@@ -174,14 +171,14 @@ impl Frame<'_> {
         })
     }
 
-    /// What people are told.
+    /// Renders the human-readable status.
     pub fn outline(&self, snapshot: &Snapshot, medium: status::Medium) -> Outline {
         let mut outline = Outline::default();
         self.view(snapshot, |view| View { medium, ..view }.render(&mut outline));
         outline
     }
 
-    /// Says which Pacemaker we are.
+    /// Prints the version in the selected format.
     pub fn show_version(&self, streams: Streams<'_>) -> ExitCode {
         let text = Version.text(false);
         match self.settings.form {
@@ -207,7 +204,7 @@ fn written(streams: Streams<'_>, text: &str) -> ExitCode {
     exit_code_after_write(written, ExitCode::OK, "crm_mon", streams.err)
 }
 
-/// Why there is nothing to show.
+/// Returns the error lines of a failed query.
 fn errors(answer: &Answer) -> Vec<String> {
     match answer {
         Answer::NoCib(failure) => {
@@ -221,7 +218,7 @@ fn errors(answer: &Answer) -> Vec<String> {
     }
 }
 
-/// Who says how the cluster's start or end goes on.
+/// Returns the name of the daemon that reports startup and shutdown progress.
 fn health_source(daemons: &Daemons) -> &'static str {
     if daemons.pacemakerd_state.as_deref() == Some("remote") { "pacemaker-remoted" } else { "pacemakerd" }
 }

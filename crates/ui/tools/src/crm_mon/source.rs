@@ -17,31 +17,30 @@ use std::path::Path;
 use std::time::Duration;
 use xml::Element;
 
-/// How long a daemon may take.
+/// Reply timeout.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Everything there is to show.
+/// The data for one status display.
 pub(super) struct Snapshot {
     pub cluster: Cluster,
     pub daemons: Daemons,
     pub fencing: Option<FencingHistory>,
 }
 
-/// What came of asking.
+/// The result of a status query.
 pub(super) enum Answer {
-    /// All of it.
     Status(Box<Snapshot>),
-    /// The cluster runs, but cannot say how it is.
+    /// Only the daemon state is available, as during startup.
     Health(Daemons),
-    /// There is no CIB to be had; why not.
+    /// The CIB could not be read.
     NoCib(Failure),
-    /// There was a cluster, or there will be: whoever keeps looking asks again.
+    /// The cluster is unreachable; a continuous display retries.
     Away,
-    /// The CIB cannot be used; why not.
+    /// The CIB is unusable, for the given reason.
     Unusable(String),
 }
 
-/// The place that the options or the environment mean.
+/// Selects the CIB from `--xml-file`, or else from the environment.
 pub(super) fn place(xml_file: Option<&Path>) -> Result<CibLocation, Failure> {
     match xml_file {
         Some(path) if path.as_os_str() == "-" => Ok(CibLocation::Stdin),
@@ -50,20 +49,19 @@ pub(super) fn place(xml_file: Option<&Path>) -> Result<CibLocation, Failure> {
     }
 }
 
-/// What is wanted of an answer.
+/// Options of a status query.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Wants {
-    /// How much of what was fenced.
     pub level: FenceLevel,
-    /// Of that, nothing that is outdated.
+    /// Omit superseded fencing events.
     pub reduced: bool,
-    /// What is wrong with constraints is worth knowing.
+    /// Log issues with constraints.
     pub constraints: bool,
-    /// How much is to be told, see [`Log`].
+    /// Verbosity; see [`Log`].
     pub verbose: u8,
 }
 
-/// Asks everybody. What is worth knowing about the CIB goes to `tell`. It fails if there is no cluster to be asked.
+/// Queries the CIB and the daemons, passing log lines to `tell`. Fails if the cluster is unreachable.
 pub(super) fn ask(
     place: CibLocation,
     now: WallTime,
@@ -115,7 +113,7 @@ fn query(place: CibLocation) -> Result<Element, AccessError> {
     Ok(answer.data.unwrap_or_else(|| Element::new("cib")))
 }
 
-/// What the fencer knows of what was fenced.
+/// Queries the fencing history.
 fn history() -> Result<Vec<HistoryEntry>, ExitCode> {
     let lost = |_| ExitCode::DISCONNECT;
     let options = ipc::ClientOptions::from_environment();

@@ -15,16 +15,16 @@ use std::io::{self, BufWriter, Write};
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
-/// Changes often come in swarms: the status is drawn so long after the first of them, or at so many.
+/// Coalesces bursts of changes: the maximum delay and number of changes before a redraw.
 const SWARM: (Duration, usize) = (Duration::from_secs(2), 10);
 
 impl Monitor<'_> {
-    /// Shows it until somebody ends us.
+    /// Updates the display until terminated.
     pub(super) fn keep_showing(mut self, out: &mut dyn Write, err: &mut dyn Write) -> ExitCode {
         if self.settings.mode == Mode::Daemon
             && let Err(error) = nix::unistd::daemon(true, false)
         {
-            // If nobody can be told, the exit code has to do.
+            // If this write fails, the exit code still reports the error.
             let _ = writeln!(err, "crm_mon: Could not fork daemon: {}", error.desc());
             return ExitCode::OSERR;
         }
@@ -119,7 +119,7 @@ impl Monitor<'_> {
     }
 }
 
-/// Whatever there was to show: what cannot be written ends it.
+/// Returns `code`, unless a write error overrides it.
 fn unless_unwritable(written: io::Result<()>, code: ExitCode, err: &mut dyn Write) -> ExitCode {
     if written.is_ok() { code } else { exit_code_after_write(written, ExitCode::OK, "crm_mon", err) }
 }

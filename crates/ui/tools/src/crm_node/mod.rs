@@ -84,7 +84,7 @@ impl Tool for Options {
         let commands = ["cluster_id", "list", "name", "partition", "quorum", "name_for_id", "remove"];
         let last = order.last(&commands);
         if last == Some("name") {
-            // It is this node's that is asked for, whatever was before.
+            // Query the local node, overriding an earlier `--name-for-id`.
             self.name_for_id = None;
         }
         self.command = last.map(|last| match last {
@@ -100,7 +100,7 @@ impl Tool for Options {
 
 /// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
-    // An agent is told by the cluster which node it runs on.
+    // Resource agents receive the node name in their environment.
     let node = std::env::var("OCF_RESKEY_CRM_meta_on_node").ok();
     let purge = |node: &str| Forgotten::of(node).purge(Options::NAME);
     command_line::main(&args, |options, out| work(options, node, &ask, &purge, out))
@@ -111,7 +111,7 @@ pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }
 
-/// Asks the controller for something; its answer is what the reply holds.
+/// Sends a request to the controller and returns the reply's payload.
 type Ask<'a> = &'a dyn Fn(&str, Option<Element>) -> Result<Element, Failure>;
 
 fn ask(task: &str, payload: Option<Element>) -> Result<Element, Failure> {
@@ -174,7 +174,7 @@ fn work(
     }
 }
 
-/// What is known of one node.
+/// The result of a single-node query.
 enum Answer {
     Id(String),
     Name(String),
@@ -192,14 +192,14 @@ impl Message for Answer {
     fn entry(&self) -> Option<Entry> {
         Some(match self {
             Answer::Id(id) => Entry::new("node-info").attr("nodeid", id),
-            // The number is not what was asked for.
+            // The ID was not requested, so report 0.
             Answer::Name(name) => Entry::new("node-info").attr("nodeid", "0").attr("uname", name),
             Answer::Quorum(quorate) => Entry::new("cluster-info").attr("quorum", *quorate),
         })
     }
 }
 
-/// A node that the controller has heard of.
+/// A node in the controller's cache.
 struct Member {
     id: String,
     name: Option<String>,
@@ -220,7 +220,7 @@ fn members(nodes: &Element) -> Vec<Member> {
     members
 }
 
-/// As people sort names: numbers in them by their value, letters whatever their case.
+/// Compares names in natural order: digit runs numerically, letters ignoring case.
 fn by_name_and_number(a: &str, b: &str) -> Ordering {
     let (mut a, mut b) = (a.as_bytes(), b.as_bytes());
     loop {
@@ -247,7 +247,7 @@ fn by_name_and_number(a: &str, b: &str) -> Ordering {
     }
 }
 
-/// The number that a name begins with, without leading zeros (but for one, if there is nothing else), and what follows.
+/// Splits a name into its leading digits, without redundant zeros, and the rest.
 fn number(name: &[u8]) -> (&[u8], &[u8]) {
     let end = name.iter().position(|byte| !byte.is_ascii_digit()).unwrap_or(name.len());
     let (digits, rest) = name.split_at(end);

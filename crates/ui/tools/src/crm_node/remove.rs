@@ -14,14 +14,14 @@ use messages::controller::Envelope;
 use model::CompatLevel;
 use xml::Element;
 
-/// What the node is known by: its name, or its number.
+/// The node to purge, by name or ID.
 pub(super) struct Forgotten {
     name: Option<String>,
     id: Option<u32>,
 }
 
 impl Forgotten {
-    /// A number is one.
+    /// Treats a positive integer as an ID, and anything else as a name.
     pub fn of(text: &str) -> Forgotten {
         match text.parse().ok().filter(|&id| id > 0) {
             Some(id) => Forgotten { name: None, id: Some(id) },
@@ -29,7 +29,7 @@ impl Forgotten {
         }
     }
 
-    /// Has everybody forget it: the controllers, the attribute managers, the fencers, and last the CIB.
+    /// Purges the node from the controllers, attribute managers, fencers and finally the CIB.
     pub fn purge(&self, program: &str) -> Result<(), Failure> {
         let of = |who: &'static str| {
             move |failure: Failure| {
@@ -54,7 +54,7 @@ impl Forgotten {
         attributes::ask(program, body).map(drop)
     }
 
-    /// They do not answer to this.
+    /// Removes the node from the fencers' caches. There is no reply.
     fn tell_fencers(&self, program: &str) -> Result<(), Failure> {
         const TASK: &str = "rm_node_cache";
         let mut client = Client::connect("stonith-ng", &ClientOptions::from_environment())
@@ -64,12 +64,12 @@ impl Forgotten {
         request.extra.extend(self.name.clone().map(|name| ("uname", name)));
         let mut message = request.to_xml(program, CompatLevel::NEWEST.feature_set());
         message.set_attr("t", "stonith-ng");
-        // The fencers' own name for what is asked.
+        // The fencer reads the operation from its own attribute.
         message.set_attr("st_op", TASK);
         client.send(&message).map_err(|error| Failure::request_failed("the fencer", &error))
     }
 
-    /// Both at once or neither.
+    /// Deletes the node's configuration and status in one transaction.
     fn change_cib(&self, program: &str) -> Result<(), Failure> {
         let commit = Operation::CommitTransaction;
         CibSession::open(program)?.change_all(commit, transaction(self.deletions()))
