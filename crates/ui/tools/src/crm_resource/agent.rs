@@ -18,13 +18,13 @@ pub(super) fn exists(class: &str, provider: Option<&str>, name: &str) -> Result<
     wait(standard.has(&Finder::from_environment(), provider.unwrap_or_default(), name))
 }
 
-/// Waits for an answer of an agent.
+/// Runs a future to completion on a temporary runtime.
 pub(super) fn wait<T>(answer: impl Future<Output = T>) -> Result<T, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     Ok(runtime.map_err(|error| Failure::new(ExitCode::OSERR, error))?.block_on(answer))
 }
 
-/// Answers what needs no cluster.
+/// Runs the queries that need no cluster.
 pub(super) fn answer(options: &Options, command: Command, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let finder = Finder::from_environment();
     let spec = options.agent_spec.as_deref().unwrap_or_default();
@@ -57,7 +57,7 @@ pub(super) fn answer(options: &Options, command: Command, out: &mut Output<'_>) 
     }
 }
 
-/// The standards of which there are agents here.
+/// Returns the locally available agent standards.
 async fn standards(finder: &Finder) -> Vec<String> {
     let mut all = Vec::new();
     for standard in Standard::ALL {

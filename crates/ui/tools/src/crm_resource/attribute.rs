@@ -8,7 +8,7 @@ use diagnostics::Failure;
 use model::ExitCode;
 use output::{Entry, Output};
 
-/// Shows it; that it is not there is told, and no failure.
+/// Prints the parameter. A missing one is reported, but the command succeeds.
 pub(super) fn show(site: &Site<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let (id, resource) = site.resource()?;
     let name = site.options.parameter.as_deref().unwrap_or_default();

@@ -14,16 +14,16 @@ use rules::DateTime;
 use std::collections::BTreeSet;
 use xml::Element;
 
-/// Which of a resource's constraints are taken back.
+/// Selects the constraints to remove.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Which {
-    /// Bans, besides preferences.
+    /// Remove bans as well as preferences.
     pub bans: bool,
-    /// Preferences for whatever node.
+    /// Remove the preference regardless of its node.
     pub force: bool,
 }
 
-/// All of them, those for one node, or those whose time is over; and tells which.
+/// Removes and reports a resource's move and ban constraints: all, those for one node, or the expired ones.
 pub(super) fn clear(site: &mut Site<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let before = ids(&site.cluster.cib);
     if site.options.expired {
@@ -57,7 +57,7 @@ fn ids(cib: &Element) -> BTreeSet<String> {
     constraints(cib).filter_map(Element::id).map(str::to_owned).collect()
 }
 
-/// Takes back what is for some nodes.
+/// Removes a resource's move and ban constraints for `nodes`.
 pub(super) fn clear_for(
     site: &mut Site<'_>,
     resource: &str,
@@ -84,7 +84,7 @@ pub(super) fn clear_for(
     Ok(())
 }
 
-/// The node that a preference is for, whether it says so itself or by a rule.
+/// Returns the preferred node, from the constraint's `node` attribute or its rule.
 fn preferred_node<'c>(constraint: &'c Element, resource: &str) -> Option<&'c str> {
     let rule_id = format!("cli-prefer-rule-{resource}");
     let rules = constraint.elements_named("rule").filter(|rule| rule.id() == Some(&rule_id));
@@ -110,7 +110,7 @@ fn remove(site: &mut Site<'_>, gone: Vec<String>) -> Result<(), Failure> {
     answer.map_err(|Refused { rc, .. }| refused(rc))
 }
 
-/// Takes back what had a lifetime that is over: of the named resource, for the named node, or all.
+/// Removes expired constraints, limited to the resource and node if given.
 fn clear_expired(site: &mut Site<'_>) -> Result<(), Failure> {
     let cib = site.cluster.cib.clone();
     let now = date::local_now();
@@ -146,7 +146,7 @@ fn is_meant(site: &Site<'_>, constraint: &Element) -> bool {
 fn is_over(rule: &Element, end_id: &str, now: &DateTime) -> bool {
     let mut dates = rule.descendants().filter(|element| element.name() == "date_expression");
     let end = dates.find(|date| date.id() == Some(end_id)).and_then(|date| date.attr("end"));
-    // What cannot be read is never over.
+    // An unparsable date never expires.
     let end = end.and_then(|end| DateTime::parse(end, now).ok());
     end.is_some_and(|end| now.epoch_s() > end.epoch_s())
 }

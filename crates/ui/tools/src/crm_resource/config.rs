@@ -8,14 +8,14 @@ use output::{Entry, Output};
 use status::{Sections, Show, View};
 use xml::{Element, write_indented};
 
-/// With or without what a template adds.
+/// Selects whether templates are expanded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Form {
     Expanded,
     Raw,
 }
 
-/// A resource's state, and its element.
+/// Prints a resource's status and XML.
 pub(super) fn show(site: &Site<'_>, form: Form, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let (id, resource) = site.resource()?;
     let show = Show { pending: true, ..Show::default() };
@@ -39,7 +39,7 @@ pub(super) fn show(site: &Site<'_>, form: Form, out: &mut Output<'_>) -> Result<
     Ok(ExitCode::OK)
 }
 
-/// The element as it is configured, if it refers to a template.
+/// Returns the unexpanded element, or `None` if it uses no template.
 fn with_reference<'c>(cib: &'c Element, expanded: &Element) -> Option<&'c Element> {
     let configured = cib.descend(&["configuration", "resources"])?;
     let mut same = configured

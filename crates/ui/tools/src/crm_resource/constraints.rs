@@ -8,12 +8,10 @@ use output::{Entry, Output};
 use scheduler::{Cluster, ColocationInfo, Location, NodeId, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Which way colocations are followed.
+/// The direction in which colocations are traversed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Towards {
-    /// To those that follow the resource.
     Dependents,
-    /// To those that the resource follows.
     Primaries,
 }
 
@@ -49,7 +47,7 @@ impl Towards {
 
 pub(super) fn show(site: &Site<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let (id, _) = site.resource()?;
-    // Constraints are of the whole group or clone.
+    // Constraints apply to the whole group or clone.
     let id = if site.options.force { id } else { site.cluster.outermost(id) };
     let mut report = Report::new(&site.cluster, site.options.recursive);
     report.locations(id, 0);
@@ -74,7 +72,7 @@ struct Report<'c> {
 /// One list of colocations that is being shown.
 struct List<'c> {
     resource: ResourceId,
-    /// How deep its title stands.
+    /// The nesting depth of the title.
     depth: usize,
     left: std::vec::IntoIter<ColocationInfo<'c>>,
     titled: bool,
@@ -83,7 +81,7 @@ struct List<'c> {
 impl<'c> Report<'c> {
     fn new(cluster: &'c Cluster, recursive: bool) -> Report<'c> {
         let mut by_resource: BTreeMap<ResourceId, Vec<&Location>> = BTreeMap::new();
-        // What follows from node health is no constraint; and the one configured last comes first.
+        // Skip implicit node health constraints, and list the others in reverse order.
         for location in cluster.locations.iter().rev().filter(|location| location.constraint.is_some()) {
             by_resource.entry(location.resource).or_default().push(location);
         }
@@ -121,7 +119,7 @@ impl<'c> Report<'c> {
         }
     }
 
-    /// Lists within lists, as deep as the chain of colocations is long: so they are kept on a stack of their own.
+    /// Lists colocations. Uses an explicit stack because chains can be arbitrarily long.
     fn colocations(&mut self, id: ResourceId, towards: Towards) {
         let cluster = self.cluster;
         let list = |resource, depth| {

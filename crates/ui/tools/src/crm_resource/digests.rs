@@ -12,10 +12,10 @@ use std::cmp::Ordering;
 use std::sync::Arc;
 use xml::Element;
 
-/// How much an operation of the history says about the definition that a resource runs with.
+/// A history entry, with the criteria for how well it reflects the resource's active definition.
 struct Candidate<'c> {
     operation: &'c Element,
-    /// It brings the resource up, or looks whether it is.
+    /// The operation activates or monitors the resource.
     effective: bool,
     interval: u64,
     failure: bool,
@@ -68,7 +68,7 @@ fn best(site: &Site<'_>, resource: &str, node: &str) -> Option<Element> {
     best.map(|best| best.operation.clone())
 }
 
-/// Shows them; what is given with the command takes the place of what is configured.
+/// Prints the digests, with `overrides` replacing configured parameters.
 pub(super) fn show(
     site: &Site<'_>,
     overrides: &[(String, String)],

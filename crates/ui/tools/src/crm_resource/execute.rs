@@ -13,24 +13,24 @@ use output::{Entry, Output};
 use scheduler::{Agent, Variant};
 use std::collections::BTreeMap;
 
-/// How long an action may take if nobody says.
+/// Default action timeout.
 const TIMEOUT_MS: u64 = 20_000;
 
-/// Who is to do what.
+/// An agent invocation.
 struct Job<'a> {
     class: &'a str,
     provider: Option<&'a str>,
     name: &'a str,
     /// The resource; none if only the agent was named.
     resource: Option<&'a str>,
-    /// What was asked for, by its option.
+    /// The name of the option that requested the action.
     option: &'a str,
     parameters: BTreeMap<String, String>,
     overrides: &'a [(String, String)],
     timeout_ms: u64,
 }
 
-/// The action that an option asks for.
+/// Maps an option name to an agent action.
 fn action_of(option: &str) -> &str {
     match option {
         "validate" => "validate-all",
@@ -39,7 +39,7 @@ fn action_of(option: &str) -> &str {
     }
 }
 
-/// For an agent that is named on the command line.
+/// Runs the agent named on the command line.
 pub(super) fn from_command_line(
     options: &Options,
     overrides: &[(String, String)],
@@ -58,7 +58,7 @@ pub(super) fn from_command_line(
     run(options, job, out)
 }
 
-/// For a resource.
+/// Runs the agent of a configured resource.
 pub(super) fn resource(
     site: &Site<'_>,
     overrides: &[(String, String)],
@@ -77,7 +77,7 @@ pub(super) fn resource(
             out.error("Try setting target-role=Stopped first or specifying the force option");
             return Ok(ExitCode::UNSAFE);
         }
-        // In the hope that it is no group.
+        // Use the first instance, which may still be a group.
         if let Some(&first) = resource.children.first() {
             (id, resource) = (first, cluster.resource(first));
         }
@@ -138,7 +138,7 @@ fn run(options: &Options, mut job: Job<'_>, out: &mut Output<'_>) -> Result<Exit
     Ok(ExitCode::new(ended.verdict.rc.value()))
 }
 
-/// What agents are told that are called by people: to say what they do.
+/// Returns the debug, trace and check-level variables for a manual run.
 fn environment(options: &Options) -> Vec<(String, String)> {
     let verbose = options.common.verbose;
     let mut all = vec![("PCMK_debug", if verbose > 0 { "1" } else { "0" }.to_owned())];
@@ -150,13 +150,13 @@ fn environment(options: &Options) -> Vec<(String, String)> {
         all.push(("OCF_TRACE_RA", "1".to_owned()));
     }
     if std::env::var_os("OCF_TRACE_FILE").is_none() {
-        // Without a terminal they would say nothing.
+        // Without a terminal, the agent's trace would otherwise be lost.
         all.push(("OCF_TRACE_FILE", "/dev/stderr".to_owned()));
     }
     all.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
 }
 
-/// Runs the agent, if its standard can be run so.
+/// Runs the agent if its standard supports manual execution.
 fn carry_out(options: &Options, job: &Job<'_>) -> Result<CallResult, Failure> {
     let finder = Finder::from_environment();
     let action = action_of(job.option);

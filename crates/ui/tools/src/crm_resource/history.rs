@@ -15,16 +15,15 @@ use status::find::NameMatch;
 use status::find::{base_name, find, find_by_history};
 use xml::Element;
 
-/// What is forgotten.
+/// The history to erase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Extent {
     /// The history of resources that have failed.
     Failures,
-    /// Every history.
     Everything,
 }
 
-/// Forgets failures, of a resource or of all.
+/// Clears the failures of one resource, or of all.
 pub(super) fn cleanup(site: &mut Site<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let mut memory = Memory::of(site)?;
     if site.resource.is_some() {
@@ -39,7 +38,7 @@ pub(super) fn cleanup(site: &mut Site<'_>, out: &mut Output<'_>) -> Result<ExitC
     settle(site, memory, out)
 }
 
-/// Forgets history, of a resource or of all.
+/// Erases the history of one resource, or of all.
 pub(super) fn refresh(site: &mut Site<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let mut memory = Memory::of(site)?;
     if site.resource.is_some() {
@@ -65,7 +64,7 @@ pub(super) fn refresh(site: &mut Site<'_>, out: &mut Output<'_>) -> Result<ExitC
     settle(site, memory, out)
 }
 
-/// Makes the cluster believe that a resource has failed on a node.
+/// Injects a resource failure on a node.
 pub(super) fn fail(site: &Site<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let (id, _) = site.resource()?;
     let node = site.named_node()?;
@@ -91,7 +90,8 @@ fn all_nodes<'s>(site: &'s Site<'_>) -> &'s str {
     site.node.map_or("all nodes", |node| site.node_name(node))
 }
 
-/// Forgets a resource, with all that is in it and, unless forced, all it is in; and says what may keep it stopped.
+/// Cleans up a resource and its descendants, starting at its outermost parent unless forced. Reports anything that may
+/// keep it stopped.
 fn forget_resource(
     site: &mut Site<'_>,
     mut memory: Memory,
@@ -105,7 +105,7 @@ fn forget_resource(
         let children = &site.cluster.resource(id).children;
         waiting.extend(children.iter().rev());
         if children.is_empty() && !forget(site, &mut memory, id, extent, out)? {
-            // Pacemaker ends well here, having said why not, and waits for nothing.
+            // Like Pacemaker, exit successfully after the error message, without waiting for replies.
             return match memory {
                 Memory::Cluster(_) => Ok(ExitCode::OK),
                 file => settle(site, file, out),
@@ -118,7 +118,7 @@ fn forget_resource(
     settle(site, memory, out)
 }
 
-/// Forgets a resource that has nothing in it; says whether it could be forgotten everywhere.
+/// Cleans up a resource without children. Returns whether that was possible on every node.
 fn forget(
     site: &Site<'_>,
     memory: &mut Memory,
@@ -145,7 +145,7 @@ fn forget(
     Ok(true)
 }
 
-/// The given node; or all online nodes where the resource's state is known; or, if it is nowhere, those where it may be.
+/// Returns the given node, or the online nodes where the resource's state is known, or else those where it may run.
 fn nodes_to_forget(site: &Site<'_>, id: ResourceId) -> Vec<NodeId> {
     if let Some(node) = site.node {
         return vec![node];
@@ -166,20 +166,20 @@ fn nodes_to_forget(site: &Site<'_>, id: ResourceId) -> Vec<NodeId> {
     nodes.into_iter().filter(online).collect()
 }
 
-/// Nodes stand in a table by their ids, whose last entry comes first.
+/// Sorts nodes in the reverse order of Pacemaker's hash table of node IDs.
 fn in_table_order(site: &Site<'_>, nodes: &[NodeId]) -> Vec<NodeId> {
     let places = table_order(nodes.iter().map(|&node| &*site.cluster.node(node).id));
     places.into_iter().rev().filter_map(|place| nodes.get(place).copied()).collect()
 }
 
-/// The name under which a resource's failures are counted: instances that are all the same share theirs.
+/// Returns the name used in fail count attributes. Anonymous clone instances share their base name.
 fn fail_name(site: &Site<'_>, id: ResourceId) -> String {
     let resource = site.cluster.resource(id);
     let name = resource.history_id.as_deref().unwrap_or(&resource.id);
     if resource.state.unique { name.to_owned() } else { base_name(name).to_owned() }
 }
 
-/// Forgets the history of the resources that have failed on a node: of one, or of all.
+/// Erases the history of failed resources on a node, limited to `only` if given.
 fn forget_failed(
     site: &Site<'_>,
     memory: &mut Memory,

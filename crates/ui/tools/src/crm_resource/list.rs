@@ -10,7 +10,7 @@ use scheduler::{Cluster, ResourceId};
 use status::find;
 use status::{Sections, Show, View};
 
-/// All resources with their state.
+/// Prints the status of all resources.
 pub(super) fn status(site: &Site<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let sections = Sections { resources: true, ..Sections::default() };
     let show = Show { inactive: true, pending: true, resource_only: true, ..Show::default() };
@@ -24,11 +24,10 @@ pub(super) fn status(site: &Site<'_>, out: &mut Output<'_>) -> Result<ExitCode, 
         let entries = View::new(&site.cluster, sections, show).entries();
         entries.into_iter().for_each(|entry| out.add_once(entry));
     }
-    // That there are none counts as not finding any.
     Ok(if printed { ExitCode::OK } else { ExitCode::NOSUCH })
 }
 
-/// The ids of what really runs.
+/// Prints the IDs of all resources without children.
 pub(super) fn names(site: &Site<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let cluster = &site.cluster;
     if cluster.top.is_empty() {
@@ -45,7 +44,7 @@ pub(super) fn names(site: &Site<'_>, out: &mut Output<'_>) -> Result<ExitCode, F
     Ok(ExitCode::OK)
 }
 
-/// What Pacemaker's cluster tests want to know, in the form they read.
+/// Prints `--list-cts` output for Pacemaker's Cluster Test Suite.
 pub(super) fn for_tests(site: &Site<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let cluster = &site.cluster;
     for id in find::in_order(cluster) {
@@ -74,7 +73,7 @@ pub(super) fn for_tests(site: &Site<'_>, out: &mut Output<'_>) -> Result<ExitCod
     Ok(ExitCode::OK)
 }
 
-/// Properties of a resource as the bits that Pacemaker's scheduler keeps them in.
+/// Encodes a resource's properties as Pacemaker's scheduler flags.
 fn flags(cluster: &Cluster, id: ResourceId) -> u64 {
     let (state, traits) = (&cluster.resource(id).state, cluster.traits(id));
     let bits = [

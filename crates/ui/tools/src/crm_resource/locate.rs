@@ -16,7 +16,7 @@ pub(super) struct Place {
     pub promoted: bool,
 }
 
-/// Where it runs; the node that was found last comes first.
+/// Returns the nodes on which a resource is active, most recently found first.
 pub(super) fn places(cluster: &Cluster, id: ResourceId, requested: &str) -> Vec<Place> {
     let resource = cluster.resource(id);
     let clone = match resource.variant {
@@ -37,7 +37,7 @@ pub(super) fn places(cluster: &Cluster, id: ResourceId, requested: &str) -> Vec<
     places
 }
 
-/// The clone, if the name is what all its instances have in common.
+/// Returns the anonymous clone if `requested` is the base name of its instances.
 fn clone_by_instances_name(
     cluster: &Cluster,
     id: ResourceId,
@@ -51,7 +51,7 @@ fn clone_by_instances_name(
     (is_common && cluster.resource(top).variant == Variant::Clone).then_some(top)
 }
 
-/// Nodes of which nothing is known but that it is being found out.
+/// Returns the nodes on which the resource's only history is a pending probe.
 fn being_probed(cluster: &Cluster, id: ResourceId) -> Vec<&str> {
     let id = &*cluster.resource(id).id;
     let is_it = |entry: &&Element| base_name(entry.id().unwrap_or_default()) == base_name(id);
@@ -77,7 +77,7 @@ pub(super) fn show(site: &Site<'_>, out: &mut Output<'_>) -> Result<ExitCode, Fa
     let requested = site.requested();
     let places = places(&site.cluster, id, requested);
     for node in being_probed(&site.cluster, id) {
-        // Who only sees where it runs would take it for not running here.
+        // Without this warning, the resource would appear to be stopped on this node.
         out.error(format_args!(
             "resource {requested} may be running on {node}: its probe is pending, and there is no other history"
         ));

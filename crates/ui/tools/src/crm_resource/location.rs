@@ -15,7 +15,7 @@ use rules::DateForm;
 use scheduler::{NodeId, ResourceId, Variant};
 use xml::Element;
 
-/// Keeps a resource off a node: the given one, or the only one it is on.
+/// Bans a resource from the given node, or else from its only active node.
 pub(super) fn ban(site: &mut Site<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let node = match site.node {
         Some(node) => node,
@@ -44,7 +44,7 @@ pub(super) fn move_resource(site: &mut Site<'_>, out: &mut Output<'_>) -> Result
         return Err(refused(StandardRc::ALREADY));
     }
     let target = site.node_name(destination).to_owned();
-    // An older wish, and an older ban from where it shall go, would be in the way.
+    // An earlier preference, or a ban on the destination, would conflict with the move.
     let nodes = all_nodes(site);
     clear_for(site, &name, &nodes, Which { bans: false, force })?;
     clear_for(site, &name, std::slice::from_ref(&target), Which { bans: true, force })?;
@@ -65,7 +65,7 @@ pub(super) fn move_resource(site: &mut Site<'_>, out: &mut Output<'_>) -> Result
     Ok(code)
 }
 
-/// The node a resource is to be moved from, on how many it is, and which resource (or instance) was looked at.
+/// Returns the source node of a move, the number of active or promoted locations, and the resource or instance used.
 fn current(site: &Site<'_>, id: ResourceId, promoted: bool) -> (Option<NodeId>, usize, ResourceId) {
     let (node, count) = site.cluster.node_and_active_count(id);
     let instances = promoted_instances(site, id);
@@ -84,7 +84,7 @@ fn promoted_instances(site: &Site<'_>, id: ResourceId) -> Vec<ResourceId> {
     instances.filter(|&instance| site.cluster.role_of(instance) == Role::Promoted).collect()
 }
 
-/// The one node a resource is on, or promoted on.
+/// Returns the only node on which a resource is active or promoted. Fails unless there is exactly one.
 fn only_node(site: &Site<'_>) -> Result<NodeId, Failure> {
     let (id, _) = site.resource()?;
     let (name, (node, count)) = (site.requested(), site.cluster.node_and_active_count(id));
@@ -127,7 +127,7 @@ struct Ids {
     end: String,
 }
 
-/// Keeps a resource off a node, and says what that means.
+/// Creates a ban and warns about its effect.
 pub(super) fn keep_off(
     site: &mut Site<'_>,
     name: &str,
@@ -169,7 +169,7 @@ fn prefer(
     add(site, Wish { ids: &ids, name, node, score: "INFINITY" }, promoted, None, out)
 }
 
-/// A resource, a node, and a score.
+/// A location constraint to create.
 #[derive(Clone, Copy)]
 struct Wish<'a> {
     ids: &'a Ids,
@@ -209,7 +209,7 @@ impl Wish<'_> {
     }
 }
 
-/// Adds a constraint; older schemas know the promoted role by another name.
+/// Adds a constraint, falling back to the role name `Master` for older schemas.
 fn add(
     site: &mut Site<'_>,
     wish: Wish<'_>,
@@ -239,7 +239,7 @@ fn add(
     Err(first.map_or_else(|| Failure::bare(ExitCode::ERROR), refused))
 }
 
-/// When a lifetime that begins now is over; none if it is no duration, which is told.
+/// Returns the end of a lifetime that starts now. For an invalid duration, prints an error and returns `None`.
 fn end_of(lifetime: &str, out: &mut Output<'_>) -> Result<Option<String>, Failure> {
     let Ok(duration) = Duration::parse(lifetime) else {
         out.error(format_args!(

@@ -15,7 +15,7 @@ use scheduler::{NodeId, NodeKind, ResourceId, Variant};
 use std::time::Instant;
 use xml::Element;
 
-/// Who remembers.
+/// The store of fail counts and operation history.
 pub(super) enum Memory {
     /// The cluster: its attribute managers and controllers.
     Cluster(Box<Controller>),
@@ -30,8 +30,8 @@ impl Memory {
     }
 }
 
-/// The controller; none where a file stands for the cluster. Beside a shadow copy there is one: what nodes remember is in no
-/// copy.
+/// Connects to the controller, or returns `None` for a CIB file. A shadow copy still uses the controller, because it
+/// does not include the daemons' state.
 pub(super) fn controller(site: &Site<'_>) -> Result<Option<Controller>, Failure> {
     let has = |name| std::env::var_os(name).is_some_and(|value| !value.is_empty());
     let stands_alone = has("CIB_file") || !has("CIB_shadow");
@@ -92,7 +92,7 @@ pub(super) fn forget_history(
         }
     };
     if !target.state.online {
-        // Nobody is there to forget; only the CIB is to be put right.
+        // The node cannot clear its own history, so update only the CIB.
         request.set_attr("mode", "cib");
         return controller.send("lrm_delete", "crmd", Some(&target.name), Some(request));
     }
@@ -103,13 +103,13 @@ pub(super) fn forget_history(
     controller.send("lrm_delete", "crmd", Some(route), Some(request))
 }
 
-/// The id that a resource has in histories.
+/// Returns a resource's history ID.
 pub(super) fn history_name<'s>(site: &'s Site<'_>, id: ResourceId) -> &'s str {
     let resource = site.cluster.resource(id);
     resource.history_id.as_deref().unwrap_or(&resource.id)
 }
 
-/// Waits until the cluster has forgotten, or writes the file.
+/// Waits for the controller's replies, or saves the file.
 pub(super) fn settle(site: &mut Site<'_>, memory: Memory, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     match memory {
         Memory::Cluster(mut controller) => await_replies(&mut controller, out),
@@ -136,7 +136,7 @@ pub(super) fn resource_request(
     primitive.set_attr("class", &agent.class);
     primitive.set_attr_opt("provider", agent.provider.as_ref());
     primitive.set_attr("type", &agent.name);
-    // Controllers log the key of whatever they are asked for; this one is of no transition.
+    // Controllers log each request's transition key, so supply a placeholder.
     let key = format!("0:{}:0:xxxxxxxx-xrsc-opxx-xcrm-resourcexxxx", std::process::id());
     let parameters = Element::new("attributes")
         .with_attr("crm_feature_set", CompatLevel::NEWEST.feature_set())

@@ -40,7 +40,7 @@ use std::time::SystemTime;
 
 const PROGRAM: &str = Options::NAME;
 
-/// There is no such thing (`ENXIO`).
+/// Not found (`ENXIO`).
 const NOTHING: StandardRc = StandardRc::new(6);
 
 /// Runs the program; the first argument is its name.
@@ -53,7 +53,7 @@ pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }
 
-/// The program with what it touches: arguments (its name first), the time, how to open the CIB, and the streams.
+/// Runs the tool with the given arguments (program name first), time, CIB and streams.
 pub(crate) fn run(
     args: &[OsString],
     now: WallTime,
@@ -69,7 +69,7 @@ fn now() -> WallTime {
     WallTime::from_secs(i64::try_from(now.as_secs()).unwrap_or(i64::MAX))
 }
 
-/// Whatever went wrong but the command line is followed by the words for the exit code.
+/// Appends the exit code's description to any error except a usage error.
 fn explained(ended: Result<ExitCode, Failure>) -> Result<ExitCode, Failure> {
     let failure = match ended {
         Ok(code @ (ExitCode::OK | ExitCode::USAGE)) => return Ok(code),
@@ -119,7 +119,7 @@ fn work(
     }
 }
 
-/// What needs a cluster that is understood.
+/// Runs the commands that need an unpacked cluster.
 fn with_site(
     site: &mut Site<'_>,
     overrides: &[(String, String)],
@@ -151,7 +151,7 @@ fn with_site(
     }
 }
 
-/// Something said in both forms at once: as whole lines, and as an element of which there may be any number.
+/// A message with complete lines of text and a repeatable report element.
 struct Said {
     text: String,
     entry: Entry,
@@ -167,12 +167,12 @@ impl Message for Said {
     }
 }
 
-/// A list in the form that reports have for what has no form of its own.
+/// Builds a generic `list` report element.
 fn plain_list(title: &str, items: Vec<Entry>) -> Entry {
     Entry::new("list").attr("name", title).attr("count", items.len()).items(items)
 }
 
-/// A refusal in a number of Pacemaker's.
+/// Converts a standard return code to a failure without a message.
 fn refused(rc: StandardRc) -> Failure {
     Failure::bare(rc.exit_code())
 }

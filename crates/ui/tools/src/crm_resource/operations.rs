@@ -11,14 +11,15 @@ use scheduler::operations_of;
 use status::find::find_by_history;
 use xml::Element;
 
-/// An operation, and where it was done.
+/// A recorded operation with its node and resource.
 struct Done<'a> {
     node: &'a str,
     resource: &'a str,
     operation: Element,
 }
 
-/// The operations of the named resource on the named node, or of all; or only those that tell how it is now.
+/// Lists operations, filtered by resource and node if given. `only_active` keeps those that determine the current
+/// state.
 pub(super) fn list(site: &Site<'_>, only_active: bool, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let all = find(site, only_active);
     if all.is_empty() {
@@ -103,7 +104,7 @@ fn entry(site: &Site<'_>, done: &Done<'_>) -> Entry {
         let name =
             if resource.state.unique { &resource.id } else { resource.xml.id().unwrap_or(&resource.id) };
         entry = entry.attr("rsc", name);
-        // Here, the place of a provider is kept even where there is none.
+        // This format keeps the provider field even if there is no provider.
         let (class, provider, agent) = match &resource.agent {
             Some(agent) => (&*agent.class, agent.provider.as_deref(), &*agent.name),
             None => ("(null)", None, "(null)"),

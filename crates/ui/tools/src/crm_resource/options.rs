@@ -321,12 +321,12 @@ Clear the failures of 'myResource' on 'aNode', so that it can run there again:
 	crm_resource --resource myResource --cleanup --node aNode
 ";
 
-/// Which list of options.
+/// The value of `--list-options`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum OptionList {
-    /// Of primitives' meta-attributes.
+    /// Primitive meta-attributes.
     Primitive,
-    /// Of parameters that all fence devices have.
+    /// Parameters common to all fence devices.
     Fencing,
 }
 
@@ -338,10 +338,10 @@ fn option_list(text: &str) -> Result<OptionList, NotUnderstood> {
     }
 }
 
-/// How thorough a check is to be, if that was said.
+/// The `OCF_CHECK_LEVEL`, if given.
 type CheckLevel = Option<i32>;
 
-/// A whole number; one below zero counts as zero.
+/// Parses a check level, clamping negative values to zero.
 fn check_level(text: &str) -> Result<CheckLevel, String> {
     match text {
         "" => Ok(None),
@@ -361,28 +361,25 @@ fn pair(text: &str) -> Result<(String, String), NotUnderstood> {
     name_and_value(text).ok_or(NotUnderstood)
 }
 
-/// `NAME=VALUE`; the name may not be nothing.
+/// Parses `NAME=VALUE`. The name must not be empty.
 pub(super) fn name_and_value(text: &str) -> Option<(String, String)> {
     let (name, value) = text.split_once('=')?;
     (!name.is_empty()).then(|| (name.to_owned(), value.to_owned()))
 }
 
-/// Which of a resource's parameters.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum AttributeKind {
-    /// What the agent is given.
+    /// Agent parameters.
     #[default]
     Instance,
-    /// What the cluster is told.
     Meta,
-    /// How much of a node it takes.
     Utilization,
     /// Attributes of the resource's element itself.
     Element,
 }
 
 impl AttributeKind {
-    /// The element that holds such; none for attributes of the resource's own.
+    /// Returns the set's element name, or `None` for attributes of the resource element.
     pub const fn set_element(self) -> Option<&'static str> {
         match self {
             AttributeKind::Instance => Some("instance_attributes"),
@@ -393,7 +390,6 @@ impl AttributeKind {
     }
 }
 
-/// What is to be done.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Command {
     #[default]
@@ -429,22 +425,20 @@ pub(super) enum Command {
     Execute,
 }
 
-/// What a command needs before it can be done.
+/// The prerequisites of a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Needs {
-    /// A CIB.
     pub cib: bool,
-    /// The CIB understood.
+    /// The CIB must be unpacked.
     pub cluster: bool,
-    /// The controller.
     pub controller: bool,
     /// A node must be named.
     pub node: bool,
     /// A resource must be named.
     pub resource: bool,
-    /// How the resource is looked for, if it is.
+    /// The name matching mode; `None` skips the resource lookup.
     pub naming: Option<NameMatch>,
-    /// An instance of a clone cannot be meant.
+    /// Clone instances are rejected.
     pub whole: bool,
 }
 
@@ -489,14 +483,14 @@ impl Command {
             Command::Fail => {
                 Needs { naming: Some(NameMatch::History), controller: true, node: true, ..must_name }
             }
-            // What is deleted by name need not be understood.
+            // Deleting by ID needs no unpacked CIB.
             Command::Delete => Needs { cib: true, resource: true, ..nothing },
             Command::Wait => Needs { cib: true, ..nothing },
         }
     }
 }
 
-/// The commands by the names of their options; `list_options` says itself which it is.
+/// Commands by argument ID. For `list_options`, the value selects the command.
 const COMMANDS: [(&str, Command); 36] = [
     ("list", Command::List),
     ("list_raw", Command::ListRaw),
@@ -536,7 +530,7 @@ const COMMANDS: [(&str, Command); 36] = [
     ("force_check", Command::Execute),
 ];
 
-/// The options that have an agent do something; their names are how it is called.
+/// Options that run an agent, as (argument ID, option name).
 const ACTIONS: [(&str, &str); 6] = [
     ("validate", "validate"),
     ("force_start", "force-start"),
@@ -606,17 +600,17 @@ impl Tool for Options {
 }
 
 impl Options {
-    /// Only what is promoted is meant.
+    /// Returns whether the command is limited to the promoted role.
     pub const fn promoted_only(&self) -> bool {
         self.promoted || self.master
     }
 
-    /// How long it may take at most; zero if that was not said.
+    /// Returns the timeout, or zero if none was given.
     pub fn timeout_ms(&self) -> u32 {
         self.timeout.unwrap_or(0)
     }
 
-    /// An agent was named that need not be in the CIB.
+    /// Returns whether the command line specifies an agent, which need not be in the CIB.
     pub const fn names_agent(&self) -> bool {
         self.class.is_some() || self.provider.is_some() || self.agent.is_some()
     }
