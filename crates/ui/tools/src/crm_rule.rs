@@ -16,7 +16,7 @@ use std::io::{self, Read};
 use std::time::Duration;
 use xml::Element;
 
-/// What is read from the standard input at most, in bytes.
+/// Maximum size of standard input, in bytes.
 const INPUT_MAX: u64 = 1 << 30;
 const REPLY_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -114,7 +114,7 @@ fn work(
         if let Some(why) = answer.undetermined {
             out.error(format_args!("Could not determine whether rule {rule} is in effect: {why}"));
         }
-        // The last one that is not in effect counts.
+        // The last rule that is not in effect determines the exit code.
         if answer.code != ExitCode::OK {
             code = answer.code;
         }
@@ -122,7 +122,7 @@ fn work(
     Ok(code)
 }
 
-/// What was given as XML, or is piped in.
+/// Parses `text` as XML, or standard input if it is `-`.
 fn given(text: &str, stdin: &mut dyn Read, log: &Log, out: &mut Output<'_>) -> Result<Element, Failure> {
     let (text, unparsable) = if text == "-" {
         let mut bytes = Vec::new();
@@ -140,7 +140,7 @@ fn given(text: &str, stdin: &mut dyn Read, log: &Log, out: &mut Output<'_>) -> R
     })
 }
 
-/// The cluster's CIB, or that of the file in its place.
+/// Queries the CIB that the environment selects.
 fn current() -> Result<Element, (ExitCode, String)> {
     let told = |error: AccessError| {
         let rc = match error.exit_code() {
@@ -157,15 +157,15 @@ fn current() -> Result<Element, (ExitCode, String)> {
     answer.data.filter(|_| answer.rc.is_ok()).ok_or_else(empty)
 }
 
-/// Whether a rule is in effect.
+/// The result of evaluating a rule.
 struct Answer {
     rule: String,
     code: ExitCode,
-    /// In words, if it is known.
+    /// The description of the result, if determined.
     words: Option<&'static str>,
-    /// Else why not.
+    /// The reason why the result is undetermined.
     undetermined: Option<String>,
-    /// What is wrong with it.
+    /// Problems in the rule's definition.
     issues: Vec<String>,
 }
 

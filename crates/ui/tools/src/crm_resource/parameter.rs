@@ -9,12 +9,10 @@ use model::{ExitCode, Score};
 use scheduler::Resource;
 use xml::Element;
 
-/// Which of a resource's parameters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum AttributeKind {
-    /// What the agent is given.
+    /// Agent parameters.
     Instance,
-    /// What the cluster is told.
     Meta,
     /// Attributes of the resource's element itself.
     Element,
@@ -37,7 +35,7 @@ impl AttributeKind {
     }
 }
 
-/// The value of a parameter. Instance attributes that hold only under a rule are no resource's own and are left out.
+/// Returns a parameter's value, ignoring instance attribute sets with rules.
 pub(super) fn value_of<'r>(resource: &'r Resource, kind: AttributeKind, name: &str) -> Option<&'r str> {
     match kind {
         AttributeKind::Element => resource.xml.attr(name),
@@ -56,7 +54,7 @@ pub(super) fn value_of<'r>(resource: &'r Resource, kind: AttributeKind, name: &s
     }
 }
 
-/// A resource's element as it stands in the CIB, without what a template adds.
+/// Returns a resource's XML without template expansion.
 fn configured(task: &Task<'_>) -> Result<Element, Failure> {
     let (_, resource) = task.resource()?;
     let id = base_name(&resource.id);
@@ -67,7 +65,7 @@ fn configured(task: &Task<'_>) -> Result<Element, Failure> {
     found.cloned().ok_or(Failure::bare(ExitCode::NOSUCH))
 }
 
-/// The ids of the set and the nvpair that are meant, if they are there.
+/// Returns the IDs of the matching set and `nvpair`.
 fn find_pair(
     element: &Element,
     options: &Options,
@@ -82,7 +80,7 @@ fn find_pair(
     Some((set.id()?.to_owned(), pair.id()?.to_owned()))
 }
 
-/// Sets a parameter: where it is, or else in a set named after the resource.
+/// Updates an existing parameter, or adds it to a set named after the resource.
 pub(super) fn set(task: &mut Task<'_>, lists: &mut Lists<'_>) -> Result<ExitCode, Failure> {
     let kind = AttributeKind::of(task.options);
     let name = task.options.set_parameter.clone().unwrap_or_default();
@@ -108,7 +106,7 @@ pub(super) fn set(task: &mut Task<'_>, lists: &mut Lists<'_>) -> Result<ExitCode
     Ok(ExitCode::OK)
 }
 
-/// Deletes a parameter. That it is not there is fine.
+/// Deletes a parameter. Succeeds if it does not exist.
 pub(super) fn delete(task: &mut Task<'_>, lists: &mut Lists<'_>) -> Result<ExitCode, Failure> {
     let kind = AttributeKind::of(task.options);
     let name = task.options.delete_parameter.clone().unwrap_or_default();

@@ -15,7 +15,7 @@ use messages::failures::is_failure;
 use scheduler::Node;
 use xml::Element;
 
-/// A status section under change.
+/// A status section being edited.
 pub(super) struct Record(Element);
 
 impl Record {
@@ -33,7 +33,7 @@ impl Record {
         }
     }
 
-    /// Removes everything that was run on a node or on all, of a resource or of all.
+    /// Removes operation history. `None` selects all resources or all nodes.
     pub fn forget(&mut self, resource: Option<&str>, node: Option<&Node>) {
         for state in self.states(node) {
             if let Some(list) = histories(state) {
@@ -58,7 +58,7 @@ impl Record {
         }
     }
 
-    /// Puts it into the CIB.
+    /// Replaces the CIB's status section.
     pub fn save(self, session: &mut CibSession) -> Result<(), Failure> {
         let saved = session.attempt(Operation::Replace, option::NONE, "status", self.0)?;
         saved.map_err(|refusal| match refusal.reason {
@@ -67,7 +67,7 @@ impl Record {
         })
     }
 
-    /// The state of a node, or of all.
+    /// Iterates over the `node_state` of one node, or of all.
     fn states(&mut self, node: Option<&Node>) -> impl Iterator<Item = &mut Element> {
         let is_wanted = move |state: &&mut Element| {
             let is_it = |node: &Node| match state.attr("uname") {
@@ -84,12 +84,12 @@ fn histories(state: &mut Element) -> Option<&mut Element> {
     state.child_mut("lrm")?.child_mut("lrm_resources")
 }
 
-/// The number of an operation's call; later ones are higher.
+/// Returns an operation's call ID, or -1 if it has none.
 fn call(entry: &Element) -> i64 {
     entry.attr("call-id").and_then(|number| number.parse().ok()).unwrap_or(-1)
 }
 
-/// Whether two entries are of one operation: the last failure is there a second time, as the last of its kind.
+/// Returns whether two entries record the same operation. A failure is also stored as the last operation of its kind.
 fn is_same(entry: &Element, other: &Element) -> bool {
     ["operation_key", "call-id", "transition-magic"].iter().all(|name| entry.attr(name) == other.attr(name))
 }

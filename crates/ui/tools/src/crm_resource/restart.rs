@@ -18,23 +18,21 @@ use status::find::{base_name, find, find_by_history, in_order};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// How long nothing is looked at, in seconds.
+/// Polling interval in seconds.
 const PAUSE_S: u64 = 2;
 
 const TARGET_ROLE: &str = meta::TARGET_ROLE.name();
 
-/// It cannot be done now (`EAGAIN`).
+/// Temporarily unavailable (`EAGAIN`).
 const NOT_NOW: StandardRc = StandardRc::new(11);
 
-/// How a resource is stopped.
+/// The method of stopping a resource.
 enum Means {
-    /// It is banned from a node.
     Ban {
-        /// What is banned.
         resource: String,
         node: String,
     },
-    /// Its configuration says so; this is what it said before.
+    /// Sets `target-role`; holds the previous value.
     TargetRole(Option<String>),
 }
 
@@ -56,7 +54,7 @@ pub(super) fn restart(site: &mut Site<'_>, out: &mut Output<'_>) -> Result<ExitC
     let now_active = match stopped {
         Ok(now_active) => now_active,
         Err(failure) => {
-            // What was refused is told already.
+            // The failure has already been reported.
             let _ = take_back(site, &restart, out);
             return Err(failure);
         }
@@ -74,7 +72,7 @@ pub(super) fn restart(site: &mut Site<'_>, out: &mut Output<'_>) -> Result<ExitC
     }
 }
 
-/// Finds out what is meant, and that it can be restarted.
+/// Resolves the resource and checks that it can be restarted.
 fn prepare(site: &Site<'_>, out: &mut Output<'_>) -> Result<Restart, Failure> {
     let cluster = &site.cluster;
     let (named, resource) = site.resource()?;
@@ -83,7 +81,7 @@ fn prepare(site: &Site<'_>, out: &mut Output<'_>) -> Result<Restart, Failure> {
     let parent = cluster.outermost(named);
     let mut id = named;
     if cluster.is_of_bundle(named) && cluster.resource(named).variant != Variant::Bundle {
-        // What is in a bundle is restarted with it.
+        // Restart the whole bundle for a bundled resource.
         id = bundle_of(cluster, named);
     }
     let clone = cluster.resource(parent);
@@ -135,7 +133,7 @@ fn is_running(cluster: &Cluster, id: ResourceId, host: Option<NodeId>) -> bool {
     host.map_or(!nodes.is_empty(), |host| nodes.contains(&host))
 }
 
-/// The role that the resource's own configuration asks for.
+/// Returns the `target-role` in the resource's own configuration.
 fn configured_role(site: &Site<'_>, name: &str) -> Option<String> {
     let resources = site.kept.descend(&["configuration", "resources"])?;
     let element = resources.descendants().find(|element| element.id() == Some(name))?;
@@ -147,7 +145,7 @@ fn stop(site: &mut Site<'_>, restart: &Restart, out: &mut Output<'_>) -> Result<
     let force = site.options.force;
     match &restart.means {
         Means::Ban { resource, node } => {
-            // What the ban means for good need not be said: it will be taken back.
+            // The ban is temporary, so suppress its warning.
             out.set_quiet();
             let promoted = site.options.promoted_only();
             keep_off(site, resource, node, promoted, out).map(drop)
@@ -159,7 +157,7 @@ fn stop(site: &mut Site<'_>, restart: &Restart, out: &mut Output<'_>) -> Result<
     }
 }
 
-/// Takes back what made it stop.
+/// Removes the ban or restores `target-role`.
 fn take_back(site: &mut Site<'_>, restart: &Restart, out: &mut Output<'_>) -> Result<(), Failure> {
     let force = site.options.force;
     let change = Change::of_meta(TARGET_ROLE, force);
@@ -172,7 +170,8 @@ fn take_back(site: &mut Site<'_>, restart: &Restart, out: &mut Output<'_>) -> Re
     }
 }
 
-/// What is active (on a node): of groups the members, as all that follows a member that is restarted is, too.
+/// Returns the active resources, optionally on one node. Groups are expanded, because restarting a member also restarts
+/// those after it.
 fn active(cluster: &Cluster, host: Option<NodeId>) -> Vec<String> {
     let members = |&id: &ResourceId| match cluster.resource(id).variant {
         Variant::Group => cluster.resource(id).children.clone(),
@@ -182,13 +181,13 @@ fn active(cluster: &Cluster, host: Option<NodeId>) -> Vec<String> {
     all.filter(|&id| is_running(cluster, id, host)).map(|id| cluster.resource(id).id.to_string()).collect()
 }
 
-/// What is in one list and not in another.
+/// Returns the entries of `all` that are not in `gone`.
 fn without(all: &[String], gone: &[String]) -> Vec<String> {
     let gone: BTreeSet<&String> = gone.iter().collect();
     all.iter().filter(|name| !gone.contains(name)).cloned().collect()
 }
 
-/// Looks at the cluster anew.
+/// Reloads and unpacks the CIB.
 fn look(site: &mut Site<'_>, what: &str, out: &mut Output<'_>) -> Result<(), Failure> {
     let verbose = site.options.common.verbose;
     match site::read(&mut site.session, now(), verbose, out) {
@@ -203,7 +202,7 @@ fn look(site: &mut Site<'_>, what: &str, out: &mut Output<'_>) -> Result<(), Fai
     }
 }
 
-/// How often it is looked at most before it is looked whether anything has changed.
+/// Limits the number of polls between checks for progress.
 struct Patience {
     limit_s: u64,
 }
@@ -213,7 +212,7 @@ impl Patience {
         Patience { limit_s: whole_seconds(site.options.timeout_ms()) }
     }
 
-    /// The time limit, or what the slowest stop may take and a little more.
+    /// Returns the number of polls that fit in the timeout, which defaults to the longest stop timeout plus 5 s.
     fn looks(&self, cluster: &Cluster, names: &[String]) -> u64 {
         if self.limit_s > 0 {
             return self.limit_s / PAUSE_S;
@@ -224,7 +223,7 @@ impl Patience {
     }
 }
 
-/// Of what is in it, the longest. Resources are nested a few levels deep.
+/// Returns the longest stop timeout of a resource's primitives. Recursion is bounded by resource nesting.
 fn stop_timeout_ms(cluster: &Cluster, id: ResourceId) -> u64 {
     let children = &cluster.resource(id).children;
     match children.iter().map(|&child| stop_timeout_ms(cluster, child)).max() {
@@ -246,7 +245,7 @@ fn gave_up(what: &str, restart: &Restart, left: &[String], out: &mut Output<'_>)
     Ok(Failure::bare(ExitCode::TIMEOUT))
 }
 
-/// Waits until all is down that will be; gives what is active then.
+/// Waits for the scheduled stops, and returns the resources that remain active.
 fn wait_for_stops(
     site: &mut Site<'_>,
     restart: &Restart,
@@ -281,7 +280,7 @@ fn wait_for_stops(
     Ok(current)
 }
 
-/// Waits until all is up again that was; on whatever node.
+/// Waits until the previously active resources are running again.
 fn wait_for_starts(
     site: &mut Site<'_>,
     restart: &Restart,

@@ -16,32 +16,31 @@ use status::find::base_name;
 use std::collections::BTreeSet;
 use xml::Element;
 
-/// There are several where one is wanted (`ENOTUNIQ`).
+/// Ambiguous match (`ENOTUNIQ`).
 const NOT_UNIQUE: StandardRc = StandardRc::new(76);
 
-/// Which of a resource's parameters are meant.
+/// Search criteria for a resource's `nvpair`s.
 #[derive(Clone, Copy, Debug, Default)]
 struct Wanted<'w> {
-    /// In elements of this name; in any, if none.
+    /// The set's element name; `None` matches any.
     set_element: Option<&'static str>,
-    /// In the set of this id.
+    /// The set's ID.
     set: Option<&'w str>,
-    /// With this id.
+    /// The pair's ID.
     id: Option<&'w str>,
-    /// With this name.
     name: &'w str,
 }
 
-/// What was looked for.
+/// The result of a search.
 enum Found {
     Nothing,
-    /// One, with its id.
+    /// A single match, with its ID.
     One(Option<String>),
     Several,
 }
 
 impl Wanted<'_> {
-    /// All there are of a resource in the CIB as it is now.
+    /// Returns a resource's matching pairs.
     fn all<'c>(&self, cib: &'c Element, resource: &str) -> Vec<&'c Element> {
         let Some(resources) = cib.descend(&["configuration", "resources"]) else { return Vec::new() };
         let Some(holder) = resources.descendants().find(|element| element.id() == Some(resource)) else {
@@ -62,7 +61,7 @@ impl Wanted<'_> {
         }
     }
 
-    /// Looks for one, and tells if there are several.
+    /// Searches the current CIB, and prints the matches if there are several.
     fn find(&self, session: &mut CibSession, resource: &str, out: &mut Output<'_>) -> Result<Found, Failure> {
         let cib = session.query()?;
         let all = self.all(&cib, resource);
@@ -90,9 +89,9 @@ pub(super) struct Change<'w> {
     pub set: Option<&'w str>,
     pub id: Option<&'w str>,
     pub name: &'w str,
-    /// Only of the resource that was named, whatever is there already.
+    /// Change the named resource, regardless of where the parameter is already set.
     pub force: bool,
-    /// Of those that must be with it, too.
+    /// Also change colocated dependents.
     pub recursive: bool,
 }
 
@@ -108,7 +107,7 @@ impl<'w> Change<'w> {
         }
     }
 
-    /// A meta-attribute by its name alone.
+    /// Selects a meta-attribute by name.
     pub const fn of_meta(name: &'w str, force: bool) -> Change<'w> {
         Change { kind: AttributeKind::Meta, set: None, id: None, name, force, recursive: false }
     }
@@ -117,7 +116,7 @@ impl<'w> Change<'w> {
         Wanted { set_element: self.kind.set_element(), set: self.set, id: self.id, name: self.name }
     }
 
-    /// Tells if the outermost resource has several of that name anywhere.
+    /// Warns if the name occurs more than once within the outermost resource.
     fn warn_of_several(
         &self,
         site: &mut Site<'_>,
@@ -132,7 +131,7 @@ impl<'w> Change<'w> {
         anywhere.find(&mut site.session, &top, out).map(drop)
     }
 
-    /// The resources whose parameter it is: what has it already in a clone or group, else the clone or group.
+    /// Returns the resources to change: the clone or group members that have the parameter, or else the parent itself.
     fn holders(
         &self,
         site: &mut Site<'_>,
@@ -180,7 +179,7 @@ impl<'w> Change<'w> {
         Ok(holders)
     }
 
-    /// What is in it and has the parameter, then the resource itself. Resources are nested a few levels deep.
+    /// Collects the resources that have the parameter, children first. Recursion is bounded by resource nesting.
     fn gather_holders(
         &self,
         site: &mut Site<'_>,
@@ -224,7 +223,7 @@ pub(super) fn set(site: &mut Site<'_>, out: &mut Output<'_>) -> Result<ExitCode,
     Ok(ExitCode::OK)
 }
 
-/// Sets a parameter of a resource, and tells so.
+/// Sets a resource parameter and reports the change.
 pub(super) fn set_value(
     site: &mut Site<'_>,
     id: ResourceId,
@@ -243,7 +242,7 @@ pub(super) fn set_value(
     let mut seen = BTreeSet::new();
     let mut waiting = vec![(id, requested.to_owned(), true)];
     let mut ended = Ok(());
-    // Those that follow come right after the resource that they follow, and what follows them before what follows next.
+    // Visit colocated dependents depth-first.
     while let Some((id, requested, is_first)) = waiting.pop() {
         if !is_first && !seen.insert(id) {
             continue;
@@ -260,7 +259,7 @@ pub(super) fn set_value(
                 waiting.extend(names.collect::<Vec<_>>());
             }
             Err(failure) if is_first => ended = Err(failure),
-            // What follows is set as far as it can be.
+            // Updating dependents is best effort.
             Err(_) => {}
         }
     }
@@ -268,8 +267,8 @@ pub(super) fn set_value(
     tell(&done, set_element, change.name, value, out)
 }
 
-/// Sets a parameter where it is, or else in a set named after the resource. Gives those that must be with the resource, if
-/// they are to follow.
+/// Updates an existing parameter, or adds it to a set named after the resource. Returns the colocated dependents if the
+/// change is recursive.
 #[allow(clippy::too_many_arguments, reason = "one step of a walk, with all that the walk carries")]
 fn set_in(
     site: &mut Site<'_>,
@@ -290,7 +289,7 @@ fn set_in(
         }
         _ => change.holders(site, id, requested, "update", out)?,
     };
-    // Who names a set or pair means one resource.
+    // An explicit set or pair ID can apply to only one resource.
     if change.set.is_some() || change.id.is_some() {
         holders.drain(..holders.len().saturating_sub(1));
     }
@@ -334,7 +333,7 @@ fn set_in(
     Ok(followers)
 }
 
-/// A meta-attribute of the same name would hide it.
+/// Fails, unless forced, if a meta-attribute of the same name would hide the parameter.
 fn refuse_hidden(
     site: &mut Site<'_>,
     id: ResourceId,
@@ -389,7 +388,7 @@ fn tell(
     Ok(())
 }
 
-/// Deletes a parameter. That it is not there is told by the exit code alone.
+/// Runs `--delete-parameter`. A missing parameter shows only in the exit code.
 pub(super) fn delete(site: &mut Site<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let options = site.options;
     let (id, _) = site.resource()?;
@@ -397,7 +396,7 @@ pub(super) fn delete(site: &mut Site<'_>, out: &mut Output<'_>) -> Result<ExitCo
     Ok(ExitCode::OK)
 }
 
-/// Deletes a parameter of a resource, and tells so.
+/// Deletes a resource parameter and reports the change.
 pub(super) fn delete_value(
     site: &mut Site<'_>,
     id: ResourceId,
@@ -457,7 +456,7 @@ fn pair(id: &str, name: &str, value: &str) -> Element {
     Element::new("nvpair").with_attr("id", id).with_attr("name", name).with_attr("value", value)
 }
 
-/// A resource's element as it is kept.
+/// Returns a resource's XML before any schema upgrade.
 fn kept_element(site: &Site<'_>, id: ResourceId) -> Result<Element, Failure> {
     let resources = site.kept.descend(&["configuration", "resources"]);
     let id = site.cluster.resource(id).xml.id();

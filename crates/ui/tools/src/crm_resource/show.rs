@@ -10,18 +10,17 @@ use model::{ExitCode, Role};
 use scheduler::{ResourceId, Variant};
 use xml::{Element, write_indented};
 
-/// All resources with their state.
+/// Prints the status of all resources.
 pub(super) fn list(task: &Task<'_>, lists: &mut Lists<'_>) -> ExitCode {
     let sections = Sections { resources: true, ..Sections::default() };
     let show = Show { inactive: true, pending: true, resource_only: true, ..Show::default() };
-    // That there are none counts as not finding any.
     match print_status(lists, &task.cluster, sections, show, None) {
         true => ExitCode::OK,
         false => ExitCode::NOSUCH,
     }
 }
 
-/// The ids of what really runs.
+/// Prints the IDs of all resources without children.
 pub(super) fn list_raw(task: &Task<'_>, lists: &mut Lists<'_>) -> ExitCode {
     if task.cluster.top.is_empty() {
         lists.error("NO resources configured\n");
@@ -38,7 +37,7 @@ pub(super) fn list_raw(task: &Task<'_>, lists: &mut Lists<'_>) -> ExitCode {
     ExitCode::OK
 }
 
-/// A resource's element.
+/// Prints a resource's status and XML.
 pub(super) fn query_xml(task: &Task<'_>, lists: &mut Lists<'_>, raw: bool) -> Result<ExitCode, Failure> {
     let (id, resource) = task.resource()?;
     print_resource(lists, &task.cluster, id, Show { pending: true, ..Show::default() });
@@ -53,7 +52,7 @@ pub(super) fn query_xml(task: &Task<'_>, lists: &mut Lists<'_>, raw: bool) -> Re
     Ok(ExitCode::OK)
 }
 
-/// Where a resource runs.
+/// Prints the nodes on which a resource is active.
 pub(super) fn locate(task: &Task<'_>, lists: &mut Lists<'_>) -> Result<ExitCode, Failure> {
     let (id, resource) = task.resource()?;
     let requested = task.requested();
@@ -64,7 +63,7 @@ pub(super) fn locate(task: &Task<'_>, lists: &mut Lists<'_>) -> Result<ExitCode,
     let mut found = false;
     for instance in instances {
         let role = task.cluster.resource(instance).state.role;
-        // The node found last comes first, as it always has.
+        // Reverse order, for compatibility.
         for node in task.active_on(instance).into_iter().rev() {
             found = true;
             let node = task.node_name(node);
@@ -82,7 +81,6 @@ pub(super) fn locate(task: &Task<'_>, lists: &mut Lists<'_>) -> Result<ExitCode,
     Ok(ExitCode::OK)
 }
 
-/// One parameter of a resource.
 pub(super) fn get_parameter(task: &Task<'_>, lists: &mut Lists<'_>) -> Result<ExitCode, Failure> {
     let (id, resource) = task.resource()?;
     let name = task.options.get_parameter.as_deref().unwrap_or_default();

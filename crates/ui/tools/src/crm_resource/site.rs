@@ -14,13 +14,13 @@ use scheduler::{Cluster, ConfigIssue, Node, NodeId, Resource, ResourceId, Varian
 use status::find;
 use xml::Element;
 
-/// What a command knows and can change.
+/// A command's context.
 pub(super) struct Site<'a> {
     pub options: &'a Options,
     pub session: CibSession,
-    /// The CIB as it is kept, of whatever schema.
+    /// The CIB before any schema upgrade.
     pub kept: Element,
-    /// What it means; `cluster.cib` is of the newest schema.
+    /// The unpacked CIB; `cluster.cib` uses the newest schema.
     pub cluster: Cluster,
     pub node: Option<NodeId>,
     pub resource: Option<ResourceId>,
@@ -58,14 +58,14 @@ impl<'a> Site<'a> {
         self.options.resource.as_deref().unwrap_or_default()
     }
 
-    /// The resource; that there must be one was checked with the command line.
+    /// Returns the resource from `--resource`, or a usage error.
     pub fn resource(&self) -> Result<(ResourceId, &Resource), Failure> {
         let missing = || Failure::usage("Must supply a resource ID with -r/--resource");
         let id = self.resource.ok_or_else(missing)?;
         Ok((id, self.cluster.resource(id)))
     }
 
-    /// The node; likewise.
+    /// Returns the node from `--node`, or a usage error.
     pub fn named_node(&self) -> Result<NodeId, Failure> {
         self.node.ok_or_else(|| Failure::usage("Must supply a node name with -N/--node"))
     }
@@ -75,7 +75,7 @@ impl<'a> Site<'a> {
     }
 }
 
-/// Reads the CIB, and what it means at a moment. What is wrong in it goes to the log.
+/// Reads the CIB and unpacks it as of `now`, logging configuration issues.
 pub(super) fn read(
     session: &mut CibSession,
     now: WallTime,
@@ -96,7 +96,7 @@ pub(super) fn read(
     Ok((kept, cluster))
 }
 
-/// Issues that scripts know are logged as ever; the others are for who wants to know more.
+/// Logs Pacemaker's issues in its format, for scripts. Other issues require `--verbose`.
 fn log(issues: &[ConfigIssue], verbose: u8, out: &mut Output<'_>) {
     let log = Log::new(PROGRAM, verbose);
     for issue in issues {
@@ -110,7 +110,7 @@ fn log(issues: &[ConfigIssue], verbose: u8, out: &mut Output<'_>) {
     }
 }
 
-/// Remote and guest nodes are reached through a resource: the node that this runs on is who is asked.
+/// Returns the node to send requests to. For a remote or guest node, this is the host of its connection, if active.
 pub(super) fn router<'c>(cluster: &'c Cluster, node: &'c Node) -> Option<&'c str> {
     match node.connection {
         Some(connection) if node.is_reached_through_connection() => {

@@ -112,7 +112,7 @@ fn sets_and_deletes_parameters() {
     let pair = r#"<nvpair id="a-meta_attributes-target-role" name="target-role" value="Stopped"/>"#;
     assert_eq!(lab.find("a-meta_attributes-target-role"), [pair]);
     assert_eq!(lab.run("-r a -m -g target-role").out, "Stopped\n");
-    // What is there is changed where it is; which, has to be said if it is there twice.
+    // An existing parameter is updated in place; duplicates must be disambiguated.
     let several = lab.run("-r ip -p ip -v 10.0.0.3");
     assert_eq!(several.code, 109);
     assert!(

@@ -6,7 +6,7 @@ use super::options::{Command, Options, name_and_value};
 use diagnostics::Failure;
 use model::ExitCode;
 
-/// The `NAME=VALUE` that were given; or what is wrong.
+/// Validates the options and returns the `NAME=VALUE` overrides.
 pub(super) fn checked(options: &Options) -> Result<Vec<(String, String)>, Failure> {
     if options.expired && options.command != Command::Clear {
         return Err(Failure::usage("--expired requires --clear or -U"));
@@ -27,7 +27,7 @@ pub(super) fn checked(options: &Options) -> Result<Vec<(String, String)>, Failur
     Ok(overrides)
 }
 
-/// Where no cluster is looked at, no node is known.
+/// Rejects `--node` for commands that do not unpack the cluster.
 pub(super) fn no_node(options: &Options) -> Result<(), Failure> {
     match &options.node {
         Some(name) => Err(unknown_node(name)),
@@ -58,7 +58,7 @@ fn overrides(options: &Options) -> Result<Vec<(String, String)>, Failure> {
     Ok(pairs)
 }
 
-/// An agent on the command line: only where it can be run, named fully, and installed.
+/// Checks that an agent on the command line is allowed for the command, fully specified and installed.
 fn check_agent(options: &Options) -> Result<(), Failure> {
     if options.resource.is_some() {
         return Err(Failure::usage("--class, --agent, and --provider cannot be used with -r/--resource"));

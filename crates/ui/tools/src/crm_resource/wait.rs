@@ -13,16 +13,16 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 use xml::Element;
 
-/// How long it is waited if nobody says.
+/// Default timeout.
 const PATIENCE: Duration = Duration::from_secs(60 * 60);
 
-/// How long nothing is looked at.
+/// Polling interval.
 const PAUSE: Duration = Duration::from_secs(2);
 
-/// What an operation returns that has not ended: nobody knows.
+/// The "unknown" result code of a pending operation.
 const PENDING: &str = "193";
 
-/// A time limit in whole seconds: rounded, but never down to nothing.
+/// Rounds a timeout to seconds. A nonzero timeout never becomes zero.
 pub(super) fn whole_seconds(ms: u32) -> u64 {
     match ms {
         0 => 0,
@@ -53,7 +53,7 @@ pub(super) fn until_stable(
         let (_, cluster) = site::read(&mut session, now(), options.common.verbose, out)?;
         let schedule = scheduler::schedule(&cluster, &scheduler::Options::default());
         if !told && is_of_other_version(&cluster) {
-            // Another version's DC may find other things to be done than we do.
+            // A DC of another version may schedule different actions.
             out.info("warning: wait option may not work properly in mixed-version cluster")?;
             told = true;
         }
@@ -85,8 +85,7 @@ fn tell_pending(last: Option<&(Cluster, Schedule)>, out: &mut Output<'_>) -> Res
     Ok(())
 }
 
-/// Whether an operation has begun and not ended. A recurring monitor that has failed is said to be under way ever after, so
-/// it does not count.
+/// Returns whether any operation is pending. Ignores failed recurring monitors, which stay recorded as pending.
 fn is_anything_under_way(cib: &Element) -> bool {
     let states = cib.child("status").into_iter().flat_map(|status| status.elements_named("node_state"));
     let lists = states.filter_map(|state| state.descend(&["lrm", "lrm_resources"]));

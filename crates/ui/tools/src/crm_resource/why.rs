@@ -9,9 +9,9 @@ use model::{ExitCode, Role};
 use output::{Entry, Output};
 use scheduler::{Cluster, NodeId, ResourceId};
 
-/// What keeps a resource from running.
+/// The conditions that keep a resource from running.
 pub(super) struct Checks<'c> {
-    /// The outermost resource it is in: what is said is said of that.
+    /// The outermost parent's ID, used in messages.
     name: &'c str,
     remain_stopped: bool,
     unpromotable: bool,
@@ -22,7 +22,7 @@ pub(super) struct Checks<'c> {
 }
 
 impl<'c> Checks<'c> {
-    /// For any node, or for one.
+    /// Checks one node, or all if `node` is `None`.
     pub fn of(cluster: &'c Cluster, id: ResourceId, node: Option<NodeId>) -> Checks<'c> {
         let resource = cluster.resource(id);
         let top = cluster.outermost(id);
@@ -90,7 +90,7 @@ impl<'c> Checks<'c> {
     }
 }
 
-/// Whether resources run, and what keeps them from it: all, one, those on a node, or one on a node.
+/// Prints whether resources are running and why not, filtered by resource and node if given.
 pub(super) fn show(site: &Site<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let (text, entry) = match (site.resource, site.node) {
         (None, None) => all(&site.cluster),

@@ -26,7 +26,7 @@ use xml::Element;
 
 const PROGRAM: &str = "crm_shadow";
 
-/// How long the CIB manager may take.
+/// Timeout for CIB commands.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Runs the program; the first argument is its name.
@@ -68,7 +68,7 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     }
 }
 
-/// A shadow copy, which may not be there.
+/// A shadow copy, whose file may not exist.
 struct Shadow {
     name: String,
     path: PathBuf,
@@ -80,7 +80,7 @@ impl Shadow {
         Ok(Shadow { name: name.to_owned(), path })
     }
 
-    /// The one in use.
+    /// Returns the copy named by `CIB_shadow`.
     fn active(surroundings: &Surroundings) -> Result<Shadow, Failure> {
         let none = || Failure::new(ExitCode::NOSUCH, "No active shadow configuration defined");
         Shadow::named(surroundings.active.as_ref().ok_or_else(none)?)
@@ -110,7 +110,7 @@ impl Shadow {
         self.show(Shown::Content(self.read()?), out)
     }
 
-    /// What differs from the cluster's own CIB, which the exit code tells too.
+    /// Prints the differences from the real CIB. The exit code is nonzero if there are any.
     fn diff(&self, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
         self.must_exist()?;
         let real = query_real()?;
@@ -121,7 +121,7 @@ impl Shadow {
     }
 }
 
-/// What is shown of a copy.
+/// The information to print about a shadow copy.
 enum Shown {
     Name,
     File,
@@ -155,14 +155,14 @@ impl Message for View<'_> {
     }
 }
 
-/// What is done with a named copy.
+/// A command on a named shadow copy.
 struct Task<'a> {
     options: &'a Options,
     surroundings: &'a Surroundings,
     shadow: Shadow,
 }
 
-/// What a command is dangerous to.
+/// The CIB that a destructive command affects.
 #[derive(Clone, Copy)]
 enum Endangered {
     Cluster,
@@ -282,7 +282,7 @@ impl Task<'_> {
         }
     }
 
-    /// That the copy meant is not the one in use may be a mistake.
+    /// Appends a warning to `reason` if a different shadow copy is active.
     fn with_mismatch(&self, reason: &str) -> String {
         match &self.surroundings.active {
             Some(active) if *active != self.shadow.name => format!(
@@ -305,7 +305,7 @@ impl Task<'_> {
     }
 }
 
-/// The cluster's own CIB, whatever copy is in use.
+/// Opens the real CIB, ignoring `CIB_shadow`.
 fn open_real() -> Result<CibAccess, Failure> {
     let opened = CibAccess::open_at(CibLocation::ignoring_shadow(), PROGRAM);
     opened.map_err(|error| error.failure("Could not connect to CIB"))
@@ -322,7 +322,7 @@ fn query_real() -> Result<Element, Failure> {
     answer.data.filter(|_| answer.rc.is_ok()).ok_or_else(refused)
 }
 
-/// What a tool exits with when the system refuses.
+/// Maps an I/O error to an exit code.
 fn exit_code(error: &io::Error) -> ExitCode {
     match error.raw_os_error() {
         Some(number) => LegacyRc::new(-number).exit_code(),

@@ -4,7 +4,6 @@
 use crate::command_line::{CommonOptions, Group, Order, Tool};
 use clap::Parser;
 
-/// What is to be done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Command {
     Which,
@@ -118,7 +117,7 @@ const COMMANDS: [(&str, Command); 11] = [
 ];
 
 impl Options {
-    /// The name that the command was given with.
+    /// Returns the command's shadow name, or an empty string.
     pub fn name(&self) -> &str {
         let name = match self.command {
             Some(Command::Create) => &self.create,

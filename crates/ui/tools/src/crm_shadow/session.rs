@@ -8,7 +8,7 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
 
-/// What of the environment matters here. What is empty is not there.
+/// The relevant environment variables. Empty ones count as unset.
 pub(super) struct Surroundings {
     /// The copy in use.
     pub active: Option<String>,
@@ -40,13 +40,13 @@ impl Surroundings {
     }
 }
 
-/// What the shell of a copy asks with.
+/// Returns the shell prompt for a shadow copy.
 fn prompt(name: &str) -> String {
     let name: String = name.chars().take(40).collect();
     format!("shadow[{name}] # ")
 }
 
-/// What people should do next.
+/// The user's next step.
 struct Instruction(String);
 
 impl Message for Instruction {
@@ -59,7 +59,7 @@ impl Message for Instruction {
     }
 }
 
-/// Starts a shell that works on the copy (and does not return then), or says how to have one do so.
+/// Replaces this process with a shell that uses the copy, or prints how to activate the copy.
 pub(super) fn set_up(
     surroundings: &Surroundings,
     name: &str,
@@ -84,7 +84,7 @@ pub(super) fn set_up(
     out.flush()?;
     let mut command = Command::new(shell);
     if Path::new(shell).file_name().is_some_and(|name| name == "bash") {
-        // Neither must change the prompt again.
+        // Keep startup files from overriding the prompt.
         command.args(["--norc", "--noprofile"]);
     }
     let error = command.env("PS1", prompt(name)).env("CIB_shadow", name).exec();
@@ -92,7 +92,7 @@ pub(super) fn set_up(
     Err(Failure::new(code, format_args!("Failed to launch shell '{shell}': {}", os_error_text(&error))))
 }
 
-/// Says what is left to do when a copy is gone that was in use.
+/// Prints how to deactivate a deleted copy, if it is active.
 pub(super) fn tear_down(
     surroundings: &Surroundings,
     name: &str,
@@ -110,7 +110,7 @@ pub(super) fn tear_down(
     out.emit(&Instruction(text.to_owned()))
 }
 
-/// Becomes the user's editor; returns only why it could not. The variable may hold options as well.
+/// Replaces this process with `EDITOR`, which may include options. Returns only on failure.
 pub(super) fn edit(surroundings: &Surroundings, file: &Path) -> Failure {
     let words: Vec<&str> = surroundings.editor.iter().flat_map(|editor| editor.split_whitespace()).collect();
     let Some((editor, options)) = words.split_first() else {
