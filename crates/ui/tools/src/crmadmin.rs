@@ -17,11 +17,11 @@ use std::ffi::OsString;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use xml::{Element, XPath};
 
-/// What came makes no sense (`EBADMSG`).
+/// Malformed reply (`EBADMSG`).
 const BAD_MESSAGE: StandardRc = StandardRc::new(74);
-/// How long an answer may take unless the command line says otherwise.
+/// Default reply timeout.
 const TIMEOUT: Interval = Interval::from_ms(30_000);
-/// Whoever wants to wait for ever waits so long.
+/// Stands in for an infinite timeout.
 const FOR_EVER: Duration = Duration::from_secs(100 * 365 * 24 * 60 * 60);
 
 /// crmadmin - query and manage the Pacemaker controller
@@ -80,7 +80,7 @@ enum Command {
     Nodes,
 }
 
-/// Nobody can be asked in negative time.
+/// An invalid timeout, such as a negative one.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
 #[error("Error parsing option -t")]
 struct DurationError;
@@ -124,13 +124,12 @@ pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }
 
-/// Those who know.
+/// The daemon queries, replaceable in tests.
 trait Cluster {
-    /// Asks a controller, or the DC's, how it is. No answer in time is `None`.
+    /// Pings the controller on `host`, or else the DC. Returns `None` on timeout.
     fn ping(&self, host: Option<&str>, timeout: Duration) -> Result<Option<Envelope>, Failure>;
-    /// Asks pacemakerd how it is, by the name of `asker`.
+    /// Pings pacemakerd, with `asker` as the client name.
     fn ping_pacemakerd(&self, asker: &str, timeout: Duration) -> Result<Option<Element>, Failure>;
-    /// The CIB.
     fn cib(&self) -> Result<Element, Failure>;
 }
 
@@ -202,13 +201,13 @@ fn work(options: &Options, cluster: &dyn Cluster, out: &mut Output<'_>) -> Resul
     })
 }
 
-/// Why there is no answer.
+/// A failed query.
 enum Refusal {
-    /// Somebody could not be asked.
+    /// The request could not be made.
     Failed(Failure),
-    /// Nobody answered in time.
+    /// The reply timed out.
     Late(Late),
-    /// The answer is such that it is a failure.
+    /// The reply is invalid or reports an error.
     Rc(StandardRc),
 }
 
@@ -246,7 +245,7 @@ impl Refusal {
     }
 }
 
-/// The nodes that the configuration knows.
+/// Lists the configured nodes.
 fn nodes(options: &Options, cib: &Element, out: &mut Output<'_>) -> Result<(), Refusal> {
     const KINDS: [(&str, &str, &str); 3] = [
         ("cluster", "id", "//cib/configuration/nodes/node[not(@type) or @type='member']"),
@@ -301,7 +300,7 @@ impl Node<'_> {
     }
 }
 
-/// How a controller is.
+/// A controller's status.
 struct Health {
     subsystem: String,
     host: Option<String>,
@@ -364,7 +363,6 @@ impl Message for Dc {
     }
 }
 
-/// How pacemakerd is.
 struct PacemakerdHealth {
     subsystem: String,
     state: String,
@@ -401,7 +399,7 @@ impl Message for PacemakerdHealth {
 mod tests {
     use super::*;
 
-    /// A cluster that says what it was told to say.
+    /// A mock cluster with canned replies.
     #[derive(Default)]
     struct Parrot(Option<Envelope>, Option<Element>);
 

@@ -13,7 +13,7 @@ use output::Entry;
 use scheduler::Cluster;
 use xml::Element;
 
-/// Changes the CIB as the options say, and says what it does.
+/// Applies and reports the requested events.
 pub(super) fn inject(
     reporter: &mut Reporter<'_, '_>,
     cluster: &Cluster,
@@ -48,7 +48,7 @@ pub(super) fn inject(
     Ok(())
 }
 
-/// Sets a cluster property, where it stands if it is set.
+/// Updates a cluster property, or adds it to the default set.
 fn set_property(cib: &mut Element, name: &str, value: &str) {
     let before = cib.clone();
     let config = cib.child_or_insert("configuration").child_or_insert("crm_config");
@@ -67,7 +67,7 @@ fn set_property(cib: &mut Element, name: &str, value: &str) {
     }
 }
 
-/// Changes a property that is set; says whether it is.
+/// Updates an existing property. Returns false if it is not set.
 fn change_property(config: &mut Element, name: &str, value: &str) -> bool {
     let sets = config.elements_mut().filter(|set| set.name() == "cluster_property_set");
     for set in sets {
@@ -84,7 +84,7 @@ fn inject_nodes(
     cib: &mut Element,
     options: &Options,
 ) -> Result<(), Failure> {
-    // A node that comes up is made known to the configuration, and with it every other that something happens to.
+    // With any `--node-up`, all nodes with injected membership events are added to the configuration.
     let configure = !options.node_up.is_empty();
     let lists_of_nodes = [
         (&options.node_up, Membership::Up),
@@ -136,7 +136,7 @@ fn inject_tickets(reporter: &mut Reporter<'_, '_>, cib: &mut Element, options: &
     }
 }
 
-/// What `RESOURCE_TASK_MILLISECONDS@NODE=RC` says.
+/// A parsed `RESOURCE_TASK_MILLISECONDS@NODE=RC`.
 struct Specification<'a> {
     key: &'a str,
     node: &'a str,
@@ -144,14 +144,14 @@ struct Specification<'a> {
 }
 
 impl Specification<'_> {
-    /// Reads one; an error is how many of its three parts were understood.
+    /// Parses a specification. The error is the number of fields parsed, out of three.
     fn parse(spec: &str) -> Result<Specification<'_>, usize> {
         let (key, rest) = spec.split_once('@').unwrap_or((spec, ""));
         let (node, rc) = rest.split_once('=').unwrap_or((rest, ""));
         if key.is_empty() || node.is_empty() {
             return Err(usize::from(!key.is_empty()));
         }
-        // What follows the number is not looked at.
+        // Ignore text after the number.
         let rc = rc.trim_start();
         let digits = rc.strip_prefix(['-', '+']).unwrap_or(rc);
         let length = rc.len() - digits.trim_start_matches(|c: char| c.is_ascii_digit()).len();

@@ -28,7 +28,7 @@ use xml::Element;
 pub fn main(args: Vec<OsString>) -> ExitCode {
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     let now = WallTime::from_secs(i64::try_from(now.as_secs()).unwrap_or(i64::MAX));
-    // Not locked: what `CIB_file=-` names is read elsewhere.
+    // Do not lock stdin: `CIB_file=-` reads it elsewhere.
     command_line::main(&args, |options, out| work(options, now, &mut io::stdin(), out, true))
 }
 
@@ -79,7 +79,7 @@ fn work(
     told.map(|()| code)
 }
 
-/// When it all happens.
+/// The requested and the current time.
 #[derive(Clone, Copy, Debug)]
 struct Moment {
     wanted: Option<WallTime>,
@@ -98,12 +98,12 @@ impl Moment {
         Ok(Moment { wanted, now })
     }
 
-    /// When a CIB was looked at, if it says so.
+    /// Returns the CIB's `execution-date`, if set and nonzero.
     fn recorded(cib: &Element) -> Option<i64> {
         cib.attr("execution-date").and_then(|text| text.parse::<i64>().ok()).filter(|&secs| secs != 0)
     }
 
-    /// The moment that a CIB is scheduled for.
+    /// Returns the effective time: the requested one, the recorded one, or else the current one.
     fn of(self, cib: &Element) -> WallTime {
         self.wanted.or_else(|| Moment::recorded(cib).map(WallTime::from_secs)).unwrap_or(self.now)
     }
@@ -113,11 +113,11 @@ struct Simulation<'a, 'o, 'w> {
     options: &'a Options,
     moment: Moment,
     reporter: &'a mut Reporter<'o, 'w>,
-    /// What is wrong in the configuration that only the planning has to do with.
+    /// Configuration issues that affect only scheduling.
     of_planning: Vec<ConfigIssue>,
-    /// What was told that is told once.
+    /// Log-once messages that have been logged.
     told: BTreeSet<String>,
-    /// Nothing comes after it in this process.
+    /// The process exits after this run.
     ends_process: bool,
 }
 
@@ -125,7 +125,7 @@ impl Simulation<'_, '_, '_> {
     fn run(&mut self, input: &mut dyn Read) -> Result<ExitCode, Failure> {
         let mut cib = source::cib(self.options, input, self.reporter)?;
         if let Some(path) = source::destination(self.options) {
-            // Whether it can be written at all is better known before everything is told.
+            // Detect an unwritable file before printing the results.
             source::write_cib(&path, &cib)?;
         }
         let recording = Recording { feature_set: CompatLevel::NEWEST.feature_set(), at: self.moment.now };
@@ -148,7 +148,7 @@ impl Simulation<'_, '_, '_> {
         if !self.options.simulates() {
             self.save_output(&cib)?;
             if self.ends_process {
-                // Of a large cluster these are millions of pieces; that all are freed at once is up to the kernel.
+                // A large cluster has millions of allocations; process exit frees them faster.
                 std::mem::forget((cib, cluster, schedule));
             }
             return Ok(ExitCode::OK);
@@ -157,7 +157,7 @@ impl Simulation<'_, '_, '_> {
         self.simulate(&cluster, schedule, cib, recording)
     }
 
-    /// Reads the CIB as of the moment it is about.
+    /// Unpacks the CIB at its effective time.
     fn unpack(&mut self, cib: &Element) -> Cluster {
         if let Some(text) = &self.options.set_datetime {
             self.reporter.info(format_args!("Setting effective cluster time: {text}"));
@@ -171,7 +171,7 @@ impl Simulation<'_, '_, '_> {
         cluster
     }
 
-    /// What is wrong in the configuration belongs into the log.
+    /// Logs configuration issues, skipping repeats of log-once messages.
     fn log_issues<'i>(&mut self, issues: impl IntoIterator<Item = &'i ConfigIssue>) {
         let log = Log::new(Options::NAME, self.options.common.verbose);
         for issue in issues {
@@ -296,7 +296,7 @@ impl Simulation<'_, '_, '_> {
     }
 }
 
-/// A score as a report has it.
+/// Converts a score line to a report entry.
 fn score_entry(line: &ScoreLine) -> Entry {
     let amounts = |entry: Entry, amounts: &[(std::sync::Arc<str>, std::sync::Arc<str>)]| {
         amounts.iter().fold(entry, |entry, (name, amount)| entry.child(Entry::new(&**name).text(&**amount)))

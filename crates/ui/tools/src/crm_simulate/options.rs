@@ -135,15 +135,14 @@ pub(super) struct Options {
     source: Source,
 }
 
-/// Where the CIB comes from.
+/// The source of the input CIB.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) enum Source {
     /// The standard input.
     #[default]
     Pipe,
-    /// A file.
     File(PathBuf),
-    /// The CIB manager, or what the environment has in its place.
+    /// The CIB that the environment selects.
     Live,
 }
 
@@ -169,7 +168,7 @@ impl Tool for Options {
     }
 
     fn see(&mut self, order: &Order<'_>) {
-        // Of several sources the one given last counts.
+        // The last source option wins.
         self.source = match order.last(&["live_check", "xml_file", "xml_pipe"]) {
             Some("live_check") => Source::Live,
             Some("xml_file") => match self.xml_file.clone() {
@@ -182,15 +181,14 @@ impl Tool for Options {
 }
 
 impl Options {
-    /// Where the CIB comes from.
     pub(super) fn source(&self) -> &Source {
         &self.source
     }
 
-    /// How to schedule.
+    /// Returns the scheduler options.
     pub(super) fn scheduling(&self) -> scheduler::Options {
         scheduler::Options {
-            // Secrets may have been taken out of what is no cluster's own CIB.
+            // A saved CIB may have had its secrets removed.
             sanitized: self.source != Source::Live,
             record_utilization: self.show_utilization,
             ..scheduler::Options::default()

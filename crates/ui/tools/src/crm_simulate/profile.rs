@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `--profile`: how long reading and scheduling take, file by file.
+//! `--profile`: measures the time to unpack and schedule each file.
 
 use super::source::usable;
 use super::{Moment, Options};
@@ -13,8 +13,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// Schedules each CIB of a folder as often as asked for, and says how much processor time that took. What is no CIB is
-/// passed over with a word about it.
+/// Schedules each CIB in a directory the requested number of times and prints the CPU time. Reports and skips invalid
+/// files.
 pub(super) fn profile(
     reporter: &mut Reporter<'_, '_>,
     folder: &Path,
@@ -53,7 +53,7 @@ pub(super) fn profile(
     Ok(())
 }
 
-/// The files of a folder that may be CIBs, by name.
+/// Returns the candidate CIB files in a directory, sorted by name.
 fn files_of(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
     let unread = |error: std::io::Error| {
         let code = error.raw_os_error().map_or(ExitCode::ERROR, |errno| LegacyRc::new(-errno).exit_code());
@@ -71,7 +71,7 @@ fn files_of(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
     Ok(files)
 }
 
-/// How long this process has had a processor.
+/// Returns this process's CPU time.
 fn processor_time() -> Duration {
     clock_gettime(ClockId::CLOCK_PROCESS_CPUTIME_ID).map_or(Duration::ZERO, Duration::from)
 }

@@ -16,7 +16,7 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use xml::Element;
 
-/// The CIB the options ask for, with a status section, in today's schema.
+/// Reads the input CIB, adds a status section if needed, and upgrades it.
 pub(super) fn cib(
     options: &Options,
     input: &mut dyn Read,
@@ -40,12 +40,12 @@ fn unreadable(error: DocumentError) -> Failure {
     }
 }
 
-/// A CIB as the scheduler knows it: upgraded if it is of an older schema, and valid.
+/// Upgrades a CIB if needed, and validates it.
 pub(super) fn usable(given: &Element, reporter: &mut Reporter<'_, '_>) -> Result<Element, Failure> {
     let refused = |words: String| Failure::new(ExitCode::CONFIG, words);
     let cib = acceptable(given, |line| reporter.log(line)).map_err(|refusal| refused(refusal.to_string()))?;
     if cib.attr("validate-with") != given.attr("validate-with") {
-        // An upgrade ends at a version that the CIB was found to follow.
+        // The upgrade has already validated the result.
         return Ok(cib);
     }
     match schema::validate(&cib).into_iter().next() {
@@ -54,7 +54,7 @@ pub(super) fn usable(given: &Element, reporter: &mut Reporter<'_, '_>) -> Result
     }
 }
 
-/// Writes a CIB where people can read it.
+/// Writes a CIB to a file.
 pub(super) fn write_cib(path: &Path, cib: &Element) -> Result<(), Failure> {
     write_document(path, cib).map_err(|error| {
         let code =
@@ -63,9 +63,9 @@ pub(super) fn write_cib(path: &Path, cib: &Element) -> Result<(), Failure> {
     })
 }
 
-/// Writes a graph. It can be far larger than the CIB, so no tree is made of it.
+/// Writes a graph without building an XML tree, because it can be far larger than the CIB.
 pub(super) fn write_graph(path: &Path, graph: &TransitionGraph) -> Result<(), Failure> {
-    /// More than most synapses take. Memory that is not written to costs nothing, but a text that has to grow does.
+    /// A generous estimate per synapse: untouched capacity is free, but reallocation is not.
     const SYNAPSE_BYTES: usize = 900;
     let mut text = String::with_capacity(graph.synapses.len() * SYNAPSE_BYTES);
     let described = graph.write_indented(&mut text).map_err(io::Error::other);
@@ -73,7 +73,7 @@ pub(super) fn write_graph(path: &Path, graph: &TransitionGraph) -> Result<(), Fa
     written.map_err(|error| unwritten("graph", path, &error))
 }
 
-/// Writes the drawing of a graph.
+/// Writes a DOT file.
 pub(super) fn write_drawing(path: &Path, dot: &str) -> Result<(), Failure> {
     replace_file(path, dot.as_bytes()).map_err(|error| unwritten("dot", path, &error))
 }
@@ -87,7 +87,7 @@ fn unwritten(what: &str, path: &Path, error: &io::Error) -> Failure {
     Failure::new(ExitCode::IOERR, format_args!("Could not write {what} file '{}': {why}", path.display()))
 }
 
-/// Where the simulated CIB is to be written, if anywhere.
+/// Returns the output path of the simulated CIB, if any.
 pub(super) fn destination(options: &Options) -> Option<PathBuf> {
     let in_place = match options.source() {
         Source::File(path) => Some(path.clone()),

@@ -5,10 +5,10 @@ use dry_run::reporter::Reporter;
 use output::Entry;
 use scheduler::{Cluster, Movement, ResourceChange, Schedule, Summary};
 
-/// Tells all lines.
+/// Outputs the node and resource actions.
 pub(super) fn tell(reporter: &mut Reporter<'_, '_>, cluster: &Cluster, schedule: &Schedule) {
     let summary = Summary::new(cluster, schedule);
-    // Without a reason the line goes to the log alone.
+    // Node actions without a reason belong only in the log.
     for change in summary.nodes.iter().filter(|change| change.reason.is_some()) {
         reporter.item(change, || {
             let entry = Entry::new("node_action").attr("task", &change.task).attr("node", &change.node);
@@ -29,7 +29,7 @@ fn entry(change: &ResourceChange<'_>) -> Entry {
     entry.attr_opt("blocked", change.blocked.then_some(true))
 }
 
-/// From where to where, as a report has it.
+/// Returns the report attributes for a change of node or role.
 fn attributes(place: &Movement<'_>) -> Vec<(&'static str, String)> {
     let same_role = place.role == place.next_role;
     let role = ("role", place.role.to_string());

@@ -16,7 +16,7 @@ use xml::Element;
 /// Tickets by id.
 pub(super) type Known = BTreeMap<String, Ticket>;
 
-/// What is known where a change is to be made.
+/// The context of a ticket change.
 pub(super) struct Site<'a> {
     pub cib: &'a Element,
     pub known: &'a Known,
@@ -25,7 +25,7 @@ pub(super) struct Site<'a> {
 }
 
 impl Site<'_> {
-    /// Forgets all that is known of a ticket.
+    /// Deletes a ticket's state. A granted or unknown ticket requires `--force`.
     pub fn forget(
         &self,
         session: &mut CibSession,
@@ -94,7 +94,7 @@ impl Site<'_> {
                 });
                 (Operation::Replace, state)
             }
-            // Of nothing, nothing can be deleted, and of several it is not known which is meant.
+            // Deleting attributes requires exactly one state element.
             _ => return Err(failed("Could not modify ticket", NOTHING)),
         };
         match session.attempt(operation, option::NONE, STATUS, data)? {
@@ -103,7 +103,7 @@ impl Site<'_> {
         }
     }
 
-    /// The state with what is to be set; a ticket that is granted anew knows since when.
+    /// Applies the new attributes, and sets `last-granted` if the ticket is newly granted.
     fn set(&self, mut state: Element, ticket: &str, changes: &Changes) -> Element {
         let had_it = self.known.get(ticket).is_some_and(Ticket::is_granted);
         for (name, value) in &changes.set {
@@ -118,7 +118,7 @@ impl Site<'_> {
 
 const STATUS: &str = "status";
 
-/// The ticket, if all is there that a change needs.
+/// Checks that a change is fully specified, and returns the ticket ID.
 fn checked<'t>(changes: &Changes, delete: &[String], ticket: Option<&'t str>) -> Result<&'t str, Failure> {
     let Changes { set, name_without_value, value_without_name } = changes;
     let some = !set.is_empty() || !delete.is_empty();
@@ -162,7 +162,7 @@ fn grant_warning(ticket: &str) -> String {
     )
 }
 
-/// To the letter what Pacemaker says, which front-ends look for.
+/// Returns Pacemaker's exact warning, because front ends match on it.
 fn revoke_warning(ticket: &str) -> String {
     format!(
         "Revoking '{ticket}' can trigger the specified 'loss-policy'(s) relating to '{ticket}'.\n\n\

@@ -18,9 +18,9 @@ use std::ffi::OsString;
 use std::time::SystemTime;
 use xml::Element;
 
-/// What there is none of.
+/// Not found (`ENXIO`).
 const NOTHING: StandardRc = StandardRc::new(6);
-/// What may not be done.
+/// Permission denied (`EACCES`).
 const NOT_ALLOWED: StandardRc = StandardRc::new(13);
 
 /// Runs the program; the first argument is its name.
@@ -118,7 +118,7 @@ fn attribute(options: &Options, known: &change::Known, out: &mut Output<'_>) -> 
     let value = known.get(ticket).and_then(|ticket| ticket.attribute(name)).or(options.default.as_deref());
     match value {
         Some(value) => out.emit(&Attribute { ticket, name, value }).map(|()| ExitCode::OK),
-        // The exit code says it.
+        // Only the exit code reports this.
         None => Ok(ExitCode::NOSUCH),
     }
 }

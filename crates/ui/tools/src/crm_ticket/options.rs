@@ -5,30 +5,28 @@ use crate::command_line::{CommonOptions, Group, Order, Tool};
 use clap::Parser;
 use std::path::PathBuf;
 
-/// What is to be done.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Command {
     /// Show the tickets.
     List(Detail),
-    /// Show what the CIB holds of them.
+    /// Show the tickets' state XML.
     State,
-    /// Show the constraints with them.
+    /// Show ticket constraints.
     Constraints,
     /// Show an attribute.
     GetAttribute,
-    /// Forget a ticket.
+    /// Delete a ticket's state.
     Cleanup,
-    /// Nothing of these: change attributes, if any are given.
+    /// Change the given attributes; the default command.
     #[default]
     Change,
 }
 
-/// How much is shown of tickets.
+/// The level of detail in a ticket list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Detail {
-    /// Their ids.
     Ids,
-    /// Who has them.
+    /// The grant status.
     Info,
     /// All attributes.
     All,
@@ -37,11 +35,9 @@ pub(super) enum Detail {
 /// Attributes that are to change.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Changes {
-    /// What is to be set, in the order in which it was said.
+    /// Attributes to set, in command-line order.
     pub set: Vec<(String, String)>,
-    /// A name that no value came to.
     pub name_without_value: Option<String>,
-    /// A value that no name came to.
     pub value_without_name: Option<String>,
 }
 
@@ -161,7 +157,7 @@ Delete the state of 'ticketA' at this site:
 	crm_ticket --ticket ticketA --cleanup
 ";
 
-/// The commands by the names of their options.
+/// Commands by argument ID.
 const COMMANDS: [(&str, Command); 7] = [
     ("info", Command::List(Detail::Info)),
     ("details", Command::List(Detail::All)),
@@ -202,7 +198,7 @@ impl Tool for Options {
     }
 }
 
-/// A word of the command line that has to do with setting attributes.
+/// An argument that contributes to an attribute change.
 enum Word<'a> {
     Switch(&'a str, &'a str),
     Name(&'a str),
@@ -210,7 +206,7 @@ enum Word<'a> {
 }
 
 impl Options {
-    /// Names and values come in any order: each is kept until its counterpart comes.
+    /// Pairs attribute names with values; either may come first.
     fn changes_in(&self, order: &Order<'_>) -> Changes {
         let switches = SWITCHES
             .into_iter()

@@ -8,7 +8,7 @@ use output::{Entry, Message};
 use std::collections::BTreeSet;
 use xml::{Element, write_indented};
 
-/// Tickets with what is wanted of them.
+/// A ticket list and its level of detail.
 pub(super) struct List<'t> {
     pub tickets: Vec<(&'t str, &'t Ticket)>,
     pub detail: Detail,
@@ -25,7 +25,7 @@ impl Message for List<'_> {
     }
 
     fn entries(&self) -> Vec<Entry> {
-        // Of nothing, nothing is said.
+        // Omit the element if the list is empty.
         match self.tickets.as_slice() {
             [] => Vec::new(),
             tickets => vec![
@@ -72,9 +72,9 @@ fn described(id: &str, ticket: &Ticket) -> Entry {
     more.fold(entry, |entry, (name, value)| entry.attr(name, value))
 }
 
-/// What the CIB holds of tickets.
+/// The `ticket_state` elements to output.
 pub(super) struct States<'c> {
-    /// What is shown to people.
+    /// The XML for text output.
     pub shown: Element,
     pub states: Vec<&'c Element>,
 }
@@ -112,7 +112,7 @@ impl Message for Constraints<'_> {
         for constraint in &self.0 {
             let inner = Entry::new("constraints").item(*constraint);
             tickets = tickets.item(Entry::new("ticket").attr("id", attr(constraint, "ticket")).child(inner));
-            // What a constraint refers to must be there, once, for the report to be valid.
+            // The schema requires each referenced resource to appear exactly once.
             let resource = attr(constraint, "rsc");
             if named.insert(resource.clone()) {
                 resources = resources.item(Entry::new("resource").attr("id", resource));

@@ -5,15 +5,14 @@ use model::parse_bool;
 use std::collections::BTreeMap;
 use xml::Element;
 
-/// One ticket.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Ticket {
-    /// Its state's attributes but for the id, in the order in which they are there.
+    /// The state's attributes except `id`, in document order.
     pub state: Vec<(String, String)>,
 }
 
 impl Ticket {
-    /// An attribute of its state.
+    /// Returns a state attribute.
     pub fn attribute(&self, name: &str) -> Option<&str> {
         self.state.iter().find(|(there, _)| there == name).map(|(_, value)| value.as_str())
     }
@@ -22,23 +21,23 @@ impl Ticket {
         self.attribute(name).and_then(parse_bool).unwrap_or(false)
     }
 
-    /// This site has it.
+    /// Returns whether the ticket is granted to this site.
     pub fn is_granted(&self) -> bool {
         self.is("granted")
     }
 
-    /// This site has it, but what depends on it shall not run.
+    /// Returns whether the ticket is in standby, which keeps dependent resources from running.
     pub fn is_standby(&self) -> bool {
         self.is("standby")
     }
 
-    /// When this site got it last, in seconds since the epoch; 0 if it cannot be known.
+    /// Returns the time of the last grant in seconds since the epoch: `None` if unset, 0 if invalid.
     pub fn last_granted(&self) -> Option<i64> {
         self.attribute("last-granted").map(seconds)
     }
 }
 
-/// A moment as tickets have it. Nonsense is the epoch itself.
+/// Parses a timestamp; returns 0 if it is invalid.
 pub(super) fn seconds(text: &str) -> i64 {
     text.trim().parse().unwrap_or(0)
 }
@@ -65,7 +64,7 @@ pub(super) fn tickets(cib: &Element) -> BTreeMap<String, Ticket> {
     tickets
 }
 
-/// The states that the CIB holds: of one ticket (there should be but one), or of all.
+/// Returns the `ticket_state` elements of one ticket (normally just one), or of all.
 pub(super) fn states<'c>(cib: &'c Element, ticket: Option<&str>) -> Vec<&'c Element> {
     let holder = cib.descend(&["status", "tickets"]);
     let states = holder.into_iter().flat_map(|holder| holder.elements_named("ticket_state"));

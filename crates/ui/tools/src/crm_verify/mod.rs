@@ -28,7 +28,7 @@ use xml::{Element, ParseError};
 pub fn main(args: Vec<OsString>) -> ExitCode {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let now = WallTime::from_secs(i64::try_from(now.as_secs()).unwrap_or(0));
-    // Not locked: what `CIB_file=-` names is read elsewhere.
+    // Do not lock stdin: `CIB_file=-` reads it elsewhere.
     command_line::main(&args, |options, out| work(options, now, &mut io::stdin(), out))
 }
 
@@ -47,7 +47,7 @@ fn work(
     if let Some(path) = &options.save_xml {
         save(path, &given.cib)?;
     }
-    // Programs want to know everything; people, if they say so.
+    // Structured output always includes all issues; text output requires `--verbose`.
     let verbosity = options.common.verbose.saturating_sub(u8::from(options.quiet));
     let tells_all = verbosity > 0 || !out.is_text();
     let mut findings = Findings::default();
@@ -82,21 +82,21 @@ fn work(
     Ok(ExitCode::CONFIG)
 }
 
-/// The CIB that is asked about.
+/// The CIB to verify.
 struct Given {
     cib: Element,
-    /// What it was read from, if it is not the cluster's.
+    /// The source text; `None` for the live CIB.
     text: Option<Text>,
 }
 
 struct Text {
-    /// The file it is in.
+    /// The source file, if any.
     file: Option<PathBuf>,
     text: String,
 }
 
 impl Given {
-    /// From what a file holds, or somebody typed.
+    /// Parses a CIB and keeps its source text.
     fn read(file: Option<&Path>, bytes: &[u8]) -> Result<Given, ParseError> {
         let text = xml::text_of(bytes)?;
         let cib = xml::parse(text)?;
@@ -120,7 +120,7 @@ fn source(options: &Options, stdin: &mut dyn Read) -> Result<Given, Failure> {
         |text: &str| Given::read(None, text.as_bytes()).map_err(|error| unread(error.to_string()));
     let is_text = |text: &str| text.trim_start().starts_with('<');
     if let Some(file) = &options.xml_file {
-        // What begins like XML is no file's name; scripts have passed it here.
+        // Some scripts pass XML text instead of a file name.
         return match file.to_str().filter(|text| is_text(text)) {
             Some(text) => from_text(text),
             None => from_file(file),
@@ -165,7 +165,6 @@ fn save(path: &Path, cib: &Element) -> Result<(), Failure> {
     })
 }
 
-/// What was found.
 #[derive(Default)]
 struct Findings {
     issues: Vec<ConfigIssue>,
@@ -179,8 +178,8 @@ impl Findings {
         for issue in
             issues.into_iter().filter(|issue| reports_deprecations || issue.about != About::Deprecation)
         {
-            // That the cluster is not well is no fault of the configuration, and an old name is as good as the new one:
-            // Debian 12's crmsh asks here before each change, and refuses it if the answer is no.
+            // Cluster state problems and deprecated names must not fail the check: Debian 12's crmsh runs it before
+            // each change, and refuses the change if it fails.
             if issue.about == About::Configuration {
                 self.worst = self.worst.max(Some(issue.severity));
             }
@@ -189,7 +188,7 @@ impl Findings {
     }
 }
 
-/// Says at once what makes it no valid CIB; the rest is only found.
+/// Prints validation errors immediately, and collects other issues in `findings`.
 fn check(given: Given, now: WallTime, out: &mut Output<'_>, findings: &mut Findings) {
     let Given { mut cib, text } = given;
     if cib.name() != "cib" {
@@ -239,7 +238,7 @@ fn check(given: Given, now: WallTime, out: &mut Output<'_>, findings: &mut Findi
             return;
         }
     };
-    // What a newer cluster has written may mean what is not known here.
+    // A newer feature set may have semantics that this version does not support.
     let own = CompatLevel::NEWEST.feature_set();
     let theirs =
         cib.attr("crm_feature_set").filter(|text| text.parse::<FeatureSet>().is_ok_and(|set| set > own));
@@ -253,13 +252,13 @@ fn check(given: Given, now: WallTime, out: &mut Output<'_>, findings: &mut Findi
     let (cluster, issues) = scheduler::unpack(&cib, recorded.map_or(now, WallTime::from_secs));
 
     findings.note(issues);
-    // Without any state there is nothing to plan from.
+    // Scheduling needs a status section.
     if has_status {
         let schedule = scheduler::schedule(&cluster, &scheduler::Options::default());
         findings.note(schedule.issues);
         for line in schedule.scores.iter().filter(|line| matches!(line, ScoreLine::DeviceDiffers { .. })) {
             if out.is_text() {
-                // If nobody can be told, the exit code has to do.
+                // If this write fails, the exit code still reports the error.
                 let _ = out.print(&format!("{line}\n"));
             }
         }
