@@ -7,7 +7,7 @@ use diagnostics::log::{Log, Source};
 use model::CompatLevel;
 use xml::Element;
 
-/// Returns the CIB upgraded to the newest schema series. Passes upgrade notes to `tell` line by line, as well as the
+/// Returns the CIB upgraded to the newest schema series. Passes upgrade notes to `report` line by line, as well as the
 /// validation errors of a CIB that cannot be upgraded.
 pub fn acceptable(cib: &Element, mut report: impl FnMut(String)) -> Result<Element, Unacceptable> {
     match upgrade::acceptable(cib, CompatLevel::NEWEST) {

@@ -19,7 +19,7 @@ pub fn suggestion(name: &str, known: &[&str]) -> Option<String> {
     (!near.is_empty()).then(|| format!("did you mean {}?", near.join(" or ")))
 }
 
-/// The nearest names, the nearest first.
+/// Returns the most similar names, best first.
 fn near<'a>(name: &str, known: &[&'a str]) -> Vec<&'a str> {
     let name = name.to_lowercase();
     let most = 1 + name.chars().count() / 4;

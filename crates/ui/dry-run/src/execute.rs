@@ -37,7 +37,7 @@ pub fn execute(
     let histories = Histories::default();
     let mut execution = Execution { reporter, known, histories, cib, failures, recording };
     let mut walk = Walk::new(graph, Limits::default());
-    // Time stands still: everything is confirmed at once.
+    // Actions complete immediately, so the clock never advances.
     let now = Instant::default();
     let mut ending = Ending::Complete;
     while let Some(output) = walk.poll(now) {
@@ -231,8 +231,8 @@ impl Execution<'_, '_, '_> {
     }
 }
 
-/// Counts a failure, or makes it fatal, and notes when it was. A success, and a probe that found nothing running, are
-/// no failures.
+/// Increments the fail count, or sets it to infinity, and records the failure time. Ignores successes and probes that
+/// found the resource stopped.
 pub fn fail_count(
     reporter: &mut Reporter<'_, '_>,
     state: &mut Element,

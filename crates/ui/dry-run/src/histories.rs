@@ -7,7 +7,7 @@ use xml::Element;
 /// Cached indexes of each node's `lrm_resources`.
 #[derive(Debug, Default)]
 pub struct Histories {
-    /// By the nodes' names.
+    /// Keyed by node name.
     of: HashMap<String, (Element, Index)>,
 }
 

@@ -15,7 +15,7 @@ pub enum Reporter<'o, 'w> {
     /// XML or JSON: nested elements, never quiet, without informational lines.
     Structured {
         output: &'o mut Output<'w>,
-        /// The lists that have begun and not ended, the innermost last.
+        /// The open lists, innermost last.
         open: Vec<Entry>,
     },
 }
@@ -36,7 +36,7 @@ impl<'o, 'w> Reporter<'o, 'w> {
         }
     }
 
-    /// Begins a list: its title, and the element it is in a report.
+    /// Begins a list, with a title for text and an element for structured output.
     pub fn begin(&mut self, title: impl Display, entry: Entry) {
         match self {
             Reporter::Text(lists) => lists.begin(title),
@@ -44,7 +44,7 @@ impl<'o, 'w> Reporter<'o, 'w> {
         }
     }
 
-    /// Ends the list begun last.
+    /// Ends the innermost list.
     pub fn end(&mut self) {
         match self {
             Reporter::Text(lists) => lists.end(),
@@ -105,7 +105,7 @@ impl<'o, 'w> Reporter<'o, 'w> {
         }
     }
 
-    /// A blank line, after something was printed.
+    /// Prints a blank line if `printed` is true.
     pub fn spacer_if(&mut self, printed: bool) {
         if let (Reporter::Text(lists), true) = (self, printed) {
             lists.spacer();
@@ -122,7 +122,7 @@ impl<'o, 'w> Reporter<'o, 'w> {
         }
     }
 
-    /// The cluster's status, in the list begun last.
+    /// Adds the cluster status to the innermost list.
     pub fn status(&mut self, cluster: &Cluster, sections: Sections, show: Show) {
         match self {
             Reporter::Text(lists) => drop(status::print_status(lists, cluster, sections, show)),

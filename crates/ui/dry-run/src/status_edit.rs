@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use xml::{Element, Name};
 
-/// The origin written into what a simulation changes.
+/// The origin recorded in simulated changes.
 pub const ORIGIN: &str = "crm_simulate";
 
 /// The placeholder controller UUID in simulated transition keys.
@@ -68,7 +68,7 @@ pub fn node_state<'a>(
     at.and_then(|at| status.element_at_mut(at)).ok_or_else(|| UnknownNode(name.to_owned()))
 }
 
-/// The id of the node (cluster, remote or guest) of a name.
+/// Returns the ID of a cluster, remote or guest node.
 fn node_id(cib: &Element, name: &str) -> Option<String> {
     let nodes = cib.descend(&["configuration", "nodes"])?;
     let named = nodes
@@ -211,8 +211,7 @@ pub enum HistoryError {
     NoProvider { resource: String },
 }
 
-/// Records a result in the history of a resource on a node: the one under `name` or `history_name` if that is there
-/// once, else a new one under the latter.
+/// Records a result in the node's unique history for `name` or `history_name`, or else in a new one for the latter.
 pub fn record_result(
     state: &mut Element,
     (name, history_name): (&str, &str),
@@ -247,7 +246,7 @@ pub fn record_result(
     Ok(())
 }
 
-/// The list of histories of a node; made if there is none.
+/// Returns a node's `lrm_resources`, creating it if needed.
 fn histories_of(state: &mut Element) -> &mut Element {
     let node_id = state.id().map(str::to_owned);
     let lrm = state.child_or_insert("lrm");
@@ -336,7 +335,7 @@ impl OperationResult<'_> {
     }
 }
 
-/// Adds a result to a resource's history, with a call id higher than all before.
+/// Adds a result to a resource's history, with the next call ID.
 fn record(history: &mut Element, result: &OperationResult<'_>) {
     let call_ids = history.elements().filter_map(|op| op.attr("call-id")?.parse::<i32>().ok());
     let call_id = call_ids.max().unwrap_or(0).max(0).saturating_add(1);
@@ -568,7 +567,7 @@ mod tests {
                 .into();
         // The well-known digest of an empty parameter list.
         assert_eq!(parameter_digest(&result("start", 0, 0, &attributes)), "f2317cad3d54cec5d7d7aa7d0bf35cf8");
-        // ... and for a monitor of theirs with a timeout of 20 s.
+        // The same for a monitor with a timeout of 20 s.
         assert_eq!(
             parameter_digest(&result("monitor", 10_000, 0, &attributes)),
             "4811cef7f7f94e3a35a70be7916cb2fd"

@@ -8,7 +8,6 @@ use xml::{Element, Node};
 pub enum Value {
     /// Text, including IDs and versions that look like numbers.
     Text(String),
-    /// A count, a code, an amount.
     Number(i64),
     Flag(bool),
 }

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A report as JSON, by four rules from what is also its XML:
+//! Writes a report as JSON, using the same tree as for XML:
 //!
-//! 1. An element is an object; its attributes are the members, in order. A value is a number or a truth where the tool
-//!    knows it to be one, and text otherwise (an id stays text even if it looks like a number).
-//! 2. An element inside that can be there once is a member of its name; of those that can be there more often, the
-//!    member of their name is an array, also if there is but one.
-//! 3. An element that holds nothing but text is that text. Text beside anything else is the member `text`.
-//! 4. Should a member of a name be there already, later ones of it get `_` appended until they are alone.
+//! 1. An element is an object with its attributes as members, in order. Numbers and booleans keep their type;
+//!    other values, including IDs that look like numbers, are strings.
+//! 2. A unique child is a member with the child's name. Repeatable children form an array, even if there is only one.
+//! 3. An element with only text is a string. Otherwise its text is the member `text`.
+//! 4. A duplicate member name gets `_` appended until it is unique.
 
 use super::entry::{Content, Entry, Value};
 

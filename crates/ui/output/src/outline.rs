@@ -27,7 +27,7 @@ impl Span {
 pub enum OutlineItem {
     /// A list begins, with its title if it has one.
     Begin(Option<String>),
-    /// The list begun last ends.
+    /// Ends the innermost list.
     End,
     /// A line with a CSS class.
     Line { class: Option<&'static str>, text: String },
@@ -111,7 +111,7 @@ impl Outline {
         Section { title: title.into(), spacer, open: false }
     }
 
-    /// Prints it as text.
+    /// Prints the outline as text.
     pub fn print(&self, lists: &mut Lists<'_>) {
         let words = |spans: &[Span]| spans.iter().map(|span| span.text.as_str()).collect::<String>();
         for piece in &self.pieces {

@@ -12,7 +12,7 @@ fn is_internal(name: &str) -> bool {
     PREFIXES.iter().any(|prefix| name.starts_with(prefix))
 }
 
-/// An attribute with the value that it should have, if that is known.
+/// An attribute and its expected value, if known.
 struct Attribute<'a> {
     name: &'a str,
     value: &'a str,

@@ -96,7 +96,7 @@ fn title(view: View<'_>, id: ResourceId) -> String {
     format!("Clone Set: {} [{}]{words}{description}", clone.id, child.unwrap_or_default())
 }
 
-/// The role that is configured for it, or for any of its instances.
+/// Returns the role configured for a clone or any of its instances.
 fn configured_role_word(cluster: &Cluster, id: ResourceId) -> Option<&str> {
     let clone = cluster.resource(id);
     let of_instance = || cluster.resource(*clone.children.first()?).meta.get(meta::TARGET_ROLE.name());

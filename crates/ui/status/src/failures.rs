@@ -21,7 +21,7 @@ fn status(operation: &Element) -> ExecStatus {
     ExecStatus::from_value(number(operation, "op-status").unwrap_or(0))
 }
 
-/// The operation's key, which very old histories have in the id alone.
+/// Returns the operation key, falling back to the ID for very old histories.
 fn key(operation: &Element) -> Option<&str> {
     operation.attr("operation_key").or(operation.id())
 }
@@ -37,7 +37,7 @@ fn is_masked_probe(operation: &Element) -> bool {
 
 /// Returns the result of a resource's masked probe, optionally on one node.
 pub(super) fn failed_probe(cluster: &Cluster, id: ResourceId, node: Option<NodeId>) -> Option<OcfCode> {
-    // Probes of a clone's instances are recorded under the name of what is cloned.
+    // Probes of clone instances are recorded under the base name.
     let top = cluster.resource(cluster.top_of(id));
     let child = top.children.first().filter(|_| top.variant == Variant::Clone);
     let wanted = match child.and_then(|&child| cluster.resource(child).xml.id()) {
@@ -54,7 +54,7 @@ pub(super) fn failed_probe(cluster: &Cluster, id: ResourceId, node: Option<NodeI
     cluster.failed.iter().find(matches).map(|failed| code(&failed.operation))
 }
 
-/// Failed operations worth showing.
+/// Returns the failed operations to display.
 fn shown(view: View<'_>) -> impl Iterator<Item = &FailedOperation> {
     view.cluster.failed.iter().filter(move |failed| {
         let parsed = key(&failed.operation).and_then(|key| key.parse::<OpKey>().ok());

@@ -166,7 +166,7 @@ fn render_failure(out: &mut Outline, spacer: bool, code: ExitCode) -> bool {
     section.close(out)
 }
 
-/// Fencing that failed.
+/// Renders failed fencing.
 pub(super) fn render_failed(
     out: &mut Outline,
     view: View<'_>,

@@ -125,7 +125,7 @@ impl View<'_> {
     }
 }
 
-/// The outermost resource it is in, bundles included.
+/// Returns the outermost parent, including bundles.
 fn outermost(cluster: &Cluster, id: ResourceId) -> ResourceId {
     let mut id = id;
     while let Some(parent) = cluster.resource(id).parent {

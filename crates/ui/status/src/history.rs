@@ -13,7 +13,7 @@ use xml::Element;
 
 /// A resource's history on one node.
 struct Record<'a> {
-    /// The name it is shown under.
+    /// The display name.
     name: &'a str,
     threshold: i32,
     count: i32,
@@ -69,7 +69,7 @@ fn is_wanted(view: View<'_>, id: ResourceId) -> bool {
     view.wants(id, true)
 }
 
-/// Fail counts, or all operations if they are asked for.
+/// Renders fail counts, or all operations if requested.
 pub(super) fn render(out: &mut Outline, view: View<'_>, spacer: bool) -> bool {
     let title = if view.sections.operations { "Operations" } else { "Migration Summary" };
     let mut section = out.section(title, spacer);
@@ -159,7 +159,7 @@ fn task(operation: &Element) -> &str {
     if is_probe(operation) { "probe" } else { operation.attr("operation").unwrap_or_default() }
 }
 
-/// The operations worth showing, in the order they were run in: no notifications, and no probes that found nothing.
+/// Returns the operations in execution order, except notifications and probes that found the resource stopped.
 fn operations(history: &Element) -> Vec<Element> {
     let mut all = scheduler::operations_of(history, false);
     all.retain(|op| {

@@ -8,7 +8,7 @@ use output::Entry;
 use output::outline::{Outline, Span, span};
 use scheduler::{Cluster, Node, NodeId, NodeKind, ResourceId};
 
-/// A node's name; if details are wanted, with the node a guest is on, and with its id.
+/// Returns a node's name. Detailed output adds its ID and, for a guest, its host.
 pub(super) fn display_name(view: View<'_>, id: NodeId) -> String {
     let cluster = view.cluster;
     let node = cluster.node(id);

@@ -47,7 +47,7 @@ fn is_implicit(resource: &Resource) -> bool {
     resource.meta.get("internal_rsc").and_then(|value| parse_bool(value)) == Some(true)
 }
 
-/// An agent as it is written: `ocf:heartbeat:Dummy`. Only OCF agents have a provider, whatever is configured.
+/// Formats an agent as `ocf:heartbeat:Dummy`. Omits the provider unless the class is OCF.
 pub(super) fn agent_name(resource: &Resource) -> String {
     let Some(agent) = &resource.agent else { return "unknown:unknown".to_owned() };
     match &agent.provider {
@@ -212,7 +212,7 @@ pub(super) fn entry(view: View<'_>, id: ResourceId) -> Option<Entry> {
     })))
 }
 
-/// An agent as it is configured, with its provider whatever its class.
+/// Formats an agent with its configured provider, regardless of class.
 fn configured_agent(resource: &Resource) -> String {
     let word = |name| resource.xml.attr(name);
     let (class, kind) = (word("class").unwrap_or("unknown"), word("type").unwrap_or("unknown"));

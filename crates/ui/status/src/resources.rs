@@ -34,7 +34,7 @@ pub(super) fn unmanaged_word(resource: &Resource) -> Option<&'static str> {
     }
 }
 
-/// Whether its configuration wants a resource stopped (or not promoted).
+/// Returns whether a resource is configured to stay stopped or unpromoted.
 pub fn is_disabled(cluster: &Cluster, id: ResourceId) -> bool {
     let role =
         cluster.resource(id).meta.get(meta::TARGET_ROLE.name()).and_then(|role| role.parse::<Role>().ok());
@@ -64,7 +64,7 @@ pub(super) fn is_active(cluster: &Cluster, id: ResourceId, all: bool) -> bool {
     let mut members = resource.children.iter().map(|&child| is_active(cluster, child, all));
     match (resource.variant, all) {
         (Variant::Primitive | Variant::Bundle, _) => cluster.is_active(id, all),
-        // Of a clone without instances, all are active; of a group without members, none.
+        // An empty clone counts as fully active; an empty group does not.
         (Variant::Clone, true) => members.all(|active| active),
         (Variant::Group, true) => !resource.children.is_empty() && members.all(|active| active),
         (Variant::Clone | Variant::Group, false) => members.any(|active| active),

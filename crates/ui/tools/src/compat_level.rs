@@ -83,7 +83,7 @@ fn work(options: &Options, host: &Host, out: &mut Output<'_>) -> Result<ExitCode
     let cib = match live::query_cib() {
         Ok(cib) => cib,
         Err(error) => {
-            // A node that refuses to start or to join sends its administrator here.
+            // Errors about a refused start or join refer the administrator to this command.
             if options.raise.is_none() {
                 out.emit(&Report::of_stopped_node(host))?;
             }

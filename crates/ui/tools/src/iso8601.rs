@@ -64,7 +64,7 @@ impl Tool for Options {
     }
 
     fn see(&mut self, order: &Order<'_>) {
-        // A date can be given once, and `--now` is one.
+        // The last of `--now` and `--date` wins.
         if order.last(&["now", "date"]) == Some("now") {
             self.date = Some("now".to_owned());
         }
@@ -72,7 +72,7 @@ impl Tool for Options {
 }
 
 impl Options {
-    /// How dates are to be shown. The seconds win over all, weeks over days of the year.
+    /// Selects the date format. The precedence is seconds, epoch, week, ordinal.
     fn form(&self) -> Form {
         match self {
             Options { seconds: true, .. } => Form::Seconds,
@@ -158,7 +158,7 @@ fn work(options: &Options, now: &DateTime, out: &mut Output<'_>) -> Result<ExitC
     Ok(if options.expected.as_ref().is_none_or(is_expected) { ExitCode::OK } else { ExitCode::ERROR })
 }
 
-/// The function of Pacemaker's sources that logs it.
+/// Returns the Pacemaker function that the error's log line is attributed to.
 pub(crate) const fn said_by(error: &TimeError) -> Source {
     let function = match error {
         TimeError::Date { .. } => "parse_date",

@@ -9,7 +9,7 @@ use model::ExitCode;
 use output::Output;
 use std::ffi::OsString;
 
-/// The groups of their options.
+/// The option groups in help.
 pub(crate) const GROUPS: &[Group] = &[
     Group { option: "help-commands", heading: "Commands", about: "Show commands" },
     Group { option: "help-additional", heading: "Additional Options", about: "Show additional options" },
@@ -48,7 +48,7 @@ pub(crate) struct NodeAttributeOptions {
 }
 
 impl NodeAttributeOptions {
-    /// Told the order of the options: the last command counts.
+    /// Selects the command that was given last.
     pub fn see(&mut self, order: &Order<'_>) {
         self.command = match order.last(&["query", "update", "delete"]) {
             Some("update") => Command::Update(self.update.clone().unwrap_or_default()),
@@ -57,7 +57,7 @@ impl NodeAttributeOptions {
         };
     }
 
-    /// The same as `crm_attribute` is asked for an attribute that lives until then.
+    /// Builds the equivalent `crm_attribute` request.
     pub fn request(&self, name: &str, lifetime: &str) -> Request {
         Request {
             command: self.command.clone(),
@@ -70,14 +70,14 @@ impl NodeAttributeOptions {
     }
 }
 
-/// The program of such a tool. Wrong usage has always been exit code 1 here.
+/// Runs a tool. Usage errors exit with 1, for compatibility.
 pub(crate) fn main<T: Tool>(
     args: &[OsString],
     work: impl FnOnce(&T, &Surroundings<'_>, &mut Output<'_>) -> Result<ExitCode, Failure>,
 ) -> ExitCode {
     let code = command_line::main(args, |options: &T, out| {
-        // Pacemaker's are scripts that call `crm_attribute`: by that name the daemons know that nothing else is changed, and need
-        // not look at everything anew.
+        // Pacemaker's versions are scripts around `crm_attribute`. The daemons recognize that client name as changing
+        // only attributes, and skip a full refresh.
         with_surroundings("crm_attribute", |around| work(options, around, out))
     });
     if code == ExitCode::USAGE { ExitCode::ERROR } else { code }

@@ -8,18 +8,16 @@ use output::{Entry, Message};
 use std::fmt::Write;
 use xml::Element;
 
-/// A list of options.
 pub(crate) struct OptionList {
     name: &'static str,
     short: &'static str,
     long: &'static str,
     options: &'static [OptionInfo],
-    /// Also those that only few should use, and those of old.
+    /// Include advanced and deprecated options.
     all: bool,
 }
 
 impl OptionList {
-    /// Of the cluster.
     pub const fn cluster(all: bool) -> OptionList {
         OptionList {
             name: "cluster-options",
@@ -32,7 +30,7 @@ impl OptionList {
         }
     }
 
-    /// Of fence devices, whatever their agents.
+    /// Lists the parameters common to all fence devices.
     pub const fn fencing(all: bool) -> OptionList {
         OptionList {
             name: "fence-attributes",
@@ -44,7 +42,7 @@ impl OptionList {
         }
     }
 
-    /// Of primitives.
+    /// Lists the meta-attributes of primitives.
     pub const fn primitive(all: bool) -> OptionList {
         OptionList {
             name: "primitive-meta",
@@ -85,7 +83,7 @@ impl Message for OptionList {
     }
 }
 
-/// The list as a report has it. Our own meta-data are a few levels deep, which bounds the recursion.
+/// Converts meta-data to a report entry. Recursion is bounded: the built-in meta-data is shallow.
 fn entry(element: &Element) -> Entry {
     let mut entry = Entry::new(element.name());
     for attribute in element.attributes() {

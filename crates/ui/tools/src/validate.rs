@@ -92,7 +92,7 @@ fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result
     })
 }
 
-/// What came of a file, the worst last.
+/// Validation outcomes, from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Verdict {
     Valid,
@@ -101,14 +101,14 @@ enum Verdict {
     Unreadable,
 }
 
-/// A file with what there is to say of it.
+/// The validation result of one file.
 struct Checked {
     file: String,
     verdict: Verdict,
-    /// What it was held against.
+    /// The schema used.
     schema: String,
     issues: Vec<Issue>,
-    /// Why it could not be held against anything.
+    /// The error that prevented validation.
     trouble: Option<Trouble>,
 }
 
@@ -128,7 +128,7 @@ fn check(path: &Path, wanted: Option<SchemaVersion>, stdin: &mut dyn Read) -> Ch
     let parsed = read_bytes_or_stdin(path, stdin).and_then(|bytes| {
         let text =
             xml::text_of(&bytes).map_err(|source| DocumentError::Parse { path: path.to_owned(), source })?;
-        // Text between elements is wrong in a CIB, so it has to be seen.
+        // Keep text between elements so that validation can reject it.
         let tree = xml::parse_with(text, TextPolicy::Keep, Limits::default());
         let tree = tree.map_err(|source| DocumentError::Parse { path: path.to_owned(), source })?;
         let mut issues = match wanted {
@@ -165,7 +165,7 @@ fn check(path: &Path, wanted: Option<SchemaVersion>, stdin: &mut dyn Read) -> Ch
 }
 
 impl Checked {
-    /// More issues may be there than were named.
+    /// Returns whether the issue list may be truncated.
     fn is_cut(&self) -> bool {
         self.issues.len() >= schema::MAX_ISSUES
     }

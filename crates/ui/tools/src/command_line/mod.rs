@@ -172,7 +172,7 @@ pub fn documentation<T: Tool>() -> clap::Command {
 
 const REST: &str = "rest";
 
-/// The value of an option is the next word, whatever that begins with.
+/// Makes an option take the next argument as its value, even if that starts with a hyphen.
 fn takes_next_word(arg: Arg) -> Arg {
     let optional = arg.get_num_args().is_some_and(|count| count.min_values() == 0);
     if arg.is_positional() || optional || !arg.get_action().takes_values() {

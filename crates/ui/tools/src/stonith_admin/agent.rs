@@ -12,15 +12,15 @@ use model::{ExitCode, LegacyRc};
 use output::Block;
 use output::{Entry, Message, Output};
 
-/// The node that agents are told of when what they are asked concerns none.
+/// The placeholder node for actions without a target.
 const ANY_NODE: &str = "node1";
 
-/// An agent of a name that is none, or that is not there.
+/// Returns the error for an invalid agent name or a missing agent.
 fn no_such_agent(what: &str) -> Failure {
     Failure::new(LegacyRc::ENODEV.exit_code(), format_args!("{what}: {}", LegacyRc::ENODEV.text()))
 }
 
-/// Runs it to its end.
+/// Runs an agent to completion.
 fn ended(invocation: &Invocation) -> Result<Outcome, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(|error| {
         Failure::new(ExitCode::OSERR, format_args!("cannot run {}: {error}", invocation.program.display()))
@@ -55,13 +55,12 @@ fn described(agent: &str, timeout_s: u32) -> Result<Description, Failure> {
     })
 }
 
-/// Shows what an agent is.
 pub(super) fn show_metadata(agent: &str, timeout_s: u32, out: &mut Output<'_>) -> Result<(), Failure> {
     let metadata = fence::adjusted_metadata(&described(agent, timeout_s)?);
     out.xml("metadata", &xml::write_document(&metadata))
 }
 
-/// Has an agent look at its parameters.
+/// Runs an agent's parameter validation.
 pub(super) fn validate(
     agent: &str,
     device: Option<String>,
@@ -71,7 +70,7 @@ pub(super) fn validate(
 ) -> Result<(), Failure> {
     let mut validation =
         Validation { agent: agent.to_owned(), device, code: ExitCode::OK, stdout: None, stderr: None };
-    // What the agent is cannot be asked of one that is not there, or that does not know.
+    // The agent may be missing or return no meta-data.
     let host_argument = match described(agent, timeout_s) {
         Ok(description) => description.host_argument().map(str::to_owned),
         Err(failure) if failure.code == LegacyRc::ENODEV.exit_code() => {
@@ -81,7 +80,7 @@ pub(super) fn validate(
         }
         Err(_) => None,
     };
-    // One that cannot be read stays what the CIB has: the agent will say what it thinks of it.
+    // An unreadable secret keeps its CIB placeholder, for the agent to validate.
     let device = validation.device.as_deref();
     let parameters =
         &device.map_or(parameters.clone(), |device| Secrets::of_this_node().reveal(device, parameters).0);
@@ -105,7 +104,7 @@ pub(super) fn validate(
     validation.told(out)
 }
 
-/// What came of it.
+/// The result of `--validate`.
 struct Validation {
     agent: String,
     device: Option<String>,

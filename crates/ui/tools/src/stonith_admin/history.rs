@@ -7,17 +7,17 @@ use output::Block;
 use output::{Entry, Message};
 use status::fencing::{EventStyle, describe, event_entry, later_success};
 
-/// One line, with all details. `full`: one of all there are, not the last of its kind.
+/// Formats an event with all details. `full` means that the whole history is shown, not just the latest event.
 fn line(entry: &HistoryEntry, full: bool, later: Option<&str>) -> String {
     let reason = entry.reason.as_ref().map(|reason| format!(", reason='{reason}'")).unwrap_or_default();
     describe(entry, EventStyle { full, details: true }, later) + &reason
 }
 
-/// What is remembered: all of it, or only the last success.
+/// The fencing history to output.
 pub(super) struct Shown {
-    /// In order.
+    /// Sorted for display.
     pub history: Vec<HistoryEntry>,
-    /// All of it.
+    /// Show every event instead of only the last success.
     pub all: bool,
 }
 

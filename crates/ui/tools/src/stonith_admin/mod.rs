@@ -47,7 +47,7 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     if let Action::Fence { target, action } = &action {
         return fence(options, timeout_s, target, action).map(|()| ExitCode::OK);
     }
-    // All other refusals speak for themselves.
+    // Other errors are printed without a prefix.
     Ok(match carry_out(options, timeout_s, action, out) {
         Ok(()) => ExitCode::OK,
         Err(failure) => {
@@ -74,7 +74,7 @@ fn carry_out(options: &Options, timeout_s: u32, action: Action, out: &mut Output
     }
 }
 
-/// What is asked of the fencer and answered at once.
+/// Runs the commands that use a synchronous fencer request.
 fn ask(
     session: &mut Session,
     options: &Options,
@@ -145,7 +145,7 @@ fn ask(
     }
 }
 
-/// As it is written on the command line.
+/// Formats a level's target in command-line syntax.
 fn named(target: &LevelTarget) -> String {
     match target {
         LevelTarget::Name(name) => name.clone(),
@@ -207,7 +207,7 @@ fn fence(options: &Options, timeout_s: u32, target: &str, action: &str) -> Resul
         };
         match event {
             Event::Reply(reply) if reply.call_id == call_id => break reply.result,
-            // Also if somebody else's wish was the same: it is what was wanted.
+            // Another client's equivalent operation also completes this request.
             Event::Fence(notice) if notice.target.eq_ignore_ascii_case(target) && notice.action == action => {
                 break notice.result;
             }

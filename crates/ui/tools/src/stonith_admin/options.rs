@@ -122,7 +122,7 @@ pub(super) struct Options {
     tolerance: Interval,
 }
 
-/// What an option cannot be.
+/// An invalid option value.
 #[derive(Clone, Debug, thiserror::Error)]
 enum ValueError {
     #[error("Invalid option: -o {0}: Bad name/value pair given")]
@@ -173,7 +173,6 @@ impl Tool for Options {
     }
 }
 
-/// What is to be done.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Action {
     Installed,
@@ -192,7 +191,7 @@ pub(super) enum Action {
     History { target: Option<String> },
 }
 
-/// The command line does not say something that is needed.
+/// A required option is missing or out of range.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum OptionsError {
     #[error("")]
@@ -206,12 +205,12 @@ pub(super) enum OptionsError {
 }
 
 impl Options {
-    /// The command; of several, the one that is later in the list of Pacemaker's own.
+    /// Returns the command. If several are given, the one that is last in Pacemaker's list wins.
     pub fn action(&self) -> Result<Action, OptionsError> {
         let agent = || self.agent.clone().ok_or(OptionsError::Agent);
         let fence = |target: &String, action| Action::Fence { target: target.clone(), action };
         if let Some(target) = &self.deregister_level {
-            // Zero stands for all, as does none.
+            // A zero or missing index selects all levels.
             let index = self.index.or(Some(0)).filter(|index| *index <= 9).ok_or(OptionsError::Index)?;
             return Ok(Action::RemoveLevel(self.level(target, index)));
         }
@@ -274,7 +273,7 @@ impl Options {
         self.option.iter().chain(&self.env_option).cloned().collect()
     }
 
-    /// How long it may take.
+    /// Returns the timeout in seconds. Fails if it is negative or exceeds `u32::MAX` milliseconds.
     pub fn timeout_s(&self) -> Result<u32, OptionsError> {
         let in_range = u32::try_from(self.timeout).ok().filter(|&s| s <= u32::MAX / 1000);
         in_range.ok_or(OptionsError::Timeout(self.timeout))
@@ -291,7 +290,7 @@ impl Options {
         Level { index, target, devices: self.device.clone() }
     }
 
-    /// What the fencers call this client.
+    /// Returns the client name sent to the fencer.
     pub fn client_name(&self) -> String {
         match &self.tag {
             Some(tag) => format!("stonith_admin.{tag}"),

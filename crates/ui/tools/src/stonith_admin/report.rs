@@ -5,28 +5,27 @@ use output::Block;
 use output::date;
 use output::{Entry, Message};
 
-/// Things by their names, with how many there are.
+/// A list of names, printed with its count.
 pub(super) struct List {
     title: &'static str,
     noun: &'static str,
-    /// What reports call each.
+    /// The item name in XML and JSON.
     kind: Option<&'static str>,
     items: Vec<String>,
 }
 
 impl List {
-    /// Of fence devices.
     pub fn devices(title: &'static str, items: Vec<String>) -> List {
         List { title, noun: "fence device", kind: Some("device"), items }
     }
 
-    /// Of nodes that a device can fence.
+    /// Lists the nodes that a device can fence.
     pub fn targets(items: Vec<String>) -> List {
         List { title: "Fence Targets", noun: "fence target", kind: None, items }
     }
 }
 
-/// How many there are, in a line.
+/// Formats the "N ... found" line.
 pub(super) fn count(count: usize, noun: &str) -> String {
     let plural = if count == 1 { "" } else { "s" };
     format!("{count} {noun}{plural} found\n")
@@ -54,10 +53,10 @@ impl Message for List {
     }
 }
 
-/// When a node was last fenced.
+/// The time at which a node was last fenced.
 pub(super) struct LastFenced {
     pub target: String,
-    /// In seconds since the epoch, if ever.
+    /// Seconds since the epoch; `None` if never fenced.
     pub at_s: Option<i64>,
 }
 

@@ -11,13 +11,13 @@ use messages::fencer::{
 use model::ExitCode;
 use std::time::{Duration, Instant};
 
-/// A fencer may be starting just now: how often, and how far apart, it is tried to reach it when a node is to be fenced.
+/// The number of connection attempts for a fencing request, and their interval. The fencer may still be starting.
 pub(super) const CONNECT_TRIES: (u32, Duration) = (5, Duration::from_secs(1));
 
-/// The answer may take so much longer than the fencing itself.
+/// Extra time allowed for a reply, beyond the fencing timeout.
 pub(super) const GRACE: Duration = Duration::from_secs(10);
 
-/// What was refused, and why; the fencer's own reason says more than the code.
+/// Converts a failed result to an error, including the fencer's more specific reason.
 pub(super) fn failed(what: &str, result: &ActionResult) -> Failure {
     let rc = result.legacy();
     let text = rc.text();
@@ -72,7 +72,7 @@ impl Session {
         Command::new(request, self.last_call, flags, self.timeout_s)
     }
 
-    /// Asks and waits; whatever comes back.
+    /// Sends a synchronous request and returns the raw reply. Fails unless the result is a success.
     pub fn request(&mut self, request: Request, flags: u32, what: &str) -> Result<xml::Element, Failure> {
         let flags = flags | fencer::options::SYNC | fencer::options::ALLOW_SELF_FENCING;
         let command = self.command(request, flags);
@@ -81,7 +81,7 @@ impl Session {
         if result.is_ok() { Ok(answer) } else { Err(failed(what, &result)) }
     }
 
-    /// Asks and waits for success.
+    /// Like [`Session::request`], but parses the reply.
     pub fn expect(&mut self, request: Request, flags: u32, what: &str) -> Result<Reply, Failure> {
         let answer = self.request(request, flags, what)?;
         let text = || format!("{what}: invalid reply from the fencer");
@@ -93,7 +93,7 @@ impl Session {
         Ok(reply.data.map(|history| history_from_xml(&history).0).unwrap_or_default())
     }
 
-    /// Asks without waiting; the number of the call.
+    /// Sends an asynchronous request and returns its call ID.
     pub fn send(&mut self, request: Request, flags: u32, what: &str) -> Result<i32, Failure> {
         let command = self.command(request, flags);
         self.client.send(&command.to_xml()).map_err(|error| lost(what, &error))?;
