@@ -14,7 +14,7 @@ use std::num::IntErrorKind;
 struct Options {
     #[command(flatten)]
     common: CommonOptions,
-    /// Which language was given last.
+    /// The kind of result code selected last.
     #[arg(skip = Language::Legacy)]
     language: Language,
 

@@ -53,7 +53,7 @@ impl Action {
     }
 }
 
-/// How rights are shown.
+/// The value of `--show-access`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(super) enum ShowAccess {
     /// By color on a terminal, as text otherwise.

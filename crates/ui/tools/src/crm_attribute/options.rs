@@ -12,16 +12,16 @@ use messages::attrd::SyncPoint;
 pub(super) struct Options {
     #[command(flatten)]
     common: CommonOptions,
-    /// What kind of options is to be listed, if that was the last command given.
+    /// The value of `--list-options`, if that was the last command.
     #[arg(skip)]
     pub list: Option<String>,
-    /// Which other command was given last.
+    /// The last command other than `--list-options`.
     #[arg(skip)]
     command: Command,
     /// Whether -p was given after the last -n.
     #[arg(skip)]
     pub is_promotion: bool,
-    /// The part of the CIB that was named last, by whatever option.
+    /// The CIB section or lifetime given last.
     #[arg(skip)]
     section: Option<String>,
 

@@ -18,10 +18,10 @@ use std::path::{Path, PathBuf};
 pub(super) struct Options {
     #[command(flatten)]
     common: CommonOptions,
-    /// What was asked for of the sections, in that order.
+    /// Section inclusions and exclusions, in command-line order.
     #[arg(skip)]
     changes: Vec<Change>,
-    /// Which option was given last that says how often it is shown.
+    /// The update mode selected last.
     #[arg(skip)]
     mode: Option<Mode>,
 

@@ -16,22 +16,22 @@ pub(super) struct Options {
     /// The command given last.
     #[arg(skip)]
     pub command: Command,
-    /// Which of a resource's parameters were meant last.
+    /// The attribute kind selected last.
     #[arg(skip)]
     pub kind: AttributeKind,
-    /// The name of the parameter that was given last, by whatever command.
+    /// The parameter name given last.
     #[arg(skip)]
     pub parameter: Option<String>,
-    /// The agent, or standard of agents, that was given last, by whatever command.
+    /// The agent or agent standard given last.
     #[arg(skip)]
     pub agent_spec: Option<String>,
-    /// The operation that was given last: to be forgotten, or to be executed.
+    /// The operation to clean up or execute.
     #[arg(skip)]
     pub operation: Option<String>,
-    /// How thorough a check is to be.
+    /// The `OCF_CHECK_LEVEL`, if given.
     #[arg(skip)]
     pub check_level: Option<i32>,
-    /// Some command was given that can be told `NAME=VALUE`.
+    /// A command that accepts `NAME=VALUE` overrides was given.
     #[arg(skip)]
     pub takes_overrides: bool,
 

@@ -94,7 +94,7 @@ impl Site<'_> {
                 });
                 (Operation::Replace, state)
             }
-            // Deleting attributes requires exactly one state element.
+            // There is no state to delete from, or there are several to choose from.
             _ => return Err(failed("Could not modify ticket", NOTHING)),
         };
         match session.attempt(operation, option::NONE, STATUS, data)? {

@@ -52,7 +52,7 @@ pub(super) struct Options {
     /// The command given last.
     #[arg(skip)]
     pub command: Command,
-    /// What all the options that set attributes come to.
+    /// The combined effect of the options that set attributes.
     #[arg(skip)]
     pub changes: Changes,
 

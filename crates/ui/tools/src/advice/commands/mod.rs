@@ -65,7 +65,7 @@ struct Options {
     new: Option<PathBuf>,
 }
 
-/// Whose commands they are.
+/// The tool to generate commands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Program {
     Cibadmin,
