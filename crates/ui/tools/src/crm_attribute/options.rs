@@ -12,16 +12,16 @@ use messages::attrd::SyncPoint;
 pub(super) struct Options {
     #[command(flatten)]
     common: CommonOptions,
-    /// What kind of options is to be listed, if that was the last command given.
+    /// The value of `--list-options`, if that was the last command.
     #[arg(skip)]
     pub list: Option<String>,
-    /// Which other command was given last.
+    /// The last command other than `--list-options`.
     #[arg(skip)]
     command: Command,
     /// Whether -p was given after the last -n.
     #[arg(skip)]
     pub is_promotion: bool,
-    /// The part of the CIB that was named last, by whatever option.
+    /// The CIB section or lifetime given last.
     #[arg(skip)]
     section: Option<String>,
 
@@ -116,7 +116,7 @@ Query the cluster option 'cluster-delay', then print only its value:
 	crm_attribute --type crm_config --name cluster-delay --query --quiet
 ";
 
-/// How far a change must have got before the tool ends.
+/// The value of `--wait`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Until {
     Acknowledged,
@@ -133,7 +133,7 @@ fn until(text: &str) -> Result<Until, String> {
 }
 
 impl Options {
-    /// What is asked for; `name` is that of the attribute, if one is meant.
+    /// Builds the request. `name` is the attribute name, if any.
     pub fn request(&self, name: Option<String>) -> Request {
         Request {
             command: self.command.clone(),
