@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The series of saved inputs: file names, sequence numbers and retention.
 
-use model::options::cluster as option;
+use model::options::{Key, cluster as option};
 
 /// A series of saved inputs. Inputs are separated by severity, so that those with problems are kept longer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -28,19 +28,14 @@ impl Series {
 
     /// Returns the cluster option that limits the number of files.
     pub const fn option(self) -> &'static str {
-        match self {
-            Series::Error => option::PE_ERROR_SERIES_MAX.name(),
-            Series::Warn => option::PE_WARN_SERIES_MAX.name(),
-            Series::Input => option::PE_INPUT_SERIES_MAX.name(),
-        }
+        self.key().name()
     }
 
-    /// Returns the retention that applies if the option is unset.
-    pub const fn default_keep(self) -> Keep {
+    const fn key(self) -> &'static Key<i64> {
         match self {
-            Series::Error => Keep::All,
-            Series::Warn => Keep::Last(5000),
-            Series::Input => Keep::Last(4000),
+            Series::Error => &option::PE_ERROR_SERIES_MAX,
+            Series::Warn => &option::PE_WARN_SERIES_MAX,
+            Series::Input => &option::PE_INPUT_SERIES_MAX,
         }
     }
 
@@ -68,10 +63,12 @@ pub enum Keep {
 impl Keep {
     /// Parses the option's value. A missing or non-numeric value gives the default.
     pub fn from_option(value: Option<&str>, series: Series) -> Keep {
-        match value.and_then(|value| value.trim().parse::<i64>().ok()) {
-            None => series.default_keep(),
-            Some(0) => Keep::None,
-            Some(number) => u32::try_from(number).map_or(Keep::All, Keep::Last),
+        match value
+            .and_then(|value| value.trim().parse().ok())
+            .unwrap_or_else(|| series.key().default_value())
+        {
+            0 => Keep::None,
+            number => u32::try_from(number).map_or(Keep::All, Keep::Last),
         }
     }
 
@@ -100,6 +97,6 @@ mod tests {
         assert_eq!(Keep::Last(3).next(2), 0);
         assert_eq!(Keep::Last(3).next(100), 0);
         assert_eq!(Keep::All.next(4_000_000), 4_000_001);
-        assert_eq!(Series::Error.default_keep(), Keep::All);
+        assert_eq!(Keep::from_option(None, Series::Error), Keep::All);
     }
 }

@@ -11,8 +11,6 @@ use xml::Element;
 
 /// Fence agent parameters that hold the device's address.
 const ADDRESSES: [&str; 5] = ["ip", "ipaddr", "ipport", "hostname", "host"];
-/// The default of `fencing-timeout`.
-const TIMEOUT_MS: i64 = 60_000;
 
 /// A fence device and the nodes it can fence.
 #[derive(Debug)]
@@ -53,10 +51,9 @@ pub(crate) fn fencing_timeout_ms(cib: &Element, now: WallTime, device: &str) -> 
     let advice = AgentRecommendations::new();
     let facts = Facts::new(cib, now, &advice);
     let configured = facts.devices().find(|known| known.id() == Some(device));
-    let own = ["pcmk_reboot_timeout", "pcmk_off_timeout"];
+    let own = [model::options::fencing::REBOOT.timeout.name(), model::options::fencing::OFF.timeout.name()];
     let own = own.into_iter().filter_map(|name| ms(facts.parameter(configured?, name))).min();
-    let whole =
-        own.or_else(|| ms(facts.property_value(option::FENCING_TIMEOUT.name()))).unwrap_or(TIMEOUT_MS);
+    let whole = own.unwrap_or_else(|| cluster_timeout_ms(&facts));
     u64::try_from(whole).unwrap_or(0)
 }
 
@@ -69,4 +66,10 @@ pub(crate) fn device_addresses(cib: &Element, now: WallTime, device: &str) -> Ve
     };
     let told = ADDRESSES.into_iter().filter_map(|name| facts.parameter(configured, name));
     told.map(str::to_lowercase).collect()
+}
+
+/// Returns `fencing-timeout`, or its default if it is unset or invalid.
+pub(super) fn cluster_timeout_ms(facts: &Facts<'_>) -> i64 {
+    let key = option::FENCING_TIMEOUT;
+    ms(facts.property_value(key.name())).or_else(|| ms(Some(key.default_text()))).unwrap_or_default()
 }

@@ -10,6 +10,7 @@ use graph::Action;
 use graph::walk::{ActionId, Next};
 use messages::core::Level;
 use messages::fencer::{ActionResult, Command, Fence, Request, options};
+use model::options::cluster::FENCING_TIMEOUT;
 use model::{ExecStatus, Interval, OcfCode, Score};
 use std::time::Duration;
 
@@ -21,7 +22,7 @@ impl Dc {
         };
         let timeout =
             self.walk.as_ref().and_then(|walk| walk.graph().options.fencing_timeout.parse::<Interval>().ok());
-        let timeout_s = timeout.map_or(60, |span| span.as_ms().div_ceil(1000));
+        let timeout_s = timeout.unwrap_or_else(|| FENCING_TIMEOUT.default_value()).as_ms().div_ceil(1000);
         let delay_s = action.meta("priority-fencing-delay").and_then(|text| text.parse().ok()).unwrap_or(0);
         let text = format!(
             "Requesting fencing ({operation}) targeting node {} | action={id} timeout={timeout_s}",

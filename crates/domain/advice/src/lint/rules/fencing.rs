@@ -202,7 +202,7 @@ fn dead_levels(facts: &Facts<'_>, found: &mut Vec<Found>) {
 }
 
 fn short_timeout(facts: &Facts<'_>, found: &mut Vec<Found>) {
-    let whole = ms(facts.property_value(option::FENCING_TIMEOUT.name())).unwrap_or(60_000);
+    let whole = crate::lint::devices::cluster_timeout_ms(facts);
     for device in facts.devices() {
         let parameter = |name: &str| facts.parameter(device, name);
         let delay = |name: &str| ms(parameter(name).filter(|value| !value.contains(':'))).unwrap_or(0);

@@ -161,7 +161,8 @@ fn too_many(facts: &Facts<'_>, found: &mut Vec<Found>) {
     let nodes = facts.cluster.nodes.len();
     for clone in facts.resources().filter(|resource| is_clone(resource)) {
         let Some(max) = number(facts, clone, &[meta::CLONE_MAX.name()]) else { continue };
-        let per_node = number(facts, clone, &[meta::CLONE_NODE_MAX.name()]).unwrap_or(1);
+        let per_node = number(facts, clone, &[meta::CLONE_NODE_MAX.name()])
+            .unwrap_or_else(|| usize::try_from(meta::CLONE_NODE_MAX.default_value()).unwrap_or_default());
         if nodes > 0 && max > nodes.saturating_mul(per_node) {
             let text = format!(
                 "{} has clone-max={max}, but there are {nodes} nodes and clone-node-max={per_node}",
