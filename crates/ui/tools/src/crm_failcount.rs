@@ -2,7 +2,7 @@
 //! `crm_failcount`: sums a resource's fail counts on a node, or clears them through `crm_resource --cleanup`.
 
 use crate::command_line::{self, CommonOptions, Group, Order, Tool};
-use crate::crm_attribute::{Surroundings, transient_attributes, with_surroundings};
+use crate::crm_attribute::{ToolEnvironment, transient_attributes, with_surroundings};
 use crate::crm_resource;
 use crate::node_attribute;
 use clap::Parser;
@@ -110,7 +110,7 @@ pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }
 
-fn work(options: &Options, around: &Surroundings<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
+fn work(options: &Options, around: &ToolEnvironment<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     if options.attr_value.as_deref().is_some_and(|value| value != "0") {
         out.warn("warning: ignoring deprecated option '--attr-value' with nonzero value");
     }
@@ -178,7 +178,7 @@ fn forget(
     node: &str,
     resource: &str,
     operation: Option<(&str, Interval)>,
-    around: &Surroundings<'_>,
+    around: &ToolEnvironment<'_>,
     out: &mut Output<'_>,
 ) -> Result<ExitCode, Failure> {
     let mut args = vec!["crm_resource".to_owned(), "--cleanup".to_owned()];

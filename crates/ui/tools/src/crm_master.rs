@@ -2,7 +2,7 @@
 //! `crm_master`: the deprecated form of `crm_attribute --promotion`. The score is permanent unless a lifetime is given.
 
 use crate::command_line::{self, CommonOptions, Group, Order, Tool};
-use crate::crm_attribute::{Surroundings, perform};
+use crate::crm_attribute::{ToolEnvironment, perform};
 use crate::node_attribute::{self, NodeAttributeOptions};
 use clap::Parser;
 use diagnostics::Failure;
@@ -58,7 +58,7 @@ pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }
 
-fn work(options: &Options, around: &Surroundings<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
+fn work(options: &Options, around: &ToolEnvironment<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let resource = options.resource.clone().or_else(|| (around.env)("OCF_RESOURCE_INSTANCE"));
     let resource = resource.filter(|resource| !resource.is_empty()).ok_or_else(|| {
         Failure::usage("No resource specified: use --resource, or set OCF_RESOURCE_INSTANCE as for agents")

@@ -3,7 +3,7 @@
 //! over the transient one.
 
 use crate::command_line::{self, CommonOptions, Group, Order, Tool};
-use crate::crm_attribute::{Command, Request, Surroundings, perform};
+use crate::crm_attribute::{Command, Request, ToolEnvironment, perform};
 use crate::node_attribute::{self, NodeAttributeOptions};
 use clap::Parser;
 use diagnostics::Failure;
@@ -57,7 +57,7 @@ pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }
 
-fn work(options: &Options, around: &Surroundings<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
+fn work(options: &Options, around: &ToolEnvironment<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let options = &options.attribute;
     let of = |lifetime: &str| options.request("standby", lifetime);
     match (&options.lifetime, &options.command) {

@@ -401,9 +401,9 @@ mod tests {
 
     /// A mock cluster with canned replies.
     #[derive(Default)]
-    struct Parrot(Option<Envelope>, Option<Element>);
+    struct MockController(Option<Envelope>, Option<Element>);
 
-    impl Cluster for Parrot {
+    impl Cluster for MockController {
         fn ping(&self, _: Option<&str>, _: Duration) -> Result<Option<Envelope>, Failure> {
             Ok(self.0.clone())
         }
@@ -417,7 +417,7 @@ mod tests {
         }
     }
 
-    fn said(args: &str, parrot: &Parrot) -> (i32, String) {
+    fn said(args: &str, parrot: &MockController) -> (i32, String) {
         let args: Vec<OsString> =
             [Options::NAME].into_iter().chain(args.split_whitespace()).map(OsString::from).collect();
         let (mut out, mut err) = (Vec::new(), Vec::new());
@@ -427,14 +427,14 @@ mod tests {
         (code.value(), String::from_utf8(out).unwrap() + &String::from_utf8(err).unwrap())
     }
 
-    fn pong(src: Option<&str>) -> Parrot {
+    fn pong(src: Option<&str>) -> MockController {
         let payload = Element::new("ping_response")
             .with_attr("crm_subsystem", "crmd")
             .with_attr("crmd_state", "S_IDLE")
             .with_attr("result", "ok");
         let mut reply = Envelope::request("ping", "r".into(), "crmd", "x").reply(Some(payload));
         reply.src = src.map(str::to_owned);
-        Parrot(Some(reply), None)
+        MockController(Some(reply), None)
     }
 
     #[test]
@@ -460,7 +460,7 @@ mod tests {
     fn prints_what_pacemakerd_says() {
         let answer = "<ping_response crm_subsystem='pacemakerd' pacemakerd_state='running' crm-timestamp='86399' \
                       result='ok'/>";
-        let parrot = Parrot(None, Some(xml::parse(answer).unwrap()));
+        let parrot = MockController(None, Some(xml::parse(answer).unwrap()));
         let text = "Status of pacemakerd: 'Pacemaker is running' (last updated 1970-01-01 23:59:59Z)\n";
         assert_eq!(said("-P", &parrot), (0, text.into()));
         assert_eq!(said("-P -q", &parrot), (0, "running\n".into()));
@@ -472,15 +472,15 @@ mod tests {
 
     #[test]
     fn says_why_not() {
-        let late = said("-S node2 -t 2s", &Parrot::default());
+        let late = said("-S node2 -t 2s", &MockController::default());
         let text = "error: Timed out after 2000ms waiting for reply from controller API on node2\n\
                     error: Command failed: Resource temporarily unavailable\n";
         assert_eq!(late.1, text);
         assert_ne!(late.0, 0);
         let text =
             "Could not connect to the CIB: no\nerror: Command failed: Transport endpoint is not connected\n";
-        assert_eq!(said("-N", &Parrot::default()), (102, text.into()));
-        let (code, text) = said("", &Parrot::default());
+        assert_eq!(said("-N", &MockController::default()), (102, text.into()));
+        let (code, text) = said("", &MockController::default());
         assert_eq!(code, 64);
         assert!(text.starts_with("error: Must specify a command option\nUsage:\n  crmadmin"), "{text}");
         let (code, text) = said("-t soon -D", &pong(None));

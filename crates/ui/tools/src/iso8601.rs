@@ -127,7 +127,7 @@ fn work(options: &Options, now: &DateTime, out: &mut Output<'_>) -> Result<ExitC
             let at = DateTime::parse(text, now);
             ("Date", at.map_err(|error| refused(out, "date/time", text, &error))?)
         };
-        out.emit(&Said { lead, element: "date", text: shown(&at) })?;
+        out.emit(&TimeMessage { lead, element: "date", text: shown(&at) })?;
         date = Some(at);
     }
     let mut span = None;
@@ -135,7 +135,7 @@ fn work(options: &Options, now: &DateTime, out: &mut Output<'_>) -> Result<ExitC
         let read = Duration::parse(text).map_err(|why| {
             refused(out, "duration", text, &TimeError::Duration { text: text.to_owned(), why })
         })?;
-        out.emit(&Said { lead: "Duration", element: "duration", text: read.to_string() })?;
+        out.emit(&TimeMessage { lead: "Duration", element: "duration", text: read.to_string() })?;
         span = Some(read);
     }
     if let Some(text) = &options.period {
@@ -148,7 +148,7 @@ fn work(options: &Options, now: &DateTime, out: &mut Output<'_>) -> Result<ExitC
     let mut result = date;
     if let Some(span) = span {
         result = date.plus(&span);
-        out.emit(&Said {
+        out.emit(&TimeMessage {
             lead: "Duration ends at",
             element: "duration_ends",
             text: form.text(&result, true),
@@ -170,13 +170,13 @@ pub(crate) const fn said_by(error: &TimeError) -> Source {
 }
 
 /// A date or duration.
-struct Said {
+struct TimeMessage {
     lead: &'static str,
     element: &'static str,
     text: String,
 }
 
-impl Message for Said {
+impl Message for TimeMessage {
     fn text(&self, _quiet: bool) -> String {
         format!("{}: {}\n", self.lead, self.text)
     }

@@ -3,7 +3,7 @@
 //! [`Tool::WORDS`].
 
 use crate::command_line::{self, Group, Order, Tool};
-use crate::crm_attribute::{Command, Request, Surroundings, with_surroundings};
+use crate::crm_attribute::{Command, Request, ToolEnvironment, with_surroundings};
 use diagnostics::Failure;
 use model::ExitCode;
 use output::Output;
@@ -73,7 +73,7 @@ impl NodeAttributeOptions {
 /// Runs a tool. Usage errors exit with 1, for compatibility.
 pub(crate) fn main<T: Tool>(
     args: &[OsString],
-    work: impl FnOnce(&T, &Surroundings<'_>, &mut Output<'_>) -> Result<ExitCode, Failure>,
+    work: impl FnOnce(&T, &ToolEnvironment<'_>, &mut Output<'_>) -> Result<ExitCode, Failure>,
 ) -> ExitCode {
     let code = command_line::main(args, |options: &T, out| {
         // Pacemaker's versions are scripts around `crm_attribute`. The daemons recognize that client name as changing

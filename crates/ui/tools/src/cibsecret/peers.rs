@@ -246,8 +246,11 @@ fn done(command: &mut Command, out: &mut Output<'_>) -> bool {
                 None => format!("Child process was terminated: {}", output.status),
             });
             let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-            let said =
-                Said { code: code.unwrap_or(-1), out: text(&output.stdout), err: text(&output.stderr) };
+            let said = CommandFailure {
+                code: code.unwrap_or(-1),
+                out: text(&output.stdout),
+                err: text(&output.stderr),
+            };
             // If this write fails, the exit code still reports the error.
             let _ = out.emit(&said);
             false
@@ -264,13 +267,13 @@ fn why_not(program: &OsStr, error: &io::Error) -> String {
 }
 
 /// The exit code and output of a failed command.
-struct Said {
+struct CommandFailure {
     code: i32,
     out: String,
     err: String,
 }
 
-impl Message for Said {
+impl Message for CommandFailure {
     fn text(&self, _quiet: bool) -> String {
         let lines =
             |text: &str| if text.is_empty() { String::new() } else { format!("{}\n", text.trim_end()) };

@@ -11,7 +11,7 @@ mod request;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use perform::{Surroundings, perform, transient_attributes, with_surroundings};
+pub(crate) use perform::{ToolEnvironment, perform, transient_attributes, with_surroundings};
 pub(crate) use request::{Command, Request};
 
 use crate::command_line::{self, Tool};
@@ -34,7 +34,7 @@ pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }
 
-fn work(options: &Options, around: &Surroundings<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
+fn work(options: &Options, around: &ToolEnvironment<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     match options.list.as_deref() {
         Some("cluster") => {
             out.emit(&OptionList::cluster(options.all))?;
@@ -51,7 +51,7 @@ fn work(options: &Options, around: &Surroundings<'_>, out: &mut Output<'_>) -> R
 }
 
 /// Returns the attribute name, derived from the resource ID for a promotion score.
-fn attribute_name(options: &Options, around: &Surroundings<'_>) -> Result<Option<String>, Failure> {
+fn attribute_name(options: &Options, around: &ToolEnvironment<'_>) -> Result<Option<String>, Failure> {
     if !options.is_promotion {
         return Ok(options.name.clone());
     }

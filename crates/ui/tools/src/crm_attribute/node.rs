@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Resolves the target node and its CIB ID.
 
-use super::Surroundings;
+use super::ToolEnvironment;
 use super::request::Request;
 use crate::attrd_updater::local_node;
 use crate::controller::{Controller, REPLY_TIMEOUT};
@@ -26,7 +26,7 @@ impl Node {
         request: &Request,
         cib: &Element,
         is_file: bool,
-        around: &Surroundings<'_>,
+        around: &ToolEnvironment<'_>,
     ) -> Result<Node, Failure> {
         let given = request.node.as_ref();
         let given = given.filter(|node| !matches!(&*node.to_ascii_lowercase(), "localhost" | "auto"));

@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use xml::Element;
 
 /// A request's external dependencies, other than the output streams.
-pub(crate) struct Surroundings<'a> {
+pub(crate) struct ToolEnvironment<'a> {
     /// The client name.
     pub program: &'a str,
     /// Looks up an environment variable; empty counts as unset.
@@ -27,14 +27,14 @@ pub(crate) struct Surroundings<'a> {
 }
 
 /// Runs `call` with the real environment and CIB.
-pub(crate) fn with_surroundings<T>(program: &str, call: impl FnOnce(&Surroundings<'_>) -> T) -> T {
+pub(crate) fn with_surroundings<T>(program: &str, call: impl FnOnce(&ToolEnvironment<'_>) -> T) -> T {
     let env = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
-    call(&Surroundings { program, env: &env, open: &|| CibSession::open(program) })
+    call(&ToolEnvironment { program, env: &env, open: &|| CibSession::open(program) })
 }
 
 pub(crate) fn perform(
     request: &Request,
-    around: &Surroundings<'_>,
+    around: &ToolEnvironment<'_>,
     out: &mut Output<'_>,
 ) -> Result<(), Failure> {
     let mut session = (around.open)()?;
@@ -57,7 +57,7 @@ pub(crate) fn perform(
 /// Returns a node's name and its transient attributes as (name, value).
 pub(crate) fn transient_attributes(
     node: Option<&str>,
-    around: &Surroundings<'_>,
+    around: &ToolEnvironment<'_>,
 ) -> Result<(String, Vec<(String, String)>), Failure> {
     let mut session = (around.open)()?;
     let cib = session.read()?.map_err(|Refused { rc, .. }| failed(rc))?;

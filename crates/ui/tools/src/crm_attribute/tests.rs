@@ -36,7 +36,7 @@ impl Lab {
         let (mut out, mut err) = (Vec::new(), Vec::new());
         let env = |name: &str| env.iter().find(|(key, _)| *key == name).map(|(_, value)| (*value).to_owned());
         let open = || CibSession::open_file(&self.file);
-        let around = Surroundings { program: Options::NAME, env: &env, open: &open };
+        let around = ToolEnvironment { program: Options::NAME, env: &env, open: &open };
         let code = command_line::run(&args, &mut out, &mut err, |options, out| work(options, &around, out));
         let code = code.value();
         (code, String::from_utf8(out).unwrap() + &String::from_utf8(err).unwrap())

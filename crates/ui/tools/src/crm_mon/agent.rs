@@ -9,7 +9,7 @@ use xml::Element;
 
 /// An event to pass to the external agent.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct News {
+struct AgentEvent {
     node: String,
     resource: Option<String>,
     task: String,
@@ -42,7 +42,7 @@ impl Agent {
         let outcome = result.reason.clone().unwrap_or_else(|| result.status.to_string());
         let executioner = notice.delegate.as_deref().unwrap_or("the cluster");
         let client = notice.client_name.as_deref().unwrap_or("unknown client");
-        self.run(&News {
+        self.run(&AgentEvent {
             node: notice.target.clone(),
             resource: None,
             task: notice.action.clone(),
@@ -56,7 +56,7 @@ impl Agent {
         });
     }
 
-    fn run(&mut self, news: &News) {
+    fn run(&mut self, news: &AgentEvent) {
         self.running.retain_mut(|child| matches!(child.try_wait(), Ok(None)));
         let mut command = Command::new(&self.path);
         command.stdin(Stdio::null());
@@ -79,7 +79,7 @@ impl Agent {
 }
 
 /// Extracts the completed operations from a patchset.
-fn news_of(patch: &Element) -> Vec<News> {
+fn news_of(patch: &Element) -> Vec<AgentEvent> {
     let mut news = Vec::new();
     for change in patch.elements_named("change") {
         let result = match change.attr("operation") {
@@ -109,7 +109,7 @@ fn operations(element: &Element) -> impl Iterator<Item = &Element> {
     element.descendants().filter(|element| element.name() == "lrm_rsc_op")
 }
 
-fn of_operation(operation: &Element, node: Option<&str>) -> Option<News> {
+fn of_operation(operation: &Element, node: Option<&str>) -> Option<AgentEvent> {
     // STATUS:RC;KEY
     let (result, key) = operation.attr("transition-magic")?.split_once(';')?;
     let (status, rc) = result.split_once(':')?;
@@ -127,7 +127,7 @@ fn of_operation(operation: &Element, node: Option<&str>) -> Option<News> {
         ExecStatus::Done => OcfCode::new(rc).to_string(),
         other => other.to_string(),
     };
-    Some(News {
+    Some(AgentEvent {
         node: operation.attr("on_node").or(node)?.to_owned(),
         resource: Some(op.resource.to_string()),
         task: op.operation.to_string(),

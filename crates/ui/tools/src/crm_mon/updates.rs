@@ -16,7 +16,7 @@ use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
 /// Coalesces bursts of changes: the maximum delay and number of changes before a redraw.
-const SWARM: (Duration, usize) = (Duration::from_secs(2), 10);
+const BURST_LIMIT: (Duration, usize) = (Duration::from_secs(2), 10);
 
 impl Monitor<'_> {
     /// Updates the display until terminated.
@@ -58,14 +58,14 @@ impl Monitor<'_> {
                 Ok(Event::Changed(patch)) => {
                     agent.iter_mut().for_each(|agent| agent.tell_changes(&patch));
                     changes += 1;
-                    let soon = if changes >= SWARM.1 { Duration::ZERO } else { SWARM.0 };
+                    let soon = if changes >= BURST_LIMIT.1 { Duration::ZERO } else { BURST_LIMIT.0 };
                     draw_at = draw_at.min(now + soon);
                 }
                 Ok(Event::Fenced(notice)) => {
                     agent.iter_mut().for_each(|agent| agent.tell_fencing(&notice));
-                    draw_at = draw_at.min(now + SWARM.0);
+                    draw_at = draw_at.min(now + BURST_LIMIT.0);
                 }
-                Ok(Event::History) => draw_at = draw_at.min(now + SWARM.0),
+                Ok(Event::History) => draw_at = draw_at.min(now + BURST_LIMIT.0),
                 Ok(Event::Key(key)) => match screen::press(key, &mut self.settings) {
                     Next::End => return ExitCode::OK,
                     next => {

@@ -2,7 +2,7 @@
 //! Lists installed agents and shows their meta-data.
 
 use super::options::{Command, OptionList as Kind, Options};
-use super::{NOTHING, Said, plain_list, refused};
+use super::{NOTHING, TextMessage, plain_list, refused};
 use crate::option_list::OptionList;
 use agents::{Finder, Standard};
 use diagnostics::Failure;
@@ -70,7 +70,7 @@ async fn standards(finder: &Finder) -> Vec<String> {
 
 fn emit(names: &[String], entry: Entry, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let text = names.iter().map(|name| format!("{name}\n")).collect();
-    out.emit(&Said { text, entry })?;
+    out.emit(&TextMessage { text, entry })?;
     Ok(ExitCode::OK)
 }
 

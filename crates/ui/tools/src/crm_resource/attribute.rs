@@ -3,7 +3,7 @@
 
 use super::options::AttributeKind;
 use super::site::Site;
-use super::{Said, plain_list};
+use super::{TextMessage, plain_list};
 use diagnostics::Failure;
 use model::ExitCode;
 use output::{Entry, Output};
@@ -27,7 +27,7 @@ pub(super) fn show(site: &Site<'_>, out: &mut Output<'_>) -> Result<ExitCode, Fa
         AttributeKind::Instance => site.cluster.parameters_on(id, node).get(name).map(ToString::to_string),
     };
     match value {
-        Some(value) => out.emit(&Said {
+        Some(value) => out.emit(&TextMessage {
             text: format!("{value}\n"),
             entry: plain_list("attributes", vec![Entry::new("item").attr("name", name).text(value)]),
         })?,

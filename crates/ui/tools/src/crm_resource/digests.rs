@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `--digests`: shows the parameter digests that detect definition changes.
 
-use super::Said;
+use super::TextMessage;
 use super::site::Site;
 use diagnostics::Failure;
 use model::ExitCode;
@@ -108,6 +108,6 @@ pub(super) fn show(
         let digest = Entry::new("digest").attr("type", kind).attr("hash", hash);
         entry = entry.item(digest.child(Entry::from(&parameters)));
     }
-    out.emit(&Said { text, entry })?;
+    out.emit(&TextMessage { text, entry })?;
     Ok(ExitCode::OK)
 }

@@ -2,7 +2,7 @@
 //! Lists resources.
 
 use super::site::Site;
-use super::{Said, plain_list};
+use super::{TextMessage, plain_list};
 use diagnostics::Failure;
 use model::ExitCode;
 use output::{Entry, Output};
@@ -37,7 +37,7 @@ pub(super) fn names(site: &Site<'_>, out: &mut Output<'_>) -> Result<ExitCode, F
     let leaves = find::in_order(cluster).map(|id| cluster.resource(id));
     let names: Vec<&str> = leaves.filter(|leaf| leaf.children.is_empty()).map(|leaf| &*leaf.id).collect();
     let item = |name: &&str| Entry::new("item").attr("name", "resource").text(*name);
-    out.emit(&Said {
+    out.emit(&TextMessage {
         text: names.iter().map(|name| format!("{name}\n")).collect(),
         entry: plain_list("resource names", names.iter().map(item).collect()),
     })?;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `--locate`: shows the nodes on which a resource is active.
 
-use super::Said;
+use super::TextMessage;
 use super::site::Site;
 use diagnostics::Failure;
 use model::{ExitCode, Role};
@@ -101,7 +101,7 @@ pub(super) fn show(site: &Site<'_>, out: &mut Output<'_>) -> Result<ExitCode, Fa
         let state = place.promoted.then_some("promoted");
         Entry::new("node").attr_opt("state", state).text(site.node_name(place.node))
     };
-    out.emit(&Said {
+    out.emit(&TextMessage {
         text: places.iter().map(line).collect(),
         entry: Entry::new("nodes").attr("resource", requested).items(places.iter().map(entry)),
     })?;

@@ -150,7 +150,7 @@ pub(super) fn keep_off(
          \tThis will be the case even if {node} is the last node in the cluster",
         ids.constraint
     );
-    add(site, Wish { ids: &ids, name, node, score: "-INFINITY" }, promoted, Some(&warning), out)
+    add(site, LocationRequest { ids: &ids, name, node, score: "-INFINITY" }, promoted, Some(&warning), out)
 }
 
 fn prefer(
@@ -166,21 +166,21 @@ fn prefer(
         expression: format!("cli-prefer-expr-{name}"),
         end: format!("cli-prefer-lifetime-end-{name}"),
     };
-    add(site, Wish { ids: &ids, name, node, score: "INFINITY" }, promoted, None, out)
+    add(site, LocationRequest { ids: &ids, name, node, score: "INFINITY" }, promoted, None, out)
 }
 
 /// A location constraint to create.
 #[derive(Clone, Copy)]
-struct Wish<'a> {
+struct LocationRequest<'a> {
     ids: &'a Ids,
     name: &'a str,
     node: &'a str,
     score: &'static str,
 }
 
-impl Wish<'_> {
+impl LocationRequest<'_> {
     fn constraint(self, role: &str, until: Option<&str>) -> Element {
-        let Wish { ids, name, node, score } = self;
+        let LocationRequest { ids, name, node, score } = self;
         let location = Element::new("rsc_location")
             .with_attr("id", &ids.constraint)
             .with_attr("rsc", name)
@@ -212,7 +212,7 @@ impl Wish<'_> {
 /// Adds a constraint, falling back to the role name `Master` for older schemas.
 fn add(
     site: &mut Site<'_>,
-    wish: Wish<'_>,
+    wish: LocationRequest<'_>,
     promoted: bool,
     warning: Option<&str>,
     out: &mut Output<'_>,

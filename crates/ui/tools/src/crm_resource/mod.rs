@@ -152,12 +152,12 @@ fn with_site(
 }
 
 /// A message with complete lines of text and a repeatable report element.
-struct Said {
+struct TextMessage {
     text: String,
     entry: Entry,
 }
 
-impl Message for Said {
+impl Message for TextMessage {
     fn text(&self, _quiet: bool) -> String {
         self.text.clone()
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Lists operations from the resource history.
 
-use super::Said;
+use super::TextMessage;
 use super::site::Site;
 use diagnostics::Failure;
 use model::{ExecStatus, ExitCode};
@@ -25,7 +25,7 @@ pub(super) fn list(site: &Site<'_>, only_active: bool, out: &mut Output<'_>) -> 
     if all.is_empty() {
         return Ok(ExitCode::OK);
     }
-    out.emit(&Said {
+    out.emit(&TextMessage {
         text: all.iter().map(|done| line(site, done)).collect(),
         entry: Entry::new("operations").items(all.iter().map(|done| entry(site, done))),
     })?;

@@ -203,13 +203,13 @@ fn look(site: &mut Site<'_>, what: &str, out: &mut Output<'_>) -> Result<(), Fai
 }
 
 /// Limits the number of polls between checks for progress.
-struct Patience {
+struct PollBudget {
     limit_s: u64,
 }
 
-impl Patience {
-    fn new(site: &Site<'_>) -> Patience {
-        Patience { limit_s: whole_seconds(site.options.timeout_ms()) }
+impl PollBudget {
+    fn new(site: &Site<'_>) -> PollBudget {
+        PollBudget { limit_s: whole_seconds(site.options.timeout_ms()) }
     }
 
     /// Returns the number of polls that fit in the timeout, which defaults to the longest stop timeout plus 5 s.
@@ -261,7 +261,7 @@ fn wait_for_stops(
     let mut current = before.to_vec();
     let mut left = without(before, &planned);
     tell("stop", &left, out)?;
-    let patience = Patience::new(site);
+    let patience = PollBudget::new(site);
     while !left.is_empty() {
         let count = left.len();
         for _ in 0..patience.looks(&site.cluster, &left) {
@@ -290,7 +290,7 @@ fn wait_for_starts(
 ) -> Result<(), Failure> {
     let mut left = without(before, &current);
     tell("start again", &left, out)?;
-    let patience = Patience::new(site);
+    let patience = PollBudget::new(site);
     let is_up = |site: &Site<'_>| {
         let id = find(&site.cluster, &restart.name, NameMatch::History);
         id.is_some_and(|id| is_running(&site.cluster, id, restart.host))

@@ -33,7 +33,7 @@ struct Lab {
     file: PathBuf,
 }
 
-struct Said {
+struct Captured {
     code: i32,
     out: String,
     err: String,
@@ -47,13 +47,13 @@ impl Lab {
         Lab { _folder: folder, file }
     }
 
-    fn run(&self, args: &str) -> Said {
+    fn run(&self, args: &str) -> Captured {
         let args: Vec<OsString> =
             [PROGRAM].into_iter().chain(args.split_whitespace()).map(OsString::from).collect();
         let (mut out, mut err) = (Vec::new(), Vec::new());
         let open = || CibSession::open_file(&self.file);
         let code = run(&args, WallTime::from_secs(1_700_000_000), open, &mut out, &mut err);
-        Said {
+        Captured {
             code: code.value(),
             out: String::from_utf8(out).unwrap(),
             err: String::from_utf8(err).unwrap(),

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use xml::Element;
 
 /// Default timeout.
-const PATIENCE: Duration = Duration::from_secs(60 * 60);
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60 * 60);
 
 /// Polling interval.
 const PAUSE: Duration = Duration::from_secs(2);
@@ -37,7 +37,7 @@ pub(super) fn until_stable(
     out: &mut Output<'_>,
 ) -> Result<ExitCode, Failure> {
     let patience = match options.timeout_ms() {
-        0 => PATIENCE,
+        0 => DEFAULT_TIMEOUT,
         ms => Duration::from_secs(whole_seconds(ms)),
     };
     let end = Instant::now() + patience;

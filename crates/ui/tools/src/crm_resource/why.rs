@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `--why`: reports the settings and node states that keep a resource stopped.
 
-use super::Said;
+use super::TextMessage;
 use super::site::Site;
 use diagnostics::Failure;
 use model::options::{cluster as option, meta};
@@ -85,8 +85,8 @@ impl<'c> Checks<'c> {
             .attr_opt("unhealthy", flag(self.unhealthy))
     }
 
-    pub fn said(&self) -> Said {
-        Said { text: self.text(), entry: self.entry() }
+    pub fn said(&self) -> TextMessage {
+        TextMessage { text: self.text(), entry: self.entry() }
     }
 }
 

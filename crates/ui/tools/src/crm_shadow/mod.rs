@@ -16,7 +16,7 @@ use messages::cib::{Command as Request, option};
 use model::{ExitCode, LegacyRc};
 use options::{Command, Options};
 use output::{Entry, Message, Output};
-use session::Surroundings;
+use session::ToolEnvironment;
 use std::ffi::OsString;
 use std::fs;
 use std::io;
@@ -44,7 +44,7 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
         let help = command_line::help_text::<Options>();
         return Err(Failure::usage(format_args!("Must specify a query or command option\n\n{help}")));
     };
-    let surroundings = Surroundings::of_process();
+    let surroundings = ToolEnvironment::of_process();
     match command {
         Command::Which | Command::Display | Command::Diff | Command::File | Command::Edit => {
             let shadow = Shadow::active(&surroundings)?;
@@ -81,7 +81,7 @@ impl Shadow {
     }
 
     /// Returns the copy named by `CIB_shadow`.
-    fn active(surroundings: &Surroundings) -> Result<Shadow, Failure> {
+    fn active(surroundings: &ToolEnvironment) -> Result<Shadow, Failure> {
         let none = || Failure::new(ExitCode::NOSUCH, "No active shadow configuration defined");
         Shadow::named(surroundings.active.as_ref().ok_or_else(none)?)
     }
@@ -158,7 +158,7 @@ impl Message for View<'_> {
 /// A command on a named shadow copy.
 struct Task<'a> {
     options: &'a Options,
-    surroundings: &'a Surroundings,
+    surroundings: &'a ToolEnvironment,
     shadow: Shadow,
 }
 

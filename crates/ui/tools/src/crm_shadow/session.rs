@@ -9,7 +9,7 @@ use std::path::Path;
 use std::process::Command;
 
 /// The relevant environment variables. Empty ones count as unset.
-pub(super) struct Surroundings {
+pub(super) struct ToolEnvironment {
     /// The copy in use.
     pub active: Option<String>,
     prompt: Option<String>,
@@ -17,13 +17,13 @@ pub(super) struct Surroundings {
     editor: Option<String>,
 }
 
-impl Surroundings {
-    pub fn of_process() -> Surroundings {
+impl ToolEnvironment {
+    pub fn of_process() -> ToolEnvironment {
         let set = |name| {
             let value = std::env::var_os(name).filter(|value| !value.is_empty());
             value.map(|value| value.to_string_lossy().into_owned())
         };
-        Surroundings {
+        ToolEnvironment {
             active: set("CIB_shadow"),
             prompt: set("PS1"),
             shell: set("SHELL"),
@@ -61,7 +61,7 @@ impl Message for Instruction {
 
 /// Replaces this process with a shell that uses the copy, or prints how to activate the copy.
 pub(super) fn set_up(
-    surroundings: &Surroundings,
+    surroundings: &ToolEnvironment,
     name: &str,
     switches: bool,
     batch: bool,
@@ -94,7 +94,7 @@ pub(super) fn set_up(
 
 /// Prints how to deactivate a deleted copy, if it is active.
 pub(super) fn tear_down(
-    surroundings: &Surroundings,
+    surroundings: &ToolEnvironment,
     name: &str,
     out: &mut Output<'_>,
 ) -> Result<(), Failure> {
@@ -111,7 +111,7 @@ pub(super) fn tear_down(
 }
 
 /// Replaces this process with `EDITOR`, which may include options. Returns only on failure.
-pub(super) fn edit(surroundings: &Surroundings, file: &Path) -> Failure {
+pub(super) fn edit(surroundings: &ToolEnvironment, file: &Path) -> Failure {
     let words: Vec<&str> = surroundings.editor.iter().flat_map(|editor| editor.split_whitespace()).collect();
     let Some((editor, options)) = words.split_first() else {
         return Failure::new(ExitCode::NOT_CONFIGURED, "No value for EDITOR defined");

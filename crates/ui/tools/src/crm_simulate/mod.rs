@@ -57,7 +57,7 @@ fn work(
     ends_process: bool,
 ) -> Result<ExitCode, Failure> {
     let fancy = !(options.show_scores && options.quiet);
-    let moment = Moment::new(options, now)?;
+    let moment = EffectiveTime::new(options, now)?;
     let mut reporter = Reporter::new(out, fancy);
     let result = match &options.profile {
         Some(folder) => profile::profile(&mut reporter, folder, options, moment).map(|()| ExitCode::OK),
@@ -81,13 +81,13 @@ fn work(
 
 /// The requested and the current time.
 #[derive(Clone, Copy, Debug)]
-struct Moment {
+struct EffectiveTime {
     wanted: Option<WallTime>,
     now: WallTime,
 }
 
-impl Moment {
-    fn new(options: &Options, now: WallTime) -> Result<Moment, Failure> {
+impl EffectiveTime {
+    fn new(options: &Options, now: WallTime) -> Result<EffectiveTime, Failure> {
         let wanted = match &options.set_datetime {
             Some(text) => {
                 let moment = rules::DateTime::parse(text, &date::local_now()).map_err(Failure::usage)?;
@@ -95,7 +95,7 @@ impl Moment {
             }
             None => None,
         };
-        Ok(Moment { wanted, now })
+        Ok(EffectiveTime { wanted, now })
     }
 
     /// Returns the CIB's `execution-date`, if set and nonzero.
@@ -105,13 +105,13 @@ impl Moment {
 
     /// Returns the effective time: the requested one, the recorded one, or else the current one.
     fn of(self, cib: &Element) -> WallTime {
-        self.wanted.or_else(|| Moment::recorded(cib).map(WallTime::from_secs)).unwrap_or(self.now)
+        self.wanted.or_else(|| EffectiveTime::recorded(cib).map(WallTime::from_secs)).unwrap_or(self.now)
     }
 }
 
 struct Simulation<'a, 'o, 'w> {
     options: &'a Options,
-    moment: Moment,
+    moment: EffectiveTime,
     reporter: &'a mut Reporter<'o, 'w>,
     /// Configuration issues that affect only scheduling.
     of_planning: Vec<ConfigIssue>,
@@ -161,7 +161,7 @@ impl Simulation<'_, '_, '_> {
     fn unpack(&mut self, cib: &Element) -> Cluster {
         if let Some(text) = &self.options.set_datetime {
             self.reporter.info(format_args!("Setting effective cluster time: {text}"));
-        } else if let Some(secs) = Moment::recorded(cib) {
+        } else if let Some(secs) = EffectiveTime::recorded(cib) {
             self.reporter.info(format_args!("Using the original execution date of: {}", date::utc(secs)));
         }
         let (cluster, issues) = scheduler::unpack(cib, self.moment.of(cib));

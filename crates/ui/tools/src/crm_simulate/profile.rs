@@ -2,7 +2,7 @@
 //! `--profile`: measures the time to unpack and schedule each file.
 
 use super::source::usable;
-use super::{Moment, Options};
+use super::{EffectiveTime, Options};
 use cib_client::{read_file, with_status};
 use diagnostics::{Failure, os_error_text};
 use dry_run::reporter::Reporter;
@@ -19,7 +19,7 @@ pub(super) fn profile(
     reporter: &mut Reporter<'_, '_>,
     folder: &Path,
     options: &Options,
-    moment: Moment,
+    moment: EffectiveTime,
 ) -> Result<(), Failure> {
     let files = files_of(folder)?;
     if files.is_empty() {

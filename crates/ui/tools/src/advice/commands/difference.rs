@@ -75,7 +75,7 @@ fn section<'c>(name: &'c str, old: Option<&'c Element>, new: Option<&'c Element>
         && known.len() == before.len()
         && wanted.len() == after.len()
         && after.iter().chain(&before).all(|part| part.id().is_some())
-        && stays_at_home(&before, &after)
+        && keeps_ids_in_place(&before, &after)
         && is_plain(old)
         && is_plain(new);
     Some(Section { name, old, new, removed, changed, made, is_exact })
@@ -89,7 +89,7 @@ fn key(part: &Element) -> Key<'_> {
 
 /// Returns false if an element moves between objects, such as a resource that joins a group. It would be missing or
 /// duplicated between two commands.
-fn stays_at_home(before: &[&Element], after: &[&Element]) -> bool {
+fn keeps_ids_in_place(before: &[&Element], after: &[&Element]) -> bool {
     let mut homes = BTreeMap::new();
     for part in before {
         homes.extend(part.descendants().filter_map(|inner| Some((inner.id()?, key(part)))));
