@@ -29,7 +29,7 @@ const PURE: &[(&str, &[&str])] = &[
     ("crates/daemons/controld/src/core", &[]),
     ("crates/daemons/sbd/src/core", &[]),
     ("crates/testing/fuzz_targets/src", &[]),
-    ("crates/testing/simulator/src", &["main.rs", "flaws.rs", "many.rs", "say.rs"]),
+    ("crates/testing/simulator/src", &["main.rs", "flaws.rs", "many.rs", "output.rs"]),
 ];
 
 const FORBIDDEN: &[&str] = &[

@@ -11,8 +11,8 @@ const PAGE: &str = "docs/settings.md";
 const INSTALLED: &str = "packaging/root/usr/share/systole/etc/default/pacemaker";
 /// Who reads the environment of a daemon.
 const READERS: [&str; 6] = ["io/runtime", "daemons", "io/ipc", "io/cluster", "io/agents", "io/remote"];
-/// How pacemakerd tells its daemons what is no administrator's affair.
-const INTERNAL: [&str; 3] = ["PCMK_mcp", "PCMK_respawned", "PCMK_service"];
+/// Variables that pacemakerd and SBD pass to their own child processes.
+const INTERNAL: [&str; 4] = ["PCMK_mcp", "PCMK_respawned", "PCMK_service", "SYSTOLE_SBD_ROLE"];
 
 #[test]
 fn all_settings_are_told_and_only_these() {

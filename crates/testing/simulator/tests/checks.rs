@@ -1,27 +1,27 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Every check can fail. One that is no longer shown what it judges would pass for ever, and no test of its own would notice.
+//! Every check can fail. A check that is no longer given its evidence would otherwise pass unnoticed.
 #![allow(clippy::unwrap_used)] // a wrong name must fail the test
 
 use model::Flaw;
 use model::flaw::put_back;
 use simulator::{generate, run};
 
-/// Each check, and a mistake that it has to see.
-const SEES: [(&str, Flaw); 14] = [
-    ("active twice", Flaw::StopBesideStart),
-    ("recovered before fencing", Flaw::FencingNotAwaited),
-    ("started without quorum", Flaw::AlwaysQuorate),
-    ("order of a graph", Flaw::FirstInputIsEnough),
-    ("one key, one action", Flaw::OldResultsConfirm),
-    ("unsafe plan", Flaw::StartNotAfterStop),
-    ("acknowledged changes", Flaw::AnswerBeforeDisk),
-    ("one DC", Flaw::NoRespawn),
-    ("one CIB", Flaw::CopiesIgnored),
-    ("everything runs", Flaw::NoRespawn),
-    ("goes on without some", Flaw::SilentHoldsJoin),
-    ("attributes are written", Flaw::WriterStays),
-    ("no storm", Flaw::NoPauses),
-    ("ends only when told", Flaw::ErrorExitsWell),
+/// Each check, a mutant that it must catch, and the seed at which the search starts.
+const SEES: [(&str, Flaw, u64); 14] = [
+    ("active twice", Flaw::StopBesideStart, 6),
+    ("recovered before fencing", Flaw::FencingNotAwaited, 2),
+    ("started without quorum", Flaw::AlwaysQuorate, 2),
+    ("order of a graph", Flaw::FirstInputIsEnough, 0),
+    ("one key, one action", Flaw::OldResultsConfirm, 10),
+    ("unsafe plan", Flaw::StartNotAfterStop, 0),
+    ("acknowledged changes", Flaw::AnswerBeforeDisk, 3),
+    ("one DC", Flaw::NoRespawn, 13),
+    ("one CIB", Flaw::CopiesIgnored, 0),
+    ("everything runs", Flaw::NoRespawn, 13),
+    ("goes on without some", Flaw::SilentHoldsJoin, 2),
+    ("attributes are written", Flaw::WriterStays, 13),
+    ("no storm", Flaw::NoPauses, 15),
+    ("ends only when told", Flaw::ErrorExitsWell, 1),
 ];
 
 /// The same for checks that need a topology.
@@ -31,10 +31,10 @@ const SEES_IN: [(&str, Flaw, &str); 3] = [
     ("started before unfencing", Flaw::StaleFencerConfig, "unfencing"),
 ];
 
-/// One test, since a mistake is put back for the whole process.
+/// One test, since a mutant is enabled for the whole process.
 #[test]
-fn every_check_sees_a_mistake() {
-    let is_blind = |&(check, flaw, topology): &(&str, Flaw, &str)| {
+fn every_check_catches_a_mutant() {
+    let is_blind = |&(check, flaw, first_seed, topology): &(&str, Flaw, u64, &str)| {
         let choice = topology.parse().unwrap();
         let fails = |seed, flaw| {
             put_back(flaw);
@@ -43,8 +43,9 @@ fn every_check_sees_a_mistake() {
                 .iter()
                 .any(|found| found.check == check)
         };
-        !(0..500).any(|seed| fails(seed, Some(flaw)) && !fails(seed, None))
+        !(first_seed..500).any(|seed| fails(seed, Some(flaw)) && !fails(seed, None))
     };
-    let all = SEES.into_iter().map(|(check, flaw)| (check, flaw, "plain")).chain(SEES_IN);
+    let all = SEES.into_iter().map(|(check, flaw, seed)| (check, flaw, seed, "plain"));
+    let all = all.chain(SEES_IN.map(|(check, flaw, topology)| (check, flaw, 0, topology)));
     assert_eq!(all.filter(is_blind).collect::<Vec<_>>(), []);
 }
