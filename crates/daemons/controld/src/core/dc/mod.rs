@@ -3,6 +3,7 @@
 
 mod backoff;
 mod fencing;
+mod guest_fencing;
 mod handover;
 mod join;
 mod nodes;

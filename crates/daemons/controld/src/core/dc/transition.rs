@@ -2,7 +2,7 @@
 //! The execution of a transition: sending each action to its node, aborts, and the transition's end. [`graph::walk`] orders the
 //! actions; [`super::results`] and [`super::fencing`] confirm them.
 
-use super::{Dc, Phase};
+use super::{Dc, Phase, guest_fencing};
 use crate::core::daemons::Purpose;
 use crate::core::executor::{is_recordable, status_update};
 use crate::core::liveness::Event;
@@ -30,6 +30,7 @@ impl Dc {
         match TransitionGraph::from_xml(plan) {
             Ok(mut graph) => {
                 graph.order_probes_before_shutdown();
+                guest_fencing::order_after_container_probes(&mut graph);
                 let id = graph.options.transition_id;
                 cx.transition_uuid.begin(id, cx.io.now.wall);
                 let reference = &answer.reference;
