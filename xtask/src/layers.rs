@@ -24,6 +24,8 @@ const ALLOWED: &[(&str, &str)] = &[
     ("sys", ""),
     ("compat", "model"),
     ("agents", "model xml sys"),
+    ("triggers", "model messages agents"),
+    ("address", "model sys agents"),
     ("ipc", "model xml messages sys compat"),
     ("remote", "model xml messages sys"),
     ("cluster", "model xml messages ipc"),
@@ -34,7 +36,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("attrd", "model xml cib rules messages election alerts runtime"),
     ("based", "model xml cib messages agents ipc remote runtime"),
     ("controld", "model xml graph messages scheduler election alerts agents ipc remote runtime"),
-    ("execd", "model xml messages agents remote runtime"),
+    ("execd", "model xml messages agents triggers remote runtime"),
     ("fenced", "model xml rules messages scheduler fencing-topology agents runtime"),
     ("pacemakerd", "model xml messages sys compat ipc cluster runtime"),
     ("sbd", "model xml cib messages scheduler sys ipc cluster runtime"),
@@ -53,14 +55,15 @@ const ALLOWED: &[(&str, &str)] = &[
          cib-client output status dry-run reports",
     ),
     ("migrate", "model xml cib graph scheduler compat agents runtime output tools"),
+    ("tune", "model xml messages compat ipc cluster diagnostics cib-client output tools"),
     ("watch", "model xml cib messages scheduler shell-quoting ipc cib-client status"),
     ("web", "model xml messages remote sbd status reports watch"),
     ("top", "model watch"),
     ("demo", "model xml shell-quoting ipc watch web"),
     (
         "systole",
-        "model sys agents cluster diagnostics attrd based controld execd fenced pacemakerd sbd schedulerd \
-         output tools migrate web top demo",
+        "model sys agents address cluster diagnostics attrd based controld execd fenced pacemakerd sbd schedulerd \
+         output tools migrate tune web top demo",
     ),
     // testing and development
     ("workspace-hack", ""),
