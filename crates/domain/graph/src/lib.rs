@@ -28,6 +28,7 @@
 mod dot;
 mod shutdown;
 mod transition;
+mod unfinished;
 pub mod walk;
 mod xml_form;
 
@@ -35,4 +36,5 @@ pub use dot::Dot;
 pub use transition::{
     Action, ActionKind, GraphOptions, GraphResource, Input, NodeRef, Synapse, TransitionGraph,
 };
+pub use unfinished::UnfinishedAction;
 pub use xml_form::GraphError;

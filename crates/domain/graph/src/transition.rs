@@ -34,6 +34,8 @@ pub struct GraphOptions {
     pub migration_limit: Option<String>,
     /// The Unix time by which the scheduler should run again; `None` if no time-based change is due.
     pub recheck_by: Option<i64>,
+    /// IDs of the actions that conflict with the input's [`crate::UnfinishedAction`]s; `None` if it listed none.
+    pub held: Option<Vec<i32>>,
 }
 
 impl Default for GraphOptions {
@@ -48,6 +50,7 @@ impl Default for GraphOptions {
             batch_limit: "0".to_owned(),
             migration_limit: None,
             recheck_by: None,
+            held: None,
         }
     }
 }

@@ -10,6 +10,8 @@ use std::str::FromStr;
 use std::sync::Arc;
 use xml::{Element, Markup, TextMarkup, TreeMarkup};
 
+const HELD: &str = "systole-held";
+
 /// The XML is not a transition graph.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum GraphError {
@@ -90,6 +92,9 @@ impl GraphOptions {
         if let Some(when) = self.recheck_by {
             to.attribute_of("recheck-by", when);
         }
+        if let Some(held) = &self.held {
+            to.attribute_of(HELD, held.iter().map(i32::to_string).collect::<Vec<_>>().join(" "));
+        }
     }
 
     fn from_xml(element: &Element) -> Result<GraphOptions, GraphError> {
@@ -105,8 +110,18 @@ impl GraphOptions {
             batch_limit: owned(element, "batch-limit").unwrap_or(default.batch_limit),
             migration_limit: owned(element, "migration-limit"),
             recheck_by: element.attr("recheck-by").map(|_| number(element, "recheck-by")).transpose()?,
+            held: element.attr(HELD).map(|list| held_ids(element, list)).transpose()?,
         })
     }
+}
+
+fn held_ids(element: &Element, list: &str) -> Result<Vec<i32>, GraphError> {
+    let invalid = |id: &str| GraphError::BadAttribute {
+        element: element.name().to_owned(),
+        attribute: HELD,
+        found: Some(id.to_owned()),
+    };
+    list.split_whitespace().map(|id| id.parse().map_err(|_| invalid(id))).collect()
 }
 
 impl Synapse {

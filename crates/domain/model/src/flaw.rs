@@ -66,6 +66,7 @@ flaws! {
     RefreshDropsConnections, "refresh-drops-connections", "a refresh unregisters remote connections and purges their nodes' attributes";
     RefreshForgetsRemote, "refresh-forgets-remote", "a refresh erases the only record of what may run on a remote node";
     CyclicRank, "cyclic-rank", "CIBs without a quorum record are compared by another rule, so that the order has a cycle";
+    NoConflicts, "no-conflicts", "a transition ignores the unfinished actions of earlier ones";
     MutualLoss, "mutual-loss", "two nodes can each lose an election to the other";
 }
 

@@ -7,11 +7,12 @@ use model::flaw::put_back;
 use simulator::{generate, run};
 
 /// Each check, a mutant that it must catch, and the seed at which the search starts.
-const SEES: [(&str, Flaw, u64); 14] = [
+const SEES: [(&str, Flaw, u64); 15] = [
     ("active twice", Flaw::StopBesideStart, 6),
     ("recovered before fencing", Flaw::FencingNotAwaited, 2),
     ("started without quorum", Flaw::AlwaysQuorate, 2),
     ("order of a graph", Flaw::FirstInputIsEnough, 0),
+    ("overlapping transitions", Flaw::NoConflicts, 0),
     ("one key, one action", Flaw::OldResultsConfirm, 10),
     ("unsafe plan", Flaw::StartNotAfterStop, 0),
     ("acknowledged changes", Flaw::AnswerBeforeDisk, 3),

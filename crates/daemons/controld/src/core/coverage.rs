@@ -32,7 +32,7 @@ pub(super) fn states(controller: &Controld) -> Vec<Is> {
     if let State::Dc(dc) = &controller.state {
         states.push(of_dc(dc, &view.peers));
         states.extend(view.peers.iter().filter_map(of_peer));
-        states.extend(dc.walk.iter().flat_map(of_walk));
+        states.extend(dc.transitions.iter().flat_map(|transition| of_walk(&transition.walk)));
     }
     states
 }

@@ -33,8 +33,11 @@ pub(super) fn check(controller: &Controld) -> Result<(), String> {
         State::Dc(dc) => {
             require(cx.view.dc.is_none() || cx.view.dc_is(&cx.view.local_name()), "the DC follows another")?;
             match &dc.phase {
-                Phase::PolicyEngine(Scheduling::Querying { .. } | Scheduling::Asked { .. })
-                | Phase::Idle { .. } => require(dc.is_complete(), "a transition is still in progress"),
+                Phase::PolicyEngine(Scheduling::Querying { .. } | Scheduling::Asked { .. }) => {
+                    let mut in_progress = dc.transitions.iter().filter(|known| known.walk.ending().is_none());
+                    require(in_progress.all(|known| known.is_overlapped()), "the input omits a transition")
+                }
+                Phase::Idle { .. } => require(dc.is_complete(), "a transition is still in progress"),
                 _ => Ok(()),
             }
         }

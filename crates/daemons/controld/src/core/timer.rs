@@ -7,7 +7,6 @@
 use super::Controld;
 use super::state::State;
 use election::Election;
-use graph::walk::Walk;
 use model::Instant;
 use std::time::Duration;
 
@@ -26,6 +25,9 @@ pub(super) const SCHEDULER_TIMEOUT: Duration = Duration::from_secs(120);
 /// The time for which changes may discard one scheduler run after another (rule T6). A script's burst of changes is usually
 /// shorter, so the cluster does not act on its intermediate states.
 pub(super) const STARVATION_LIMIT: Duration = Duration::from_secs(2);
+/// The time that an action has to complete before the DC plans beside it (rule T7). Most take less, and a run beside them has to
+/// be repeated.
+pub(super) const TRANSITION_DRAIN_TIMEOUT: Duration = Duration::from_millis(100);
 /// The wait for unseen nodes after quorum is gained. Without it, a cluster that boots together would fence its last nodes.
 pub(super) const STARTUP_GRACE: Duration = Duration::from_secs(5);
 /// The wait for a controller to be respawned. Fencing its node would interrupt every resource there.
@@ -82,11 +84,12 @@ enum Timer {
     QuorumGained,
     /// `join-integration-timeout`, `join-finalization-timeout`, the scheduler's timeout or `cluster-recheck-interval`.
     DcPhase,
+    TransitionDrain,
     Action,
 }
 
 impl Timer {
-    const ALL: [Timer; 18] = [
+    const ALL: [Timer; 19] = [
         Timer::Election,
         Timer::SyncBackoff,
         Timer::CibCall,
@@ -104,6 +107,7 @@ impl Timer {
         Timer::TransitionBackoff,
         Timer::QuorumGained,
         Timer::DcPhase,
+        Timer::TransitionDrain,
         Timer::Action,
     ];
 }
@@ -136,7 +140,8 @@ impl Controld {
             Timer::TransitionBackoff => dc?.backoff.deadline(),
             Timer::QuorumGained => dc?.quorum_recheck,
             Timer::DcPhase => dc?.phase.deadline(),
-            Timer::Action => dc?.walk.as_ref().and_then(Walk::next_timeout),
+            Timer::TransitionDrain => dc?.transitions.drain_deadline(),
+            Timer::Action => dc?.transitions.action_deadline(),
         }
     }
 
@@ -163,7 +168,8 @@ impl Controld {
             Timer::TransitionBackoff => self.as_dc(|dc, _| dc.backoff.expire(now.instant)),
             Timer::QuorumGained => self.as_dc(|dc, cx| dc.restart(&mut cx.io, "Quorum gained", None)),
             Timer::DcPhase => self.phase_timed_out(),
-            // The transition is polled after every input.
+            Timer::TransitionDrain => self.as_dc(|dc, _| dc.transitions.reset_drain_deadline(now.instant)),
+            // The transitions are polled after every input.
             Timer::Action => {}
         }
     }

@@ -206,8 +206,13 @@ fn a_change_of_the_configuration_while_acting_leads_to_another_plan() {
     assert_eq!((world.states(), world.plans), (vec!["S_TRANSITION_ENGINE"], 1));
     let option = "<crm_config><cluster_property_set id='x'><nvpair id='y' name='a' value='b'/></cluster_property_set></crm_config>";
     world.modify("crm_config", option);
-    // What is under way has to end first.
-    assert_eq!((world.states(), world.plans), (vec!["S_TRANSITION_ENGINE"], 1));
+    // This scheduler marks no conflicts, so the new plan is held as a whole, and the DC is not idle (rule T7).
+    assert_eq!((world.states(), world.plans), (vec!["S_TRANSITION_ENGINE"], 2));
+    assert!(
+        world.has_logged("Transition 2 runs beside earlier ones: 2 of its 2 actions wait"),
+        "{:#?}",
+        world.tail()
+    );
     assert!(world.has_logged("Configuration change"));
 }
 

@@ -79,6 +79,7 @@ fn a_result_from_before_the_scheduler_began_anew_confirms_nothing() {
     assert!(key.starts_with("1:1:0:"), "{key}");
     result(&mut world, "db", "monitor", 10_000, &key);
     assert_eq!(world.running.iter().cloned().collect::<Vec<_>>(), [("web".into(), "n2".into())]);
+    world.run_for(Duration::from_secs(1));
     assert_eq!(world.states()[0], "S_TRANSITION_ENGINE");
 }
 
@@ -90,6 +91,7 @@ fn a_result_of_something_else_confirms_nothing_whatever_its_key_says() {
     assert_eq!(world.states()[0], "S_TRANSITION_ENGINE");
     let key = world.history(1, "web", "web_last_0").unwrap().attr("transition-key").unwrap().to_owned();
     result(&mut world, "db", "monitor", 10_000, &key);
+    world.run_for(Duration::from_secs(1));
     assert_eq!(world.states()[0], "S_TRANSITION_ENGINE", "{:#?}", world.tail());
     assert_eq!(world.running.len(), 1);
     result(&mut world, "web", "stop", 0, &key);
@@ -145,9 +147,9 @@ fn a_monitor_that_fails_while_its_transition_goes_on_is_not_overlooked() {
     let (db, web) = (key_of(&world, 1, "db", "db_monitor_10000"), key_of(&world, 2, "web", "web_last_0"));
     // The executor tells of changes only: it will not say so again.
     result_on(&mut world, 1, &monitor, &db, 7);
-    assert_eq!((world.states()[0], world.plans), ("S_TRANSITION_ENGINE", 1));
+    assert_eq!((world.states()[0], world.plans), ("S_TRANSITION_ENGINE", 2));
     result_on(&mut world, 2, &"web_start_0".parse().unwrap(), &web, 0);
-    assert_eq!(world.plans, 2, "{:#?}", world.tail());
+    assert_eq!(world.plans, 3, "{:#?}", world.tail());
     let counted =
         world.attributes.iter().filter(|(_, name, _)| name == "fail-count-db#monitor_10000").count();
     assert_eq!(counted, 1);

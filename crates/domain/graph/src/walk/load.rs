@@ -10,8 +10,36 @@ struct Load {
     migrations: u32,
 }
 
+impl Load {
+    fn plus(self, other: Load) -> Load {
+        Load {
+            jobs: self.jobs.saturating_add(other.jobs),
+            migrations: self.migrations.saturating_add(other.migrations),
+        }
+    }
+}
+
+/// The in-flight work of other transitions, which counts against the limits too.
+#[derive(Clone, Debug, Default)]
+pub struct Usage {
+    of: BTreeMap<String, Load>,
+    pub(super) synapses: usize,
+}
+
+impl Usage {
+    /// Adds the in-flight work of a transition.
+    pub fn add(&mut self, walk: &super::Walk) {
+        self.synapses += walk.pending;
+        for (node, load) in &walk.loads.of {
+            let sum = self.of.entry(node.clone()).or_default();
+            *sum = sum.plus(*load);
+        }
+    }
+}
+
 #[derive(Clone, Debug)]
 pub(super) struct Loads {
+    pub(super) others: Usage,
     of: BTreeMap<String, Load>,
     limits: BTreeMap<String, Option<u32>>,
     default_limit: Option<u32>,
@@ -20,7 +48,13 @@ pub(super) struct Loads {
 
 impl Loads {
     pub(super) fn new(default_limit: Option<u32>, migration_limit: Option<u32>) -> Loads {
-        Loads { of: BTreeMap::new(), limits: BTreeMap::new(), default_limit, migration_limit }
+        Loads {
+            others: Usage::default(),
+            of: BTreeMap::new(),
+            limits: BTreeMap::new(),
+            default_limit,
+            migration_limit,
+        }
     }
 
     pub(super) fn limit(&mut self, node: &str, limit: Option<u32>) {
@@ -39,12 +73,17 @@ impl Loads {
     /// Returns a node's free job slots; `None` if unlimited.
     pub(super) fn free_slots(&self, node: &str) -> Option<u32> {
         let limit = self.limits.get(node).copied().unwrap_or(self.default_limit)?;
-        Some(limit.saturating_sub(self.of.get(node).map_or(0, |load| load.jobs)))
+        Some(limit.saturating_sub(self.total(node).jobs))
+    }
+
+    fn total(&self, node: &str) -> Load {
+        let on = |loads: &BTreeMap<String, Load>| loads.get(node).copied().unwrap_or_default();
+        on(&self.of).plus(on(&self.others.of))
     }
 
     fn has_capacity(&self, node: &str, migration: bool) -> bool {
         let full = self.free_slots(node) == Some(0);
-        let migrations = self.of.get(node).map_or(0, |load| load.migrations);
+        let migrations = self.total(node).migrations;
         let migrates = migration && self.migration_limit.is_some_and(|limit| migrations >= limit);
         !full && !migrates
     }

@@ -22,6 +22,7 @@
 //! waits for the next pass.
 
 mod load;
+mod overlap;
 mod step;
 #[cfg(test)]
 mod tests;
@@ -29,6 +30,7 @@ mod types;
 
 use crate::{Action, TransitionGraph};
 use load::Loads;
+pub use load::Usage;
 use model::{Flaw, Instant, Score, flaw};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -53,7 +55,13 @@ pub struct Walk {
     pass: Pass,
     pending: usize,
     failed: BTreeSet<ActionId>,
+    /// The number of confirmed actions.
+    confirmed: usize,
+    last_initiated: Instant,
+    /// The limit on this transition's in-flight synapses.
     batch_limit: Option<u32>,
+    /// `batch-limit`, which applies to all transitions together.
+    shared_batch_limit: Option<u32>,
     cluster_delay: Duration,
     loads: Loads,
     deadlines: BTreeSet<(Instant, ActionId)>,
@@ -71,7 +79,7 @@ struct Pass {
 }
 
 impl Walk {
-    /// Prepares a graph for execution. Nothing is initiated before [`Walk::poll`].
+    /// Prepares a graph for execution. Nothing is initiated before [`Walk::poll`], and held actions never are.
     pub fn new(graph: TransitionGraph, limits: Limits) -> Walk {
         let steps: Vec<Step> = graph.synapses.iter().map(Step::new).collect();
         let (mut places, mut dependents) = (BTreeMap::new(), BTreeMap::<ActionId, Vec<usize>>::new());
@@ -88,9 +96,11 @@ impl Walk {
         }
         let due = steps.iter().enumerate().filter(|(_, step)| step.inputs_left.is_empty());
         let migration_limit = graph.options.migration_limit.as_deref().and_then(positive);
-        Walk {
+        let held = graph.options.held.clone().unwrap_or_default();
+        let mut walk = Walk {
             due: due.map(|(at, _)| at).collect(),
             batch_limit: limits.batch.or_else(|| positive(&graph.options.batch_limit)),
+            shared_batch_limit: positive(&graph.options.batch_limit),
             cluster_delay: graph.options.cluster_delay.parse::<model::Interval>().unwrap_or_default().into(),
             loads: Loads::new(limits.jobs_per_node, migration_limit),
             places,
@@ -99,6 +109,8 @@ impl Walk {
             graph,
             pass: Pass::default(),
             pending: 0,
+            confirmed: 0,
+            last_initiated: Instant::default(),
             failed: BTreeSet::new(),
             deadlines: BTreeSet::new(),
             abort_priority: 0,
@@ -106,7 +118,13 @@ impl Walk {
             next: Next::Done,
             outputs: VecDeque::new(),
             ending: None,
+        };
+        for id in held {
+            if let Some(&(at, _)) = walk.places.get(&id) {
+                walk.abandon(at);
+            }
         }
+        walk
     }
 
     // --- queries ------------------------------------------------------------------------------------------------
@@ -303,7 +321,7 @@ impl Walk {
             if pass.from > 0 && pass.fired {
                 continue;
             }
-            if self.pending == 0 {
+            if self.pending == 0 && !(self.loads.others.synapses > 0 && self.is_throttled()) {
                 self.finish();
                 continue;
             }
@@ -332,7 +350,10 @@ impl Walk {
 
     /// Returns the next synapse that can fire in this pass.
     fn fireable(&self) -> Option<usize> {
-        let full = self.batch_limit.is_some_and(|limit| self.pending >= limit as usize);
+        let reaches = |count: usize, limit: Option<u32>| limit.is_some_and(|limit| count >= limit as usize);
+        let others = self.loads.others.synapses;
+        let full = reaches(self.pending, self.batch_limit)
+            || others > 0 && reaches(self.pending + others, self.shared_batch_limit);
         let fits = |at: usize| !full || self.steps.get(at).is_some_and(|step| step.unlimited);
         let ready = |at: &usize| fits(*at) && self.may_fire(*at);
         let next = self.due.range(self.pass.from..).copied().find(ready)?;
@@ -356,13 +377,14 @@ impl Walk {
     }
 
     fn may_fire(&self, at: usize) -> bool {
-        let (Some(synapse), Some(step)) = (self.graph.synapses.get(at), self.steps.get(at)) else {
-            return false;
-        };
-        if step.obeys_aborts && synapse.priority < self.abort_priority {
-            return false;
-        }
-        synapse.actions.iter().all(|action| self.loads.admits(action))
+        let Some(synapse) = self.graph.synapses.get(at) else { return false };
+        !self.is_cancelled(at) && synapse.actions.iter().all(|action| self.loads.admits(action))
+    }
+
+    /// Whether an abort keeps a synapse from firing.
+    fn is_cancelled(&self, at: usize) -> bool {
+        let obeys = self.steps.get(at).is_some_and(|step| step.obeys_aborts);
+        obeys && self.graph.synapses.get(at).is_some_and(|synapse| synapse.priority < self.abort_priority)
     }
 
     fn fire(&mut self, at: usize, now: Instant) {
@@ -390,6 +412,9 @@ impl Walk {
             return;
         }
         let handling = step::handling(action);
+        if handling.waits {
+            self.last_initiated = now;
+        }
         if handling.counts {
             self.loads.add(action);
         }
@@ -415,6 +440,7 @@ impl Walk {
             return;
         };
         let was = std::mem::replace(progress, Progress::Confirmed);
+        self.confirmed += usize::from(was != Progress::Confirmed);
         let action = self.graph.synapses.get(at).and_then(|synapse| synapse.actions.get(nth));
         if let (Progress::Running { deadline }, Some(action)) = (was, action) {
             if let Some(deadline) = deadline {
@@ -436,7 +462,7 @@ impl Walk {
         }
     }
 
-    /// Abandons a synapse whose node was lost.
+    /// Abandons a synapse that is held, or whose node was lost.
     fn abandon(&mut self, at: usize) {
         let Some(step) = self.steps.get_mut(at) else { return };
         if step.state == StepState::Fired {
@@ -473,7 +499,7 @@ impl Walk {
 
     fn finish(&mut self) {
         let counts = self.counts();
-        let ending = if counts.incomplete > 0 && self.abort_priority <= 0 {
+        let ending = if counts.incomplete > 0 && counts.skipped == 0 && !self.is_aborted() {
             Ending::Terminated
         } else if counts.skipped > 0 {
             Ending::Stopped

@@ -24,7 +24,7 @@ pub(super) enum StepState {
     Waiting,
     Fired,
     Confirmed,
-    /// The synapse's node was lost.
+    /// The synapse is held, or its node was lost.
     Abandoned,
 }
 

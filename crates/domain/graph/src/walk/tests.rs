@@ -312,3 +312,56 @@ fn a_nodes_last_place_is_not_for_a_monitor() {
         assert_eq!(drain(&mut walk, 0), [Run(next)]);
     }
 }
+
+#[test]
+fn held_actions_and_their_dependents_are_skipped() {
+    let lines = "1 a_stop_0 n1
+                 2 a_start_0 n2 after 1
+                 3 b_start_0 n1";
+    let mut walk = Walk::new(graph("systole-held='1'", lines), Limits::default());
+    assert_eq!(drain(&mut walk, 0), [Run(3)]);
+    walk.confirm(3, Outcome::Done);
+    assert_eq!(drain(&mut walk, 1), [Finished(Ending::Stopped)]);
+}
+
+#[test]
+fn unfinished_actions_are_those_in_flight_and_those_that_can_follow() {
+    let mut walk = walk(
+        "1 a_start_0 n1
+         2 b_start_0 n1
+         3 [running] after 1
+         4 a_notify_0 n1 after 3 priority 1000000
+         5 c_start_0 n1 after 1 2
+         6 d_start_0 n1 after 1 99",
+    );
+    let unfinished =
+        |walk: &Walk| walk.unfinished().iter().map(|action| action.identity.id).collect::<BTreeSet<_>>();
+    assert_eq!(drain(&mut walk, 7), [Run(1), Run(2)]);
+    walk.confirm(2, Outcome::Done);
+    assert_eq!((unfinished(&walk), walk.waiting_since()), ([1, 3, 4, 5].into(), Some(at(7))));
+    walk.abort(Score::INFINITY.value(), Next::Restart, "test");
+    assert_eq!(unfinished(&walk), [1, 3, 4].into());
+}
+
+#[test]
+fn transitions_share_their_limits() {
+    for (options, jobs_per_node, key) in [
+        ("batch-limit='1'", None, "start_0 n1"),
+        ("", Some(1), "start_0 n1"),
+        ("migration-limit='1'", None, "migrate_to_0 n1 migrate_source=n1 migrate_target=n2"),
+    ] {
+        let begin =
+            |id| Walk::new(graph(options, &format!("1 {id}_{key}")), Limits { batch: None, jobs_per_node });
+        let (mut earlier, mut later) = (begin("a"), begin("b"));
+        assert_eq!(drain(&mut earlier, 0), [Run(1)]);
+        let mut poll_beside = |earlier: &Walk| {
+            let mut others = Usage::default();
+            others.add(earlier);
+            later.share_limits(others);
+            drain(&mut later, 1)
+        };
+        assert_eq!(poll_beside(&earlier), [], "{options}");
+        earlier.confirm(1, Outcome::Done);
+        assert_eq!(poll_beside(&earlier), [Run(1)], "{options}");
+    }
+}

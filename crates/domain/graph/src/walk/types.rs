@@ -41,7 +41,7 @@ pub enum Output {
 pub enum Ending {
     /// No synapse was skipped. After an abort, some may never have become ready.
     Complete,
-    /// A synapse was skipped because of an abort or a lost node.
+    /// A synapse was held, or skipped because of an abort or a lost node.
     Stopped,
     /// A synapse never became ready although there was no abort: the graph is invalid.
     Terminated,
@@ -91,7 +91,7 @@ pub struct Counts {
     pub completed: usize,
     /// Fired, but not confirmed.
     pub pending: usize,
-    /// Left out because of an abort or a lost node.
+    /// Held, or left out because of an abort or a lost node.
     pub skipped: usize,
     /// Not fired.
     pub incomplete: usize,

@@ -14,6 +14,14 @@ impl Cluster {
         id
     }
 
+    /// Returns the top-level resource that `id` belongs to, which may be a bundle.
+    pub(crate) fn root_of(&self, mut id: ResourceId) -> ResourceId {
+        while let Some(parent) = self.resource(id).parent {
+            id = parent;
+        }
+        id
+    }
+
     /// Whether `ancestor` is the group, clone or bundle that holds `id`, at any depth.
     pub(crate) fn is_inside(&self, mut id: ResourceId, ancestor: ResourceId) -> bool {
         while let Some(parent) = self.resource(id).parent {
@@ -57,10 +65,7 @@ impl Cluster {
     /// Returns the bundle and replica of a container, IP address, connection or bundled instance.
     fn replica_of(&self, id: ResourceId) -> Option<(ResourceId, &Replica)> {
         let number = self.resource(id).replica?;
-        let mut bundle = id;
-        while let Some(parent) = self.resource(bundle).parent {
-            bundle = parent;
-        }
+        let bundle = self.root_of(id);
         Some((bundle, self.resource(bundle).replicas.get(number)?))
     }
 

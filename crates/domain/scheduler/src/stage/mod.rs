@@ -5,6 +5,7 @@
 mod actions;
 mod assign;
 mod changes;
+mod conflicts;
 mod fencing;
 mod graph;
 mod implicit;
@@ -89,5 +90,6 @@ pub(crate) fn run(cluster: &Cluster, options: &Options, begins: &mut dyn FnMut(S
         GraphBuilder::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report)
             .create_graph(options);
     LoopBreaker::new(cluster, &mut actions, &mut report).repair(&mut graph);
+    graph.options.held = conflicts::held_actions(cluster, &actions, &graph);
     Plan { status, placement, actions, cache, report }.into_schedule(cluster, graph)
 }

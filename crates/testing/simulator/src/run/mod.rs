@@ -542,6 +542,7 @@ impl Run {
             // The cause first: an action whose key is ambiguous is looked for in the wrong graph.
             (Kind::Safety, "one key, one action", self.world.ambiguous_keys()),
             (Kind::Safety, "order of a graph", self.world.done_too_early()),
+            (Kind::Safety, "overlapping transitions", self.world.overtaken()),
             (Kind::Safety, "unsafe plan", self.world.unsafe_plans()),
             (Kind::Liveness, "ends only when told", self.world.ended_uncalled()),
         ] {

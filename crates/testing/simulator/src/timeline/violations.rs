@@ -69,6 +69,9 @@ fn meaning(check: &str) -> &'static str {
             "Something was started without quorum: the quorate partition may also have started it."
         }
         "order of a graph" => "The DC violated the ordering of its transition graph.",
+        "overlapping transitions" => {
+            "An action began while a conflicting one of an earlier transition was in flight."
+        }
         "one key, one action" => {
             "Two actions had the same transition key: the result of one could confirm the other."
         }

@@ -295,6 +295,11 @@ impl World {
         &self.walks.wrong
     }
 
+    /// Actions that began beside a conflicting one of an earlier transition.
+    pub fn overtaken(&self) -> &[String] {
+        &self.walks.overtaken
+    }
+
     /// Actions that were given the transition key of another.
     pub fn ambiguous_keys(&self) -> &[String] {
         &self.walks.ambiguous

@@ -83,6 +83,9 @@ impl World {
             Output::Disconnect { client } => self.disconnect(client),
             Output::Call { service, call, respond, message } => {
                 self.overhear(place.0, &message, service);
+                if service == Service::Schedulerd {
+                    self.walks.plans(place.0, &message);
+                }
                 let server = (place.0, service);
                 if let Some(&client) = self.clients.get(&(Caller::Daemon(place), server)) {
                     let input =

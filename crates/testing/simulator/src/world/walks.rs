@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Checks that actions follow their graph's order and have unique transition keys. Uses only scheduler and executor
+//! Checks that actions follow their graph's order, overtake no earlier graph, and have unique transition keys. Uses only scheduler and executor
 //! messages, independently of the code that executes graphs.
 
 use std::collections::btree_map::Entry;
@@ -26,18 +26,27 @@ pub(super) struct Walks {
     pub ambiguous: Vec<String>,
     /// Ordering violations.
     pub wrong: Vec<String>,
+    /// The unfinished operations that each node's latest scheduler input lists, by operation key.
+    listed: BTreeMap<u32, BTreeSet<String>>,
+    /// Actions in flight at an executor.
+    in_flight: BTreeSet<(i32, Transition)>,
+    /// Actions that began beside one of an earlier transition which they conflict with.
+    pub overtaken: Vec<String>,
 }
 
 #[derive(Debug, Default)]
 struct Graph {
     actions: BTreeMap<i32, Action>,
     ended: BTreeSet<i32>,
+    /// The unfinished operations that the input listed.
+    beside: BTreeSet<String>,
 }
 
 #[derive(Debug, Default)]
 struct Action {
     /// The operation key; `None` if no executor runs this action.
     key: Option<String>,
+    resource: Option<String>,
     is_work: bool,
     after: Vec<i32>,
 }
@@ -55,6 +64,21 @@ impl Graph {
             }
         }
         None
+    }
+
+    /// Whether an action of another graph must not run while this one does: it is on the same resource, or this graph
+    /// orders the same operation after it.
+    fn conflicts(&self, id: i32, other: &Action) -> bool {
+        let Some(own) = self.actions.get(&id) else { return false };
+        let copies = self.actions.values().filter(|action| other.is_work && action.key == other.key);
+        let mut open: Vec<i32> = copies.flat_map(|action| &action.after).copied().collect();
+        let mut seen = BTreeSet::new();
+        while let Some(earlier) = open.pop() {
+            if let Some(known) = self.actions.get(&earlier).filter(|_| seen.insert(earlier)) {
+                open.extend(&known.after);
+            }
+        }
+        own.resource == other.resource || seen.contains(&id)
     }
 }
 
@@ -86,11 +110,22 @@ impl Walks {
                 let is_work = key.is_some()
                     && !is_connection
                     && action.attr("operation").is_some_and(|name| WORK.contains(&name));
-                let known = Action { key: key.map(str::to_owned), is_work, after: after.clone() };
+                let resource = action.child("primitive").and_then(Element::id).map(str::to_owned);
+                let known = Action { key: key.map(str::to_owned), resource, is_work, after: after.clone() };
                 Some((number(action, "id")?, known))
             })
         });
-        self.planned.insert((node, id), Graph { actions: actions.collect(), ..Graph::default() });
+        let beside = self.listed.remove(&node).unwrap_or_default();
+        self.planned.insert((node, id), Graph { actions: actions.collect(), beside, ..Graph::default() });
+    }
+
+    /// Records the unfinished actions in a request to the scheduler. The DC has given up on all others, for example
+    /// after a timeout or an election, and leaves those to the scheduler's reading of the history.
+    pub fn plans(&mut self, node: u32, request: &Element) {
+        let list = request.descend(&["crm_xml", "cib", "status", "systole_unfinished"]);
+        let key =
+            |action: &Element| Some(format!("{}_{}_0", action.attr("resource")?, action.attr("operation")?));
+        self.listed.insert(node, list.into_iter().flat_map(Element::elements).filter_map(key).collect());
     }
 
     /// Records a controller's request for an action. The first controller to name a transition is its DC.
@@ -119,6 +154,18 @@ impl Walks {
         if let Some(earlier) = graph.in_the_way_of(id) {
             self.wrong.push(format!("{action_key} begins before {earlier} has ended, after {when:.3?}"));
         }
+        let action = &graph.actions[&id];
+        for (other_id, other) in self.in_flight.iter().filter(|(_, other)| *other != transition) {
+            let earlier = &self.graphs[other];
+            let Some(other_key) = &earlier.actions[other_id].key else { continue };
+            if graph.beside.contains(other_key) && earlier.conflicts(*other_id, action) {
+                self.overtaken
+                    .push(format!("{action_key} begins while {other_key} is in flight, after {when:.3?}"));
+            }
+        }
+        if action.is_work {
+            self.in_flight.insert((id, transition));
+        }
     }
 
     /// Records an action's completion.
@@ -127,6 +174,7 @@ impl Walks {
         if let Some(graph) = self.graphs.get_mut(&transition) {
             graph.ended.insert(id);
         }
+        self.in_flight.remove(&(id, transition));
     }
 }
 

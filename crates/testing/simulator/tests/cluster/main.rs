@@ -4,5 +4,6 @@
 
 mod changes;
 mod failover;
+mod overlap;
 mod stage;
 mod unknown;

@@ -7,21 +7,24 @@ use crate::core::daemons::{Attribute, FenceCall, describe};
 use crate::core::liveness::{JoinPhase, NodeId};
 use crate::core::timer::FENCER_TIMEOUT_MARGIN;
 use graph::Action;
-use graph::walk::{ActionId, Next};
+use graph::walk::Next;
 use messages::core::Level;
 use messages::fencer::{ActionResult, Command, Fence, Request, options};
 use model::options::cluster::FENCING_TIMEOUT;
-use model::{ExecStatus, Interval, OcfCode, Score};
+use model::{ExecStatus, Interval, Score, TransitionKey};
 use std::time::Duration;
 
 impl Dc {
     /// Requests a fencing action. Returns false if it names no target or no operation.
-    pub(super) fn run_fencing(&mut self, cx: &mut Context, id: ActionId, action: &Action) -> bool {
+    pub(super) fn run_fencing(&mut self, cx: &mut Context, key: &TransitionKey, action: &Action) -> bool {
         let (Some(node), Some(operation)) = (&action.identity.node, action.meta("stonith_action")) else {
             return false;
         };
-        let timeout =
-            self.walk.as_ref().and_then(|walk| walk.graph().options.fencing_timeout.parse::<Interval>().ok());
+        let id = key.action;
+        let timeout = self
+            .transitions
+            .walk(key)
+            .and_then(|walk| walk.graph().options.fencing_timeout.parse::<Interval>().ok());
         let timeout_s = timeout.unwrap_or_else(|| FENCING_TIMEOUT.default_value()).as_ms().div_ceil(1000);
         let delay_s = action.meta("priority-fencing-delay").and_then(|text| text.parse().ok()).unwrap_or(0);
         let text = format!(
@@ -48,7 +51,7 @@ impl Dc {
         let limit_s = timeout_s.saturating_mul(3).saturating_add(u64::try_from(delay_s).unwrap_or(0));
         let now = cx.io.now.instant;
         let call = FenceCall {
-            key: self.key_of(cx, id, OcfCode::OK),
+            key: key.clone(),
             target: node.name.clone(),
             requested_at: now,
             deadline: now + Duration::from_secs(limit_s) + FENCER_TIMEOUT_MARGIN,
@@ -61,10 +64,7 @@ impl Dc {
     /// Handles the fencer's reply to the call with this ID.
     pub fn fencing_answered(&mut self, cx: &mut Context, id: i32, call: &FenceCall, result: &ActionResult) {
         let (key, target) = (&call.key, call.target.as_str());
-        if key.uuid != cx.transition_uuid.get()
-            || key.transition != self.transition_id()
-            || self.is_complete()
-        {
+        if self.transitions.walk(key).is_none() {
             let text = format!("Ignoring fence operation {id} result: Not from current transition");
             return cx.io.log(Level::Info, text);
         }
@@ -83,16 +83,16 @@ impl Dc {
             Next::Restart
         };
         self.abort_for_fencing_failure(cx, next, Some(target));
-        self.confirm(key.action, false);
+        self.confirm(key, false);
     }
 
     /// Fails the calls that were open when the fencer exited.
     pub fn fencer_lost(&mut self, cx: &mut Context, mut calls: Vec<FenceCall>) {
-        calls.retain(|call| call.key.transition == self.transition_id());
+        calls.retain(|call| self.transitions.walk(&call.key).is_some());
         for FenceCall { key, target, .. } in &calls {
             let text = format!("Failing action {} (fencing of {target}): fencer terminated", key.action);
             cx.io.log(Level::Notice, text);
-            self.confirm(key.action, false);
+            self.confirm(key, false);
         }
         if !calls.is_empty() {
             self.abort_for_fencing_failure(cx, Next::Restart, None);
@@ -100,9 +100,9 @@ impl Dc {
     }
 
     fn fencing_succeeded(&mut self, cx: &mut Context, call: &FenceCall) {
-        let id = call.key.action;
-        let Some(action) = self.walk.as_ref().and_then(|walk| walk.action(id)).cloned() else { return };
-        if !self.confirm(id, true) {
+        let action = self.transitions.walk(&call.key).and_then(|walk| walk.action(call.key.action));
+        let Some(action) = action.cloned() else { return };
+        if !self.confirm(&call.key, true) {
             return;
         }
         if action.meta("stonith_action").is_some_and(|operation| operation.eq_ignore_ascii_case("on")) {

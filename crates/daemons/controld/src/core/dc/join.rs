@@ -6,10 +6,11 @@ use crate::core::daemons::{CibReply, Purpose};
 use crate::core::liveness::{Event, Fields, JoinPhase, JoinReports, Peer, Peers};
 use crate::core::state::Signal;
 use crate::core::{Context, Io, View};
+use graph::walk::Next;
 use messages::cib::{CibMetadata, best_cib};
 use messages::controller::Envelope;
 use messages::core::Level;
-use model::{FeatureSet, Flaw, LegacyRc, flaw};
+use model::{FeatureSet, Flaw, LegacyRc, Score, flaw};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use xml::Element;
@@ -256,7 +257,8 @@ impl Dc {
             return cx.io.raise_first(Signal::ElectionWon);
         }
         self.join.have_cib = is_own;
-        if !self.is_complete() {
+        if !self.transitions.allow_join(cx.io.now.instant) {
+            self.abort(&mut cx.io, Score::INFINITY.value(), Next::Wait, "Peer halt", None);
             cx.io
                 .log(Level::Warning, format!("Delaying join-{id} finalization while transition in progress"));
             if let Phase::FinalizeJoin { stalled, .. } = &mut self.phase

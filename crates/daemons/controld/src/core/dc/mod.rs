@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The DC's state, and its takeover.
 
+mod abort;
 mod backoff;
 mod fencing;
 mod guest_fencing;
@@ -14,6 +15,7 @@ mod scheduling;
 mod starvation;
 mod transition;
 mod transition_uuid;
+mod transitions;
 
 use super::Context;
 use super::daemons::Purpose;
@@ -21,7 +23,6 @@ use super::liveness::{Event, NodeId};
 use super::state::StateName;
 use super::timer::STARTUP_GRACE;
 use backoff::Backoff;
-use graph::walk::Walk;
 pub(super) use handover::{Absence, Candidacy};
 use join::Join;
 use messages::core::Level;
@@ -32,6 +33,7 @@ pub(super) use scheduling::Scheduling;
 use starvation::Starvation;
 use std::collections::BTreeSet;
 pub(super) use transition_uuid::TransitionUuid;
+use transitions::Transitions;
 use xml::Element;
 
 /// The DC's states.
@@ -44,7 +46,7 @@ pub(super) enum Phase {
     /// Syncing the best CIB, and collecting the nodes' histories.
     FinalizeJoin {
         deadline: Instant,
-        /// A transition has to end first.
+        /// A transition has to end first, or to be waiting only for slow resource actions.
         stalled: bool,
     },
     PolicyEngine(Scheduling),
@@ -84,10 +86,7 @@ impl Phase {
 pub(super) struct Dc {
     pub phase: Phase,
     pub join: Join,
-    /// The last transition, in progress or ended.
-    pub walk: Option<Walk>,
-    /// The file in which the scheduler has saved that transition's input.
-    walk_source: String,
+    pub transitions: Transitions,
     /// The scheduler's `recheck-by`, in seconds since the epoch.
     recheck_by: Option<i64>,
     /// The verdicts against nodes in the last scheduler input, by node ID.
@@ -106,8 +105,7 @@ impl Dc {
         Dc {
             phase: Phase::Integration { deadline: cx.io.now.instant },
             join: Join::default(),
-            walk: None,
-            walk_source: String::new(),
+            transitions: Transitions::default(),
             recheck_by: None,
             fence_reasons: FenceReasons::new(),
             backoff: Backoff::default(),
@@ -119,7 +117,7 @@ impl Dc {
 
     /// Whether no transition is in progress.
     pub fn is_complete(&self) -> bool {
-        self.walk.as_ref().is_none_or(|walk| walk.ending().is_some())
+        self.transitions.are_complete()
     }
 
     /// Prepares for the join after a won election.

@@ -64,11 +64,12 @@ impl Dc {
                 self.check_join(&mut cx.io, &cx.view.peers);
             }
             _ => {
-                let (level, text) = if self.walk.is_some() && peer.expected() != Some(Expected::Down) {
-                    (Level::Warning, "was not expected")
-                } else {
-                    (Level::Info, "is unknown to the current DC")
-                };
+                let (level, text) =
+                    if self.transitions.latest().is_some() && peer.expected() != Some(Expected::Down) {
+                        (Level::Warning, "was not expected")
+                    } else {
+                        (Level::Info, "is unknown to the current DC")
+                    };
                 cx.io.log(level, format!("Fencing/shutdown of node {name} {text}"));
                 cx.view.peers.apply(name, Event::JoinReset);
                 if self.phase.is_joining() {

@@ -155,17 +155,28 @@ impl Dc {
 
     /// Confirms the `cancel` action of a recurring operation whose history entry is gone. Returns false if there is none.
     fn confirm_cancellation(&mut self, cx: &mut Context, key: &str, node: &str) -> bool {
-        let found = self.walk.iter().flat_map(|walk| walk.actions()).find_map(|(action, _)| {
-            let identity = &action.identity;
-            let on = identity.node.as_ref()?;
-            let hit = identity.operation == "cancel"
-                && identity.operation_key == key
-                && (node.is_empty() || on.id == node);
-            hit.then(|| (identity.id, on.name.clone()))
+        let found = self.transitions.iter().flat_map(|transition| {
+            transition.walk.actions().filter_map(move |(action, _)| {
+                let identity = &action.identity;
+                let on = identity.node.as_ref()?;
+                let hit = identity.operation == "cancel"
+                    && identity.operation_key == key
+                    && (node.is_empty() || on.id == node);
+                hit.then(|| {
+                    (
+                        transition.walk.is_in_flight(identity.id),
+                        transition.key(identity.id, OcfCode::OK),
+                        &on.name,
+                    )
+                })
+            })
         });
-        let Some((id, on)) = found else { return false };
-        cx.io.log(Level::Info, format!("Cancellation of {key} on {on} confirmed (action {id})"));
-        self.confirm(id, true);
+        // A later transition may hold a copy of the action that is in flight.
+        let Some((_, action, on)) = found.min_by_key(|(is_in_flight, ..)| !is_in_flight) else {
+            return false;
+        };
+        cx.io.log(Level::Info, format!("Cancellation of {key} on {on} confirmed (action {})", action.action));
+        self.confirm(&action, true);
         true
     }
 
@@ -211,13 +222,13 @@ impl Dc {
                 self.restart(&mut cx.io, "Unexpected event", Some(&by));
                 self.unplanned(cx, &seen, "initiated outside of the cluster");
             }
+        } else if key.action >= 0 && self.transitions.walk(&key).is_some() {
+            self.planned(cx, &seen, &by);
         } else if key.action < 0 || key.uuid != cx.transition_uuid.get() {
             self.restart(&mut cx.io, "Foreign event", Some(&by));
             self.unplanned(cx, &seen, "initiated by a different DC");
-        } else if key.transition != self.transition_id() || self.is_complete() {
-            self.late(cx, &seen, &by);
         } else {
-            self.planned(cx, &seen, &by);
+            self.late(cx, &seen, &by);
         }
     }
 
@@ -241,7 +252,7 @@ impl Dc {
 
     fn planned(&mut self, cx: &mut Context, seen: &Record<'_>, by: &str) {
         let id = seen.key.action;
-        let Some(walk) = &self.walk else { return };
+        let Some(walk) = self.transitions.walk(seen.key) else { return };
         let Some(action) =
             walk.action(id).filter(|action| seen.is_result_of(action) || flaw::has(Flaw::OldResultsConfirm))
         else {
@@ -259,7 +270,7 @@ impl Dc {
         let priority = walk.priority(id).unwrap_or(0);
         if seen.status == ExecStatus::Cancelled && !seen.recurs() {
             // A clean-up cancelled it while it was queued, so it never ran, whatever its exit code.
-            self.confirm(id, false);
+            self.confirm(seen.key, false);
             self.abort(
                 &mut cx.io,
                 priority.saturating_add(1),
@@ -272,7 +283,7 @@ impl Dc {
         let ignored = action.meta("on_fail").is_some_and(|value| value.eq_ignore_ascii_case("ignore"));
         let is_expected = seen.rc == seen.key.target_rc;
         let failed = !is_expected && !ignored;
-        self.confirm(id, !failed);
+        self.confirm(seen.key, !failed);
         if failed {
             self.abort(&mut cx.io, priority.saturating_add(1), Next::Restart, "Event failed", Some(by));
         }
@@ -311,7 +322,8 @@ impl Dc {
             return true;
         };
         let Some(node) = cx.view.name_of(seen.node) else { return true };
-        let options = self.walk.as_ref().map(|walk| walk.graph().options.clone()).unwrap_or_default();
+        let latest = self.transitions.latest();
+        let options = latest.map(|latest| latest.walk.graph().options.clone()).unwrap_or_default();
         let outside = seen.key.transition == -1;
         let offset = match key.operation.as_str() {
             _ if !key.interval.is_zero() => Some(String::new()),

@@ -8,19 +8,21 @@ use crate::core::options::Options;
 use crate::core::state::{Signal, State};
 use crate::core::timer::SCHEDULER_TIMEOUT;
 use crate::core::{Context, Controld, Io};
+use graph::UnfinishedAction;
 use messages::controller::{Direction, Envelope};
 use messages::core::{Level, Service};
 use model::{CompatLevel, Instant};
+use std::collections::BTreeSet;
 use std::time::Duration;
 use xml::Element;
 
 /// The progress of a scheduler run.
 #[derive(Clone, Debug)]
 pub(in crate::core) enum Scheduling {
-    /// CIB updates, a transition, a grace period or the backoff have to end first.
+    /// CIB updates, the quick actions of an aborted transition, a grace period or the backoff have to end first.
     WaitingForUpdates,
-    /// This call queries the CIB.
-    Querying { call: i32 },
+    /// This call queries the CIB. The actions were unfinished when it was made, so the reply may lack their results.
+    Querying { call: i32, unfinished: BTreeSet<UnfinishedAction> },
     /// The request with this reference is at the scheduler.
     Asked { reference: String, deadline: Instant },
 }
@@ -44,19 +46,24 @@ impl Dc {
         }
         self.backoff.expire(cx.io.now.instant);
         let in_grace = cx.view.peers.settle_grace(cx.io.now.instant);
-        // A join can end before the transition that it aborted, whose operations are not all in the CIB yet (rule T1).
-        let must_wait = in_grace || self.backoff.deadline().is_some() || !self.is_complete();
+        let must_wait = in_grace
+            || self.backoff.deadline().is_some()
+            || !self.transitions.allow_scheduling(cx.io.now.instant);
         if cx.cib.open_updates() == 0 && cx.candidacy.has_scheduler() && !must_wait {
             let call = cx.cib().query(Purpose::Schedule);
-            self.phase = Phase::PolicyEngine(Scheduling::Querying { call });
+            let unfinished = self.transitions.list_unfinished();
+            self.phase = Phase::PolicyEngine(Scheduling::Querying { call, unfinished });
         }
     }
 
     /// Handles the reply to that query: sends the CIB to the scheduler.
     pub fn invoke_scheduler(&mut self, cx: &mut Context, reply: CibReply) {
-        if !matches!(self.phase, Phase::PolicyEngine(Scheduling::Querying { call }) if call == reply.call) {
-            return;
-        }
+        let unfinished = match &self.phase {
+            Phase::PolicyEngine(Scheduling::Querying { call, unfinished }) if *call == reply.call => {
+                unfinished.clone()
+            }
+            _ => return,
+        };
         let Some(mut cib) = reply.data.filter(|_| reply.rc.is_ok()) else {
             return cx.io.raise(Signal::Error(format!("Could not retrieve the CIB: {}", reply.rc.text())));
         };
@@ -69,6 +76,7 @@ impl Dc {
             cx.cib().modify("status", update, Purpose::Unimportant);
         }
         scheduler_input::prepare(&cx.view, &reasons, cx.io.now.wall, &mut cib);
+        UnfinishedAction::write_all(&mut cib, &unfinished);
         self.fence_reasons = reasons;
         let request = cx.io.request("pe_calc", "pengine", "tengine").with_payload(cib);
         cx.io.call(Service::Schedulerd, true, request.to_xml("pe_calc", cx.view.feature_set()));

@@ -1,20 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The execution of a transition: sending each action to its node, aborts, and the transition's end. [`graph::walk`] orders the
+//! The execution of a transition: sending each action to its node, and the transition's end. [`graph::walk`] orders the
 //! actions; [`super::results`] and [`super::fencing`] confirm them.
 
-use super::{Dc, Phase, guest_fencing};
+use super::{Dc, Phase, Scheduling, guest_fencing};
+use crate::core::Context;
 use crate::core::daemons::Purpose;
 use crate::core::executor::{is_recordable, status_update};
 use crate::core::liveness::Event;
 use crate::core::state::Signal;
-use crate::core::{Context, Io};
-
-use graph::walk::{ActionId, Ending, Limits, Next, Output, Walk};
+use graph::walk::{Ending, Limits, Next, Output, Walk};
 use graph::{Action, ActionKind, TransitionGraph};
 use messages::controller::Envelope;
 use messages::core::Level;
 use messages::execd::{Agent, OpResult, ParameterLists, Parameters};
-use model::{ExecStatus, Flaw, Interval, OcfCode, OpKey, Score, TransitionKey, WallTime, flaw};
+use model::{ExecStatus, Flaw, Interval, OcfCode, OpKey, TransitionKey, WallTime, flaw};
 use std::sync::Arc;
 
 impl Dc {
@@ -23,7 +22,9 @@ impl Dc {
         self.starvation.run_finished();
         let Some(plan) = &answer.payload else {
             cx.io.log(Level::Error, "The scheduler's answer has no transition graph");
-            self.phase = Phase::Idle { recheck_at: self.recheck_at(cx) };
+            if self.is_complete() {
+                self.phase = Phase::Idle { recheck_at: self.recheck_at(cx) };
+            }
             return;
         };
         let source = answer.extra("crm-tgraph-in").unwrap_or("(not saved)").to_owned();
@@ -39,101 +40,108 @@ impl Dc {
                     format!("Processing graph {id} (ref={reference}) derived from {source}"),
                 );
                 self.recheck_by = graph.options.recheck_by;
-                self.walk = Some(Walk::new(graph, Limits::default()));
+                if !self.is_complete() {
+                    hold_conflicts(cx, &mut graph);
+                }
+                self.transitions.begin(Walk::new(graph, Limits::default()), cx.transition_uuid.get(), source);
                 self.limit_transition(cx);
-                self.walk_source = source;
                 self.backoff.begin(cx.io.now.instant);
                 cx.fencer.transition_began();
             }
             Err(error) => {
                 cx.io.log(Level::Error, format!("The scheduler's transition graph cannot be used: {error}"));
-                cx.io.raise(Signal::TeSuccess);
+                if self.is_complete() {
+                    cx.io.raise(Signal::TeSuccess);
+                }
             }
         }
     }
 
-    /// Initiates every action that is ready, and handles timeouts and the end of the transition.
+    /// Initiates every action that is ready, and handles timeouts and the end of transitions.
     pub fn advance(&mut self, cx: &mut Context) {
-        while let Some(walk) = &mut self.walk {
-            match walk.poll(cx.io.now.instant) {
-                None => break,
-                Some(Output::Passed(id)) => {
-                    let key = walk.action(id).map(|action| action.identity.operation_key.clone());
-                    let text =
-                        format!("Pseudo-action {id} ({}) fired and confirmed", key.unwrap_or_default());
-                    let action = walk.action(id).cloned();
-                    cx.io.log(Level::Debug, text);
-                    if let Some(action) = action {
-                        cx.connections().pseudo_action(&action);
-                    }
-                }
-                Some(Output::Run(id)) => {
-                    if let Some(action) = walk.action(id).cloned() {
-                        self.run_action(cx, id, &action);
-                    }
-                }
-                Some(Output::Lost(id)) => {
-                    if let Some(action) = walk.action(id).cloned() {
-                        self.action_lost(cx, id, &action);
-                    }
-                }
-                Some(Output::Finished(ending)) => self.transition_ended(cx, ending),
-            }
+        let now = cx.io.now.instant;
+        for index in 0..self.transitions.iter().count() {
+            self.advance_transition(cx, index);
         }
         if !matches!(self.phase, Phase::PolicyEngine(_)) && self.starvation.take_deferred() {
             self.restart(&mut cx.io, "CIB changed during the scheduler run", None);
         }
+        if matches!(self.phase, Phase::TransitionEngine) && self.transitions.take_outdated(now) {
+            cx.io.raise(Signal::PeCalc);
+        }
+        if let Phase::FinalizeJoin { stalled: stalled @ true, .. } = &mut self.phase
+            && self.transitions.allow_join(now)
+        {
+            *stalled = false;
+            self.finalize(cx);
+        }
+        self.transitions.reset_drain_deadline(now);
     }
 
-    pub fn transition_id(&self) -> i32 {
-        self.walk.as_ref().map_or(-1, Walk::transition_id)
-    }
-
-    pub fn key_of(&self, cx: &Context, id: ActionId, target_rc: OcfCode) -> TransitionKey {
-        TransitionKey {
-            action: id,
-            transition: self.transition_id(),
-            target_rc,
-            uuid: cx.transition_uuid.get().to_owned(),
+    fn advance_transition(&mut self, cx: &mut Context, index: usize) {
+        while let Some(transition) = self.transitions.for_polling(index)
+            && let Some(output) = transition.walk.poll(cx.io.now.instant)
+        {
+            let id = match output {
+                Output::Passed(id) | Output::Run(id) | Output::Lost(id) => id,
+                Output::Finished(ending) => return self.transition_ended(cx, index, ending),
+            };
+            let Some(action) = transition.walk.action(id).cloned() else { continue };
+            let key = transition.key(id, target_rc(&action));
+            match output {
+                Output::Lost(_) => self.action_lost(cx, &key, &action),
+                Output::Run(_) => self.run_action(cx, &key, &action),
+                _ => {
+                    let text =
+                        format!("Pseudo-action {id} ({}) fired and confirmed", action.identity.operation_key);
+                    cx.io.log(Level::Debug, text);
+                    cx.connections().pseudo_action(&action);
+                }
+            }
         }
     }
 
-    /// Applies the throttle's limits to the current transition.
+    /// Returns the number of the latest transition; -1 before the first.
+    pub fn transition_id(&self) -> i32 {
+        self.transitions.latest().map_or(-1, |latest| latest.walk.transition_id())
+    }
+
+    /// Applies the throttle's limits to all transitions.
     pub fn limit_transition(&mut self, cx: &Context) {
-        if let Some(walk) = &mut self.walk {
+        for walk in self.transitions.walks_mut() {
             cx.throttle.limit(walk, &cx.view.peers);
         }
     }
 
-    fn run_action(&mut self, cx: &mut Context, id: ActionId, action: &Action) {
+    fn run_action(&mut self, cx: &mut Context, key: &TransitionKey, action: &Action) {
         let operation = action.identity.operation.as_str();
         let sent = match action.identity.kind {
             ActionKind::Pseudo => true,
-            ActionKind::Resource => self.run_resource_action(cx, id, action),
+            ActionKind::Resource => self.run_resource_action(cx, key, action),
             ActionKind::Cluster if operation == "stonith" => {
-                let is_asked = self.run_fencing(cx, id, action);
+                let is_asked = self.run_fencing(cx, key, action);
                 if is_asked && flaw::has(Flaw::FencingNotAwaited) {
-                    self.confirm(id, true);
+                    self.confirm(key, true);
                 }
                 is_asked
             }
-            ActionKind::Cluster => self.run_cluster_action(cx, id, action),
+            ActionKind::Cluster => self.run_cluster_action(cx, key, action),
         };
         if !sent {
-            let key = &action.identity.operation_key;
-            cx.io.log(Level::Error, format!("Action {id} ({key}) cannot be sent: it has no target node"));
-            if let Some(walk) = &mut self.walk {
+            let (id, name) = (key.action, &action.identity.operation_key);
+            cx.io.log(Level::Error, format!("Action {id} ({name}) cannot be sent: it has no target node"));
+            if let Some(walk) = self.transitions.walk_mut(key) {
                 walk.refuse(id);
             }
         }
     }
 
-    fn run_resource_action(&mut self, cx: &mut Context, id: ActionId, action: &Action) -> bool {
+    fn run_resource_action(&mut self, cx: &mut Context, key: &TransitionKey, action: &Action) -> bool {
         let Some(node) = &action.identity.node else { return false };
         let router = action.identity.router_node.as_deref().unwrap_or(&node.name);
-        let key = self.key_of(cx, id, target_rc(action));
+        let id = key.action;
         let mut payload = action.to_xml();
-        payload.set_attr("transition-key", &key);
+        payload.set_attr("transition-key", key);
         let mut request =
             cx.io.request("lrm_invoke", "lrmd", "tengine").to_host(router).with_payload(payload);
         if cx.view.is_local(router) {
@@ -152,9 +160,9 @@ impl Dc {
         true
     }
 
-    fn run_cluster_action(&mut self, cx: &mut Context, id: ActionId, action: &Action) -> bool {
+    fn run_cluster_action(&mut self, cx: &mut Context, key: &TransitionKey, action: &Action) -> bool {
         let Some(node) = &action.identity.node else { return false };
-        let operation = action.identity.operation.as_str();
+        let (id, operation) = (key.action, action.identity.operation.as_str());
         let only_cib = operation == "lrm_delete" && action.identity.mode.as_deref() == Some("cib");
         let local = cx.view.local_name();
         let default = if only_cib { &*local } else { node.name.as_str() };
@@ -171,15 +179,14 @@ impl Dc {
             if is_local {
                 // The DC exits only after all other actions.
                 cx.io.log(Level::Info, format!("Controller request '{id}' is a local shutdown"));
-                if let Some(walk) = &mut self.walk {
+                if let Some(walk) = self.transitions.walk_mut(key) {
                     walk.abort(0, Next::Shutdown, "local shutdown");
                 }
-                self.confirm(id, true);
+                self.confirm(key, true);
                 return true;
             }
             cx.view.observe(&mut cx.io, &router, Event::ShutdownRequested);
         }
-        let key = self.key_of(cx, id, target_rc(action)).to_string();
         let request = cx
             .io
             .request(operation, "crmd", "tengine")
@@ -191,12 +198,12 @@ impl Dc {
     }
 
     /// Completes an action. Returns false if it was not pending.
-    pub fn confirm(&mut self, id: ActionId, succeeded: bool) -> bool {
+    pub fn confirm(&mut self, key: &TransitionKey, succeeded: bool) -> bool {
         let outcome = if succeeded { graph::walk::Outcome::Done } else { graph::walk::Outcome::Failed };
-        self.walk.as_mut().is_some_and(|walk| walk.confirm(id, outcome))
+        self.transitions.walk_mut(key).is_some_and(|walk| walk.confirm(key.action, outcome))
     }
 
-    fn action_lost(&mut self, cx: &mut Context, id: ActionId, action: &Action) {
+    fn action_lost(&mut self, cx: &mut Context, key: &TransitionKey, action: &Action) {
         let node = action.identity.node.as_ref().map_or("", |node| node.name.as_str());
         let via = action.identity.router_node.as_deref().unwrap_or("controller");
         let text = format!(
@@ -205,17 +212,18 @@ impl Dc {
         );
         cx.io.log(Level::Error, text);
         self.log_abort(&mut cx.io, Level::Notice, "Action lost", None);
+        self.restart_silently(&mut cx.io, "Action lost");
         if action.identity.kind == ActionKind::Resource && is_recordable(&action.identity.operation) {
-            self.record_lost(cx, id, action);
+            self.record_lost(cx, key, action);
         }
         self.suspect(cx, action.identity.router_node.as_deref().unwrap_or(node));
     }
 
     /// Records a timeout on behalf of the node that should have sent a result.
-    fn record_lost(&mut self, cx: &mut Context, id: ActionId, action: &Action) {
+    fn record_lost(&mut self, cx: &mut Context, key: &TransitionKey, action: &Action) {
         let identity = &action.identity;
         let (Some(node), Some(resource)) = (&identity.node, &action.resource) else { return };
-        let text = format!("rsc_op {id}: {} on {} timed out", identity.operation_key, node.name);
+        let text = format!("rsc_op {}: {} on {} timed out", key.action, identity.operation_key, node.name);
         cx.io.log(Level::Warning, text);
         let reason = if cx.view.is_local(&node.name) {
             "Local executor did not return result in time".to_owned()
@@ -239,7 +247,7 @@ impl Dc {
             interval: interval_of(action),
             timeout_ms: meta_number(action, "timeout"),
             start_delay_ms: meta_number(action, "start_delay"),
-            user_data: Some(self.key_of(cx, id, target_rc(action)).to_string()),
+            user_data: Some(key.to_string()),
             rc: OcfCode::UNKNOWN_ERROR,
             status: ExecStatus::Timeout,
             exit_reason: Some(reason),
@@ -259,9 +267,9 @@ impl Dc {
         cx.cib().modify("status", update, Purpose::History { operation });
     }
 
-    fn transition_ended(&mut self, cx: &mut Context, ending: Ending) {
-        let Some(walk) = &self.walk else { return };
-        let counts = walk.counts();
+    fn transition_ended(&mut self, cx: &mut Context, index: usize, ending: Ending) {
+        let Some(transition) = self.transitions.iter().nth(index) else { return };
+        let (walk, counts) = (&transition.walk, transition.walk.counts());
         let (id, next) = (walk.transition_id(), walk.next());
         let text = format!(
             "Transition {id} (Complete={}, Pending={}, Fired=0, Skipped={}, Incomplete={}, Source={}): {}",
@@ -269,7 +277,7 @@ impl Dc {
             counts.pending,
             counts.skipped,
             counts.incomplete,
-            self.walk_source,
+            transition.source,
             ending.as_str()
         );
         cx.io.log(if ending == Ending::Terminated { Level::Warning } else { Level::Notice }, text);
@@ -284,10 +292,14 @@ impl Dc {
             let text = "Actions keep failing: backing off between transitions";
             cx.io.log(Level::Warning, text);
         }
+        // The scheduler has yet to plan what it held because of this transition.
+        let next = if transition.is_overlapped() { next.max(Next::Restart) } else { next };
         match (next, &self.phase) {
-            (Next::Done | Next::Wait, Phase::TransitionEngine) => cx.io.raise(Signal::TeSuccess),
+            (Next::Done | Next::Wait, Phase::TransitionEngine) if self.is_complete() => {
+                cx.io.raise(Signal::TeSuccess);
+            }
+            (Next::Restart, Phase::PolicyEngine(Scheduling::WaitingForUpdates)) => {}
             (Next::Restart, Phase::TransitionEngine | Phase::PolicyEngine(_)) => cx.io.raise(Signal::PeCalc),
-            (Next::Done | Next::Wait, Phase::PolicyEngine(_)) => self.query_when_settled(cx),
             (Next::Shutdown, _) if cx.view.shutting_down => cx.io.raise(Signal::Stop),
             (Next::Shutdown, _) => {
                 let why = "We didn't ask to be shut down, yet the scheduler is telling us to";
@@ -295,66 +307,19 @@ impl Dc {
             }
             _ => {}
         }
-        if let Phase::FinalizeJoin { stalled, .. } = &mut self.phase
-            && std::mem::take(stalled)
-        {
-            self.finalize(cx);
-        }
     }
+}
 
-    // --- aborting -----------------------------------------------------------------------------------------------
-
-    /// Aborts the transition, or with `Next::Restart` triggers one if none is in progress. `by` names the cause for the log.
-    pub fn abort(&mut self, io: &mut Io, priority: i32, next: Next, reason: &str, by: Option<&str>) {
-        self.quorum_recheck = None;
-        let complete = self.is_complete();
-        let is_new = !complete && self.walk.as_mut().is_some_and(|walk| walk.abort(priority, next, reason));
-        self.log_abort(io, if is_new { Level::Notice } else { Level::Info }, reason, by);
-        if complete && next == Next::Restart {
-            io.raise(Signal::PeCalc);
-        }
-    }
-
-    /// Aborts the transition at once, and runs the scheduler again.
-    pub fn restart(&mut self, io: &mut Io, reason: &str, by: Option<&str>) {
-        self.abort(io, Score::INFINITY.value(), Next::Restart, reason, by);
-    }
-
-    fn log_abort(&self, io: &mut Io, level: Level, reason: &str, by: Option<&str>) {
-        let by = by.map(|by| format!(" by {by}")).unwrap_or_default();
-        let text = format!(
-            "Transition {} aborted{by}: {reason} | complete={}",
-            self.transition_id(),
-            self.is_complete()
-        );
-        io.log(level, text);
-    }
-
-    /// Fails the actions of a node that is gone.
-    pub fn fail_actions_on(&mut self, io: &mut Io, id: &str, name: &str) {
-        let Some(walk) = &mut self.walk else { return };
-        for action in walk.lose_node(id, name) {
-            let key = walk.action(action).map(|action| action.identity.operation_key.clone());
-            let text =
-                format!("Action {action} ({}) was pending on {name} (offline)", key.unwrap_or_default());
-            io.log(Level::Notice, text);
-        }
-    }
-
-    /// Returns the operation of the initiated action that takes a node down, if there is one.
-    pub fn down_action(&self, node_id: &str) -> Option<&str> {
-        let walk = self.walk.as_ref()?;
-        let mut begun = walk.actions().filter(|(action, confirmed)| {
-            let id = action.identity.id;
-            // A failed fencing does not explain the loss of a node.
-            (*confirmed && !walk.has_failed(id)) || walk.is_in_flight(id)
-        });
-        begun.find_map(|(action, _)| {
-            let downed = action.downed.as_ref()?;
-            let hit = downed.iter().any(|id| id == node_id);
-            hit.then_some(action.identity.operation.as_str())
-        })
-    }
+/// Prepares a graph to run beside earlier transitions (rule T7).
+fn hold_conflicts(cx: &mut Context, graph: &mut TransitionGraph) {
+    // A scheduler of an earlier release, still running after an upgrade, has not looked for conflicts.
+    let actions = graph.synapses.iter().flat_map(|synapse| &synapse.actions);
+    let held =
+        graph.options.held.get_or_insert_with(|| actions.map(|action| action.identity.id).collect()).len();
+    let (id, total) = (graph.options.transition_id, graph.synapses.len());
+    let text =
+        format!("Transition {id} runs beside earlier ones: {held} of its {total} actions wait for them");
+    cx.io.log(Level::Notice, text);
 }
 
 fn waits(action: &Action) -> bool {

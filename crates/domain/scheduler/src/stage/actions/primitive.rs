@@ -4,6 +4,7 @@
 use super::ActionPlanner;
 use crate::action::relation;
 use crate::cluster::MultiplyActive;
+use crate::stage::conflicts;
 use crate::{ConfigIssue, NodeId, Reason, ResourceId, Task};
 use model::Role;
 
@@ -219,6 +220,10 @@ impl ActionPlanner<'_> {
     }
 
     fn report_multiply_active(&mut self, id: ResourceId, count: usize) {
+        // A live migration reads like this until the stop on its source has completed.
+        if conflicts::is_unfinished(self.cluster, id) {
+            return;
+        }
         let what = match self.cluster.resource(id).multiply_active {
             MultiplyActive::StopOnly => "shutting it down",
             MultiplyActive::Restart => "attempting recovery",

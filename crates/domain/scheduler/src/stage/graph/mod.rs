@@ -83,6 +83,7 @@ impl<'a> GraphBuilder<'a> {
             batch_limit: option::BATCH_LIMIT.text(&self.cluster.options).to_owned(),
             migration_limit: limited.then(|| limit.to_owned()),
             recheck_by: self.report.recheck_by.filter(|&when| when > 0),
+            held: None,
         }
     }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The scheduler's input: a copy of the CIB, adjusted for what the DC knows beyond it. Nothing else changes that copy.
+//! The scheduler's input: a copy of the CIB, adjusted for what the DC knows beyond it. Only the list of unfinished actions
+//! (rule T7) is added elsewhere.
 //!
 //! Every adjustment uses only attributes that Pacemaker's scheduler reads in the same way, so both compute the same transition
 //! from a saved input.

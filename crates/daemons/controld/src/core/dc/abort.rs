@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Aborts. Each applies to all transitions in progress, since all were planned without its cause.
+
+use super::Dc;
+use crate::core::Io;
+use crate::core::state::Signal;
+use graph::walk::Next;
+use messages::core::Level;
+use model::Score;
+
+impl Dc {
+    /// Aborts the transitions; `Next::Restart` also triggers a scheduler run. `by` names the cause for the log.
+    pub fn abort(&mut self, io: &mut Io, priority: i32, next: Next, reason: &str, by: Option<&str>) {
+        let is_new = self.abort_walks(io, priority, next, reason);
+        self.log_abort(io, if is_new { Level::Notice } else { Level::Info }, reason, by);
+    }
+
+    /// Aborts the transitions at once, and runs the scheduler again.
+    pub fn restart(&mut self, io: &mut Io, reason: &str, by: Option<&str>) {
+        self.abort(io, Score::INFINITY.value(), Next::Restart, reason, by);
+    }
+
+    /// Extends the abort with which one transition has stopped itself to the others, and runs the scheduler again.
+    pub(super) fn restart_silently(&mut self, io: &mut Io, reason: &str) {
+        self.abort_walks(io, Score::INFINITY.value(), Next::Restart, reason);
+    }
+
+    /// Returns whether that changed any transition.
+    fn abort_walks(&mut self, io: &mut Io, priority: i32, next: Next, reason: &str) -> bool {
+        self.quorum_recheck = None;
+        let mut is_new = false;
+        for walk in self.transitions.walks_mut() {
+            is_new |= walk.abort(priority, next, reason);
+        }
+        // With priority 0 the transitions finish first, and their end triggers the run.
+        if next == Next::Restart && (priority > 0 || self.is_complete()) {
+            io.raise(Signal::PeCalc);
+        }
+        is_new
+    }
+
+    pub(super) fn log_abort(&self, io: &mut Io, level: Level, reason: &str, by: Option<&str>) {
+        let by = by.map(|by| format!(" by {by}")).unwrap_or_default();
+        let text = format!(
+            "Transition {} aborted{by}: {reason} | complete={}",
+            self.transition_id(),
+            self.is_complete()
+        );
+        io.log(level, text);
+    }
+
+    /// Fails the actions of a node that is gone.
+    pub fn fail_actions_on(&mut self, io: &mut Io, id: &str, name: &str) {
+        let mut any_failed = false;
+        for walk in self.transitions.walks_mut() {
+            let confirmed = walk.confirmed_count();
+            for action in walk.lose_node(id, name) {
+                let key = walk.action(action).map(|action| action.identity.operation_key.clone());
+                let text =
+                    format!("Action {action} ({}) was pending on {name} (offline)", key.unwrap_or_default());
+                io.log(Level::Notice, text);
+            }
+            any_failed |= walk.confirmed_count() != confirmed;
+        }
+        if any_failed {
+            self.restart_silently(io, "Node failure");
+        }
+    }
+
+    /// Returns the operation of the initiated action that takes a node down, if there is one.
+    pub fn down_action(&self, node_id: &str) -> Option<&str> {
+        self.transitions.down_action(node_id).map(|action| action.identity.operation.as_str())
+    }
+}

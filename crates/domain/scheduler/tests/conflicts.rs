@@ -1,0 +1,239 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Rule T7: which actions are held because of the unfinished actions of earlier transitions.
+#![allow(clippy::unwrap_used)] // a test may
+
+use graph::{ActionKind, UnfinishedAction};
+use std::collections::BTreeSet;
+
+const NO_PROBES: &[(&str, &str)] = &[("enable-startup-probes", "false")];
+
+/// A cluster of `n1` and `n2`, in which nothing runs yet.
+#[derive(Default)]
+struct Case {
+    resources: String,
+    constraints: String,
+    options: &'static [(&'static str, &'static str)],
+    /// Nodes without a status entry, which have to be fenced.
+    unclean: &'static [&'static str],
+    /// `lrm_resource` elements of `n1`.
+    history: String,
+    /// Transient attributes of `n2`.
+    attributes: &'static [(&'static str, &'static str)],
+}
+
+fn pairs(owner: &str, pairs: &[(&str, &str)]) -> String {
+    let pair =
+        |(name, value): &(&str, &str)| format!("<nvpair id='{owner}-{name}' name='{name}' value='{value}'/>");
+    pairs.iter().map(pair).collect()
+}
+
+fn primitive(id: &str, content: &str) -> String {
+    format!("<primitive id='{id}' class='ocf' provider='pacemaker' type='Dummy'>{content}</primitive>")
+}
+
+fn primitives(ids: &str) -> String {
+    ids.split(' ').map(|id| primitive(id, "")).collect()
+}
+
+fn order(first: &str, then: &str) -> String {
+    format!("<rsc_order id='{first}-{then}' first='{first}' then='{then}'/>")
+}
+
+fn colocation(dependent: &str, primary: &str) -> String {
+    format!("<rsc_colocation id='{dependent}-with' rsc='{dependent}' with-rsc='{primary}' score='INFINITY'/>")
+}
+
+fn started(id: &str, status: i32) -> String {
+    format!(
+        "<lrm_resource id='{id}' class='ocf' provider='pacemaker' type='Dummy'><lrm_rsc_op id='{id}_last_0' \
+         operation_key='{id}_start_0' operation='start' call-id='1' interval='0' rc-code='0' op-status='{status}' \
+         transition-key='1:1:0:x' transition-magic='0:0;1:1:0:x' op-digest='f2317cad3d54cec5d7d7aa7d0bf35cf8'/></lrm_resource>"
+    )
+}
+
+impl Case {
+    fn cib(&self) -> xml::Element {
+        let node = |name: &&str| {
+            format!(
+                "<node id='{name}' uname='{name}'><utilization id='{name}-u'>{}</utilization></node>",
+                pairs(name, &[("cpu", "9")])
+            )
+        };
+        let online = |name: &str, history: &str, attributes: &[(&str, &str)]| {
+            format!(
+                "<node_state id='{name}' uname='{name}' in_ccm='true' crmd='online' join='member' expected='member'>\
+                 <transient_attributes id='{name}'><instance_attributes id='{name}-a'>{}</instance_attributes></transient_attributes>\
+                 <lrm id='{name}'><lrm_resources>{history}</lrm_resources></lrm></node_state>",
+                pairs(name, attributes)
+            )
+        };
+        let text = format!(
+            "<cib have-quorum='1' dc-uuid='n1'><configuration><crm_config><cluster_property_set id='o'>{}</cluster_property_set>\
+             </crm_config><nodes>{}</nodes><resources><primitive id='power' class='stonith' type='fence_lab'/>{}</resources>\
+             <constraints>{}</constraints><rsc_defaults><meta_attributes id='d'><nvpair id='s' name='resource-stickiness' \
+             value='1'/></meta_attributes></rsc_defaults></configuration><status>{}{}</status></cib>",
+            pairs("o", self.options),
+            ["n1", "n2"].iter().chain(self.unclean).map(node).collect::<String>(),
+            self.resources,
+            self.constraints,
+            online("n1", &self.history, &[]),
+            online("n2", "", self.attributes),
+        );
+        xml::parse(&text).unwrap()
+    }
+
+    /// Returns the resources and node actions that have an action which is not held. `unfinished` is `OPERATION RESOURCE NODE`,
+    /// with `-` for no resource.
+    fn free(&self, unfinished: &str) -> String {
+        let [operation, resource, node] = unfinished.split(' ').collect::<Vec<_>>()[..] else {
+            unreachable!()
+        };
+        let resource = Some(resource.to_owned()).filter(|resource| resource != "-");
+        let action = UnfinishedAction { operation: operation.into(), resource, node: Some(node.into()) };
+        let mut cib = self.cib();
+        UnfinishedAction::write_all(&mut cib, &BTreeSet::from([action]));
+        let graph = graph::TransitionGraph::from_xml(&plan(&cib).to_xml()).unwrap();
+        let held = graph.options.held.unwrap();
+        let actions = graph.synapses.iter().flat_map(|synapse| &synapse.actions);
+        let free = actions.filter(|action| {
+            action.identity.kind != ActionKind::Pseudo && !held.contains(&action.identity.id)
+        });
+        let name = |action: &graph::Action| match &action.resource {
+            Some(resource) => resource.id.clone(),
+            None => format!("{}:{}", action.identity.operation, action.identity.node.as_ref().unwrap().name),
+        };
+        let names: BTreeSet<String> = free.map(name).filter(|name| name != "power").collect();
+        names.into_iter().collect::<Vec<_>>().join(" ")
+    }
+}
+
+fn plan(cib: &xml::Element) -> graph::TransitionGraph {
+    let (cluster, _) = scheduler::unpack(cib, model::WallTime::from_secs(1_700_000_000));
+    scheduler::schedule(&cluster, &scheduler::Options::default()).graph
+}
+
+#[test]
+fn the_list_changes_nothing_but_the_held_actions() {
+    let plain = Case { resources: primitives("a b"), ..Case::default() }.cib();
+    let mut listed = plain.clone();
+    let stop =
+        UnfinishedAction { operation: "stop".into(), resource: Some("a".into()), node: Some("n1".into()) };
+    UnfinishedAction::write_all(&mut listed, &BTreeSet::from([stop]));
+    assert_eq!(plan(&listed).synapses, plan(&plain).synapses);
+    assert_eq!(plan(&plain).options.held, None);
+    UnfinishedAction::write_all(&mut listed, &BTreeSet::new());
+    assert_eq!(listed, plain);
+}
+
+#[test]
+fn orderings_hold_prerequisites_and_dependents_but_not_siblings() {
+    let resources =
+        primitives("app db other sibling") + &format!("<group id='g'>{}</group>", primitives("lvm fs"));
+    let constraints = order("g", "db") + &order("db", "app") + &order("g", "sibling");
+    let history = ["lvm", "fs"].map(|id| started(id, 0)).concat();
+    let case = Case { resources, constraints, history, options: NO_PROBES, ..Case::default() };
+    assert_eq!(case.free("stop db n1"), "other sibling");
+    assert_eq!(case.free("stop app n1"), "other sibling");
+    assert_eq!(case.free("stop lvm n1"), "other");
+    assert_eq!(case.free("stop other n1"), "app db sibling");
+}
+
+#[test]
+fn a_set_that_requires_any_member_holds_across_its_pseudo_action() {
+    let constraints = "<rsc_order id='o'><resource_set id='any' sequential='false' require-all='false'><resource_ref id='a'/>\
+        <resource_ref id='b'/></resource_set><resource_set id='then'><resource_ref id='c'/></resource_set></rsc_order>";
+    let case =
+        Case { resources: primitives("a b c other"), constraints: constraints.into(), ..Case::default() };
+    assert_eq!(case.free("stop a n1"), "other");
+    assert_eq!(case.free("stop c n1"), "other");
+}
+
+#[test]
+fn colocations_hold_siblings_unless_their_primary_is_a_clone() {
+    let resources = primitives("a b c ip x y") + &format!("<clone id='base'>{}</clone>", primitives("dlm"));
+    let constraints =
+        [("a", "ip"), ("b", "ip"), ("x", "base"), ("y", "base")].map(|(a, b)| colocation(a, b)).concat();
+    let case = Case { resources, constraints, ..Case::default() };
+    assert_eq!(case.free("start a n1"), "c dlm x y");
+    assert_eq!(case.free("start x n1"), "a b c ip y");
+    assert_eq!(case.free("start dlm n1"), "a b c ip");
+}
+
+#[test]
+fn a_service_is_not_stopped_while_its_start_has_to_wait() {
+    // `base` moves, so `sibling` has to restart; and `base` waits for the stop of `db`.
+    let constraints = order("base", "db")
+        + &order("base", "sibling")
+        + "<rsc_location id='ban' rsc='base' node='n1' score='-INFINITY'/>";
+    let history = ["base", "sibling"].map(|id| started(id, 0)).concat();
+    let case =
+        Case { resources: primitives("base db other sibling"), constraints, history, ..Case::default() };
+    assert_eq!(case.free("stop other n1"), "base db sibling");
+    assert_eq!(case.free("stop db n1"), "other");
+}
+
+#[test]
+fn capacity_that_the_input_may_misstate_is_not_used() {
+    let sized =
+        |id| primitive(id, &format!("<utilization id='{id}-u'>{}</utilization>", pairs(id, &[("cpu", "1")])));
+    let resources = sized("vm1") + &sized("vm2") + &primitives("ip");
+    let case = Case { resources, ..Case::default() };
+    assert_eq!(case.free("stop vm1 n1"), "ip vm2");
+    let case = Case { options: &[("placement-strategy", "balanced")], ..case };
+    assert_eq!(case.free("stop vm1 n1"), "ip");
+    assert_eq!(case.free("start vm1 n1"), "ip");
+    assert_eq!(Case { history: started("vm1", -1), ..case }.free("start vm1 n1"), "ip vm2");
+}
+
+#[test]
+fn an_action_with_unknown_effects_holds_all_but_fencing() {
+    let guest = primitive(
+        "vm",
+        &format!("<meta_attributes id='m'>{}</meta_attributes>", pairs("vm", &[("remote-node", "guest")])),
+    );
+    let resources =
+        primitives("a") + &guest + "<primitive id='far' class='ocf' provider='pacemaker' type='remote'/>";
+    let case = Case { resources, unclean: &["n3"], ..Case::default() };
+    for unfinished in ["stop deleted n1", "migrate_to far n1", "stop vm n1", "start guest n1"] {
+        assert_eq!(case.free(unfinished), "stonith:n3", "{unfinished}");
+    }
+    let constraints = "<rsc_location id='l' rsc='a' node='n2' score='INFINITY'/>".into();
+    let case = Case { constraints, history: started("vm", -1), unclean: &[], options: NO_PROBES, ..case };
+    assert_eq!(case.free("start vm n1"), "a far");
+}
+
+#[test]
+fn an_action_on_a_remote_node_holds_its_connection() {
+    let resources =
+        primitives("a other") + "<primitive id='far' class='ocf' provider='pacemaker' type='remote'/>";
+    let constraints = "<rsc_location id='l' rsc='other' node='n2' score='INFINITY'/>".into();
+    assert_eq!(
+        Case { resources, constraints, options: NO_PROBES, ..Case::default() }.free("stop a far"),
+        "other"
+    );
+}
+
+#[test]
+fn fencing_waits_only_for_fencing() {
+    let case = Case { resources: primitives("a b"), unclean: &["n3", "n4"], ..Case::default() };
+    assert_eq!(case.free("start a n3"), "b stonith:n3 stonith:n4");
+    // Starts wait for all fencing.
+    assert_eq!(case.free("stonith - n3"), "stonith:n4");
+    let case = Case { options: &[("concurrent-fencing", "false")], ..case };
+    assert_eq!([case.free("stonith - n3"), case.free("stonith - n4")], ["", ""]);
+}
+
+#[test]
+fn shutdowns_and_removed_resources_wait_for_everything() {
+    let case = Case {
+        resources: primitives("a b"),
+        history: started("removed", 0),
+        attributes: &[("shutdown", "1")],
+        ..Case::default()
+    };
+    let all = plan(&case.cib());
+    let planned =
+        |operation| all.synapses.iter().any(|synapse| synapse.actions[0].identity.operation == operation);
+    assert!(planned("do_shutdown") && planned("stop"));
+    assert_eq!(case.free("start a n1"), "b");
+}
