@@ -4,7 +4,7 @@
 use crate::{Action, ActionKind};
 use std::collections::BTreeMap;
 
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Load {
     jobs: u32,
     migrations: u32,
@@ -20,7 +20,7 @@ impl Load {
 }
 
 /// The in-flight work of other transitions, which counts against the limits too.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Usage {
     of: BTreeMap<String, Load>,
     pub(super) synapses: usize,

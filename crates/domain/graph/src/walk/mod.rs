@@ -53,6 +53,8 @@ pub struct Walk {
     due: BTreeSet<usize>,
     /// The position of the current pass, and whether it has fired a synapse.
     pass: Pass,
+    /// A whole pass has found nothing to fire, and no result or limit has changed since. Thousands of synapses can be due.
+    is_blocked: bool,
     pending: usize,
     failed: BTreeSet<ActionId>,
     /// The number of confirmed actions.
@@ -108,6 +110,7 @@ impl Walk {
             steps,
             graph,
             pass: Pass::default(),
+            is_blocked: false,
             pending: 0,
             confirmed: 0,
             last_initiated: Instant::default(),
@@ -289,11 +292,13 @@ impl Walk {
     /// Limits the number of in-flight synapses; `None` removes the limit.
     pub fn limit_batch(&mut self, limit: Option<u32>) {
         self.batch_limit = limit;
+        self.is_blocked = false;
     }
 
     /// Limits the number of in-flight resource actions on a node; `None` removes the limit.
     pub fn limit_jobs(&mut self, node_name: &str, limit: Option<u32>) {
         self.loads.limit(node_name, limit);
+        self.is_blocked = false;
     }
 
     // --- execution ----------------------------------------------------------------------------------------------
@@ -312,7 +317,9 @@ impl Walk {
                 self.abort(Score::INFINITY.value(), Next::Restart, "Action lost");
                 return Some(Output::Lost(id));
             }
-            if let Some(at) = self.fireable() {
+            if !self.is_blocked
+                && let Some(at) = self.fireable()
+            {
                 self.pass = Pass { from: at + 1, fired: true };
                 self.fire(at, now);
                 continue;
@@ -325,6 +332,7 @@ impl Walk {
                 self.finish();
                 continue;
             }
+            self.is_blocked = true;
             return None;
         }
     }
@@ -440,6 +448,7 @@ impl Walk {
             return;
         };
         let was = std::mem::replace(progress, Progress::Confirmed);
+        self.is_blocked = false;
         self.confirmed += usize::from(was != Progress::Confirmed);
         let action = self.graph.synapses.get(at).and_then(|synapse| synapse.actions.get(nth));
         if let (Progress::Running { deadline }, Some(action)) = (was, action) {

@@ -30,6 +30,7 @@ impl Walk {
 
     /// Sets the work of the other transitions.
     pub fn share_limits(&mut self, others: Usage) {
+        self.is_blocked &= self.loads.others == others;
         self.loads.others = others;
     }
 
