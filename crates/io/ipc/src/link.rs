@@ -60,6 +60,8 @@ pub struct Link {
     flow_control_max: i32,
     /// Messages received while sending, or while waiting for a response.
     waiting: VecDeque<Incoming>,
+    /// Whether the last send failed with `ENOBUFS`, whose end no readiness event signals.
+    lacks_buffers: bool,
     /// Whether the channels are out of sync or the server has disconnected.
     broken: bool,
 }
@@ -156,7 +158,7 @@ impl Link {
             }
             let is_due = self.is_due();
             tokio::select! {
-                ready = wait_writable(&self.channels) => ready.map_err(|error| self.failed(error))?,
+                ready = wait_writable(&self.channels, self.lacks_buffers) => ready.map_err(|error| self.failed(error))?,
                 incoming = receive_any(&self.stream, &self.channels, is_due) => {
                     let incoming = self.take(incoming)?;
                     self.waiting.push_back(incoming);
@@ -187,10 +189,12 @@ impl Link {
                 })
             }
         };
+        self.lacks_buffers =
+            sent.as_ref().is_err_and(|error| error.raw_os_error() == Some(nix::libc::ENOBUFS));
         match sent {
             Ok(()) => Ok(true),
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok(false),
-            Err(error) if error.raw_os_error() == Some(nix::libc::ENOBUFS) => Ok(false),
+            Err(_) if self.lacks_buffers => Ok(false),
             Err(error) => Err(self.failed(error)),
         }
     }
@@ -284,17 +288,12 @@ fn announce(stream: &UnixStream, unannounced: &AtomicUsize) -> io::Result<()> {
 }
 
 /// Waits until it is worth trying again to send.
-async fn wait_writable(channels: &Channels) -> io::Result<()> {
+async fn wait_writable(channels: &Channels, lacks_buffers: bool) -> io::Result<()> {
     match channels {
-        Channels::Sockets { requests, control, .. } => {
-            if !is_held_off(control) {
-                requests.writable().await?;
-                // The socket may be writable, yet lack space for a large message.
-                sleep(RING_PAUSE).await;
-                return Ok(());
-            }
-            sleep(RETRY_PAUSE).await;
-        }
+        Channels::Sockets { control, .. } if is_held_off(control) => sleep(RETRY_PAUSE).await,
+        Channels::Sockets { .. } if lacks_buffers => sleep(RING_PAUSE).await,
+        // A send that would block clears Tokio's readiness, so this waits until the server has read.
+        Channels::Sockets { requests, .. } => requests.writable().await?,
         Channels::Rings { .. } => sleep(RING_PAUSE).await,
     }
     Ok(())
@@ -393,6 +392,7 @@ async fn connect(folders: &[PathBuf], name: &str, message_size: u32) -> Result<L
             due_since: Instant::now(),
             flow_control_max: 1,
             waiting: VecDeque::new(),
+            lacks_buffers: false,
             broken: false,
         });
     }
