@@ -4,8 +4,10 @@
 //! Inputs are saved for later analysis. [`core`] handles the requests, and the `scheduler` crate computes the
 //! transitions.
 
+mod compress;
 pub mod core;
 mod save;
 mod shell;
+mod writer;
 
 pub use shell::main;

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Saves inputs: the compressed file, and the series' counter beside it.
 
+use crate::compress::Compressor;
 use crate::core::Series;
-use bzip2::Compression;
-use bzip2::write::BzEncoder;
 use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, OpenOptions};
 use std::io::{self, Write};
@@ -22,6 +21,7 @@ pub(crate) fn read_numbers(directory: &Path) -> BTreeMap<Series, u32> {
 
 /// Writes an input and the counter, each by an atomic rename.
 pub(crate) fn save(
+    compressor: &mut Compressor,
     directory: &Path,
     input: &Element,
     file: &str,
@@ -29,18 +29,8 @@ pub(crate) fn save(
     next: u32,
 ) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o750).create(directory)?;
-    replace(directory, file, &compressed(write_indented(input).as_bytes())?)?;
+    replace(directory, file, &compressor.compress(write_indented(input).as_bytes())?)?;
     replace(directory, counter_file, next.to_string().as_bytes())
-}
-
-/// Compresses with the smallest sufficient block size: bzip2 allocates eight bytes for each byte of a block, used or
-/// not.
-fn compressed(text: &[u8]) -> io::Result<Vec<u8>> {
-    let blocks = text.len().div_ceil(100_000).clamp(1, 9);
-    let level = u32::try_from(blocks).map_or(Compression::best(), Compression::new);
-    let mut encoder = BzEncoder::new(Vec::new(), level);
-    encoder.write_all(text)?;
-    encoder.finish()
 }
 
 fn replace(directory: &Path, name: &str, content: &[u8]) -> io::Result<()> {
@@ -63,7 +53,7 @@ mod tests {
         let directory = folder.path().join("var/pengine");
         assert_eq!(read_numbers(&directory), BTreeMap::new());
         let input = xml::parse("<cib epoch='1'><configuration/></cib>").unwrap();
-        save(&directory, &input, "pe-warn-7.bz2", "pe-warn.last", 8).unwrap();
+        save(&mut Compressor::default(), &directory, &input, "pe-warn-7.bz2", "pe-warn.last", 8).unwrap();
         assert_eq!(read_numbers(&directory), BTreeMap::from([(Series::Warn, 8)]));
         let packed = fs::read(directory.join("pe-warn-7.bz2")).unwrap();
         let mut text = String::new();
@@ -77,6 +67,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let blocked = folder.path().join("file");
         fs::write(&blocked, "").unwrap();
-        assert!(save(&blocked.join("pengine"), &Element::new("cib"), "a", "b", 1).is_err());
+        let (directory, input) = (blocked.join("pengine"), Element::new("cib"));
+        assert!(save(&mut Compressor::default(), &directory, &input, "a", "b", 1).is_err());
     }
 }

@@ -3,6 +3,7 @@
 
 use crate::core::{Config, Effect, Event, Schedulerd};
 use crate::save;
+use crate::writer::Writer;
 use agents::option_list;
 use messages::core::{EffectId, Service};
 use model::ExitCode;
@@ -10,37 +11,35 @@ use model::options::Reader;
 use runtime::{Daemon, Effects, Environment, Outcomes, command_line};
 use std::ffi::OsString;
 use std::path::PathBuf;
-use tokio::sync::mpsc;
+use std::time::Duration;
 
-type Job = (EffectId, Effect, Outcomes<Event>);
+/// Limits how long the exit waits for unsaved inputs, so that a hung disk does not block the node's shutdown.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Saves inputs on a background thread, in order, so that the counter never goes back.
+/// Passes inputs to the writer thread, which starts on demand: only the DC needs one.
 struct Saver {
     directory: PathBuf,
-    jobs: Option<mpsc::UnboundedSender<Job>>,
+    writer: Option<Writer>,
 }
 
 impl Effects<Schedulerd> for Saver {
     fn start(&mut self, id: EffectId, effect: Effect, outcomes: &Outcomes<Event>) {
-        let directory = &self.directory;
-        let jobs = self.jobs.get_or_insert_with(|| {
-            let (sender, jobs) = mpsc::unbounded_channel();
-            let directory = directory.clone();
-            tokio::task::spawn_blocking(move || save_all(&directory, jobs));
-            sender
-        });
-        if let Err(mpsc::error::SendError((id, _, outcomes))) = jobs.send((id, effect, outcomes.clone())) {
-            outcomes.send(id, Event::Saved(Err("the writer thread has exited".to_owned())));
+        let outcomes = outcomes.clone();
+        let done = move |result| outcomes.send(id, Event::Saved(result));
+        match self.writer.take().map_or_else(|| Writer::start(self.directory.clone()), Ok) {
+            Ok(writer) => self.writer.insert(writer).save(effect, done),
+            Err(error) => done(Err(format!("cannot start the writer thread: {error}"))),
         }
     }
 }
 
-fn save_all(directory: &std::path::Path, mut jobs: mpsc::UnboundedReceiver<Job>) {
-    while let Some((id, effect, outcomes)) = jobs.blocking_recv() {
-        let Effect::Save { input, file, counter_file, next } = effect;
-        let result = save::save(directory, &input, &file, &counter_file, next);
-        let result = result.map_err(|error| format!("{}/{file}: {error}", directory.display()));
-        outcomes.send(id, Event::Saved(result));
+impl Drop for Saver {
+    fn drop(&mut self) {
+        let unsaved = self.writer.take().map_or(0, |writer| writer.close(CLOSE_TIMEOUT));
+        if unsaved > 0 {
+            let (directory, seconds) = (self.directory.display(), CLOSE_TIMEOUT.as_secs());
+            tracing::error!("Could not save {unsaved} scheduler inputs in {directory} within {seconds}s");
+        }
     }
 }
 
@@ -65,6 +64,6 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
         Daemon::of(Service::Schedulerd),
         &environment,
         Schedulerd::new(config),
-        Saver { directory, jobs: None },
+        Saver { directory, writer: None },
     )
 }

@@ -15,7 +15,7 @@ use messages::core::{ClientId, Core, EffectId, Input, Level, Output};
 use model::{CompatLevel, ExitCode, Instant, Now};
 use scheduler::{About, ConfigIssue, Severity, Summary};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use xml::{Element, Escaping, digest_v1};
+use xml::Element;
 
 /// The log text for a transition that starts a resource which may still be active elsewhere.
 pub const NOT_SAFE: &str = "is not safe, please report this";
@@ -63,8 +63,8 @@ pub struct Schedulerd {
     config: Config,
     /// The number of the next transition.
     transition: i32,
-    /// The digest of the last input.
-    last_digest: Option<String>,
+    /// The last input. A comparison usually ends at the version on the root, whereas a digest would read all of it.
+    last_input: Option<Element>,
     /// The file of the last input, if it was saved.
     last_file: Option<String>,
     last_effect: u64,
@@ -88,7 +88,7 @@ impl Schedulerd {
         Schedulerd {
             config,
             transition,
-            last_digest: None,
+            last_input: None,
             last_file: None,
             last_effect: 0,
             logged_once: BTreeSet::new(),
@@ -230,9 +230,7 @@ impl Schedulerd {
 
     /// Saves the input unless it is unchanged. Returns its path; `None` if its series is disabled.
     fn keep(&mut self, now: Now, cib: &Element, outcome: &Outcome) -> Option<String> {
-        let digest = digest_v1(cib, Escaping::Modern);
-        let is_same = self.last_digest.as_ref() == Some(&digest);
-        self.last_digest = Some(digest);
+        let is_same = self.last_input.replace(cib.clone()).is_some_and(|last| last == *cib);
         let Outcome { series, keep, .. } = *outcome;
         if keep == Keep::None {
             self.last_file = None;
@@ -326,7 +324,7 @@ impl Core for Schedulerd {
             Input::Done { event: Event::Saved(Err(reason)), .. } => {
                 self.log(Level::Error, format!("Could not save scheduler input: {reason}"));
                 // Save the input again if it is repeated.
-                self.last_digest = None;
+                self.last_input = None;
             }
             Input::Shutdown => {
                 self.log(Level::Info, "Shutting down scheduler".into());
