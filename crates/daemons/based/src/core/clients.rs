@@ -53,6 +53,12 @@ impl Client {
         matches!(self.name.as_deref(), Some("crmd" | "pacemaker-controld"))
     }
 
+    /// Whether this is the attribute manager or the fencer. Neither keeps a copy of the CIB or reacts to a controller's
+    /// history updates (`attrd/src/core/notifications.rs`, `fenced/src/core/cib.rs`).
+    fn ignores_history(&self) -> bool {
+        self.is_daemon() && matches!(self.name.as_deref(), Some("attrd" | "pacemaker-fenced"))
+    }
+
     /// Takes the client's name from its first message. A registration overrides it, because a request may arrive first.
     pub fn learn_name(&mut self, message: &Element) {
         if self.name.is_none() || message.attr("cib_op") == Some("register") {
@@ -149,9 +155,10 @@ impl Clients {
         self.connected.iter_mut().find(|(_, known)| known.id == id).map(|(client, known)| (*client, known))
     }
 
-    /// Sends a diff notification to all subscribers.
-    pub fn notify(&self, notification: &Element, out: &mut Outbox) {
-        for (&client, _) in self.connected.iter().filter(|(_, known)| known.wants_diffs) {
+    /// Sends a diff notification to all subscribers, except for a history update to those that would ignore it.
+    pub fn notify(&self, notification: &Element, is_history_update: bool, out: &mut Outbox) {
+        let wants = |known: &Client| known.wants_diffs && !(is_history_update && known.ignores_history());
+        for (&client, _) in self.connected.iter().filter(|(_, known)| wants(known)) {
             out.push(Output::Event { client, message: notification.clone() });
         }
     }

@@ -5,7 +5,7 @@ use super::groups::GROUPS;
 use super::outbox::Outbox;
 use super::replication::{Change, digest_check, sync};
 use super::timer::Timer;
-use super::{Based, Validity};
+use super::{Based, HistoryUpdate, Validity};
 use ::cib::acl::{Facts, is_restricted};
 use ::cib::schema::SchemaVersion;
 use ::cib::upgrade::Event;
@@ -254,7 +254,7 @@ impl Based {
             && !request.options.has(CallOptions::INHIBIT_NOTIFY)
         {
             let notification = notification(&self.cib, request, message, patch, self.config.compat.level());
-            self.clients.notify(&notification, &mut self.out);
+            self.clients.notify(&notification, HistoryUpdate::of(message).is_some(), &mut self.out);
         }
         // Nodes that do not support transactions are sent the result.
         if request.operation == Operation::CommitTransaction

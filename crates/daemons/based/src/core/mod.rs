@@ -8,6 +8,7 @@
 mod clients;
 mod execute;
 mod groups;
+mod history_update;
 mod ids;
 mod outbox;
 mod peers;
@@ -18,6 +19,8 @@ mod timer;
 
 #[cfg(test)]
 mod tests;
+
+pub(crate) use history_update::HistoryUpdate;
 
 use ::cib::acl::Groups;
 use ::cib::schema;

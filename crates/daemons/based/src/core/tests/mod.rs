@@ -5,6 +5,7 @@ mod access;
 mod bad_input;
 mod clients;
 mod disk;
+mod history_updates;
 mod pacemaker;
 mod partitions;
 mod quorum_record;
