@@ -6,6 +6,7 @@
 
 pub mod core;
 mod listeners;
+mod pacing;
 mod shell;
 
 pub use shell::main;

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Runs the CIB manager: command line, environment, reading and writing the store, and the loop that drives the core.
 
-use crate::core::{Based, Config, Effect, Event};
+use crate::core::{Based, Config, Effect, Event, HistoryUpdate};
 use crate::listeners::RemoteListeners;
+use crate::pacing::Pacing;
 use agents::option_list;
 use cib::acl::{self, Groups};
 use cib::store::{Loaded, Source, Store, StoredMetadata};
@@ -14,16 +15,18 @@ use model::options::Reader;
 use runtime::{Daemon, Effects, Environment, Outcomes, command_line, flag};
 use std::ffi::OsString;
 use std::path::PathBuf;
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use tokio::sync::mpsc;
 use xml::Element;
 
 type Job = (EffectId, Effect, Outcomes<Event>);
 
-/// Writes CIBs in order on a background thread, and runs the remote listeners.
+/// Writes CIBs in order on a background thread, runs the remote listeners, and paces history updates.
 struct Writer {
     store: Store,
     jobs: Option<mpsc::UnboundedSender<Job>>,
     listeners: RemoteListeners,
+    pacing: Pacing,
 }
 
 impl Effects<Based> for Writer {
@@ -54,6 +57,12 @@ impl Effects<Based> for Writer {
 
     fn begin(&mut self, guests: mpsc::Sender<ServerEvent>) {
         self.listeners.begin(guests);
+    }
+
+    fn send_delay(&mut self, message: &Element) -> Duration {
+        let Some(update) = HistoryUpdate::of(message) else { return Duration::ZERO };
+        let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        self.pacing.delay(update, Instant::now(), wall)
     }
 
     fn send_to_remote_client(&mut self, guest: ClientId, message: Element) {
@@ -165,7 +174,8 @@ fn run(environment: &Environment, options: Options) -> ExitCode {
         digest: xml::digest_v2,
     };
     let daemon = Daemon { cluster: !options.stand_alone, ..Daemon::of(Service::Based) };
-    runtime::run(daemon, environment, Based::new(config), Writer { store, jobs: None, listeners })
+    let writer = Writer { store, jobs: None, listeners, pacing: Pacing::default() };
+    runtime::run(daemon, environment, Based::new(config), writer)
 }
 
 fn host_name() -> Option<String> {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The event loop: waits for one input, feeds it to the core, executes the outputs, and resets the timer.
 
+use crate::batch::Batch;
 use crate::core_clock::CoreClock;
 use crate::group::Group;
 use crate::log::{Log, Reason};
@@ -35,6 +36,7 @@ pub struct Driver<C: Core, E> {
     guests: mpsc::Receiver<ServerEvent>,
     services: Services,
     group: Group,
+    batch: Batch,
     outcomes: Outcomes<C::Event>,
     outcomes_in: mpsc::UnboundedReceiver<(EffectId, C::Event)>,
     signals: Signals,
@@ -130,6 +132,7 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
             guests,
             services: Services::start(daemon.clients_of, &environment.client_options()),
             group,
+            batch: Batch::default(),
             outcomes: Outcomes(sender),
             outcomes_in,
             signals,
@@ -153,6 +156,7 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
     async fn step(&mut self) {
         let alarm = self.core.next_timeout().and_then(|deadline| self.core_clock.alarm(deadline));
         let alarm = alarm.map(|instant| Instant::from_std(self.clock.std_instant(instant)));
+        let batch_deadline = self.batch.deadline();
         let input = tokio::select! {
             Some((effect, event)) = self.outcomes_in.recv() => Input::Done { effect, event },
             Some(event) = self.clients.recv() => from_client(event),
@@ -179,6 +183,9 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
                 SignalAction::Record => return self.log.write_blackbox(Reason::Asked),
             },
             () = sleep_until(alarm.unwrap_or_else(Instant::now)), if alarm.is_some() => Input::Tick,
+            () = sleep_until(batch_deadline.unwrap_or_else(Instant::now)), if batch_deadline.is_some() => {
+                return self.send_batch();
+            }
         };
         let mut now = self.clock.now();
         now.instant = self.core_clock.advance(now.instant, &input);
@@ -211,9 +218,10 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
                 self.services.call(service, call, respond, message);
             }
             Output::Send { to, message } => {
-                if let Err(problem) = self.group.send(to.as_ref(), &message) {
-                    let text = format!("Could not send <{}> to the cluster: {problem}", message.name());
-                    self.log.write("shell", Level::Warning, &text);
+                let now = Instant::now();
+                let deadline = now + self.effects.send_delay(&message);
+                if self.batch.push(to, message, deadline) <= now {
+                    self.send_batch();
                 }
             }
             Output::Log { level, text } => self.log.write("core", level, &text),
@@ -222,7 +230,17 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
         }
     }
 
+    fn send_batch(&mut self) {
+        for (to, message) in self.batch.take() {
+            if let Err(problem) = self.group.send(to.as_ref(), &message) {
+                let text = format!("Could not send <{}> to the cluster: {problem}", message.name());
+                self.log.write("shell", Level::Warning, &text);
+            }
+        }
+    }
+
     async fn end(mut self, code: ExitCode) -> ExitCode {
+        self.send_batch();
         let _ = timeout(FLUSH_TIMEOUT, self.group.flush()).await;
         let _ = timeout(FLUSH_TIMEOUT, self.services.flush()).await;
         // The core takes no more input, so connection tasks must not block on this channel.

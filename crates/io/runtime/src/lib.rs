@@ -5,6 +5,7 @@
 //! The loop makes no cluster decisions. It feeds inputs to the core and executes the outputs, passing
 //! daemon-specific ones to an implementation of [`Effects`].
 
+mod batch;
 mod command_line;
 mod core_clock;
 mod core_files;

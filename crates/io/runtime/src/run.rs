@@ -7,6 +7,7 @@ use crate::log::Log;
 use ipc::ServerEvent;
 use messages::core::{ClientId, Core, EffectId, Level, Service};
 use model::ExitCode;
+use std::time::Duration;
 use tokio::sync::mpsc;
 use xml::Element;
 
@@ -66,6 +67,12 @@ pub trait Effects<C: Core> {
     /// client IDs from [`FIRST_REMOTE_CLIENT`] up.
     fn begin(&mut self, guests: mpsc::Sender<ServerEvent>) {
         drop(guests);
+    }
+
+    /// Returns how long a cluster message may wait, so that it is sent together with others. Called once for each
+    /// message, in order. Messages keep their order: one that must not wait takes all earlier ones with it.
+    fn send_delay(&mut self, _message: &Element) -> Duration {
+        Duration::ZERO
     }
 
     /// Sends a message to a remote client.

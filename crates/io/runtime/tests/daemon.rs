@@ -37,7 +37,9 @@ impl Puppet {
         let answer = Output::Respond { client, request, message: Element::new("ok") };
         match message.name() {
             "watch" => self.watcher = Some(client),
-            "send" => self.outputs.push_back(Output::Send { to: None, message: message.clone() }),
+            "send" | "send-soon" | "send-late" => {
+                self.outputs.push_back(Output::Send { to: None, message: message.clone() })
+            }
             "call" => self.outputs.push_back(Output::Call {
                 service: Service::Based,
                 call: 7,
@@ -87,7 +89,9 @@ impl Core for Puppet {
             Input::Membership(membership) => {
                 self.tell(Element::new("members").with_attr("peers", membership.peers().count()));
             }
-            Input::ClusterMessage { from, .. } => self.tell(Element::new("said").with_attr("by", from.name)),
+            Input::ClusterMessage { from, message } => {
+                self.tell(Element::new("said").with_attr("by", from.name).with_child(message))
+            }
             Input::ClusterLost => self.tell(Element::new("lost")),
             Input::Done { event, .. } => {
                 let level = Level::Notice;
@@ -127,6 +131,14 @@ impl Effects<Puppet> for Slow {
             tokio::time::sleep(Duration::from_millis(50)).await;
             outcomes.send(id, effect);
         });
+    }
+
+    fn send_delay(&mut self, message: &Element) -> Duration {
+        match message.name() {
+            "send-soon" => Duration::from_millis(50),
+            "send-late" => Duration::from_secs(3600),
+            _ => Duration::ZERO,
+        }
     }
 }
 
@@ -267,6 +279,37 @@ fn daemons_of_two_nodes_meet() {
     }
     for daemon in daemons {
         assert_eq!(daemon.join().unwrap(), ExitCode::new(42));
+    }
+    end.send(()).unwrap();
+}
+
+#[test]
+fn delayed_messages_keep_their_order_and_leave_at_the_earliest_deadline_or_the_exit() {
+    let folder = TempDir::new().unwrap();
+    let socket = folder.path().join("hub");
+    let (_hub, end) = start_hub(&socket, &["n1", "n2"]);
+    let nodes = [Node::new("n1"), Node::new("n2")];
+    let daemons = nodes.each_ref().map(|node| node.start(Service::Attrd, &[], Some(&socket)));
+    let [mut sender, mut receiver] = nodes.each_ref().map(|node| node.connect(Service::Attrd));
+    for client in [&mut sender, &mut receiver] {
+        tell(client, "watch");
+        while hear(client, "members").attr("peers") != Some("2") {}
+    }
+    let mut next = || hear(&mut receiver, "said").first_element().unwrap().name().to_owned();
+    for (last, least_ms) in [("send", 0), ("send-soon", 50)] {
+        let before = std::time::Instant::now();
+        tell(&mut sender, "send-late");
+        tell(&mut sender, last);
+        assert_eq!(next(), "send-late");
+        assert!(before.elapsed() >= Duration::from_millis(least_ms));
+        assert_eq!(next(), last);
+    }
+    tell(&mut sender, "send-late");
+    tell(&mut sender, "quit");
+    assert_eq!(next(), "send-late");
+    tell(&mut receiver, "quit");
+    for daemon in daemons {
+        daemon.join().unwrap();
     }
     end.send(()).unwrap();
 }
