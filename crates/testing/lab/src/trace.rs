@@ -23,7 +23,12 @@ impl Trace {
 
     /// Appends a line. Write errors are ignored, so that they cannot prevent the traced action.
     pub fn line(&self, words: &[&str]) {
-        let text = format!("{:.3} {}\n", now().as_secs_f64(), words.join(" "));
+        self.line_at(now(), words);
+    }
+
+    /// Like [`Trace::line`], for an event that became known late. Only the client's lines are out of order in this way.
+    pub fn line_at(&self, at: Duration, words: &[&str]) {
+        let text = format!("{:.3} {}\n", at.as_secs_f64(), words.join(" "));
         let _ = (&self.0).write_all(text.as_bytes());
     }
 }
