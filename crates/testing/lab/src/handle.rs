@@ -89,6 +89,11 @@ impl Lab {
         Ok(command)
     }
 
+    /// Returns the host path of a running machine's root directory, with the machine's mounts.
+    pub fn root(&self, node: &str) -> Result<PathBuf> {
+        Ok(PathBuf::from(format!("/proc/{}/root", self.first_process(node)?)))
+    }
+
     fn first_process(&self, node: &str) -> Result<String> {
         let group = self.0.control_group().context("this lab is not running: cargo xtask lab up IMAGE...")?;
         let processes = Path::new(&group).join(node).join("payload/init.scope/cgroup.procs");

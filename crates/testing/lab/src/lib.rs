@@ -7,8 +7,10 @@
 
 mod base;
 mod change_over;
+mod false_alarms;
 mod handle;
 mod image;
+pub mod journal;
 mod names;
 pub mod paths;
 mod procedures;
@@ -17,12 +19,15 @@ mod release;
 pub mod request;
 mod root;
 mod setup;
+mod soak;
 mod subprocess;
 mod supervisor;
-mod table;
+pub mod table;
 pub mod tools;
+pub mod totem;
 pub mod tour;
-mod trace;
+pub mod trace;
+pub mod web_cluster;
 
 use anyhow::Result;
 use handle::Lab;
@@ -94,6 +99,10 @@ enum Action {
     Procedures(procedures::Options),
     /// Change a serving cluster from Debian's Pacemaker to Systole and back, node by node
     ChangeOver(change_over::Options),
+    /// Reload, restart and upgrade nginx under the cluster; none of that may count as a failure
+    FalseAlarms(false_alarms::Options),
+    /// Run CPU and disk load with the Corosync settings from `systole tune`; the membership must not change
+    Soak(soak::Options),
     /// Stop the lab, and keep the images
     Down,
     /// Stop the lab, and remove all images
@@ -131,6 +140,8 @@ pub fn run(options: &Options) -> Result<()> {
         Action::Race(options) => race::run(&paths, options),
         Action::Procedures(options) => procedures::run(&paths, options),
         Action::ChangeOver(options) => change_over::run(&paths, release, options),
+        Action::FalseAlarms(options) => false_alarms::run(&paths, options),
+        Action::Soak(options) => soak::run(&paths, options),
         Action::Log { node: name, options } => Err(lab.journal(&node(name)?).args(options).exec().into()),
         Action::Down => lab.down(),
         Action::Forget => {

@@ -81,8 +81,12 @@ fn chosen(options: &Options) -> Result<Vec<Case>> {
             false => named,
         }
     };
-    let cases: Vec<Case> = cases::all().into_iter().filter(wanted).collect();
+    let mut cases: Vec<Case> = cases::all().into_iter().filter(wanted).collect();
     ensure!(!cases.is_empty(), "there is no such case: cargo xtask lab tour --list");
+    if options.stack.as_deref() == Some(DEBIAN) {
+        cases.retain(|case| !case.needs_systole);
+        ensure!(!cases.is_empty(), "these cases test what only Systole does: leave out --stack {DEBIAN}");
+    }
     Ok(cases)
 }
 
@@ -91,15 +95,24 @@ pub fn image(paths: &LabPaths, stack: Option<&str>) -> Result<String> {
     image_for(paths, stack, &workload::SITE)
 }
 
-fn image_for(paths: &LabPaths, stack: Option<&str>, workload: &Workload) -> Result<String> {
+/// Returns the name of a stack's image of this `kind`, and the package to install in it.
+pub(crate) fn image_and_package(
+    paths: &LabPaths,
+    kind: &str,
+    stack: Option<&str>,
+) -> Result<(String, String)> {
     // Labs that run side by side may have different packages.
-    let ours = format!("tour-of-{}", paths.name());
-    let (name, package) = match stack {
-        Some(DEBIAN) => ("tour-debian".to_owned(), "pacemaker".to_owned()),
+    let ours = format!("{kind}-of-{}", paths.name());
+    Ok(match stack {
+        Some(DEBIAN) => (format!("{kind}-debian"), "pacemaker".to_owned()),
         Some(file) if file.ends_with(".deb") => (ours, file.to_owned()),
         Some(other) => bail!("'{other}' is neither a .deb file nor '{DEBIAN}'"),
         None => (ours, newest_package()?.display().to_string()),
-    };
+    })
+}
+
+fn image_for(paths: &LabPaths, stack: Option<&str>, workload: &Workload) -> Result<String> {
+    let (name, package) = image_and_package(paths, "tour", stack)?;
     let mut items = vec![package.as_str(), "crmsh", "faketime", "fence-agents", "sbd"];
     let (mut name, mut script) = (name, include_str!("tour/agents.sh").to_owned());
     if workload.is_large {
@@ -191,5 +204,24 @@ fn shown(outage: Duration) -> String {
         "served all the time".to_owned()
     } else {
         format!("not served for {:.1} s", outage.as_secs_f64())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn debian_is_spared_the_cases_that_need_systole() {
+        let count = |stack: Option<&str>, short: bool, only: &[&str]| {
+            let (stack, only) =
+                (stack.map(str::to_owned), only.iter().map(|name| (*name).to_owned()).collect());
+            let cases = chosen(&Options { stack, short, services: false, only, list: false });
+            cases.ok().map(|cases| cases.iter().filter(|case| case.needs_systole).count())
+        };
+        assert_eq!(count(None, false, &[]), Some(4));
+        assert_eq!(count(None, true, &[]), Some(0));
+        assert_eq!(count(Some(DEBIAN), false, &[]), Some(0));
+        assert_eq!(count(Some(DEBIAN), false, &["event-"]), None);
     }
 }

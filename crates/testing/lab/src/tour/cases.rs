@@ -11,6 +11,7 @@ mod fire;
 mod hosts;
 mod network;
 mod power;
+mod recovery;
 mod remote;
 pub mod sbd;
 mod services;
@@ -39,17 +40,32 @@ pub struct Case {
     pub remotes: usize,
     /// Whether `--short` selects the case.
     pub short: bool,
+    /// Whether the case tests behaviour that Pacemaker does not have.
+    pub needs_systole: bool,
     pub run: Run,
 }
 
 impl Case {
     fn new(name: &str, about: &str, run: impl Fn(&mut Testbed) -> Result<()> + 'static) -> Case {
         let (name, about) = (name.to_owned(), about.to_owned());
-        Case { name, about, workload: &SITE, members: 3, remotes: 0, short: false, run: Box::new(run) }
+        Case {
+            name,
+            about,
+            workload: &SITE,
+            members: 3,
+            remotes: 0,
+            short: false,
+            needs_systole: false,
+            run: Box::new(run),
+        }
     }
 
     fn short(self) -> Case {
         Case { short: true, ..self }
+    }
+
+    fn systole_only(self) -> Case {
+        Case { needs_systole: true, ..self }
     }
 
     fn of(self, workload: &'static Workload) -> Case {
@@ -72,6 +88,7 @@ pub fn all() -> Vec<Case> {
         network::cases(),
         daemons::cases(),
         services::cases(),
+        recovery::cases(),
         fencing::cases(),
         sbd::cases(),
         admin::cases(),

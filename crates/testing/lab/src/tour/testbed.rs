@@ -7,6 +7,7 @@ use super::steady_state;
 use super::workload::{SITE, Workload};
 use crate::BOOT_TIMEOUT;
 use crate::handle::{Lab, LabGuard};
+use crate::journal::{self, Record};
 use crate::names;
 use crate::paths::{INSIDE, LabPaths};
 use crate::request::Request;
@@ -281,6 +282,21 @@ impl Testbed {
     pub fn is_idle(&self, controller: &str) -> bool {
         self.run(controller, &format!("crmadmin -S {controller} 2>&1"))
             .is_ok_and(|answer| answer.contains("S_IDLE"))
+    }
+
+    /// Returns the host path of a running machine's root directory. Reading it starts no process on the machine.
+    pub fn root(&self, node: &str) -> Result<PathBuf> {
+        self.lab.root(node)
+    }
+
+    /// Returns the members' log records from a timestamp of the trace on, in the order of time.
+    pub fn journal(&self, since: Duration) -> Result<Vec<Record>> {
+        let mut records = Vec::new();
+        for node in &self.members {
+            records.extend(journal::read(self.lab.journal(node), since)?);
+        }
+        records.sort_by_key(|record| record.at);
+        Ok(records)
     }
 
     /// Saves the trace, the journals and the CIB in a directory.

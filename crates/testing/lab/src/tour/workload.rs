@@ -92,3 +92,18 @@ pub static PROCEDURES: Workload = Workload {
     copies: &[Copies { name: "store", number: None, has_promoted: true }],
     contained: &[("data", "farm-podman-"), ("data", "box")],
 };
+
+/// No resources, for clusters whose agents are not traced.
+pub static UNTRACED: Workload = Workload {
+    name: "untraced",
+    is_large: false,
+    disk_mb: 0,
+    on_each: "",
+    on_first: "",
+    configuration: "",
+    addition: "",
+    together: &[],
+    alone: &[],
+    copies: &[],
+    contained: &[],
+};

@@ -4,6 +4,7 @@
 use super::Case;
 use crate::request::Request;
 use crate::tour::testbed::Testbed;
+use crate::web_cluster::KILL_NGINX;
 use anyhow::{Result, ensure};
 use std::time::Duration;
 
@@ -14,10 +15,7 @@ pub fn cases() -> Vec<Case> {
     vec![
         Case::new("monitor-fails", "the web server dies, and its monitor fails", |testbed| {
             let node = testbed.owner()?;
-            testbed.signal(&node, "KILL", "nginx")?;
-            testbed.until("the monitor fails", super::REACTION_TIMEOUT, |checker| {
-                checker.runs("web").is_empty()
-            })?;
+            restart_after(testbed, &node, "web", KILL_NGINX)?;
             clean_up(testbed)
         })
         .short(),
@@ -79,8 +77,18 @@ pub fn cases() -> Vec<Case> {
     ]
 }
 
+/// Breaks a resource with a script, and waits for its next start. The resource may be down too briefly for a poll of
+/// the trace to see that.
+pub fn restart_after(testbed: &mut Testbed, node: &str, resource: &str, script: &str) -> Result<()> {
+    let starts = testbed.read_trace()?.starts(resource);
+    testbed.run(node, script)?;
+    testbed.until(&format!("{resource} is restarted"), super::REACTION_TIMEOUT, |checker| {
+        checker.starts(resource) > starts
+    })
+}
+
 /// Clears all failures for the next case.
-fn clean_up(testbed: &mut Testbed) -> Result<()> {
+pub fn clean_up(testbed: &mut Testbed) -> Result<()> {
     testbed.settle()?;
     let node = testbed.owner()?;
     testbed.run(&node, "crm resource cleanup").map(|_| ())

@@ -1,0 +1,199 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! `cargo xtask lab false-alarms`: routine administration of a service must not count as its failure.
+//!
+//! The monitors' interval is longer than the run, so only a monitor that an event has triggered can report a failure.
+//! After each series nginx is killed as a control: a cluster that had stopped watching it would pass trivially.
+
+use crate::journal::{Message, Record};
+use crate::paths::LabPaths;
+use crate::tour::DEBIAN;
+use crate::trace;
+use crate::web_cluster::{self, Configuration, IPADDR2, KILL_NGINX, Nginx, WebCluster};
+use anyhow::{Result, ensure};
+use clap::ValueEnum;
+use std::time::{Duration, Instant};
+
+/// The pauses after the rounds, in turn: some rounds meet the reaction to the previous one, and some do not.
+const PAUSES_MS: [u64; 4] = [100, 300, 600, 1500];
+/// The time that a delayed reaction to the last round gets to show.
+const FINAL_PAUSE: Duration = Duration::from_secs(5);
+/// The timeout for recovering the killed nginx.
+const CONTROL_TIMEOUT: Duration = Duration::from_secs(30);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Routine {
+    /// Reload the configuration
+    Reload,
+    /// `systemctl restart`; only for systemd:nginx
+    Restart,
+    /// Rotate the log with logrotate
+    Rotate,
+    /// `systemctl daemon-reexec`
+    Reexec,
+    /// Replace the master process by SIGUSR2; only for ocf:heartbeat:nginx
+    Upgrade,
+}
+
+#[derive(clap::Args)]
+pub struct Options {
+    /// The stack to test: a package (systole_*.deb), or `debian` for Debian's Pacemaker
+    #[arg(long, value_name = "FILE.deb|debian")]
+    stack: Option<String>,
+    /// The number of rounds of each routine
+    #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u16).range(1..))]
+    rounds: u16,
+    /// Run only this routine; may be repeated
+    #[arg(long, value_name = "ROUTINE")]
+    only: Vec<Routine>,
+    /// Run nginx only in this resource class
+    #[arg(long, value_name = "CLASS")]
+    nginx: Option<Nginx>,
+    /// The monitors' interval; a short one shows what polling would count
+    #[arg(long, value_name = "SECONDS", default_value_t = 86_400, value_parser = clap::value_parser!(u32).range(1..))]
+    interval: u32,
+}
+
+impl Routine {
+    /// Returns a script that performs the routine and waits for its effect; `None` if it does not apply to the class.
+    /// The signals are those of <https://nginx.org/en/docs/control.html>.
+    fn script(self, nginx: Nginx) -> Option<String> {
+        let reload = |command: &str| {
+            format!("old=$(workers); {command}; until workers | grep -qvxF \"$old\"; do sleep 0.02; done")
+        };
+        let steps = match (self, nginx) {
+            (Routine::Reload, Nginx::Systemd) => reload("systemctl reload nginx"),
+            (Routine::Reload, Nginx::Ocf) => reload("nginx -s reload"),
+            (Routine::Restart, Nginx::Systemd) => "systemctl restart nginx".to_owned(),
+            // Debian's configuration skips empty logs.
+            (Routine::Rotate, _) => "echo >> /var/log/nginx/error.log
+                 logrotate --force /etc/logrotate.d/nginx
+                 while ls -l /proc/$master/fd | grep -q error.log.1; do sleep 0.02; done"
+                .to_owned(),
+            (Routine::Reexec, _) => "systemctl daemon-reexec".to_owned(),
+            (Routine::Upgrade, Nginx::Ocf) => "kill -USR2 $master
+                 until [ -s /run/nginx.pid.oldbin ] && [ -s /run/nginx.pid ]; do sleep 0.02; done
+                 kill -QUIT $master
+                 while [ -e /proc/$master ]; do sleep 0.02; done"
+                .to_owned(),
+            (Routine::Restart, Nginx::Ocf) | (Routine::Upgrade, Nginx::Systemd) => return None,
+        };
+        Some(format!("master=$(cat /run/nginx.pid); workers() {{ pgrep --parent $master; }}\n{steps}"))
+    }
+}
+
+/// The cluster's reactions to a series of rounds.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Alarms {
+    failures: usize,
+    restarts: usize,
+}
+
+impl Alarms {
+    fn count(records: &[Record]) -> Alarms {
+        let count = |is: fn(&Message) -> bool| records.iter().filter(|record| is(&record.message)).count();
+        Alarms {
+            failures: count(Message::is_failed_monitor),
+            restarts: count(
+                |message| matches!(message, Message::Requested { action, .. } if action == "start"),
+            ),
+        }
+    }
+}
+
+pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
+    let image = web_cluster::image(paths, options.stack.as_deref())?;
+    let (mut series, mut failed) = (0, 0);
+    for nginx in options.nginx.as_ref().map_or(Nginx::value_variants(), std::slice::from_ref) {
+        let monitor_interval = Duration::from_secs(options.interval.into());
+        let configuration = Configuration { address_agent: IPADDR2, nginx: *nginx, monitor_interval };
+        let mut reusable = None;
+        for routine in Routine::value_variants() {
+            let is_selected = options.only.is_empty() || options.only.contains(routine);
+            let Some(script) = routine.script(*nginx).filter(|_| is_selected) else { continue };
+            let mut cluster = match reusable.take() {
+                Some(cluster) => cluster,
+                None => WebCluster::up(paths, &image, &configuration, None)?,
+            };
+            let name = format!("{nginx:?}-{routine:?}").to_lowercase();
+            series += 1;
+            match cluster.or_keep_evidence(&name, |cluster| repeat(cluster, &name, &script, options)) {
+                Ok(()) => reusable = Some(cluster),
+                Err(error) => {
+                    println!("    {error:#}");
+                    failed += 1;
+                }
+            }
+        }
+    }
+    ensure!(series > 0, "the selected routines do not apply to this class: see --help");
+    ensure!(failed == 0, "{failed} of {series} series failed");
+    println!("no false alarm in {series} series of {} rounds", options.rounds);
+    Ok(())
+}
+
+/// Runs a series and its control, and prints the counts.
+fn repeat(cluster: &mut WebCluster, name: &str, script: &str, options: &Options) -> Result<()> {
+    let begin = trace::now();
+    let mut rounds = 0;
+    let ran =
+        PAUSES_MS.into_iter().cycle().take(options.rounds.into()).try_for_each(|pause_ms| -> Result<()> {
+            let node = cluster.owner()?;
+            cluster.testbed.run(&node, script)?;
+            rounds += 1;
+            std::thread::sleep(Duration::from_millis(pause_ms));
+            Ok(())
+        });
+    std::thread::sleep(FINAL_PAUSE);
+    // A needless recovery can also make the script fail, so count in any case.
+    let alarms = Alarms::count(&cluster.testbed.journal(begin)?);
+    println!("{name:<16} {rounds} rounds: {} failures, {} restarts", alarms.failures, alarms.restarts);
+    ran?;
+    ensure!(alarms == Alarms::default(), "the cluster took the routine for a failure");
+    let node = cluster.owner()?;
+    // The CIB confirms the journal, which can lose messages.
+    let status = cluster.testbed.run(&node, "cibadmin --query --scope status")?;
+    ensure!(!status.contains("fail-count-"), "the CIB has a fail count");
+    if options.stack.as_deref() == Some(DEBIAN) { Ok(()) } else { control(cluster, &node) }
+}
+
+/// Kills nginx, waits for exactly one failure and one restart, and clears the failure.
+fn control(cluster: &mut WebCluster, node: &str) -> Result<()> {
+    let (begin, end) = (trace::now(), Instant::now() + CONTROL_TIMEOUT);
+    cluster.testbed.run(node, KILL_NGINX)?;
+    while Alarms::count(&cluster.testbed.journal(begin)?) != (Alarms { failures: 1, restarts: 1 }) {
+        ensure!(
+            Instant::now() < end,
+            "control: a killed nginx did not cause one failure and one restart within {} s",
+            CONTROL_TIMEOUT.as_secs()
+        );
+        std::thread::sleep(Duration::from_millis(250));
+    }
+    cluster.settle()?;
+    cluster.testbed.run(node, "crm_resource --cleanup")?;
+    cluster
+        .testbed
+        .until_run(node, "cibadmin --query --scope status", |status| !status.contains("fail-count-"))?;
+    cluster.settle()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::journal::parse;
+
+    #[test]
+    fn only_failed_monitors_and_starts_count() {
+        let record =
+            |text: &str| parse(&format!("1 node1 pacemaker-controld[7]:  notice: {text}"), Duration::ZERO);
+        let records = [
+            "Result of probe operation for web on node1: not running",
+            "Result of monitor operation for web on node1: ok",
+            "Result of monitor operation for web on node1: not running",
+            "Requesting local execution of stop operation for web on node1",
+            "Requesting local execution of start operation for web on node1",
+        ]
+        .map(|text| record(text).unwrap());
+        assert_eq!(Alarms::count(&records[..2]), Alarms::default());
+        assert_eq!(Alarms::count(&records), Alarms { failures: 1, restarts: 1 });
+    }
+}
