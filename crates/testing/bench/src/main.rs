@@ -2,6 +2,7 @@
 //! `cargo xtask bench`: benchmarks of the CIB, the scheduler and live clusters, compared with Pacemaker and libxml2
 //! where they have a counterpart.
 
+mod axis;
 mod cib;
 mod generate;
 mod libxml2;
@@ -46,7 +47,7 @@ enum Benchmark {
     Cib(cib::Options),
     /// Compare the scheduler with Pacemaker's `crm_simulate`, for several cluster sizes and states
     Scheduler(scheduler::Options),
-    /// Compare live clusters of Systole and Debian's Pacemaker in the lab (as root; takes an hour)
+    /// Compare live clusters of Systole and Debian's Pacemaker in the lab (as root; all parts take two hours)
     Live(live::Options),
     /// For `cib`: print the memory that copies of a CIB use
     #[command(hide = true)]

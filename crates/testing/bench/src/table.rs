@@ -45,19 +45,6 @@ impl Table {
         self.line(what, &shown(ours), &theirs, &ratio, &target_text, met);
     }
 
-    /// Prints two results, for which lower is better.
-    pub fn beside(&mut self, what: &str, ours: f64, theirs: f64, shown: impl Fn(f64) -> String) {
-        self.line(what, &shown(ours), &shown(theirs), &format!("{:.1}x", theirs / ours), "", true);
-    }
-
-    /// Prints the medians and ranges of repeated timings, in seconds.
-    pub fn spread(&mut self, what: &str, ours: &[f64], theirs: &[f64]) {
-        let (ours, theirs) = (Spread::of(ours), Spread::of(theirs));
-        let between = format!("{} | {}", ours.between(), theirs.between());
-        let ratio = format!("{:.1}x", theirs.median / ours.median);
-        self.line(what, &seconds(ours.median), &seconds(theirs.median), &ratio, &between, true);
-    }
-
     /// Prints a preformatted result.
     pub fn other(&mut self, what: &str, ours: &str, ratio: &str, target_text: &str, met: bool) {
         self.line(what, ours, "-", ratio, target_text, met);
@@ -81,29 +68,6 @@ impl Table {
         );
         Ok(())
     }
-}
-
-struct Spread {
-    least: f64,
-    median: f64,
-    most: f64,
-}
-
-impl Spread {
-    fn of(times: &[f64]) -> Spread {
-        let mut times = times.to_vec();
-        times.sort_by(f64::total_cmp);
-        let at = |place: usize| times.get(place).copied().unwrap_or(f64::NAN);
-        Spread { least: at(0), median: at(times.len() / 2), most: at(times.len().saturating_sub(1)) }
-    }
-
-    fn between(&self) -> String {
-        format!("{:.2} to {:.2}", self.least, self.most)
-    }
-}
-
-pub fn seconds(time: f64) -> String {
-    format!("{time:.2} s")
 }
 
 fn shown(time: Duration) -> String {

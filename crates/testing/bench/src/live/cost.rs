@@ -1,59 +1,170 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! CPU time and memory of the cluster daemons.
+//! CPU time and memory of the cluster daemons. They are read from the host, so measuring costs the machines nothing.
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use lab::request::Request;
 use lab::tour::testbed::Testbed;
+use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::time::Duration;
 
-/// Prints the PIDs of the daemons. Corosync is excluded, as both stacks use the same.
-const DAEMONS: &str = "pidof pacemakerd pacemaker-based pacemaker-fenced pacemaker-execd pacemaker-attrd \
-                       pacemaker-schedulerd pacemaker-controld";
+pub const COROSYNC: &str = "corosync";
+pub const EXECUTOR: &str = "pacemaker-execd";
+pub const SCHEDULER: &str = "pacemaker-schedulerd";
+pub const DAEMONS: [&str; 8] = [
+    COROSYNC,
+    "pacemakerd",
+    "pacemaker-based",
+    "pacemaker-controld",
+    SCHEDULER,
+    EXECUTOR,
+    "pacemaker-attrd",
+    "pacemaker-fenced",
+];
 /// Clock ticks per second (`USER_HZ`).
 const TICKS_S: f64 = 100.0;
+/// The length to which the kernel cuts a process's name (proc_pid_stat(5)).
+const NAME_MAX: usize = 15;
 
-/// Returns the CPU seconds that the daemons of all nodes use in an idle period.
-pub fn idle(testbed: &Testbed, period: Duration) -> Result<f64> {
-    let used = || -> Result<f64> {
-        let script = format!("for process in $({DAEMONS}); do cat /proc/$process/stat; done");
-        let of = |node: &String| Ok(testbed.run(node, &script)?.lines().filter_map(ticks).sum::<u64>());
-        Ok(testbed.members().iter().map(of).sum::<Result<u64>>()? as f64 / TICKS_S)
+/// The fields of /proc/PID/stat that are needed here.
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct Stat {
+    daemon: &'static str,
+    /// User plus system time, in ticks.
+    own: u64,
+    /// The same for the children that have exited.
+    children: u64,
+    /// The start time, in ticks.
+    started: u64,
+}
+
+impl Stat {
+    /// Returns `None` for other programs than the daemons.
+    fn parse(text: &str) -> Option<Stat> {
+        // The name, in parentheses, may have spaces.
+        let (name, fields) = text.split_once(" (")?.1.rsplit_once(") ")?;
+        let daemon = DAEMONS.into_iter().find(|daemon| daemon.get(..NAME_MAX).unwrap_or(daemon) == name)?;
+        let field = |index: usize| fields.split(' ').nth(index)?.parse::<u64>().ok();
+        Some(Stat {
+            daemon,
+            own: field(11)? + field(12)?,
+            children: field(13)? + field(14)?,
+            started: field(19)?,
+        })
+    }
+}
+
+/// Returns each daemon of a node with its directory in /proc.
+fn daemons(testbed: &Testbed, node: &str) -> Result<BTreeMap<&'static str, (Stat, PathBuf)>> {
+    let read = |entry: std::fs::DirEntry| {
+        let stat = Stat::parse(&std::fs::read_to_string(entry.path().join("stat")).ok()?)?;
+        Some((stat, entry.path()))
     };
-    let before = used()?;
+    let mut all: Vec<_> =
+        std::fs::read_dir(testbed.root(node)?.join("proc"))?.flatten().filter_map(read).collect();
+    // A forked child has its parent's name, so the oldest process must be inserted last.
+    all.sort_by_key(|(stat, _)| std::cmp::Reverse(stat.started));
+    let mut found = BTreeMap::new();
+    found.extend(all.into_iter().map(|(stat, folder)| (stat.daemon, (stat, folder))));
+    ensure!(found.len() == DAEMONS.len(), "{node} runs only these daemons: {:?}", found.keys());
+    Ok(found)
+}
+
+/// The CPU time of each daemon, summed over the nodes.
+pub struct Usage(Vec<Stat>);
+
+impl Usage {
+    /// Returns the time since the daemons started.
+    pub fn read(testbed: &Testbed) -> Result<Usage> {
+        let mut all = Vec::new();
+        for node in testbed.members() {
+            all.extend(daemons(testbed, node)?.into_values().map(|(stat, _)| stat));
+        }
+        Ok(Usage(all))
+    }
+
+    /// Returns the time since this reading.
+    pub fn elapsed(&self, testbed: &Testbed) -> Result<Usage> {
+        let difference = |(before, after): (&Stat, Stat)| {
+            ensure!(before.started == after.started, "{} was restarted during the measurement", after.daemon);
+            let (own, children) =
+                (after.own.saturating_sub(before.own), after.children.saturating_sub(before.children));
+            Ok(Stat { own, children, ..after })
+        };
+        Ok(Usage(self.0.iter().zip(Usage::read(testbed)?.0).map(difference).collect::<Result<_>>()?))
+    }
+
+    fn seconds(&self, ticks: impl Fn(&Stat) -> u64) -> f64 {
+        self.0.iter().map(ticks).sum::<u64>() as f64 / TICKS_S
+    }
+
+    /// Returns a daemon's seconds, with those of its children unless they are resource agents. Pacemaker's CIB manager
+    /// writes its file in a child.
+    pub fn of(&self, daemon: &str) -> f64 {
+        let children = |stat: &Stat| if daemon == EXECUTOR { 0 } else { stat.children };
+        self.seconds(|stat| if stat.daemon == daemon { stat.own + children(stat) } else { 0 })
+    }
+
+    /// Returns the seconds of the resource agents.
+    pub fn of_agents(&self) -> f64 {
+        self.seconds(|stat| if stat.daemon == EXECUTOR { stat.children } else { 0 })
+    }
+}
+
+/// Returns the CPU seconds that the daemons of all nodes use in an idle period, without their children. Corosync is
+/// excluded, as both stacks use the same.
+pub fn idle(testbed: &Testbed, period: Duration) -> Result<f64> {
+    let before = Usage::read(testbed)?;
     std::thread::sleep(period);
-    Ok(used()? - before)
+    Ok(before.elapsed(testbed)?.seconds(|stat| if stat.daemon == COROSYNC { 0 } else { stat.own }))
 }
 
-/// Returns user plus system ticks from /proc/PID/stat, excluding children.
-fn ticks(stat: &str) -> Option<u64> {
-    // The name, in parentheses, may have spaces.
-    let (_, fields) = stat.rsplit_once(") ")?;
-    let fields: Vec<&str> = fields.split(' ').collect();
-    Some(fields.get(11)?.parse::<u64>().ok()? + fields.get(12)?.parse::<u64>().ok()?)
-}
-
-/// Returns the total PSS of one node's daemons, in megabytes. Powers the other nodes off first and leaves them off:
-/// unlike real machines, they share mapped files with this one.
-pub fn memory(testbed: &Testbed) -> Result<f64> {
-    let (node, others) = testbed.members().split_first().context("the cluster has no nodes")?;
-    for other in others {
+/// Returns the total PSS of a node's daemons without Corosync, in megabytes. Powers the other nodes off first and leaves
+/// them off: unlike real machines, they share mapped files with this one.
+pub fn memory(testbed: &Testbed, node: &str) -> Result<f64> {
+    for other in testbed.members().iter().filter(|other| *other != node) {
         testbed.ask(&Request::Crash(other.clone()))?;
     }
-    let script = format!("for process in $({DAEMONS}); do grep '^Pss:' /proc/$process/smaps_rollup; done");
-    let kilobytes: f64 = testbed
-        .run(node, &script)?
-        .lines()
-        .filter_map(|line| line.split_whitespace().nth(1)?.parse::<f64>().ok())
-        .sum();
+    let mut kilobytes = 0.0;
+    for (_, folder) in daemons(testbed, node)?.values().filter(|(stat, _)| stat.daemon != COROSYNC) {
+        let text = std::fs::read_to_string(folder.join("smaps_rollup"))?;
+        let pss = text.lines().find_map(|line| line.strip_prefix("Pss:")?.split_whitespace().next());
+        kilobytes += pss.context("smaps_rollup has no Pss")?.parse::<f64>()?;
+    }
     Ok(kilobytes / 1024.0)
+}
+
+/// Returns the number of pidfds that a node's executor holds.
+pub fn pidfds(testbed: &Testbed, node: &str) -> Result<usize> {
+    let (_, folder) = daemons(testbed, node)?.remove(EXECUTOR).context("the executor is not running")?;
+    let targets = std::fs::read_dir(folder.join("fd"))?.flatten().filter_map(|fd| fd.path().read_link().ok());
+    Ok(targets.filter(|target| target.to_string_lossy().contains("pidfd")).count())
 }
 
 #[cfg(test)]
 mod tests {
+    use super::*;
+
+    fn stat(name: &str) -> Option<Stat> {
+        Stat::parse(&format!("12 ({name}) S 1 12 12 0 -1 4194560 100 0 0 0 70 30 5 15 20 0 1 0 900 1"))
+    }
+
     #[test]
     fn processor_time_is_user_and_system() {
-        let stat = "12 (a b) c) S 1 12 12 0 -1 4194560 100 0 0 0 70 30 5 5 20 0 1 0 100";
-        assert_eq!(super::ticks(stat), Some(100));
-        assert_eq!(super::ticks("nonsense"), None);
+        assert_eq!(
+            stat("pacemaker-sched"),
+            Some(Stat { daemon: SCHEDULER, own: 100, children: 20, started: 900 })
+        );
+        assert_eq!((stat("a b) c"), stat("corosync-cmapct"), Stat::parse("nonsense")), (None, None, None));
+    }
+
+    #[test]
+    fn the_children_of_the_executor_are_agents() {
+        let usage = Usage(
+            ["pacemaker-execd", "pacemaker-based", "pacemaker-based"]
+                .map(|name| stat(name).unwrap())
+                .to_vec(),
+        );
+        assert_eq!([usage.of(EXECUTOR), usage.of_agents(), usage.of("pacemaker-based")], [1.0, 0.2, 2.4]);
     }
 }

@@ -1,32 +1,73 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Measures the start of many new resources at once. Running resources are counted by their agents' state files.
+//! Measures the start of many new resources at once, and a small change of the settled cluster. Running resources are
+//! counted by their agents' state files.
 
-use anyhow::{Context, Result, ensure};
+use super::cost::{DAEMONS, SCHEDULER, Usage};
+use super::samples::{Recorder, Unit};
+use anyhow::{Result, anyhow, ensure};
 use lab::paths::LabPaths;
-use lab::tour::testbed::Testbed;
+use lab::tour::testbed::{SETTLE_TIMEOUT, Testbed};
+use lab::web_cluster::{self, until_idle};
 use std::fmt::Write as _;
 use std::time::{Duration, Instant};
 
 /// The timeout for all resources to start.
-const TIMEOUT: Duration = Duration::from_secs(1200);
+pub const TIMEOUT: Duration = Duration::from_secs(1200);
+/// The time for work that a daemon does after a transition, such as saving files.
+const TRAILING_WORK: Duration = Duration::from_secs(1);
 
-/// Returns the seconds that three nodes take to start `count` resources.
-pub fn start(paths: &LabPaths, image: &str, count: usize) -> Result<f64> {
-    let testbed = Testbed::up(paths, image, 3)?;
-    let members = testbed.members();
-    let first = members.first().context("the cluster has no nodes")?;
-    testbed.until_online()?;
+/// Starts `count` resources on three nodes, then stops or starts one of them `rounds` times.
+pub fn measure(
+    paths: &LabPaths,
+    image: &str,
+    count: usize,
+    rounds: u32,
+    recorder: &mut Recorder<'_>,
+) -> Result<()> {
+    ensure!(count > 0, "--resources is 0, expected at least 1");
+    let mut testbed = web_cluster::boot(paths, image, 3, None)?;
     // No node fails in this benchmark, so it needs no fencing.
-    testbed.run(first, "crm_attribute --name stonith-enabled --update false")?;
-    std::fs::write(testbed.shared.join("resources.xml"), resources(count))?;
+    testbed.run("node1", "crm_attribute --name stonith-enabled --update false")?;
+    until_idle(&mut testbed, TIMEOUT)?;
+    let before = Usage::read(&testbed)?;
+    let took = start_all(&testbed, &resources(count), count, |name| name.starts_with("Dummy-"))?;
+    let usage = usage_until_idle(&mut testbed, &before)?;
+    let group = format!("cold start of {count} Dummy resources");
+    recorder.record(&group, "until all run", Unit::Seconds, [took])?;
+    recorder.record(&group, "CPU time of all daemons", Unit::Seconds, [total(&usage)])?;
+    for daemon in DAEMONS {
+        recorder.record(&group, &format!("  {daemon}"), Unit::Seconds, [usage.of(daemon)])?;
+    }
+    recorder.record(&group, "CPU time of the agents", Unit::Seconds, [usage.of_agents()])?;
+
+    let changes: Vec<Change> =
+        (0..rounds).map(|round| change(&mut testbed, round % 2 == 1)).collect::<Result<_>>()?;
+    let group = format!("one change of target-role among {count} resources");
+    let mut record = |figure: &str, of: fn(&Change) -> f64| {
+        recorder.record(&group, figure, Unit::Seconds, changes.iter().map(of))
+    };
+    record("until the agent has acted", |change| change.effect)?;
+    record("  until crm_resource has exited", |change| change.command)?;
+    record("CPU time of all daemons", |change| total(&change.usage))?;
+    record("  pacemaker-schedulerd", |change| change.usage.of(SCHEDULER))
+}
+
+/// Replaces the `resources` section, and returns the seconds until the nodes have `count` matching files in /run.
+pub fn start_all(
+    testbed: &Testbed,
+    resources: &str,
+    count: usize,
+    is_state_file: fn(&str) -> bool,
+) -> Result<f64> {
+    std::fs::write(testbed.shared.join("resources.xml"), resources)?;
     let begin = Instant::now();
-    testbed.run(first, "cibadmin --replace --scope resources --xml-file /lab/resources.xml")?;
+    testbed.run("node1", "cibadmin --replace --scope resources --xml-file /lab/resources.xml")?;
     loop {
         let started = |node: &String| -> Result<usize> {
-            let files = testbed.run(node, "find /run -name 'Dummy-*.state' | wc -l")?;
-            Ok(files.trim().parse()?)
+            let files = std::fs::read_dir(testbed.root(node)?.join("run"))?.flatten();
+            Ok(files.filter(|file| is_state_file(&file.file_name().to_string_lossy())).count())
         };
-        let running: usize = members.iter().map(started).sum::<Result<_>>()?;
+        let running: usize = testbed.members().iter().map(started).sum::<Result<_>>()?;
         if running == count {
             return Ok(begin.elapsed().as_secs_f64());
         }
@@ -35,8 +76,49 @@ pub fn start(paths: &LabPaths, image: &str, count: usize) -> Result<f64> {
             "only {running} of {count} resources run after {} s",
             TIMEOUT.as_secs()
         );
-        std::thread::sleep(Duration::from_millis(250));
+        std::thread::sleep(Duration::from_millis(100));
     }
+}
+
+fn usage_until_idle(testbed: &mut Testbed, before: &Usage) -> Result<Usage> {
+    std::thread::sleep(TRAILING_WORK);
+    until_idle(testbed, TIMEOUT)?;
+    before.elapsed(testbed)
+}
+
+fn total(usage: &Usage) -> f64 {
+    DAEMONS.into_iter().map(|daemon| usage.of(daemon)).sum()
+}
+
+/// The cost of one change. Times are in seconds from the start of the command.
+struct Change {
+    command: f64,
+    effect: f64,
+    usage: Usage,
+}
+
+/// Stops or starts the first resource.
+fn change(testbed: &mut Testbed, start: bool) -> Result<Change> {
+    let role = if start { "Started" } else { "Stopped" };
+    let script =
+        format!("crm_resource --resource r1 --meta --set-parameter target-role --parameter-value {role}");
+    let state_file = |node: &String| Ok(testbed.root(node)?.join("run/Dummy-r1.state"));
+    let files: Vec<_> = testbed.members().iter().map(state_file).collect::<Result<_>>()?;
+    let before = Usage::read(testbed)?;
+    let begin = Instant::now();
+    let (command, effect) = std::thread::scope(|scope| {
+        // The agent can act before the command exits.
+        let command = scope.spawn(|| testbed.run("node1", &script).map(|_| begin.elapsed().as_secs_f64()));
+        let has_acted = || files.iter().any(|file| file.exists()) == start;
+        while !has_acted() && begin.elapsed() < SETTLE_TIMEOUT {
+            std::thread::sleep(Duration::from_millis(2));
+        }
+        let effect = begin.elapsed().as_secs_f64();
+        let command = command.join().map_err(|_| anyhow!("a thread panicked"))??;
+        ensure!(has_acted(), "r1 is not {role} after {} s", SETTLE_TIMEOUT.as_secs());
+        Ok((command, effect))
+    })?;
+    Ok(Change { command, effect, usage: usage_until_idle(testbed, &before)? })
 }
 
 fn resources(count: usize) -> String {

@@ -18,7 +18,7 @@ pub struct Phases {
 type Part = fn(&Phases) -> f64;
 
 pub const PHASES: [(&str, Part); 4] = [
-    ("not served", |phases| phases.noticed + phases.fenced + phases.started),
+    ("not served after a power failure", |phases| phases.noticed + phases.fenced + phases.started),
     ("  until Corosync notices", |phases| phases.noticed),
     ("  until it is fenced", |phases| phases.fenced),
     ("  until it is served again", |phases| phases.started),

@@ -2,6 +2,7 @@
 //! Measures starting, moving and stopping resources of mixed classes. Running resources are counted by the files that
 //! agents and services create, not by the cluster's status.
 
+use super::samples::{Recorder, Unit};
 use anyhow::{Context, Result, ensure};
 use lab::paths::LabPaths;
 use lab::tour::testbed::Testbed;
@@ -21,33 +22,16 @@ const KINDS: [&str; 5] = [
     r#"class="service" type="mixed@service#""#,
 ];
 
-/// The duration of each step, in seconds.
-#[derive(Clone, Copy, Debug)]
-pub struct Times {
-    start: f64,
-    standby: f64,
-    stop: f64,
-}
-
-type Time = fn(&Times) -> f64;
-
-pub const TIMES: [(&str, Time); 3] = [
-    ("all started", |times| times.start),
-    ("moved off one node", |times| times.standby),
-    ("all stopped", |times| times.stop),
-];
-
 /// The number of running resources on each node.
 type Running = Vec<usize>;
 
 /// Runs the benchmark with `count` resources on three nodes.
-pub fn measure(paths: &LabPaths, image: &str, count: usize) -> Result<Times> {
-    let testbed = Testbed::up(paths, image, 3)?;
+pub fn measure(paths: &LabPaths, image: &str, count: usize, recorder: &mut Recorder<'_>) -> Result<()> {
+    let testbed = lab::web_cluster::boot(paths, image, 3, None)?;
     let first = testbed.members().first().context("the cluster has no nodes")?;
     for node in testbed.members() {
         testbed.run(node, &format!("COUNT={}\n{}", count.div_ceil(KINDS.len()), include_str!("mixed.sh")))?;
     }
-    testbed.until_online()?;
     // No node fails in this benchmark, so it needs no fencing.
     testbed.run(first, "crm_attribute --name stonith-enabled --update false")?;
     std::fs::write(testbed.shared.join("mixed.xml"), resources(count))?;
@@ -61,7 +45,10 @@ pub fn measure(paths: &LabPaths, image: &str, count: usize) -> Result<Times> {
     })?;
     let none = |running: &Running| running.iter().all(|running| *running == 0);
     let stop = time(&testbed, "crm_attribute --name stop-all-resources --update true", none)?;
-    Ok(Times { start, standby, stop })
+    let group = format!("{count} resources of all classes");
+    [("all started", start), ("moved off one node", standby), ("all stopped", stop)]
+        .into_iter()
+        .try_for_each(|(figure, time)| recorder.record(&group, figure, Unit::Seconds, [time]))
 }
 
 /// Runs a command, and returns the seconds until `reached` is true.
