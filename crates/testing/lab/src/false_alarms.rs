@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `cargo xtask lab false-alarms`: routine administration of a service must not count as its failure.
 //!
-//! The monitors' interval is longer than the run, so only a monitor that an event has triggered can report a failure.
-//! After each series nginx is killed as a control: a cluster that had stopped watching it would pass trivially.
+//! The monitors' interval is a day, so only a monitor that an event has triggered can report a failure. A cluster that
+//! had stopped watching nginx would pass trivially. So each round has a new monitor, which keeps the executor from
+//! falling back to polling after many events in a row, and nginx is killed after each series as a control.
 
 use crate::journal::{Message, Record};
 use crate::paths::LabPaths;
@@ -11,14 +12,15 @@ use crate::trace;
 use crate::web_cluster::{self, Configuration, IPADDR2, KILL_NGINX, Nginx, WebCluster};
 use anyhow::{Result, ensure};
 use clap::ValueEnum;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-/// The pauses after the rounds, in turn: some rounds meet the reaction to the previous one, and some do not.
-const PAUSES_MS: [u64; 4] = [100, 300, 600, 1500];
-/// The time that a delayed reaction to the last round gets to show.
-const FINAL_PAUSE: Duration = Duration::from_secs(5);
-/// The timeout for recovering the killed nginx.
-const CONTROL_TIMEOUT: Duration = Duration::from_secs(30);
+const MONITOR_INTERVAL: Duration = Duration::from_secs(86_400);
+/// The pause before a round, for the executor to subscribe to events, and after it, for the reaction to them.
+const PAUSE: Duration = Duration::from_millis(300);
+/// The time that a delayed reaction to the last round gets to show. It exceeds `triggers::RESTART_GRACE`.
+const FINAL_PAUSE: Duration = Duration::from_secs(7);
+/// The timeout for a new monitor's result, and for recovering the killed nginx.
+const REACTION_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Routine {
@@ -48,9 +50,6 @@ pub struct Options {
     /// Run nginx only in this resource class
     #[arg(long, value_name = "CLASS")]
     nginx: Option<Nginx>,
-    /// The monitors' interval; a short one shows what polling would count
-    #[arg(long, value_name = "SECONDS", default_value_t = 86_400, value_parser = clap::value_parser!(u32).range(1..))]
-    interval: u32,
 }
 
 impl Routine {
@@ -104,8 +103,8 @@ pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
     let image = web_cluster::image(paths, options.stack.as_deref())?;
     let (mut series, mut failed) = (0, 0);
     for nginx in options.nginx.as_ref().map_or(Nginx::value_variants(), std::slice::from_ref) {
-        let monitor_interval = Duration::from_secs(options.interval.into());
-        let configuration = Configuration { address_agent: IPADDR2, nginx: *nginx, monitor_interval };
+        let configuration =
+            Configuration { address_agent: IPADDR2, nginx: *nginx, monitor_interval: MONITOR_INTERVAL };
         let mut reusable = None;
         for routine in Routine::value_variants() {
             let is_selected = options.only.is_empty() || options.only.contains(routine);
@@ -135,14 +134,15 @@ pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
 fn repeat(cluster: &mut WebCluster, name: &str, script: &str, options: &Options) -> Result<()> {
     let begin = trace::now();
     let mut rounds = 0;
-    let ran =
-        PAUSES_MS.into_iter().cycle().take(options.rounds.into()).try_for_each(|pause_ms| -> Result<()> {
-            let node = cluster.owner()?;
-            cluster.testbed.run(&node, script)?;
-            rounds += 1;
-            std::thread::sleep(Duration::from_millis(pause_ms));
-            Ok(())
-        });
+    let ran = (0..options.rounds).try_for_each(|_| -> Result<()> {
+        let node = cluster.owner()?;
+        renew_monitor(cluster, &node)?;
+        std::thread::sleep(PAUSE);
+        cluster.testbed.run(&node, script)?;
+        rounds += 1;
+        std::thread::sleep(PAUSE);
+        Ok(())
+    });
     std::thread::sleep(FINAL_PAUSE);
     // A needless recovery can also make the script fail, so count in any case.
     let alarms = Alarms::count(&cluster.testbed.journal(begin)?);
@@ -156,18 +156,46 @@ fn repeat(cluster: &mut WebCluster, name: &str, script: &str, options: &Options)
     if options.stack.as_deref() == Some(DEBIAN) { Ok(()) } else { control(cluster, &node) }
 }
 
+/// Replaces nginx's monitor by one with another long interval, and waits for its first result.
+fn renew_monitor(cluster: &WebCluster, node: &str) -> Result<()> {
+    let begin = trace::now();
+    let long_s = MONITOR_INTERVAL.as_secs();
+    let script = format!(
+        r#"interval={long_s}s
+           if cibadmin --query --scope resources | grep web-monitor | grep -q $interval; then interval={}s; fi
+           cibadmin --modify --xml-text "<op id='web-monitor' interval='$interval'/>""#,
+        long_s - 1
+    );
+    cluster.testbed.run(node, &script)?;
+    until_logged(cluster, begin, "the new monitor succeeds", |records| {
+        records.iter().any(|record| record.message.is_success_of("web", "monitor"))
+    })
+}
+
+fn until_logged(
+    cluster: &WebCluster,
+    since: Duration,
+    what: &str,
+    happened: fn(&[Record]) -> bool,
+) -> Result<()> {
+    while !happened(&cluster.testbed.journal(since)?) {
+        ensure!(
+            trace::now() < since + REACTION_TIMEOUT,
+            "{what}: not within {} s",
+            REACTION_TIMEOUT.as_secs()
+        );
+        std::thread::sleep(Duration::from_millis(100));
+    }
+    Ok(())
+}
+
 /// Kills nginx, waits for exactly one failure and one restart, and clears the failure.
 fn control(cluster: &mut WebCluster, node: &str) -> Result<()> {
-    let (begin, end) = (trace::now(), Instant::now() + CONTROL_TIMEOUT);
+    let begin = trace::now();
     cluster.testbed.run(node, KILL_NGINX)?;
-    while Alarms::count(&cluster.testbed.journal(begin)?) != (Alarms { failures: 1, restarts: 1 }) {
-        ensure!(
-            Instant::now() < end,
-            "control: a killed nginx did not cause one failure and one restart within {} s",
-            CONTROL_TIMEOUT.as_secs()
-        );
-        std::thread::sleep(Duration::from_millis(250));
-    }
+    until_logged(cluster, begin, "control: a killed nginx causes one failure and one restart", |records| {
+        Alarms::count(records) == Alarms { failures: 1, restarts: 1 }
+    })?;
     cluster.settle()?;
     cluster.testbed.run(node, "crm_resource --cleanup")?;
     cluster

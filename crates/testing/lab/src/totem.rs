@@ -10,7 +10,8 @@ use std::str::FromStr;
 
 const TUNE: &str = "systole tune --duration 20s --output-as=json";
 
-/// At least one setting. The text form is `token=300,token_coefficient=0`.
+/// At least one setting. The text form is `token=300,interface.0.knet_ping_timeout=100`, with a link's settings named
+/// as in Corosync's cmap.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Totem(BTreeMap<String, String>);
 
@@ -24,15 +25,25 @@ impl Totem {
     fn from_json(text: &str) -> Result<Totem> {
         let output: Value = serde_json::from_str(text)?;
         let settings = output["totem"].as_object().context("expected a map under the key 'totem'")?;
+        ensure!(!settings.is_empty(), "there is no recommendation");
         let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-        Totem::new(settings.iter().map(|(name, value)| (name.clone(), text(value))).collect())
+        let own = settings.iter().filter(|(name, _)| *name != "interface");
+        let mut all: BTreeMap<_, _> = own.map(|(name, value)| (name.clone(), text(value))).collect();
+        for interface in output["totem"]["interface"].as_array().into_iter().flatten() {
+            let link = text(&interface["linknumber"]);
+            let settings =
+                interface.as_object().into_iter().flatten().filter(|(name, _)| *name != "linknumber");
+            all.extend(settings.map(|(name, value)| (format!("interface.{link}.{name}"), text(value))));
+        }
+        Totem::new(all)
     }
 
     fn new(settings: BTreeMap<String, String>) -> Result<Totem> {
         ensure!(!settings.is_empty(), "expected at least one totem setting");
         let is_word =
             |text: &str| !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
-        if let Some((name, value)) = settings.iter().find(|(name, value)| !is_word(name) || !is_word(value)) {
+        let is_valid = |name: &str, value: &str| is_word(split_link(name).1) && is_word(value);
+        if let Some((name, value)) = settings.iter().find(|(name, value)| !is_valid(name, value)) {
             bail!("invalid totem setting '{name}={value}': use letters, digits and '_'");
         }
         Ok(Totem(settings))
@@ -48,12 +59,35 @@ impl Totem {
                 text += &format!("{line}\n");
             }
             if line == "totem {" {
-                text.extend(self.0.iter().map(|(name, value)| format!("\t{name}: {value}\n")));
+                text += &self.lines();
             }
             is_in_totem = line == "totem {" || (is_in_totem && line != "}");
         }
         text
     }
+
+    /// Returns the settings as lines of the `totem` section.
+    fn lines(&self) -> String {
+        let mut sections: BTreeMap<Option<u8>, String> = BTreeMap::new();
+        for (name, value) in &self.0 {
+            let (link, name) = split_link(name);
+            *sections.entry(link).or_default() += &format!("\t{name}: {value}\n");
+        }
+        let section = |(link, lines)| match link {
+            Some(link) => format!("\tinterface {{\n\tlinknumber: {link}\n{lines}\t}}\n"),
+            None => lines,
+        };
+        sections.into_iter().map(section).collect()
+    }
+}
+
+/// Splits `interface.LINK.NAME`. Any other name has no link.
+fn split_link(name: &str) -> (Option<u8>, &str) {
+    let split = || {
+        let (link, name) = name.strip_prefix("interface.")?.split_once('.')?;
+        Some((Some(link.parse().ok()?), name))
+    };
+    split().unwrap_or((None, name))
 }
 
 /// Describes the timeouts that Corosync uses, which it derives from the settings and the number of nodes.
@@ -102,6 +136,15 @@ mod tests {
         for wrong in ["", "token", "token=", "=1", "token=1\n}"] {
             assert!(wrong.parse::<Totem>().is_err(), "{wrong}");
         }
+    }
+
+    #[test]
+    fn the_settings_of_a_link_share_a_subsection() {
+        let json = r#"{"totem": {"token": 270, "interface": [{"linknumber": 0, "a": 1, "b": 2}]}}"#;
+        let totem = Totem::from_json(json).unwrap();
+        assert_eq!(totem, "interface.0.a=1,interface.0.b=2,token=270".parse().unwrap());
+        assert_eq!(totem.lines(), "\ttoken: 270\n\tinterface {\n\tlinknumber: 0\n\ta: 1\n\tb: 2\n\t}\n");
+        assert!("interface.x.a=1".parse::<Totem>().is_err());
     }
 
     #[test]
