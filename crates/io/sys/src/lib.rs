@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Safe wrappers for all of the project's `unsafe` code: libqb's shared-memory rings ([`Ring`]), GnuTLS
-//! ([`TlsSession`]), PAM ([`authenticate`]), the global allocator ([`Allocator`]), ioctls ([`device`]) and process
-//! attributes ([`process`]).
+//! ([`TlsSession`]), PAM ([`authenticate`]), the global allocator ([`Allocator`]), ioctls ([`device`]), network
+//! namespaces and packet sockets ([`network`]), and process attributes ([`process`]).
 
 mod allocator;
 pub mod device;
 mod gnutls;
+pub mod network;
 mod pam;
 pub mod process;
 mod ring;

@@ -4,6 +4,7 @@
 //! Linux keeps the scheduling policy, the nice value and the I/O class per thread. New threads and children inherit
 //! them from the thread that creates them, see sched(7).
 
+use nix::errno::Errno;
 use nix::libc::{self, c_int};
 use nix::sys::signal::{SigHandler, Signal, signal};
 use nix::unistd::{Gid, Uid, setgid, setgroups, setuid};
@@ -54,6 +55,28 @@ pub fn reset_priority() -> io::Result<()> {
     set_nice(0).and(policy)
 }
 
+/// Gives the calling thread the scheduling policy, the real-time priority and the nice value of a process's main thread.
+pub fn copy_priority(pid: u32) -> io::Result<()> {
+    // SAFETY: the call takes no pointers.
+    let policy = unsafe { libc::sched_getscheduler(pid.cast_signed()) };
+    // PID 0 would be the caller. The kernel reports it for a peer in another PID namespace.
+    if policy < 0 || pid == 0 {
+        return Err(Errno::ESRCH.into());
+    }
+    let mut parameters = libc::sched_param { sched_priority: 0 };
+    // SAFETY: the kernel writes one `sched_param` through a valid pointer.
+    check(unsafe { libc::sched_getparam(pid.cast_signed(), &raw mut parameters) })?;
+    // -1 is also a valid nice value, see getpriority(2).
+    Errno::clear();
+    // SAFETY: the call takes no pointers.
+    let nice = unsafe { libc::getpriority(libc::PRIO_PROCESS, pid) };
+    if nice == -1 && Errno::last_raw() != 0 {
+        return Err(io::Error::last_os_error());
+    }
+    set_nice(nice)?;
+    set_policy(policy, parameters.sched_priority)
+}
+
 fn set_policy(policy: c_int, priority: c_int) -> io::Result<()> {
     let parameters = libc::sched_param { sched_priority: priority };
     // SAFETY: the kernel reads the parameters, which live until it returns.
@@ -102,6 +125,22 @@ mod tests {
             ("IOPRIO_CLASS_RT << IOPRIO_CLASS_SHIFT | 1", IO_REALTIME.into()),
         ];
         crate::abi::assert_in_c(&["linux/ioprio.h"], &facts);
+    }
+
+    #[test]
+    fn a_priority_is_copied_from_another_process() {
+        let mut lowly = Command::new("sleep").arg("60").spawn().unwrap();
+        let pid = lowly.id();
+        let in_own_thread = move || {
+            assert!(Command::new("renice").args(["19", "-p", &pid.to_string()]).output()?.status.success());
+            copy_priority(pid)?;
+            Command::new("nice").output()
+        };
+        let nice = std::thread::spawn(in_own_thread).join();
+        lowly.kill().unwrap();
+        lowly.wait().unwrap();
+        assert_eq!(nice.unwrap().unwrap().stdout, b"19\n");
+        assert!(copy_priority(0).is_err() && copy_priority(pid).is_err());
     }
 
     #[test]
