@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A client for Corosync's configuration map (cmap): the contents of corosync.conf, and runtime keys.
+//! A client for Corosync's configuration map (cmap): the contents of corosync.conf, runtime keys, and statistics.
 
 use super::names::Listed;
 use super::packet::{self, Packet};
@@ -8,7 +8,7 @@ use crate::JoinError;
 use ipc::Link;
 use std::time::Duration;
 
-/// Limits the keys that are read from the node list.
+/// Limits the keys that one iteration reads.
 const KEYS_MAX: usize = 100_000;
 
 /// The prefix of the node list's keys.
@@ -20,6 +20,19 @@ pub struct Map(Link);
 impl Map {
     pub async fn open() -> Result<Map, JoinError> {
         super::connect("cmap", CONNECT_TIMEOUT).await.map(Map)
+    }
+
+    /// Opens the statistics map, whose keys begin with `stats.`; see cmap_keys(7).
+    pub async fn open_statistics() -> Result<Map, JoinError> {
+        let mut map = Map::open().await?;
+        let answer = map.ask(&packet::select_statistics()).await?;
+        expect(Packet::new(&answer), packet::OK, "its statistics, which need Corosync 3")?;
+        Ok(map)
+    }
+
+    /// Returns Corosync's process ID; 0 if it is outside this PID namespace.
+    pub fn server_pid(&self) -> u32 {
+        self.0.server().pid
     }
 
     async fn ask(&mut self, request: &[u8]) -> Result<Vec<u8>, JoinError> {
@@ -45,7 +58,7 @@ impl Map {
     /// Subscribes to changes of the node list; see [`Map::nodes_changed`].
     pub(super) async fn track_nodes(&mut self) -> Result<(), JoinError> {
         let answer = self.ask(&packet::track_keys(LIST)).await?;
-        expect(Packet::new(&answer), packet::OK)
+        expect(Packet::new(&answer), packet::OK, "its node list")
     }
 
     /// Waits until the node list changes. Cancel-safe.
@@ -76,25 +89,32 @@ impl Map {
         }
     }
 
-    async fn read_nodes(&mut self) -> Result<Vec<Listed>, JoinError> {
-        let answer = self.ask(&packet::keys(LIST)).await?;
+    /// Lists the keys that begin with `prefix`.
+    pub async fn keys(&mut self, prefix: &str) -> Result<Vec<String>, JoinError> {
+        let subject = format!("the keys {prefix}*");
+        let answer = self.ask(&packet::keys(prefix)).await?;
         // An error must not be treated as a shorter list: nodes would be dropped.
-        expect(Packet::new(&answer), packet::OK)?;
+        expect(Packet::new(&answer), packet::OK, &subject)?;
         let iteration = Packet::new(&answer).iteration().unwrap_or_default();
-        let mut places = Vec::new();
+        let mut keys = Vec::new();
         for _ in 0..KEYS_MAX {
             let answer = self.ask(&packet::next_key(iteration)).await?;
             let packet = Packet::new(&answer);
             if packet.error() != Some(packet::OK) {
-                expect(packet, packet::NO_SECTIONS)?;
+                expect(packet, packet::NO_SECTIONS, &subject)?;
                 break;
             }
-            let place = packet.key().and_then(|key| key.strip_prefix(LIST)?.split_once('.'));
-            if let Some((place, "nodeid")) = place {
-                places.push(place.to_owned());
-            }
+            keys.extend(packet.key().map(str::to_owned));
         }
         self.ask(&packet::end_of_keys(iteration)).await?;
+        Ok(keys)
+    }
+
+    async fn read_nodes(&mut self) -> Result<Vec<Listed>, JoinError> {
+        let keys = self.keys(LIST).await?;
+        let places = keys.iter().filter_map(|key| key.strip_prefix(LIST)?.split_once('.'));
+        let places: Vec<&str> =
+            places.filter(|(_, name)| *name == "nodeid").map(|(place, _)| place).collect();
         let mut nodes = Vec::new();
         for place in places {
             let id = self.get(&format!("{LIST}{place}.nodeid")).await?;
@@ -108,9 +128,9 @@ impl Map {
     }
 }
 
-fn expect(answer: Packet<'_>, code: i32) -> Result<(), JoinError> {
+fn expect(answer: Packet<'_>, code: i32, subject: &str) -> Result<(), JoinError> {
     match answer.error().unwrap_or_default() {
         error if error == code => Ok(()),
-        error => Err(JoinError::Corosync { reason: format!("cannot read its node list (error {error})") }),
+        error => Err(JoinError::Corosync { reason: format!("cannot read {subject} (error {error})") }),
     }
 }

@@ -143,6 +143,12 @@ pub fn set_byte(key: &str, value: u8) -> Vec<u8> {
     Request::new(0, REQUEST_HEADER).key(key).u64(1).field(&[UINT8]).data(&[value]).done()
 }
 
+/// Switches a cmap connection to the statistics map: `req_lib_cmap_set_current_map` with `CMAP_SETMAP_STATS`, since
+/// Corosync 3.0.
+pub fn select_statistics() -> Vec<u8> {
+    Request::new(9, REQUEST_HEADER).u32(1).done()
+}
+
 /// Starts an iteration over the keys with this prefix.
 pub fn keys(prefix: &str) -> Vec<u8> {
     Request::new(4, REQUEST_HEADER).key(prefix).done()
@@ -253,6 +259,8 @@ impl<'a> Packet<'a> {
             6 => u32::from_ne_bytes(value.try_into().ok()?).to_string(),
             7 => i64::from_ne_bytes(value.try_into().ok()?).to_string(),
             8 => u64::from_ne_bytes(value.try_into().ok()?).to_string(),
+            9 => f32::from_ne_bytes(value.try_into().ok()?).to_string(),
+            10 => f64::from_ne_bytes(value.try_into().ok()?).to_string(),
             11 => std::str::from_utf8(value).ok()?.trim_end_matches('\0').to_owned(),
             _ => return None,
         })

@@ -46,6 +46,8 @@ fn constants_match_the_installed_corosync() {
         ("CMAP_VALUETYPE_UINT8", 2),
         ("CMAP_VALUETYPE_UINT32", 6),
         ("CMAP_VALUETYPE_UINT64", 8),
+        ("CMAP_VALUETYPE_FLOAT", 9),
+        ("CMAP_VALUETYPE_DOUBLE", 10),
         ("CMAP_VALUETYPE_STRING", 11),
         ("sizeof(struct qb_ipc_request_header)", REQUEST_HEADER as i64),
         ("sizeof(struct qb_ipc_response_header)", ANSWER_HEADER as i64),
@@ -74,6 +76,7 @@ fn cmap_requests_match_corosync() {
     assert_request(keys("a."), prefix);
     assert_request(next_key(1 << 40), packet("req_lib_cmap_iter_next", 5).int("iter_handle", 1 << 40));
     assert_request(end_of_keys(1 << 40), packet("req_lib_cmap_iter_finalize", 6).int("iter_handle", 1 << 40));
+    assert_request(select_statistics(), packet("req_lib_cmap_set_current_map", 9).int("map", 1));
     assert_request(track_keys("a.b"), keyed("req_lib_cmap_track_add", 7).int("track_type", 15));
 }
 
@@ -114,6 +117,8 @@ fn cmap_values_are_parsed_in_their_own_width() {
         (6, &1u32.to_ne_bytes(), "1"),
         (7, &(-5i64).to_ne_bytes(), "-5"),
         (8, &(1u64 << 63).to_ne_bytes(), "9223372036854775808"),
+        (9, &2.5f32.to_ne_bytes(), "2.5"),
+        (10, &0.25f64.to_ne_bytes(), "0.25"),
         (11, b"n1\0", "n1"),
     ] {
         assert_eq!(parse(kind, value).as_deref(), Some(expected));
