@@ -2,7 +2,7 @@
 //! Lint rules for the requirements of well-known agents, taken from the agents' documentation and validation errors.
 
 use crate::lint::facts::{Facts, agent, at, is_true, name};
-use crate::lint::{Found, Rule, Severity};
+use crate::lint::{AgentName, Found, Rule, Severity};
 use model::options::meta;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
@@ -48,13 +48,24 @@ const NOTIFIED: [&str; 2] = ["drbd", "pgsqlms"];
 /// File systems that only one node may mount at a time.
 const LOCAL: [&str; 10] = ["ext2", "ext3", "ext4", "xfs", "btrfs", "reiserfs", "jfs", "vfat", "f2fs", "zfs"];
 
-/// Agents, with the parameters that together identify the object they manage.
-const UNIQUE: [(&str, &[&str]); 3] =
-    [("IPaddr2", &["ip", "nic"]), ("IPaddr", &["ip", "nic"]), ("Filesystem", &["device", "directory"])];
+/// Returns the parameters that together identify the object that a primitive manages, if its agent is known.
+fn identifying_parameters(facts: &Facts<'_>, primitive: &Element) -> Option<&'static [&'static str]> {
+    let (_, provider, agent) = resolved_agent(facts, primitive)?;
+    match (provider.as_deref(), agent.as_str()) {
+        (_, "IPaddr2" | "IPaddr") | (Some("systole"), "address") => Some(&["ip", "nic", "network_namespace"]),
+        (_, "Filesystem") => Some(&["device", "directory"]),
+        _ => None,
+    }
+}
+
+/// Returns the agent of a primitive, or else of its template.
+fn resolved_agent(facts: &Facts<'_>, primitive: &Element) -> Option<AgentName> {
+    let template = primitive.attr("template").and_then(|id| facts.by_id.get(id)).copied();
+    agent(primitive).or_else(|| agent(template?))
+}
 
 fn agent_name(facts: &Facts<'_>, primitive: &Element) -> String {
-    let template = primitive.attr("template").and_then(|id| facts.by_id.get(id)).copied();
-    agent(primitive).or_else(|| agent(template?)).map(|(_, _, agent)| agent).unwrap_or_default()
+    resolved_agent(facts, primitive).map(|(_, _, agent)| agent).unwrap_or_default()
 }
 
 fn clone_of<'a>(facts: &Facts<'a>, primitive: &Element) -> Option<&'a Element> {
@@ -101,10 +112,9 @@ fn local_cloned(facts: &Facts<'_>, found: &mut Vec<Found>) {
 }
 
 fn twice(facts: &Facts<'_>, found: &mut Vec<Found>) {
-    let mut seen: BTreeMap<(String, Vec<&str>), &Element> = BTreeMap::new();
+    let mut seen: BTreeMap<(&[&str], Vec<&str>), &Element> = BTreeMap::new();
     for primitive in facts.primitives() {
-        let agent = agent_name(facts, primitive);
-        let Some((_, parameters)) = UNIQUE.iter().find(|(known, _)| *known == agent) else { continue };
+        let Some(parameters) = identifying_parameters(facts, primitive) else { continue };
         let value = |parameter: &&str| facts.parameter(primitive, parameter);
         if parameters.first().and_then(value).is_none() {
             continue;
@@ -112,7 +122,7 @@ fn twice(facts: &Facts<'_>, found: &mut Vec<Found>) {
         let values: Vec<&str> = parameters.iter().map(|name| value(name).unwrap_or_default()).collect();
         let first = values.first().copied().unwrap_or_default();
         let thing = format!("{} {first}", parameters.first().unwrap_or(&""));
-        if let Some(other) = seen.insert((agent, values), primitive) {
+        if let Some(other) = seen.insert((parameters, values), primitive) {
             found.push(at(primitive, format!("{} and {} both have {thing}", name(other), name(primitive))));
         }
     }
