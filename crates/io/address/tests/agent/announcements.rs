@@ -63,7 +63,8 @@ network_test!(a_stop_ends_the_sender_of_ipaddr2, || {
         "OCF_ROOT=/usr/lib/ocf OCF_RESOURCE_INSTANCE=it OCF_RESKEY_ip=192.0.2.9 OCF_RESKEY_arp_count=1000 \
          {IPADDR2} start >/dev/null 2>&1"
     ));
-    let pid = sh("until pgrep -x send_arp; do sleep 0.02; done").trim().to_owned();
+    wait_for("send_arp", || !sh("pgrep -x send_arp || true").is_empty());
+    let pid = sh("pgrep -x send_arp").trim().to_owned();
     // Only the variant built with libnet writes the file itself.
     if sh("ldd /usr/lib*/heartbeat/send_arp").contains("libnet") {
         assert_eq!(sender(), pid);

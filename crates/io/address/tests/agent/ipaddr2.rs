@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Each agent starts an address that the other then monitors and stops. Both must leave the same state.
 
-use crate::network::{IPADDR2, OURS, expect, sh, state};
+use crate::network::{IPADDR2, OURS, expect, sh, state, wait_for};
 
 #[track_caller]
 fn interchangeable(parameters: &str, shown: &str) {
@@ -25,8 +25,10 @@ fn interchangeable(parameters: &str, shown: &str) {
 
 network_test!(ipv4_is_placed_by_the_routing_table, || {
     sh("ip link add eth1 type veth peer name other1; ip link set eth1 up; ip link set other1 up
-        ip address add 192.0.0.1/16 dev eth1; ip route add default via 192.0.2.2
-        until ip -6 route | grep -q other1 && ip -6 route | grep -q eth1; do sleep 0.02; done");
+        ip address add 192.0.0.1/16 dev eth1; ip route add default via 192.0.2.2");
+    wait_for("the routes of the new links", || {
+        ["dev eth1", "dev other1"].iter().all(|link| sh("ip -6 route").contains(link))
+    });
     interchangeable("ip=192.0.2.9", "eth0    inet 192.0.2.9/24 brd 192.0.2.255");
     interchangeable("ip=192.0.2.9 cidr_netmask=20", "eth1    inet 192.0.2.9/20 scope");
     interchangeable("ip=192.0.2.9 nic=eth1", "eth1    inet 192.0.2.9/16");
