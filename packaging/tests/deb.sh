@@ -40,6 +40,7 @@ dpkg_inside --purge pacemaker pacemaker-remote "${shared[@]}"
 inside systemctl disable sbd sbd_remote
 install_ours
 units_are "the first installation" pacemaker
+inside /usr/lib/ocf/resource.d/systole/address meta-data
 inside systemctl enable systole-sbd systole-sbd-remote systole-web
 dpkg_inside --remove systole
 units_are "the removal" "pacemaker systole-web"

@@ -66,19 +66,26 @@ impl Program {
 /// number of hard links.
 pub fn lay(program: &Program, prefix: &Path, daemons: &Path) -> Result<usize> {
     let sbin = prefix.join("sbin");
-    std::fs::create_dir_all(&sbin)?;
-    std::fs::create_dir_all(daemons)?;
+    let providers = prefix.join("lib/ocf/resource.d");
+    let agents = providers.join("systole");
+    for folder in [&sbin, daemons, &agents] {
+        std::fs::create_dir_all(folder)?;
+    }
     let binary = sbin.join("systole");
     replace(&binary, |to| std::fs::copy(&program.installed, to).map(|_| ()))?;
     let names = output(Command::new(&program.built).arg("names"))?;
     let mut laid = 0;
     for line in names.lines() {
         let (place, name) = line.split_once(' ').context("systole names: expected PLACE NAME")?;
-        let folder = if place == "libexec" { daemons } else { sbin.as_path() };
+        let folder = match place {
+            "libexec" => daemons,
+            "ocf" => &agents,
+            _ => &sbin,
+        };
         replace(&folder.join(name), |to| std::fs::hard_link(&binary, to))?;
         laid += 1;
     }
-    copy_tree(&root().join("agents/ocf"), &prefix.join("lib/ocf/resource.d"))?;
+    copy_tree(&root().join("agents/ocf"), &providers)?;
     lay_documents(&program.built, &prefix.join("share"))?;
     Ok(laid)
 }

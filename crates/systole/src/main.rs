@@ -85,9 +85,11 @@ fn overview() -> String {
     let inner: String = inner.map(|(name, words, about)| line(&format!("{name}{words}"), about)).collect();
     format!(
         "Systole commands:\n\n{}\nHelp and shell integration:\n\n{inner}\nPacemaker's programs (also without \
-         'systole'):\n\n{}\nInternal programs of the demo and web UI:\n\n{}",
+         'systole'):\n\n{}\nResource agents (ocf:systole:NAME):\n\n{}\nInternal programs of the demo and web UI:\n\n{}",
         lines(|program| program.place.is_none() && program.command.is_some()),
-        lines(|program| program.place.is_some() && program.name != "fence_lab"),
+        lines(|program| program.place.is_some_and(|place| place != programs::OCF)
+            && program.name != "fence_lab"),
+        lines(|program| program.place == Some(programs::OCF)),
         lines(|program| program.place.is_none() && program.command.is_none() || program.name == "fence_lab"),
     )
 }

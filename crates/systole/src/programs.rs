@@ -7,7 +7,7 @@ use std::ffi::OsString;
 /// A daemon, tool or subcommand of the multi-call binary.
 pub struct Program {
     pub name: &'static str,
-    /// The installation directory (`sbin` or `libexec`); `None` if it is only run as `systole NAME`.
+    /// The installation directory (`sbin`, `libexec` or [`OCF`]); `None` if it is only run as `systole NAME`.
     pub place: Option<&'static str>,
     /// One line for the overview.
     pub about: &'static str,
@@ -18,6 +18,9 @@ pub struct Program {
     /// The name of the man page.
     pub page: &'static str,
 }
+
+/// The place of resource agents: the directory of the OCF provider `systole`.
+pub const OCF: &str = "ocf";
 
 /// All programs, daemons first.
 pub const ALL: &[Program] = &[
@@ -70,6 +73,7 @@ pub const ALL: &[Program] = &[
     tool("crmadmin", "query controller status", tools::crmadmin::main).documented(tools::crmadmin::command),
     tool("fence_disks", "fence agent for SBD disks", sbd::agent::main),
     tool("fence_lab", "fence agent for the demo's power switch", agents::fence_lab::main),
+    agent(address::NAME, "a floating IP address, with the parameters of IPaddr2", address::main),
     inner("explain", "explain a resource's placement and how to change it", tools::advice::explain::main)
         .documented(tools::advice::explain::command)
         .with_page("systole-explain"),
@@ -85,6 +89,9 @@ pub const ALL: &[Program] = &[
     inner("rehearse", "test whether each node can be fenced", tools::advice::rehearse::main)
         .documented(tools::advice::rehearse::command)
         .with_page("systole-rehearse"),
+    inner("tune", "recommend Corosync timeouts from measurements", tune::main)
+        .documented(tune::command)
+        .with_page("systole-tune"),
     inner("commands", "print commands that create or change a configuration", tools::advice::commands::main)
         .documented(tools::advice::commands::command)
         .with_page("systole-commands"),
@@ -134,6 +141,10 @@ const fn daemon(name: &'static str, about: &'static str, main: fn(Vec<OsString>)
 
 const fn tool(name: &'static str, about: &'static str, main: fn(Vec<OsString>) -> ExitCode) -> Program {
     Program { name, place: Some("sbin"), about, main, command: None, page: name }
+}
+
+const fn agent(name: &'static str, about: &'static str, main: fn(Vec<OsString>) -> ExitCode) -> Program {
+    Program { name, place: Some(OCF), about, main, command: None, page: name }
 }
 
 /// Defines a program that is only run as `systole NAME`.
