@@ -4,10 +4,12 @@
 mod alert;
 mod lists;
 mod proxy;
+mod watch;
 
 pub use alert::Alert;
 pub use lists::ParameterLists;
 pub use proxy::{IS_PROXIED, Proxied, ProxiedBody, WANTS_RESPONSE};
+pub use watch::{WatchOverride, WatchPolicy};
 
 use model::{ExecStatus, Interval, LegacyRc, OcfCode, WallTime};
 use std::collections::BTreeMap;
@@ -92,6 +94,8 @@ pub enum Request {
     },
     /// Run an alert agent. The result is only logged.
     Alert(Alert),
+    /// Select the resources whose monitors events may trigger, for as long as the client is connected.
+    Watch(WatchPolicy),
     /// An unrecognized request.
     Other { op: String },
 }
@@ -150,6 +154,7 @@ impl Request {
             Request::Cancel { .. } => OP_RSC_CANCEL,
             Request::Recurring { .. } => OP_RECURRING,
             Request::Alert(_) => OP_ALERT,
+            Request::Watch(_) => WatchPolicy::NAME,
             Request::Other { op } => op,
         }
     }
@@ -168,7 +173,11 @@ impl Request {
             | Request::Cancel { resource, .. } => Some(resource),
             Request::Exec(exec) => Some(&exec.resource),
             Request::Recurring { resource } => resource.as_deref(),
-            Request::Register { .. } | Request::Poke | Request::Alert(_) | Request::Other { .. } => None,
+            Request::Register { .. }
+            | Request::Poke
+            | Request::Alert(_)
+            | Request::Watch(_)
+            | Request::Other { .. } => None,
         }
     }
 
@@ -195,6 +204,7 @@ impl Request {
             ),
             Request::Recurring { resource: id } => id.as_deref().map(resource),
             Request::Alert(alert) => Some(alert.to_xml()),
+            Request::Watch(policy) => Some(policy.to_xml()),
             Request::Exec(exec) => {
                 let mut element = resource(&exec.resource).with_attr("lrmd_rsc_action", &exec.action);
                 element.set_attr_opt("lrmd_rsc_userdata_str", exec.user_data.as_ref());
@@ -239,7 +249,11 @@ impl Command {
         let op = message
             .attr("lrmd_op")
             .ok_or_else(|| ExecdMessageError::Missing { op: message.name().into(), attribute: "lrmd_op" })?;
-        let subject = if op == OP_ALERT { Alert::ELEMENT } else { "lrmd_rsc" };
+        let subject = match op {
+            OP_ALERT => Alert::ELEMENT,
+            WatchPolicy::NAME => WatchPolicy::NAME,
+            _ => "lrmd_rsc",
+        };
         let empty = Element::new(subject);
         let data = message
             .child("lrmd_calldata")
@@ -273,6 +287,7 @@ impl Command {
             },
             OP_RECURRING => Request::Recurring { resource: data.attr("lrmd_rsc_id").map(str::to_owned) },
             OP_ALERT => Request::Alert(Alert::from_xml(&fields)?),
+            WatchPolicy::NAME => Request::Watch(WatchPolicy::from_xml(&fields)?),
             OP_RSC_EXEC => Request::Exec(Exec {
                 resource: fields.text("lrmd_rsc_id")?,
                 action: fields.text("lrmd_rsc_action")?,
@@ -611,6 +626,14 @@ mod tests {
                 interval: Interval::from_ms(5),
             },
             Request::Recurring { resource: None },
+            Request::Watch(WatchPolicy::default()),
+            Request::Watch(WatchPolicy {
+                enabled: true,
+                overrides: BTreeMap::from([
+                    ("db".into(), WatchOverride::Off),
+                    ("web".into(), WatchOverride::PidFile("/run/web.pid".into())),
+                ]),
+            }),
             Request::Alert(Alert {
                 id: "mail".into(),
                 path: "/usr/share/pacemaker/alerts/alert_smtp.sh".into(),

@@ -316,3 +316,20 @@ pub const GROUP_ORDERED: Key<bool> =
 pub const GROUP_COLLOCATED: Key<bool> =
     Key::new(Reader::Scheduler, "collocated", Kind::Boolean, "Whether group members run on one node")
         .default("true");
+
+// Only Systole has the following meta-attributes. They are not listed, so that the listing equals Pacemaker's.
+
+pub const MONITOR_EVENTS: Key<bool> = Key::new(
+    Reader::Controller,
+    "monitor-events",
+    Kind::Boolean,
+    "Whether kernel and systemd events run the recurring monitor early",
+)
+.default("true");
+
+pub const MONITOR_PID_FILE: Key<Text> = Key::new(
+    Reader::Controller,
+    "monitor-pid-file",
+    Kind::String,
+    "Absolute path of a pid file; the exit of its process runs the recurring monitor early",
+);
