@@ -2,6 +2,7 @@
 //! Tests systemd resources against a mock systemd. Needs `dbus-daemon`.
 #![allow(clippy::unwrap_used, clippy::panic)] // helpers of tests count as tests
 
+#[allow(dead_code)] // the tests of `triggers` use the rest
 #[path = "common/systemd.rs"]
 mod mock;
 

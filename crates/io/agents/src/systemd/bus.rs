@@ -24,10 +24,10 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// causes.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-const SYSTEMD: &str = "org.freedesktop.systemd1";
+pub(super) const SYSTEMD: &str = "org.freedesktop.systemd1";
 const MANAGER: (&str, &str) = ("/org/freedesktop/systemd1", "org.freedesktop.systemd1.Manager");
-const UNIT: &str = "org.freedesktop.systemd1.Unit";
-const PROPERTIES: &str = "org.freedesktop.DBus.Properties";
+pub(super) const UNIT: &str = "org.freedesktop.systemd1.Unit";
+pub(super) const PROPERTIES: &str = "org.freedesktop.DBus.Properties";
 
 /// A shared connection to systemd, opened on demand.
 #[derive(Clone, Debug, Default)]
@@ -77,7 +77,7 @@ impl Bus {
     }
 
     /// Makes a call, reconnecting if necessary. A call that failed may have been executed, so it has to be idempotent.
-    async fn call<T, F: Future<Output = Result<T>>>(&self, call: impl Fn(Connection) -> F) -> Result<T> {
+    pub async fn call<T, F: Future<Output = Result<T>>>(&self, call: impl Fn(Connection) -> F) -> Result<T> {
         loop {
             let result = async { call(self.connected().await?).await }.await;
             let Some(outage) = &self.outage else { return result };
@@ -92,7 +92,7 @@ impl Bus {
         }
     }
 
-    async fn connected(&self) -> Result<Connection> {
+    pub async fn connected(&self) -> Result<Connection> {
         let mut shared = self.connection.lock().await;
         if let Some(connection) = shared.as_ref().filter(|connection| !connection.is_closed()) {
             return Ok(connection.clone());
@@ -126,7 +126,7 @@ impl Bus {
     }
 }
 
-async fn manager(connection: &Connection) -> Result<Proxy<'static>> {
+pub(super) async fn manager(connection: &Connection) -> Result<Proxy<'static>> {
     proxy(connection, ObjectPath::from_static_str(MANAGER.0)?, MANAGER.1).await
 }
 

@@ -7,6 +7,7 @@
 mod bus;
 mod drop_in;
 mod operations;
+mod signals;
 
 use crate::DescribeError;
 use crate::service_metadata::ServiceMetadata;
@@ -16,6 +17,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 pub use operations::{timed_out, verdict};
+pub use signals::{Condition, UnitSignal, UnitSignals, UnitStatus};
 
 /// The timeout of read-only queries.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(10);

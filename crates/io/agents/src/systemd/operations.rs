@@ -17,7 +17,7 @@ fn is_transitional(state: &str) -> bool {
     matches!(state, "activating" | "deactivating")
 }
 
-fn is_up(state: &str) -> bool {
+pub(super) fn is_up(state: &str) -> bool {
     matches!(state, "active" | "reloading" | "refreshing")
 }
 

@@ -92,6 +92,7 @@ impl Systemd {
             log: Arc::clone(&log),
             faults: Arc::clone(&faults),
             states: BTreeMap::new(),
+            details: BTreeMap::new(),
             last_job: 0,
         };
         let connection = zbus::connection::Builder::address(address(folder.path()).as_str())
@@ -118,6 +119,25 @@ impl Systemd {
         self.connection.request_name("org.freedesktop.systemd1").await.unwrap();
     }
 
+    /// Changes a loaded unit as if an administrator or its process had, and signals the change.
+    pub async fn change(&self, name: &str, active: &'static str, sub: &'static str, has_job: bool) {
+        let server = self.connection.object_server();
+        let manager = server.interface::<_, Manager>("/org/freedesktop/systemd1").await.unwrap();
+        let unit = server.interface::<_, Unit>(path_of(name)).await.unwrap();
+        {
+            let mut manager = manager.get_mut().await;
+            manager.details.insert(name.to_owned(), (sub, has_job));
+            manager.states[name].set(active, "success");
+        }
+        if !self.faults.drops_signals.load(SeqCst) {
+            unit.get().await.active_state_changed(unit.signal_emitter()).await.unwrap();
+        }
+    }
+
+    pub fn stop_bus(&mut self) {
+        self.bus.kill().unwrap();
+    }
+
     pub fn units(&self) -> agents::systemd::Units {
         agents::systemd::Units::at(&address(self.folder.path()), self.settings())
     }
@@ -141,8 +161,13 @@ struct Manager {
     log: Log,
     faults: Arc<Faults>,
     states: BTreeMap<String, State>,
+    /// Each unit's `SubState`, and whether it has a job.
+    details: BTreeMap<String, (&'static str, bool)>,
     last_job: u32,
 }
+
+/// An entry of `ListUnitsByNames`.
+type Listed = (String, String, String, String, String, String, OwnedObjectPath, u32, String, OwnedObjectPath);
 
 /// A unit's state, shared with the tasks that change it.
 #[derive(Clone)]
@@ -212,6 +237,33 @@ impl Manager {
             place.insert(state);
         }
         self.faults.reply("LoadUnit", path)
+    }
+
+    async fn list_units_by_names(
+        &mut self,
+        names: Vec<String>,
+        #[zbus(connection)] connection: &Connection,
+    ) -> fdo::Result<Vec<Listed>> {
+        let mut units = Vec::new();
+        for name in names {
+            let path = self.load_unit(name.clone(), connection).await?;
+            let active = self.states[&name].0.lock().unwrap().0.to_owned();
+            let (sub, has_job) = self.details.get(&name).copied().unwrap_or_default();
+            let (none, root) = (String::new, "/".try_into().unwrap());
+            units.push((
+                name,
+                none(),
+                "loaded".into(),
+                active,
+                sub.into(),
+                none(),
+                path,
+                has_job.into(),
+                none(),
+                root,
+            ));
+        }
+        Ok(units)
     }
 
     async fn start_unit(

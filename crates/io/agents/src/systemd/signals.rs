@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! One subscription to the state changes of all units, and the query that tells a stopped unit from a restarting one.
+
+use super::bus::{self, PROPERTIES, SYSTEMD, UNIT};
+use super::operations::is_up;
+use super::{Units, full_name, is_name, with_timeout};
+use futures_core::Stream;
+use std::collections::HashMap;
+use std::future::poll_fn;
+use std::pin::Pin;
+use zbus::message::Type;
+use zbus::{Connection, MatchRule, Message, MessageStream, OwnedObjectPath, OwnedVariant};
+
+/// An entry of `ListUnitsByNames`: name, description, `LoadState`, `ActiveState`, `SubState`, followed unit, object
+/// path, and the job's ID, type and path (org.freedesktop.systemd1(5)).
+type Listed = (String, String, String, String, String, String, OwnedObjectPath, u32, String, OwnedObjectPath);
+
+/// A unit's state, with its pending job taken into account.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Condition {
+    /// Active or reloading.
+    Up,
+    /// Starting, stopping, or waiting for a job or an automatic restart.
+    Changing,
+    /// Inactive after a clean exit.
+    Stopped,
+    Failed,
+}
+
+impl Condition {
+    fn of(active_state: &str, sub_state: &str, has_job: bool) -> Condition {
+        // A restart passes through `inactive` or `failed` with its job pending. `Restart=` has no job at first; its
+        // sub-states are `auto-restart`, `dead-before-auto-restart` and the like (systemd's `src/core/service.c`).
+        let is_settled = !has_job && !sub_state.contains("auto-restart");
+        match active_state {
+            state if is_up(state) => Condition::Up,
+            "inactive" if is_settled => Condition::Stopped,
+            "failed" if is_settled => Condition::Failed,
+            _ => Condition::Changing,
+        }
+    }
+}
+
+/// The result of [`Units::status`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UnitStatus {
+    /// The D-Bus object path, which is the same for all aliases of the unit.
+    pub path: String,
+    pub condition: Condition,
+}
+
+/// A reason to query units again.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum UnitSignal {
+    /// The unit with this object path has changed, and is not up.
+    NotUp(String),
+    /// systemd has reconnected to the bus, as after `daemon-reexec`. Signals may have been lost.
+    Reconnected,
+}
+
+/// The subscription. It shares the connection with all operations, and blocks them unless it is read continuously.
+#[derive(Debug)]
+pub struct UnitSignals {
+    connection: Connection,
+    changes: MessageStream,
+    owners: MessageStream,
+}
+
+impl Units {
+    /// Subscribes to the changes of all units.
+    ///
+    /// # Errors
+    /// A description of the D-Bus error.
+    pub async fn signals(&self) -> Result<UnitSignals, String> {
+        let subscribe = async {
+            let connection = self.bus.connected().await?;
+            let signals = || MatchRule::builder().msg_type(Type::Signal);
+            // The busy stream comes last, because nothing reads it until this function returns.
+            let rule = signals().sender("org.freedesktop.DBus").member("NameOwnerChanged").arg(0, SYSTEMD);
+            let owners = MessageStream::for_match_rule(rule.build()?, &connection, None).await?;
+            let rule =
+                signals().sender(SYSTEMD).interface(PROPERTIES).member("PropertiesChanged").arg(0, UNIT);
+            let changes = MessageStream::for_match_rule(rule.build()?, &connection, None).await?;
+            Ok(UnitSignals { connection, changes, owners })
+        };
+        with_timeout(subscribe).await.map_err(|error| bus::error_text(&error))
+    }
+
+    /// Reads a unit's state and job in one call, because separate calls could see different stages of a restart.
+    ///
+    /// # Errors
+    /// A description of the D-Bus error, or of the invalid name.
+    pub async fn status(&self, name: &str) -> Result<UnitStatus, String> {
+        let name = &full_name(name, false);
+        let invalid = || format!("'{name}' is not a valid systemd unit name");
+        if !is_name(name) {
+            return Err(invalid());
+        }
+        let list = |connection| async move {
+            bus::manager(&connection).await?.call("ListUnitsByNames", &(vec![name.as_str()],)).await
+        };
+        let listed: Vec<Listed> =
+            with_timeout(self.bus.retrying().call(list)).await.map_err(|error| bus::error_text(&error))?;
+        let (_, _, _, active_state, sub_state, _, path, job, ..) = listed.first().ok_or_else(invalid)?;
+        let condition = Condition::of(active_state, sub_state, *job != 0);
+        Ok(UnitStatus { path: path.as_str().to_owned(), condition })
+    }
+}
+
+impl UnitSignals {
+    /// Returns the next signal, skipping units whose object path is not wanted; `None` once the connection is lost.
+    pub async fn next(&mut self, is_wanted: impl Fn(&str) -> bool) -> Option<UnitSignal> {
+        loop {
+            tokio::select! {
+                change = next(&mut self.changes) => {
+                    let change = change?;
+                    let header = change.header();
+                    let path = header.path().map(|path| path.as_str()).filter(|path| is_wanted(path));
+                    if let Some(path) = path.filter(|_| !reports_up(&change)) {
+                        return Some(UnitSignal::NotUp(path.to_owned()));
+                    }
+                }
+                owner = next(&mut self.owners) => {
+                    let names: Option<(String, String, String)> = owner?.body().deserialize().ok();
+                    if names.is_some_and(|(_, _, new_owner)| !new_owner.is_empty()) {
+                        tokio::spawn(subscribe_again(self.connection.clone()));
+                        return Some(UnitSignal::Reconnected);
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// Renews the subscription. systemd returns an error if it has kept the old one.
+async fn subscribe_again(connection: Connection) {
+    let subscribe = async { bus::manager(&connection).await?.call::<_, _, ()>("Subscribe", &()).await };
+    let _ = with_timeout(subscribe).await;
+}
+
+async fn next(stream: &mut MessageStream) -> Option<Message> {
+    poll_fn(|context| Pin::new(&mut *stream).poll_next(context)).await?.ok()
+}
+
+/// Whether a `PropertiesChanged` signal shows that the unit is up. Most do, and they need no query.
+fn reports_up(change: &Message) -> bool {
+    let body: Option<(String, HashMap<String, OwnedVariant>, Vec<String>)> = change.body().deserialize().ok();
+    let state = body.as_ref().and_then(|(_, changed, _)| changed.get("ActiveState"));
+    state.is_some_and(|state| state.downcast_ref::<&str>().is_ok_and(is_up))
+}
