@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Watches a mount point. `/proc/self/mountinfo` reports `POLLPRI` after each change of the mount table; see proc(5).
+
+use crate::hub::Subscribers;
+use crate::{Sources, Subscription, Unavailable};
+use std::collections::BTreeSet;
+use std::ffi::OsString;
+use std::fs::File;
+use std::os::unix::ffi::OsStringExt;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::io::Interest;
+use tokio::io::unix::AsyncFd;
+
+const TABLE: &str = "/proc/self/mountinfo";
+
+/// The pause after reading the table. Starting one container changes it dozens of times.
+const READ_PAUSE: Duration = Duration::from_millis(25);
+
+pub(crate) async fn subscribe(sources: Arc<Sources>, directory: String) -> Result<Subscription, Unavailable> {
+    let open = async {
+        File::open(TABLE).and_then(|file| crate::register(file, Interest::PRIORITY)).map_err(no_table)
+    };
+    let subscribers = sources.mounts.open(open, serve).await?;
+    let resolve = move || {
+        let directory = PathBuf::from(directory);
+        // Resolving symbolic links accesses the file system, which may hang, so it is the second choice.
+        if mount_points()?.contains(&directory) {
+            return Ok(directory);
+        }
+        Ok(directory.canonicalize().unwrap_or(directory))
+    };
+    let directory = sources.blocking(resolve).await?;
+    let mut unmounts = subscribers.add(directory.clone());
+    if !sources.blocking(mount_points).await?.contains(&directory) {
+        return Ok(crate::completed(format!("nothing is mounted on {}", directory.display())));
+    }
+    Ok(Box::pin(async move {
+        unmounts.changed().await.map_err(|_| no_table("it is no longer readable"))?;
+        Ok(format!("{} was unmounted", directory.display()))
+    }))
+}
+
+fn no_table(error: impl std::fmt::Display) -> Unavailable {
+    Unavailable(format!("no mount can be watched through {TABLE}: {error}"))
+}
+
+async fn serve(table: AsyncFd<File>, subscribers: Arc<Subscribers<PathBuf>>) {
+    while let Ok(mut ready) = table.ready(Interest::PRIORITY).await {
+        ready.clear_ready();
+        if subscribers.is_unused() {
+            return;
+        }
+        let Ok(Ok(mounted)) = tokio::task::spawn_blocking(mount_points).await else { return };
+        subscribers.wake_if(|directory| !mounted.contains(directory));
+        tokio::time::sleep(READ_PAUSE).await;
+    }
+}
+
+/// Reads the table, whose size the kernel limits (`fs.mount-max`).
+fn mount_points() -> Result<BTreeSet<PathBuf>, Unavailable> {
+    let table = std::fs::read(TABLE).map_err(no_table)?;
+    let fields =
+        table.split(|&byte| byte == b'\n').filter_map(|line| line.split(|&byte| byte == b' ').nth(4));
+    Ok(fields.map(unescape).collect())
+}
+
+/// Decodes the octal escapes of white space and backslashes, such as `\040`.
+fn unescape(mut field: &[u8]) -> PathBuf {
+    let mut path = Vec::with_capacity(field.len());
+    loop {
+        field = match field {
+            [b'\\', high @ b'0'..=b'3', middle @ b'0'..=b'7', low @ b'0'..=b'7', rest @ ..] => {
+                path.push((high - b'0') << 6 | (middle - b'0') << 3 | (low - b'0'));
+                rest
+            }
+            [byte, rest @ ..] => {
+                path.push(*byte);
+                rest
+            }
+            [] => return OsString::from_vec(path).into(),
+        };
+    }
+}

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Watches a systemd unit until it is down and systemd has no plan to start it again.
+
+use crate::hub::Subscribers;
+use crate::{Sources, Subscription, Unavailable};
+use agents::systemd::{Condition, UnitSignal, UnitSignals, UnitStatus};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep};
+
+/// The interval at which a unit is queried while it is not up. Its return wakes no subscriber.
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+pub(crate) async fn subscribe(sources: Arc<Sources>, name: String) -> Result<Subscription, Unavailable> {
+    let open = async { sources.units.signals().await.map_err(no_systemd) };
+    let subscribers = sources.unit_signals.open(open, serve).await?;
+    let UnitStatus { path, condition } = status(&sources, &name).await?;
+    // The monitor has just succeeded, so this is usually an init script that runs outside systemd.
+    if condition == Condition::Stopped {
+        return Err(Unavailable(format!("systemd unit {name} is not active")));
+    }
+    let changes = subscribers.add(path);
+    Ok(Box::pin(until_down(sources, name, changes)))
+}
+
+async fn until_down(
+    sources: Arc<Sources>,
+    name: String,
+    mut changes: watch::Receiver<()>,
+) -> Result<String, Unavailable> {
+    let mut stopped_since = None;
+    loop {
+        let condition = status(&sources, &name).await?.condition;
+        match condition {
+            Condition::Failed => return Ok(format!("systemd unit {name} has failed")),
+            Condition::Stopped => {
+                if stopped_since.get_or_insert_with(Instant::now).elapsed() >= sources.restart_grace {
+                    return Ok(format!("systemd unit {name} has stopped"));
+                }
+            }
+            Condition::Up | Condition::Changing => stopped_since = None,
+        }
+        tokio::select! {
+            changed = changes.changed() => changed.map_err(|_| no_systemd("the D-Bus connection was lost".into()))?,
+            () = sleep(POLL_INTERVAL), if condition != Condition::Up => {}
+        }
+    }
+}
+
+async fn status(sources: &Sources, name: &str) -> Result<UnitStatus, Unavailable> {
+    let _permit = sources.unit_queries.acquire().await;
+    sources.units.status(name).await.map_err(no_systemd)
+}
+
+fn no_systemd(error: String) -> Unavailable {
+    Unavailable(format!("no systemd unit can be watched: {error}"))
+}
+
+async fn serve(mut signals: UnitSignals, subscribers: Arc<Subscribers<String>>) {
+    while let Some(signal) = signals.next(|path| subscribers.contains(path)).await {
+        match signal {
+            UnitSignal::NotUp(path) => subscribers.wake(&path),
+            UnitSignal::Reconnected => subscribers.wake_if(|_| true),
+        }
+        if subscribers.is_unused() {
+            return;
+        }
+    }
+}

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Addresses, links and mounts, in namespaces of their own.
+
+use crate::{ENDLESS, assert_quiet, event, is_isolated, sources};
+use triggers::Target;
+
+fn sh(script: &str) {
+    assert!(std::process::Command::new("sh").args(["-ec", script]).status().unwrap().success(), "{script}");
+}
+
+#[tokio::test]
+async fn addresses_and_their_links() {
+    if !is_isolated("kernel::addresses_and_their_links") {
+        return;
+    }
+    sh("ip link add v0 type veth peer name v1; ip link set v0 up; ip link set v1 up
+        ip address add 192.0.2.1/32 dev v0 label v0:web; ip address add 192.0.2.2/32 dev v0
+        ip address add fd00::1/64 dev v0 nodad
+        for i in $(seq 100); do ip link show v0 | grep -q 'state UP' && break; sleep 0.1; done");
+    let sources = sources(ENDLESS);
+    let watch =
+        async |ip: &str| sources.clone().subscribe(Target::Address(ip.parse().unwrap())).await.unwrap();
+    let (mut first, second, sixth) =
+        (watch("192.0.2.1").await, watch("192.0.2.2").await, watch("fd00::1").await);
+    sh("ip address del 192.0.2.2/32 dev v0; ip address del fd00::1/64 dev v0");
+    assert_eq!(event(second).await, "address 192.0.2.2 was removed from v0");
+    assert_eq!(event(sixth).await, "address fd00::1 was removed from v0");
+    assert_eq!(event(watch("192.0.2.2").await).await, "address 192.0.2.2 is on no interface");
+    sh("ip link set lo up; ip link set lo down; ip link set v0 mtu 1400");
+    assert_quiet(&mut first).await;
+    sh("ip link set v1 down");
+    assert_eq!(event(first).await, "link v0 is down");
+
+    // The socket is not read during `sh`, so its buffer overflows before the removal.
+    let first = watch("192.0.2.1").await;
+    sh("seq 2000 | sed 's|.*|address add 198.51.100.1/32 dev v1\\naddress del 198.51.100.1/32 dev v1|' | ip -batch -
+        ip address del 192.0.2.1/32 dev v0");
+    assert_eq!(event(first).await, "address 192.0.2.1 was removed from v0");
+}
+
+#[tokio::test]
+async fn mount_points() {
+    if !is_isolated("kernel::mount_points") {
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let root = folder.path().canonicalize().unwrap().display().to_string();
+    sh(&format!("cd {root}; mkdir 'my data' other; ln -s 'my data' link; mount -t tmpfs none 'my data'"));
+    let sources = sources(ENDLESS);
+    let watch =
+        async |name: &str| sources.clone().subscribe(Target::Mount(format!("{root}/{name}"))).await.unwrap();
+    let (mut direct, linked) = (watch("my data/").await, watch("link").await);
+    sh(&format!("cd {root}; mount -t tmpfs none other; umount other"));
+    assert_quiet(&mut direct).await;
+    sh(&format!("umount '{root}/my data'"));
+    assert!(event(direct).await.ends_with(" was unmounted"));
+    assert_eq!(event(linked).await, format!("{root}/my data was unmounted"));
+    assert_eq!(event(watch("other").await).await, format!("nothing is mounted on {root}/other"));
+}
