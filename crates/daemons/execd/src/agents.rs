@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Runs agents for the executor's core, on cluster nodes and remote nodes.
+//! Runs agents and subscribes to events for the executor's core, on cluster nodes and remote nodes.
 
-use crate::core::{Effect, Event, Orphan};
+use crate::core::{Effect, Event, Orphan, WatchEvent};
 use crate::machine::Machine;
 use agents::run::{KilledAgent, Ledger};
 use agents::{AgentEnvironment, CallResult, Finder, Verdict};
@@ -11,7 +11,10 @@ use model::{ExecStatus, OcfCode};
 use runtime::Environment;
 use std::collections::BTreeMap;
 use std::os::unix::fs::DirBuilderExt;
+use std::sync::Arc;
 use tokio::sync::oneshot;
+use tokio::task::AbortHandle;
+use triggers::{RESTART_GRACE, Sources, Unavailable};
 
 pub(crate) struct Agents {
     machine: Machine,
@@ -19,6 +22,9 @@ pub(crate) struct Agents {
     running: BTreeMap<EffectId, oneshot::Sender<()>>,
     /// Agents left by an earlier executor, by PID.
     orphans: BTreeMap<u32, KilledAgent>,
+    sources: Arc<Sources>,
+    /// The tasks of the subscriptions.
+    watches: BTreeMap<EffectId, AbortHandle>,
 }
 
 impl Agents {
@@ -26,7 +32,7 @@ impl Agents {
     pub fn new(environment: &Environment, program: &str) -> (Agents, Vec<Orphan>) {
         // Many agents keep their state in this directory. If it cannot be created, they report the error.
         let state = environment.paths.run.with_file_name("resource-agents");
-        let _ = std::fs::DirBuilder::new().recursive(true).mode(0o755).create(state);
+        let _ = std::fs::DirBuilder::new().recursive(true).mode(0o755).create(&state);
         // Files that agents create are not world-readable, as with all of Pacemaker's daemons.
         nix::sys::stat::umask(nix::sys::stat::Mode::from_bits_truncate(0o026));
         let finder = Finder {
@@ -53,8 +59,11 @@ impl Agents {
             ),
         }
         let is_real = environment.paths.root.as_os_str().is_empty();
+        let state =
+            std::env::var_os("HA_RSCTMP").filter(|folder| !folder.is_empty()).map_or(state, Into::into);
+        let sources = Sources::new(finder.units.clone(), state, RESTART_GRACE);
         let machine = Machine::new(finder, surroundings, is_real);
-        (Agents { machine, running: BTreeMap::new(), orphans }, told)
+        (Agents { machine, running: BTreeMap::new(), orphans, sources, watches: BTreeMap::new() }, told)
     }
 
     /// Starts an effect, and passes its results to `report`.
@@ -77,6 +86,23 @@ impl Agents {
                         Verdict { rc: OcfCode::OK, status: ExecStatus::Cancelled, reason: None };
                     report(id, exited(nobody_asked.into(), ParameterLists::default()));
                 });
+            }
+            Effect::Watch(target) => {
+                let subscription = Arc::clone(&self.sources).subscribe(target);
+                let task = tokio::spawn(async move {
+                    let event = match async { subscription.await?.await }.await {
+                        Ok(event) => WatchEvent::Triggered(event),
+                        Err(Unavailable(reason)) => WatchEvent::Unavailable(reason),
+                    };
+                    report(id, Event::Watch(event));
+                });
+                self.watches.retain(|_, task| !task.is_finished());
+                self.watches.insert(id, task.abort_handle());
+            }
+            Effect::Unwatch { watch } => {
+                if let Some(task) = self.watches.remove(&watch) {
+                    task.abort();
+                }
             }
             Effect::Alert(alert) => {
                 let machine = self.machine.clone();

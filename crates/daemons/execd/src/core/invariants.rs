@@ -11,6 +11,7 @@ impl Executor {
         if timers != self.timers.len() {
             return Err(format!("{} timers are set for {timers} operations", self.timers.len()));
         }
+        self.check_watches()?;
         self.resources.iter().try_for_each(|(id, resource)| self.check_resource(id, resource))
     }
 

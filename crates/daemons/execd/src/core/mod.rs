@@ -3,7 +3,7 @@
 //!
 //! [`Executor`] handles client requests and holds the registered resources. `operation` has an operation's states,
 //! `queue` their order, and `occupied` the running agents. `fencing` handles class stonith, and `alerts` the alert
-//! agents. [`remoted`] wraps the executor on remote nodes.
+//! agents. `watches` runs monitors early after events. [`remoted`] wraps the executor on remote nodes.
 
 mod alerts;
 mod fencing;
@@ -14,19 +14,23 @@ mod output;
 mod queue;
 mod remote_sbd;
 pub mod remoted;
+mod watches;
 
 use alerts::{Alerts, ShutdownPhase};
 use fencing::Fencer;
 use messages::core::{ClientId, Core, EffectId, Input, Level, Output, Service};
 use messages::execd::{
     Agent, Alert, Command, ExecdMessageError, Notify, OPT_DROP_RECURRING, PROTOCOL_VERSION, ParameterLists,
-    Parameters, RecurringOp, Reply, ReplyBody, Request,
+    Parameters, RecurringOp, Reply, ReplyBody, Request, WatchPolicy,
 };
 use messages::ids::Ids;
 use model::{ExecStatus, ExitCode, Instant, LegacyRc, Now, OcfCode, WallTime};
 use occupied::Occupant;
 use operation::{Op, OpNumber};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use triggers::Target;
+pub use watches::WatchEvent;
+use watches::Watches;
 use xml::Element;
 
 /// `-EINPROGRESS`: the unregistered resource still has a running operation.
@@ -64,6 +68,13 @@ pub enum Effect {
     AwaitOrphan { pid: u32 },
     /// Run an alert agent. One [`Event::Exited`] follows.
     Alert(Alert),
+    /// Subscribe to the events of a target. At most one [`Event::Watch`] follows.
+    Watch(Target),
+    /// End a subscription.
+    Unwatch {
+        /// The effect that started it.
+        watch: EffectId,
+    },
 }
 
 /// An invocation of a resource agent.
@@ -103,6 +114,8 @@ pub enum Event {
         /// The parameter lists from the agent's metadata, if any.
         lists: ParameterLists,
     },
+    /// A subscription has ended.
+    Watch(WatchEvent),
 }
 
 /// A connected client.
@@ -148,6 +161,7 @@ pub struct Executor {
     last_call: i32,
     fencer: Fencer,
     alerts: Alerts,
+    watches: Watches,
     outputs: VecDeque<Output<Effect>>,
 }
 
@@ -167,12 +181,20 @@ impl Executor {
             last_call: 0,
             fencer: Fencer::default(),
             alerts: Alerts::default(),
+            watches: Watches::default(),
             outputs: VecDeque::new(),
         };
         for orphan in config.orphans {
             executor.outlive(orphan);
         }
         executor
+    }
+
+    /// Announces to clients that resources can be watched. The shell must implement [`Effect::Watch`].
+    #[must_use]
+    pub fn with_watches(mut self) -> Executor {
+        self.watches.is_supported = true;
+        self
     }
 
     fn log(&mut self, level: Level, text: String) {
@@ -197,6 +219,7 @@ impl Executor {
     }
 
     fn gone(&mut self, client: ClientId, now: Now) {
+        self.drop_watch_policy_of(client, now.instant);
         if self.clients.remove(&client).is_some() {
             self.end_work_for(Some(client), now);
         }
@@ -205,6 +228,7 @@ impl Executor {
     /// Handles a remote controller's disconnect. Another may have taken over, so recurring operations continue while
     /// any is connected (`lrmd_remote_client_destroy` in Pacemaker's remoted_tls.c).
     fn remote_client_gone(&mut self, client: ClientId, is_last: bool, now: Now) {
+        self.drop_watch_policy_of(client, now.instant);
         if self.clients.remove(&client).is_some() && is_last {
             self.end_work_for(None, now);
         }
@@ -304,7 +328,9 @@ impl Executor {
                 }
                 let uptime_s = now.instant.since(self.started).as_secs();
                 let body = ReplyBody::Registered { client_id: id.to_owned(), uptime_s };
-                Answer::reply(Reply { rc: 0, call_id, body })
+                let mut answer = Answer::reply(Reply { rc: 0, call_id, body });
+                answer.xml.set_attr_opt(WatchPolicy::NAME, self.watches.is_supported.then_some(1));
+                answer
             }
             Request::Poke => Answer::code(LegacyRc::OK, call_id).and_notify(handled(LegacyRc::OK)),
             Request::RegisterResource { resource, agent } => {
@@ -345,6 +371,11 @@ impl Executor {
                 self.send_alert(client, alert.clone());
                 Answer::code(LegacyRc::OK, call_id)
             }
+            Request::Watch(policy) if self.watches.is_supported => {
+                self.set_watch_policy(Some((client, policy.clone())), now.instant);
+                Answer::code(LegacyRc::OK, call_id)
+            }
+            Request::Watch(_) => Answer::code(LegacyRc::EOPNOTSUPP, call_id),
             Request::Other { op } => {
                 self.log(Level::Warning, format!("Unknown IPC request '{op}' from client {id}"));
                 Answer::unknown()
@@ -459,6 +490,9 @@ impl Core for Executor {
                 self.fencer_response(call, &message, now);
             }
             Input::ServiceEvent { service: Service::Fenced, message } => self.fencer_event(&message, now),
+            Input::Done { effect, event: Event::Watch(event) } => {
+                self.watch_ended(effect, event, now.instant)
+            }
             Input::Done { effect, event } => self.exited(effect, event, now),
             Input::Tick => {}
             Input::Shutdown => return self.shut_down(now),

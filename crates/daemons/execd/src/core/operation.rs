@@ -5,6 +5,9 @@ use messages::core::{ClientId, EffectId};
 use messages::execd::{Exec, OPT_NOTIFY_CHANGES_ONLY, OPT_NOTIFY_ORIGIN_ONLY, OpResult, ParameterLists};
 use model::{ExecStatus, Instant, Now, OcfCode, OpKey, WallTime};
 
+/// Limits how far the time of a result's change is moved into the future to keep results in order.
+const RC_CHANGE_LEAD_MAX_S: i64 = 2;
+
 /// An operation's internal ID, in ascending order of requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct OpNumber(pub u64);
@@ -145,6 +148,13 @@ impl Op {
         self.last.map(|(rc, _)| rc)
     }
 
+    /// Whether the last execution, as a monitor, has found the resource active.
+    pub fn has_found_active(&self) -> bool {
+        const ACTIVE: [OcfCode; 4] =
+            [OcfCode::OK, OcfCode::RUNNING_PROMOTED, OcfCode::DEGRADED, OcfCode::DEGRADED_PROMOTED];
+        self.last.is_some_and(|(rc, status)| status == ExecStatus::Done && ACTIVE.contains(&rc))
+    }
+
     pub fn recurs(&self) -> bool {
         !self.exec.interval.is_zero()
     }
@@ -173,7 +183,12 @@ impl Op {
     pub fn ended(&mut self, ended: &Ended, resource_deleted: bool, now: Now) -> Option<OpResult> {
         let result = (ended.rc, ended.status);
         if self.last.is_none_or(|(rc, _)| rc != ended.rc) {
-            self.rc_change_time = now.wall;
+            // The results of a recurring operation share a call ID, so the scheduler orders them by this time, in whole
+            // seconds. A monitor that an event has triggered can fail within the second of its first success.
+            let lead_s = self.rc_change_time.secs.saturating_sub(now.wall.secs);
+            let is_tied = self.last.is_some() && (0..RC_CHANGE_LEAD_MAX_S).contains(&lead_s);
+            self.rc_change_time =
+                if is_tied { WallTime::from_secs(self.rc_change_time.secs + 1) } else { now.wall };
         }
         self.last = Some(result);
         if self.options & OPT_NOTIFY_CHANGES_ONLY != 0 && self.last_notified == Some(result) {

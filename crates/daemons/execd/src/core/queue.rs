@@ -196,6 +196,7 @@ impl Executor {
                 self.timers.remove(&(at, number));
             }
         }
+        self.update_watch(&resource_id, Some(number), now.instant);
     }
 
     fn report_result(&mut self, number: OpNumber, ended: &Ended, deleted: bool, now: Now) {

@@ -136,6 +136,12 @@ impl Remoted {
         remoted
     }
 
+    /// See [`Executor::with_watches`].
+    #[must_use]
+    pub fn with_watches(self) -> Remoted {
+        Remoted { executor: self.executor.with_watches(), ..self }
+    }
+
     fn log(&mut self, level: Level, text: impl Into<String>) {
         self.outputs.push_back(Output::Log { level, text: text.into() });
     }

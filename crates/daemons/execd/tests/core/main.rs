@@ -7,4 +7,5 @@ mod clients;
 mod fencing;
 mod operations;
 mod stuck;
+mod watches;
 mod world;

@@ -23,6 +23,8 @@ pub struct World {
     pub orphans: Vec<(EffectId, u32)>,
     /// Alert agents likewise.
     pub alerts: Vec<(EffectId, Alert)>,
+    /// Open subscriptions.
+    pub watches: Vec<(EffectId, triggers::Target)>,
     pub told: Vec<(ClientId, Notify)>,
     pub calls: Vec<(i32, fencer::Request)>,
     pub log: Vec<String>,
@@ -37,10 +39,22 @@ impl World {
     /// Starts with the agents that an earlier executor has left.
     pub fn after(orphans: Vec<Orphan>) -> World {
         let now = Now { wall: WallTime::from_secs(1_000), ..Now::default() };
-        let core = Executor::new(Config { node_name: "n1".into(), orphans }, now);
-        let (runs, kills, orphans, alerts, told, calls, log) = Default::default();
-        let mut world =
-            World { core, now, request: 0, runs, kills, orphans, alerts, told, calls, log, exit: None };
+        let core = Executor::new(Config { node_name: "n1".into(), orphans }, now).with_watches();
+        let (runs, kills, orphans, alerts, watches, told, calls, log) = Default::default();
+        let mut world = World {
+            core,
+            now,
+            request: 0,
+            runs,
+            kills,
+            orphans,
+            alerts,
+            watches,
+            told,
+            calls,
+            log,
+            exit: None,
+        };
         world.connect(ME, true);
         world
     }
@@ -72,6 +86,10 @@ impl World {
                 Output::Effect { effect: Effect::Kill { run }, .. } => self.kills.push(run),
                 Output::Effect { id, effect: Effect::AwaitOrphan { pid } } => self.orphans.push((id, pid)),
                 Output::Effect { id, effect: Effect::Alert(alert) } => self.alerts.push((id, alert)),
+                Output::Effect { id, effect: Effect::Watch(target) } => self.watches.push((id, target)),
+                Output::Effect { effect: Effect::Unwatch { watch }, .. } => {
+                    self.watches.retain(|(id, _)| *id != watch)
+                }
                 Output::Call { service: Service::Fenced, call, message, .. } => {
                     self.calls.push((call, fencer::Command::from_xml(&message).unwrap().request));
                 }
