@@ -40,6 +40,8 @@ impl Machines {
                 let left = self.agents.get(&pid).map_or(Duration::ZERO, |(end, ..)| end.since(now.instant));
                 vec![(left, exited(said(OcfCode::OK, ExecStatus::Cancelled)))]
             }
+            // Simulated executors are built without watches, and never request these.
+            Effect::Watch(_) | Effect::Unwatch { .. } => Vec::new(),
             Effect::Alert(_) => vec![(AGENT, exited(said(OcfCode::OK, ExecStatus::Done)))],
         }
     }
