@@ -14,6 +14,7 @@ mod results;
 mod starvation;
 mod takeover;
 mod unknown;
+mod watches;
 mod world;
 
 use messages::controller::Envelope;

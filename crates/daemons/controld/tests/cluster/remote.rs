@@ -28,6 +28,8 @@ struct Remote {
     hangs: bool,
     ran: Vec<String>,
     running: BTreeSet<String>,
+    /// The number of open subscriptions.
+    watches: usize,
     /// Further starts fail the test.
     starts_left: u32,
     has_exited: bool,
@@ -42,12 +44,13 @@ impl Remote {
     fn new(world: &World) -> Remote {
         let config = remoted::Config { node_name: CONNECTION.into(), ..remoted::Config::default() };
         Remote {
-            core: Remoted::new(config, world.now()),
+            core: Remoted::new(config, world.now()).with_watches(),
             links: BTreeMap::new(),
             is_off: false,
             hangs: false,
             ran: Vec::new(),
             running: BTreeSet::new(),
+            watches: 0,
             starts_left: 100,
             has_exited: false,
             told: Vec::new(),
@@ -100,6 +103,13 @@ impl Remote {
                     self.told.push((client, message));
                 }
                 Output::Disconnect { client } => self.told.push((client, Element::new("disconnected"))),
+                Output::Effect { effect: remoted::Effect::Agent(execd::core::Effect::Watch(_)), .. } => {
+                    self.watches += 1
+                }
+                Output::Effect {
+                    effect: remoted::Effect::Agent(execd::core::Effect::Unwatch { .. }),
+                    ..
+                } => self.watches -= 1,
                 Output::Exit { .. } => self.has_exited = true,
                 _ => {}
             }
@@ -295,6 +305,27 @@ fn connected() -> (World, Remote) {
     world.boot_all();
     remote.run_for(&mut world, Duration::from_secs(40));
     (world, remote)
+}
+
+#[test]
+fn a_remote_executor_watches_managed_resources_across_a_move_of_the_connection() {
+    let mut world = World::new(&["n1", "n2"], Box::new(mover));
+    let mut remote = Remote::new(&world);
+    world.boot_all();
+    remote.run_for(&mut world, Duration::from_secs(60));
+    let mut watches_after = |section: &str, set: &str, name: &str, value: &str| {
+        let set = format!("<{set} id='{set}'><nvpair id='{name}' name='{name}' value='{value}'/></{set}>");
+        let web =
+            format!("<primitive id='web' class='ocf' provider='pacemaker' type='Dummy'>{set}</primitive>");
+        let content = if section == "resources" { web } else { set };
+        world.modify(section, &format!("<{section}>{content}</{section}>"));
+        remote.run_for(&mut world, Duration::from_secs(20));
+        remote.watches
+    };
+    assert_eq!(watches_after("resources", "meta_attributes", "monitor-pid-file", "/run/web.pid"), 1);
+    assert_eq!(watches_after("crm_config", "cluster_property_set", "move", "1"), 1);
+    assert_eq!(watches_after("resources", "meta_attributes", "is-managed", "false"), 0);
+    assert!(world.has_logged("has moved to another node"), "{:#?}", world.tail());
 }
 
 fn state(world: &World) -> &Element {

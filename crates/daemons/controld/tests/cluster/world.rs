@@ -78,6 +78,12 @@ pub struct World {
     pub alerts: Vec<(String, execd::Alert)>,
     /// What controllers want done on their lines to remote nodes; the test plays the other ends.
     pub lines: Vec<(usize, EffectId, Effect)>,
+    /// Nodes whose executor accepts a watch policy.
+    pub watching: BTreeSet<usize>,
+    /// The policies that executors have received, by node.
+    pub watch_policies: Vec<(String, execd::WatchPolicy)>,
+    /// The number of CIB queries for those policies.
+    pub watch_queries: usize,
     pub plans: usize,
     /// So many plans were made by schedulers that are no more: the present one counts from 1.
     pub forgotten: usize,
@@ -119,6 +125,9 @@ impl World {
             to_clients: Vec::new(),
             alerts: Vec::new(),
             lines: Vec::new(),
+            watching: BTreeSet::new(),
+            watch_policies: Vec::new(),
+            watch_queries: 0,
             plans: 0,
             forgotten: 0,
             freeze_at: None,
@@ -433,6 +442,8 @@ impl World {
         let (rc, data) = match message.attr("cib_op").unwrap() {
             "cib_master" | "cib_slave" | "cib_sync" => (LegacyRc::OK, None),
             "cib_query" => {
+                let section = message.attr("cib_section").unwrap_or_default();
+                self.watch_queries += usize::from(section.contains("maintenance"));
                 let request = cib::Request::from_message(message).unwrap();
                 match cib::query(&self.cib, &request, &cib::Context::default()) {
                     Ok(data) => (LegacyRc::OK, Some(data)),
@@ -517,7 +528,11 @@ impl World {
         match command.request {
             Request::Register { .. } => {
                 reply.body = ReplyBody::Registered { client_id: "c".into(), uptime_s: 0 };
+                if self.watching.contains(&index) {
+                    return Some(reply.to_xml().with_attr(execd::WatchPolicy::NAME, 1));
+                }
             }
+            Request::Watch(policy) => self.watch_policies.push((name, policy)),
             Request::Alert(alert) => self.alerts.push((name, alert)),
             Request::Exec(exec) => {
                 self.nodes[index].next_call_id += 1;

@@ -42,6 +42,7 @@ impl Controld {
             self.cx.cib().read_alerts();
         }
         self.cx.operations().watch_own_history(notification, diff);
+        self.cx.operations().review_watch_policies(diff);
         if let Some(client) = self.untrusted_client(notification).filter(|_| touches(touches_nodes)) {
             // The client may have changed or erased anything about the nodes, so the DC collects it all again.
             let text =
@@ -73,6 +74,7 @@ impl Controld {
         let cx = &mut self.cx;
         match (reply.purpose.clone(), self.state.dc()) {
             (Purpose::Options, _) => self.options_read(&reply),
+            (Purpose::Unimportant, _) => cx.operations().watch_config_read(&reply),
             (Purpose::Alerts, _) => cx.alerts.read(&mut cx.io, &reply),
             (Purpose::Authorization(check), _) => self.dry_run_done(*check, &reply),
             (Purpose::RemoteState { node }, _) => cx.connections().node_state_read(&node, &reply),
@@ -107,14 +109,7 @@ impl Controld {
                 | Purpose::JoinHistory { .. },
                 None,
             )
-            | (
-                Purpose::NodeUpdate
-                | Purpose::Quorum
-                | Purpose::Takeover
-                | Purpose::Erase { .. }
-                | Purpose::Unimportant,
-                _,
-            ) => {}
+            | (Purpose::NodeUpdate | Purpose::Quorum | Purpose::Takeover | Purpose::Erase { .. }, _) => {}
         }
     }
 
@@ -145,6 +140,7 @@ impl Controld {
             _ => data.child("crm_config"),
         });
         self.cx.view.options = Options::read(section, self.cx.io.now.wall);
+        self.cx.operations().repeat_watch_query();
         if self.cx.cib.options_read() {
             self.cx.cib().read_options();
         }

@@ -13,6 +13,8 @@ mod possibly_active;
 mod reassert;
 mod run;
 mod unprobed;
+mod watch_config;
+mod watch_policy;
 
 use crate::core::context::Operations;
 use crate::core::liveness::Fields;
@@ -28,6 +30,8 @@ pub(super) use possibly_active::PossiblyActive;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use unprobed::Unprobed;
+pub(super) use watch_policy::WatchPolicies;
+use watch_policy::WatchSupport;
 use xml::Element;
 
 /// An operation that was sent to the executor and has not ended.
@@ -99,6 +103,7 @@ enum Call {
     Alert {
         id: String,
     },
+    WatchPolicy,
 }
 
 /// The node whose resources an executor runs.
@@ -140,6 +145,7 @@ pub(super) struct Executor {
     /// Results since this node sent its history to the DC, which may yet overwrite them; `None` once that is written.
     since_history: Option<Vec<OpResult>>,
     unprobed: BTreeMap<String, Unprobed>,
+    watch_support: WatchSupport,
     /// Empty for the local executor.
     pub possibly_active: PossiblyActive,
 }

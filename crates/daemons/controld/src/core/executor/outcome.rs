@@ -45,6 +45,7 @@ impl Operations<'_> {
             Call::Register if rc.is_ok() => {
                 self.executor.connected = true;
                 self.io.log(Level::Info, "Connection to the local executor established");
+                self.offer_watch_policy(message);
             }
             Call::Register => {
                 self.io.raise(Signal::Error(format!(
@@ -60,7 +61,14 @@ impl Operations<'_> {
             Call::Alert { id } if !rc.is_ok() => {
                 self.io.log(Level::Error, format!("Could not execute alert {id}: {}", rc.text()));
             }
-            Call::Resource { .. } | Call::Alert { .. } | Call::Withdraw => {}
+            Call::WatchPolicy if !rc.is_ok() => {
+                let node = &self.executor.site.name;
+                self.io.log(
+                    Level::Warning,
+                    format!("The executor on {node} rejected the watch policy: {}", rc.text()),
+                );
+            }
+            Call::Resource { .. } | Call::Alert { .. } | Call::Withdraw | Call::WatchPolicy => {}
             Call::Adopt(result) => self.adopt(*result, message),
             Call::Exec => self.exec_accepted(call, rc),
             Call::Cancel { op, request } => self.cancel_answered(op, rc, request),
