@@ -47,6 +47,8 @@ pub(in crate::core) enum Purpose {
     Authorization(Box<Check>),
     /// A query of the last state of a remote node that this controller has connected to.
     RemoteState { node: String },
+    /// A query of the settings that decide which resources are watched for events.
+    WatchConfig,
     /// Nothing depends on the reply.
     Unimportant,
 }
@@ -62,6 +64,7 @@ impl Purpose {
                 | Purpose::Schedule
                 | Purpose::Authorization(_)
                 | Purpose::RemoteState { .. }
+                | Purpose::WatchConfig
                 | Purpose::Unimportant
         )
     }

@@ -74,7 +74,7 @@ impl Controld {
         let cx = &mut self.cx;
         match (reply.purpose.clone(), self.state.dc()) {
             (Purpose::Options, _) => self.options_read(&reply),
-            (Purpose::Unimportant, _) => cx.operations().watch_config_read(&reply),
+            (Purpose::WatchConfig, _) => cx.operations().watch_config_read(&reply),
             (Purpose::Alerts, _) => cx.alerts.read(&mut cx.io, &reply),
             (Purpose::Authorization(check), _) => self.dry_run_done(*check, &reply),
             (Purpose::RemoteState { node }, _) => cx.connections().node_state_read(&node, &reply),
@@ -109,7 +109,14 @@ impl Controld {
                 | Purpose::JoinHistory { .. },
                 None,
             )
-            | (Purpose::NodeUpdate | Purpose::Quorum | Purpose::Takeover | Purpose::Erase { .. }, _) => {}
+            | (
+                Purpose::NodeUpdate
+                | Purpose::Quorum
+                | Purpose::Takeover
+                | Purpose::Erase { .. }
+                | Purpose::Unimportant,
+                _,
+            ) => {}
         }
     }
 

@@ -84,11 +84,11 @@ impl Operations<'_> {
     fn query_watch_config(&mut self) {
         // Replies and notifications arrive in order, so an open query will see every change reported so far.
         if self.remotes.watch_policies.query.is_none() {
-            self.remotes.watch_policies.query = Some(self.cib().query_xpath(XPATH, Purpose::Unimportant));
+            self.remotes.watch_policies.query = Some(self.cib().query_xpath(XPATH, Purpose::WatchConfig));
         }
     }
 
-    /// Handles a reply of the CIB manager, if it answers this module's query.
+    /// Handles the reply to a query. One that has been repeated since is ignored.
     pub fn watch_config_read(&mut self, reply: &CibReply) {
         let (policies, now) = (&mut self.remotes.watch_policies, self.io.now);
         if policies.query.take_if(|call| *call == reply.call).is_none() {
