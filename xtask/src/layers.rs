@@ -55,7 +55,7 @@ const ALLOWED: &[(&str, &str)] = &[
          cib-client output status dry-run reports",
     ),
     ("migrate", "model xml cib graph scheduler compat agents runtime output tools"),
-    ("tune", "model xml messages compat ipc cluster diagnostics cib-client output tools"),
+    ("tune", "model xml messages sys compat ipc cluster diagnostics cib-client output tools"),
     ("watch", "model xml cib messages scheduler shell-quoting ipc cib-client status"),
     ("web", "model xml messages remote sbd status reports watch"),
     ("top", "model watch"),
