@@ -176,7 +176,9 @@ mod tests {
             let (_, rest) = metadata.split_once(&format!("<parameter name=\"{parameter}\"")).expect(kind);
             let (definition, _) = rest.split_once("</parameter>").unwrap();
             let actual = definition.split_once("default=\"").and_then(|(_, rest)| rest.split('"').next());
-            assert_eq!(actual.unwrap_or_default(), default, "{kind}");
+            // `galera` loads the defaults of `mysql-common.sh` for every action but `meta-data`.
+            let expected = if kind == "galera" { "" } else { default };
+            assert_eq!(actual.unwrap_or_default(), expected, "{kind}");
         }
     }
 }
