@@ -21,7 +21,7 @@ pub fn look_up(desk: &Desk, line: &str) -> Result<(), String> {
         let options: Vec<&str> = options.map(|word| word.split('=').next().unwrap()).collect();
         // What comes before the options may be a command of the program, and a command of that.
         let depth = match words[..] {
-            ["cargo", "xtask", "lab", ..] => 4,
+            ["cargo", "xtask", "lab" | "bench", ..] => 4,
             ["cargo", "xtask", ..] => 3,
             ["cargo" | "systole", ..] => 2,
             _ => 1,

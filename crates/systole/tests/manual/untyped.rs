@@ -56,6 +56,9 @@ const UNTYPED: &[(&str, &[&str])] = &[
     (
         "boots whole machines, as root; CI does that with the package, see .ci/run",
         &[
+            "cargo xtask bench live --only outage --only crowd --samples all.tsv",
+            "cargo xtask bench live --row killed --stack systole --samples all.tsv",
+            "cargo xtask bench live --samples all.tsv --print --chart outages.svg",
             "cargo xtask lab crash 1",
             "cargo xtask lab down",
             "cargo xtask lab exec 1 crm status",
@@ -87,6 +90,7 @@ const UNTYPED: &[(&str, &[&str])] = &[
             "crm_node --remove node3 --force",
             "crm_report --from \"2026-01-31 13:05:00\" /tmp/report",
             "crm_resource --cleanup --resource mail",
+            "crm_resource --resource app --meta --set-parameter monitor-pid-file --parameter-value /run/app.pid",
             "export CIB_server=node1 CIB_port=1234",
             "journalctl --unit corosync --unit pacemaker --since today",
             "kill -s TRAP $(pidof pacemaker-controld)",
