@@ -48,7 +48,7 @@ enum Benchmark {
     /// Compare the scheduler with Pacemaker's `crm_simulate`, for several cluster sizes and states
     Scheduler(scheduler::Options),
     /// Compare live clusters of Systole and Debian's Pacemaker in the lab (as root; all parts take two hours)
-    Live(live::Options),
+    Live(Box<live::Options>),
     /// For `cib`: print the memory that copies of a CIB use
     #[command(hide = true)]
     Memory { file: PathBuf, copies: usize },
