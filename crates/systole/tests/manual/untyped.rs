@@ -90,7 +90,7 @@ const UNTYPED: &[(&str, &[&str])] = &[
             "crm_node --remove node3 --force",
             "crm_report --from \"2026-01-31 13:05:00\" /tmp/report",
             "crm_resource --cleanup --resource mail",
-            "crm_resource --resource app --meta --set-parameter monitor-pid-file --parameter-value /run/app.pid",
+            "crm_resource -r app --meta -p monitor-pid-file -v /run/app.pid",
             "export CIB_server=node1 CIB_port=1234",
             "journalctl --unit corosync --unit pacemaker --since today",
             "kill -s TRAP $(pidof pacemaker-controld)",
