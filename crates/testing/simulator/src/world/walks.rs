@@ -48,6 +48,8 @@ struct Action {
     key: Option<String>,
     resource: Option<String>,
     is_work: bool,
+    /// A pseudo-action that only passes an ordering on. The fencing of a guest is more than that.
+    is_link: bool,
     after: Vec<i32>,
 }
 
@@ -67,14 +69,16 @@ impl Graph {
     }
 
     /// Whether an action of another graph must not run while this one does: it is on the same resource, or this graph
-    /// orders the same operation after it.
+    /// orders the same operation directly after it. An ordering through another action ends when a later graph drops that.
     fn conflicts(&self, id: i32, other: &Action) -> bool {
         let Some(own) = self.actions.get(&id) else { return false };
         let copies = self.actions.values().filter(|action| other.is_work && action.key == other.key);
         let mut open: Vec<i32> = copies.flat_map(|action| &action.after).copied().collect();
         let mut seen = BTreeSet::new();
         while let Some(earlier) = open.pop() {
-            if let Some(known) = self.actions.get(&earlier).filter(|_| seen.insert(earlier)) {
+            if let Some(known) = self.actions.get(&earlier).filter(|_| seen.insert(earlier))
+                && known.is_link
+            {
                 open.extend(&known.after);
             }
         }
@@ -111,7 +115,9 @@ impl Walks {
                     && !is_connection
                     && action.attr("operation").is_some_and(|name| WORK.contains(&name));
                 let resource = action.child("primitive").and_then(Element::id).map(str::to_owned);
-                let known = Action { key: key.map(str::to_owned), resource, is_work, after: after.clone() };
+                let is_link = action.name() == "pseudo_event" && action.attr("operation") != Some("stonith");
+                let known =
+                    Action { key: key.map(str::to_owned), resource, is_work, is_link, after: after.clone() };
                 Some((number(action, "id")?, known))
             })
         });
