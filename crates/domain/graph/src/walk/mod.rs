@@ -81,7 +81,7 @@ struct Pass {
 }
 
 impl Walk {
-    /// Prepares a graph for execution. Nothing is initiated before [`Walk::poll`], and held actions never are.
+    /// Prepares a graph for execution. Nothing is initiated before [`Walk::poll`].
     pub fn new(graph: TransitionGraph, limits: Limits) -> Walk {
         let steps: Vec<Step> = graph.synapses.iter().map(Step::new).collect();
         let (mut places, mut dependents) = (BTreeMap::new(), BTreeMap::<ActionId, Vec<usize>>::new());
@@ -98,8 +98,7 @@ impl Walk {
         }
         let due = steps.iter().enumerate().filter(|(_, step)| step.inputs_left.is_empty());
         let migration_limit = graph.options.migration_limit.as_deref().and_then(positive);
-        let held = graph.options.held.clone().unwrap_or_default();
-        let mut walk = Walk {
+        Walk {
             due: due.map(|(at, _)| at).collect(),
             batch_limit: limits.batch.or_else(|| positive(&graph.options.batch_limit)),
             shared_batch_limit: positive(&graph.options.batch_limit),
@@ -121,13 +120,7 @@ impl Walk {
             next: Next::Done,
             outputs: VecDeque::new(),
             ending: None,
-        };
-        for id in held {
-            if let Some(&(at, _)) = walk.places.get(&id) {
-                walk.abandon(at);
-            }
         }
-        walk
     }
 
     // --- queries ------------------------------------------------------------------------------------------------

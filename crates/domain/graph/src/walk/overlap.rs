@@ -8,6 +8,17 @@ use model::Instant;
 use std::collections::BTreeMap;
 
 impl Walk {
+    /// Skips the graph's held actions and their dependents. A simulation has no earlier transitions, and runs them all.
+    #[must_use]
+    pub fn without_held(mut self) -> Walk {
+        for id in self.graph.options.held.clone().unwrap_or_default() {
+            if let Some(&(at, _)) = self.places.get(&id) {
+                self.abandon(at);
+            }
+        }
+        self
+    }
+
     /// Whether an abort has cancelled the synapses of ordinary priority.
     pub fn is_aborted(&self) -> bool {
         self.abort_priority > 0

@@ -318,7 +318,9 @@ fn held_actions_and_their_dependents_are_skipped() {
     let lines = "1 a_stop_0 n1
                  2 a_start_0 n2 after 1
                  3 b_start_0 n1";
-    let mut walk = Walk::new(graph("systole-held='1'", lines), Limits::default());
+    let whole = || Walk::new(graph("systole-held='1'", lines), Limits::default());
+    assert_eq!(drain(&mut whole(), 0), [Run(1), Run(3)]);
+    let mut walk = whole().without_held();
     assert_eq!(drain(&mut walk, 0), [Run(3)]);
     walk.confirm(3, Outcome::Done);
     assert_eq!(drain(&mut walk, 1), [Finished(Ending::Stopped)]);

@@ -43,7 +43,8 @@ impl Dc {
                 if !self.is_complete() {
                     hold_conflicts(cx, &mut graph);
                 }
-                self.transitions.begin(Walk::new(graph, Limits::default()), cx.transition_uuid.get(), source);
+                let walk = Walk::new(graph, Limits::default()).without_held();
+                self.transitions.begin(walk, cx.transition_uuid.get(), source);
                 self.limit_transition(cx);
                 self.backoff.begin(cx.io.now.instant);
                 cx.fencer.transition_began();
@@ -79,7 +80,8 @@ impl Dc {
     }
 
     fn advance_transition(&mut self, cx: &mut Context, index: usize) {
-        while let Some(transition) = self.transitions.for_polling(index)
+        self.transitions.share_limits_with(index);
+        while let Some(transition) = self.transitions.get_mut(index)
             && let Some(output) = transition.walk.poll(cx.io.now.instant)
         {
             let id = match output {

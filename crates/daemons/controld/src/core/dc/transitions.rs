@@ -102,15 +102,19 @@ impl Transitions {
         })
     }
 
-    /// Returns the transition with this index, ready to be polled.
-    pub fn for_polling(&mut self, index: usize) -> Option<&mut Transition> {
+    pub fn get_mut(&mut self, index: usize) -> Option<&mut Transition> {
+        self.all.get_mut(index)
+    }
+
+    /// Counts the other transitions' actions in flight against the limits of the one with this index.
+    pub fn share_limits_with(&mut self, index: usize) {
         let mut others = Usage::default();
         for (_, other) in self.iter().enumerate().filter(|(other, _)| *other != index) {
             others.add(&other.walk);
         }
-        let transition = self.all.get_mut(index)?;
-        transition.walk.share_limits(others);
-        Some(transition)
+        if let Some(transition) = self.all.get_mut(index) {
+            transition.walk.share_limits(others);
+        }
     }
 
     /// Returns the initiated action that takes a node down. Of an earlier transition only one in flight counts, since the node
