@@ -3,7 +3,7 @@
 
 use super::daemons::{AttrdQueue, CibCalls, Fencer};
 use super::dc::{Candidacy, TransitionUuid};
-use super::executor::Executor;
+use super::executor::{Executor, WatchPolicies};
 use super::node::{Alerts, Heartbeat, Throttle};
 use super::remote::Remotes;
 use super::requests::Clients;
@@ -18,6 +18,7 @@ pub(super) struct Context {
     pub attrd: AttrdQueue,
     pub fencer: Fencer,
     pub executor: Executor,
+    pub watch_policies: WatchPolicies,
     pub remotes: Remotes,
     pub clients: Clients,
     pub alerts: Alerts,
@@ -39,6 +40,7 @@ impl Context {
             attrd: AttrdQueue::default(),
             fencer: Fencer::default(),
             executor: Executor::default(),
+            watch_policies: WatchPolicies::default(),
             remotes: Remotes::default(),
             clients: Clients::default(),
             alerts: Alerts::default(),
@@ -107,13 +109,19 @@ handlers! {
 
     /// Runs and records resource operations. A remote connection is a resource, so this handler and the next call each other.
     Operations {
-        mut [io: Io, view: View, cib: CibCalls, attrd: AttrdQueue, executor: Executor, remotes: Remotes, clients: Clients],
+        mut [
+            io: Io, view: View, cib: CibCalls, attrd: AttrdQueue, executor: Executor, watch_policies: WatchPolicies,
+            remotes: Remotes, clients: Clients
+        ],
         [alerts: Alerts, fencer: Fencer]
     } as operations for Context, Connections<'_>;
 
     /// Implements the resource agent of remote connections.
     Connections {
-        mut [io: Io, view: View, cib: CibCalls, attrd: AttrdQueue, executor: Executor, remotes: Remotes, clients: Clients],
+        mut [
+            io: Io, view: View, cib: CibCalls, attrd: AttrdQueue, executor: Executor, watch_policies: WatchPolicies,
+            remotes: Remotes, clients: Clients
+        ],
         [alerts: Alerts, fencer: Fencer]
     } as connections for Context, Operations<'_>;
 }

@@ -70,6 +70,8 @@ enum Timer {
     CibCall,
     FencingHistorySync,
     FencingCall,
+    /// A rule on watching may select other resources by now, or a failed query is repeated.
+    WatchPolicy,
     RemoteConnection,
     LoadSample,
     SchedulerAbsent,
@@ -89,12 +91,13 @@ enum Timer {
 }
 
 impl Timer {
-    const ALL: [Timer; 19] = [
+    const ALL: [Timer; 20] = [
         Timer::Election,
         Timer::SyncBackoff,
         Timer::CibCall,
         Timer::FencingHistorySync,
         Timer::FencingCall,
+        Timer::WatchPolicy,
         Timer::RemoteConnection,
         Timer::LoadSample,
         Timer::SchedulerAbsent,
@@ -123,6 +126,7 @@ impl Controld {
             Timer::CibCall => cx.cib.call_deadline(),
             Timer::FencingHistorySync => cx.fencer.history_sync_deadline(),
             Timer::FencingCall => cx.fencer.call_deadline(),
+            Timer::WatchPolicy => cx.watch_policies.next_timeout(),
             Timer::RemoteConnection => cx.remotes.next_timeout(),
             Timer::LoadSample => cx.throttle.deadline(),
             Timer::SchedulerAbsent => cx.candidacy.scheduler_deadline(),
@@ -156,6 +160,7 @@ impl Controld {
             Timer::CibCall => self.expire_cib_calls(),
             Timer::FencingHistorySync => self.cx.fencer.sync_history(&mut self.cx.io),
             Timer::FencingCall => self.expire_fencing_calls(),
+            Timer::WatchPolicy => self.cx.operations().expire_watch_policies(),
             Timer::RemoteConnection => self.cx.connections().tick(),
             Timer::LoadSample => self.cx.throttle.measure(&mut self.cx.io),
             Timer::SchedulerAbsent => self.scheduler_absent(),

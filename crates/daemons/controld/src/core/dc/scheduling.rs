@@ -75,8 +75,7 @@ impl Dc {
         for update in scheduler_input::reason_updates(&cib, &reasons) {
             cx.cib().modify("status", update, Purpose::Unimportant);
         }
-        scheduler_input::prepare(&cx.view, &reasons, cx.io.now.wall, &mut cib);
-        UnfinishedAction::write_all(&mut cib, &unfinished);
+        scheduler_input::prepare(&cx.view, &reasons, &unfinished, cx.io.now.wall, &mut cib);
         self.fence_reasons = reasons;
         let request = cx.io.request("pe_calc", "pengine", "tengine").with_payload(cib);
         cx.io.call(Service::Schedulerd, true, request.to_xml("pe_calc", cx.view.feature_set()));

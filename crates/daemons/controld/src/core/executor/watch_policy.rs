@@ -49,7 +49,7 @@ impl Operations<'_> {
             return;
         }
         self.executor.watch_support = WatchSupport::Present(None);
-        if self.remotes.watch_policies.config.is_some() {
+        if self.watch_policies.config.is_some() {
             self.send_watch_policy();
         } else {
             self.query_watch_config();
@@ -58,7 +58,7 @@ impl Operations<'_> {
 
     /// Handles a change of the CIB.
     pub fn review_watch_policies(&mut self, diff: &Element) {
-        let is_affected = match &self.remotes.watch_policies.config {
+        let is_affected = match &self.watch_policies.config {
             Some(config) => diff.elements_named("change").any(|change| config.is_affected_by(change)),
             None => false,
         };
@@ -68,29 +68,27 @@ impl Operations<'_> {
     }
 
     pub fn expire_watch_policies(&mut self) {
-        let now = self.io.now.instant;
-        if self.remotes.watch_policies.deadline.take_if(|deadline| *deadline <= now).is_some() {
-            self.query_watch_config();
-        }
+        self.watch_policies.deadline = None;
+        self.query_watch_config();
     }
 
     /// Repeats an open query once the CIB manager has answered another. It is lost if the connection was not up yet.
     pub fn repeat_watch_query(&mut self) {
-        if self.remotes.watch_policies.query.take().is_some() {
+        if self.watch_policies.query.take().is_some() {
             self.query_watch_config();
         }
     }
 
     fn query_watch_config(&mut self) {
         // Replies and notifications arrive in order, so an open query will see every change reported so far.
-        if self.remotes.watch_policies.query.is_none() {
-            self.remotes.watch_policies.query = Some(self.cib().query_xpath(XPATH, Purpose::WatchConfig));
+        if self.watch_policies.query.is_none() {
+            self.watch_policies.query = Some(self.cib().query_xpath(XPATH, Purpose::WatchConfig));
         }
     }
 
     /// Handles the reply to a query. One that has been repeated since is ignored.
     pub fn watch_config_read(&mut self, reply: &CibReply) {
-        let (policies, now) = (&mut self.remotes.watch_policies, self.io.now);
+        let (policies, now) = (&mut *self.watch_policies, self.io.now);
         if policies.query.take_if(|call| *call == reply.call).is_none() {
             return;
         }
@@ -111,7 +109,7 @@ impl Operations<'_> {
 
     fn send_watch_policy(&mut self) {
         let WatchSupport::Present(sent) = &mut self.executor.watch_support else { return };
-        let Some(config) = &self.remotes.watch_policies.config else { return };
+        let Some(config) = &self.watch_policies.config else { return };
         let policy = config.policy_for(&self.executor.site);
         if sent.as_ref() != Some(&policy) {
             *sent = Some(policy.clone());

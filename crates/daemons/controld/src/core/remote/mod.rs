@@ -13,7 +13,7 @@ mod watchdog;
 
 use super::context::Connections;
 use super::daemons::Purpose;
-use super::executor::{Executor, WatchPolicies};
+use super::executor::Executor;
 use super::liveness::Fields;
 use super::{Effect, Event, Io};
 pub(super) use agent::is_connection;
@@ -75,8 +75,6 @@ pub(super) struct Remotes {
     outputs: VecDeque<AgentOutput>,
     last_call_id: i32,
     last_effect: u64,
-    /// Serves the local executor too. It is kept here because `Operations::at_remote` swaps that out.
-    pub watch_policies: WatchPolicies,
 }
 
 impl Remotes {
@@ -102,8 +100,7 @@ impl Remotes {
     }
 
     pub fn next_timeout(&self) -> Option<Instant> {
-        let agents = self.known.values().filter_map(|remote| remote.agent.next_timeout());
-        agents.chain(self.watch_policies.next_timeout()).min()
+        self.known.values().filter_map(|remote| remote.agent.next_timeout()).min()
     }
 
     /// The remote nodes whose executor has accepted this controller.
@@ -189,7 +186,6 @@ impl Connections<'_> {
 
     /// Handles the connections' timers.
     pub fn tick(&mut self) {
-        self.operations().expire_watch_policies();
         let due = self
             .remotes
             .known

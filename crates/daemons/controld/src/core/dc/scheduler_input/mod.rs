@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The scheduler's input: a copy of the CIB, adjusted for what the DC knows beyond it. Only the list of unfinished actions
-//! (rule T7) is added elsewhere.
+//! The scheduler's input: a copy of the CIB, adjusted for what the DC knows beyond it.
 //!
-//! Every adjustment uses only attributes that Pacemaker's scheduler reads in the same way, so both compute the same transition
-//! from a saved input.
+//! Every adjustment but the list of unfinished actions (rule T7) uses only attributes that Pacemaker's scheduler reads in the same
+//! way, so both compute the same transition from a saved input.
 
 mod uncounted;
 mod unresolved;
@@ -12,10 +11,11 @@ use crate::core::View;
 use crate::core::liveness::{
     Entry, Expected, FenceReason, Join, NodeId, Peer, Recorded, Since, Verdict, WaitReason,
 };
+use graph::UnfinishedAction;
 use model::WallTime;
 use model::options::{cluster as option, meta};
 use model::status::FENCE_REASON;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
 /// The nodes whose verdict is to fence them.
@@ -52,7 +52,13 @@ pub(super) fn reason_updates(cib: &Element, reasons: &FenceReasons) -> Vec<Eleme
 }
 
 /// Adjusts the copy.
-pub(super) fn prepare(view: &View, reasons: &FenceReasons, now: WallTime, cib: &mut Element) {
+pub(super) fn prepare(
+    view: &View,
+    reasons: &FenceReasons,
+    unfinished: &BTreeSet<UnfinishedAction>,
+    now: WallTime,
+    cib: &mut Element,
+) {
     let peers = &view.peers;
     // `node-pending-timeout` needs the time of membership, for which the status format of older levels has no room.
     let needs_times = view.options.has_pending_timeout && !view.has_state_timestamps();
@@ -66,6 +72,7 @@ pub(super) fn prepare(view: &View, reasons: &FenceReasons, now: WallTime, cib: &
     unresolved::keep_failures_current(cib, now);
     unresolved::show_unfinished_as_active(cib);
     uncounted::keep_failures_current(cib, now);
+    UnfinishedAction::write_all(cib, unfinished);
     cib.set_attr("dc-uuid", view.local_id());
     cib.set_attr("have-quorum", peers.is_quorate());
     force_have_watchdog(cib, view.config.have_watchdog);

@@ -63,7 +63,7 @@ fn the_scheduler_finds_a_node_unclean_exactly_if_the_verdict_is_to_fence_it() {
         for (has_history, attribute) in [(false, "shutdown"), (true, "shutdown"), (false, "#feature-set")] {
             let mut cib = cib_with(entry, has_history, attribute);
             let reasons = fence_reasons(view, &cib).unwrap();
-            prepare(view, &reasons, WallTime::default(), &mut cib);
+            prepare(view, &reasons, &BTreeSet::new(), WallTime::default(), &mut cib);
             let (cluster, _) = scheduler::unpack(&cib, WallTime::from_secs(1_800_000_000));
             let reason = reasons.get(&NodeId::Cluster(2)).copied();
             assert_eq!(
