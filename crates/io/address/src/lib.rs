@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `ocf:systole:address`: a resource agent for IP addresses that uses netlink and packet sockets instead of a shell.
 //!
-//! It takes the parameters of `ocf:heartbeat:IPaddr2`, and shares that agent's state files, so either can stop what the
+//! The parameters and state files are those of `ocf:heartbeat:IPaddr2`, so either agent can stop what the
 //! other has started. `parameters` and `placement` are pure, `netlink` talks to the kernel, and `actions` joins them.
 
 mod actions;

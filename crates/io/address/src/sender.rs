@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The background process that repeats an announcement after the action has returned.
 //!
-//! Its PID is in the file that `IPaddr2` uses for `send_arp`, so a stop by either agent ends either sender.
+//! The sender's PID is in the file that `IPaddr2` uses for `send_arp`, so a stop by either agent ends either sender.
 
 use crate::announce::Announcer;
 use crate::error::{Error, Result};

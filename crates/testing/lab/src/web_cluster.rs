@@ -16,8 +16,9 @@ pub use configuration::{Configuration, IPADDR2, Nginx};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-/// Kills nginx's process group. Killed one by one, the master could replace a worker first.
-pub const KILL_NGINX: &str = "kill -KILL -$(cat /run/nginx.pid)";
+/// Kills nginx's process group. Killed one by one, the master could replace a worker first. After an upgrade
+/// by SIGUSR2, the master is not the group's leader.
+pub const KILL_NGINX: &str = "read -r _ _ _ _ group _ < /proc/$(cat /run/nginx.pid)/stat; kill -KILL -$group";
 pub const REMOVE_ADDRESS: &str = "ip address delete 10.99.0.100/24 dev host0";
 
 /// The time for which the DC must stay idle, since pending work may not be visible yet.
