@@ -4,6 +4,7 @@
 use crate::core::{Effect, Event, Orphan, WatchEvent};
 use crate::machine::Machine;
 use agents::run::{KilledAgent, Ledger};
+use agents::systemd::Units;
 use agents::{AgentEnvironment, CallResult, Finder, Verdict};
 use messages::core::EffectId;
 use messages::execd::ParameterLists;
@@ -38,6 +39,7 @@ impl Agents {
         let finder = Finder {
             ocf_root: environment.ocf_root.clone(),
             fence_path: environment.fence_path.clone(),
+            units: Units::default().deferring_reloads(),
             ..Finder::default()
         };
         let log = &environment.log;

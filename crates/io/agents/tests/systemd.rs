@@ -58,7 +58,9 @@ async fn a_unit_is_started_watched_and_stopped() {
         lab.systemd.asked();
         assert_eq!(lab.unit(name, "start").await, ok(), "{name}");
         let unit = format!("{}.service", name.trim_end_matches(".service"));
-        assert_eq!(lab.systemd.asked(), format!("reload start:{unit}"));
+        // systemd reads the drop-in by itself for a unit that it had unloaded.
+        let reload = if name == "plain" { "" } else { "reload " };
+        assert_eq!(lab.systemd.asked(), format!("{reload}start:{unit}"));
         let settings = lab.systemd.settings().join(format!("{unit}.d/50-pacemaker.conf"));
         assert!(std::fs::read_to_string(&settings).unwrap().ends_with("[Service]\nRestart=no\n"));
         assert_eq!(lab.unit(name, "status").await, ok(), "{name}");
@@ -68,6 +70,40 @@ async fn a_unit_is_started_watched_and_stopped() {
         // The drop-in is removed first: at system shutdown it would make the unit wait for the cluster.
         assert_eq!(lab.systemd.asked(), format!("reload stop:{unit}"));
     }
+}
+
+/// A lab like the executor, with `good` started.
+async fn deferring() -> Option<Lab> {
+    let mut lab = Lab::new().await?;
+    lab.finder.units = lab.finder.units.deferring_reloads();
+    assert_eq!(lab.unit("good", "start").await, ok());
+    lab.systemd.asked();
+    Some(lab)
+}
+
+#[tokio::test]
+async fn a_restart_needs_no_reload_and_a_stop_does_not_wait_for_one() {
+    let Some(lab) = deferring().await else { return };
+    for action in ["stop", "start", "stop"] {
+        assert_eq!(lab.unit("good", action).await, ok());
+        assert_eq!(lab.systemd.asked(), format!("{action}:good.service"));
+    }
+    let reloaded = async {
+        while lab.systemd.asked() != "reload" {
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(30), reloaded).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_stop_reloads_first_while_the_cluster_is_being_stopped() {
+    let Some(lab) = deferring().await else { return };
+    // Loads the unit.
+    lab.unit("pacemaker", "monitor").await;
+    lab.systemd.change("pacemaker.service", "deactivating", "stop", true).await;
+    assert_eq!(lab.unit("good", "stop").await, ok());
+    assert_eq!(lab.systemd.asked(), "reload stop:good.service");
 }
 
 #[tokio::test]

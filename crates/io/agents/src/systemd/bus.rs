@@ -120,6 +120,14 @@ impl Bus {
         Ok(Unit { name: name.to_owned(), path, bus: self.clone() })
     }
 
+    /// Lists the units that have a queued or running job.
+    pub async fn units_with_jobs(&self) -> Result<Vec<String>> {
+        type Job = (u32, String, String, String, OwnedObjectPath, OwnedObjectPath);
+        let jobs: Vec<Job> =
+            self.call(|bus| async move { manager(&bus).await?.call("ListJobs", &()).await }).await?;
+        Ok(jobs.into_iter().map(|(_, unit, ..)| unit).collect())
+    }
+
     /// Reloads systemd's configuration, and waits for completion.
     pub async fn reload(&self) -> Result<()> {
         self.call(|bus| async move { manager(&bus).await?.call("Reload", &()).await }).await
@@ -184,6 +192,22 @@ impl Unit {
     async fn property(&self, interface: &str, name: &str) -> Result<String> {
         let get =
             |bus| async move { proxy(&bus, self.path.as_ref(), interface).await?.get_property(name).await };
+        self.bus.call(get).await
+    }
+
+    /// The paths of the drop-ins that systemd has loaded.
+    pub async fn drop_ins(&self) -> Result<Vec<String>> {
+        let get = |bus| async move {
+            proxy(&bus, self.path.as_ref(), UNIT).await?.get_property("DropInPaths").await
+        };
+        self.bus.call(get).await
+    }
+
+    /// Whether the unit's files differ from those that systemd has loaded.
+    pub async fn needs_reload(&self) -> Result<bool> {
+        let get = |bus| async move {
+            proxy(&bus, self.path.as_ref(), UNIT).await?.get_property("NeedDaemonReload").await
+        };
         self.bus.call(get).await
     }
 

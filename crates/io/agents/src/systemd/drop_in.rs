@@ -1,13 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The drop-in file for a cluster-managed unit. It disables automatic restarts, and keeps systemd from stopping the
-//! unit before the cluster at shutdown. The caller must reload systemd.
+//! unit before the cluster at shutdown.
 
-use std::fs::{self, Permissions};
+use std::fs::{self, File, Permissions};
 use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
 
 const FILE: &str = "50-pacemaker.conf";
+
+/// The units of the cluster itself.
+pub(super) const CLUSTER_UNITS: [&str; 2] = ["pacemaker.service", "pacemaker_remote.service"];
+
+pub(super) fn is_ours(path: &str) -> bool {
+    Path::new(path).ends_with(FILE)
+}
 
 fn folder_of(runtime: &Path, unit: &str) -> PathBuf {
     runtime.join(format!("{unit}.d"))
@@ -15,9 +23,8 @@ fn folder_of(runtime: &Path, unit: &str) -> PathBuf {
 
 fn text(unit: &str) -> String {
     // systemd never starts the unit itself, so `Before` only means that it is stopped after us.
-    let mut text = format!(
-        "[Unit]\nDescription=Cluster Controlled {unit}\nBefore=pacemaker.service pacemaker_remote.service\n"
-    );
+    let mut text =
+        format!("[Unit]\nDescription=Cluster Controlled {unit}\nBefore={}\n", CLUSTER_UNITS.join(" "));
     if unit.ends_with(".service") {
         text.push_str("\n[Service]\nRestart=no\n");
     }
@@ -32,7 +39,10 @@ pub(super) fn write(runtime: &Path, unit: &str) -> io::Result<()> {
     let written = fs::write(&file, text(unit)).and_then(|()| {
         // Override the umask: systemd warns about configuration that is not world-readable.
         fs::set_permissions(&folder, Permissions::from_mode(0o755))?;
-        fs::set_permissions(&file, Permissions::from_mode(0o644))
+        fs::set_permissions(&file, Permissions::from_mode(0o644))?;
+        // The text never changes, but systemd takes a newer file for a changed one (`unit_need_daemon_reload` in its
+        // `src/core/unit.c`), and the restart of a failed unit would need a reload.
+        File::open(&file)?.set_modified(SystemTime::UNIX_EPOCH + Duration::from_secs(1))
     });
     // Do not leave a partial file.
     written.inspect_err(|_| drop(fs::remove_file(&file)))

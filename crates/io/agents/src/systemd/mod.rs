@@ -7,6 +7,7 @@
 mod bus;
 mod drop_in;
 mod operations;
+mod reload;
 mod signals;
 
 use crate::DescribeError;
@@ -14,7 +15,9 @@ use crate::service_metadata::ServiceMetadata;
 use bus::{Bus, Unit};
 use std::future::Future;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::Mutex;
 
 pub use operations::{timed_out, verdict};
 pub use signals::{Condition, UnitSignal, UnitSignals, UnitStatus};
@@ -37,13 +40,17 @@ pub struct Units {
     bus: Bus,
     /// systemd's runtime unit directory, which exists only if systemd booted the host.
     folder: PathBuf,
+    defers_reloads: bool,
+    /// Held from the check for a reload until its end, so that one reload serves concurrent actions.
+    reloading: Arc<Mutex<()>>,
 }
 
 impl Default for Units {
     fn default() -> Units {
         let root = std::env::var_os("SYSTOLE_ROOT").filter(|root| !root.is_empty());
         let root = PathBuf::from(root.unwrap_or_else(|| "/".into()));
-        Units { bus: Bus::default(), folder: root.join("run/systemd/system") }
+        let folder = root.join("run/systemd/system");
+        Units { bus: Bus::default(), folder, defers_reloads: false, reloading: Arc::default() }
     }
 }
 
@@ -74,7 +81,7 @@ async fn with_timeout<T>(answer: impl Future<Output = zbus::Result<T>>) -> zbus:
 impl Units {
     /// Uses the given D-Bus address and runtime unit directory.
     pub fn at(address: &str, folder: PathBuf) -> Units {
-        Units { bus: Bus::at(address), folder }
+        Units { bus: Bus::at(address), folder, ..Units::default() }
     }
 
     /// Lists the units that can be resources, without `.service`. Empty if systemd is unavailable.

@@ -78,14 +78,6 @@ impl Units {
         }
     }
 
-    /// Reloads systemd's configuration. A failure is only logged, although systemd may then restart the unit on its
-    /// own.
-    async fn reload(&self) {
-        if let Err(error) = self.bus.reload().await {
-            tracing::warn!("Could not reload the systemd configuration: {}", bus::error_text(&error));
-        }
-    }
-
     async fn monitor(&self, name: &str) -> zbus::Result<Verdict> {
         let unit = self.bus.unit(name).await?;
         let state = unit.until(|state| !is_transitional(state)).await?;
@@ -104,14 +96,13 @@ impl Units {
             let reason = format!("Failed to create systemd override file for {name}: {error}");
             return Ok(failed(reason));
         }
-        self.reload().await;
+        self.apply_drop_in(&unit).await;
         self.job("start", &unit).await
     }
 
     async fn stop(&self, name: &str) -> zbus::Result<Verdict> {
-        // Remove the drop-in first: during system shutdown, the unit and the cluster would wait for each other.
         if drop_in::remove(&self.folder, name) {
-            self.reload().await;
+            self.release_drop_in(name).await;
         }
         let unit = self.bus.unit(name).await?;
         match self.job("stop", &unit).await {

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 use tempfile::TempDir;
 use zbus::object_server::SignalEmitter;
 use zbus::{Connection, ObjectPath, OwnedObjectPath, fdo, interface};
@@ -94,6 +94,7 @@ impl Systemd {
             states: BTreeMap::new(),
             details: BTreeMap::new(),
             last_job: 0,
+            drop_ins: DropIns { folder: folder.path().join("run"), loaded: Arc::default() },
         };
         let connection = zbus::connection::Builder::address(address(folder.path()).as_str())
             .name("org.freedesktop.systemd1")
@@ -164,7 +165,32 @@ struct Manager {
     /// Each unit's `SubState`, and whether it has a job.
     details: BTreeMap<String, (&'static str, bool)>,
     last_job: u32,
+    drop_ins: DropIns,
 }
+
+/// The cluster's drop-ins on disk, and the modification times of those that are loaded.
+#[derive(Clone)]
+struct DropIns {
+    folder: PathBuf,
+    loaded: Arc<Mutex<BTreeMap<String, Option<SystemTime>>>>,
+}
+
+impl DropIns {
+    fn path(&self, unit: &str) -> PathBuf {
+        self.folder.join(format!("{unit}.d/50-pacemaker.conf"))
+    }
+
+    fn modified(&self, unit: &str) -> Option<SystemTime> {
+        self.path(unit).metadata().and_then(|file| file.modified()).ok()
+    }
+
+    fn load(&self, unit: &str) {
+        self.loaded.lock().unwrap().insert(unit.to_owned(), self.modified(unit));
+    }
+}
+
+/// An entry of `ListJobs`.
+type Job = (u32, String, String, String, OwnedObjectPath, OwnedObjectPath);
 
 /// An entry of `ListUnitsByNames`.
 type Listed = (String, String, String, String, String, String, OwnedObjectPath, u32, String, OwnedObjectPath);
@@ -208,7 +234,15 @@ impl Manager {
     fn reload(&self) -> fdo::Result<()> {
         self.faults.reply("Reload", ())?;
         self.log.lock().unwrap().push("reload".to_owned());
+        self.states.keys().for_each(|unit| self.drop_ins.load(unit));
         Ok(())
+    }
+
+    fn list_jobs(&self) -> fdo::Result<Vec<Job>> {
+        let busy = self.details.iter().filter(|(_, (_, has_job))| *has_job);
+        let job =
+            |unit: &String| (1, unit.clone(), "stop".into(), "running".into(), path_of("job"), path_of(unit));
+        self.faults.reply("ListJobs", busy.map(|(unit, _)| job(unit)).collect())
     }
 
     fn list_unit_files(&self) -> Vec<(String, String)> {
@@ -230,7 +264,15 @@ impl Manager {
             let kind = known(&name).unwrap_or_default();
             let server = connection.object_server();
             server
-                .at(&path, Unit { name, state: state.clone(), faults: Arc::clone(&self.faults) })
+                .at(
+                    &path,
+                    Unit {
+                        name,
+                        state: state.clone(),
+                        faults: Arc::clone(&self.faults),
+                        drop_ins: self.drop_ins.clone(),
+                    },
+                )
                 .await
                 .unwrap();
             server.at(&path, Service { kind, state: state.clone() }).await.unwrap();
@@ -364,10 +406,32 @@ struct Unit {
     faults: Arc<Faults>,
     name: String,
     state: State,
+    drop_ins: DropIns,
+}
+
+impl Unit {
+    /// Returns the time of the loaded drop-in. Nothing refers to `plain.service`, so it is loaded anew while inactive.
+    fn loaded_drop_in(&self) -> Option<SystemTime> {
+        if self.name == "plain.service" && self.state.0.lock().unwrap().0 == "inactive" {
+            self.drop_ins.load(&self.name);
+        }
+        self.drop_ins.loaded.lock().unwrap().get(&self.name).copied().flatten()
+    }
 }
 
 #[interface(name = "org.freedesktop.systemd1.Unit")]
 impl Unit {
+    #[zbus(property)]
+    fn drop_in_paths(&self) -> fdo::Result<Vec<String>> {
+        let path = self.loaded_drop_in().map(|_| self.drop_ins.path(&self.name).display().to_string());
+        self.faults.reply("DropInPaths", path.into_iter().collect())
+    }
+
+    #[zbus(property)]
+    fn need_daemon_reload(&self) -> fdo::Result<bool> {
+        self.faults.reply("NeedDaemonReload", self.loaded_drop_in() != self.drop_ins.modified(&self.name))
+    }
+
     #[zbus(property)]
     fn id(&self) -> fdo::Result<String> {
         self.faults.reply("Id", self.name.clone())
