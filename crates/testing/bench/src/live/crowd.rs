@@ -6,6 +6,7 @@ use super::cost::{DAEMONS, SCHEDULER, Usage};
 use super::samples::{Recorder, Unit};
 use anyhow::{Result, anyhow, ensure};
 use lab::paths::LabPaths;
+use lab::totem::Totem;
 use lab::tour::testbed::{SETTLE_TIMEOUT, Testbed};
 use lab::web_cluster::{self, until_idle};
 use std::fmt::Write as _;
@@ -16,7 +17,10 @@ pub const TIMEOUT: Duration = Duration::from_secs(1200);
 /// The time for work that a daemon does after a transition, such as saving files.
 const TRAILING_WORK: Duration = Duration::from_secs(1);
 
-/// Starts `count` resources on three nodes, then stops or starts one of them `rounds` times.
+/// The totem setting that docs/settings.md recommends for large configurations.
+const FEWER_ROTATIONS: &str = "seqno_unchanged_const=3";
+
+/// Starts `count` resources on three nodes, with and without [`FEWER_ROTATIONS`]. Without it, then stops or starts one of them `rounds` times.
 pub fn measure(
     paths: &LabPaths,
     image: &str,
@@ -25,21 +29,8 @@ pub fn measure(
     recorder: &mut Recorder<'_>,
 ) -> Result<()> {
     ensure!(count > 0, "--resources is 0, expected at least 1");
-    let mut testbed = web_cluster::boot(paths, image, 3, None)?;
-    // No node fails in this benchmark, so it needs no fencing.
-    testbed.run("node1", "crm_attribute --name stonith-enabled --update false")?;
-    until_idle(&mut testbed, TIMEOUT)?;
-    let before = Usage::read(&testbed)?;
-    let took = start_all(&testbed, &resources(count), count, |name| name.starts_with("Dummy-"))?;
-    let usage = usage_until_idle(&mut testbed, &before)?;
-    let group = format!("cold start of {count} Dummy resources");
-    recorder.record(&group, "until all run", Unit::Seconds, [took])?;
-    recorder.record(&group, "CPU time of all daemons", Unit::Seconds, [total(&usage)])?;
-    for daemon in DAEMONS {
-        recorder.record(&group, &format!("  {daemon}"), Unit::Seconds, [usage.of(daemon)])?;
-    }
-    recorder.record(&group, "CPU time of the agents", Unit::Seconds, [usage.of_agents()])?;
-
+    drop(cold_start(paths, image, count, Some(&FEWER_ROTATIONS.parse()?), recorder)?);
+    let mut testbed = cold_start(paths, image, count, None, recorder)?;
     let changes: Vec<Change> =
         (0..rounds).map(|round| change(&mut testbed, round % 2 == 1)).collect::<Result<_>>()?;
     let group = format!("one change of target-role among {count} resources");
@@ -50,6 +41,32 @@ pub fn measure(
     record("  until crm_resource has exited", |change| change.command)?;
     record("CPU time of all daemons", |change| total(&change.usage))?;
     record("  pacemaker-schedulerd", |change| change.usage.of(SCHEDULER))
+}
+
+/// Boots a cluster, measures the start of its resources, and returns it.
+fn cold_start(
+    paths: &LabPaths,
+    image: &str,
+    count: usize,
+    totem: Option<&Totem>,
+    recorder: &mut Recorder<'_>,
+) -> Result<Testbed> {
+    let mut testbed = web_cluster::boot(paths, image, 3, totem)?;
+    // No node fails in this benchmark, so it needs no fencing.
+    testbed.run("node1", "crm_attribute --name stonith-enabled --update false")?;
+    until_idle(&mut testbed, TIMEOUT)?;
+    let before = Usage::read(&testbed)?;
+    let took = start_all(&testbed, &resources(count), count, |name| name.starts_with("Dummy-"))?;
+    let usage = usage_until_idle(&mut testbed, &before)?;
+    let setting = totem.map(|totem| format!(", with {totem}")).unwrap_or_default();
+    let group = format!("cold start of {count} Dummy resources{setting}");
+    recorder.record(&group, "until all run", Unit::Seconds, [took])?;
+    recorder.record(&group, "CPU time of all daemons", Unit::Seconds, [total(&usage)])?;
+    for daemon in DAEMONS {
+        recorder.record(&group, &format!("  {daemon}"), Unit::Seconds, [usage.of(daemon)])?;
+    }
+    recorder.record(&group, "CPU time of the agents", Unit::Seconds, [usage.of_agents()])?;
+    Ok(testbed)
 }
 
 /// Replaces the `resources` section, and returns the seconds until the nodes have `count` matching files in /run.
