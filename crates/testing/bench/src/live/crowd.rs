@@ -3,7 +3,7 @@
 //! counted by their agents' state files.
 
 use super::cost::{DAEMONS, SCHEDULER, Usage};
-use super::samples::{Recorder, Unit};
+use super::samples::{Recorder, Stack, Unit};
 use anyhow::{Result, anyhow, ensure};
 use lab::paths::LabPaths;
 use lab::totem::Totem;
@@ -20,7 +20,8 @@ const TRAILING_WORK: Duration = Duration::from_secs(1);
 /// The totem setting that docs/settings.md recommends for large configurations.
 const FEWER_ROTATIONS: &str = "seqno_unchanged_const=3";
 
-/// Starts `count` resources on three nodes, with and without [`FEWER_ROTATIONS`]. Without it, then stops or starts one of them `rounds` times.
+/// Starts `count` resources on three nodes, then stops or starts one of them `rounds` times. Systole's start is also
+/// measured with [`FEWER_ROTATIONS`].
 pub fn measure(
     paths: &LabPaths,
     image: &str,
@@ -29,7 +30,9 @@ pub fn measure(
     recorder: &mut Recorder<'_>,
 ) -> Result<()> {
     ensure!(count > 0, "--resources is 0, expected at least 1");
-    drop(cold_start(paths, image, count, Some(&FEWER_ROTATIONS.parse()?), recorder)?);
+    if recorder.stack == Stack::Systole {
+        drop(cold_start(paths, image, count, Some(&FEWER_ROTATIONS.parse()?), recorder)?);
+    }
     let mut testbed = cold_start(paths, image, count, None, recorder)?;
     let changes: Vec<Change> =
         (0..rounds).map(|round| change(&mut testbed, round % 2 == 1)).collect::<Result<_>>()?;
