@@ -4,9 +4,10 @@
 //!
 //! Only Systole's controller marks such entries, so inputs that Pacemaker wrote are unaffected.
 
-use super::Prober;
+use super::{Prober, Side};
 use crate::action::relation;
 use crate::{FenceReason, NodeId, ResourceId, Task};
+use model::Role;
 
 impl Prober<'_> {
     /// Keeps the unprobed resources of unreachable nodes from being started elsewhere. Needs the other probes
@@ -28,7 +29,11 @@ impl Prober<'_> {
                 continue;
             };
             if let Some(launcher) = self.cluster.launcher_of(node) {
+                let is_online = state.online;
                 self.order_after_container(launcher, &unprobed);
+                if !is_online {
+                    self.block_until_connected(node, launcher, &unprobed);
+                }
             } else if state.online || !self.cluster.options.fencing_enabled {
                 continue;
             } else if self.status.resource(connection).managed {
@@ -59,6 +64,28 @@ impl Prober<'_> {
                     (id, then),
                     relation::ORDERED,
                 );
+            }
+        }
+    }
+
+    /// Blocks the starts and promotions while a guest's container keeps running without a connection. The connection's
+    /// start causes another transition.
+    fn block_until_connected(&mut self, node: NodeId, launcher: ResourceId, unprobed: &[ResourceId]) {
+        for &id in unprobed {
+            if !self.is_guest_to_be_probed(node, launcher, id) {
+                continue;
+            }
+            let probe = self.probe_action(id, node);
+            self.actions[probe].runnable = false;
+            // Blocking an action that has already been done would undo it.
+            let state = self.status.resource(id);
+            let open =
+                [(Task::Start, state.active_on.is_empty()), (Task::Promote, state.role != Role::Promoted)];
+            for (task, _) in open.iter().filter(|(_, is_open)| *is_open) {
+                let (first, then) =
+                    (Side::action(self.actions, probe), Side::operation(self.cluster, id, task));
+                let flags = relation::ORDERED | relation::UNRUNNABLE_FIRST_BLOCKS;
+                self.actions.add_ordering(self.cluster, self.status, first, then, flags);
             }
         }
     }
