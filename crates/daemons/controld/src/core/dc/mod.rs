@@ -5,6 +5,7 @@ mod abort;
 mod backoff;
 mod fencing;
 mod guest_fencing;
+mod guest_history;
 mod handover;
 mod join;
 mod nodes;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The DC's call to the scheduler: when it is made, and which answer counts.
 
-use super::{Dc, Phase, scheduler_input, starvation};
-use crate::core::daemons::{CibReply, Purpose};
+use super::{Dc, Phase, guest_history, scheduler_input, starvation};
+use crate::core::daemons::{CibReply, Locks, Purpose};
 use crate::core::liveness::JoinPhase;
 use crate::core::options::Options;
 use crate::core::state::{Signal, State};
@@ -133,6 +133,9 @@ fn reconcile(cx: &mut Context, cib: &mut Element) {
     if let Some(status) = cib.child("status") {
         cx.view.remote_nodes.read_status(status);
         cx.attrd().renew_shutdown_requests(status);
+    }
+    for (guest, unprobed) in guest_history::mark_unconnected(cib, cx.io.now.wall) {
+        cx.cib().erase_history_except(&guest, unprobed, Locks::Keep);
     }
     // Rules may select other property sets by now.
     cx.view.options = Options::read(cib.descend(&["configuration", "crm_config"]), cx.io.now.wall);
