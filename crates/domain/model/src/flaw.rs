@@ -67,6 +67,9 @@ flaws! {
     RefreshForgetsRemote, "refresh-forgets-remote", "a refresh erases the only record of what may run on a remote node";
     CyclicRank, "cyclic-rank", "CIBs without a quorum record are compared by another rule, so that the order has a cycle";
     NoConflicts, "no-conflicts", "a transition ignores the unfinished actions of earlier ones";
+    FencingGivesUp, "fencing-gives-up", "failed fencing is not retried after fencing-max-attempts";
+    NeverParks, "never-parks", "a node is probed again however often that gets it fenced";
+    ParksNeededNode, "parks-needed-node", "a node stays parked although a service has no other";
     MutualLoss, "mutual-loss", "two nodes can each lose an election to the other";
 }
 

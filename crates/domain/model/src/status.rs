@@ -10,6 +10,15 @@ pub const FENCE_REASON: &str = "systole-fence-reason";
 /// active.
 pub const UNPROBED: &str = "systole-unprobed";
 
+/// The attribute of a `<node_state>` that counts the node's fencings for the failure of one resource.
+pub const FENCE_SERIES: &str = "systole-fence-series";
+
+/// The attribute of a `<node_state>` that is `true` if the next successful fencing parks the node.
+pub const PARK: &str = "systole-park";
+
+/// The attribute of an `<lrm>` that is `true` if the node was parked, and has been sent no action since.
+pub const PARKED: &str = "systole-parked";
+
 /// Parses the `crmd` attribute: the Unix time since which the controller has been online, or 0 if it is offline.
 /// Returns 1 for `online`, which Pacemaker wrote before 2.1.7.
 pub fn online_since(crmd: &str) -> i64 {

@@ -56,6 +56,10 @@ pub const CLUSTER_OPTIONS: &[OptionInfo] = &[
     PLACEMENT_STRATEGY.info,
 ];
 
+/// The options that only Systole has. They are not listed, so that the listing equals Pacemaker's.
+pub const SYSTOLE_CLUSTER_OPTIONS: &[OptionInfo] =
+    &[FENCING_RETRY_INTERVAL.info, NODE_PARK_THRESHOLD.info, NODE_PARK_WINDOW.info];
+
 pub const DC_VERSION: Key<Text> = Key::new(
     Reader::Controller,
     "dc-version",
@@ -565,3 +569,28 @@ pub const PLACEMENT_STRATEGY: Key<Text> = Key::new(
     "How the cluster should allocate resources to nodes",
 )
 .default("default");
+
+pub const FENCING_RETRY_INTERVAL: Key<Interval> = Key::new(
+    Reader::Controller,
+    "fencing-retry-interval",
+    Kind::Duration,
+    "Longest pause between fencing attempts after fencing-max-attempts failures (0 to give up until the \
+     next scheduler run)",
+)
+.default("60s");
+
+pub const NODE_PARK_THRESHOLD: Key<i64> = Key::new(
+    Reader::Scheduler,
+    "node-park-threshold",
+    Kind::NonnegativeInteger,
+    "Number of fencings for the failure of one resource after which a node is parked (0 to never park)",
+)
+.default("2");
+
+pub const NODE_PARK_WINDOW: Key<Interval> = Key::new(
+    Reader::Scheduler,
+    "node-park-window",
+    Kind::Duration,
+    "Time without such a fencing after which the count for node-park-threshold starts again",
+)
+.default("1h");

@@ -19,7 +19,7 @@ pub mod fencing;
 mod key;
 pub mod meta;
 
-pub use cluster::CLUSTER_OPTIONS;
+pub use cluster::{CLUSTER_OPTIONS, SYSTOLE_CLUSTER_OPTIONS};
 pub use fencing::FENCING_PARAMETERS;
 pub use key::{Key, Source, Text, Value};
 pub use meta::PRIMITIVE_META_ATTRIBUTES;
@@ -111,7 +111,8 @@ pub struct OptionInfo {
 
 /// Finds a cluster option by its current or legacy name.
 pub fn cluster_option(name: &str) -> Option<&'static OptionInfo> {
-    CLUSTER_OPTIONS.iter().find(|option| option.name == name || option.alias == Some(name))
+    let mut options = CLUSTER_OPTIONS.iter().chain(SYSTOLE_CLUSTER_OPTIONS);
+    options.find(|option| option.name == name || option.alias == Some(name))
 }
 
 #[cfg(test)]
@@ -120,7 +121,8 @@ mod tests {
 
     #[test]
     fn names_are_unique_and_defaults_allowed() {
-        for table in [CLUSTER_OPTIONS, FENCING_PARAMETERS, PRIMITIVE_META_ATTRIBUTES] {
+        for table in [CLUSTER_OPTIONS, SYSTOLE_CLUSTER_OPTIONS, FENCING_PARAMETERS, PRIMITIVE_META_ATTRIBUTES]
+        {
             let mut names: Vec<&str> =
                 table.iter().flat_map(|option| [Some(option.name), option.alias]).flatten().collect();
             names.sort_unstable();
@@ -148,6 +150,7 @@ mod tests {
     fn options_are_found_by_either_name() {
         assert_eq!(cluster_option("stonith-enabled").unwrap().name, "fencing-enabled");
         assert_eq!(cluster_option("dc-deadtime").unwrap().default, Some("20s"));
+        assert_eq!(cluster_option("node-park-threshold").unwrap().default, Some("2"));
         assert!(cluster_option("no-such-option").is_none());
         assert_eq!((CLUSTER_OPTIONS.len(), FENCING_PARAMETERS.len()), (48, 25));
         assert_eq!(PRIMITIVE_META_ATTRIBUTES.len(), 18);
