@@ -64,7 +64,9 @@ pub enum EnvelopeError {
 const SERVERS: [Service; 4] = [Service::Controld, Service::Pacemakerd, Service::Schedulerd, Service::Attrd];
 
 /// The additional attributes that parsing preserves.
-const EXTRA: [&str; 20] = [
+const EXTRA: [&str; 22] = [
+    "systole_retry",
+    "systole_untouched",
     "election-owner",
     "election-id",
     "election-age-sec",
