@@ -15,7 +15,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("cib", "model xml rules"),
     ("graph", "model xml"),
     ("messages", "model xml"),
-    ("scheduler", "model xml rules graph"),
+    ("scheduler", "model xml rules graph shell-quoting"),
     ("election", "model messages"),
     ("alerts", "model xml rules messages"),
     ("fencing-topology", "model xml rules messages"),
