@@ -20,6 +20,8 @@ pub struct Options {
     pub sanitized: bool,
     /// Adds capacity and utilization lines to [`Schedule::scores`].
     pub record_utilization: bool,
+    /// Adds the target's [`crate::FenceSeries`] to fencing actions, for the DC. Pacemaker's graphs have none.
+    pub counts_fencings: bool,
 }
 
 impl Default for Options {
@@ -29,6 +31,7 @@ impl Default for Options {
             transition_id: 1,
             sanitized: false,
             record_utilization: false,
+            counts_fencings: false,
         }
     }
 }

@@ -151,6 +151,8 @@ impl Cluster {
     pub(crate) fn seal(mut self, initial: Plan) -> Cluster {
         for (node, state) in self.nodes.iter_mut().zip(&initial.status.nodes) {
             node.state.clone_from(state);
+            // Scheduling sets it in its own copy, unless it releases the node.
+            node.state.standby |= state.parked.is_some();
         }
         for (resource, state) in self.resources.iter_mut().zip(&initial.status.resources) {
             resource.state.clone_from(state);

@@ -2,7 +2,7 @@
 //! Nodes and their state.
 
 use crate::plan::placement::Allowed;
-use crate::{Discovery, ResourceId};
+use crate::{Discovery, FenceSeries, ResourceId};
 use model::Score;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -66,6 +66,8 @@ pub struct NodeState {
     pub standby_on_fail: bool,
     /// The reason that the node's watchdog, its only fencing, may not fire. Implies standby.
     pub watchdog_problem: Option<Arc<str>>,
+    /// The fencings for which the node is parked. Implies standby, and that nothing is probed there.
+    pub parked: Option<FenceSeries>,
     /// No resources are started or stopped on the node.
     pub maintenance: bool,
     /// Must be fenced before its resources can be recovered elsewhere.
@@ -89,6 +91,8 @@ pub struct NodeState {
     pub running: Vec<ResourceId>,
     /// The sum of the active resources' priorities, for `priority-fencing-delay`.
     pub priority: i32,
+    /// The node's series, including the fencing that a failure in its history requires.
+    pub(crate) fence_series: Option<FenceSeries>,
     /// The connection was lost; the node's resources must be down before it is re-established.
     pub(crate) remote_reset: bool,
     /// Fenced since the connection was lost.

@@ -7,7 +7,8 @@ use crate::action::{Requires, relation};
 use crate::plan::actions::orderings::Side;
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::{
-    ActionId, Cluster, ConfigIssue, FenceReason, MetaKey, NodeId, NodeKind, ResourceId, Task, Variant,
+    ActionId, Cluster, ConfigIssue, FENCE_SERIES_META, FenceReason, MetaKey, NodeId, NodeKind, PARK_META,
+    ResourceId, Task, Variant,
 };
 use model::{Flaw, flaw};
 
@@ -32,7 +33,7 @@ impl<'a> FencingPlanner<'a> {
         Self { cluster, status, placement, actions, cache, report }
     }
 
-    pub(super) fn schedule_fencing_and_shutdowns(&mut self) {
+    pub(super) fn schedule_fencing_and_shutdowns(&mut self, counts_fencings: bool) {
         let have_managed = self.status.has_managed_resources(self.cluster);
         if !have_managed {
             let notice = ConfigIssue::notice("No fencing will be done until there are resources to manage");
@@ -62,6 +63,9 @@ impl<'a> FencingPlanner<'a> {
                     self.factory().fence_action(node, None, false, Some(FenceReason::Unclean), false);
                 let issue = format!("Scheduling node {} for fencing", self.cluster.node(node).name);
                 self.report.add_issue(ConfigIssue::state_warning(issue).logged_by("schedule_fencing"));
+                if counts_fencings {
+                    self.attach_series(fencing, node);
+                }
                 self.order_vs_fencing(fencing, node);
                 if is_dc {
                     dc_down = Some(fencing);
@@ -96,6 +100,15 @@ impl<'a> FencingPlanner<'a> {
         for fencing in before {
             self.actions.order_actions(fencing, dc_down, relation::ORDERED);
         }
+    }
+
+    /// Adds the values that the DC records before it requests the fencing (rule P1 of `docs/protocol.md`).
+    fn attach_series(&mut self, fencing: ActionId, node: NodeId) {
+        let Some(series) = &self.status.node(node).fence_series else { return };
+        let parks = self.cluster.park_threshold().is_some_and(|threshold| series.count >= threshold);
+        let meta = &mut self.actions[fencing].meta;
+        meta.insert(FENCE_SERIES_META, series.to_string());
+        meta.insert(PARK_META, parks.to_string());
     }
 
     fn report_unfenceable(&mut self, nodes: &[NodeId]) {

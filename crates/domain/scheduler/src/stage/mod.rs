@@ -11,13 +11,14 @@ mod graph;
 mod implicit;
 mod loops;
 mod order;
+mod parking;
 mod probes;
 mod remote;
 pub(crate) mod scores;
 
 use crate::plan::Plan;
 use crate::unpack::validate::Validator;
-use crate::{Cluster, Options, Schedule};
+use crate::{Cluster, NodeId, Options, Schedule};
 use actions::ActionPlanner;
 use assign::Assigner;
 use changes::ChangeDetector;
@@ -49,8 +50,42 @@ pub enum Stage {
 
 /// Runs all stages in order, calling `begins` at the start of each [`Stage`].
 pub(crate) fn run(cluster: &Cluster, options: &Options, begins: &mut dyn FnMut(Stage)) -> Schedule {
+    let plan = place(cluster, options, &[], begins);
+    let Plan { mut status, mut placement, mut actions, mut cache, mut report } =
+        parking::release_if_needed(cluster, plan, |released| place(cluster, options, released, &mut |_| ()));
+
+    begins(Stage::Probes);
+    Prober::new(cluster, &mut status, &mut placement, &mut actions, &mut cache, &mut report)
+        .schedule_probes();
+
+    begins(Stage::Actions);
+    Validator::new(cluster, &mut report).check_operation_roles();
+    ActionPlanner::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report).create_all();
+    RemoteOrderer::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report)
+        .order_remote_actions();
+    FencingPlanner::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report)
+        .schedule_fencing_and_shutdowns(options.counts_fencings);
+
+    begins(Stage::Orderings);
+    let mut orderer =
+        Orderer::new(cluster, &mut status, &mut placement, &mut actions, &mut cache, &mut report);
+    orderer.apply_orderings();
+    orderer.place_actions();
+
+    begins(Stage::Graph);
+    let mut graph =
+        GraphBuilder::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report)
+            .create_graph(options);
+    LoopBreaker::new(cluster, &mut actions, &mut report).repair(&mut graph);
+    graph.options.held = conflicts::held_actions(cluster, &actions, &graph);
+    Plan { status, placement, actions, cache, report }.into_schedule(cluster, graph)
+}
+
+/// Runs the stages up to the assignment, with the `released` nodes no longer parked.
+fn place(cluster: &Cluster, options: &Options, released: &[NodeId], begins: &mut dyn FnMut(Stage)) -> Plan {
     begins(Stage::Constraints);
     let Plan { mut status, mut placement, mut actions, mut cache, mut report } = Plan::new(cluster);
+    parking::apply(cluster, &mut status, released);
     cache.sanitized = options.sanitized;
     report.record_utilization = options.record_utilization;
     let mut scorer =
@@ -66,30 +101,5 @@ pub(crate) fn run(cluster: &Cluster, options: &Options, begins: &mut dyn FnMut(S
     Assigner::new(cluster, &mut status, &mut placement, &mut actions, &mut report).assign_resources();
     ChangeDetector::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report)
         .make_deferred_checks();
-
-    begins(Stage::Probes);
-    Prober::new(cluster, &mut status, &mut placement, &mut actions, &mut cache, &mut report)
-        .schedule_probes();
-
-    begins(Stage::Actions);
-    Validator::new(cluster, &mut report).check_operation_roles();
-    ActionPlanner::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report).create_all();
-    RemoteOrderer::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report)
-        .order_remote_actions();
-    FencingPlanner::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report)
-        .schedule_fencing_and_shutdowns();
-
-    begins(Stage::Orderings);
-    let mut orderer =
-        Orderer::new(cluster, &mut status, &mut placement, &mut actions, &mut cache, &mut report);
-    orderer.apply_orderings();
-    orderer.place_actions();
-
-    begins(Stage::Graph);
-    let mut graph =
-        GraphBuilder::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report)
-            .create_graph(options);
-    LoopBreaker::new(cluster, &mut actions, &mut report).repair(&mut graph);
-    graph.options.held = conflicts::held_actions(cluster, &actions, &graph);
-    Plan { status, placement, actions, cache, report }.into_schedule(cluster, graph)
+    Plan { status, placement, actions, cache, report }
 }

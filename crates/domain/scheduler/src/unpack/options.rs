@@ -60,6 +60,9 @@ const VALIDATED: &[OptionInfo] = &[
     option::PE_ERROR_SERIES_MAX.info,
     option::PE_WARN_SERIES_MAX.info,
     option::PE_INPUT_SERIES_MAX.info,
+    option::FENCING_RETRY_INTERVAL.info,
+    option::NODE_PARK_THRESHOLD.info,
+    option::NODE_PARK_WINDOW.info,
 ];
 
 fn is_valid(info: &OptionInfo, value: &str) -> bool {
@@ -78,7 +81,8 @@ fn is_valid(info: &OptionInfo, value: &str) -> bool {
         }
         Kind::Score => parse_score(value).is_some(),
         Kind::Select(words) => words.contains(&value),
-        Kind::NonnegativeInteger | Kind::Port | Kind::String | Kind::Timeout | Kind::Version => true,
+        Kind::NonnegativeInteger => exact_integer(value).is_some_and(|number| number >= 0),
+        Kind::Port | Kind::String | Kind::Timeout | Kind::Version => true,
     }
 }
 

@@ -51,7 +51,9 @@ impl<'a> Prober<'a> {
             }
             let state = self.status.node(node);
             let is_lost = state.unclean && !(all_unmanaged && state.lacks_only_quorum);
-            if !state.online || is_lost || state.discovery_disabled {
+            // Only its join confirms that a parked node has run nothing.
+            let is_parked = state.parked.is_some() && !state.pending;
+            if !state.online || is_lost || state.discovery_disabled || is_parked {
                 continue;
             }
             for resource in self.placement.top.clone() {

@@ -180,6 +180,9 @@ impl StatusReader<'_> {
         {
             self.fence_for_active(resource, node);
         }
+        if let Some(operation) = failure.last.as_ref().filter(|_| on_fail == OnFail::Fence) {
+            self.count_fencing(resource, node, operation);
+        }
         let effective = if self.status.node(node).unclean { OnFail::Ignore } else { on_fail };
         self.apply_on_fail(resource, node, effective, known_active);
         if self.status.resource(resource).failed

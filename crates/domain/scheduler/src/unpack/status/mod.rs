@@ -6,6 +6,7 @@ mod health;
 pub(crate) mod history;
 mod migration;
 mod outcome;
+pub(crate) mod parking;
 mod remote;
 pub(crate) mod watchdog;
 
@@ -116,6 +117,7 @@ impl<'a> StatusReader<'a> {
             return;
         };
         let Some(node) = self.cluster.find_node(id, state.attr("uname")) else { return };
+        self.unpack_parking(node, state);
         if self.cluster.node(node).kind != NodeKind::Cluster {
             // The node's state depends on its connection's history, which comes later.
             let fenced = number(state, "node_fenced").unwrap_or(0) > 0;
