@@ -67,6 +67,8 @@ pub struct Schedulerd {
     last_input: Option<Element>,
     /// The file of the last input, if it was saved.
     last_file: Option<String>,
+    /// The actions of the last transition, as logged.
+    last_summary: Vec<String>,
     last_effect: u64,
     /// The one-time messages logged so far, mostly deprecations.
     logged_once: BTreeSet<String>,
@@ -80,6 +82,8 @@ struct Outcome {
     series: Series,
     keep: Keep,
     has_config_errors: bool,
+    /// The run only repeats the last one, to retry a failed fencing. It is neither logged nor saved (rule F6).
+    is_repeat: bool,
 }
 
 impl Schedulerd {
@@ -90,6 +94,7 @@ impl Schedulerd {
             transition,
             last_input: None,
             last_file: None,
+            last_summary: Vec::new(),
             last_effect: 0,
             logged_once: BTreeSet::new(),
             outputs: VecDeque::new(),
@@ -141,17 +146,20 @@ impl Schedulerd {
             return request.reply(Some(empty_graph())).to_xml("pcmk__new_reply", version);
         };
         let outcome = match self.upgrade_input(cib) {
-            Some(usable) => self.plan(now, &usable, request.version.as_deref()),
+            Some(usable) => self.plan(now, &usable, request),
             None => Outcome {
                 graph: empty_graph(),
                 transition: 0,
                 series: Series::Error,
                 keep: Keep::from_option(None, Series::Error),
                 has_config_errors: true,
+                is_repeat: false,
             },
         };
-        let file = self.keep(now, cib, &outcome);
-        self.log_outcome(&outcome, file.as_deref());
+        let file = if outcome.is_repeat { self.last_file.clone() } else { self.keep(now, cib, &outcome) };
+        if !outcome.is_repeat {
+            self.log_outcome(&outcome, file.as_deref());
+        }
         let mut reply = request.reply(Some(outcome.graph)).to_xml("pcmk__new_reply", version);
         reply.set_attr_opt("crm-tgraph-in", file);
         reply
@@ -192,21 +200,26 @@ impl Schedulerd {
         }
     }
 
-    /// `version` is the feature set of the controller that asks.
-    fn plan(&mut self, now: Now, cib: &Element, version: Option<&str>) -> Outcome {
+    fn plan(&mut self, now: Now, cib: &Element, request: &Envelope) -> Outcome {
         let (cluster, mut issues) = scheduler::unpack(cib, now.wall);
         let transition = self.transition;
         self.transition = self.transition.checked_add(1).unwrap_or(1);
-        let asked_by = version.and_then(|version| version.parse().ok());
+        let asked_by = request.version.as_ref().and_then(|version| version.parse().ok());
         let options = scheduler::Options {
             transition_id: transition,
+            counts_fencings: true,
             ..scheduler::Options::for_controller(self.config.compat.level(), asked_by)
         };
         let schedule = scheduler::schedule(&cluster, &options);
         issues.extend(schedule.issues.iter().cloned());
         issues.retain(|issue| self.should_log(issue));
-        issues.iter().for_each(|issue| self.log_issue(issue));
-        self.log_summary(&Summary::new(&cluster, &schedule));
+        let summary = summary_lines(&Summary::new(&cluster, &schedule));
+        let is_repeat = request.extra("systole_retry").is_some() && summary == self.last_summary;
+        if !is_repeat {
+            issues.iter().for_each(|issue| self.log_issue(issue));
+            summary.iter().for_each(|line| self.log(Level::Notice, line.clone()));
+            self.last_summary = summary;
+        }
         for start in schedule.unsafe_actions(&cluster) {
             let text = format!("Transition {transition} {NOT_SAFE}: {}", start.text(&cluster));
             self.log(Level::Error, text);
@@ -225,6 +238,7 @@ impl Schedulerd {
             series,
             keep: Keep::from_option(cluster.options.value(series.option()), series),
             has_config_errors: issues.iter().any(is_config_error),
+            is_repeat,
         }
     }
 
@@ -282,16 +296,6 @@ impl Schedulerd {
         is_known && self.logged_once.insert(issue.message.clone())
     }
 
-    fn log_summary(&mut self, summary: &Summary<'_>) {
-        for change in &summary.nodes {
-            let begin = if change.reason.is_some() { "Actions:" } else { " *" };
-            self.log(Level::Notice, format!("{begin} {change}"));
-        }
-        for line in summary.resource_lines() {
-            self.log(Level::Notice, format!("Actions: {line}"));
-        }
-    }
-
     fn log_issue(&mut self, issue: &ConfigIssue) {
         let level = match issue.severity {
             Severity::Critical => Level::Critical,
@@ -305,6 +309,14 @@ impl Schedulerd {
     fn log(&mut self, level: Level, text: String) {
         self.outputs.push_back(Output::Log { level, text });
     }
+}
+
+fn summary_lines(summary: &Summary<'_>) -> Vec<String> {
+    let nodes = summary.nodes.iter().map(|change| {
+        let begin = if change.reason.is_some() { "Actions:" } else { " *" };
+        format!("{begin} {change}")
+    });
+    nodes.chain(summary.resource_lines().into_iter().map(|line| format!("Actions: {line}"))).collect()
 }
 
 /// An empty graph, so that the controller does not wait for one.
