@@ -16,6 +16,9 @@ use xml::Element;
 /// Above this number of operations, the history is trimmed to half of it.
 const LIMIT: usize = 500;
 
+/// The number of latest failures that are kept, besides the first, of a DC's attempts in a row to fence one node (rule F6).
+const REPEATED_FAILURES_MAX: usize = 9;
+
 impl Fencer {
     pub(super) fn history_for_client(&mut self, client: ClientId, command: &Command, target: Option<&str>) {
         let reply_to = ReplyTo::Client(client);
@@ -165,11 +168,27 @@ impl Fencer {
 
     /// Forgets the oldest operations that have ended, if there are too many.
     pub(super) fn trim_history(&mut self) {
+        self.forget_repeated_failures();
         if self.operations.len() <= LIMIT {
             return;
         }
         let keep: BTreeSet<String> =
             self.history(None).into_iter().take(LIMIT / 2).filter_map(|entry| entry.remote_op).collect();
         self.operations.retain(|id, operation| operation.state.is_pending() || keep.contains(id));
+    }
+
+    /// Keeps a DC's retries from displacing the rest of the history.
+    fn forget_repeated_failures(&mut self) {
+        let mut ended: Vec<&Operation> =
+            self.operations.values().filter(|op| !op.state.is_pending()).collect();
+        ended.retain(|op| op.state == OpState::Done || op.client_name().starts_with("pacemaker-controld"));
+        ended.sort_by_key(|op| (&op.target, &op.requested, op.completed));
+        let series =
+            ended.chunk_by(|a, b| (&a.target, &a.requested, a.state) == (&b.target, &b.requested, b.state));
+        let failures = series.filter(|series| series.iter().all(|op| op.state == OpState::Failed));
+        let between = failures.flat_map(|series| series.iter().skip(1).rev().skip(REPEATED_FAILURES_MAX));
+        for id in between.map(|op| op.id.clone()).collect::<Vec<_>>() {
+            self.operations.remove(&id);
+        }
     }
 }
