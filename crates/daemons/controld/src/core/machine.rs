@@ -278,13 +278,17 @@ impl Controld {
     fn become_idle(&mut self) {
         let State::Dc(dc) = &self.state else { return };
         let recheck_at = dc.recheck_at(&self.cx);
+        let awaits_retry = dc.fencing_retry.deadline().is_some();
         self.enter_phase(Phase::Idle { recheck_at }, "I_TE_SUCCESS");
         self.cx.candidacy.reset_dc_timeouts();
         // A node that rebooted before its fencing was confirmed still waits for an offer.
         if self.cx.view.peers.has_unjoined() {
             self.cx.io.raise(Signal::NodeJoin(None));
         }
-        self.shutdown.repeat_request(&mut self.cx, "we are the DC");
+        // The DC's shutdown waits for the fencing, and a new request would only cut the pause short (rule F6).
+        if !awaits_retry {
+            self.shutdown.repeat_request(&mut self.cx, "we are the DC");
+        }
     }
 
     // --- exiting ------------------------------------------------------------------------------------------------

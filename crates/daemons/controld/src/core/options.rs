@@ -18,6 +18,8 @@ pub(super) struct Options {
     pub join_finalization_timeout: Duration,
     /// The number of failures after which fencing a node is no longer retried at once.
     pub fencing_max_attempts: u32,
+    /// `fencing-retry-interval`; `None` if retries are turned off.
+    pub fencing_retry_interval: Option<Duration>,
     /// `no-quorum-policy=freeze`.
     pub freezes_without_quorum: bool,
     /// `no-quorum-policy=fence`, or `suicide`.
@@ -83,6 +85,10 @@ impl Options {
             fencing_max_attempts: attempts
                 .and_then(|text| text.parse().ok())
                 .unwrap_or_else(|| option::FENCING_MAX_ATTEMPTS.default_text().parse().unwrap_or_default()),
+            fencing_retry_interval: Some(Duration::from(
+                option::FENCING_RETRY_INTERVAL.get(&cluster.options),
+            ))
+            .filter(|span| !span.is_zero()),
             freezes_without_quorum: value(option::NO_QUORUM_POLICY.name()) == Some("freeze"),
             fences_without_quorum: matches!(
                 value(option::NO_QUORUM_POLICY.name()),

@@ -5,6 +5,7 @@
 //! are in [`super::options`].
 
 use super::Controld;
+use super::dc::Dc;
 use super::state::State;
 use election::Election;
 use model::Instant;
@@ -53,6 +54,14 @@ pub(super) const TRANSITION_BACKOFF_MAX: Duration = Duration::from_secs(2);
 pub(super) const TRANSITION_BACKOFF_RESET: Duration = Duration::from_secs(5);
 /// The margin beyond the fencer's own timeouts, so that its answer normally comes first.
 pub(super) const FENCER_TIMEOUT_MARGIN: Duration = Duration::from_secs(30);
+/// The time from an attempt to fence to its first retry. It doubles up to `fencing-retry-interval` (rule F6).
+pub(super) const FENCING_RETRY_MIN: Duration = Duration::from_secs(5);
+/// The least pause after a failed attempt, even one that ran into a timeout: the DC is idle in it, and nodes can join.
+pub(super) const FENCING_RETRY_PAUSE_MIN: Duration = Duration::from_secs(5);
+/// The least time between alerts about failed retries: the default of `cluster-recheck-interval`, at which Pacemaker retries.
+pub(super) const FENCING_ALERT_INTERVAL: Duration = Duration::from_secs(900);
+/// The time without a failure after which the next one belongs to another incident. Far longer than any attempt takes.
+pub(super) const FENCING_FAILURES_RESET: Duration = Duration::from_secs(3600);
 /// The time within which the cluster layer reports the loss of a fenced node. A later loss has another cause.
 pub(super) const FENCED_LOSS_WINDOW: Duration = Duration::from_secs(10);
 /// The delay of a fencing history sync after a controller appears, as in Pacemaker.
@@ -83,6 +92,7 @@ enum Timer {
     DcAbsent,
     Grace,
     TransitionBackoff,
+    FencingRetry,
     QuorumGained,
     /// `join-integration-timeout`, `join-finalization-timeout`, the scheduler's timeout or `cluster-recheck-interval`.
     DcPhase,
@@ -91,7 +101,7 @@ enum Timer {
 }
 
 impl Timer {
-    const ALL: [Timer; 20] = [
+    const ALL: [Timer; 21] = [
         Timer::Election,
         Timer::SyncBackoff,
         Timer::CibCall,
@@ -108,6 +118,7 @@ impl Timer {
         Timer::DcAbsent,
         Timer::Grace,
         Timer::TransitionBackoff,
+        Timer::FencingRetry,
         Timer::QuorumGained,
         Timer::DcPhase,
         Timer::TransitionDrain,
@@ -142,6 +153,7 @@ impl Controld {
             },
             Timer::Grace => dc.and(cx.view.peers.grace_deadline()),
             Timer::TransitionBackoff => dc?.backoff.deadline(),
+            Timer::FencingRetry => dc?.fencing_retry.deadline(),
             Timer::QuorumGained => dc?.quorum_recheck,
             Timer::DcPhase => dc?.phase.deadline(),
             Timer::TransitionDrain => dc?.transitions.drain_deadline(),
@@ -171,6 +183,7 @@ impl Controld {
             Timer::DcAbsent => self.dc_timed_out(),
             Timer::Grace => self.cx.view.peers.expire_grace(now.instant),
             Timer::TransitionBackoff => self.as_dc(|dc, _| dc.backoff.expire(now.instant)),
+            Timer::FencingRetry => self.as_dc(Dc::retry_fencing),
             Timer::QuorumGained => self.as_dc(|dc, cx| dc.restart(&mut cx.io, "Quorum gained", None)),
             Timer::DcPhase => self.phase_timed_out(),
             Timer::TransitionDrain => self.as_dc(|dc, _| dc.transitions.reset_drain_deadline(now.instant)),

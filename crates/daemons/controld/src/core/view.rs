@@ -2,6 +2,7 @@
 //! The controller's knowledge of itself and the cluster. Most handlers only read it.
 
 use super::Config;
+use super::daemons::ParkDue;
 use super::liveness::{Entry, Event, Expected, Fields, KnownOff, Peer, Peers};
 use super::options::Options;
 use super::remote::RemoteTable;
@@ -36,6 +37,7 @@ pub(super) struct View {
     pub shutting_down: bool,
     /// This controller has completed a join.
     pub has_joined: bool,
+    pub park_due: ParkDue,
 }
 
 impl View {
@@ -52,6 +54,7 @@ impl View {
             state: StateName::Starting,
             shutting_down: false,
             has_joined: false,
+            park_due: ParkDue::default(),
         }
     }
 

@@ -134,7 +134,7 @@ fn fencing_that_fails_is_tried_again_up_to_its_limit() {
     let mut world = idle_cluster();
     world.modify(
         "crm_config",
-        "<crm_config><cluster_property_set id='cib-bootstrap-options'><nvpair id='m' name='stonith-max-attempts' value='2'/></cluster_property_set></crm_config>",
+        "<crm_config><cluster_property_set id='cib-bootstrap-options'><nvpair id='m' name='stonith-max-attempts' value='2'/><nvpair id='r' name='fencing-retry-interval' value='0'/></cluster_property_set></crm_config>",
     );
     world.stuck = 50;
     world.kill(2);

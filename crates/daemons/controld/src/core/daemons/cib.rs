@@ -39,6 +39,8 @@ pub(in crate::core) enum Purpose {
     Takeover,
     /// The state of a fenced node.
     Fenced { target: String },
+    /// The record of repeated fencing. A failure only leaves the node to be probed.
+    Parking,
     /// An operation's result.
     History { operation: String },
     /// A deletion, described for the log.
@@ -249,6 +251,11 @@ impl CibClient<'_> {
 
     pub fn modify(&mut self, section: &str, data: Element, purpose: Purpose) -> i32 {
         self.call("cib_modify", option::NONE, Some(section), Some(data), purpose)
+    }
+
+    /// Merges `data` into the elements that an XPath selects.
+    pub fn modify_matches(&mut self, xpath: &str, data: Element, purpose: Purpose) {
+        self.call("cib_modify", option::XPATH, Some(xpath), Some(data), purpose);
     }
 
     /// Modifies an element, or creates it.

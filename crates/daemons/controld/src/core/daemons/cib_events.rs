@@ -41,6 +41,7 @@ impl Controld {
         if touches(alerts::affects_alerts) {
             self.cx.cib().read_alerts();
         }
+        self.cx.view.park_due.read_diff(diff);
         self.cx.operations().watch_own_history(notification, diff);
         self.cx.operations().review_watch_policies(diff);
         if let Some(client) = self.untrusted_client(notification).filter(|_| touches(touches_nodes)) {
@@ -114,6 +115,7 @@ impl Controld {
                 | Purpose::Quorum
                 | Purpose::Takeover
                 | Purpose::Erase { .. }
+                | Purpose::Parking
                 | Purpose::Unimportant,
                 _,
             ) => {}

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The connection to the fencer: open calls, failure counts, and results that cannot be applied yet.
 
+use super::fencing_failures::FencingFailures;
 use crate::core::Io;
 use crate::core::dc::Absence;
 use crate::core::timer::{FENCED_LOSS_WINDOW, HISTORY_SYNC_AFTER_CONNECT};
@@ -49,8 +50,7 @@ pub(in crate::core) struct Fencer {
     pub absence: Absence,
     /// Targets that were recorded as fenced on the reply, ahead of the notification. By lowercase name.
     recorded: BTreeSet<String>,
-    /// Failures since the last success, by lowercase name.
-    failures: BTreeMap<String, u32>,
+    pub failures: FencingFailures,
     /// Targets that the next DC has to record, if that is this node.
     fenced_without_dc: Vec<String>,
     deferred: Vec<Deferred>,
@@ -125,6 +125,11 @@ impl Fencer {
         }
     }
 
+    /// Whether a request for this target has no reply yet.
+    pub fn has_call(&self, target: &str) -> bool {
+        self.calls.values().any(|call| call.target == target)
+    }
+
     pub fn take_call(&mut self, id: i32) -> Option<FenceCall> {
         self.calls.remove(&id)
     }
@@ -169,23 +174,8 @@ impl Fencer {
         self.recorded.remove(&target.to_ascii_lowercase())
     }
 
-    /// Counts a failure, or resets the count on success.
-    pub fn count_result(&mut self, target: &str, succeeded: bool) {
-        if succeeded {
-            self.forget_failures(target);
-        } else {
-            *self.failures.entry(target.to_ascii_lowercase()).or_default() += 1;
-        }
-    }
-
     pub fn forget_failures(&mut self, target: &str) {
-        self.failures.remove(&target.to_ascii_lowercase());
-    }
-
-    /// Returns the target, or with `None` any target, whose failures have reached the limit, and their number.
-    pub fn exhausted(&self, target: Option<&str>, limit: u32) -> Option<(&String, &u32)> {
-        let matches = |name: &str| target.is_none_or(|target| target.eq_ignore_ascii_case(name));
-        self.failures.iter().find(|(name, count)| **count >= limit && matches(name))
+        self.failures.forget(target);
     }
 
     pub fn fenced_without_dc(&mut self, target: &str) {

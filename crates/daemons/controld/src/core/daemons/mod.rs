@@ -5,6 +5,8 @@ mod attrd;
 mod cib;
 mod cib_events;
 mod fencer;
+mod fencing_failures;
+mod parking;
 mod status;
 
 use super::Controld;
@@ -16,7 +18,8 @@ use messages::core::{Level, Service};
 use messages::execd::Notify;
 use messages::fencer::{ActionResult, Event};
 use model::ExecStatus;
-pub(super) use status::Locks;
+pub(super) use parking::ParkDue;
+pub(super) use status::{Locks, ParkMark};
 use std::time::Duration;
 use xml::Element;
 

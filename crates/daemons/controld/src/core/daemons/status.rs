@@ -7,12 +7,19 @@ use crate::core::executor::quotable;
 use crate::core::liveness::{Fields, NodeId, Peer, cluster_node};
 use messages::core::{ClusterNode, Level};
 use model::options::cluster as option;
-use model::status::UNPROBED;
+use model::status::{PARKED, UNPROBED};
 use xml::Element;
 
 /// The treatment of shutdown locks that still hold, when a node's history is erased.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::core) enum Locks {
+    Keep,
+    Erase,
+}
+
+/// The treatment of a parked node's empty history, when a node's history is erased. Erasing it releases the node (rule P4).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::core) enum ParkMark {
     Keep,
     Erase,
 }
@@ -70,7 +77,7 @@ impl CibClient<'_> {
     // --- history ------------------------------------------------------------------------------------------------
 
     pub fn erase_node_history(&mut self, node: &str) {
-        self.erase_history_except(node, Vec::new(), Locks::Erase);
+        self.erase_history_except(node, Vec::new(), Locks::Erase, ParkMark::Erase);
     }
 
     pub fn erase_resource_history(&mut self, id: &str, node: &str) {
@@ -91,9 +98,15 @@ impl CibClient<'_> {
     }
 
     /// Erases a node's history. The entries in `unprobed`, which only a remote node has, stay without their operations (rule L9).
-    pub fn erase_history_except(&mut self, node: &str, unprobed: Vec<Element>, locks: Locks) {
+    pub fn erase_history_except(
+        &mut self,
+        node: &str,
+        unprobed: Vec<Element>,
+        locks: Locks,
+        parked: ParkMark,
+    ) {
         let mark = (!unprobed.is_empty()).then(|| self.mark_unprobed(node, unprobed));
-        let Some(xpath) = self.erasable_history(node, mark, locks) else { return };
+        let Some(xpath) = self.erasable_history(node, mark, locks, parked) else { return };
         let what = format!("resource history for node {node}");
         self.io.log(Level::Info, format!("Deleting {what}"));
         self.delete_all(&xpath, what);
@@ -112,14 +125,20 @@ impl CibClient<'_> {
     }
 
     /// Replaces a node's history, except for shutdown locks that still hold. `None` if the name cannot be quoted.
-    pub fn replace_history(&mut self, node: &str, state: Element) -> Option<()> {
-        let xpath = self.erasable_history(node, None, Locks::Keep)?;
+    pub fn replace_history(&mut self, node: &str, state: Element, parked: ParkMark) -> Option<()> {
+        let xpath = self.erasable_history(node, None, Locks::Keep, parked)?;
         self.replace_matches(&xpath, "status", state, Purpose::JoinHistory { node: node.to_owned() });
         Some(())
     }
 
     /// Returns the XPath of a node's history, without the entries that have this mark or a lock to keep.
-    fn erasable_history(&self, node: &str, mark: Option<i64>, locks: Locks) -> Option<String> {
+    fn erasable_history(
+        &self,
+        node: &str,
+        mark: Option<i64>,
+        locks: Locks,
+        parked: ParkMark,
+    ) -> Option<String> {
         let options = &self.view.options;
         let mut predicates = mark.map(|mark| format!("[not(@{UNPROBED}='{mark}')]")).unwrap_or_default();
         if options.shutdown_lock && locks == Locks::Keep {
@@ -130,7 +149,11 @@ impl CibClient<'_> {
             predicates += &format!("[not(@shutdown-lock) or @shutdown-lock<{oldest}]");
         }
         if predicates.is_empty() {
-            return Some(format!("//node_state[@uname='{}']/lrm", quotable(node)?));
+            let unless_parked = match parked {
+                ParkMark::Keep => format!("[not(@{PARKED}='true') or lrm_resources/lrm_resource]"),
+                ParkMark::Erase => String::new(),
+            };
+            return Some(format!("//node_state[@uname='{}']/lrm{unless_parked}", quotable(node)?));
         }
         let entries = history_entries(node)?;
         Some(format!("{entries}/lrm_rsc_op|{entries}{predicates}"))

@@ -28,6 +28,7 @@ impl Dc {
     /// Returns whether that changed any transition.
     fn abort_walks(&mut self, io: &mut Io, priority: i32, next: Next, reason: &str) -> bool {
         self.quorum_recheck = None;
+        self.fencing_retry.abort();
         let mut is_new = false;
         for walk in self.transitions.walks_mut() {
             is_new |= walk.abort(priority, next, reason);

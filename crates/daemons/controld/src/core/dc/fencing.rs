@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The DC's fencing actions: the request to the fencer, and its result.
 
-use super::Dc;
+use super::{Dc, parking};
 use crate::core::Context;
 use crate::core::daemons::{Attribute, FenceCall, describe};
 use crate::core::liveness::{JoinPhase, NodeId};
@@ -11,7 +11,7 @@ use graph::walk::Next;
 use messages::core::Level;
 use messages::fencer::{ActionResult, Command, Fence, Request, options};
 use model::options::cluster::FENCING_TIMEOUT;
-use model::{ExecStatus, Interval, Score, TransitionKey};
+use model::{ExecStatus, Instant, Interval, Score, TransitionKey};
 use std::time::Duration;
 
 impl Dc {
@@ -32,8 +32,11 @@ impl Dc {
             node.name
         );
         cx.io.log(Level::Notice, text);
-        let reason = self.fence_reasons.get(&NodeId::from(&*node.id)).filter(|_| operation != "on");
-        if let Some(reason) = reason {
+        let failure = parking::count_fencing(cx, &node.id, action)
+            .map(|series| format!("{} failed there", series.resource));
+        let verdict = self.fence_reasons.get(&NodeId::from(&*node.id)).filter(|_| operation != "on");
+        let reason = verdict.map(ToString::to_string).or(failure);
+        if let Some(reason) = &reason {
             cx.io.log(Level::Notice, format!("Node {} needs fencing because {reason}", node.name));
         }
         let is_alone = cx.view.peers.count(JoinPhase::Confirmed) == 1;
@@ -46,7 +49,7 @@ impl Dc {
             flags,
             u32::try_from(timeout_s).unwrap_or(u32::MAX),
         );
-        command.reason = reason.map(ToString::to_string);
+        command.reason = reason;
         // Only a backstop. The fencer's real timeout depends on its devices and levels, and it may report a longer one.
         let limit_s = timeout_s.saturating_mul(3).saturating_add(u64::try_from(delay_s).unwrap_or(0));
         let now = cx.io.now.instant;
@@ -68,7 +71,7 @@ impl Dc {
             let text = format!("Ignoring fence operation {id} result: Not from current transition");
             return cx.io.log(Level::Info, text);
         }
-        cx.fencer.count_result(target, result.is_ok());
+        cx.count_fencing_result(target, result);
         if result.is_ok() {
             cx.io.log(Level::Info, format!("Fence operation {id} for {target} succeeded"));
             return self.fencing_succeeded(cx, call);
@@ -76,13 +79,18 @@ impl Dc {
         let failure = format!("Fence operation {id} for {target} failed: {}", describe(result));
         // Without a device an immediate retry is pointless.
         let next = if result.status == ExecStatus::NoFenceDevice {
-            cx.io.log(Level::Warning, format!("{failure} (aborting transition and giving up for now)"));
+            let retries = cx.fencer.failures.of(target).map_or(0, |series| series.count.saturating_sub(1));
+            let then = match self.fencing_retry.schedule(cx, call.requested_at, retries) {
+                Some(pause) => retrying(pause),
+                None => "giving up for now".to_owned(),
+            };
+            cx.io.log(Level::Warning, format!("{failure} (aborting transition and {then})"));
             Next::Wait
         } else {
             cx.io.log(Level::Notice, format!("{failure} (aborting transition)"));
-            Next::Restart
+            self.next_after_failure(cx, Some(target), call.requested_at)
         };
-        self.abort_for_fencing_failure(cx, next, Some(target));
+        self.abort_for_fencing_failure(cx, next);
         self.confirm(key, false);
     }
 
@@ -95,7 +103,8 @@ impl Dc {
             self.confirm(key, false);
         }
         if !calls.is_empty() {
-            self.abort_for_fencing_failure(cx, Next::Restart, None);
+            let next = self.next_after_failure(cx, None, cx.io.now.instant);
+            self.abort_for_fencing_failure(cx, next);
         }
     }
 
@@ -118,13 +127,21 @@ impl Dc {
         }
     }
 
-    /// Aborts the transition. After `fencing-max-attempts` failures the next one waits for another cause.
-    fn abort_for_fencing_failure(&mut self, cx: &mut Context, mut next: Next, target: Option<&str>) {
+    /// Decides whether an attempt that began at `began` is repeated at once. After `fencing-max-attempts` failures it is not.
+    fn next_after_failure(&mut self, cx: &mut Context, target: Option<&str>, began: Instant) -> Next {
         let limit = cx.view.options.fencing_max_attempts;
-        if let Some((name, count)) = cx.fencer.exhausted(target, limit).filter(|_| next != Next::Wait) {
-            cx.io.log(Level::Warning, format!("Too many failures ({count}) to fence {name}, giving up"));
-            next = Next::Wait;
-        }
+        let Some((name, count)) = cx.fencer.failures.exhausted(target, limit) else { return Next::Restart };
+        let then =
+            self.fencing_retry.schedule(cx, began, count - limit).map_or("giving up".to_owned(), retrying);
+        cx.io.log(Level::Warning, format!("Too many failures ({count}) to fence {name}, {then}"));
+        Next::Wait
+    }
+
+    fn abort_for_fencing_failure(&mut self, cx: &mut Context, next: Next) {
         self.abort(&mut cx.io, Score::INFINITY.value(), next, "Stonith failed", None);
     }
+}
+
+fn retrying(pause: Duration) -> String {
+    format!("retrying in {:.0}s", pause.as_secs_f64())
 }

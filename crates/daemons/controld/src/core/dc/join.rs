@@ -2,7 +2,7 @@
 //! The DC's side of the join: offers, requests, the sync of the best CIB, and every node's history (rules J1 and J2).
 
 use super::{Dc, Phase};
-use crate::core::daemons::{CibReply, Purpose};
+use crate::core::daemons::{CibReply, ParkMark, Purpose};
 use crate::core::liveness::{Event, Fields, JoinPhase, JoinReports, Peer, Peers};
 use crate::core::state::Signal;
 use crate::core::{Context, Io, View};
@@ -342,7 +342,9 @@ impl Dc {
         cx.fencer.target_joined(from);
         let own = if cx.view.is_local(from) { cx.executor.node_state(&cx.view) } else { None };
         let state = own.or_else(|| confirmation.payload.clone()).filter(|state| state.name() == "node_state");
-        if state.and_then(|state| cx.cib().replace_history(from, state)).is_none() {
+        let is_untouched = confirmation.extra("systole_untouched") == Some("true");
+        let parked = if is_untouched { ParkMark::Keep } else { ParkMark::Erase };
+        if state.and_then(|state| cx.cib().replace_history(from, state, parked)).is_none() {
             cx.io.log(Level::Critical, format!("join-{id} confirmation from {from} has no usable history"));
             cx.io.raise(Signal::Error("a node's history could not be read".into()));
         }

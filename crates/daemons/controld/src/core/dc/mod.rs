@@ -4,10 +4,12 @@
 mod abort;
 mod backoff;
 mod fencing;
+mod fencing_retry;
 mod guest_fencing;
 mod handover;
 mod join;
 mod nodes;
+mod parking;
 mod record;
 mod results;
 mod scheduler_input;
@@ -23,11 +25,14 @@ use super::liveness::{Event, NodeId};
 use super::state::StateName;
 use super::timer::STARTUP_GRACE;
 use backoff::Backoff;
+use fencing_retry::FencingRetry;
+pub(super) use fencing_retry::{FailedFencing, NextAttempt};
 pub(super) use handover::{Absence, Candidacy};
 use join::Join;
 use messages::core::Level;
 use model::Instant;
 use model::options::cluster as option;
+use parking::Parking;
 use scheduler_input::FenceReasons;
 pub(super) use scheduling::Scheduling;
 use starvation::Starvation;
@@ -92,6 +97,8 @@ pub(super) struct Dc {
     /// The verdicts against nodes in the last scheduler input, by node ID.
     fence_reasons: FenceReasons,
     pub backoff: Backoff,
+    pub fencing_retry: FencingRetry,
+    parking: Parking,
     starvation: Starvation,
     /// When to run the scheduler for newly gained quorum, unless a transition is aborted before.
     pub quorum_recheck: Option<Instant>,
@@ -109,6 +116,8 @@ impl Dc {
             recheck_by: None,
             fence_reasons: FenceReasons::new(),
             backoff: Backoff::default(),
+            fencing_retry: FencingRetry::None,
+            parking: Parking::default(),
             starvation: Starvation::default(),
             quorum_recheck: None,
             external_events: BTreeSet::new(),

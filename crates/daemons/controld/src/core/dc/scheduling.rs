@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The DC's call to the scheduler: when it is made, and which answer counts.
 
-use super::{Dc, Phase, scheduler_input, starvation};
+use super::{Dc, FencingRetry, Phase, scheduler_input, starvation};
 use crate::core::daemons::{CibReply, Purpose};
 use crate::core::liveness::JoinPhase;
 use crate::core::options::Options;
@@ -75,9 +75,13 @@ impl Dc {
         for update in scheduler_input::reason_updates(&cib, &reasons) {
             cx.cib().modify("status", update, Purpose::Unimportant);
         }
+        self.parking.read(cx, &cib);
         scheduler_input::prepare(&cx.view, &reasons, &unfinished, cx.io.now.wall, &mut cib);
         self.fence_reasons = reasons;
-        let request = cx.io.request("pe_calc", "pengine", "tengine").with_payload(cib);
+        let mut request = cx.io.request("pe_calc", "pengine", "tengine").with_payload(cib);
+        if self.fencing_retry == FencingRetry::Scheduling {
+            request = request.with_extra("systole_retry", true);
+        }
         cx.io.call(Service::Schedulerd, true, request.to_xml("pe_calc", cx.view.feature_set()));
         let text = format!(
             "Invoking the scheduler: query={}, ref={}, seq={}, quorate={}",

@@ -2,7 +2,7 @@
 //! The execution of a transition: sending each action to its node, and the transition's end. [`graph::walk`] orders the
 //! actions; [`super::results`] and [`super::fencing`] confirm them.
 
-use super::{Dc, Phase, Scheduling, guest_fencing};
+use super::{Dc, FencingRetry, Phase, Scheduling, guest_fencing};
 use crate::core::Context;
 use crate::core::daemons::Purpose;
 use crate::core::executor::{is_recordable, status_update};
@@ -43,7 +43,9 @@ impl Dc {
                 if !self.is_complete() {
                     hold_conflicts(cx, &mut graph);
                 }
+                self.parking.follow_plan(cx, &graph);
                 let walk = Walk::new(graph, Limits::default()).without_held();
+                self.fencing_retry = FencingRetry::None;
                 self.transitions.begin(walk, cx.transition_uuid.get(), source);
                 self.limit_transition(cx);
                 self.backoff.begin(cx.io.now.instant);

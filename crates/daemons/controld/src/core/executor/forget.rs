@@ -4,7 +4,7 @@
 use super::history::{self, ResourceHistory};
 use super::{ActiveOp, Call, Deletion, Requested, Requester, is_recordable};
 use crate::core::context::Operations;
-use crate::core::daemons::{Locks, Purpose};
+use crate::core::daemons::{Locks, ParkMark, Purpose};
 use messages::controller::Envelope;
 use messages::core::Level;
 use messages::execd::{Agent, Command, OpResult, Request};
@@ -161,7 +161,7 @@ impl Operations<'_> {
         }
         let node = self.executor.site.name.clone();
         let kept = self.executor.possibly_active.entries(None);
-        self.cib().erase_history_except(&node, kept, Locks::Erase);
+        self.cib().erase_history_except(&node, kept, Locks::Erase, ParkMark::Erase);
         self.restore_unprobed();
     }
 

@@ -137,6 +137,8 @@ pub(super) struct Executor {
     /// over an earlier connection, and less than that of every later one.
     first_call_id: i32,
     pub history: NodeHistory,
+    /// An operation has been sent to the executor, whatever the history shows by now.
+    pub has_run_operations: bool,
     registered: BTreeMap<String, Agent>,
     ops: Vec<ActiveOp>,
     calls: BTreeMap<i32, Call>,

@@ -46,6 +46,7 @@ impl Operations<'_> {
     pub(super) fn begin(&mut self, agent: &Agent, mut op: OpResult, lock: Option<i64>) {
         op.run_time = WallTime::from_secs(self.io.now.wall.secs);
         op.rc_change_time = op.run_time;
+        self.executor.has_run_operations = true;
         self.record_pending(agent, &op);
         self.track_activity(agent, &op);
         if !op.interval.is_zero() {

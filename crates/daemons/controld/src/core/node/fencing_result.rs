@@ -10,7 +10,7 @@ use crate::core::dc::Dc;
 use crate::core::liveness::{Entry, Event, Expected, Fields, Join, JoinPhase, Peer, Since};
 use crate::core::state::Signal;
 use messages::core::Level;
-use messages::fencer::FenceNotice;
+use messages::fencer::{ActionResult, FenceNotice};
 use model::{ExitCode, Instant};
 use std::time::Duration;
 use xml::Element;
@@ -22,7 +22,11 @@ impl Context {
         let client = notice.client_name.as_deref().unwrap_or("a client");
         let (target, origin, action) = (&notice.target, &notice.origin, &notice.action);
         let (succeeded, outcome) = (notice.result.is_ok(), describe(&notice.result));
-        self.alerter().fencing(notice);
+        let is_dc_failure = !succeeded && client.starts_with("pacemaker-controld");
+        if !is_dc_failure || self.fencer.failures.admit_alert(target, self.io.now.instant, &self.view.options)
+        {
+            self.alerter().fencing(notice);
+        }
         if action == "on" && succeeded {
             let text = format!("{target} was unfenced by {by} at the request of {client}@{origin}");
             return self.io.log(Level::Notice, text);
@@ -32,7 +36,7 @@ impl Context {
             return self.local_node_fenced(notice, by);
         }
         if dc.is_none() {
-            self.fencer.count_result(target, succeeded);
+            self.count_fencing_result(target, &notice.result);
         }
         let text = format!(
             "Peer {target} was{} terminated ({action}) by {by} on behalf of {client}@{origin}: {outcome} | event={}",
@@ -44,6 +48,15 @@ impl Context {
         let is_awaited = dc.is_some() && self.fencer.is_own(notice);
         if succeeded && (is_awaited || !self.has_come_and_gone(notice)) {
             self.apply_fencing(notice, dc);
+        }
+    }
+
+    /// Counts a failure, or resets the count on success.
+    pub fn count_fencing_result(&mut self, target: &str, result: &ActionResult) {
+        if result.is_ok() {
+            self.fencer.failures.forget(target);
+        } else {
+            self.fencer.failures.count(target, describe(result), self.io.now.instant, &self.view.options);
         }
     }
 
@@ -142,6 +155,7 @@ impl Context {
         });
         self.cib().create("status", state, Purpose::Fenced { target: target.to_owned() });
         self.cib().erase_node_history(target);
+        self.cib().park_if_due(target);
         self.attrd().purge(target);
     }
 

@@ -137,12 +137,15 @@ impl Follower<'_> {
         };
         let text = format!("Confirming join-{join_id}: sending local operation history to {from}");
         self.io.log(Level::Debug, text);
-        let confirmation = self
+        let mut confirmation = self
             .io
             .request("join_confirm", "dc", "crmd")
             .to_host(from)
             .with_extra("join_id", join_id)
             .with_payload(state);
+        if !self.view.config.respawned && !self.executor.has_run_operations {
+            confirmation = confirmation.with_extra("systole_untouched", true);
+        }
         self.view.has_joined = true;
         self.executor.history_sent(!is_dc);
         self.force_start_state();

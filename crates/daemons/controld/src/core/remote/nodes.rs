@@ -4,7 +4,7 @@
 
 use crate::core::NodeId;
 use crate::core::context::RemoteNodes;
-use crate::core::daemons::{Attribute, Locks, Purpose};
+use crate::core::daemons::{Attribute, Locks, ParkMark, Purpose};
 use crate::core::executor::{PossiblyActive, quotable};
 use crate::core::liveness::Fields;
 use messages::core::Level;
@@ -183,7 +183,12 @@ impl RemoteNodes<'_> {
         self.set_membership(name, true);
         // The attribute managers learn from this update that the node is remote.
         self.attrd().set(&[Attribute::unset(name, "probe_complete")]);
-        self.cib().erase_history_except(name, PossiblyActive::read(state).entries(None), Locks::Keep);
+        self.cib().erase_history_except(
+            name,
+            PossiblyActive::read(state).entries(None),
+            Locks::Keep,
+            ParkMark::Keep,
+        );
         self.put_into_start_state(name, registration.start_state.as_deref());
         self.broadcast(name, true);
         if let Some(state) = self.view.node_state(name, Fields::PRESENCE, "remote_node_up") {
@@ -277,6 +282,7 @@ impl RemoteNodes<'_> {
             .with_attr("node_fenced", self.io.now.wall.secs);
         self.cib().create("status", state, Purpose::Fenced { target: name.to_owned() });
         self.cib().erase_node_history(name);
+        self.cib().park_if_due(name);
         self.attrd().purge(name);
     }
 }

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The controller's writes to the CIB about parked nodes (rules P1 and P2).
+
+use super::Purpose;
+use crate::core::context::CibClient;
+use crate::core::executor::quotable;
+use model::status::{FENCE_SERIES, PARK, PARKED};
+use std::collections::BTreeSet;
+use xml::Element;
+
+/// The lowercase names of the nodes that their next fencing parks, as far as this controller has seen. The target may be the DC,
+/// so every controller keeps them.
+#[derive(Debug, Default)]
+pub(in crate::core) struct ParkDue(BTreeSet<String>);
+
+impl ParkDue {
+    /// Reads the `<node_state>` elements that a CIB diff creates or modifies.
+    pub fn read_diff(&mut self, diff: &Element) {
+        let results =
+            diff.elements_named("change").map(|change| change.child("change-result").unwrap_or(change));
+        results.filter_map(Element::first_element).for_each(|result| self.read(result));
+    }
+
+    /// Reads a `<node_state>`, or those inside a `<status>` or `<cib>`.
+    pub fn read(&mut self, element: &Element) {
+        match (element.name(), element.attr("uname"), element.attr(PARK)) {
+            ("cib" | "status", ..) => element.elements().for_each(|child| self.read(child)),
+            ("node_state", Some(name), Some("true")) => _ = self.0.insert(name.to_ascii_lowercase()),
+            ("node_state", Some(name), _) => _ = self.0.remove(&name.to_ascii_lowercase()),
+            _ => {}
+        }
+    }
+}
+
+impl CibClient<'_> {
+    /// Sets a node's series, unless that is `None`, and whether its next fencing parks it. An update cannot remove an attribute at
+    /// every compatibility level, so an outdated one becomes empty.
+    pub fn write_fence_series(&mut self, node_id: &str, series: Option<&str>, parks: bool) {
+        let mut state = Element::new("node_state").with_attr("id", node_id);
+        state.set_attr_opt(FENCE_SERIES, series);
+        state.set_attr(PARK, if parks { "true" } else { "" });
+        self.modify("status", state, Purpose::Parking);
+    }
+
+    /// Marks the erased history of a node that was just fenced, if the DC that requested that has asked for it.
+    pub fn park_if_due(&mut self, node: &str) {
+        if !self.view.park_due.0.contains(&node.to_ascii_lowercase()) {
+            return;
+        }
+        let (Some(name), Some(id)) = (quotable(node), self.history_id(node)) else { return };
+        let history = Element::new("lrm").with_attr("id", &id).with_attr(PARKED, true);
+        let state = Element::new("node_state")
+            .with_attr("id", id)
+            .with_child(history.with_child(Element::new("lrm_resources")));
+        self.modify_matches(
+            &format!("//node_state[@uname='{name}' and @{PARK}='true']"),
+            state,
+            Purpose::Parking,
+        );
+    }
+
+    /// Removes the mark from a node's history.
+    pub fn unpark(&mut self, node_id: &str) {
+        let Some(id) = quotable(node_id) else { return };
+        let xpath = format!("//node_state[@id='{id}']/lrm[@{PARKED}='true']");
+        self.modify_matches(
+            &xpath,
+            Element::new("lrm").with_attr("id", id).with_attr(PARKED, ""),
+            Purpose::Parking,
+        );
+    }
+
+    fn history_id(&self, node: &str) -> Option<String> {
+        let remote = self.view.remote_nodes.name_of(node).map(|name| name.to_string());
+        remote.or_else(|| self.view.peers.id_of(node).map(|id| id.to_string()))
+    }
+}
