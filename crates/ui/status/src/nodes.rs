@@ -114,6 +114,12 @@ fn status(node: &Node) -> &'static str {
     }
 }
 
+/// Returns why a node is parked and how to release it, to follow its state; empty for other nodes.
+fn parking(node: &Node) -> String {
+    let Some(series) = &node.state.parked else { return String::new() };
+    format!(" (parked: {}; release it with '{}')", series.reason(), scheduler::release_command(&node.name))
+}
+
 /// Returns a node's state as HTML spans.
 fn status_spans(view: View<'_>, node: &Node) -> Vec<Span> {
     let state = &node.state;
@@ -128,7 +134,7 @@ fn status_spans(view: View<'_>, node: &Node) -> Vec<Span> {
     };
     if let Some(why) = why {
         let busy = if state.running.is_empty() { "" } else { ", with active resources" };
-        spans.push(Span::classed("standby", format!(" (in standby{why}{busy})")));
+        spans.push(Span::classed("standby", format!(" (in standby{why}{busy}){}", parking(node))));
     }
     if state.maintenance {
         spans.push(Span::classed("maint", " (in maintenance mode)"));
@@ -213,7 +219,7 @@ fn render_line(out: &mut Outline, view: View<'_>, id: NodeId, node: &Node) {
     };
     let set = summary::feature_set(node).filter(|_| view.show.feature_sets);
     let set = set.map(|set| format!(", feature set {set}")).unwrap_or_default();
-    let line = format!("{kind} {}: {}{health}{set}", display_name(view, id), status(node));
+    let line = format!("{kind} {}: {}{}{health}{set}", display_name(view, id), status(node), parking(node));
     if !view.show.by_node {
         out.line(line);
         return;
