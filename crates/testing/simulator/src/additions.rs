@@ -5,7 +5,7 @@
 use xml::Element;
 
 /// Attributes, on any element of a message outside a CIB.
-const ATTRIBUTES: [&str; 15] = [
+const ATTRIBUTES: [&str; 16] = [
     "cib_agreed",
     "cib_partial",
     "cib_census",
@@ -21,6 +21,7 @@ const ATTRIBUTES: [&str; 15] = [
     "st_lasted_ms",
     "systole_config",
     "systole_reason",
+    "systole_untouched",
 ];
 
 /// The fencers' announcements.

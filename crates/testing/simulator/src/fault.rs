@@ -47,6 +47,8 @@ pub enum Fault {
     NoStart(String, String),
     /// A resource will not stop on a node.
     NoStop(String, String),
+    /// A resource's probe and stop fail on a node, even after a reboot.
+    NoProbe(String, String),
     /// An agent action is slow: resource, action, duration.
     Slow(String, String, Duration),
     /// A start takes this long, with a timeout of five minutes.
@@ -91,6 +93,10 @@ pub enum Fault {
     Maintenance(bool),
     /// `shutdown-lock` is enabled, with a time limit.
     ShutdownLock,
+    /// A cluster option is set: name, value.
+    SetOption(String, String),
+    /// A node's whole history is erased, which releases it if it is parked.
+    Release(String),
     /// A node enters standby.
     Standby(String),
     /// A node leaves standby.
@@ -151,6 +157,7 @@ impl fmt::Display for Fault {
             Fault::Moody(resource) => write!(f, "moody {resource}"),
             Fault::NoStart(resource, node) => write!(f, "no-start {resource} {node}"),
             Fault::NoStop(resource, node) => write!(f, "no-stop {resource} {node}"),
+            Fault::NoProbe(resource, node) => write!(f, "no-probe {resource} {node}"),
             Fault::Slow(resource, action, takes) => {
                 write!(f, "slow {resource} {action} {}", Seconds(*takes))
             }
@@ -177,6 +184,8 @@ impl fmt::Display for Fault {
             Fault::Maintenance(true) => write!(f, "maintenance"),
             Fault::Maintenance(false) => write!(f, "no-maintenance"),
             Fault::ShutdownLock => write!(f, "shutdown-lock"),
+            Fault::SetOption(name, value) => write!(f, "option {name} {value}"),
+            Fault::Release(node) => write!(f, "release {node}"),
             Fault::Standby(node) => write!(f, "standby {node}"),
             Fault::Online(node) => write!(f, "online {node}"),
             Fault::Fence(by, node) => write!(f, "fence {by} {node}"),
@@ -226,6 +235,7 @@ impl FromStr for Fault {
             ["moody", resource] => Fault::Moody(own(resource)),
             ["no-start", resource, node] => Fault::NoStart(own(resource), own(node)),
             ["no-stop", resource, node] => Fault::NoStop(own(resource), own(node)),
+            ["no-probe", resource, node] => Fault::NoProbe(own(resource), own(node)),
             ["slow", resource, action, takes] => Fault::Slow(own(resource), own(action), span(takes)?),
             ["long-start", resource, takes] => Fault::LongStart(own(resource), span(takes)?),
             ["unkillable", resource, late] => Fault::Unkillable(own(resource), span(late)?),
@@ -250,6 +260,8 @@ impl FromStr for Fault {
             ["maintenance"] => Fault::Maintenance(true),
             ["no-maintenance"] => Fault::Maintenance(false),
             ["shutdown-lock"] => Fault::ShutdownLock,
+            ["option", name, value] => Fault::SetOption(own(name), own(value)),
+            ["release", node] => Fault::Release(own(node)),
             ["standby", node] => Fault::Standby(own(node)),
             ["online", node] => Fault::Online(own(node)),
             ["fence", by, node] => Fault::Fence(own(by), own(node)),

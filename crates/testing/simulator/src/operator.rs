@@ -189,6 +189,18 @@ impl Operator {
         world.tell(by, Service::Controld, request.to_xml("operator", CompatLevel::NEWEST.feature_set()));
     }
 
+    /// Reprobes all resources on one node, as `crm_resource --refresh --node` does. `host` has a remote node's connection.
+    pub fn release(&mut self, world: &mut World, host: &str, node: &str) {
+        let target = Element::new("data_for_probe_again").with_attr("on_node", world.uname(node));
+        let request = self.request("probe_again", "crmd").to_host(&world.uname(host)).with_payload(target);
+        world.tell(host, Service::Controld, request.to_xml("operator", CompatLevel::NEWEST.feature_set()));
+    }
+
+    /// Sets a cluster option.
+    pub fn set_option(&mut self, world: &mut World, by: &str, name: &str, value: &str) {
+        set_options(world, by, [pair(name, name, value)]);
+    }
+
     fn request(&mut self, task: &str, to: &str) -> Envelope {
         self.asked += 1;
         Envelope::request(task, format!("{task}-{}", self.asked), to, "operator")

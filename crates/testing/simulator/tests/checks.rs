@@ -5,6 +5,7 @@
 use model::Flaw;
 use model::flaw::put_back;
 use simulator::{generate, run};
+use std::sync::{Mutex, PoisonError};
 
 /// Each check, a mutant that it must catch, and the seed at which the search starts.
 const SEES: [(&str, Flaw, u64); 15] = [
@@ -32,9 +33,37 @@ const SEES_IN: [(&str, Flaw, &str); 3] = [
     ("started before unfencing", Flaw::StaleFencerConfig, "unfencing"),
 ];
 
-/// One test, since a mutant is enabled for the whole process.
+/// The same for checks that only a scenario reaches.
+const SEES_WITH: [(&str, Flaw, &str); 3] = [
+    ("fencing is retried", Flaw::FencingGivesUp, include_str!("../scenarios/switch-returns-late.scenario")),
+    ("no reboot loop", Flaw::NeverParks, include_str!("../scenarios/probe-fails-at-every-boot.scenario")),
+    (
+        "everything runs",
+        Flaw::ParksNeededNode,
+        include_str!("../scenarios/parked-remote-node-is-needed.scenario"),
+    ),
+];
+
+/// A mutant is enabled for the whole process, so the tests take turns.
+static MUTANT: Mutex<()> = Mutex::new(());
+
+#[test]
+fn scenarios_catch_their_mutants() {
+    let _turn = MUTANT.lock().unwrap_or_else(PoisonError::into_inner);
+    for (check, flaw, scenario) in SEES_WITH {
+        let failed = |flaw| {
+            put_back(flaw);
+            run(&scenario.parse().unwrap()).violations
+        };
+        let found = failed(Some(flaw));
+        assert!(found.iter().any(|found| found.check == check), "{flaw:?}: {found:?}");
+        assert_eq!(failed(None), [], "{check}");
+    }
+}
+
 #[test]
 fn every_check_catches_a_mutant() {
+    let _turn = MUTANT.lock().unwrap_or_else(PoisonError::into_inner);
     let is_blind = |&(check, flaw, first_seed, topology): &(&str, Flaw, u64, &str)| {
         let choice = topology.parse().unwrap();
         let fails = |seed, flaw| {

@@ -105,6 +105,7 @@ impl Causes {
             | Fault::CleanUp(..)
             | Fault::Refresh
             | Fault::ShutdownLock
+            | Fault::SetOption(..)
             | Fault::Stuck(..)
             | Fault::SlowSwitch(..)
             | Fault::SlowQuorumDevice(_)
@@ -112,7 +113,11 @@ impl Causes {
             | Fault::Calendar(..)
             | Fault::NoQuorum => return,
             Fault::Ticket(is_granted) => (open.moves, self.is_revoked) = (true, is_calm && !is_granted),
-            Fault::SetAttribute | Fault::Online(_) | Fault::Clear(_) | Fault::AddNode(_) => open.moves = true,
+            Fault::SetAttribute
+            | Fault::Online(_)
+            | Fault::Release(_)
+            | Fault::Clear(_)
+            | Fault::AddNode(_) => open.moves = true,
             Fault::Standby(node) => _ = open.departed.insert(node.clone()),
             Fault::Stop(node) | Fault::RemoveNode(node) | Fault::RenameNode(node) if node != REMOTE => {
                 open.departed.insert(node.clone());
@@ -125,6 +130,11 @@ impl Causes {
             | Fault::NoStart(..)
             | Fault::NotStarted(_)
             | Fault::LongStart(..) => open.any_stop = true,
+            // The resource seems active twice, so its healthy instance is stopped as well.
+            Fault::NoProbe(_, node) => {
+                open.failed.insert(node.clone());
+                open.any_stop = true;
+            }
             Fault::RestartRemote => _ = open.failed.insert(REMOTE.to_owned()),
             Fault::Split(_)
             | Fault::Deaf(_)
@@ -165,6 +175,13 @@ impl Causes {
         }
         self.count += 1;
         self.quiet_since = at;
+    }
+
+    /// Whether the failure of this node is the only active cause, apart from commands that move resources.
+    pub fn is_only_fault(&self, node: &str) -> bool {
+        let failed = BTreeSet::from([node.to_owned()]);
+        let open = Open { moves: self.open.moves, failed, ..Open::default() };
+        self.open == open && self.maintenance_since.is_none()
     }
 
     /// Records a command that explains stops of these resources.

@@ -128,6 +128,7 @@ impl Machines {
         match (action, here) {
             ("start", _) if self.start_fails.contains(&job) => OcfCode::UNKNOWN_ERROR,
             ("stop", Some(_)) if self.stop_fails.contains(&job) => OcfCode::UNKNOWN_ERROR,
+            ("monitor" | "stop", _) if self.probe_fails.contains(&job) => OcfCode::UNKNOWN_ERROR,
             ("start", _) => {
                 self.fact(at, node, What::Starting(name()));
                 if !self.not_started.contains(resource) {

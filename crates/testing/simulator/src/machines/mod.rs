@@ -180,6 +180,8 @@ pub struct Machines {
     switched_off: Vec<(String, Option<Duration>)>,
     /// Remaining fencing failures, by target.
     pub stuck: BTreeMap<String, u32>,
+    /// Nodes whose switch has failed, and has not worked since.
+    pub switch_failed: BTreeSet<String>,
     /// Durations of slow fencing, by target.
     pub slow_switch: BTreeMap<String, Duration>,
     /// Nodes whose switch reports success without cutting the power.
@@ -192,6 +194,8 @@ pub struct Machines {
     pub start_fails: BTreeSet<(String, String)>,
     /// Resources whose stop fails on a node: they run on.
     pub stop_fails: BTreeSet<(String, String)>,
+    /// Resources whose probe and stop fail on a node, whether or not they run there.
+    pub probe_fails: BTreeSet<(String, String)>,
     /// Resources that may run on more nodes than one.
     pub allowed: BTreeMap<String, Allowed>,
     /// Whether the quorum policy forbids starts without quorum.
@@ -257,6 +261,7 @@ impl Machines {
         self.not_started.clear();
         self.start_fails.clear();
         self.stop_fails.clear();
+        self.probe_fails.clear();
         self.stuck.clear();
         self.slow_switch.clear();
         self.lying_switch.clear();
@@ -273,6 +278,7 @@ impl Machines {
             && self.unkillable.is_empty()
             && self.start_fails.is_empty()
             && self.stop_fails.is_empty()
+            && self.probe_fails.is_empty()
             && self.slow_disks.is_empty()
             && self.stuck.values().all(|left| *left == 0)
             && self.due.is_empty()
@@ -343,6 +349,7 @@ impl Machines {
         }
         self.due.retain(|_, due| due.needs() != Some(node));
         self.busy_until.remove(node);
+        self.switch_failed.remove(node);
         self.agents.retain(|_, (_, here, _)| here != node);
         self.dead.insert(node.to_owned());
         self.fact(at, node, What::Dead);

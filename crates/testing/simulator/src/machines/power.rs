@@ -128,8 +128,10 @@ impl Machines {
     fn cut_power(&mut self, now: Instant, node: &str, takes: Duration, reboots: bool) -> bool {
         if let Some(left) = self.stuck.get_mut(node).filter(|left| **left > 0) {
             *left -= 1;
+            self.switch_failed.insert(node.to_owned());
             return false;
         }
+        self.switch_failed.remove(node);
         if !self.lying_switch.contains(node) {
             let back_after = self.reboot_takes.filter(|_| reboots);
             self.later(now + takes / 2, Due::PowerCut { node: node.to_owned(), back_after });

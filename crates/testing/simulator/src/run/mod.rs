@@ -2,6 +2,7 @@
 //! Runs a scenario: starts the cluster, injects the faults, waits until it settles, and runs the checks.
 
 mod procedures;
+mod recovery;
 
 use crate::World;
 use crate::checks::{self, Causes, Evidence, Kind, Violation};
@@ -67,6 +68,12 @@ struct Run {
     /// Node list changes that wait for their node to stop, or for the others to be healthy.
     procedures: BTreeMap<String, Procedure>,
     causes: Causes,
+    /// The number of facts at the time of the last fault or command.
+    facts_before: usize,
+    /// The violations that `recovery` has found.
+    stalled: Vec<Violation>,
+    /// A node's CIB at the last check for a settled cluster.
+    last_cib: Option<xml::Element>,
 }
 
 /// The next state of a flapping link.
@@ -177,6 +184,9 @@ impl Run {
             doomed: BTreeSet::new(),
             silent_at: None,
             flaps: BTreeMap::new(),
+            facts_before: 0,
+            stalled: Vec::new(),
+            last_cib: None,
         }
     }
 
@@ -267,6 +277,7 @@ impl Run {
 
     fn apply(&mut self, fault: &Fault) {
         self.observe();
+        self.check_reboot_loops();
         self.causes.add(self.clock(), fault);
         if matches!(fault, Fault::CleanUp(..) | Fault::Refresh) {
             self.causes.allow_stops(self.clock(), &self.workload.disturbed_by_probes);
@@ -335,6 +346,9 @@ impl Run {
             Fault::NoStop(resource, node) => {
                 world.physics.stop_fails.insert((resource, node));
             }
+            Fault::NoProbe(resource, node) => {
+                world.physics.probe_fails.insert((resource, node));
+            }
             Fault::Slow(resource, action, takes) => {
                 world.physics.slow.insert((resource, action), takes);
             }
@@ -401,6 +415,14 @@ impl Run {
             Fault::ShutdownLock => {
                 desk.for_each(|node| self.operator.lock_on_shutdown(world, node));
             }
+            Fault::SetOption(name, value) => {
+                desk.for_each(|node| self.operator.set_option(world, node, &name, &value));
+            }
+            // Controllers without the connection reject the request.
+            Fault::Release(node) if node == REMOTE => {
+                self.names.iter().for_each(|host| self.operator.release(world, host, &node));
+            }
+            Fault::Release(node) => self.operator.release(world, &node, &node),
             // That would write a node into the CIB that was removed.
             Fault::Standby(node) | Fault::Online(node) if !world.is_listed(&node) => {}
             Fault::Standby(node) => self.operator.standby(world, &node, &node, true),
@@ -435,7 +457,9 @@ impl Run {
 
     /// Repairs everything, starts all machines, and checks that the cluster settles and stays settled.
     fn come_to_rest(&mut self) -> Vec<Violation> {
+        let unfenced = self.awaited_fencing();
         self.apply(&Fault::Mend);
+        self.check_fencing_is_retried(unfenced);
         self.apply(&Fault::Heal);
         self.end_procedures();
         if let Some(violation) = self.write_an_attribute().or_else(|| self.go_on_without_some()) {
@@ -466,6 +490,7 @@ impl Run {
                 self.reboot_incomplete();
             }
             self.take_back();
+            self.release_parked_nodes();
             self.pass_to(self.clock() + LOOK_EVERY);
         }
         open
@@ -551,13 +576,14 @@ impl Run {
         if let Some(text) = self.world.storm() {
             found.push(Violation { kind: Kind::Liveness, check: "no storm", text: text.to_owned() });
         }
-        found.extend(self.causes.violations.iter().cloned());
+        found.extend(self.causes.violations.iter().chain(&self.stalled).cloned());
         found
     }
 
     /// Returns the violations that may still clear as the cluster settles.
     fn unsettled(&mut self) -> Vec<Violation> {
         let node_reports = self.operator.question(&mut self.world, &self.names);
+        self.last_cib = node_reports.iter().find_map(|report| report.cib.clone());
         let machines = &self.world.physics;
         let names = |nodes: Vec<&str>| nodes.into_iter().map(str::to_owned).collect::<Vec<String>>();
         let place = |(resource, allowed): (&String, &Allowed)| {

@@ -45,6 +45,9 @@ fn words(fault: &str) -> String {
         }
         ["no-start", resource, node] => format!("{resource} will not start on {node}"),
         ["no-stop", resource, node] => format!("{resource} will not stop on {node}"),
+        ["no-probe", resource, node] => format!("the probe and the stop of {resource} fail on {node}"),
+        ["option", name, value] => format!("{name} is set to {value}"),
+        ["release", node] => format!("{node} is released, and probed again"),
         ["slow", resource, action, takes] => format!("{action} of {resource} takes {takes} s"),
         ["unkillable", resource, late] => {
             format!("a start of {resource} cannot be killed, and completes {late} s after its timeout")

@@ -5,5 +5,7 @@
 mod changes;
 mod failover;
 mod overlap;
+mod parking;
+mod retries;
 mod stage;
 mod unknown;

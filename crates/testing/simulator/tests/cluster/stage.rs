@@ -64,6 +64,11 @@ pub fn dc(world: &mut World, asked: &str) -> Option<String> {
     Some(cib.descend(&["configuration", "nodes"])?.child_with_id("node", id)?.attr("uname")?.to_owned())
 }
 
+/// Counts the lines of the record that contain a text.
+pub fn logged(world: &World, text: &str) -> usize {
+    world.record().iter().filter(|line| line.contains(text)).count()
+}
+
 /// The end of the record, for whoever reads why a test failed.
 pub fn tail(world: &World) -> String {
     let record = world.record();
