@@ -2,7 +2,10 @@
 //! Generates docs/lint.md and docs/options.md from the tables in the code. The text above [`MARKER`] is kept.
 
 use dev_support::root;
-use model::options::{Audience, CLUSTER_OPTIONS, FENCING_PARAMETERS, OptionInfo, PRIMITIVE_META_ATTRIBUTES};
+use model::options::{
+    Audience, CLUSTER_OPTIONS, FENCING_PARAMETERS, OptionInfo, PRIMITIVE_META_ATTRIBUTES,
+    SYSTOLE_CLUSTER_OPTIONS,
+};
 use std::fs;
 
 const MARKER: &str =
@@ -24,6 +27,7 @@ fn options_page_is_current() {
     let mut text = String::new();
     for (title, options) in [
         ("Cluster options", CLUSTER_OPTIONS),
+        ("Cluster options of Systole", SYSTOLE_CLUSTER_OPTIONS),
         ("Resource meta-attributes", PRIMITIVE_META_ATTRIBUTES),
         ("Fencing parameters", FENCING_PARAMETERS),
     ] {
