@@ -73,7 +73,10 @@ fn every_check_catches_a_mutant() {
                 .iter()
                 .any(|found| found.check == check)
         };
-        !(first_seed..500).any(|seed| fails(seed, Some(flaw)) && !fails(seed, None))
+        let found = (first_seed..500).find(|&seed| fails(seed, Some(flaw)) && !fails(seed, None));
+        // With `--nocapture`, this gives the seeds at which the search should start.
+        println!("{check}, {flaw:?}: {found:?}");
+        found.is_none()
     };
     let all = SEES.into_iter().map(|(check, flaw, seed)| (check, flaw, seed, "plain"));
     let all = all.chain(SEES_IN.map(|(check, flaw, topology)| (check, flaw, 0, topology)));

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Every scenario names the rule of `docs/protocol.md` that it guards.
-#![allow(clippy::unwrap_used)] // a missing file must fail the test
 
 #[test]
 fn every_scenario_names_a_rule() {
-    let protocol = include_str!("../../../../docs/protocol.md");
+    let protocol = include_str!("../../../../../docs/protocol.md");
     for entry in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/scenarios")).unwrap() {
         let path = entry.unwrap().path();
         let text = std::fs::read_to_string(&path).unwrap();

@@ -2,7 +2,7 @@
 //! Faults at moments nobody would choose, made from seeds: whatever happens, nothing runs twice, and when the faults are over
 //! everything runs again and stays.
 //!
-//! Each seed is one run, the same every time. `SYSTOLE_SEED=17 cargo test -p simulator --test faults` replays one and
+//! Each seed is one run, the same every time. `SYSTOLE_SEED=17 cargo test -p simulator --test cluster faults` replays one and
 //! prints its record; `SYSTOLE_SEEDS=1000` tries more than usual.
 
 use simulator::{Outcome, Scenario, generate, run, watch};

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Each feature of a topology takes effect: one that did nothing would pass all checks.
-#![allow(clippy::unwrap_used)] // a wrong scenario must fail the test
 
 use simulator::watch;
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Every scenario in `scenarios/`: each was once a fault of the product, or stands for one that must never be.
-#![allow(clippy::unwrap_used)] // what is missing must fail the test
 
 use simulator::checks::Kind;
 use simulator::{Scenario, run, watch};

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The page of a run, as a browser draws it.
-#![allow(clippy::unwrap_used)] // what is missing must fail the test
 
 use messages::core::{Level, Service};
 use simulator::machines::What;
