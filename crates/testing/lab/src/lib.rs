@@ -7,6 +7,7 @@
 
 mod base;
 mod change_over;
+mod day_two;
 mod false_alarms;
 mod handle;
 mod image;
@@ -103,6 +104,8 @@ enum Action {
     FalseAlarms(false_alarms::Options),
     /// Run CPU and disk load with the Corosync settings from `systole tune`; the membership must not change
     Soak(soak::Options),
+    /// Make random changes and inject random faults; `systole plan` and `history` must match what happens
+    DayTwo(day_two::Options),
     /// Stop the lab, and keep the images
     Down,
     /// Stop the lab, and remove all images
@@ -142,6 +145,7 @@ pub fn run(options: &Options) -> Result<()> {
         Action::ChangeOver(options) => change_over::run(&paths, release, options),
         Action::FalseAlarms(options) => false_alarms::run(&paths, options),
         Action::Soak(options) => soak::run(&paths, options),
+        Action::DayTwo(options) => day_two::run(&paths, options),
         Action::Log { node: name, options } => Err(lab.journal(&node(name)?).args(options).exec().into()),
         Action::Down => lab.down(),
         Action::Forget => {
