@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Compression by gzip, bzip2 and xz.
+
+use std::fs::File;
+use std::io::{self, BufReader, Cursor, Read, Write};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::Path;
+
+/// The memory of the xz decoder, in KiB. `xz -9` needs 65 MiB.
+const XZ_MEMORY_MAX_KIB: u32 = 128 << 10;
+/// The xz preset for writing. The default of 6 needs 94 MiB, and gains little on a CIB.
+const XZ_PRESET: u32 = 2;
+/// The length of the longest magic number, that of xz.
+const MAGIC_BYTES: u64 = 6;
+/// The length of [`Stream::start`]: enough for a tar header, or for the first lines of a text.
+const START_BYTES: u64 = 4096;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Compression {
+    Gzip,
+    Bzip2,
+    Xz,
+}
+
+impl Compression {
+    /// Recognises the magic number at the start of a file.
+    pub fn of(start: &[u8]) -> Option<Compression> {
+        match start {
+            [0x1f, 0x8b, ..] => Some(Compression::Gzip),
+            [b'B', b'Z', b'h', ..] => Some(Compression::Bzip2),
+            [0xfd, b'7', b'z', b'X', b'Z', 0, ..] => Some(Compression::Xz),
+            _ => None,
+        }
+    }
+
+    pub fn compress(self, bytes: &[u8]) -> io::Result<Vec<u8>> {
+        match self {
+            Compression::Gzip => {
+                let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::default());
+                encoder.write_all(bytes)?;
+                encoder.finish()
+            }
+            Compression::Bzip2 => {
+                let mut encoder = bzip2::write::BzEncoder::new(Vec::new(), bzip2::Compression::best());
+                encoder.write_all(bytes)?;
+                encoder.finish()
+            }
+            Compression::Xz => {
+                let options = lzma_rust2::XzOptions::with_preset(XZ_PRESET);
+                let mut encoder = lzma_rust2::XzWriter::new(Vec::new(), options)?;
+                encoder.write_all(bytes)?;
+                encoder.finish()
+            }
+        }
+    }
+}
+
+/// Decompressed content, whose start can be examined before it is read.
+pub struct Stream<'a> {
+    compression: Option<Compression>,
+    start: Cursor<Vec<u8>>,
+    rest: Box<dyn Read + 'a>,
+}
+
+impl Stream<'_> {
+    /// Returns `None` if the source is not compressed.
+    pub fn compression(&self) -> Option<Compression> {
+        self.compression
+    }
+
+    /// Returns the first 4 KiB of the content, or all of a shorter one.
+    pub fn start(&self) -> &[u8] {
+        self.start.get_ref()
+    }
+
+    /// Recognises a POSIX or GNU tar archive by its first header.
+    pub fn is_tar(&self) -> bool {
+        matches!(self.start().get(257..265), Some(b"ustar\x0000" | b"ustar  \0"))
+    }
+}
+
+impl Read for Stream<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        match self.start.read(buffer)? {
+            0 => self.rest.read(buffer),
+            count => Ok(count),
+        }
+    }
+}
+
+/// Decompresses gzip, bzip2 or xz, and passes anything else through. Fails if the start cannot be read.
+pub fn decompressed<'a>(mut source: impl Read + 'a) -> io::Result<Stream<'a>> {
+    // A pipe may deliver the magic number in pieces.
+    let magic = read_start(&mut source, MAGIC_BYTES)?;
+    let compression = Compression::of(&magic);
+    let source = BufReader::new(Cursor::new(magic).chain(source));
+    let mut rest: Box<dyn Read + 'a> = match compression {
+        Some(Compression::Gzip) => Box::new(flate2::bufread::MultiGzDecoder::new(source)),
+        Some(Compression::Bzip2) => Box::new(bzip2::bufread::MultiBzDecoder::new(source)),
+        Some(Compression::Xz) => {
+            Box::new(lzma_rust2::XzReader::new_mem_limit(source, true, XZ_MEMORY_MAX_KIB))
+        }
+        None => Box::new(source),
+    };
+    let start = read_start(&mut rest, START_BYTES)?;
+    if (start.len() as u64) < START_BYTES {
+        // A terminal would wait for a second end of file.
+        rest = Box::new(io::empty());
+    }
+    Ok(Stream { compression, start: Cursor::new(start), rest })
+}
+
+fn read_start(source: impl Read, length: u64) -> io::Result<Vec<u8>> {
+    let mut start = Vec::new();
+    source.take(length).read_to_end(&mut start)?;
+    Ok(start)
+}
+
+/// Opens a regular file. A FIFO or device is refused, since reading one could block or never end.
+pub fn open(path: &Path) -> io::Result<File> {
+    let file = File::options().read(true).custom_flags(nix::libc::O_NONBLOCK).open(path)?;
+    if file.metadata()?.is_file() { Ok(file) } else { Err(io::Error::other("not a regular file")) }
+}
+
+/// Reads to the end, or fails after `limit` bytes.
+pub fn read_bounded(mut source: impl Read, limit: u64) -> io::Result<Vec<u8>> {
+    let bytes = read_start(&mut source, limit)?;
+    // The byte beyond the limit is read apart, because it could double the buffer.
+    if bytes.len() as u64 == limit && !read_start(source, 1)?.is_empty() {
+        return Err(io::Error::other(format!("unpacks to more than the limit of {} MiB", limit >> 20)));
+    }
+    Ok(bytes)
+}
