@@ -23,6 +23,7 @@ const ALLOWED: &[(&str, &str)] = &[
     // io
     ("sys", ""),
     ("compat", "model"),
+    ("archive", ""),
     ("agents", "model xml sys"),
     ("triggers", "model messages agents"),
     ("address", "model sys agents"),
@@ -31,7 +32,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("cluster", "model xml messages ipc"),
     ("runtime", "model xml messages sys compat ipc cluster"),
     ("diagnostics", "model xml scheduler ipc"),
-    ("cib-client", "model xml cib messages scheduler compat ipc remote diagnostics"),
+    ("cib-client", "model xml cib messages scheduler compat archive ipc remote diagnostics"),
     // daemons: none depends on another
     ("attrd", "model xml cib rules messages election alerts runtime"),
     ("based", "model xml cib messages agents ipc remote runtime"),
@@ -54,7 +55,7 @@ const ALLOWED: &[(&str, &str)] = &[
         "model xml cib rules graph messages scheduler advice shell-quoting compat agents ipc diagnostics \
          cib-client output status dry-run reports",
     ),
-    ("migrate", "model xml cib graph scheduler compat agents runtime output tools"),
+    ("migrate", "model xml cib graph scheduler compat archive agents runtime output tools"),
     ("tune", "model xml messages sys compat ipc cluster diagnostics cib-client output tools"),
     ("watch", "model xml cib messages scheduler shell-quoting ipc cib-client status"),
     ("web", "model xml messages remote sbd status reports watch"),
