@@ -1,0 +1,247 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Makes the journals of all nodes equal, by anti-entropy (rule H2 of `docs/protocol.md`).
+//!
+//! A node offers its journal's digest after anything that may have made it differ. Peers with another digest exchange the digests of
+//! their hours with it. Each side then pulls the hours that differ, newest first and one page at a time, and receives only the minutes
+//! that differ.
+
+use crate::line::{self, Hour, Line};
+use crate::request::{Cursor, PAGE_BYTES_MAX, read_texts, texts};
+use messages::cib::{Command, option};
+use model::Instant;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+use xml::Element;
+
+/// The attribute that marks a message of this protocol, with its kind. Clients cannot set it.
+pub const MARK: &str = "systole_history";
+
+/// The delay of a node's own observations. It keeps them out of the way of the recovery that they precede.
+const PUSH_DELAY: Duration = Duration::from_secs(1);
+/// The delay of an offer. The pushes of all peers precede it, so that the digests are mostly equal.
+const OFFER_DELAY: Duration = Duration::from_millis(1500);
+/// The pause between two pages, which leaves the ring to CIB changes.
+const PULL_PAUSE: Duration = Duration::from_millis(20);
+/// The time after which a peer without an answer is left out. Its disk may hang.
+const PULL_TIMEOUT: Duration = Duration::from_secs(10);
+/// The delay of the next attempt to fill a gap, after a write or a pull has failed.
+const RETRY_DELAY: Duration = Duration::from_secs(30);
+
+/// The content of one hour.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Summary {
+    /// The wrapping sum of the lines' hashes, which does not depend on their order.
+    pub digest: u64,
+    pub bytes: u64,
+}
+
+/// A node's journal.
+pub trait Journal {
+    fn hours(&self) -> &BTreeMap<Hour, Summary>;
+
+    /// Visits the lines of one hour from a position, until `visit` returns false. Returns the position after that line; `None` at
+    /// the end.
+    fn read(&self, from: Cursor, visit: &mut dyn FnMut(&str) -> bool) -> Option<Cursor>;
+
+    /// Adds the lines that the journal lacks. Returns their number; `None` if a write has failed.
+    fn append(&mut self, lines: &[String]) -> Option<usize>;
+
+    /// Whether the journal would keep an hour of this size.
+    fn has_room(&self, hour: Hour, bytes: u64) -> bool;
+}
+
+/// A message for one peer, or for all.
+pub type Outgoing = (Option<Arc<str>>, Element);
+
+#[derive(Debug)]
+struct Pull {
+    peer: Arc<str>,
+    next: Cursor,
+    /// The local digests of the hour's minutes when the pull began.
+    minutes: String,
+    /// Whether a request is outstanding. `deadline` is then its timeout, and otherwise the time to send it.
+    is_asked: bool,
+    deadline: Instant,
+}
+
+/// One node's part in the protocol.
+#[derive(Debug, Default)]
+pub struct Replicator {
+    /// The local observations that peers have not been sent yet, and the time to send them.
+    unsent: Option<(Instant, Vec<String>)>,
+    offer_at: Option<Instant>,
+    /// The peers' hours that differed from the local ones. Peers with the same content share an entry.
+    wanted: BTreeMap<(Hour, u64), (u64, BTreeSet<Arc<str>>)>,
+    pull: Option<Pull>,
+    outgoing: Vec<Outgoing>,
+}
+
+impl Replicator {
+    /// Notes a line that only this node has.
+    pub fn observed(&mut self, now: Instant, line: String) {
+        self.unsent.get_or_insert_with(|| (now + PUSH_DELAY, Vec::new())).1.push(line);
+        self.offer_after(now, OFFER_DELAY);
+    }
+
+    /// Notes that the journal may differ from a peer's, as after a change of the membership.
+    pub fn may_differ(&mut self, now: Instant) {
+        self.offer_after(now, OFFER_DELAY);
+    }
+
+    /// Notes that lines could not be recorded.
+    pub fn missed(&mut self, now: Instant) {
+        self.offer_after(now, RETRY_DELAY);
+    }
+
+    fn offer_after(&mut self, now: Instant, delay: Duration) {
+        self.offer_at = Some(self.offer_at.map_or(now + delay, |at| at.min(now + delay)));
+    }
+
+    /// Whether lines are being copied from a peer.
+    pub fn is_pulling(&self) -> bool {
+        self.pull.is_some()
+    }
+
+    /// Handles a message from another node. A kind that is unknown is ignored.
+    pub fn receive(&mut self, now: Instant, peer: &Arc<str>, message: &Element, journal: &mut impl Journal) {
+        let Some(data) = message.child("cib_calldata").and_then(Element::first_element) else { return };
+        match message.attr(MARK).unwrap_or_default() {
+            "offer" if data.attr("digest") != Some(&digest(journal)) => self.send_index(peer, journal, true),
+            "index" => {
+                for (hour, theirs) in data.attr("hours").unwrap_or_default().split(' ').filter_map(parse_hour)
+                {
+                    if is_wanted(journal, hour, theirs) {
+                        let entry = self.wanted.entry((hour, theirs.digest));
+                        entry.or_insert_with(|| (theirs.bytes, BTreeSet::new())).1.insert(Arc::clone(peer));
+                    }
+                }
+                if data.attr("wants-index").is_some() {
+                    self.send_index(peer, journal, false);
+                }
+            }
+            "pull" => self.answer_pull(peer, data, journal),
+            "push" if journal.append(&read_texts(data, "line")).is_none() => self.missed(now),
+            "page" => self.page_received(now, peer, data, journal),
+            _ => {}
+        }
+    }
+
+    fn send_index(&mut self, peer: &Arc<str>, journal: &impl Journal, wants_index: bool) {
+        let hours = journal.hours().iter().map(|(hour, it)| format!("{hour}:{:x}:{}", it.digest, it.bytes));
+        let mut index = Element::new("index").with_attr("hours", hours.collect::<Vec<_>>().join(" "));
+        index.set_attr_opt("wants-index", wants_index.then_some("true"));
+        self.send(Some(peer), index);
+    }
+
+    fn answer_pull(&mut self, peer: &Arc<str>, request: &Element, journal: &impl Journal) {
+        let Some(from) = Cursor::read(request) else { return };
+        let theirs: Vec<&str> = request.attr("minutes").unwrap_or_default().split(' ').collect();
+        let ours = minute_digests(journal, from.hour);
+        let (mut lines, mut bytes) = (Vec::new(), 0);
+        let next = journal.read(from, &mut |text| {
+            let minute = Line::parse(text).map_or(0, |line| line.minute());
+            if theirs.get(minute).copied() != ours.get(minute).map(String::as_str) {
+                bytes += text.len();
+                lines.push(text.to_owned());
+            }
+            bytes < PAGE_BYTES_MAX
+        });
+        let mut page = from.write(Element::new("page")).with_children(texts("line", &lines));
+        page.set_attr_opt("next", next.map(|next| next.offset));
+        self.send(Some(peer), page);
+    }
+
+    fn page_received(&mut self, now: Instant, peer: &Arc<str>, page: &Element, journal: &mut impl Journal) {
+        let is_awaited =
+            |pull: &mut Pull| pull.is_asked && pull.peer == *peer && Cursor::read(page) == Some(pull.next);
+        let Some(pull) = self.pull.take_if(is_awaited) else { return };
+        let Some(added) = journal.append(&read_texts(page, "line")) else {
+            self.wanted.clear();
+            return self.missed(now);
+        };
+        // Other peers may lack these lines too, and their source may be lost before they have them.
+        if added > 0 && journal.hours().contains_key(&pull.next.hour) {
+            self.offer_after(now, OFFER_DELAY);
+        }
+        let offset = page.attr("next").and_then(|offset| offset.parse().ok());
+        self.pull = offset.filter(|offset| *offset > pull.next.offset).map(|offset| Pull {
+            next: Cursor { offset, ..pull.next },
+            is_asked: false,
+            deadline: now + PULL_PAUSE,
+            ..pull
+        });
+    }
+
+    /// Runs the timers, and returns the messages to send. Call it after every other method, and at [`Self::deadline`].
+    pub fn poll(&mut self, now: Instant, journal: &impl Journal) -> Vec<Outgoing> {
+        if let Some((_, lines)) = self.unsent.take_if(|(at, _)| *at <= now) {
+            self.send(None, Element::new("push").with_children(texts("line", &lines)));
+        }
+        if let Some(Pull { peer, .. }) = self.pull.take_if(|pull| pull.is_asked && pull.deadline <= now) {
+            self.wanted.values_mut().for_each(|(_, peers)| peers.retain(|other| *other != peer));
+            self.missed(now);
+        }
+        self.pull = self.pull.take().or_else(|| self.next_pull(now, journal));
+        if let Some(pull) = self.pull.as_mut().filter(|pull| !pull.is_asked && pull.deadline <= now) {
+            (pull.is_asked, pull.deadline) = (true, now + PULL_TIMEOUT);
+            let request = pull.next.write(Element::new("pull")).with_attr("minutes", &pull.minutes);
+            let peer = Arc::clone(&pull.peer);
+            self.send(Some(&peer), request);
+        }
+        if self.pull.is_none() && self.offer_at.take_if(|at| *at <= now).is_some() {
+            self.send(None, Element::new("offer").with_attr("digest", digest(journal)));
+        }
+        std::mem::take(&mut self.outgoing)
+    }
+
+    fn next_pull(&mut self, now: Instant, journal: &impl Journal) -> Option<Pull> {
+        let mut wanted = std::iter::from_fn(|| self.wanted.pop_last());
+        wanted.find_map(|((hour, digest), (bytes, mut peers))| {
+            let peer = peers.pop_first().filter(|_| is_wanted(journal, hour, Summary { digest, bytes }))?;
+            let (next, minutes) = (Cursor { hour, offset: 0 }, minute_digests(journal, hour).join(" "));
+            Some(Pull { peer, next, minutes, is_asked: false, deadline: now + PULL_PAUSE })
+        })
+    }
+
+    /// The time of the next call of [`Self::poll`]; `None` if no timer is running.
+    pub fn deadline(&self) -> Option<Instant> {
+        let next = self.pull.as_ref().map(|pull| pull.deadline).or(self.offer_at);
+        self.unsent.iter().map(|(at, _)| *at).chain(next).min()
+    }
+
+    /// Sends data as a `noop` without a reply, which Pacemaker and earlier releases execute without a warning.
+    fn send(&mut self, to: Option<&Arc<str>>, data: Element) {
+        let kind = data.name().to_owned();
+        let message = Command::new("noop", 0, option::DISCARD_REPLY).data(data).to_xml();
+        self.outgoing.push((to.cloned(), message.with_attr(MARK, kind)));
+    }
+}
+
+fn is_wanted(journal: &impl Journal, hour: Hour, theirs: Summary) -> bool {
+    journal.hours().get(&hour) != Some(&theirs) && journal.has_room(hour, theirs.bytes)
+}
+
+fn digest(journal: &impl Journal) -> String {
+    format!("{:x}", journal.hours().values().fold(0, |sum: u64, hour| sum.wrapping_add(hour.digest)))
+}
+
+fn minute_digests(journal: &impl Journal, hour: Hour) -> [String; 60] {
+    let mut digests = [0_u64; 60];
+    journal.read(Cursor { hour, offset: 0 }, &mut |text| {
+        if let Some(digest) = Line::parse(text).and_then(|line| digests.get_mut(line.minute())) {
+            *digest = digest.wrapping_add(line::hash(&[text]));
+        }
+        true
+    });
+    digests.map(|digest| format!("{digest:x}"))
+}
+
+fn parse_hour(text: &str) -> Option<(Hour, Summary)> {
+    let (hour, rest) = text.split_once(':')?;
+    let (digest, bytes) = rest.split_once(':')?;
+    Some((
+        hour.parse().ok()?,
+        Summary { digest: u64::from_str_radix(digest, 16).ok()?, bytes: bytes.parse().ok()? },
+    ))
+}

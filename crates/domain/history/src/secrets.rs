@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Masks secrets before they reach a journal. The names are those that `crm_report` and the fencer mask.
+
+use std::cell::OnceCell;
+use xml::Element;
+
+/// The replacement for a secret.
+pub const MASK: &str = "****";
+
+/// The name of a secret contains one of these, ignoring case, `-` and `_`.
+const WORDS: [&str; 10] = [
+    "passw",
+    "passphrase",
+    "secret",
+    "token",
+    "credential",
+    "community",
+    "apikey",
+    "accesskey",
+    "privatekey",
+    "authkey",
+];
+
+/// Shorter values are not masked in other texts, where they would occur by chance.
+const VALUE_BYTES_MIN: usize = 3;
+
+/// Whether a parameter or attribute of this name holds a secret.
+pub fn is_secret(name: &str) -> bool {
+    let letters = name.chars().filter(|letter| !matches!(letter, '-' | '_'));
+    let name: String = letters.map(|letter| letter.to_ascii_lowercase()).collect();
+    WORDS.iter().any(|word| name.contains(word))
+}
+
+/// The secret values of some CIBs, collected on first use.
+pub struct Secrets<'a> {
+    cibs: Vec<&'a Element>,
+    values: OnceCell<Vec<&'a str>>,
+}
+
+impl<'a> Secrets<'a> {
+    pub fn of(cibs: &[&'a Element]) -> Secrets<'a> {
+        Secrets { cibs: cibs.to_vec(), values: OnceCell::new() }
+    }
+
+    /// Masks the value of a parameter or attribute.
+    pub fn mask_value(&self, name: &str, value: &str) -> String {
+        if is_secret(name) && !value.is_empty() { MASK.to_owned() } else { self.mask_text(value) }
+    }
+
+    /// Masks the CIBs' secret values in a text, the password of a URL, and all that follows `password=` or the like.
+    pub fn mask_text(&self, text: &str) -> String {
+        if text.len() < VALUE_BYTES_MIN {
+            return text.to_owned();
+        }
+        let values = self.values.get_or_init(|| self.collect()).iter().filter(|value| text.contains(**value));
+        let text = values.fold(text.to_owned(), |text, value| text.replace(value, MASK));
+        mask_assignment(mask_urls(&text))
+    }
+
+    fn collect(&self) -> Vec<&'a str> {
+        let configurations = self.cibs.iter().filter_map(|cib| cib.child("configuration"));
+        let pairs = configurations.flat_map(Element::descendants);
+        let secret = pairs.filter(|pair| pair.attr("name").is_some_and(is_secret));
+        let mut values: Vec<&str> = secret.filter_map(|pair| pair.attr("value")).collect();
+        values.retain(|value| value.len() >= VALUE_BYTES_MIN);
+        // Longest first, because one secret may contain another.
+        values.sort_unstable_by_key(|value| (std::cmp::Reverse(value.len()), *value));
+        values.dedup();
+        values
+    }
+}
+
+fn mask_urls(text: &str) -> String {
+    let mut parts = text.split("://");
+    let mut masked = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let url = part.split(' ').next().unwrap_or_default();
+        match (url.find(':'), url.rfind('@')) {
+            (Some(colon), Some(at)) if colon < at => {
+                masked += &format!("://{}:{MASK}{}", &part[..colon], &part[at..])
+            }
+            _ => masked += &format!("://{part}"),
+        }
+    }
+    masked
+}
+
+/// Cuts a text after the first `NAME=`, `NAME:` or `--NAME ` of a secret. The value's end depends on its consumer's quoting.
+fn mask_assignment(mut text: String) -> String {
+    let is_name = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '-' | '_');
+    let mut start = 0;
+    let end = text.char_indices().filter(|(_, letter)| !is_name(*letter)).find_map(|(at, letter)| {
+        let name = &text[std::mem::replace(&mut start, at + letter.len_utf8())..at];
+        let value = text[at..].trim_start_matches(['"', '\'', ' ']).strip_prefix(['=', ':']);
+        let value = value.or_else(|| text[at..].strip_prefix(' ').filter(|_| name.starts_with('-')));
+        value.filter(|value| !value.is_empty() && is_secret(name)).map(|value| text.len() - value.len())
+    });
+    if let Some(end) = end {
+        text.replace_range(end.., MASK);
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn secrets_are_masked_by_name_value_and_form() {
+        let cib = "<cib><configuration><nvpair name='ipmi_Passwd' value='hunter2'/></configuration></cib>";
+        let cib = xml::parse(cib).unwrap();
+        let secrets = Secrets::of(&[&cib]);
+        for (name, value, masked) in [
+            ("API_KEY", "x", "****"),
+            ("password", "", ""),
+            ("ip", "10.0.0.1", "10.0.0.1"),
+            ("note", "'hunter2' was refusé", "'****' was refusé"),
+            ("options", "user=a,password=b c,ro", "user=a,password=****"),
+            ("json", r#"{"token": "b"}"#, r#"{"token":****"#),
+            ("command", "app --password b", "app --password ****"),
+            ("url", "see pg://a:b@c@db/x and http://h:80/", "see pg://a:****@db/x and http://h:80/"),
+            ("note", "the password is missing", "the password is missing"),
+        ] {
+            assert_eq!(secrets.mask_value(name, value), masked);
+        }
+    }
+}

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Classifies changes of the configuration and of node attributes.
+
+use super::incidents::{BURST_MS, QUIET_MS};
+use super::{Builder, Cause, Event};
+use crate::{Attribute, Change};
+
+impl<'a> Builder<'a> {
+    pub(super) fn configuration(&mut self, event: Event, change: Change<'a>) {
+        let cause = cause_of(&change);
+        // The daemons' bookkeeping, such as `dc-version` and new nodes.
+        if matches!(change.client, "crmd" | "pacemaker-controld") && cause == Cause::Configuration {
+            self.incidents.mention(event, QUIET_MS);
+            return;
+        }
+        let command = (change.user, change.client, change.origin);
+        // One command may need several updates. They follow each other without an operation in between.
+        let same = self.last_command.filter(|(known, _)| *known == command).and_then(|(_, last)| {
+            self.incidents.latest(event.at_ms, BURST_MS / 2, |it| it.events.last() == Some(&last))
+        });
+        let incident = match same {
+            Some(incident) => self.incidents.add(incident, event),
+            None => self.incidents.open(cause, event, ""),
+        };
+        self.last_command = Some((command, event.index));
+        let it = self.incidents.get(incident);
+        // A move first deletes the constraints of the last one.
+        let is_clearer = it.cause == Cause::Configuration || (cause == Cause::Move && !change.new.is_empty());
+        if it.trigger == event.index || (cause != Cause::Configuration && is_clearer) {
+            (it.cause, it.trigger, it.resource) = (cause, event.index, resource_of(&change));
+            it.nodes = change.node().into_iter().collect();
+        }
+    }
+
+    pub(super) fn attribute(&mut self, event: Event, attribute: Attribute<'a>) {
+        let Attribute { node, name, value } = attribute;
+        if let Some(operation) = name.strip_prefix("fail-count-") {
+            let same = self.incidents.latest(event.at_ms, BURST_MS, |it| it.cause == Cause::Cleanup);
+            let incident = same.unwrap_or_else(|| self.incidents.open(Cause::Cleanup, event, node));
+            self.incidents.add(incident, event);
+            let resource = &mut self.incidents.get(incident).resource;
+            *resource = resource.or(operation.split('#').next());
+        } else if let Some(cause) = mode_cause(name, value).filter(|_| !node.is_empty()) {
+            self.incidents.open(cause, event, node);
+        } else {
+            self.incidents.hint(event);
+        }
+    }
+}
+
+fn mode_cause(name: &str, value: &str) -> Option<Cause> {
+    match name {
+        "standby" if model::parse_bool(value) == Some(true) => Some(Cause::Standby),
+        "standby" => Some(Cause::Unstandby),
+        "maintenance" => Some(Cause::Maintenance),
+        _ => None,
+    }
+}
+
+fn cause_of(change: &Change<'_>) -> Cause {
+    match (change.path.split('/').next(), change.name) {
+        (Some("nodes"), name) => mode_cause(name, change.new).unwrap_or(Cause::Configuration),
+        (Some("crm_config"), "maintenance-mode") | (Some("resources"), "maintenance") => Cause::Maintenance,
+        (Some("crm_config"), "last-lrm-refresh") => Cause::Cleanup,
+        _ if change.moved_resource().is_some() => Cause::Move,
+        _ => Cause::Configuration,
+    }
+}
+
+fn resource_of<'a>(change: &Change<'a>) -> Option<&'a str> {
+    let is_resource = |name| matches!(name, "primitive" | "group" | "clone" | "master" | "bundle");
+    change.moved_resource().or_else(|| change.steps().rev().find(|(name, _)| is_resource(*name))?.1)
+}

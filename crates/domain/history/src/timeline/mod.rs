@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Turns events into incidents, outages and the states of nodes and resources over time, in one pass.
+//!
+//! Times are in milliseconds since the epoch. Events, incidents and outages refer to each other by their positions.
+
+mod changes;
+mod incidents;
+mod lanes;
+mod membership;
+mod nodes;
+mod operations;
+mod partitions;
+mod resources;
+
+pub use incidents::{Cause, Detection, Incident};
+pub use lanes::{Availability, Lane, Span, State};
+pub use resources::Outage;
+
+use crate::Fact;
+use crate::line::Line;
+use incidents::Incidents;
+use nodes::Nodes;
+use partitions::Partitions;
+use resources::Resources;
+use std::collections::HashSet;
+
+/// Copies of one event lie within this time of each other, in microseconds.
+const COPIES_WITHIN_US: i64 = 600_000_000;
+
+/// A cluster's history.
+#[derive(Debug)]
+pub struct Timeline<'a> {
+    /// In order, without copies.
+    pub events: Vec<Line<'a>>,
+    /// In the order of their first events.
+    pub incidents: Vec<Incident<'a>>,
+    pub outages: Vec<Outage<'a>>,
+    /// Sorted by name.
+    pub nodes: Vec<Lane<'a>>,
+    /// Sorted by name. The instances of a clone share a lane.
+    pub resources: Vec<Lane<'a>>,
+}
+
+/// The event that is being applied.
+#[derive(Clone, Copy, Debug)]
+struct Event {
+    index: usize,
+    at_ms: i64,
+}
+
+struct Builder<'a> {
+    incidents: Incidents<'a>,
+    nodes: Nodes<'a>,
+    resources: Resources<'a>,
+    partitions: Partitions<'a>,
+    /// The time of the last event before a node's start.
+    last_seen_ms: i64,
+    /// The user, client and node of the last change of the configuration, and its event.
+    last_command: Option<((&'a str, &'a str, &'a str), usize)>,
+}
+
+impl<'a> Timeline<'a> {
+    /// Builds the timeline of events in any order.
+    pub fn new(mut events: Vec<Line<'a>>) -> Timeline<'a> {
+        // Journals are nearly sorted, and then the stable sort takes linear time.
+        events.sort();
+        remove_copies(&mut events);
+        let mut builder = Builder {
+            incidents: Incidents::default(),
+            nodes: Nodes::default(),
+            resources: Resources::default(),
+            partitions: Partitions::of(&events),
+            last_seen_ms: 0,
+            last_command: None,
+        };
+        for (index, line) in events.iter().enumerate() {
+            if let Some(fact) = line.fact() {
+                builder.apply(Event { index, at_ms: line.at_ms() }, fact);
+            }
+        }
+        let (resources, outages) = builder.resources.finish();
+        let incidents = builder.incidents.finish(&outages);
+        Timeline { events, incidents, outages, nodes: builder.nodes.finish(), resources }
+    }
+}
+
+/// Keeps the first event of each ID.
+fn remove_copies(events: &mut Vec<Line<'_>>) {
+    let (mut recent, mut earlier, mut recent_since_us) = (HashSet::new(), HashSet::new(), 0);
+    events.retain(|line| {
+        if line.at_us - recent_since_us > COPIES_WITHIN_US {
+            std::mem::swap(&mut recent, &mut earlier);
+            recent.clear();
+            recent_since_us = line.at_us;
+        }
+        !earlier.contains(&line.id) && recent.insert(line.id)
+    });
+}
+
+impl<'a> Builder<'a> {
+    fn apply(&mut self, event: Event, fact: Fact<'a>) {
+        match fact {
+            Fact::Operation(op) => self.operation(event, op),
+            Fact::Active(active) if self.nodes.get(active.node).is_lost() => {}
+            Fact::Active(active) => self.resources.found(active, event.at_ms),
+            Fact::Resource(resource) => self.resources.configure(resource, event.at_ms),
+            Fact::Node { name, change } => self.node_change(event, name, change),
+            Fact::Loss(loss) => self.loss(event, loss),
+            Fact::Attribute(attribute) => self.attribute(event, attribute),
+            Fact::Fencing(fencing) => self.fencing(event, fencing),
+            Fact::Change(change) => self.configuration(event, change),
+        }
+        if !matches!(fact, Fact::Node { change: crate::NodeChange::Starting, .. }) {
+            self.last_seen_ms = event.at_ms;
+        }
+    }
+}
