@@ -17,6 +17,8 @@ pub struct Paths {
     pub cib: PathBuf,
     /// Saved scheduler inputs.
     pub pengine: PathBuf,
+    /// The journal of the cluster's history.
+    pub history: PathBuf,
     /// Runtime state, such as PID files and agent state.
     pub run: PathBuf,
     /// The parent of the IPC connection directories.
@@ -39,6 +41,7 @@ impl Paths {
             root: root.to_owned(),
             cib: under("var/lib/pacemaker/cib"),
             pengine: under("var/lib/pacemaker/pengine"),
+            history: under("var/lib/pacemaker/history"),
             run: under("run/crm"),
             ipc: if root.as_os_str().is_empty() { PathBuf::from("/dev/shm") } else { under("run/qb") },
             log: under("var/log/pacemaker/pacemaker.log"),

@@ -9,6 +9,7 @@ mod batch;
 mod command_line;
 mod core_clock;
 mod core_files;
+mod detection;
 mod driver;
 mod environment;
 mod group;
@@ -23,6 +24,7 @@ mod traced;
 
 pub use command_line::{answer, command_line, flag};
 pub use core_clock::CoreClock;
+pub use detection::detection_time;
 pub use environment::{Clock, Environment, LogOptions, Paths};
 pub use local_time::utc_offsets;
 pub use log::Log;
