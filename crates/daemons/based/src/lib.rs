@@ -7,6 +7,7 @@
 pub mod core;
 mod listeners;
 mod pacing;
+mod recorder;
 mod shell;
 
 pub use shell::main;

@@ -4,6 +4,7 @@
 use crate::core::{Based, Config, Effect, Event, HistoryUpdate};
 use crate::listeners::RemoteListeners;
 use crate::pacing::Pacing;
+use crate::recorder::Recorder;
 use agents::option_list;
 use cib::acl::{self, Groups};
 use cib::store::{Loaded, Source, Store, StoredMetadata};
@@ -21,12 +22,13 @@ use xml::Element;
 
 type Job = (EffectId, Effect, Outcomes<Event>);
 
-/// Writes CIBs in order on a background thread, runs the remote listeners, and paces history updates.
+/// Writes CIBs in order on a background thread, runs the remote listeners and the history's recorder, and paces history updates.
 struct Writer {
     store: Store,
     jobs: Option<mpsc::UnboundedSender<Job>>,
     listeners: RemoteListeners,
     pacing: Pacing,
+    recorder: Recorder,
 }
 
 impl Effects<Based> for Writer {
@@ -38,6 +40,7 @@ impl Effects<Based> for Writer {
                 tokio::task::spawn_blocking(move || outcomes.send(id, Event::Groups(members(names))));
                 return;
             }
+            Effect::History(job) => return self.recorder.submit(id, job, outcomes),
             Effect::Persist { ref cib, .. } => {
                 self.listeners.follow(cib);
                 effect
@@ -174,8 +177,16 @@ fn run(environment: &Environment, options: Options) -> ExitCode {
         digest: xml::digest_v2,
     };
     let daemon = Daemon { cluster: !options.stand_alone, ..Daemon::of(Service::Based) };
-    let writer = Writer { store, jobs: None, listeners, pacing: Pacing::default() };
-    runtime::run(daemon, environment, Based::new(config), writer)
+    let writer = Writer {
+        store,
+        jobs: None,
+        listeners,
+        pacing: Pacing::default(),
+        recorder: Recorder::new(environment),
+    };
+    let core = Based::new(config);
+    let core = if options.stand_alone { core } else { core.with_history(environment.respawned) };
+    runtime::run(daemon, environment, core, writer)
 }
 
 fn host_name() -> Option<String> {

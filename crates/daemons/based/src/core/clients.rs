@@ -4,6 +4,7 @@
 use super::groups::GROUPS;
 use super::ids;
 use super::outbox::Outbox;
+use super::recording;
 use super::replication::sync;
 use messages::cib::DIFF_NOTIFY;
 use messages::core::{ClientId, Credentials, Level, Output};
@@ -99,7 +100,7 @@ impl Client {
         // Only CIB managers may set these.
         let reserved =
             ["cib_delegated_from", "cib_isreplyto", "cib_update", "cib_upgrade_rc", "cib_schema_max", GROUPS];
-        for name in reserved.into_iter().chain(sync::peer_attributes()) {
+        for name in reserved.into_iter().chain(sync::peer_attributes()).chain(recording::PEER_ATTRIBUTES) {
             message.remove_attr(name);
         }
     }

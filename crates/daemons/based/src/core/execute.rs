@@ -32,7 +32,7 @@ impl Answer {
         Answer { rc, data: None, write: None }
     }
 
-    fn with(data: Element) -> Answer {
+    pub(super) fn with(data: Element) -> Answer {
         Answer { rc: LegacyRc::OK, data: Some(data), write: None }
     }
 
@@ -140,7 +140,7 @@ impl Based {
         self.is_primary = is_primary;
     }
 
-    fn context(&self, now: Now, message: &Element) -> Context {
+    pub(super) fn context(&self, now: Now, message: &Element) -> Context {
         let level = self.config.compat.level();
         Context {
             compat: level,
@@ -241,6 +241,11 @@ impl Based {
         let root_changed =
             ["remote-tls-port", "remote-clear-port", "crm_feature_set"].into_iter().any(differs);
         let notes = self.replica.notes();
+        if let Some(recording) =
+            self.recording.as_mut().filter(|_| outcome.patch.is_some() && !request.keeps_version)
+        {
+            recording.changed(now, message, [&old, &self.cib], self.replica.has_full_status(), &mut self.out);
+        }
         let mut write = None;
         if outcome.must_be_written || root_changed || notes.agreed != old_notes.agreed {
             write = self.persist(Some(last_written));

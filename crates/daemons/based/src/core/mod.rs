@@ -12,6 +12,7 @@ mod history_update;
 mod ids;
 mod outbox;
 mod peers;
+mod recording;
 mod replication;
 mod requests;
 mod shutdown;
@@ -21,6 +22,7 @@ mod timer;
 mod tests;
 
 pub(crate) use history_update::HistoryUpdate;
+pub use recording::{HistoryEvent, HistoryJob, HistoryQuery};
 
 use ::cib::acl::Groups;
 use ::cib::schema;
@@ -30,6 +32,7 @@ use groups::GroupLookups;
 use messages::core::{ClusterNode, Core, EffectId, Input, Level, Membership, Output};
 use model::{ExitCode, Instant, NodeCompat, Now};
 use outbox::Outbox;
+use recording::Recording;
 use replication::Replica;
 use replication::digest_check::DigestCheck;
 use shutdown::Shutdown;
@@ -93,6 +96,8 @@ pub enum Effect {
     },
     /// Look up the members of these groups.
     LookUpGroups(Vec<String>),
+    /// Pass work to the recorder of the cluster's history. Nothing but a query waits for it.
+    History(Box<HistoryJob>),
 }
 
 /// The result of an [`Effect`].
@@ -102,6 +107,8 @@ pub enum Event {
     Persisted(Result<(), String>),
     /// The members of each requested group.
     Groups(Vec<(String, Vec<String>)>),
+    /// An output of the history's recorder.
+    History(HistoryEvent),
 }
 
 /// The result of the CIB's last schema validation.
@@ -131,6 +138,8 @@ pub struct Based {
     replica: Replica,
     digest_check: DigestCheck,
     groups: GroupLookups,
+    /// `None` unless the shell records the cluster's history.
+    recording: Option<Recording>,
     shutdown: Shutdown,
     timers: Timers,
     out: Outbox,
@@ -151,6 +160,7 @@ impl Based {
             replica: Replica::new(&config.cib, &config.notes, config.stand_alone),
             digest_check: DigestCheck::default(),
             groups: GroupLookups::new(config.groups.clone()),
+            recording: None,
             shutdown: Shutdown::default(),
             timers: Timers::default(),
             out: Outbox::default(),
@@ -178,6 +188,12 @@ impl Based {
             based.persist(None);
         }
         based
+    }
+
+    /// Enables [`Effect::History`]. `is_respawned` tells a restart of this daemon from one of the node's cluster services.
+    #[must_use]
+    pub fn with_history(self, is_respawned: bool) -> Based {
+        Based { recording: Some(Recording::new(is_respawned)), ..self }
     }
 
     /// The current CIB.
@@ -247,6 +263,9 @@ impl Core for Based {
     type Effect = Effect;
 
     fn handle(&mut self, now: Now, input: Input<Event>) {
+        if let Some(recording) = &mut self.recording {
+            recording.observe(now, &input, &mut self.out);
+        }
         match input {
             Input::ClientConnected { client, channel, credentials } => {
                 self.client_connected(now, client, channel, credentials);
@@ -258,7 +277,7 @@ impl Core for Based {
             Input::ClusterJoined { local } => {
                 self.local = Some(local);
                 for message in std::mem::take(&mut self.waiting) {
-                    self.forward(message);
+                    self.forward(now, message);
                 }
             }
             Input::Membership(membership) => self.membership_changed(now, &membership),
@@ -273,6 +292,7 @@ impl Core for Based {
                     self.client_request(now, request);
                 }
             }
+            Input::Done { effect, event: Event::History(event) } => self.history_event(effect, event),
             Input::Shutdown if !self.shutdown.has_begun() => {
                 self.clients.disconnect_all(&mut self.out);
                 self.shutdown.begin(now.instant, self.local.is_some(), &mut self.timers, &mut self.out);

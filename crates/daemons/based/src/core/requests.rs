@@ -115,6 +115,9 @@ impl Based {
         if !options.has(CallOptions::DISCARD_REPLY) && !known.begin_call(call, request) {
             return self.refuse(client, request, &message, LegacyRc::EAGAIN);
         }
+        if self.history_request(now, client, &parsed, &message) {
+            return;
+        }
         let elsewhere = parsed.host.as_deref().is_some_and(|host| !self.is_local(host));
         let is_for_peers = parsed.operation.modifies() || elsewhere;
         if !is_for_peers || parsed.operation.local() || self.config.stand_alone {
@@ -122,7 +125,7 @@ impl Based {
                 self.answer_client(&message, reply);
             }
         } else if self.local.is_some() {
-            self.forward(message);
+            self.forward(now, message);
         } else if self.waiting.len() < MAX_WAITING {
             self.waiting.push(message);
         } else {
@@ -131,7 +134,7 @@ impl Based {
     }
 
     /// Forwards a client's request to all CIB managers, or to the one that it names.
-    pub(super) fn forward(&mut self, mut message: Element) {
+    pub(super) fn forward(&mut self, now: Now, mut message: Element) {
         let text = |name, missing: &str| message.attr(name).unwrap_or(missing).to_owned();
         let (op, section, host) =
             (text("cib_op", "invalid"), text("cib_section", "all"), text("cib_host", "all"));
@@ -145,6 +148,9 @@ impl Based {
             ),
         );
         message.set_attr("cib_delegated_from", node);
+        if let Some(recording) = &mut self.recording {
+            recording.stamp(now, &mut message);
+        }
         let host = message.attr("cib_host").filter(|host| !host.is_empty()).map(str::to_owned);
         self.out.send(host.as_deref(), message);
     }

@@ -115,6 +115,11 @@ impl Replica {
         CibMetadata { left: None, ..self.metadata() }
     }
 
+    /// Whether the CIB has been synced since this manager started.
+    pub const fn has_full_status(&self) -> bool {
+        self.has_full_status
+    }
+
     /// Follows a membership change, and returns whether [`Replica::notes`] have changed.
     pub fn membership_changed(
         &mut self,

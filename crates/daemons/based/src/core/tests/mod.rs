@@ -9,6 +9,7 @@ mod history_updates;
 mod pacemaker;
 mod partitions;
 mod quorum_record;
+mod recording;
 mod released_stores;
 mod shutdown;
 mod sync;
@@ -52,6 +53,8 @@ struct Node {
     members: Vec<String>,
     /// The groups of each lookup.
     looked_up: Vec<Vec<String>>,
+    /// The jobs for the history's recorder.
+    history: Vec<(EffectId, super::HistoryJob)>,
     logged: Vec<(Level, String)>,
     disconnected: Vec<ClientId>,
     exit: Option<ExitCode>,
@@ -94,6 +97,7 @@ impl Cluster {
             disk: Some(Ok(())),
             members: Vec::new(),
             looked_up: Vec::new(),
+            history: Vec::new(),
             logged: Vec::new(),
             disconnected: Vec::new(),
             exit: None,
@@ -177,6 +181,7 @@ impl Cluster {
                     let found = names.into_iter().map(|name| (name, node.members.clone()));
                     done.push((id, Event::Groups(found.collect())));
                 }
+                Output::Effect { id, effect: Effect::History(job) } => node.history.push((id, *job)),
                 Output::Exit { code } => node.exit = Some(code),
                 Output::Call { .. } => panic!("a CIB manager is nobody's client"),
             }

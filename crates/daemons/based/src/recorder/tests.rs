@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Tests of the journal's files, of their replication, and of the recorder's queue and answers.
+
+use super::*;
+use crate::core::HistoryQuery;
+use history::line::{self, Line};
+use history::observe::Commit;
+use history::replication::{Journal, Replicator};
+use history::request::{Cursor, Page};
+use history::{Fact, NodeChange};
+use model::Instant;
+use std::fs;
+use tempfile::{TempDir, tempdir};
+use xml::Element;
+
+/// Returns one line for each of these seconds.
+fn lines(seconds: impl IntoIterator<Item = i64>) -> Vec<String> {
+    let fact = Fact::Node { name: "<n \"1\">", change: NodeChange::Online };
+    seconds.into_iter().map(|second| line::write(second * 1_000_000, second.unsigned_abs(), &fact)).collect()
+}
+
+fn content(store: &Store) -> Vec<String> {
+    let mut all = Vec::new();
+    for &hour in store.hours().keys() {
+        store.read(Cursor { hour, offset: 0 }, &mut |line| {
+            all.push(line.to_owned());
+            true
+        });
+    }
+    all.sort_by_key(|text| Line::parse(text).unwrap().at_us);
+    all
+}
+
+fn store(bytes_max: u64, lines: &[String]) -> (TempDir, Store) {
+    let folder = tempdir().unwrap();
+    let mut store = Store::with_limit(folder.path().to_owned(), bytes_max);
+    assert_eq!(store.append(lines), Some(lines.len()));
+    (folder, store)
+}
+
+/// Runs the protocol until it is at rest, and returns the bytes sent.
+fn replicate(stores: &mut [Store]) -> usize {
+    let names: Vec<Arc<str>> = (0..stores.len()).map(|index| index.to_string().into()).collect();
+    let mut nodes: Vec<Replicator> = names.iter().map(|_| Replicator::default()).collect();
+    let (mut now, mut bytes) = (Instant::default(), 0);
+    nodes[0].may_differ(now);
+    for _ in 0..10_000 {
+        let sent: Vec<_> =
+            (0..nodes.len()).map(|from| (from, nodes[from].poll(now, &stores[from]))).collect();
+        if sent.iter().all(|(_, messages)| messages.is_empty()) {
+            let Some(next) = nodes.iter().filter_map(Replicator::deadline).min() else { return bytes };
+            now = next;
+        }
+        for (from, (to, message)) in
+            sent.into_iter().flat_map(|(from, all)| all.into_iter().map(move |it| (from, it)))
+        {
+            let text = xml::write_compact(&message);
+            assert!(text.len() < 128 << 10);
+            bytes += text.len();
+            for index in
+                (0..nodes.len()).filter(|it| *it != from && to.as_ref().is_none_or(|to| *to == names[*it]))
+            {
+                nodes[index].receive(now, &names[from], &xml::parse(&text).unwrap(), &mut stores[index]);
+            }
+        }
+    }
+    panic!("the protocol does not come to rest");
+}
+
+#[test]
+fn journals_become_their_union_and_only_differences_are_sent() {
+    let (_folders, mut stores): (Vec<_>, Vec<_>) =
+        [0..0, 0..3000, 2000..8000].map(|it| store(1 << 24, &lines(it))).into_iter().unzip();
+    replicate(&mut stores);
+    assert!(stores.iter().all(|store| content(store) == lines(0..8000)));
+    assert!(replicate(&mut stores) < 300);
+    stores[1].append(&lines([8000]));
+    assert!(replicate(&mut stores) < 30_000);
+    assert!(stores.iter().all(|store| content(store) == lines(0..8001)));
+}
+
+#[test]
+fn the_oldest_hours_are_deleted_and_not_copied_again() {
+    let hours = |range: std::ops::Range<i64>| lines(range.map(|hour| hour * 3600));
+    let ((folder, small), (_other, large)) = (store(8 << 12, &hours(0..20)), store(1 << 20, &hours(0..21)));
+    let mut stores = [small, large];
+    replicate(&mut stores);
+    assert_eq!(content(&stores[0]), hours(13..21));
+    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 8);
+    assert_eq!(stores[0].append(&lines(72_001..73_000)), None, "one hour has a limit");
+    assert!(stores[0].hours().len() > 4);
+}
+
+#[test]
+fn a_journal_that_is_torn_anywhere_is_repaired() {
+    let (folder, _) = store(1 << 20, &lines(0..3));
+    let path = folder.path().join(line::file_name(0));
+    let intact = fs::read(&path).unwrap();
+    for (length, tail) in (0..intact.len()).flat_map(|length| [(length, &b""[..]), (length, b"\0\0\xff\n")]) {
+        fs::write(&path, [&intact[..length], tail].concat()).unwrap();
+        let mut store = Store::open(folder.path().to_owned());
+        assert!(lines(0..3).starts_with(&content(&store)));
+        store.append(&lines(0..3)).unwrap();
+        assert_eq!(fs::read(&path).unwrap(), intact);
+    }
+}
+
+#[test]
+fn events_that_a_full_disk_has_lost_are_copied_later() {
+    let ((folder, mut full), (_other, peer)) = (store(1 << 20, &[]), store(1 << 20, &lines(0..3)));
+    let path = folder.path().join(line::file_name(0));
+    std::os::unix::fs::symlink("/dev/full", &path).unwrap();
+    assert_eq!(full.append(&lines(0..3)), None);
+    assert!(full.failure().unwrap().contains("No space left"));
+    fs::remove_file(path).unwrap();
+    let mut stores = [full, peer];
+    replicate(&mut stores);
+    assert_eq!((content(&stores[0]), stores[0].failure()), (lines(0..3), None));
+}
+
+fn start(folder: &TempDir) -> (Queue, Receiver<HistoryEvent>) {
+    let (sender, events) = mpsc::channel();
+    let output = move |_, event| drop(sender.send(event));
+    (Queue::start(folder.path().to_owned(), Box::new(output), Box::new(|| None)), events)
+}
+
+#[test]
+fn a_hung_disk_drops_events_instead_of_blocking() {
+    let folder = tempdir().unwrap();
+    let path = folder.path().join(line::file_name(0));
+    nix::unistd::mkfifo(&path, nix::sys::stat::Mode::S_IRWXU).unwrap();
+    let (queue, _events) = start(&folder);
+    let job =
+        || (EffectId(0), Box::new(HistoryJob::Local { at_us: 0, node: "n1".into(), change: NodeChange::Dc }));
+    assert_eq!((0..2 * QUEUE_MAX).filter(|_| queue.push(job())).count(), QUEUE_MAX);
+}
+
+fn cib(public: &str, private: &str) -> Element {
+    let resource = |id, note| format!("<primitive id='{id}' class='lsb' type='t' description='{note}'/>");
+    let text = format!(
+        "<cib epoch='1'><configuration><crm_config><cluster_property_set id='o'><nvpair id='p' name='enable-acl' value='true'/>\
+         </cluster_property_set></crm_config><resources>{}{}</resources><acls>\
+         <acl_role id='all'><acl_permission id='a' kind='read' xpath='/cib'/></acl_role>\
+         <acl_role id='some'><acl_permission id='b' kind='deny' xpath=\"//primitive[@id!='web']\"/></acl_role>\
+         <acl_target id='reader'><role id='all'/></acl_target><acl_target id='alice'><role id='all'/><role id='some'/></acl_target>\
+         </acls></configuration><status/></cib>",
+        resource("web", public),
+        if private.is_empty() { String::new() } else { resource("vault", private) },
+    );
+    xml::parse(&text).unwrap()
+}
+
+#[test]
+fn answers_obey_acls_also_after_a_deletion() {
+    let folder = tempdir().unwrap();
+    let (queue, events) = start(&folder);
+    let (old, new, request) = (cib("a", "a"), cib("b", "b"), Element::new("cib_command"));
+    let commit =
+        Commit { at_us: 1, request, old, new, members: [].into(), is_quorate: true, has_status: true };
+    queue.push((EffectId(0), Box::new(HistoryJob::Change(commit))));
+    let ask = |user: &str, cib| {
+        let query = HistoryQuery {
+            from: Cursor::default(),
+            user: Some(user.to_owned()),
+            cib,
+            context: Default::default(),
+        };
+        queue.push((EffectId(1), Box::new(HistoryJob::Query(query))));
+        let answer = events
+            .iter()
+            .find_map(|event| if let HistoryEvent::Answer(it) = event { Some(it) } else { None });
+        let text = Page::from_xml(&answer.unwrap()?).unwrap().lines.concat();
+        Ok(["web", "vault"].map(|id| text.contains(id)))
+    };
+    for present in [cib("b", "b"), cib("b", "")] {
+        assert_eq!(ask("root", present.clone()), Ok([true, true]));
+        assert_eq!(ask("reader", present.clone()), Ok([true, true]));
+        assert_eq!(ask("alice", present.clone()), Ok([true, false]));
+        assert_eq!(ask("mallory", present), Err(LegacyRc::EACCES));
+    }
+}

@@ -1,0 +1,201 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The recorder's thread: derives events, writes them, exchanges them with peers, and answers queries.
+
+use super::store::Store;
+use super::{DetectionTime, Job, Output};
+use crate::core::{HistoryEvent, HistoryJob, HistoryQuery};
+use cib::{Operation, Request, acl};
+use history::access::Access;
+use history::line::{self, Line};
+use history::replication::{Journal, Replicator};
+use history::request::{Cursor, PAGE_BYTES_MAX, Page};
+use history::secrets::Secrets;
+use history::{Fact, Fencing, Loss, NodeChange};
+use messages::core::EffectId;
+use model::{Instant, LegacyRc};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, RecvTimeoutError};
+use std::time::Duration;
+use xml::Element;
+
+/// The pause after a batch of changes. Further changes then share one write, and do not wake this thread.
+const BATCH_PAUSE: Duration = Duration::from_millis(50);
+/// The limit on the jobs of one batch, so that timers run under load too.
+const BATCH_MAX: usize = 1024;
+/// The wait before the loss of Corosync is recorded. If the whole node is being killed, this daemon does not outlive it.
+const SURVIVAL_TIME: Duration = Duration::from_millis(100);
+
+pub(super) struct Worker {
+    store: Store,
+    replicator: Replicator,
+    output: Output,
+    read_detection_time: DetectionTime,
+    detection_time: Duration,
+    /// Whether this process has yet to record the state that it has found.
+    needs_checkpoint: bool,
+    /// The lines of the current batch.
+    unwritten: Vec<String>,
+    origin: std::time::Instant,
+}
+
+impl Worker {
+    pub fn new(store: Store, output: Output, read_detection_time: DetectionTime) -> Worker {
+        Worker {
+            store,
+            replicator: Replicator::default(),
+            output,
+            read_detection_time,
+            detection_time: Duration::ZERO,
+            needs_checkpoint: true,
+            unwritten: Vec::new(),
+            origin: std::time::Instant::now(),
+        }
+    }
+
+    fn now(&self) -> Instant {
+        Instant::since_origin(self.origin.elapsed())
+    }
+
+    /// Works until the queue is closed and empty.
+    pub fn run(mut self, queue: &Receiver<Job>, has_overflowed: &AtomicBool) {
+        loop {
+            let timeout =
+                self.replicator.deadline().map_or(Duration::MAX, |deadline| deadline.since(self.now()));
+            let first = match queue.recv_timeout(timeout) {
+                Err(RecvTimeoutError::Disconnected) => return,
+                received => received.ok(),
+            };
+            let mut ends_with_change = false;
+            for (id, job) in first.into_iter().chain(queue.try_iter()).take(BATCH_MAX) {
+                ends_with_change = matches!(*job, HistoryJob::Change(_));
+                self.handle(id, *job);
+            }
+            self.write();
+            if has_overflowed.swap(false, Ordering::Relaxed) {
+                self.replicator.may_differ(self.now());
+            }
+            for (to, message) in self.replicator.poll(self.now(), &self.store) {
+                (self.output)(EffectId(0), HistoryEvent::Send(to, message));
+            }
+            if ends_with_change {
+                std::thread::sleep(BATCH_PAUSE);
+            }
+        }
+    }
+
+    fn write(&mut self) {
+        if self.store.append(&std::mem::take(&mut self.unwritten)).is_none() {
+            self.replicator.missed(self.now());
+        }
+    }
+
+    /// Records an event that peers may not have seen.
+    fn observed(&mut self, line: String) {
+        self.unwritten.push(line.clone());
+        self.replicator.observed(self.now(), line);
+    }
+
+    fn observed_fact(&mut self, at_us: i64, fact: Fact<'_>) {
+        self.observed(line::write(at_us, line::hash(&[&at_us.to_string()]), &fact));
+    }
+
+    /// Puts the events on the disk now, because this node is about to be fenced.
+    fn write_durably(&mut self) {
+        self.write();
+        self.store.sync();
+    }
+
+    fn refresh_detection_time(&mut self) {
+        self.detection_time = (self.read_detection_time)().unwrap_or(self.detection_time);
+    }
+
+    fn handle(&mut self, id: EffectId, job: HistoryJob) {
+        match job {
+            HistoryJob::Change(commit) => {
+                self.unwritten.extend(commit.lines(self.needs_checkpoint));
+                if self.needs_checkpoint && commit.allows_checkpoint() {
+                    self.needs_checkpoint = false;
+                    self.replicator.may_differ(self.now());
+                }
+            }
+            HistoryJob::Local { at_us, node, change } => {
+                self.observed_fact(at_us, Fact::Node { name: &node, change });
+                if change == NodeChange::CorosyncDown {
+                    std::thread::sleep(SURVIVAL_TIME);
+                    self.write_durably();
+                }
+            }
+            HistoryJob::Membership { at_us, observer, lost, delay_ms, is_quorate, is_alone } => {
+                self.replicator.may_differ(self.now());
+                // A node that may be fenced at any moment first records that it is running.
+                let is_urgent = !lost.is_empty() && (is_alone || !is_quorate);
+                if !is_urgent {
+                    self.refresh_detection_time();
+                }
+                if !lost.is_empty() {
+                    let detection_ms = i64::try_from(self.detection_time.as_millis()).unwrap_or(0) + delay_ms;
+                    self.observed_fact(
+                        at_us,
+                        Fact::Loss(Loss { observer: &observer, is_quorate, detection_ms, nodes: &lost }),
+                    );
+                }
+                if is_urgent {
+                    self.write_durably();
+                }
+            }
+            HistoryJob::Fencing { at_us, line, cib } => {
+                let Some(line) = Line::parse(&line) else { return };
+                let Some(Fact::Fencing(fencing)) = line.fact() else { return };
+                let error = &Secrets::of(&[&cib]).mask_text(fencing.error);
+                self.observed(line::write_with_id(
+                    at_us,
+                    line.id,
+                    &Fact::Fencing(Fencing { error, ..fencing }),
+                ));
+            }
+            HistoryJob::Peer { from, message } => {
+                self.write();
+                self.replicator.receive(self.now(), &from, &message, &mut self.store);
+            }
+            HistoryJob::Query(query) => {
+                self.write();
+                (self.output)(id, HistoryEvent::Answer(self.answer(&query)));
+            }
+        }
+    }
+
+    fn answer(&self, query: &HistoryQuery) -> Result<Element, LegacyRc> {
+        let HistoryQuery { from, user, cib, context } = query;
+        let mut request = Request::new(Operation::Query);
+        request.origin.user.clone_from(user);
+        let view = cib::query(cib, &request, context).map_err(|refusal| refusal.rc())?;
+        let restricted =
+            user.as_deref().filter(|user| acl::is_restricted(user) && acl::is_enabled(cib, &context.acl));
+        let access = restricted.map(|user| Access::new(cib, &view, user));
+        let (mut page, mut bytes) = (Page::default(), 0);
+        for (&hour, _) in self.store.hours().range(from.hour..) {
+            let offset = if hour == from.hour { from.offset } else { 0 };
+            page.next = self.store.read(Cursor { hour, offset }, &mut |text| {
+                page.lines.extend(
+                    access.as_ref().map_or(Some(text.into()), |access| access.filter(text)).map(String::from),
+                );
+                bytes += text.len();
+                bytes < PAGE_BYTES_MAX
+            });
+            if page.next.is_some() {
+                return Ok(page.to_xml());
+            }
+        }
+        let failure = self
+            .store
+            .failure()
+            .map(|error| format!("This node is not recording ({error}); ask another node"));
+        let pulling = self
+            .replicator
+            .is_pulling()
+            .then(|| "This node is still copying events from other nodes".to_owned());
+        let hidden = (view != *cib).then(|| "Events about what your ACLs hide are left out".to_owned());
+        page.notes = [failure, pulling, hidden].into_iter().flatten().collect();
+        Ok(page.to_xml())
+    }
+}
