@@ -56,6 +56,8 @@ impl Machines {
                 self.later(ends, due);
                 vec![(ends.since(now.instant), Box::new(Event::Persisted(result)))]
             }
+            // Simulated managers record no history, on which no decision depends.
+            Effect::History(_) => Vec::new(),
             // Simulated users belong to no groups.
             Effect::LookUpGroups(names) => {
                 let groups = names.into_iter().map(|name| (name, Vec::new())).collect();
