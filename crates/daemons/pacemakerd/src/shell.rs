@@ -175,6 +175,8 @@ fn prepare(environment: &Environment) -> Result<(), (PathBuf, io::Error)> {
     for folder in [&paths.run, &paths.cib, &paths.pengine] {
         fs::create_dir_all(folder).and_then(|()| give(folder, 0o750)).map_err(failed(folder))?;
     }
+    // The cluster runs without a history too, and the CIB manager reports that. Users' ACLs do not apply to the files.
+    let _ = fs::create_dir_all(&paths.history).and_then(|()| give(&paths.history, 0o700));
     let Some(log) = &environment.log.file else { return Ok(()) };
     if let Some(folder) = log.parent() {
         fs::create_dir_all(folder).map_err(failed(folder))?;
