@@ -4,9 +4,11 @@
 use super::Fencer;
 use super::configuration::Configuration;
 use super::timers::Timer;
+use history::request::report_fencing;
+use history::{Fencing, FencingStage};
 use messages::cib::{self, Command, DIFF_NOTIFY, Notification, Reply, option};
 use messages::core::{Level, Output, Service};
-use messages::fencer::ConfigVersion;
+use messages::fencer::{ConfigVersion, OpState};
 use model::{Flaw, Now, flaw};
 use std::time::Duration;
 use xml::Element;
@@ -30,6 +32,8 @@ pub(super) struct Link {
     version: Option<ConfigVersion>,
     /// The CIB manager has notified a change that no read under way covers.
     has_changed: bool,
+    /// Whether fencing operations are reported for the cluster's history.
+    reports_history: bool,
 }
 
 /// Two queries, which the CIB manager answers in order: so the configuration is at least as new as the version.
@@ -58,6 +62,41 @@ impl Fencer {
         let message = message(call);
         self.outputs.push_back(Output::Call { service: Service::Based, call, respond: true, message });
         call
+    }
+
+    /// Has fencing operations reported to the CIB manager, which records the cluster's history.
+    #[must_use]
+    pub fn with_history(mut self) -> Fencer {
+        self.cib.reports_history = true;
+        self
+    }
+
+    /// Reports that an operation has begun or ended. Nothing waits for the CIB manager, which does not reply.
+    pub(super) fn report_to_history(&mut self, id: &str) {
+        let is_wanted = self.cib.reports_history && self.cib.up;
+        let Some(operation) = self.operations.get(id).filter(|_| is_wanted) else { return };
+        let result = &operation.result;
+        let (stage, error) = match operation.state {
+            OpState::Done => (FencingStage::Succeeded, ""),
+            OpState::Failed => {
+                (FencingStage::Failed, result.reason.as_deref().unwrap_or(result.status.as_str()))
+            }
+            OpState::Query | OpState::Exec | OpState::Duplicate => (FencingStage::Requested, ""),
+        };
+        let client = operation.client_name();
+        let fencing = Fencing {
+            target: &operation.target,
+            action: &operation.requested,
+            stage,
+            client: client.rsplit_once('.').map_or(client, |(name, _pid)| name),
+            origin: &operation.origin,
+            delegate: operation.delegate.as_deref().unwrap_or_default(),
+            reason: operation.reason.as_deref().unwrap_or_default(),
+            error,
+        };
+        self.cib.last_call = self.cib.last_call.checked_add(1).unwrap_or(1);
+        let (call, message) = (self.cib.last_call, report_fencing(self.cib.last_call, id, fencing));
+        self.outputs.push_back(Output::Call { service: Service::Based, call, respond: false, message });
     }
 
     pub(super) fn cib_up(&mut self) {

@@ -22,6 +22,8 @@ pub(super) struct Client {
     pid: u32,
     /// The user whose ACLs apply; `None` for a privileged client.
     user: Option<String>,
+    /// The user's name, also of a privileged client.
+    login: String,
     topics: BTreeSet<Topic>,
     /// The IPC request numbers of unanswered calls, by call ID.
     waiting: BTreeMap<i32, i32>,
@@ -34,6 +36,7 @@ impl Fencer {
             name: format!("unknown.{}", credentials.pid),
             pid: credentials.pid,
             user: (!credentials.privileged).then(|| credentials.user.to_string()),
+            login: credentials.user.to_string(),
             topics: BTreeSet::new(),
             waiting: BTreeMap::new(),
         };
@@ -113,6 +116,12 @@ impl Fencer {
         command.client.id = Some(known.id.clone());
         command.client.name = Some(known.name.clone());
         command.client.node = node;
+        let is_controller = known.user.is_none()
+            && matches!(known.name.split('.').next(), Some("crmd" | "pacemaker-controld"));
+        if matches!(command.request, Request::Fence(_)) && !is_controller {
+            let verb = if command.options & options::MANUAL_ACK == 0 { "requested" } else { "confirmed" };
+            command.reason = Some(format!("user {} {verb} it", known.login));
+        }
         match &command.request {
             Request::Register { client_name } => {
                 known.name = format!("{client_name}.{}", known.pid);

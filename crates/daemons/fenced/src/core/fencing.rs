@@ -114,8 +114,10 @@ impl Fencer {
     pub(super) fn insert(&mut self, mut operation: Operation, now: Now) {
         self.merge_into_equal(&mut operation, now);
         let is_news = operation.state != OpState::Duplicate;
-        self.operations.insert(operation.id.clone(), operation);
+        let id = operation.id.clone();
+        self.operations.insert(id.clone(), operation);
         if is_news {
+            self.report_to_history(&id);
             self.notify_history_changed();
         }
         self.trim_history();

@@ -111,6 +111,9 @@ impl Fencer {
         );
         let reply = self.reply_of(id);
         self.log(level, text);
+        if !merged {
+            self.report_to_history(id);
+        }
         if let Some((client, command, message)) = reply {
             self.answer(&ReplyTo::Client(client), &command, message);
         }
@@ -206,6 +209,7 @@ impl Fencer {
             operation.short_id()
         );
         self.log(Level::Notice, text);
+        self.report_to_history(id);
         self.notify_history_changed();
         for duplicate in duplicates {
             if self.operations.get(&duplicate).is_some_and(|other| other.is_owner) {
