@@ -206,7 +206,8 @@ impl Schedulerd {
         issues.extend(schedule.issues.iter().cloned());
         issues.retain(|issue| self.should_log(issue));
         issues.iter().for_each(|issue| self.log_issue(issue));
-        self.log_summary(&Summary::new(&cluster, &schedule));
+        let summary = Summary::new(&cluster, &schedule);
+        self.log_summary(&summary);
         for start in schedule.unsafe_actions(&cluster) {
             let text = format!("Transition {transition} {NOT_SAFE}: {}", start.text(&cluster));
             self.log(Level::Error, text);
@@ -220,7 +221,7 @@ impl Schedulerd {
             None => Series::Input,
         };
         Outcome {
-            graph: schedule.graph.to_xml(),
+            graph: with_fence_reasons(schedule.graph.to_xml(), &summary),
             transition,
             series,
             keep: Keep::from_option(cluster.options.value(series.option()), series),
@@ -305,6 +306,32 @@ impl Schedulerd {
     fn log(&mut self, level: Level, text: String) {
         self.outputs.push_back(Output::Log { level, text });
     }
+}
+
+/// Adds the reason for each fencing to its action. The DC passes it to the fencer, for the histories.
+fn with_fence_reasons(mut graph: Element, summary: &Summary<'_>) -> Element {
+    let fencings =
+        summary.nodes.iter().filter(|change| change.task.starts_with("Fence") && change.task != "Fence (on)");
+    let reasons: BTreeMap<&str, &str> =
+        fencings.filter_map(|it| Some((&*it.node, it.reason.as_deref()?))).collect();
+    if reasons.is_empty() {
+        return graph;
+    }
+    for synapse in graph.elements_mut() {
+        let action = synapse.descend(&["action_set", "crm_event"]);
+        let is_fencing = |action: &&Element| {
+            action
+                .child("attributes")
+                .and_then(|it| it.attr("CRM_meta_stonith_action"))
+                .is_some_and(|how| how != "on")
+        };
+        let Some(reason) = action.filter(is_fencing).and_then(|it| reasons.get(it.attr("on_node")?)) else {
+            continue;
+        };
+        let action = synapse.child_or_insert("action_set").child_or_insert("crm_event");
+        action.child_or_insert("attributes").set_attr("CRM_meta_systole_reason", reason);
+    }
+    graph
 }
 
 /// An empty graph, so that the controller does not wait for one.
