@@ -48,13 +48,13 @@ pub(crate) async fn subscribe(sources: Arc<Sources>, address: IpAddr) -> Result<
                 removed = removals.changed() => removed.map_err(closed)?,
                 failed = link_failures.changed() => {
                     failed.map_err(closed)?;
-                    return Ok(format!("link {} is down", link.name));
+                    return Ok(format!("link {} is down", link.name).into());
                 }
             }
             // The address may be back already, or the wake-up may stand for lost notifications.
             let current = sources.blocking(move || link_of(address)).await?;
             if current.is_none_or(|current| current.index != link.index) {
-                return Ok(format!("address {address} was removed from {}", link.name));
+                return Ok(format!("address {address} was removed from {}", link.name).into());
             }
         }
     }))

@@ -39,10 +39,12 @@ pub(crate) async fn subscribe(
     Ok(Box::pin(async move {
         loop {
             process.exit().await?;
+            let exited = Instant::now();
             match container.successor().await {
                 Some(successor) => process = successor,
                 None => {
-                    return Ok(format!("process {} of container {} has exited", process.pid, container.name));
+                    let text = format!("process {} of container {} has exited", process.pid, container.name);
+                    return Ok(crate::Trigger { text, age: exited.elapsed() });
                 }
             }
         }

@@ -49,8 +49,23 @@ const QUERIES_MAX: usize = 8;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unavailable(pub String);
 
-/// Completes with the event, as a clause for the log. Dropping it unsubscribes.
-pub type Subscription = Pin<Box<dyn Future<Output = Result<String, Unavailable>> + Send>>;
+/// The loss of a target.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Trigger {
+    /// The event, as a clause for the log.
+    pub text: String,
+    /// The time since the event, in which the target could have returned.
+    pub age: Duration,
+}
+
+impl From<String> for Trigger {
+    fn from(text: String) -> Trigger {
+        Trigger { text, age: Duration::ZERO }
+    }
+}
+
+/// Completes with the event. Dropping it unsubscribes.
+pub type Subscription = Pin<Box<dyn Future<Output = Result<Trigger, Unavailable>> + Send>>;
 
 /// The event sources of one process. Each is opened on first use, and shared by all its targets.
 #[derive(Debug)]
@@ -125,5 +140,5 @@ fn register<T: AsFd + AsRawFd>(owner: T, interest: Interest) -> std::io::Result<
 
 /// Returns a subscription for an event that has already happened.
 fn completed(event: String) -> Subscription {
-    Box::pin(std::future::ready(Ok(event)))
+    Box::pin(std::future::ready(Ok(event.into())))
 }

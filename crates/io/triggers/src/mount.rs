@@ -38,7 +38,7 @@ pub(crate) async fn subscribe(sources: Arc<Sources>, directory: String) -> Resul
     }
     Ok(Box::pin(async move {
         unmounts.changed().await.map_err(|_| no_table("it is no longer readable"))?;
-        Ok(format!("{} was unmounted", directory.display()))
+        Ok(format!("{} was unmounted", directory.display()).into())
     }))
 }
 

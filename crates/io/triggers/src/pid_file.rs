@@ -42,10 +42,12 @@ pub(crate) async fn subscribe(sources: Arc<Sources>, file: PidFile) -> Result<Su
     Ok(Box::pin(async move {
         loop {
             let exit = process.exit().await?;
+            let exited = Instant::now();
             match successor(&sources, &path, process.pid, exit).await? {
                 Some(successor) => process = successor,
                 None => {
-                    return Ok(format!("process {} of pid file {} has exited", process.pid, path.display()));
+                    let text = format!("process {} of pid file {} has exited", process.pid, path.display());
+                    return Ok(crate::Trigger { text, age: exited.elapsed() });
                 }
             }
         }

@@ -28,15 +28,16 @@ async fn until_down(
     sources: Arc<Sources>,
     name: String,
     mut changes: watch::Receiver<()>,
-) -> Result<String, Unavailable> {
+) -> Result<crate::Trigger, Unavailable> {
     let mut stopped_since = None;
     loop {
         let condition = status(&sources, &name).await?.condition;
         match condition {
-            Condition::Failed => return Ok(format!("systemd unit {name} has failed")),
+            Condition::Failed => return Ok(format!("systemd unit {name} has failed").into()),
             Condition::Stopped => {
-                if stopped_since.get_or_insert_with(Instant::now).elapsed() >= sources.restart_grace {
-                    return Ok(format!("systemd unit {name} has stopped"));
+                let age = stopped_since.get_or_insert_with(Instant::now).elapsed();
+                if age >= sources.restart_grace {
+                    return Ok(crate::Trigger { text: format!("systemd unit {name} has stopped"), age });
                 }
             }
             Condition::Up | Condition::Changing => stopped_since = None,

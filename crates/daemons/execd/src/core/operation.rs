@@ -100,6 +100,8 @@ pub(super) struct Op {
     pub cancelled: bool,
     /// The deadline registered in the executor's timers.
     pub timer: Option<Instant>,
+    /// The arrival and the age of the event that has advanced a monitor, until a run has begun after it.
+    pub trigger: Option<(Instant, std::time::Duration)>,
     queued_at: Instant,
     run_at: Option<Instant>,
     run_time: WallTime,
@@ -122,6 +124,7 @@ impl Op {
             state,
             cancelled: false,
             timer: None,
+            trigger: None,
             queued_at: now.instant,
             run_at: None,
             run_time: WallTime::default(),
@@ -191,11 +194,20 @@ impl Op {
                 if is_tied { WallTime::from_secs(self.rc_change_time.secs + 1) } else { now.wall };
         }
         self.last = Some(result);
+        let trigger = self.trigger;
+        self.trigger.take_if(|(at, _)| self.run_at.is_none_or(|run_at| run_at >= *at));
         if self.options & OPT_NOTIFY_CHANGES_ONLY != 0 && self.last_notified == Some(result) {
             return None;
         }
         self.last_notified = Some(result);
         let (exec_time_ms, queue_time_ms) = self.spans_ms(now);
+        let mut parameters = self.exec.parameters.clone();
+        // The controller records it, for `systole history`. No digest covers a meta-attribute.
+        if let Some((at, age)) = trigger.filter(|_| !self.has_found_active()) {
+            let age_ms = i64::try_from((now.instant.since(at) + age).as_millis()).unwrap_or(0);
+            let now_ms = now.wall.secs.saturating_mul(1000) + i64::from(now.wall.nanos / 1_000_000);
+            parameters.insert("CRM_meta_systole_triggered_ms".to_owned(), (now_ms - age_ms).to_string());
+        }
         Some(OpResult {
             call_id: self.call_id,
             resource: self.exec.resource.clone(),
@@ -213,7 +225,7 @@ impl Op {
             rc_change_time: self.rc_change_time,
             exec_time_ms,
             queue_time_ms,
-            parameters: self.exec.parameters.clone(),
+            parameters,
             lists: ended.lists.clone(),
         })
     }

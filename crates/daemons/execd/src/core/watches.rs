@@ -27,7 +27,7 @@ const STABLE_AFTER: Duration = Duration::from_secs(30);
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WatchEvent {
     /// The target is gone; the text says how.
-    Triggered(String),
+    Triggered(triggers::Trigger),
     /// The target cannot be watched; the text says why.
     Unavailable(String),
 }
@@ -165,13 +165,16 @@ impl Executor {
             (watch.recent_events, watch.is_fallback_logged) = (0, false);
         }
         match (event, BACKOFF.get(watch.recent_events)) {
-            (WatchEvent::Triggered(event), Some(delay)) => {
+            (WatchEvent::Triggered(triggers::Trigger { text: event, age }), Some(delay)) => {
+                if let Some(monitor) = self.ops.get_mut(&watch.monitor) {
+                    monitor.trigger = Some((now, age));
+                }
                 let level = if watch.recent_events == 0 { Level::Info } else { Level::Debug };
                 watch.recent_events += 1;
                 self.log(level, format!("Monitoring {id} early: {event}"));
                 self.advance_monitor(&id, *delay, now);
             }
-            (WatchEvent::Triggered(event), None) => {
+            (WatchEvent::Triggered(triggers::Trigger { text: event, .. }), None) => {
                 self.fall_back(&id, format!("its monitor succeeds despite repeated events ({event})"), now);
             }
             (WatchEvent::Unavailable(reason), _) => self.fall_back(&id, reason, now),

@@ -33,7 +33,7 @@ impl World {
     }
 
     fn trigger(&mut self) {
-        self.end_watch(WatchEvent::Triggered("it is gone".into()));
+        self.end_watch(WatchEvent::Triggered("it is gone".to_owned().into()));
     }
 
     fn fallbacks(&self) -> usize {
@@ -63,6 +63,18 @@ fn an_event_runs_the_shortest_monitor_and_its_failure_is_dated_after_the_success
 }
 
 #[test]
+fn a_triggered_failure_has_the_time_of_its_event() {
+    let mut world = watched();
+    let age = std::time::Duration::from_secs(5);
+    world.end_watch(WatchEvent::Triggered(triggers::Trigger { text: "stopped".into(), age }));
+    world.end(OcfCode::NOT_RUNNING, ExecStatus::Done);
+    let results = world.results();
+    let times =
+        [0, 1].map(|at| results[at].parameters.get("CRM_meta_systole_triggered_ms")?.parse::<i64>().ok());
+    assert_eq!(times.map(|ms| Some(ms? / 1000)), [None, Some(results[1].run_time.secs - 5)]);
+}
+
+#[test]
 fn an_event_during_a_monitor_causes_one_more_run() {
     let mut world = watched();
     world.pass(10_000);
@@ -84,7 +96,10 @@ fn a_triggered_monitor_waits_for_other_operations_and_never_follows_a_stop() {
     assert_eq!([world.succeed(), world.succeed(), world.succeed()], ["notify", "notify", "monitor"]);
     let late = world.watches[0].0;
     world.exec("web:1", "stop", 0, 0);
-    world.feed(Input::Done { effect: late, event: Event::Watch(WatchEvent::Triggered("stopped".into())) });
+    world.feed(Input::Done {
+        effect: late,
+        event: Event::Watch(WatchEvent::Triggered("stopped".to_owned().into())),
+    });
     assert_eq!(world.succeed(), "stop");
     assert!(world.runs.is_empty() && world.watches.is_empty());
 }

@@ -23,7 +23,7 @@ fn sources(restart_grace: Duration) -> Arc<Sources> {
 }
 
 async fn event(subscription: Subscription) -> String {
-    timeout(Duration::from_secs(30), subscription).await.unwrap().unwrap()
+    timeout(Duration::from_secs(30), subscription).await.unwrap().unwrap().text
 }
 
 async fn assert_quiet(subscription: &mut Subscription) {
