@@ -301,6 +301,8 @@ fn fill(
             entry.set_attr_opt(name, result.parameters.get(&format!("CRM_meta_{name}")));
         }
     }
+    // The time of the event that has triggered a failed monitor, for `systole history`.
+    entry.set_attr_opt("systole-triggered-ms", result.parameters.get("CRM_meta_systole_triggered_ms"));
     if !result.parameters.is_empty() {
         digests::write(entry, result, version);
     }
