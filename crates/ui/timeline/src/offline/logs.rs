@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Reads what saved inputs lack from log messages: every result with its exact time, fencing, and Corosync's detection time.
+//!
+//! The wording is that of Pacemaker 2.1 and 3.0 (`controld_execd.c`, `fenced_commands.c`, `fenced_remote.c`, `unpack.c`) and of
+//! Corosync 3.1 (`totemsrp.c`).
+
+use super::log_lines::{Message, SCHEDULER_RUN_S, saved_input};
+use history::{Fact, Fencing, FencingStage, Operation};
+use model::{ExecStatus, OcfCode};
+use std::collections::BTreeMap;
+
+/// The time within which a message and an input's entry are the same result, or two nodes' messages the same fencing, in
+/// milliseconds.
+const SAME_MS: i64 = 2000;
+/// The time from the failure of a node to the first input without it, at most, in milliseconds.
+const DETECTION_MS_MAX: i64 = 180_000;
+
+/// The action, the resource and the node of an operation.
+type Key<'a> = (&'a str, &'a str, &'a str);
+
+pub struct Log {
+    messages: Vec<Message>,
+}
+
+/// Splits `start operation for web on n1: ok` into its key and the rest.
+fn operation(text: &str) -> Option<(Key<'_>, &str)> {
+    let (action, rest) = text.split_once(" operation for ")?;
+    let (resource, rest) = rest.split_once(" on ")?;
+    let (node, outcome) = rest.split_once(": ").unwrap_or((rest, ""));
+    Some(((if action == "probe" { "monitor" } else { action }, resource, node), outcome))
+}
+
+fn result(text: &str) -> Option<(Key<'_>, bool)> {
+    let (key, outcome) = operation(text.strip_prefix("Result of ")?)?;
+    Some((key, outcome.eq_ignore_ascii_case("ok") || outcome == "0 (ok)"))
+}
+
+fn changes_role(action: &str) -> bool {
+    matches!(action, "start" | "stop" | "promote" | "demote" | "migrate_to" | "migrate_from")
+}
+
+fn without_pid(client: &str) -> &str {
+    client.rsplit_once('.').map_or(client, |(name, _)| name)
+}
+
+/// Reads `Client NAME.PID wants to fence (reboot) n1 using any device`.
+fn fencing_request(message: &Message) -> Option<Fencing<'_>> {
+    let (client, rest) = message.text.strip_prefix("Client ")?.split_once(" wants to fence (")?;
+    let (action, rest) = rest.split_once(") ")?;
+    let (target, stage) = (rest.split(' ').next()?.trim_matches('\''), FencingStage::Requested);
+    Some(Fencing {
+        target,
+        action,
+        stage,
+        client: without_pid(client),
+        origin: &message.host,
+        delegate: "",
+        reason: "",
+        error: "",
+    })
+}
+
+/// Reads `Operation 'reboot' targeting n1 by n2 for NAME.PID@n3: OK (complete)`.
+fn fencing_result(text: &str) -> Option<Fencing<'_>> {
+    let (action, rest) = text.strip_prefix("Operation '")?.split_once("' targeting ")?;
+    let (target, rest) = rest.split_once(" by ")?;
+    let (delegate, rest) = rest.split_once(" for ")?;
+    let (client, rest) = rest.split_once('@')?;
+    let (origin, outcome) = rest
+        .split_once(": ")
+        .filter(|(origin, outcome)| !origin.contains(' ') && !outcome.contains("too late"))?;
+    let (stage, error) = if outcome.starts_with("OK") {
+        (FencingStage::Succeeded, "")
+    } else {
+        (FencingStage::Failed, outcome)
+    };
+    Some(Fencing { target, action, stage, client: without_pid(client), origin, delegate, reason: "", error })
+}
+
+impl Log {
+    pub fn new(messages: Vec<Message>) -> Log {
+        Log { messages }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.messages.is_empty()
+    }
+
+    fn between(&self, from_ms: i64, to_ms: i64) -> impl DoubleEndedIterator<Item = &Message> {
+        let before = |at_ms| self.messages.partition_point(|message| message.at_ms < at_ms);
+        self.messages.get(before(from_ms)..before(to_ms)).unwrap_or_default().iter()
+    }
+
+    /// The exact time of an input.
+    pub fn saved_ms(&self, name: &str, date_s: i64) -> Option<i64> {
+        let mut nearby = self.between(date_s * 1000, (date_s + SCHEDULER_RUN_S) * 1000);
+        nearby.find(|message| saved_input(&message.text) == Some(name)).map(|message| message.at_ms)
+    }
+
+    fn results(&self, op: &Operation<'_>, near_ms: i64) -> impl Iterator<Item = (i64, bool)> {
+        let key = (op.action, op.resource, op.node);
+        let nearby = self.between(near_ms - SAME_MS, near_ms + SAME_MS);
+        nearby.filter_map(move |it| {
+            result(&it.text).filter(|(logged, _)| *logged == key).map(|(_, is_ok)| (it.at_ms, is_ok))
+        })
+    }
+
+    /// Whether [`Log::emit`] has this successful result too.
+    pub fn has_result(&self, op: &Operation<'_>, near_ms: i64) -> bool {
+        changes_role(op.action) && self.results(op, near_ms).any(|(_, is_ok)| is_ok)
+    }
+
+    /// The exact time of a result.
+    pub fn result_ms(&self, op: &Operation<'_>, near_ms: i64) -> Option<i64> {
+        let same = self.results(op, near_ms).filter(|(_, is_ok)| *is_ok == (op.rc == OcfCode::OK));
+        same.map(|(at_ms, _)| at_ms).min_by_key(|at_ms| at_ms.abs_diff(near_ms))
+    }
+
+    /// The time at which the loss of a node was detected, and the time that this took; both in milliseconds.
+    pub fn loss(&self, node: &str, input_ms: i64) -> Option<(i64, i64)> {
+        let text = format!("Node {node} state is now lost");
+        let mut losses =
+            self.between(input_ms - DETECTION_MS_MAX, input_ms + 1).filter(|message| message.text == text);
+        let last_ms = losses.next_back()?.at_ms;
+        let at_ms =
+            losses.find(|message| last_ms - message.at_ms <= SAME_MS).map_or(last_ms, |first| first.at_ms);
+        // A processor failed, forming new configuration: token timed out (3650ms), waiting 4380ms for consensus.
+        let detection_ms = self.between(at_ms - DETECTION_MS_MAX, at_ms + 1).rev().find_map(|message| {
+            let (token, rest) =
+                message.text.split_once("token timed out (")?.1.split_once("ms), waiting ")?;
+            let [token_ms, consensus_ms] =
+                [token, rest.split_once("ms")?.0].map(|ms| ms.parse::<u32>().ok().map(i64::from));
+            let waited_ms = at_ms - message.at_ms;
+            Some(token_ms? + waited_ms)
+                .filter(|_| consensus_ms.is_some_and(|it| waited_ms <= 2 * it + SAME_MS))
+        });
+        Some((at_ms, detection_ms.unwrap_or(0)))
+    }
+
+    /// Emits the successful changes of role and the fencing operations from a time on. Inputs have more detail about failures.
+    pub fn emit(&self, since_ms: i64, emit: &mut dyn FnMut(i64, Fact<'_>)) {
+        let (mut began, mut reasons, mut concluded) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+        for message in self.between(since_ms, i64::MAX) {
+            let (at_ms, text) = (message.at_ms, message.text.as_str());
+            if let Some((key, _)) = text.strip_prefix("Requesting local execution of ").and_then(operation) {
+                began.insert(key, at_ms);
+            } else if let Some((key, true)) = result(text).filter(|((action, ..), _)| changes_role(action)) {
+                let ((action, resource, node), began_ms) = (key, began.remove(&key).unwrap_or(at_ms));
+                let op = Operation {
+                    node,
+                    resource,
+                    action,
+                    interval_ms: 0,
+                    rc: OcfCode::OK,
+                    expected_rc: OcfCode::OK,
+                    status: ExecStatus::Done,
+                    began_s: began_ms / 1000,
+                    exec_ms: at_ms - began_ms,
+                    triggered_ms: None,
+                    container: "",
+                    exit_reason: "",
+                };
+                emit(at_ms, Fact::Operation(op));
+            } else if let Some((node, reason)) = text.split_once(" will be fenced: ") {
+                reasons.insert(node.rsplit(' ').next().unwrap_or(node), reason);
+            } else if let Some(request) = fencing_request(message) {
+                let reason = reasons.get(request.target).filter(|_| request.is_scheduled());
+                emit(at_ms, Fact::Fencing(Fencing { reason: reason.unwrap_or(&""), ..request }));
+            } else if let Some(result) = fencing_result(text)
+                && concluded.insert(text, at_ms).is_none_or(|last_ms| at_ms - last_ms > SAME_MS)
+            {
+                emit(at_ms, Fact::Fencing(result));
+            }
+        }
+    }
+}
