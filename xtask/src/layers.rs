@@ -17,6 +17,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("messages", "model xml"),
     ("scheduler", "model xml rules graph"),
     ("election", "model messages"),
+    ("history", "model xml messages"),
     ("alerts", "model xml rules messages"),
     ("fencing-topology", "model xml rules messages"),
     ("advice", "model xml cib rules graph scheduler fencing-topology shell-quoting"),
@@ -35,10 +36,10 @@ const ALLOWED: &[(&str, &str)] = &[
     ("cib-client", "model xml cib messages scheduler compat archive ipc remote diagnostics"),
     // daemons: none depends on another
     ("attrd", "model xml cib rules messages election alerts runtime"),
-    ("based", "model xml cib messages agents ipc remote runtime"),
+    ("based", "model xml cib messages history agents ipc remote runtime"),
     ("controld", "model xml graph messages scheduler election alerts agents ipc remote runtime"),
     ("execd", "model xml messages agents triggers remote runtime"),
-    ("fenced", "model xml rules messages scheduler fencing-topology agents runtime"),
+    ("fenced", "model xml rules messages scheduler fencing-topology history agents runtime"),
     ("pacemakerd", "model xml messages sys compat ipc cluster runtime"),
     ("sbd", "model xml cib messages scheduler sys ipc cluster runtime"),
     ("schedulerd", "model xml cib graph messages scheduler agents runtime"),
@@ -57,6 +58,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ),
     ("migrate", "model xml cib graph scheduler compat archive agents runtime output tools"),
     ("tune", "model xml messages sys compat ipc cluster diagnostics cib-client output tools"),
+    ("timeline", "model xml cib history archive cib-client tools"),
     ("watch", "model xml cib messages scheduler shell-quoting ipc cib-client status"),
     ("web", "model xml messages remote sbd status reports watch"),
     ("top", "model watch"),
@@ -64,7 +66,7 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "systole",
         "model sys agents address cluster diagnostics attrd based controld execd fenced pacemakerd sbd schedulerd \
-         output tools migrate tune web top demo",
+         output tools migrate timeline tune web top demo",
     ),
     // testing and development
     ("workspace-hack", ""),

@@ -18,6 +18,7 @@ const PURE: &[(&str, &[&str])] = &[
     ("crates/domain/advice/src", &[]),
     ("crates/domain/messages/src", &[]),
     ("crates/domain/election/src", &[]),
+    ("crates/domain/history/src", &[]),
     ("crates/domain/alerts/src", &[]),
     ("crates/domain/fencing-topology/src", &[]),
     ("crates/daemons/pacemakerd/src/core", &[]),

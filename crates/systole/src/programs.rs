@@ -80,6 +80,9 @@ pub const ALL: &[Program] = &[
     inner("plan", "preview the effect of a configuration change", tools::advice::plan::main)
         .documented(tools::advice::plan::command)
         .with_page("systole-plan"),
+    inner("history", "show incidents, downtime and configuration changes", timeline::main)
+        .documented(timeline::command)
+        .with_page("systole-history"),
     inner("lint", "find risky settings in a configuration", tools::advice::lint::main)
         .documented(tools::advice::lint::command)
         .with_page("systole-lint"),
