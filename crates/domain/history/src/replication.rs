@@ -29,7 +29,7 @@ const PULL_TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY_DELAY: Duration = Duration::from_secs(30);
 
 /// The content of one hour.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Summary {
     /// The wrapping sum of the lines' hashes, which does not depend on their order.
     pub digest: u64,
@@ -71,8 +71,8 @@ pub struct Replicator {
     /// The local observations that peers have not been sent yet, and the time to send them.
     unsent: Option<(Instant, Vec<String>)>,
     offer_at: Option<Instant>,
-    /// The peers' hours that differed from the local ones. Peers with the same content share an entry.
-    wanted: BTreeMap<(Hour, u64), (u64, BTreeSet<Arc<str>>)>,
+    /// The hours that differed from the local ones, each with the peers that have this content.
+    wanted: BTreeMap<(Hour, Summary), BTreeSet<Arc<str>>>,
     pull: Option<Pull>,
     outgoing: Vec<Outgoing>,
 }
@@ -112,8 +112,7 @@ impl Replicator {
                 for (hour, theirs) in data.attr("hours").unwrap_or_default().split(' ').filter_map(parse_hour)
                 {
                     if is_wanted(journal, hour, theirs) {
-                        let entry = self.wanted.entry((hour, theirs.digest));
-                        entry.or_insert_with(|| (theirs.bytes, BTreeSet::new())).1.insert(Arc::clone(peer));
+                        self.wanted.entry((hour, theirs)).or_default().insert(Arc::clone(peer));
                     }
                 }
                 if data.attr("wants-index").is_some() {
@@ -179,7 +178,7 @@ impl Replicator {
             self.send(None, Element::new("push").with_children(texts("line", &lines)));
         }
         if let Some(Pull { peer, .. }) = self.pull.take_if(|pull| pull.is_asked && pull.deadline <= now) {
-            self.wanted.values_mut().for_each(|(_, peers)| peers.retain(|other| *other != peer));
+            self.wanted.values_mut().for_each(|peers| peers.retain(|other| *other != peer));
             self.missed(now);
         }
         self.pull = self.pull.take().or_else(|| self.next_pull(now, journal));
@@ -197,8 +196,8 @@ impl Replicator {
 
     fn next_pull(&mut self, now: Instant, journal: &impl Journal) -> Option<Pull> {
         let mut wanted = std::iter::from_fn(|| self.wanted.pop_last());
-        wanted.find_map(|((hour, digest), (bytes, mut peers))| {
-            let peer = peers.pop_first().filter(|_| is_wanted(journal, hour, Summary { digest, bytes }))?;
+        wanted.find_map(|((hour, theirs), mut peers)| {
+            let peer = peers.pop_first().filter(|_| is_wanted(journal, hour, theirs))?;
             let (next, minutes) = (Cursor { hour, offset: 0 }, minute_digests(journal, hour).join(" "));
             Some(Pull { peer, next, minutes, is_asked: false, deadline: now + PULL_PAUSE })
         })

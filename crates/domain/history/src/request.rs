@@ -8,9 +8,9 @@ use crate::{Fact, Fencing, FencingStage};
 use messages::cib::{Command, option};
 use xml::Element;
 
-/// The limit on the text of the lines in one message, in bytes. With its markup, a message then stays below the 128 KiB from which
+/// The limit on the text of the lines in one message, in bytes. With markup and escaped tabs, a message then stays below the 128 KiB from which
 /// IPC and cluster messages are compressed.
-pub const PAGE_BYTES_MAX: usize = 64 << 10;
+pub const PAGE_BYTES_MAX: usize = 32 << 10;
 
 const QUERY: &str = "systole_history_query";
 const PAGE: &str = "systole_history_page";

@@ -113,13 +113,13 @@ pub fn change(change: &Change<'_>) -> String {
     };
     let (element, id) = change.steps().rfind(is_holder).unwrap_or_default();
     let subject = element.to_owned() + &optional(" ", id.unwrap_or_default(), "");
-    let or_unset = |value| if value == "" { "(unset)" } else { value };
+    let [before, after] = [old, new].map(|value| if value.is_empty() { "(unset)" } else { value });
     match change.kind {
         ChangeKind::Omitted => format!("{new} more differences are not recorded"),
         ChangeKind::Move => format!("{subject}: order {old} -> {new}"),
         ChangeKind::Create if name.is_empty() => format!("added {subject}{}", optional(": ", new, "")),
         ChangeKind::Delete if name.is_empty() => format!("deleted {subject}{}", optional(": ", old, "")),
-        _ => format!("{subject}: {name} {} -> {}", or_unset(old), or_unset(new)),
+        _ => format!("{subject}: {name} {before} -> {after}"),
     }
 }
 

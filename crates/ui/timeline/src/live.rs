@@ -11,7 +11,7 @@ use tools::cli::Failure;
 /// The timeout for one page.
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// The limit on the pages of one query: eight times those of a full journal.
-const PAGES_MAX: usize = 4096;
+const PAGES_MAX: usize = 8192;
 
 const OFFLINE: &str = "read a report or /var/lib/pacemaker with --report";
 

@@ -152,10 +152,12 @@ impl Recording {
             Input::QuorumUnknown => self.ring_formed_us = self.ring_formed_us.or(Some(wall_us(now))),
             Input::Membership(membership) => self.membership_changed(now, membership, out),
             // A manager without a history forwards a client's request with any attribute, but adds the client's ID.
-            Input::ClusterMessage { from, message } if message.attr(MARK).is_some() => {
-                if message.attr("cib_clientid").is_none() && self.local.as_ref() != Some(&from.name) {
-                    submit(HistoryJob::Peer { from: Arc::clone(&from.name), message: message.clone() }, out);
-                }
+            Input::ClusterMessage { from, message }
+                if message.attr(MARK).is_some()
+                    && message.attr("cib_clientid").is_none()
+                    && self.local.as_ref() != Some(&from.name) =>
+            {
+                submit(HistoryJob::Peer { from: Arc::clone(&from.name), message: message.clone() }, out);
             }
             _ => {}
         }

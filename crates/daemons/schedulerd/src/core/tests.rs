@@ -318,9 +318,10 @@ fn a_configuration_that_cannot_be_upgraded_is_not_guessed_at() {
 fn a_fencing_action_carries_its_reason() {
     let input = "<cib epoch='1' validate-with='pacemaker-4.0' have-quorum='1'><configuration><crm_config/>\
          <nodes><node id='1' uname='n1'/></nodes><resources><primitive id='f' class='stonith' type='t'/></resources>\
-         <constraints/></configuration><status/></cib>";
+         <constraints/></configuration><status>\
+         <node_state id='1' uname='n1' in_ccm='false' crmd='offline' join='down' expected='member'/></status></cib>";
     let mut core = Schedulerd::new(Config::default());
     let outputs = ask(&mut core, request("pe_calc", Some(xml::parse(input).unwrap())));
     let reasons = reply(&outputs).unwrap().descendants().filter_map(|it| it.attr("CRM_meta_systole_reason"));
-    assert_eq!(reasons.collect::<Vec<_>>(), ["peer has not been seen by the cluster"]);
+    assert_eq!(reasons.collect::<Vec<_>>(), ["peer is no longer part of the cluster"]);
 }

@@ -18,6 +18,8 @@ impl<'a> Builder<'a> {
         match (change, presence) {
             (NodeChange::Starting, _) => self.starting(event, name),
             (NodeChange::OnlineAlone, Presence::Lost(_) | Presence::Fenced(_)) => {}
+            // The node has started again while it is still cut off.
+            (NodeChange::OnlineAlone, Presence::Starting) if self.nodes.is_any_online() => {}
             (NodeChange::Online | NodeChange::OnlineAlone, _) => self.online(event, name),
             (NodeChange::Dc, _) => drop(self.incidents.mention(event, QUIET_MS)),
             (NodeChange::Standby, _) => self.nodes.get(name).set_mode(Some(State::Standby), event.at_ms),
@@ -37,10 +39,10 @@ impl<'a> Builder<'a> {
                 self.shut_down(name, event.at_ms);
             }
             // A fencing of which no fencer's report is known.
-            (NodeChange::Offline, Presence::Lost(incident) | Presence::ControllerDown(incident)) => {
-                if self.nodes.get(name).fencing().is_none() {
-                    self.fenced(event, name, incident);
-                }
+            (NodeChange::Offline, Presence::Lost(incident) | Presence::ControllerDown(incident))
+                if self.nodes.get(name).fencing().is_none() =>
+            {
+                self.fenced(event, name, incident);
             }
             // The resources of a remote node outlive its connection.
             (NodeChange::Disconnected, _) if is_up => {

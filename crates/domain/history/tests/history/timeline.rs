@@ -71,6 +71,13 @@ fn nodes_that_are_lost_in_turn_are_no_split() {
 }
 
 #[test]
+fn a_node_that_starts_while_it_is_cut_off_joins_when_the_cable_is_back() {
+    let back = "110 node|n1|starting; 130 node|n1|online-alone; 500 node|n1|online; 502 stop n2 web; 504 start n1 web";
+    let events = format!("103 loss|n2|1|3000|n1; {FENCED}; {back}");
+    assert_eq!(incidents(&events), ["node-lost n1 web:100-106", "node-joined n1 web:501-504"]);
+}
+
+#[test]
 fn a_standby_is_no_fencing() {
     let events = "100 change|a|b|n2|0.2|create|nodes/node[n1]/x/nvpair[p]|standby=|on; 100 node|n1|standby; 102 stop n1 web; 104 start n2 web";
     assert_eq!(incidents(events), ["standby n1 web:101-104"]);
