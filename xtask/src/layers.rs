@@ -17,12 +17,14 @@ const ALLOWED: &[(&str, &str)] = &[
     ("messages", "model xml"),
     ("scheduler", "model xml rules graph shell-quoting"),
     ("election", "model messages"),
+    ("history", "model xml messages"),
     ("alerts", "model xml rules messages"),
     ("fencing-topology", "model xml rules messages"),
     ("advice", "model xml cib rules graph scheduler fencing-topology shell-quoting"),
     // io
     ("sys", ""),
     ("compat", "model"),
+    ("archive", ""),
     ("agents", "model xml sys"),
     ("triggers", "model messages agents"),
     ("address", "model sys agents"),
@@ -31,13 +33,13 @@ const ALLOWED: &[(&str, &str)] = &[
     ("cluster", "model xml messages ipc"),
     ("runtime", "model xml messages sys compat ipc cluster"),
     ("diagnostics", "model xml scheduler ipc"),
-    ("cib-client", "model xml cib messages scheduler compat ipc remote diagnostics"),
+    ("cib-client", "model xml cib messages scheduler compat archive ipc remote diagnostics"),
     // daemons: none depends on another
     ("attrd", "model xml cib rules messages election alerts runtime"),
-    ("based", "model xml cib messages agents ipc remote runtime"),
+    ("based", "model xml cib messages history agents ipc remote runtime"),
     ("controld", "model xml graph messages scheduler election alerts agents ipc remote runtime"),
     ("execd", "model xml messages agents triggers remote runtime"),
-    ("fenced", "model xml rules messages scheduler fencing-topology agents runtime"),
+    ("fenced", "model xml rules messages scheduler fencing-topology history agents runtime"),
     ("pacemakerd", "model xml messages sys compat ipc cluster runtime"),
     ("sbd", "model xml cib messages scheduler sys ipc cluster runtime"),
     ("schedulerd", "model xml cib graph messages scheduler agents runtime"),
@@ -54,8 +56,9 @@ const ALLOWED: &[(&str, &str)] = &[
         "model xml cib rules graph messages scheduler advice shell-quoting compat agents ipc diagnostics \
          cib-client output status dry-run reports",
     ),
-    ("migrate", "model xml cib graph scheduler compat agents runtime output tools"),
+    ("migrate", "model xml cib graph scheduler compat archive agents runtime output tools"),
     ("tune", "model xml messages sys compat ipc cluster diagnostics cib-client output tools"),
+    ("timeline", "model xml cib history archive cib-client tools"),
     ("watch", "model xml cib messages scheduler shell-quoting ipc cib-client status"),
     ("web", "model xml messages remote sbd status reports watch"),
     ("top", "model watch"),
@@ -63,7 +66,7 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "systole",
         "model sys agents address cluster diagnostics attrd based controld execd fenced pacemakerd sbd schedulerd \
-         output tools migrate tune web top demo",
+         output tools migrate timeline tune web top demo",
     ),
     // testing and development
     ("workspace-hack", ""),

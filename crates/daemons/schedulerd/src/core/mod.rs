@@ -213,12 +213,13 @@ impl Schedulerd {
         let schedule = scheduler::schedule(&cluster, &options);
         issues.extend(schedule.issues.iter().cloned());
         issues.retain(|issue| self.should_log(issue));
-        let summary = summary_lines(&Summary::new(&cluster, &schedule));
-        let is_repeat = request.extra("systole_retry").is_some() && summary == self.last_summary;
+        let summary = Summary::new(&cluster, &schedule);
+        let lines = summary_lines(&summary);
+        let is_repeat = request.extra("systole_retry").is_some() && lines == self.last_summary;
         if !is_repeat {
             issues.iter().for_each(|issue| self.log_issue(issue));
-            summary.iter().for_each(|line| self.log(Level::Notice, line.clone()));
-            self.last_summary = summary;
+            lines.iter().for_each(|line| self.log(Level::Notice, line.clone()));
+            self.last_summary = lines;
         }
         for start in schedule.unsafe_actions(&cluster) {
             let text = format!("Transition {transition} {NOT_SAFE}: {}", start.text(&cluster));
@@ -233,7 +234,7 @@ impl Schedulerd {
             None => Series::Input,
         };
         Outcome {
-            graph: schedule.graph.to_xml(),
+            graph: with_fence_reasons(schedule.graph.to_xml(), &summary),
             transition,
             series,
             keep: Keep::from_option(cluster.options.value(series.option()), series),
@@ -317,6 +318,32 @@ fn summary_lines(summary: &Summary<'_>) -> Vec<String> {
         format!("{begin} {change}")
     });
     nodes.chain(summary.resource_lines().into_iter().map(|line| format!("Actions: {line}"))).collect()
+}
+
+/// Adds the reason for each fencing to its action. The DC passes it to the fencer, for the histories.
+fn with_fence_reasons(mut graph: Element, summary: &Summary<'_>) -> Element {
+    let fencings =
+        summary.nodes.iter().filter(|change| change.task.starts_with("Fence") && change.task != "Fence (on)");
+    let reasons: BTreeMap<&str, &str> =
+        fencings.filter_map(|it| Some((&*it.node, it.reason.as_deref()?))).collect();
+    if reasons.is_empty() {
+        return graph;
+    }
+    for synapse in graph.elements_mut() {
+        let action = synapse.descend(&["action_set", "crm_event"]);
+        let is_fencing = |action: &&Element| {
+            action
+                .child("attributes")
+                .and_then(|it| it.attr("CRM_meta_stonith_action"))
+                .is_some_and(|how| how != "on")
+        };
+        let Some(reason) = action.filter(is_fencing).and_then(|it| reasons.get(it.attr("on_node")?)) else {
+            continue;
+        };
+        let action = synapse.child_or_insert("action_set").child_or_insert("crm_event");
+        action.child_or_insert("attributes").set_attr("CRM_meta_systole_reason", reason);
+    }
+    graph
 }
 
 /// An empty graph, so that the controller does not wait for one.
