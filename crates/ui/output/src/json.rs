@@ -137,7 +137,8 @@ fn list<'a>(
 }
 
 fn quote(text: &str, out: &mut String) {
-    out.push_str(&serde_json::Value::from(text).to_string());
+    // serde_json leaves DEL and the C1 controls as they are.
+    out.push_str(&crate::printable(&serde_json::Value::from(text).to_string()));
 }
 
 #[cfg(test)]

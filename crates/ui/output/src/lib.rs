@@ -11,6 +11,7 @@ mod html;
 mod json;
 mod lists;
 pub mod outline;
+mod printable;
 pub mod request;
 mod style;
 pub mod terminal;
@@ -21,6 +22,7 @@ pub use html::{Block, Page};
 pub use json::value;
 pub use lists::Lists;
 pub use outline::Outline;
+pub use printable::{CLEAR_SCREEN, printable};
 pub use style::{EDITING_TOOLS, Style, style};
 
 use crate::terminal::exit_code_after_write;
@@ -189,7 +191,7 @@ impl<'a> Output<'a> {
         if self.is_text() {
             // Flush to keep the order. If writing fails, the exit code still reports the error.
             let _ = self.out.flush();
-            let _ = writeln!(self.err, "{line}");
+            let _ = writeln!(self.err, "{}", printable(&line.to_string()));
         } else {
             self.errors.push(line.to_string());
         }
@@ -198,7 +200,7 @@ impl<'a> Output<'a> {
     /// Prints a line to standard error in every format, for problems with the invocation itself.
     pub fn warn(&mut self, line: impl Display) {
         let _ = self.out.flush();
-        let _ = writeln!(self.err, "{line}");
+        let _ = writeln!(self.err, "{}", printable(&line.to_string()));
     }
 
     /// Writes log lines to standard error, in every output format.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Nested, titled lists in the text layout of Pacemaker's tools.
 
+use crate::printable;
 use std::fmt::{Arguments, Display};
 use std::io::{self, Write};
 
@@ -66,7 +67,7 @@ impl<'w> Lists<'w> {
 
     /// Prints a line to the error stream.
     pub fn error(&mut self, text: impl Display) {
-        let result = writeln!(self.err, "{text}").and_then(|()| self.err.flush());
+        let result = writeln!(self.err, "{}", printable(&text.to_string())).and_then(|()| self.err.flush());
         self.remember(result);
     }
 
@@ -75,9 +76,9 @@ impl<'w> Lists<'w> {
         self.raw(format_args!("\n"));
     }
 
-    /// Prints text verbatim.
+    /// Prints text without indentation or line end.
     pub fn raw(&mut self, text: Arguments<'_>) {
-        let result = self.out.write_fmt(text);
+        let result = self.out.write_all(printable(&text.to_string()).as_bytes());
         self.remember(result);
     }
 

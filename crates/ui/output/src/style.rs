@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Colour and line wrapping for terminal output.
 
+use crate::printable::{printable, printable_in_colour};
 use crate::{Output, fold, terminal};
 
 /// The tools that suggested commands may use. Lines that name one are never wrapped.
@@ -16,13 +17,14 @@ pub struct Style {
 }
 
 impl Style {
-    /// Wraps text to the terminal width. Commands stay on one line so that they can be copied.
+    /// Escapes control characters, and wraps text to the terminal width. Commands stay on one line so that they can be copied.
     pub fn fit(self, text: String) -> String {
         let is_command =
             |line: &str| EDITING_TOOLS.iter().any(|program| line.contains(&format!("{program} ")));
+        let text = if self.colour { printable_in_colour(&text) } else { printable(&text) };
         match self.columns {
             Some(columns) => fold::hanging(&text, columns, is_command),
-            None => text,
+            None => text.into_owned(),
         }
     }
 

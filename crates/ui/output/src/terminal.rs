@@ -2,6 +2,7 @@
 //! Terminal width, colour support, and handling of a closed output pipe.
 
 use crate::fold::wrapped;
+use crate::printable::TerminalWriter;
 use diagnostics::os_error_text;
 use model::ExitCode;
 use std::cell::Cell;
@@ -91,7 +92,11 @@ pub fn with_streaming_stdout(work: impl FnOnce(&mut dyn Write) -> ExitCode) -> E
 fn until_closed(work: impl FnOnce(&mut dyn Write) -> ExitCode, propagate: bool) -> ExitCode {
     let is_closed = Cell::new(false);
     let mut out = BufWriter::new(PipeWriter { out: io::stdout().lock(), is_closed: &is_closed, propagate });
-    let code = work(&mut out);
+    let code = match io::stdout().is_terminal() {
+        // Only a continuous display clears the screen.
+        true => work(&mut TerminalWriter { out: &mut out, may_clear: propagate }),
+        false => work(&mut out),
+    };
     // A write error was either reported already or shows in the exit code.
     let flushed = out.flush();
     drop(out);

@@ -62,6 +62,7 @@ fn escape_attribute(value: &str, out: &mut String) {
             '"' => out.push_str("&quot;"),
             '\t' | '\n' | '\r' => out.push_str(&format!("&#x{:02X};", u32::from(c))),
             c if c.is_ascii_control() => out.push(char::REPLACEMENT_CHARACTER),
+            c if c.is_control() => out.push_str(&format!("&#x{:02X};", u32::from(c))),
             c => out.push(c),
         }
     }
@@ -76,6 +77,7 @@ fn escape_text(text: &str, out: &mut String) {
             '\r' => out.push_str("&#x0D;"),
             '\t' | '\n' => out.push(c),
             c if c.is_ascii_control() => out.push(char::REPLACEMENT_CHARACTER),
+            c if c.is_control() => out.push_str(&format!("&#x{:02X};", u32::from(c))),
             c => out.push(c),
         }
     }

@@ -9,7 +9,7 @@ use std::io::{self, IsTerminal};
 
 /// Returns the sequence that clears the screen, or an empty string if the output cannot be redrawn.
 pub(super) fn clear() -> &'static str {
-    if terminal::is_screen() { "\x1b[H\x1b[2J" } else { "" }
+    if terminal::is_screen() { output::CLEAR_SCREEN } else { "" }
 }
 
 /// A guard that disables terminal line buffering and echo until dropped.
