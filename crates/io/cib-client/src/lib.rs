@@ -25,18 +25,24 @@ mod document;
 pub mod filtered;
 pub mod live;
 mod location;
+mod masked;
 mod node_level;
 mod remote_cib;
+mod schema_errors;
 mod session;
+pub mod status;
 pub mod upgrade;
 mod write;
 
 pub use document::{
-    DocumentError, read_bytes_or_stdin, read_file, read_file_or_stdin, read_pipe, with_status,
+    DocumentError, Format, as_cib, describe_root, is_report, read_bytes_or_stdin, read_file,
+    read_file_or_stdin, read_pipe, to_utf8, with_status,
 };
 pub use location::{CibLocation, ShadowNameError, make_shadow_folder, shadow_file};
+pub use masked::{masked_values, without_masked_changes};
 pub use node_level::node_level;
 pub use remote_cib::{RemoteCib, RemoteError};
+pub use schema_errors::{issue_line, schema_errors};
 pub use session::{CibSession, Refused};
 pub use write::{WriteError, bytes_for, bytes_of, replace_file};
 

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Crash-safe writing of CIB files.
+//! Crash-safe writing of CIB files. A file keeps its compression and encoding, and a report is never overwritten.
 
-use super::local_now;
+use super::document::encoding::{self, Utf16};
+use super::{is_report, local_now};
 use ::cib::last_written;
 use ::cib::store::{Owner, Store, StoreError};
+use archive::Compression;
 use diagnostics::os_error_text;
 use model::CompatLevel;
 use nix::unistd::geteuid;
@@ -12,6 +14,8 @@ use std::io::{self, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use xml::Element;
+
+const COPY_THE_CIB: &str = "work on a copy: CIB_file=FILE cibadmin --query > copy.xml";
 
 /// A CIB could not be written.
 #[derive(Debug, thiserror::Error)]
@@ -39,23 +43,67 @@ pub(super) fn write_cib(path: &Path, cib: &Element) -> Result<(), WriteError> {
         }
         return Ok(store.write(cib, &last_written(now, offset))?);
     }
-    replace_file(path, &bytes_for(path, cib).map_err(failed)?).map_err(failed)
+    let form = Form::of(path).map_err(failed)?;
+    let document = if form.is_fragment { configuration_of(cib).map_err(failed)? } else { cib };
+    form.bytes(xml::write_indented(document)).and_then(|bytes| replace_file(path, &bytes)).map_err(failed)
 }
 
-/// Serializes a document, compressed if `path` ends in `.bz2`.
+/// Returns the configuration section, unless a fragment would lose a change of the status.
+fn configuration_of(cib: &Element) -> io::Result<&Element> {
+    let has_status = cib.child("status").and_then(Element::first_element).is_some();
+    cib.child("configuration").filter(|_| !has_status).ok_or_else(|| {
+        io::Error::other(format!("a bare <configuration> cannot hold a status; {COPY_THE_CIB}"))
+    })
+}
+
+/// The way in which a file stores its document.
+#[derive(Default)]
+struct Form {
+    compression: Option<Compression>,
+    utf16: Option<Utf16>,
+    /// The root is `<configuration>`.
+    is_fragment: bool,
+}
+
+impl Form {
+    /// Examines an existing file. A new or empty one is compressed if its name ends in `.bz2`. Fails for a report.
+    fn of(path: &Path) -> io::Result<Form> {
+        if is_report(path) {
+            return Err(io::Error::other(format!("archives and reports are read-only; {COPY_THE_CIB}")));
+        }
+        let old = path.is_file().then(|| File::open(path).and_then(archive::decompressed).ok()).flatten();
+        let Some(old) = old.filter(|old| !old.start().is_empty()) else {
+            let is_bzip2 = path.extension().is_some_and(|extension| extension == "bz2");
+            return Ok(Form { compression: is_bzip2.then_some(Compression::Bzip2), ..Form::default() });
+        };
+        let start = encoding::lossy(old.start());
+        let root =
+            ["<configuration", "<cib"].into_iter().filter_map(|tag| Some((start.find(tag)?, tag))).min();
+        let is_fragment = root.is_some_and(|(_, tag)| tag == "<configuration");
+        Ok(Form { compression: old.compression(), utf16: Utf16::of(old.start()), is_fragment })
+    }
+
+    fn bytes(&self, text: String) -> io::Result<Vec<u8>> {
+        let bytes = match self.utf16 {
+            Some(order) => order.encode(&text),
+            None => text.into_bytes(),
+        };
+        match self.compression {
+            Some(compression) => compression.compress(&bytes),
+            None => Ok(bytes),
+        }
+    }
+}
+
+/// Serializes a document for `path`. See [`bytes_of`].
 pub fn bytes_for(path: &Path, document: &Element) -> io::Result<Vec<u8>> {
     bytes_of(path, xml::write_indented(document))
 }
 
-/// Returns `text` as bytes, compressed if `path` ends in `.bz2`.
+/// Returns `text` in the compression and encoding of the file at `path`; for a new file, compressed if the name ends in
+/// `.bz2`. Fails if `path` is an archive or a report.
 pub fn bytes_of(path: &Path, text: String) -> io::Result<Vec<u8>> {
-    let text = text.into_bytes();
-    if path.extension().is_none_or(|extension| extension != "bz2") {
-        return Ok(text);
-    }
-    let mut encoder = bzip2::write::BzEncoder::new(Vec::new(), bzip2::Compression::best());
-    encoder.write_all(&text)?;
-    encoder.finish()
+    Form::of(path)?.bytes(text)
 }
 
 /// Replaces a file's content, or creates the file.

@@ -1,13 +1,30 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Reads XML documents from files (plain or bzip2) and standard input, with a size limit.
+//! Reads XML documents from files and standard input, in the forms that users have: compressed, in UTF-16, or inside a
+//! report. The form is recognised by content. `docs/inputs.md` lists the forms and limits.
 
+pub(crate) mod encoding;
+mod format;
+mod fragment;
+mod report;
+
+#[cfg(test)]
+mod tests;
+
+pub use encoding::to_utf8;
+pub use format::{Format, describe_root};
+pub use fragment::as_cib;
+pub use report::is_report;
+
+use archive::{Stream, decompressed, read_bounded};
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use xml::{Element, ParseError};
 
-/// Maximum document size after decompression.
-const BYTES_MAX: u64 = 1 << 30;
+/// The size of a document that is not compressed, in bytes. The parser has the same limit.
+const PLAIN_BYTES_MAX: u64 = 1 << 30;
+/// The size of a document after decompression, in bytes. A CIB of 100 nodes and 1,000 resources has 30 MB.
+const UNPACKED_BYTES_MAX: u64 = 256 << 20;
 
 /// An error reading or parsing a document.
 #[derive(Debug, thiserror::Error)]
@@ -24,7 +41,16 @@ pub enum DocumentError {
         path: PathBuf,
         source: ParseError,
     },
-    #[error("The input is not a CIB: expected a <cib> element, found <{0}>")]
+    #[error("Could not read input XML: {}: {format}", path.display())]
+    NotXml {
+        /// `-` for standard input.
+        path: PathBuf,
+        format: Format,
+    },
+    #[error(
+        "The input is not a CIB: expected a <cib> element, found <{0}>{hint}",
+        hint = describe_root(.0).map(|hint| format!("; {hint}")).unwrap_or_default()
+    )]
     NotACib(String),
 }
 
@@ -36,7 +62,9 @@ impl DocumentError {
 
     pub fn exit_code(&self) -> model::ExitCode {
         match self {
-            DocumentError::Read { .. } | DocumentError::Parse { .. } => model::ExitCode::DATAERR,
+            DocumentError::Read { .. } | DocumentError::Parse { .. } | DocumentError::NotXml { .. } => {
+                model::ExitCode::DATAERR
+            }
             DocumentError::NotACib(_) => model::ExitCode::CONFIG,
         }
     }
@@ -48,36 +76,56 @@ impl DocumentError {
                 format!("{}: {}", path.display(), diagnostics::os_error_text(source))
             }
             DocumentError::Parse { path, source } => format!("{}: {source}", path.display()),
+            DocumentError::NotXml { path, format } => format!("{}: {format}", path.display()),
             DocumentError::NotACib(_) => self.to_string(),
         }
     }
 }
 
-/// Reads a document from a file, decompressing it if the name ends in `.bz2`.
+/// Reads a document from a file, or the newest CIB from a report.
 pub fn read_file(path: &Path) -> Result<Element, DocumentError> {
-    let read = |source| DocumentError::Read { path: path.to_owned(), source };
-    let (mut source, can_be_read_again) = open(path).map_err(read)?;
-    if can_be_read_again && let Some(tree) = in_pieces(&mut source) {
+    // Only a regular file can be read twice.
+    if path.is_file()
+        && let Ok(stream) = File::open(path).and_then(decompressed)
+        && !stream.is_tar()
+        && let limit = size_limit(&stream)
+        && let Some(tree) = in_pieces(&mut stream.take(limit))
+    {
         return Ok(tree);
     }
-    // Parse the complete text to get an accurate error.
+    // The complete text allows for other encodings, and gives an accurate error.
     parse(path, &read_bytes(path)?)
 }
 
-/// Returns a reader, and whether the file is regular and so can be read twice.
-fn open(path: &Path) -> io::Result<(Box<dyn Read>, bool)> {
-    let file = File::open(path)?;
-    let is_regular = file.metadata()?.is_file();
-    let is_compressed = path.extension().is_some_and(|extension| extension == "bz2");
-    Ok(match is_compressed {
-        true => (Box::new(bzip2::read::MultiBzDecoder::new(file)), is_regular),
-        false => (Box::new(file), is_regular),
-    })
+fn size_limit(stream: &Stream<'_>) -> u64 {
+    if stream.compression().is_some() { UNPACKED_BYTES_MAX } else { PLAIN_BYTES_MAX }
 }
 
 fn read_bytes(path: &Path) -> Result<Vec<u8>, DocumentError> {
-    let bytes = open(path).and_then(|(source, _)| bounded(source));
-    bytes.map_err(|source| DocumentError::Read { path: path.to_owned(), source })
+    let unreadable = |source| DocumentError::Read { path: path.to_owned(), source };
+    if !path.is_dir() {
+        return stream_bytes(path, &mut File::open(path).map_err(unreadable)?);
+    }
+    // Any other folder may well hold some cib.xml, but `--replace -x "$DIR/$UNSET"` must not load that.
+    if !archive::is_report_folder(path) {
+        let text = "Is a directory, but no unpacked crm_report, sosreport or pcs backup; name a file in it";
+        return Err(unreadable(io::Error::new(io::ErrorKind::IsADirectory, text)));
+    }
+    report::newest_cib(path, |walk| walk.path(path)).map_err(unreadable)
+}
+
+/// Returns the document in `source` as UTF-8. `path` names it in messages.
+fn stream_bytes(path: &Path, source: &mut dyn Read) -> Result<Vec<u8>, DocumentError> {
+    let unreadable = |source| DocumentError::Read { path: path.to_owned(), source };
+    let stream = decompressed(source).map_err(unreadable)?;
+    if stream.is_tar() {
+        return report::newest_cib(path, |walk| walk.stream(stream)).map_err(unreadable);
+    }
+    if let Some(format) = Format::of(stream.start()) {
+        return Err(DocumentError::NotXml { path: path.to_owned(), format });
+    }
+    let limit = size_limit(&stream);
+    read_bounded(stream, limit).and_then(encoding::to_utf8).map_err(unreadable)
 }
 
 /// Parses through a buffer that fits the CPU cache: for a large CIB, fresh memory for the whole text would cost half as
@@ -105,9 +153,9 @@ fn in_pieces(source: &mut dyn Read) -> Option<Element> {
     }
 }
 
-/// Reads a file, decompressing `.bz2`, or `stdin` if the path is `-`.
+/// Returns the UTF-8 text that [`read_file_or_stdin`] would parse.
 pub fn read_bytes_or_stdin(path: &Path, stdin: &mut dyn Read) -> Result<Vec<u8>, DocumentError> {
-    if path.as_os_str() == "-" { pipe_bytes(stdin) } else { read_bytes(path) }
+    if path.as_os_str() == "-" { stream_bytes(path, stdin) } else { read_bytes(path) }
 }
 
 /// Parses a file, or `stdin` if the path is `-`.
@@ -117,28 +165,17 @@ pub fn read_file_or_stdin(path: &Path, stdin: &mut dyn Read) -> Result<Element, 
 
 /// Reads a document from a stream.
 pub fn read_pipe(input: &mut dyn Read) -> Result<Element, DocumentError> {
-    parse(Path::new("-"), &pipe_bytes(input)?)
-}
-
-fn pipe_bytes(input: &mut dyn Read) -> Result<Vec<u8>, DocumentError> {
-    bounded(input).map_err(|source| DocumentError::Read { path: PathBuf::from("-"), source })
+    let path = Path::new("-");
+    parse(path, &stream_bytes(path, input)?)
 }
 
 fn parse(path: &Path, bytes: &[u8]) -> Result<Element, DocumentError> {
     xml::parse_bytes(bytes).map_err(|source| DocumentError::Parse { path: path.to_owned(), source })
 }
 
-fn bounded(source: impl Read) -> io::Result<Vec<u8>> {
-    let mut bytes = Vec::new();
-    source.take(BYTES_MAX + 1).read_to_end(&mut bytes)?;
-    if u64::try_from(bytes.len()).unwrap_or(u64::MAX) > BYTES_MAX {
-        return Err(io::Error::other(format!("exceeds the limit of {BYTES_MAX} bytes")));
-    }
-    Ok(bytes)
-}
-
-/// Adds a status section if there is none. Fails if the root is not `<cib>`.
-pub fn with_status(mut cib: Element) -> Result<Element, DocumentError> {
+/// Completes a CIB: wraps a bare `<configuration>`, and adds a status section if there is none. Fails on any other root.
+pub fn with_status(document: Element) -> Result<Element, DocumentError> {
+    let mut cib = as_cib(document);
     if cib.name() != "cib" {
         return Err(DocumentError::NotACib(cib.name().to_owned()));
     }

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! CIBs whose passwords `crm_report` has masked.
+
+use crate::filtered::without_definition_changes;
+use model::WallTime;
+use std::collections::BTreeSet;
+use xml::Element;
+
+/// The replacement that `sanitize_xml_attrs()` in Pacemaker's `report.collector` writes, as does our `crm_report`.
+const MASK: &str = "****";
+
+/// Returns the IDs of the `nvpair`s whose value is masked.
+pub fn masked_values(document: &Element) -> Vec<&str> {
+    let configuration = document.child("configuration").unwrap_or(document);
+    let pairs = configuration.descendants().filter(|element| element.name() == "nvpair");
+    pairs.filter(|pair| pair.attr("value") == Some(MASK)).filter_map(Element::id).collect()
+}
+
+/// Returns a CIB in which resources with masked parameters count as running with their present definition. Otherwise
+/// each would seem due for a restart. The result must never be written back.
+pub fn without_masked_changes(cib: Element, now: WallTime) -> Element {
+    if masked_values(&cib).is_empty() {
+        return cib;
+    }
+    let resources =
+        || cib.descend(&["configuration", "resources"]).into_iter().flat_map(Element::descendants);
+    let is_masked = |element: &&Element| {
+        matches!(element.name(), "primitive" | "template") && !masked_values(element).is_empty()
+    };
+    let holders: BTreeSet<&str> = resources().filter(is_masked).filter_map(Element::id).collect();
+    let heirs = resources().filter(|element| element.attr("template").is_some_and(|id| holders.contains(id)));
+    let masked: BTreeSet<&str> = heirs.filter_map(Element::id).chain(holders.iter().copied()).collect();
+
+    // Only digests differ, so the two trees have the same shape.
+    let mut result = without_definition_changes(cib.clone(), now);
+    let old_states = cib.child("status").into_iter().flat_map(Element::elements);
+    for (state, old_state) in result.child_or_insert("status").elements_mut().zip(old_states) {
+        let histories = state.child_mut("lrm").and_then(|lrm| lrm.child_mut("lrm_resources"));
+        let old_histories =
+            old_state.descend(&["lrm", "lrm_resources"]).into_iter().flat_map(Element::elements);
+        for (history, old) in histories.into_iter().flat_map(Element::elements_mut).zip(old_histories) {
+            let primitive = old.id().and_then(|id| id.split(':').next()).unwrap_or_default();
+            if !masked.contains(primitive) {
+                *history = old.clone();
+            }
+        }
+    }
+    result
+}
