@@ -118,7 +118,7 @@ fn check_agent(resource: &Element) -> Option<Finding> {
 /// Copies of Pacemaker's `alert_snmp.sh.sample` name their OIDs through its MIB; ours uses numbers.
 fn check_alert(alert: &Element, node: &LocalNode) -> Option<Finding> {
     let path = alert.attr("path")?;
-    let script = content::open(&node.root.join(path.trim_start_matches('/'))).and_then(content::read_text);
+    let script = archive::open(&node.root.join(path.trim_start_matches('/'))).and_then(content::read_text);
     match script {
         // A sample that is used in place is replaced with ours.
         Ok(text) if text.contains("PACEMAKER-MIB::") && !path.starts_with("/usr/share/pacemaker/alerts/alert_snmp.sh.sample") => {

@@ -72,8 +72,8 @@ impl Installed {
         let mut command = Workspace::command(&self.program, folder.path());
         command.args(["--quiet", "--run", "--xml-file", "input.xml", "--save-graph", "graph.xml"]);
         workspace.execute(command.envs(zone.map(|zone| ("TZ", zone))), timeout)?;
-        let text = content::open(&folder.path().join("graph.xml"));
-        let text = text.and_then(|file| content::read_bounded(file, GRAPH_BYTES_MAX));
+        let text = archive::open(&folder.path().join("graph.xml"));
+        let text = text.and_then(|file| archive::read_bounded(file, GRAPH_BYTES_MAX));
         let text = text.map_err(|error| format!("cannot read its graph: {}", failed(error)))?;
         let tree = xml::parse_bytes(&text).map_err(|error| format!("cannot read its graph: {error}"))?;
         TransitionGraph::from_xml(&tree).map_err(|error| error.to_string())

@@ -118,7 +118,7 @@ struct Loaded {
 impl Loaded {
     /// An input without an `execution-date` gets its file's time, so that both schedulers use the same one.
     fn read(input: &SavedInput) -> Result<Loaded, String> {
-        let file = content::open(&input.file).map_err(|error| content::describe(&error))?;
+        let file = archive::open(&input.file).map_err(|error| content::describe(&error))?;
         let (mut cib, mut text) = content::read_cib(file)?;
         let recorded =
             cib.attr("execution-date").and_then(|date| date.parse().ok()).filter(|&date: &i64| date != 0);

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Reads files that may be compressed, within size limits.
 
-use std::fs::File;
-use std::io::{self, BufRead, BufReader, Read};
-use std::os::unix::fs::OpenOptionsExt;
-use std::path::Path;
+use archive::{decompressed, read_bounded};
+use cib_client::{Format, as_cib, to_utf8};
+use std::io::{self, Read};
 use tools::cli::os_error_text;
 use xml::Element;
 
@@ -12,37 +11,6 @@ use xml::Element;
 pub const CIB_BYTES_MAX: u64 = 128 << 20;
 /// The size of a settings file, agent or `sysinfo.txt`, in bytes.
 const TEXT_BYTES_MAX: u64 = 8 << 20;
-/// The memory of the xz decoder, in KiB. `xz -9` needs 65 MiB.
-const XZ_MEMORY_MAX_KIB: u32 = 128 << 10;
-
-/// Opens a regular file. A FIFO or device is refused, since reading one could block or never end.
-pub fn open(path: &Path) -> io::Result<File> {
-    let file = File::options().read(true).custom_flags(nix::libc::O_NONBLOCK).open(path)?;
-    if file.metadata()?.is_file() { Ok(file) } else { Err(io::Error::other("not a regular file")) }
-}
-
-/// Decompresses bzip2, gzip or xz, recognised by their magic numbers; passes anything else through.
-pub fn decompressed<'a>(source: impl Read + 'a) -> io::Result<Box<dyn Read + 'a>> {
-    let mut source = BufReader::new(source);
-    Ok(match source.fill_buf()? {
-        [b'B', b'Z', b'h', ..] => Box::new(bzip2::bufread::MultiBzDecoder::new(source)),
-        [0x1f, 0x8b, ..] => Box::new(flate2::bufread::MultiGzDecoder::new(source)),
-        [0xfd, b'7', b'z', b'X', b'Z', 0, ..] => {
-            Box::new(lzma_rust2::XzReader::new_mem_limit(source, true, XZ_MEMORY_MAX_KIB))
-        }
-        _ => Box::new(source),
-    })
-}
-
-/// Reads to the end, or fails after `limit` bytes.
-pub fn read_bounded(source: impl Read, limit: u64) -> io::Result<Vec<u8>> {
-    let mut bytes = Vec::new();
-    source.take(limit + 1).read_to_end(&mut bytes)?;
-    if bytes.len() as u64 > limit {
-        return Err(io::Error::other(format!("unpacks to more than the limit of {} MiB", limit >> 20)));
-    }
-    Ok(bytes)
-}
 
 pub fn read_text(source: impl Read) -> io::Result<String> {
     read_bounded(source, TEXT_BYTES_MAX).map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
@@ -55,7 +23,15 @@ pub fn read_cib(source: impl Read) -> Result<(Element, Vec<u8>), String> {
     if bytes.is_empty() {
         return Err("the file is empty".to_owned());
     }
-    let cib = xml::parse_bytes(&bytes).map_err(|error| format!("not valid XML: {error}"))?;
+    if let Some(format) = Format::of(&bytes) {
+        return Err(format!("the file {format}"));
+    }
+    let mut bytes = to_utf8(bytes).map_err(|error| describe(&error))?;
+    let mut cib = xml::parse_bytes(&bytes).map_err(|error| format!("not valid XML: {error}"))?;
+    if cib.name() == "configuration" {
+        cib = as_cib(cib).with_child(Element::new("status"));
+        bytes = cib.to_string().into_bytes();
+    }
     if cib.name() != "cib" {
         return Err(format!("expected a <cib> element, found <{}>", cib.name()));
     }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The facts that a check works on, collected from this node (`node`) or from reports (`report`).
 
-mod archive;
 pub mod content;
 pub mod node;
 pub mod report;
@@ -65,28 +64,5 @@ impl Facts {
     fn sort_inputs(&mut self) {
         self.inputs
             .sort_by(|a, b| (a.modified, a.name.len(), &a.name).cmp(&(b.modified, b.name.len(), &b.name)));
-    }
-}
-
-/// Recognises `pe-input-N`, `pe-warn-N` and `pe-error-N`, compressed or unpacked, but not a graph saved beside one.
-fn is_input_name(name: &str) -> bool {
-    let (stem, extension) = name.split_once('.').unwrap_or((name, ""));
-    let number = ["pe-input-", "pe-warn-", "pe-error-"].iter().find_map(|series| stem.strip_prefix(series));
-    number.is_some_and(|number| number.parse::<u64>().is_ok())
-        && ["", "bz2", "gz", "xz", "raw", "xml"].contains(&extension)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_saved_inputs_are_recognised() {
-        for name in ["pe-input-0.bz2", "pe-warn-12", "pe-error-3.raw", "pe-input-7.gz"] {
-            assert!(is_input_name(name), "{name}");
-        }
-        for name in ["pe-input.last", "pe-input-3.dot", "pe-input-.bz2", "pe-input-3.bz2.sig", "cib-3.raw"] {
-            assert!(!is_input_name(name), "{name}");
-        }
     }
 }

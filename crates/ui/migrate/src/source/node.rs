@@ -2,9 +2,10 @@
 //! Collects facts from this node: its CIB, versions, settings and saved inputs. Pacemaker may be running or stopped.
 
 use super::content::{self, describe};
-use super::{Cib, Facts, SavedInput, Settings, Software, is_input_name};
+use super::{Cib, Facts, SavedInput, Settings, Software};
 use crate::finding::Severity;
 use crate::workspace::{Workspace, find_program};
+use archive::Kind;
 use std::fs;
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::MetadataExt;
@@ -58,7 +59,7 @@ fn query_cib(root: &Path, workspace: &Workspace) -> Option<Cib> {
 
 fn stored_cib(root: &Path, facts: &mut Facts) -> Option<Cib> {
     let path = root.join(CIB_FILE);
-    match content::open(&path).map_err(|error| describe(&error)).and_then(content::read_cib) {
+    match archive::open(&path).map_err(|error| describe(&error)).and_then(content::read_cib) {
         Ok((tree, _)) => {
             let text = "The running cluster was not queried, so the other nodes' feature sets are unknown";
             facts.findings.push(Severity::Note.finding("offline", text, "Run the check on each node"));
@@ -84,7 +85,7 @@ fn software(root: &Path, workspace: &Workspace) -> Software {
 fn settings(root: &Path, name: &str, facts: &mut Facts) -> Vec<Settings> {
     let mut found = Vec::new();
     for path in SETTINGS_FOLDERS.map(|folder| root.join(folder).join(name)) {
-        match content::open(&path).and_then(content::read_text) {
+        match archive::open(&path).and_then(content::read_text) {
             Ok(text) => found.push(Settings::parse(&path.display().to_string(), &text)),
             Err(error) if error.kind() == ErrorKind::NotFound => {}
             Err(error) => facts.unreadable(path.display(), describe(&error), RUN_AS_ROOT),
@@ -96,7 +97,9 @@ fn settings(root: &Path, name: &str, facts: &mut Facts) -> Vec<Settings> {
 fn list_inputs(folder: &Path, facts: &mut Facts) -> io::Result<()> {
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
-        if let Some(name) = entry.file_name().to_str().filter(|name| is_input_name(name)) {
+        if let Some(name) =
+            entry.file_name().to_str().filter(|name| Kind::of(Path::new(name)) == Kind::SchedulerInput)
+        {
             // The replay reports a file that cannot be examined.
             let modified = entry.metadata().map_or(0, |data| data.mtime());
             facts.add_input(SavedInput { name: name.to_owned(), file: entry.path(), modified })?;

@@ -1,46 +1,26 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Collects facts from paths that the user names: `crm_report` archives, their unpacked folders, and single CIBs.
+//! Collects facts from paths that the user names: archives of `crm_report` and `sos`, their unpacked folders, and single CIBs.
 //!
 //! Files are recognised by name at any depth, so a bare `pengine` folder works too.
 
-use super::archive::{self, Member};
 use super::content::{self, CIB_BYTES_MAX, describe};
-use super::{Cib, Facts, SavedInput, Software, is_input_name};
+use super::{Cib, Facts, SavedInput, Software};
 use crate::workspace::Workspace;
-use std::fs::{self, File};
+use archive::{Content, Kind, Member, Walk};
+use std::fs::File;
 use std::io::{self, Read};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 /// The space that inputs copied from archives may take in the temporary folder, in bytes.
 const COPIED_BYTES_MAX: u64 = 1 << 30;
-/// The number of files that are looked at, in archives and folders together.
-const FILES_MAX: usize = 1_000_000;
 /// The number of CIBs and `sysinfo.txt` files; a report has three for each node.
 const NODE_FILES_MAX: usize = 1_000;
 const CHECK_THE_FILE: &str = "Check the path and its permissions, or copy the report again";
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Kind {
-    Input,
-    Cib,
-    Sysinfo,
-}
-
-impl Kind {
-    fn of(path: &Path) -> Option<Kind> {
-        match path.file_name()?.to_str()? {
-            "cib.xml" | "cib.xml.live" => Some(Kind::Cib),
-            "sysinfo.txt" => Some(Kind::Sysinfo),
-            name => is_input_name(name).then_some(Kind::Input),
-        }
-    }
-}
-
 struct Collector<'a> {
     workspace: &'a Workspace,
     facts: Facts,
-    files: usize,
     node_files: usize,
     copied_bytes: u64,
     /// A node's `sysinfo.txt` is a link to a common one.
@@ -51,14 +31,12 @@ pub fn collect(paths: &[PathBuf], workspace: &Workspace) -> Facts {
     let mut collector = Collector {
         workspace,
         facts: Facts::default(),
-        files: 0,
         node_files: 0,
         copied_bytes: 0,
         shares_sysinfo: false,
     };
     for path in paths {
-        let read = if path.is_dir() { collector.folder(path) } else { collector.file(path) };
-        if let Err(error) = read {
+        if let Err(error) = collector.path(path) {
             collector.facts.unreadable(path.display(), describe(&error), CHECK_THE_FILE);
         }
     }
@@ -70,7 +48,7 @@ pub fn collect(paths: &[PathBuf], workspace: &Workspace) -> Facts {
     facts.sort_inputs();
     if facts.cib.is_none() {
         facts.cib = facts.inputs.iter().rev().find_map(|input| {
-            let (tree, _) = content::read_cib(content::open(&input.file).ok()?).ok()?;
+            let (tree, _) = content::read_cib(archive::open(&input.file).ok()?).ok()?;
             Some(Cib { tree, origin: input.name.clone() })
         });
     }
@@ -78,37 +56,51 @@ pub fn collect(paths: &[PathBuf], workspace: &Workspace) -> Facts {
 }
 
 impl Collector<'_> {
-    /// Reads an archive, or takes any other file as a saved input.
-    fn file(&mut self, path: &Path) -> io::Result<()> {
-        let file = content::open(path)?;
-        let modified = file.metadata()?.mtime();
-        let mut source = content::decompressed(file)?;
-        let mut start = Vec::new();
-        source.by_ref().take(512).read_to_end(&mut start)?;
-        if archive::is_tar(&start) {
-            return archive::walk(start.as_slice().chain(source), self.workspace, |member| {
-                self.member(member)
-            });
+    /// Reads a folder or an archive, or takes any other file as a saved input.
+    fn path(&mut self, path: &Path) -> io::Result<()> {
+        if !path.is_dir() {
+            let file = archive::open(path)?;
+            let modified = file.metadata()?.mtime();
+            let source = archive::decompressed(file)?;
+            if !source.is_tar() {
+                content::read_cib(source).map_err(|problem| {
+                    io::Error::other(format!(
+                        "expected a tar archive (plain, bzip2, gzip or xz) or a CIB; {problem}"
+                    ))
+                })?;
+                let name = path.display().to_string();
+                return self.facts.add_input(SavedInput { name, file: path.to_owned(), modified });
+            }
         }
-        let name = path.display().to_string();
-        content::read_cib(start.as_slice().chain(source)).map_err(|problem| {
-            io::Error::other(format!("expected a tar archive (plain, bzip2, gzip or xz) or a CIB; {problem}"))
-        })?;
-        self.facts.add_input(SavedInput { name, file: path.to_owned(), modified })
+        let workspace = self.workspace;
+        Walk::new(&mut |member| self.member(member)).cancelled_by(&|| workspace.is_interrupted()).path(path)
     }
 
     fn member(&mut self, member: Member<'_>) -> io::Result<()> {
-        match (self.classify(member.path)?, member.content) {
-            (Some(Kind::Input), Some(content)) => self.copy_input(member.path, content, member.modified),
-            (Some(kind), Some(content)) => {
-                self.node_file(kind, member.path, content);
-                Ok(())
-            }
-            (kind, _) => {
-                self.skip_link(kind, member.path);
-                Ok(())
-            }
+        let Member { path, kind, modified, .. } = member;
+        self.node_files += usize::from(matches!(kind, Kind::Cib | Kind::Sysinfo));
+        if self.node_files > NODE_FILES_MAX {
+            return Err(io::Error::other(format!(
+                "more than the limit of {NODE_FILES_MAX} CIBs and sysinfo.txt files"
+            )));
         }
+        match (kind, member.content) {
+            (_, Content::Unreadable(error)) => {
+                self.facts.unreadable(path.display(), describe(&error), CHECK_THE_FILE)
+            }
+            (_, Content::Link) => self.skip_link(kind, path),
+            (Kind::SchedulerInput, Content::File(_)) if member.is_on_disk => {
+                self.facts.add_input(SavedInput {
+                    name: path.display().to_string(),
+                    file: path.to_owned(),
+                    modified,
+                })?
+            }
+            (Kind::SchedulerInput, Content::File(content)) => self.copy_input(path, content, modified)?,
+            (Kind::Cib | Kind::Sysinfo, Content::File(content)) => self.node_file(kind, path, content),
+            (Kind::Log | Kind::Other, Content::File(_)) => {}
+        }
+        Ok(())
     }
 
     fn copy_input(&mut self, path: &Path, content: &mut dyn Read, modified: i64) -> io::Result<()> {
@@ -122,69 +114,11 @@ impl Collector<'_> {
         self.facts.add_input(SavedInput { name: path.display().to_string(), file, modified })
     }
 
-    fn folder(&mut self, top: &Path) -> io::Result<()> {
-        let mut pending = vec![top.to_owned()];
-        while let Some(folder) = pending.pop() {
-            let entries = match fs::read_dir(&folder) {
-                Ok(entries) => entries,
-                Err(error) => {
-                    self.facts.unreadable(folder.display(), describe(&error), CHECK_THE_FILE);
-                    continue;
-                }
-            };
-            for entry in entries {
-                let path = entry?.path();
-                match (self.classify(&path)?, path.symlink_metadata()) {
-                    (_, Err(error)) => {
-                        self.facts.unreadable(path.display(), describe(&error), CHECK_THE_FILE)
-                    }
-                    (_, Ok(data)) if data.is_dir() => pending.push(path),
-                    (Some(kind), Ok(data)) if data.is_file() => self.folder_file(kind, path, data.mtime())?,
-                    (kind, _) => self.skip_link(kind, &path),
-                }
-            }
-        }
-        Ok(())
-    }
-
-    fn folder_file(&mut self, kind: Kind, path: PathBuf, modified: i64) -> io::Result<()> {
-        if kind == Kind::Input {
-            return self.facts.add_input(SavedInput {
-                name: path.display().to_string(),
-                file: path,
-                modified,
-            });
-        }
-        match content::open(&path) {
-            Ok(mut file) => self.node_file(kind, &path, &mut file),
-            Err(error) => self.facts.unreadable(path.display(), describe(&error), CHECK_THE_FILE),
-        }
-        Ok(())
-    }
-
-    /// Counts a file against the limits, and returns its kind if the check needs it.
-    fn classify(&mut self, path: &Path) -> io::Result<Option<Kind>> {
-        let kind = Kind::of(path);
-        self.files += 1;
-        self.node_files += usize::from(matches!(kind, Some(Kind::Cib | Kind::Sysinfo)));
-        if self.workspace.is_interrupted() {
-            Err(io::Error::other("interrupted"))
-        } else if self.files > FILES_MAX {
-            Err(io::Error::other(format!("more than the limit of {FILES_MAX} files")))
-        } else if self.node_files > NODE_FILES_MAX {
-            Err(io::Error::other(format!(
-                "more than the limit of {NODE_FILES_MAX} CIBs and sysinfo.txt files"
-            )))
-        } else {
-            Ok(kind)
-        }
-    }
-
     /// Reports an input that is a link or special file. Other links lose nothing: `crm_report` moves files that are equal
     /// on all nodes to its top folder, and links to them.
-    fn skip_link(&mut self, kind: Option<Kind>, path: &Path) {
-        self.shares_sysinfo |= kind == Some(Kind::Sysinfo);
-        if kind == Some(Kind::Input) {
+    fn skip_link(&mut self, kind: Kind, path: &Path) {
+        self.shares_sysinfo |= kind == Kind::Sysinfo;
+        if kind == Kind::SchedulerInput {
             let remedy = "Replace it with the file itself; links in a report are not followed";
             self.facts.unreadable(path.display(), "not a regular file", remedy);
         }
