@@ -55,7 +55,7 @@ const ALLOWED: &[(&str, &str)] = &[
         "model xml cib rules graph messages scheduler advice shell-quoting compat agents ipc diagnostics \
          cib-client output status dry-run reports",
     ),
-    ("migrate", "model xml cib graph scheduler compat archive agents runtime output tools"),
+    ("migrate", "model xml cib graph scheduler compat archive agents runtime cib-client output tools"),
     ("tune", "model xml messages sys compat ipc cluster diagnostics cib-client output tools"),
     ("watch", "model xml cib messages scheduler shell-quoting ipc cib-client status"),
     ("web", "model xml messages remote sbd status reports watch"),
