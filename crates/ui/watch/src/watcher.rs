@@ -137,15 +137,15 @@ impl Watch {
             let read = std::fs::metadata(file).and_then(|data| {
                 let version = Some((data.modified()?, data.len()));
                 let is_new = std::mem::replace(&mut last, version) != version;
-                if is_new { std::fs::read(file).map(Some) } else { Ok(None) }
+                Ok(is_new.then(|| cib_client::read_file(file).and_then(cib_client::with_status)))
             });
-            match read.map(|bytes| bytes.map(|bytes| xml::parse_bytes(&bytes))) {
+            match read {
                 Ok(None) => {}
                 Ok(Some(Ok(cib))) => {
                     self.publish(Snapshot { place: index, ..Snapshot::of(cib, now(), None, None) })
                 }
                 Ok(Some(Err(error))) => {
-                    return Disconnect::Lost(format!("{} is not a CIB: {error}", file.display()));
+                    return Disconnect::Lost(error.located_message());
                 }
                 Err(error) => return Disconnect::Lost(format!("{} cannot be read: {error}", file.display())),
             }
