@@ -10,8 +10,8 @@
 //! callers supply the CIB and the time, and format the results.
 //!
 //! ```
-//! use advice::lint::{Severity, lint};
-//! use std::collections::{BTreeMap, BTreeSet};
+//! use advice::lint::{Agents, Severity, lint};
+//! use std::collections::BTreeSet;
 //!
 //! let cib = xml::parse(
 //!     "<cib><configuration>
@@ -23,7 +23,7 @@
 //! )
 //! .unwrap();
 //! let now = model::WallTime::from_secs(1_767_225_600);
-//! let (agent_metadata, ignored_rules) = (BTreeMap::new(), BTreeSet::new());
+//! let (agent_metadata, ignored_rules) = (Agents::default(), BTreeSet::new());
 //!
 //! let findings = lint(&cib, now, &agent_metadata, &ignored_rules);
 //! assert_eq!(findings[0].rule.name, "fencing-disabled");

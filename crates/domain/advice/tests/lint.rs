@@ -5,7 +5,7 @@
 //! line `- TEXT`, which must match exactly once, and a line `+ TEXT` with the replacement.
 #![allow(clippy::unwrap_used, clippy::panic)] // a test may
 
-use advice::lint::{self, AgentRecommendations, Recommendation, lint};
+use advice::lint::{self, Agent, Agents, Parameter, Recommendation, lint};
 use model::WallTime;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -17,8 +17,8 @@ fn read(name: &str) -> String {
     std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/lint").join(name)).unwrap()
 }
 
-/// Returns recommendations for `ocf:pacemaker:Dummy`, which most test resources use.
-fn advice() -> AgentRecommendations {
+/// Describes `ocf:pacemaker:Dummy`, which most test resources use, and a few agents for the rules on parameters.
+fn advice() -> Agents {
     let advised = |action: &str, timeout_ms, interval_ms| Recommendation {
         action: action.to_owned(),
         timeout_ms: Some(timeout_ms),
@@ -30,10 +30,26 @@ fn advice() -> AgentRecommendations {
         advised("promote", 60_000, None),
         advised("monitor", 20_000, Some(10_000)),
     ];
-    AgentRecommendations::from([(
-        ("ocf".to_owned(), Some("pacemaker".to_owned()), "Dummy".to_owned()),
-        actions,
-    )])
+    let ocf = |provider: &str, kind: &str| ("ocf".to_owned(), Some(provider.to_owned()), kind.to_owned());
+    let optional = |name: &str| Parameter { name: name.to_owned(), ..Parameter::default() };
+    let mail = vec![
+        Parameter { is_required: true, replaces: vec!["to".to_owned()], ..optional("recipient") },
+        Parameter { choices: vec!["plain".to_owned(), "starttls".to_owned()], ..optional("security") },
+        optional("to"),
+        optional("priority"),
+    ];
+    let described = BTreeMap::from([
+        (ocf("pacemaker", "Dummy"), Agent { recommendations: actions, parameters: vec![optional("state")] }),
+        (ocf("site", "Mail"), Agent { parameters: mail, ..Agent::default() }),
+    ]);
+    let installed: Vec<_> = described.keys().cloned().collect();
+    let missing =
+        [ocf("pacemaker", "Dumy"), ocf("pacemakr", "Dummy"), ocf("vendor", "Dummy"), ocf("vendor", "App")];
+    Agents {
+        described,
+        missing: missing.map(|name| (name, installed.clone())).into(),
+        is_cluster_node: false,
+    }
 }
 
 /// The ids of the rules that a configuration breaks.

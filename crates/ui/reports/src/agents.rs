@@ -1,25 +1,97 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Recommended timeouts and intervals from the meta-data of locally installed agents. If an agent lists an action more
-//! than once, the smallest values apply.
+//! Looks up a configuration's agents on this machine, for `systole lint`.
 
-use ::advice::lint::{AgentName, AgentRecommendations, Recommendation};
+use ::advice::lint::{self, Agent, AgentName, Agents, Parameter, Recommendation};
 use agents::{Catalogue, Description, Finder, Standard};
 use model::Interval;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use xml::Element;
 
-/// Collects the recommendations, skipping agents that are missing or return no meta-data.
-pub(super) fn advice(names: BTreeSet<AgentName>) -> AgentRecommendations {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let Ok(runtime) = runtime else { return AgentRecommendations::new() };
-    let catalogue = Catalogue::new(Finder::from_environment());
-    let describe = |(class, provider, agent): &AgentName| {
-        let standard = Standard::named(class)?;
-        runtime.block_on(catalogue.agent(standard, provider.as_deref().unwrap_or_default(), agent)).ok()
+/// Fetches the meta-data of the agents that a CIB uses. Skips an agent that is installed but returns none.
+pub(super) fn look_up(cib: &Element) -> Agents {
+    let mut agents = Agents { is_cluster_node: is_cluster_node(cib), ..Agents::default() };
+    let Ok(runtime) = tokio::runtime::Builder::new_current_thread().enable_all().build() else {
+        return agents;
     };
-    let known = names.into_iter().filter_map(|name| describe(&name).map(|agent| (name, advised(&agent))));
-    known.collect()
+    let (finder, catalogue) = (Finder::from_environment(), Catalogue::new(Finder::from_environment()));
+    let mut by_class: BTreeMap<Standard, Vec<AgentName>> = BTreeMap::new();
+    runtime.block_on(async {
+        for name in lint::agents(cib) {
+            let Some(standard) = Standard::named(&name.0) else { continue };
+            let (provider, kind) = (name.1.as_deref().unwrap_or_default(), name.2.as_str());
+            if let Ok(description) = catalogue.agent(standard, provider, kind).await {
+                let agent =
+                    Agent { recommendations: advised(&description), parameters: parameters(&description) };
+                agents.described.insert(name, agent);
+            } else if !standard.has(&finder, provider, kind).await && !is_built_in(&name) {
+                let others = match by_class.entry(standard) {
+                    Entry::Occupied(entry) => entry.into_mut(),
+                    Entry::Vacant(entry) => entry.insert(installed(standard, &finder).await),
+                };
+                // Without systemd's list, nothing is known about a unit.
+                let is_unit = matches!(standard, Standard::Systemd | Standard::Service);
+                if !is_unit || Standard::Systemd.is_available(&finder).await {
+                    agents.missing.insert(name, others.clone());
+                }
+            }
+        }
+    });
+    agents
 }
 
+/// The controller implements remote connections; the file only holds their meta-data.
+fn is_built_in(name: &AgentName) -> bool {
+    lint::agent_label(name) == "ocf:pacemaker:remote"
+}
+
+async fn installed(standard: Standard, finder: &Finder) -> Vec<AgentName> {
+    let name = |provider: Option<&String>, kind| (standard.as_str().to_owned(), provider.cloned(), kind);
+    if !standard.has_providers() {
+        return standard.agents(finder, None).await.into_iter().map(|kind| name(None, kind)).collect();
+    }
+    let mut all = Vec::new();
+    for provider in finder.ocf_providers() {
+        all.extend(finder.ocf_agents(&provider).into_iter().map(|kind| name(Some(&provider), kind)));
+    }
+    all
+}
+
+/// Compares the host name with the nodes' names, both without their domains.
+fn is_cluster_node(cib: &Element) -> bool {
+    let short = |name: &str| name.trim().split('.').next().unwrap_or_default().to_lowercase();
+    let Ok(host) = std::fs::read_to_string("/proc/sys/kernel/hostname") else { return false };
+    let nodes = cib.descend(&["configuration", "nodes"]).into_iter().flat_map(Element::elements);
+    nodes.filter_map(|node| node.attr("uname")).any(|name| short(name) == short(&host))
+}
+
+/// OCF 1.1 marks a replaced parameter with `<deprecated><replaced-with>`; fence agents use the attributes `deprecated`
+/// and `obsoletes`.
+fn parameters(agent: &Description) -> Vec<Parameter> {
+    let all = || agent.xml.child("parameters").into_iter().flat_map(|list| list.elements_named("parameter"));
+    let read = |xml: &Element| {
+        let declared = agent.parameter(xml.attr("name")?)?;
+        let is_deprecated = xml.child("deprecated").is_some()
+            || xml.attr("deprecated").and_then(model::parse_bool) == Some(true);
+        let has_default = declared.default.as_ref().is_some_and(|default| !default.is_empty());
+        let is_replaced = |old: &&Element| {
+            let mut successors = old.child("deprecated").into_iter().flat_map(Element::elements);
+            successors.any(|successor| successor.attr("name") == Some(declared.name.as_str()))
+        };
+        let replaces =
+            all().filter(is_replaced).filter_map(|old| old.attr("name")).chain(xml.attr("obsoletes"));
+        let options = xml.child("content").into_iter().flat_map(|content| content.elements_named("option"));
+        Some(Parameter {
+            name: declared.name.clone(),
+            is_required: declared.required && !has_default && !is_deprecated,
+            replaces: replaces.map(str::to_owned).collect(),
+            choices: options.filter_map(|option| option.attr("value")).map(str::to_owned).collect(),
+        })
+    };
+    all().filter_map(read).collect()
+}
+
+/// If an agent lists an action more than once, the smallest values apply.
 fn advised(agent: &Description) -> Vec<Recommendation> {
     let ms = |span: Option<Interval>| span.and_then(|span| i64::try_from(span.as_ms()).ok());
     let mut all: Vec<Recommendation> = Vec::new();

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The report of `systole lint`, with file positions and exit codes. The rules are in `advice::lint`.
 
-use super::{Document, agents, effective_time, usable};
+use super::{Document, agents, effective_time};
 use advice::lint::{self, Finding, Rule, Severity};
+use cib::upgrade;
+use cib_client::{issue_line, schema_errors, with_status};
 use diagnostics::Failure;
-use model::ExitCode;
+use model::{CompatLevel, ExitCode};
 use output::{Entry, Message, Output, Style};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -26,14 +28,30 @@ pub fn report(
     out: &mut Output<'_>,
 ) -> Result<ExitCode, Failure> {
     let ignored: BTreeSet<String> = ignore.iter().cloned().collect();
-    let cib = usable(&document.tree, out)?;
-    let advice = agents::advice(lint::agents(&cib));
-    let findings = lint::lint(&cib, effective_time(&cib), &advice, &ignored);
+    let given = with_status(document.tree.clone()).map_err(|error| Failure::new(error.exit_code(), error))?;
+    let accepted = upgrade::acceptable(&given, CompatLevel::NEWEST);
+    // An upgrade may succeed although the CIB does not fit the schema that it claims.
+    let issues = schema_errors(&given, document.text.as_deref().unwrap_or_default());
+    let is_usable = accepted.as_ref().is_ok_and(|accepted| issues.is_empty() || accepted.upgraded.is_some());
+    if let (false, Some(first)) = (is_usable, issues.first()) {
+        let failure = Failure::new(
+            ExitCode::CONFIG,
+            format_args!("the configuration is not valid: {}", first.message()),
+        );
+        return Err(issues.iter().map(|issue| issue_line(file, issue)).fold(failure, Failure::with_detail));
+    }
+    let accepted = accepted.map_err(|refusal| Failure::new(ExitCode::CONFIG, refusal))?;
+    let cib = accepted.cib;
+    let agents = agents::look_up(&cib);
+    let mut findings = lint::lint(&cib, effective_time(&cib), &agents, &ignored);
+    lint::add_schema_findings(&mut findings, &issues, &accepted.events, &ignored);
+    let unchecked = lint::agents(&cib).into_iter().filter(|name| !agents.described.contains_key(name));
+    let unchecked = unchecked.map(|name| lint::agent_label(&name)).collect();
     let places = places(&findings, &document.tree, document.text.as_deref());
     let worst = findings.iter().map(|finding| finding.rule.severity).max();
     let name = file.map(|file| file.display().to_string());
     let ignored = ignore.to_vec();
-    out.emit(&Report { name, findings, places, ignored, style })?;
+    out.emit(&Report { name, findings, places, ignored, unchecked, style })?;
     Ok(match worst {
         Some(Severity::Danger) => DANGERS,
         Some(Severity::Warning) => WARNINGS,
@@ -82,6 +100,8 @@ struct Report {
     findings: Vec<Finding>,
     places: Vec<Option<Position>>,
     ignored: Vec<String>,
+    /// The agents whose meta-data this machine does not have.
+    unchecked: Vec<String>,
     style: Style,
 }
 
@@ -131,6 +151,14 @@ impl Message for Report {
             }
             let _ = writeln!(text, "  {place}{element}: {}", finding.text);
         }
+        if !quiet && !self.unchecked.is_empty() {
+            let label = self.style.faint("not checked");
+            let _ = writeln!(
+                text,
+                "{label}, for lack of meta-data on this machine: {}",
+                self.unchecked.join(", ")
+            );
+        }
         let counts: Vec<String> = [Severity::Danger, Severity::Warning, Severity::Notice]
             .into_iter()
             .filter(|severity| self.count(*severity) > 0)
@@ -169,7 +197,7 @@ impl Message for Report {
                 .attr("remedy", rule.remedy);
             entry = entry.item(item);
         }
-        Some(entry)
+        Some(entry.items(self.unchecked.iter().map(|agent| Entry::new("unchecked").attr("agent", agent))))
     }
 }
 

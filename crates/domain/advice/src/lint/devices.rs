@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Reads the fence device settings that `rehearse` needs.
 
-use super::AgentRecommendations;
+use super::Agents;
 use super::facts::{Facts, ms};
 use super::rules::fencing::targets;
 use model::WallTime;
@@ -22,8 +22,8 @@ pub(crate) struct FenceTargets {
 }
 
 pub(crate) fn fence_targets(cib: &Element, now: WallTime) -> Vec<FenceTargets> {
-    let advice = AgentRecommendations::new();
-    let facts = Facts::new(cib, now, &advice);
+    let agents = Agents::default();
+    let facts = Facts::new(cib, now, &agents);
     let described = |device: &Element| {
         let template = device.attr("template").and_then(|id| facts.by_id.get(id));
         let agent = device.attr("type").or_else(|| template?.attr("type"));
@@ -40,16 +40,16 @@ pub(crate) fn fence_targets(cib: &Element, now: WallTime) -> Vec<FenceTargets> {
 
 /// Whether nodes are fenced by their own watchdogs.
 pub(crate) fn waits_for_watchdogs(cib: &Element, now: WallTime) -> bool {
-    let advice = AgentRecommendations::new();
-    let facts = Facts::new(cib, now, &advice);
+    let agents = Agents::default();
+    let facts = Facts::new(cib, now, &agents);
     let timeout = facts.property_value(option::FENCING_WATCHDOG_TIMEOUT.name());
     facts.cluster.options.have_watchdog && ms(timeout).is_some_and(|ms| ms != 0)
 }
 
 /// Returns the shorter of the device's reboot and off timeouts, or else `fencing-timeout`.
 pub(crate) fn fencing_timeout_ms(cib: &Element, now: WallTime, device: &str) -> u64 {
-    let advice = AgentRecommendations::new();
-    let facts = Facts::new(cib, now, &advice);
+    let agents = Agents::default();
+    let facts = Facts::new(cib, now, &agents);
     let configured = facts.devices().find(|known| known.id() == Some(device));
     let own = [model::options::fencing::REBOOT.timeout.name(), model::options::fencing::OFF.timeout.name()];
     let own = own.into_iter().filter_map(|name| ms(facts.parameter(configured?, name))).min();
@@ -59,8 +59,8 @@ pub(crate) fn fencing_timeout_ms(cib: &Element, now: WallTime, device: &str) -> 
 
 /// Returns a device's configured addresses in lowercase.
 pub(crate) fn device_addresses(cib: &Element, now: WallTime, device: &str) -> Vec<String> {
-    let advice = AgentRecommendations::new();
-    let facts = Facts::new(cib, now, &advice);
+    let agents = Agents::default();
+    let facts = Facts::new(cib, now, &agents);
     let Some(configured) = facts.devices().find(|known| known.id() == Some(device)) else {
         return Vec::new();
     };

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! An indexed view of the CIB, built once and shared by all lint rules.
 
-use super::{AgentName, AgentRecommendations, Found, Recommendation};
+use super::{Agent, AgentName, Agents, Found, Recommendation};
 use model::lenient::timeout_ms;
 use model::{WallTime, parse_bool};
-use scheduler::{Cluster, Variant};
+use scheduler::{Cluster, ConfigIssue, Variant};
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
@@ -12,9 +13,11 @@ use xml::Element;
 pub(super) struct Facts<'a> {
     pub cib: &'a Element,
     pub now: WallTime,
-    /// Recommended timeouts and intervals from agent metadata.
-    pub advice: &'a AgentRecommendations,
+    pub agents: &'a Agents,
     pub cluster: Cluster,
+    unpack_issues: Vec<ConfigIssue>,
+    /// The issues of unpacking and of scheduling, which runs only if a rule asks for them.
+    all_issues: OnceCell<Vec<ConfigIssue>>,
     /// Configured elements by their ids.
     pub by_id: BTreeMap<&'a str, &'a Element>,
     /// The enclosing group, clone or bundle, by resource ID.
@@ -28,9 +31,18 @@ pub(super) struct Operation<'a> {
 }
 
 impl<'a> Facts<'a> {
-    pub fn new(cib: &'a Element, now: WallTime, advice: &'a AgentRecommendations) -> Facts<'a> {
-        let (cluster, _) = scheduler::unpack(cib, now);
-        let mut facts = Facts { cib, now, advice, cluster, by_id: BTreeMap::new(), parents: BTreeMap::new() };
+    pub fn new(cib: &'a Element, now: WallTime, agents: &'a Agents) -> Facts<'a> {
+        let (cluster, unpack_issues) = scheduler::unpack(cib, now);
+        let mut facts = Facts {
+            cib,
+            now,
+            agents,
+            cluster,
+            unpack_issues,
+            all_issues: OnceCell::new(),
+            by_id: BTreeMap::new(),
+            parents: BTreeMap::new(),
+        };
         if let Some(configuration) = cib.child("configuration") {
             // The `id` of a reference is that of its target.
             let is_reference = |name: &str| matches!(name, "obj_ref" | "resource_ref" | "role");
@@ -48,6 +60,13 @@ impl<'a> Facts<'a> {
             }
         }
         facts
+    }
+
+    pub fn scheduler_issues(&self) -> &[ConfigIssue] {
+        self.all_issues.get_or_init(|| {
+            let schedule = scheduler::schedule(&self.cluster, &scheduler::Options::default());
+            self.unpack_issues.iter().cloned().chain(schedule.issues).collect()
+        })
     }
 
     pub fn section(&self, name: &str) -> Option<&'a Element> {
@@ -98,23 +117,32 @@ impl<'a> Facts<'a> {
         self.primitives().filter(|primitive| self.class(primitive) == "stonith")
     }
 
+    pub fn template(&self, primitive: &Element) -> Option<&'a Element> {
+        self.by_id.get(primitive.attr("template")?).copied()
+    }
+
     pub fn class(&self, primitive: &'a Element) -> &'a str {
-        let template = primitive.attr("template").and_then(|id| self.by_id.get(id)).copied();
-        let class = primitive.attr("class").or_else(|| template?.attr("class"));
-        class.unwrap_or_default()
+        primitive.attr("class").or_else(|| self.template(primitive)?.attr("class")).unwrap_or_default()
+    }
+
+    /// Returns the agent of a primitive, or else of its template.
+    pub fn agent_of(&self, primitive: &Element) -> Option<AgentName> {
+        agent(primitive).or_else(|| agent(self.template(primitive)?))
+    }
+
+    /// Returns the meta-data of a primitive's or template's agent; `None` if it is not installed here.
+    pub fn meta_data(&self, primitive: &Element) -> Option<&'a Agent> {
+        self.agents.described.get(&self.agent_of(primitive)?)
     }
 
     /// Returns the recommendations of a primitive's agent; empty if unknown.
-    pub fn advised(&self, primitive: &'a Element) -> &'a [Recommendation] {
-        let template = primitive.attr("template").and_then(|id| self.by_id.get(id)).copied();
-        let agent = agent(primitive).or_else(|| agent(template?));
-        agent.and_then(|agent| self.advice.get(&agent)).map_or(&[], Vec::as_slice)
+    pub fn advised(&self, primitive: &Element) -> &'a [Recommendation] {
+        self.meta_data(primitive).map_or(&[], |agent| &agent.recommendations)
     }
 
     /// The value of a parameter (`instance_attributes`) or meta-attribute of a resource itself or its template.
     pub fn value(&self, resource: &'a Element, set: &str, name: &str) -> Option<&'a Element> {
-        let template = resource.attr("template").and_then(|id| self.by_id.get(id)).copied();
-        std::iter::once(resource).chain(template).find_map(|holder| {
+        std::iter::once(resource).chain(self.template(resource)).find_map(|holder| {
             let sets = holder.elements().filter(move |element| element.name() == set);
             sets.flat_map(Element::elements).find(|pair| pair.attr("name") == Some(name))
         })
@@ -130,7 +158,7 @@ impl<'a> Facts<'a> {
 
     /// Returns a primitive's operations, including those inherited from its template.
     pub fn operations(&self, primitive: &'a Element) -> Vec<Operation<'a>> {
-        let template = primitive.attr("template").and_then(|id| self.by_id.get(id)).copied();
+        let template = self.template(primitive);
         let own = primitive.elements_named("operations").flat_map(|list| list.elements_named("op"));
         let mut all: Vec<Operation<'a>> = own.map(|xml| Operation { resource: primitive, xml }).collect();
         let key = |op: &Element| (op.attr("name").map(str::to_owned), op.attr("role").map(str::to_owned));

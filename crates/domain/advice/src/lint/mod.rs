@@ -1,17 +1,23 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Finds risky settings in a valid configuration. Each rule has a stable ID and a check function in `rules`.
 //!
-//! Schema violations are reported by `cib::schema`, and settings that the scheduler rejects by `crm_verify`.
+//! Schema violations are reported by `cib::schema`.
 
 mod devices;
 mod facts;
+mod installed;
 mod rules;
+mod settings;
+mod spelling;
 
+use cib::schema::Issue;
+use cib::upgrade::{self, Event};
 pub(crate) use devices::{device_addresses, fence_targets, fencing_timeout_ms, waits_for_watchdogs};
 use facts::Facts;
 pub(crate) use facts::is_resource;
+pub use installed::{Agent, AgentName, Agents, Parameter, Recommendation, agent_label};
 use model::WallTime;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use xml::Element;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -49,6 +55,12 @@ pub struct Rule {
     check: fn(&Facts<'_>, &mut Vec<Found>),
 }
 
+impl Rule {
+    fn is_among(&self, names: &BTreeSet<String>) -> bool {
+        names.iter().any(|name| name.eq_ignore_ascii_case(self.id) || name == self.name)
+    }
+}
+
 /// A [`Finding`] without its rule, as produced by a check function.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Found {
@@ -79,22 +91,6 @@ pub fn rule(name: &str) -> Option<&'static Rule> {
     rules().find(|rule| rule.id.eq_ignore_ascii_case(name) || rule.name == name)
 }
 
-/// An agent's recommendation for one action, from its metadata.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Recommendation {
-    pub action: String,
-    /// Recommended minimum timeout.
-    pub timeout_ms: Option<i64>,
-    /// Recommended minimum interval.
-    pub interval_ms: Option<i64>,
-}
-
-/// An agent's (class, provider, type).
-pub type AgentName = (String, Option<String>, String);
-
-/// Recommendations by agent. Rules that need them skip agents that are missing here.
-pub type AgentRecommendations = BTreeMap<AgentName, Vec<Recommendation>>;
-
 /// The agents of a configuration's primitives.
 pub fn agents(cib: &Element) -> BTreeSet<AgentName> {
     let resources = cib.descend(&["configuration", "resources"]);
@@ -102,17 +98,11 @@ pub fn agents(cib: &Element) -> BTreeSet<AgentName> {
 }
 
 /// Runs all rules whose ID or name is not in `ignored`. Findings are sorted by descending severity, then rule ID.
-pub fn lint(
-    cib: &Element,
-    now: WallTime,
-    advice: &AgentRecommendations,
-    ignored: &BTreeSet<String>,
-) -> Vec<Finding> {
-    let facts = Facts::new(cib, now, advice);
+pub fn lint(cib: &Element, now: WallTime, agents: &Agents, ignored: &BTreeSet<String>) -> Vec<Finding> {
+    let facts = Facts::new(cib, now, agents);
     let mut findings = Vec::new();
     for rule in rules() {
-        let is_ignored = |name: &String| name.eq_ignore_ascii_case(rule.id) || name == rule.name;
-        if ignored.iter().any(is_ignored) {
+        if rule.is_among(ignored) {
             continue;
         }
         let mut found = Vec::new();
@@ -124,6 +114,36 @@ pub fn lint(
             text: found.text,
         }));
     }
-    findings.sort_by_key(|finding| std::cmp::Reverse(finding.rule.severity));
+    sort(&mut findings);
     findings
+}
+
+/// Adds what `crm_verify` finds before the upgrade, which [`lint`] cannot see after it: violations of the declared
+/// schema, and settings that the upgrade drops.
+pub fn add_schema_findings(
+    findings: &mut Vec<Finding>,
+    issues: &[Issue],
+    events: &[Event],
+    ignored: &BTreeSet<String>,
+) {
+    let Some(rule) = rule("rejected-setting").filter(|rule| !rule.is_among(ignored)) else { return };
+    findings.extend(issues.iter().map(|issue| Finding {
+        rule,
+        element: issue.element.clone(),
+        id: issue.id.clone(),
+        text: issue.message(),
+    }));
+    for event in events {
+        if let Event::Note(note) = event
+            && note.severity() <= upgrade::Severity::Warning
+        {
+            let text = format!("the schema upgrade reports: {}", note.lines().join(" "));
+            findings.push(Finding { rule, element: "configuration".to_owned(), id: None, text });
+        }
+    }
+    sort(findings);
+}
+
+fn sort(findings: &mut [Finding]) {
+    findings.sort_by_key(|finding| (std::cmp::Reverse(finding.rule.severity), finding.rule.id));
 }

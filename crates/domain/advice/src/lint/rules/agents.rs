@@ -2,7 +2,7 @@
 //! Lint rules for the requirements of well-known agents, taken from the agents' documentation and validation errors.
 
 use crate::lint::facts::{Facts, agent, at, is_true, name};
-use crate::lint::{AgentName, Found, Rule, Severity};
+use crate::lint::{Found, Rule, Severity};
 use model::options::meta;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
@@ -50,7 +50,7 @@ const LOCAL: [&str; 10] = ["ext2", "ext3", "ext4", "xfs", "btrfs", "reiserfs", "
 
 /// Returns the parameters that together identify the object that a primitive manages, if its agent is known.
 fn identifying_parameters(facts: &Facts<'_>, primitive: &Element) -> Option<&'static [&'static str]> {
-    let (_, provider, agent) = resolved_agent(facts, primitive)?;
+    let (_, provider, agent) = facts.agent_of(primitive)?;
     match (provider.as_deref(), agent.as_str()) {
         (_, "IPaddr2" | "IPaddr") | (Some("systole"), "address") => Some(&["ip", "nic", "network_namespace"]),
         (_, "Filesystem") => Some(&["device", "directory"]),
@@ -58,14 +58,8 @@ fn identifying_parameters(facts: &Facts<'_>, primitive: &Element) -> Option<&'st
     }
 }
 
-/// Returns the agent of a primitive, or else of its template.
-fn resolved_agent(facts: &Facts<'_>, primitive: &Element) -> Option<AgentName> {
-    let template = primitive.attr("template").and_then(|id| facts.by_id.get(id)).copied();
-    agent(primitive).or_else(|| agent(template?))
-}
-
 fn agent_name(facts: &Facts<'_>, primitive: &Element) -> String {
-    resolved_agent(facts, primitive).map(|(_, _, agent)| agent).unwrap_or_default()
+    facts.agent_of(primitive).map(|(_, _, agent)| agent).unwrap_or_default()
 }
 
 fn clone_of<'a>(facts: &Facts<'a>, primitive: &Element) -> Option<&'a Element> {

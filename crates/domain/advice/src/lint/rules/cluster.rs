@@ -2,6 +2,8 @@
 //! Lint rules for quorum, cluster options, ACLs and the schema version.
 
 use crate::lint::facts::{Facts, at, is_true, ms, overall};
+use crate::lint::settings::Scope;
+use crate::lint::spelling::{misspelt, suggestion};
 use crate::lint::{Found, Rule, Severity};
 use cib::schema::SchemaVersion;
 use model::options::cluster as option;
@@ -132,10 +134,14 @@ fn unknown_option(facts: &Facts<'_>, found: &mut Vec<Found>) {
             {
                 continue;
             }
-            let mut text = format!("unknown cluster option '{name}'");
-            if let Some(near) = nearest(name) {
-                text += &format!("; did you mean '{near}'?");
-            }
+            let hint = match [Scope::Resource, Scope::Operation]
+                .into_iter()
+                .find(|home| home.kind(name).is_some())
+            {
+                Some(home) => format!("; it is {}", home.noun()),
+                None => suggestion(misspelt(name, Scope::Cluster.names())),
+            };
+            let text = format!("unknown cluster option '{name}'{hint}");
             found.push(at(pair, text));
         }
     }
@@ -143,13 +149,7 @@ fn unknown_option(facts: &Facts<'_>, found: &mut Vec<Found>) {
 
 fn has_known(set: &Element) -> bool {
     let mut names = set.elements_named("nvpair").filter_map(|pair| pair.attr("name"));
-    names.any(|name| model::options::cluster_option(name).is_some())
-}
-
-fn nearest(name: &str) -> Option<&'static str> {
-    let options = model::options::CLUSTER_OPTIONS.iter().map(|option| option.name);
-    let ranked = options.map(|option| (strsim::levenshtein(name, option), option));
-    ranked.min().filter(|(distance, _)| *distance <= 2).map(|(_, option)| option)
+    names.any(|name| misspelt(name, Scope::Cluster.names()).is_some())
 }
 
 fn obsolete_option(facts: &Facts<'_>, found: &mut Vec<Found>) {

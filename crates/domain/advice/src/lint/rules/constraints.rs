@@ -293,10 +293,32 @@ fn utilization_unused(facts: &Facts<'_>, found: &mut Vec<Found>) {
     }
 }
 
+/// Returns whether a constraint depends on the time, or on a node attribute that is not among the `permanent` ones.
+/// Agents set such transient attributes once they run, as `ocf:pacemaker:ping` does.
+fn lifts_by_itself<'a>(facts: &Facts<'a>, constraint: &'a Element, permanent: &BTreeSet<&str>) -> bool {
+    let is_transient =
+        |name: &str| !permanent.contains(name) && (!name.starts_with('#') || name.starts_with("#health"));
+    constraint.descendants().flat_map(|element| facts.referent(element).descendants()).any(|element| {
+        element.name() == "date_expression"
+            || ["attribute", "score-attribute"]
+                .into_iter()
+                .filter_map(|name| element.attr(name))
+                .any(is_transient)
+    })
+}
+
 fn banned_everywhere(facts: &Facts<'_>, found: &mut Vec<Found>) {
+    let nodes = facts.section("nodes").into_iter().flat_map(Element::elements);
+    let permanent: BTreeSet<&str> = nodes
+        .flat_map(|node| facts.settings(node, "instance_attributes"))
+        .map(|setting| setting.name)
+        .collect();
     let mut banned: BTreeMap<scheduler::ResourceId, BTreeSet<scheduler::NodeId>> = BTreeMap::new();
     for location in facts.cluster.locations.iter().filter(|location| location.constraint.is_some()) {
-        if location.role != model::Role::Unknown {
+        let constraint = location.constraint.as_deref().and_then(|id| facts.by_id.get(id));
+        if location.role != model::Role::Unknown
+            || constraint.is_some_and(|xml| lifts_by_itself(facts, xml, &permanent))
+        {
             continue;
         }
         for (node, score) in &location.nodes {

@@ -9,9 +9,12 @@ pub(super) mod fencing;
 mod fencing_age;
 mod instances;
 mod operations;
+mod options;
+mod parameters;
 mod references;
 mod roles;
 mod temporary;
+mod verifier;
 
 use super::Rule;
 
@@ -27,4 +30,7 @@ pub(super) const ALL: &[&[Rule]] = &[
     references::RULES,
     roles::RULES,
     agents::RULES,
+    verifier::RULES,
+    options::RULES,
+    parameters::RULES,
 ];

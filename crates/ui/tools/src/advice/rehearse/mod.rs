@@ -7,7 +7,7 @@ mod report;
 mod stage;
 
 use crate::command_line::{self, CommonOptions, Tool};
-use ::advice::lint::{self, AgentRecommendations, Severity};
+use ::advice::lint::{self, Agents, Severity};
 use ::advice::rehearse::{self, Device, Outcome, TargetPlan, Trial, WATCHDOG};
 use cib_client::live;
 use clap::Parser;
@@ -127,7 +127,7 @@ fn judged(
     style: output::Style,
 ) -> Report {
     let remarks = rehearse::evaluate(cib, now, &parts, &trials, &addresses(&parts));
-    let findings = lint::lint(cib, now, &AgentRecommendations::new(), &BTreeSet::new());
+    let findings = lint::lint(cib, now, &Agents::default(), &BTreeSet::new());
     let findings = findings.into_iter().filter(|finding| RULES.contains(&finding.rule.id)).collect();
     Report { parts, trials, remarks, findings, style }
 }
