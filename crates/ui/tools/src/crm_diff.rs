@@ -114,7 +114,20 @@ fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result
         .ok_or_else(|| Failure::usage("Either --new, --new-string, or --patch must be specified"))?;
     let original = original.read("original", stdin)?;
     let target = target.read(if patches { "patch" } else { "new" }, stdin)?;
-    if patches { apply(options, &original, &target, out) } else { compare(options, &original, target, out) }
+    if patches {
+        return apply(options, &original, &target, out);
+    }
+    compare(options, &completed(&original, &target), completed(&target, &original), out)
+}
+
+/// Puts a bare `<configuration>` into the CIB that it is compared with, so that only the configurations differ.
+fn completed(document: &Element, other: &Element) -> Element {
+    if (document.name(), other.name()) != ("configuration", "cib") {
+        return document.clone();
+    }
+    let mut cib = other.clone();
+    *cib.child_or_insert("configuration") = document.clone();
+    cib
 }
 
 /// Input sources, in order of precedence.

@@ -3,7 +3,7 @@
 
 use crate::command_line::{self, CommonOptions, Group, Tool};
 use crate::iso8601::said_by;
-use cib_client::{AccessError, CibAccess};
+use cib_client::{AccessError, CibAccess, DocumentError, Format, as_cib, read_bytes_or_stdin};
 use clap::Parser;
 use diagnostics::Failure;
 use diagnostics::log::{Level, Log, Source};
@@ -13,6 +13,7 @@ use output::{Entry, Message, Output};
 use rules::{Checked, Checker, DateTime, Verdict};
 use std::ffi::OsString;
 use std::io::{self, Read};
+use std::path::Path;
 use std::time::Duration;
 use xml::Element;
 
@@ -129,12 +130,20 @@ fn given(text: &str, stdin: &mut dyn Read, log: &Log, out: &mut Output<'_>) -> R
         let unreadable =
             |error| Failure::new(ExitCode::DATAERR, format_args!("Couldn't read STDIN: {error}"));
         stdin.take(INPUT_MAX).read_to_end(&mut bytes).map_err(unreadable)?;
-        let text = String::from_utf8_lossy(&bytes).into_owned();
-        (text, "Couldn't parse input from STDIN".to_owned())
+        let unparsable = "Couldn't parse input from STDIN";
+        let bytes = match read_bytes_or_stdin(Path::new("-"), &mut bytes.as_slice()) {
+            Ok(decoded) => decoded,
+            // These get the parser's messages, as from Pacemaker.
+            Err(DocumentError::NotXml { format: Format::Empty | Format::Text, .. }) => bytes,
+            Err(error) => {
+                return Err(Failure::new(ExitCode::DATAERR, unparsable).with_detail(error.located_message()));
+            }
+        };
+        (String::from_utf8_lossy(&bytes).into_owned(), unparsable.to_owned())
     } else {
         (text.to_owned(), format!("Couldn't parse input string: {text}"))
     };
-    xml::parse(&text).map_err(|error| {
+    xml::parse(&text).map(as_cib).map_err(|error| {
         out.log(log.parse_error(&text, &error));
         Failure::new(ExitCode::DATAERR, unparsable)
     })

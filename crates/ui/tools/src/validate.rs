@@ -2,8 +2,8 @@
 //! `systole validate`: validates CIB files against the schema and reports errors with their positions.
 
 use crate::command_line::{self, CommonOptions, Tool};
-use ::cib::schema::{self, DeclaredSchema, Issue, SchemaVersion};
-use cib_client::{DocumentError, read_bytes_or_stdin};
+use ::cib::schema::{self, DeclaredSchema, Issue, Problem, SchemaVersion};
+use cib_client::{DocumentError, describe_root, read_bytes_or_stdin, with_status};
 use clap::Parser;
 use diagnostics::Failure;
 use model::ExitCode;
@@ -40,7 +40,7 @@ struct Options {
     /// Print nothing; only set the exit code
     #[arg(short = 'q', long)]
     quiet: bool,
-    /// The files (decompressed if the name ends in .bz2; "-" for stdin)
+    /// The files, plain or compressed, or reports or backups ("-" for stdin)
     #[arg(value_name = "FILE")]
     files: Vec<PathBuf>,
 }
@@ -131,10 +131,16 @@ fn check(path: &Path, wanted: Option<SchemaVersion>, stdin: &mut dyn Read) -> Ch
         // Keep text between elements so that validation can reject it.
         let tree = xml::parse_with(text, TextPolicy::Keep, Limits::default());
         let tree = tree.map_err(|source| DocumentError::Parse { path: path.to_owned(), source })?;
+        let is_fragment = tree.name() == "configuration";
+        let tree = if is_fragment { with_status(tree)? } else { tree };
         let mut issues = match wanted {
             Some(version) => schema::validate_against(&tree, version),
             None => schema::validate(&tree),
         };
+        if is_fragment {
+            // The text begins one level down.
+            issues.iter_mut().for_each(|issue| issue.path = issue.path.iter().skip(1).copied().collect());
+        }
         schema::locate(&mut issues, text);
         let schema = match (wanted, DeclaredSchema::of(&tree)) {
             (Some(version), _) | (None, Ok(Some(DeclaredSchema::Version(version)))) => version.to_string(),
@@ -151,6 +157,10 @@ fn check(path: &Path, wanted: Option<SchemaVersion>, stdin: &mut dyn Read) -> Ch
         Err(DocumentError::Parse { source, .. }) => {
             checked.verdict = Verdict::NoXml;
             checked.trouble = Some(Trouble { at: Some(source.at), text: source.kind.to_string() });
+        }
+        Err(DocumentError::NotXml { format, .. }) => {
+            checked.verdict = Verdict::NoXml;
+            checked.trouble = Some(Trouble { at: None, text: format.to_string() });
         }
         Err(error) => {
             checked.verdict = Verdict::Unreadable;
@@ -186,6 +196,14 @@ impl Message for Checked {
         let mut text = String::new();
         for issue in &self.issues {
             text += &format!("{}: {}\n", self.place(issue.at), issue.message());
+        }
+        if let Some(hint) = self
+            .issues
+            .iter()
+            .find(|issue| issue.problem == Problem::Root)
+            .and_then(|issue| describe_root(&issue.element))
+        {
+            text += &format!("{}: {hint}\n", self.file);
         }
         if self.is_cut() {
             text += &format!("{}: only the first {} issues are shown\n", self.file, schema::MAX_ISSUES);

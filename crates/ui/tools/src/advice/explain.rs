@@ -55,7 +55,7 @@ struct Options {
     /// Explain only actions of this kind (start, stop, promote, monitor, probe, ...)
     #[arg(long, value_name = "ACTION")]
     action: Option<String>,
-    /// Read the configuration from this file (decompressed if its name ends in .bz2; "-" for stdin)
+    /// Read the configuration from this file, plain or compressed, or from a report or backup ("-" for stdin)
     #[arg(short = 'x', long, value_name = "FILE")]
     xml_file: Option<PathBuf>,
     /// Maximum number of scheduler runs in the search for changes that would move the resource (0: no search)

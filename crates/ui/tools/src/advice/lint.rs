@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Command line of `systole lint`. The report itself is in [`reports::lint`].
 
-use super::document;
+use super::source;
 use crate::command_line::{self, CommonOptions, Tool};
 use ::advice::lint::{self, Rule};
 use clap::Parser;
@@ -19,7 +19,9 @@ use std::path::PathBuf;
 /// clones that restart their dependents, monitors that cannot work, conflicting constraints, constraints left over from
 /// a move, and more. Each finding gives the rule ID, the location, the risk and the fix.
 ///
-/// Operations are compared with the meta-data of locally installed agents.
+/// Also reports all that crm_verify finds, invalid values, and misspelt or misplaced options and meta-attributes.
+/// Parameters and operations are compared with the meta-data of the agents on this machine; agents that are not
+/// installed here are listed as unchecked.
 ///
 /// The input is FILE, CIB_file, CIB_shadow or the live CIB. Nothing is modified.
 ///
@@ -58,7 +60,7 @@ struct Options {
     /// Print only the findings, without risks and fixes
     #[arg(short = 'q', long)]
     quiet: bool,
-    /// CIB file (decompressed if its name ends in .bz2; "-" for stdin)
+    /// CIB or configuration, plain or compressed, or a report or backup ("-" for stdin)
     #[arg(value_name = "FILE")]
     file: Option<PathBuf>,
 }
@@ -102,7 +104,7 @@ fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result
     for name in &options.ignore {
         known(name)?;
     }
-    let document = document(options.file.as_deref(), stdin)?;
+    let document = source(options.file.as_deref(), stdin)?;
     reports::lint::report(&document, options.file.as_deref(), &options.ignore, style, out)
 }
 

@@ -7,23 +7,74 @@ pub mod lint;
 pub mod plan;
 pub mod rehearse;
 
-use cib_client::live;
-use cib_client::{DocumentError, read_bytes_or_stdin, read_file_or_stdin, with_status};
+use cib_client::upgrade::acceptable;
+use cib_client::{CibLocation, live, status};
+use cib_client::{
+    DocumentError, read_bytes_or_stdin, read_file_or_stdin, with_status, without_masked_changes,
+};
 use diagnostics::Failure;
 use output::Output;
 use reports::{Document, now, usable};
-use std::io::Read;
+use std::io::{self, Read, Write};
 use std::path::Path;
 use xml::Element;
 
-/// Reads a CIB as [`document`] does, then upgrades and validates it.
+/// The transitions that a fresh start gets to settle: one starts the resources, later ones react to their state.
+const START_TRANSITIONS: usize = 3;
+
+/// Reads a CIB to explain, upgraded and validated. If a file has no status, its nodes count as online.
 fn read_cib(file: Option<&Path>, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result<Element, Failure> {
-    let document = document(file, stdin)?;
-    usable(&document.tree, out)
+    let mut cib = usable(&without_masked_changes(source_cib(file, stdin)?, now()), out)?;
+    if is_saved_without_status(file, &cib) {
+        out.warn(format_args!(
+            "{}.\nAssuming that all nodes are online and nothing runs yet.",
+            status::MISSING
+        ));
+        status::assume_online(&mut cib);
+    }
+    Ok(cib)
 }
 
-/// Reads a CIB from a file (`-`: stdin), or else from the location that the environment selects.
+/// Reads the CIB that a change is judged against. If a file has no status, it gets that of a fresh start, because a
+/// change would interrupt nothing in a cluster that runs nothing.
 fn document(file: Option<&Path>, stdin: &mut dyn Read) -> Result<Document, Failure> {
+    let mut tree = without_masked_changes(source_cib(file, stdin)?, now());
+    // The caller reports a CIB that cannot be used.
+    if is_saved_without_status(file, &tree)
+        && let Ok(mut started) = acceptable(&tree, |_| {})
+    {
+        let assumption =
+            "Assuming that all nodes are online, and resources run where a fresh start puts them.";
+        // The result does not depend on this hint.
+        let _ = writeln!(io::stderr(), "{}.\n{assumption}", status::MISSING);
+        status::assume_online(&mut started);
+        for _ in 0..START_TRANSITIONS {
+            started = dry_run::after_transition(&scheduler::unpack(&started, now()).0, now());
+        }
+        // A patchset applies to the configuration as it was before the upgrade.
+        *tree.child_or_insert("status") = started.child_or_insert("status").clone();
+        tree.set_attr("have-quorum", 1);
+    }
+    Ok(Document { tree, text: None })
+}
+
+/// A live CIB may lack node states too, while the cluster starts; nothing is assumed of that.
+fn is_saved_without_status(file: Option<&Path>, cib: &Element) -> bool {
+    let is_live = || matches!(CibLocation::from_environment(), Ok(CibLocation::Live | CibLocation::Remote));
+    status::is_missing(cib) && (file.is_some() || !is_live())
+}
+
+/// Reads a CIB as [`source`] does, and completes it.
+fn source_cib(file: Option<&Path>, stdin: &mut dyn Read) -> Result<Element, Failure> {
+    let tree = match file {
+        Some(path) => tree(path, stdin)?,
+        None => source(None, stdin)?.tree,
+    };
+    with_status(tree).map_err(|error| Failure::new(error.exit_code(), error))
+}
+
+/// Reads a document with its text from a file (`-`: stdin), or else the CIB that the environment selects.
+fn source(file: Option<&Path>, stdin: &mut dyn Read) -> Result<Document, Failure> {
     let Some(path) = file else {
         let tree =
             live::query_for_scheduling(now()).map_err(|error| Failure::new(error.exit_code(), error))?;
@@ -32,8 +83,7 @@ fn document(file: Option<&Path>, stdin: &mut dyn Read) -> Result<Document, Failu
     let read = read_bytes_or_stdin(path, stdin).and_then(|bytes| {
         let tree = xml::parse_bytes(&bytes);
         let tree = tree.map_err(|source| DocumentError::Parse { path: path.to_owned(), source })?;
-        let text = xml::text_of(&bytes).ok().map(str::to_owned);
-        Ok(Document { tree: with_status(tree)?, text })
+        Ok(Document { tree, text: String::from_utf8(bytes).ok() })
     });
     read.map_err(|error| Failure::new(error.exit_code(), error))
 }

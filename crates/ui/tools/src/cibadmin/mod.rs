@@ -8,10 +8,11 @@ mod options;
 pub(crate) mod tests;
 
 use crate::command_line;
-use ::cib::schema;
 use ::cib::upgrade::Severity;
 use cib_client::upgrade::report_events;
-use cib_client::{Answer, CibAccess, read_file_or_stdin, read_pipe};
+use cib_client::{
+    Answer, CibAccess, is_report, issue_line, masked_values, read_bytes_or_stdin, schema_errors,
+};
 use diagnostics::Failure;
 use diagnostics::names;
 use messages::cib::{Command, option};
@@ -20,6 +21,7 @@ use options::{Action, Options};
 use output::{Entry, Message, Output};
 use std::ffi::OsString;
 use std::io::{self, IsTerminal, Read};
+use std::path::Path;
 use std::time::Duration;
 use xml::{Element, Escaping, digest_v1, digest_v2};
 
@@ -56,7 +58,7 @@ fn work(
     match (action.operation(), input) {
         (Some(operation), input) => ask(options, operation, input, open, out),
         (None, None) => print_xml(out, &empty(options)),
-        (None, Some(input)) => {
+        (None, Some(Input { tree: input, .. })) => {
             let digest = match action {
                 Action::Md5Sum => digest_v1(&input, Escaping::Modern),
                 _ => digest_v2(&input, Escaping::Modern),
@@ -94,13 +96,26 @@ fn empty(options: &Options) -> Element {
     empty
 }
 
-fn read_input(options: &Options, action: Action, stdin: &mut dyn Read) -> Result<Element, Failure> {
+/// The XML that a command works with.
+struct Input {
+    tree: Element,
+    /// The source text, for the positions of schema errors.
+    text: String,
+}
+
+fn read_input(options: &Options, action: Action, stdin: &mut dyn Read) -> Result<Input, Failure> {
+    let mut from_file = |path: &Path| {
+        let bytes = read_bytes_or_stdin(path, stdin).map_err(|error| error.located_message())?;
+        let tree = xml::parse_bytes(&bytes).map_err(|error| format!("{}: {error}", path.display()))?;
+        Ok(Input { tree, text: String::from_utf8(bytes).unwrap_or_default() })
+    };
     let (source, read) = if let Some(file) = &options.xml_file {
-        (file.display().to_string(), read_file_or_stdin(file, stdin).map_err(|error| error.located_message()))
+        (file.display().to_string(), from_file(file))
     } else if let Some(text) = &options.xml_text {
-        ("input string".to_owned(), xml::parse(text).map_err(|error| error.to_string()))
+        let read = xml::parse(text).map(|tree| Input { tree, text: text.clone() });
+        ("input string".to_owned(), read.map_err(|error| error.to_string()))
     } else if options.xml_pipe {
-        ("stdin".to_owned(), read_pipe(stdin).map_err(|error| error.located_message()))
+        ("stdin".to_owned(), from_file(Path::new("-")))
     } else {
         let xpath = if action.takes_xpath_for_input() { "either --xpath or " } else { "" };
         return Err(Failure::usage(format_args!(
@@ -115,11 +130,13 @@ fn read_input(options: &Options, action: Action, stdin: &mut dyn Read) -> Result
 fn ask(
     options: &Options,
     operation: &str,
-    mut input: Option<Element>,
+    input: Option<Input>,
     open: impl FnOnce() -> Result<CibAccess, Failure>,
     out: &mut Output<'_>,
 ) -> Result<(), Failure> {
     let action = options.action;
+    let (mut input, text) = input.map(|input| (input.tree, input.text)).unzip();
+    input.iter().try_for_each(|input| refuse_masked_report(options, input))?;
     if let (Action::Replace, Some(input)) = (action, &mut input)
         && input.name() == "cib"
         && ::cib::find_section(input, Some("status")).is_none()
@@ -169,7 +186,7 @@ fn ask(
         _ => Some(Severity::Debug),
     };
     report_events(&answer.events, down_to, |line| out.warn(line));
-    let result = report(action, options.common.verbose, &answer, out);
+    let result = report(options, &answer, text.as_deref().unwrap_or_default(), out);
     match (&answer.data, &shown) {
         (Some(data), Some((show, user))) if answer.rc.is_ok() && data.name() == "cib" => {
             let text = access::rendered(data, user, *show)?;
@@ -186,6 +203,21 @@ fn ask(
     let closed = cib.close();
     result?;
     Ok(closed?)
+}
+
+/// Keeps the masked passwords of a report from replacing the real ones, which would break fencing unnoticed. Plain
+/// files are loaded as Pacemaker loads them.
+fn refuse_masked_report(options: &Options, input: &Element) -> Result<(), Failure> {
+    let is_report = !options.force && options.xml_file.as_deref().is_some_and(is_report);
+    let masked = if is_report { masked_values(input) } else { Vec::new() };
+    if masked.is_empty() {
+        return Ok(());
+    }
+    let text = format!(
+        "The report's passwords are masked ({}). Load a backup instead, or use --force and set them again.",
+        masked.join(", ")
+    );
+    Err(Failure::new(ExitCode::UNSAFE, text))
 }
 
 /// Warns if the caller is subject to ACLs, which may hide data that determines `user`'s permissions.
@@ -220,22 +252,23 @@ fn call_options(options: &Options, action: Action) -> u32 {
     bits
 }
 
-/// Reports a failed command with the available details.
-fn report(action: Action, verbose: u8, answer: &Answer, out: &mut Output<'_>) -> Result<(), Failure> {
+/// Reports a failed command with the available details. `input` is the text of its XML input.
+fn report(options: &Options, answer: &Answer, input: &str, out: &mut Output<'_>) -> Result<(), Failure> {
     if answer.rc.is_ok() {
         return Ok(());
     }
     let unchanged = LegacyRc::new(-211);
-    if action == Action::Upgrade && answer.rc == unchanged {
+    if options.action == Action::Upgrade && answer.rc == unchanged {
         return out.info(format_args!("Upgrade unnecessary: {}", answer.rc.text()));
     }
     let is_invalid = answer.rc == LegacyRc::SCHEMA_VALIDATION;
     let invalid = answer.refused.as_ref().filter(|data| is_invalid && data.name() == "cib");
     // Scripts get only Pacemaker's message unless they request details.
-    let wants_details = verbose > 0 || out.is_json() || io::stderr().is_terminal();
+    let wants_details = options.common.verbose > 0 || out.is_json() || io::stderr().is_terminal();
     match (invalid, &answer.reason) {
         (Some(cib), _) if wants_details => {
-            schema::validate(cib).into_iter().for_each(|issue| out.error(issue))
+            let file = options.xml_file.as_deref();
+            schema_errors(cib, input).iter().for_each(|issue| out.error(issue_line(file, issue)))
         }
         (None, Some(reason)) if wants_details => out.error(reason),
         _ => {}

@@ -152,9 +152,9 @@ impl Monitor<'_> {
 /// Shows the current status once.
 fn once(frame: &Frame<'_>, place: CibLocation, now: WallTime, streams: Streams<'_>) -> ExitCode {
     let Streams { out, err } = streams;
-    let tell = |line| {
+    let tell = |line: String| {
         // A failed log write must not suppress the status.
-        let _ = writeln!(err, "{line}");
+        let _ = writeln!(err, "{}", output::printable(&line));
     };
     let answer = source::ask(place, now, frame.wants(false), tell);
     match answer {

@@ -91,6 +91,9 @@ pub(super) fn ask(
         }
         Err(error) => return Ok(Answer::NoCib(error.failure("Could not connect to the CIB"))),
     };
+    if !live && let Some(hint) = cib_client::status::hint(&cib) {
+        tell(hint.to_owned());
+    }
     let cib = match acceptable(&cib, &mut tell) {
         Ok(cib) => cib,
         Err(refusal) => return Ok(Answer::Unusable(format!("Upgrade failed: {refusal}"))),

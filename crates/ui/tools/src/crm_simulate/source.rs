@@ -29,7 +29,9 @@ pub(super) fn cib(
         Source::File(path) => read_file(path).map_err(unreadable)?,
         Source::Pipe => read_pipe(input).map_err(unreadable)?,
     };
-    usable(&with_status(cib).map_err(unreadable)?, reporter)
+    let cib = with_status(cib).map_err(unreadable)?;
+    cib_client::status::hint(&cib).into_iter().for_each(|hint| reporter.log(hint.to_owned()));
+    usable(&cib, reporter)
 }
 
 fn unreadable(error: DocumentError) -> Failure {

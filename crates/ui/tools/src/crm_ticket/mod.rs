@@ -8,7 +8,7 @@ mod tickets;
 
 use crate::command_line::{self, Tool};
 use cib_client::upgrade::acceptable;
-use cib_client::{CibSession, read_file};
+use cib_client::{CibSession, as_cib, read_file};
 use diagnostics::Failure;
 use model::{ExitCode, StandardRc, WallTime};
 use options::{Command, Detail, Options};
@@ -44,7 +44,7 @@ fn work(
     let mut session = open()?;
     let cib = session.read()?.map_err(|refused| failed("Could not get local CIB", refused.rc))?;
     let current = match &options.xml_file {
-        Some(path) => read_file(path).map_err(|error| Failure::new(ExitCode::NOINPUT, error))?,
+        Some(path) => read_file(path).map(as_cib).map_err(|error| Failure::new(ExitCode::NOINPUT, error))?,
         None => cib.clone(),
     };
     let current = acceptable(&current, |line| out.warn(line)).map_err(|refusal| {

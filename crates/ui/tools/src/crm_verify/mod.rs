@@ -8,9 +8,12 @@ mod tests;
 
 use crate::command_line::{self, Tool};
 use ::cib::Operation;
-use ::cib::schema::{self, SchemaVersion};
+use ::cib::schema::SchemaVersion;
 use cib_client::upgrade::acceptable;
-use cib_client::{AccessError, CibAccess, DocumentError, bytes_for, read_bytes_or_stdin, replace_file};
+use cib_client::{
+    AccessError, CibAccess, DocumentError, as_cib, bytes_for, describe_root, issue_line, read_bytes_or_stdin,
+    replace_file, schema_errors,
+};
 use diagnostics::log::Log;
 use diagnostics::{Failure, os_error_text};
 use messages::cib::{Command, option};
@@ -190,9 +193,11 @@ impl Findings {
 
 /// Prints validation errors immediately, and collects other issues in `findings`.
 fn check(given: Given, now: WallTime, out: &mut Output<'_>, findings: &mut Findings) {
-    let Given { mut cib, text } = given;
+    let Given { cib, text } = given;
+    let mut cib = as_cib(cib);
     if cib.name() != "cib" {
         out.error(format_args!("Input is not a CIB (outermost element is {} not cib)", cib.name()));
+        describe_root(cib.name()).into_iter().for_each(|hint| out.error(format_args!("({hint})")));
         findings.worst = Some(Severity::Error);
         return;
     }
@@ -204,24 +209,10 @@ fn check(given: Given, now: WallTime, out: &mut Output<'_>, findings: &mut Findi
              possibility of upgrades (manually edit to use a supported schema)",
         )]);
     }
-    let mut problems = schema::validate(&cib);
+    let problems = schema_errors(&cib, text.as_ref().map_or("", |text| &text.text));
     if !problems.is_empty() {
-        if let Some(text) = &text {
-            schema::locate(&mut problems, &text.text);
-        }
         let file = text.and_then(|text| text.file);
-        for problem in &problems {
-            match (&file, problem.at) {
-                (Some(file), Some(at)) => out.error(format_args!(
-                    "{}:{}:{}: {}",
-                    file.display(),
-                    at.line,
-                    at.column,
-                    problem.message()
-                )),
-                _ => out.error(problem),
-            }
-        }
+        problems.iter().for_each(|problem| out.error(issue_line(file.as_deref(), problem)));
         findings.worst = Some(Severity::Error);
         return;
     }

@@ -33,7 +33,7 @@ pub(super) struct Options {
     /// Check the configuration used by the running cluster (or by CIB_file or CIB_shadow)
     #[arg(short = 'L', long, help_heading = "Data sources")]
     pub live_check: bool,
-    /// Check the configuration in the named file (decompressed if its name ends in .bz2; "-" for stdin)
+    /// Check the configuration in the named file, plain or compressed, or in a report or backup ("-" for stdin)
     #[arg(short = 'x', long, value_name = "FILE", help_heading = "Data sources")]
     pub xml_file: Option<PathBuf>,
     /// Check the configuration piped in via stdin
