@@ -6,7 +6,7 @@ use xml::Element;
 
 /// The hint for a CIB for which [`is_missing`] is true.
 pub const MISSING: &str =
-    "This CIB has no status, like the cib.xml on disk or a backup; 'cibadmin --query' saves one that has";
+    "This CIB has no status, like the cib.xml on disk or a backup; 'cibadmin --query' saves one with status";
 
 /// Returns whether a CIB has nodes, but the state of none. The scheduler treats them all as unclean.
 pub fn is_missing(cib: &Element) -> bool {
@@ -24,9 +24,10 @@ pub fn assume_online(cib: &mut Element) {
     let nodes =
         cib.descend(&["configuration", "nodes"]).into_iter().flat_map(|nodes| nodes.elements_named("node"));
     let state = |node: &Element| {
+        let names = [("id", node.id()?), ("uname", node.attr("uname")?)];
+        let online = [("in_ccm", "true"), ("crmd", "online"), ("join", "member"), ("expected", "member")];
         let mut state = Element::new("node_state");
-        state.set_attrs([("id", node.id()?), ("uname", node.attr("uname")?)]);
-        state.set_attrs([("in_ccm", "true"), ("crmd", "online"), ("join", "member"), ("expected", "member")]);
+        state.set_attrs(names.into_iter().chain(online));
         Some(state)
     };
     // A remote node is online once its connection resource has started.

@@ -116,7 +116,12 @@ fn read_bytes(path: &Path) -> Result<Vec<u8>, DocumentError> {
 
 /// Returns the document in `source` as UTF-8. `path` names it in messages.
 fn stream_bytes(path: &Path, source: &mut dyn Read) -> Result<Vec<u8>, DocumentError> {
-    let unreadable = |source| DocumentError::Read { path: path.to_owned(), source };
+    let unreadable = |error: io::Error| {
+        let is_truncated = error.kind() == io::ErrorKind::UnexpectedEof;
+        let source =
+            if is_truncated { io::Error::other("the file is truncated; copy it again") } else { error };
+        DocumentError::Read { path: path.to_owned(), source }
+    };
     let stream = decompressed(source).map_err(unreadable)?;
     if stream.is_tar() {
         return report::newest_cib(path, |walk| walk.stream(stream)).map_err(unreadable);

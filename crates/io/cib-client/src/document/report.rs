@@ -129,10 +129,7 @@ pub fn is_report(path: &Path) -> bool {
 /// Returns the text of the newest CIB among the members that `run` visits, and names that member on standard error.
 pub(super) fn newest_cib(path: &Path, run: impl FnOnce(Walk<'_>) -> io::Result<()>) -> io::Result<Vec<u8>> {
     let mut search = Search::default();
-    run(Walk::new(&mut |member| search.visit(member))).map_err(|error| match error.kind() {
-        io::ErrorKind::UnexpectedEof => io::Error::other("the archive is truncated; copy it again"),
-        _ => error,
-    })?;
+    run(Walk::new(&mut |member| search.visit(member)))?;
     if let (None, Some(input)) = (&search.newest, search.newest_input.take()) {
         match Candidate::read(input.name.clone(), input.bytes.as_slice()) {
             Ok(candidate) => search.newest = Some(candidate),

@@ -14,6 +14,7 @@ use cib_client::{
 };
 use diagnostics::Failure;
 use output::Output;
+use output::terminal::fit_error;
 use reports::{Document, now, usable};
 use std::io::{self, Read, Write};
 use std::path::Path;
@@ -26,10 +27,7 @@ const START_TRANSITIONS: usize = 3;
 fn read_cib(file: Option<&Path>, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result<Element, Failure> {
     let mut cib = usable(&without_masked_changes(source_cib(file, stdin)?, now()), out)?;
     if is_saved_without_status(file, &cib) {
-        out.warn(format_args!(
-            "{}.\nAssuming that all nodes are online and nothing runs yet.",
-            status::MISSING
-        ));
+        print_assumption("nothing runs yet");
         status::assume_online(&mut cib);
     }
     Ok(cib)
@@ -43,10 +41,7 @@ fn document(file: Option<&Path>, stdin: &mut dyn Read) -> Result<Document, Failu
     if is_saved_without_status(file, &tree)
         && let Ok(mut started) = acceptable(&tree, |_| {})
     {
-        let assumption =
-            "Assuming that all nodes are online, and resources run where a fresh start puts them.";
-        // The result does not depend on this hint.
-        let _ = writeln!(io::stderr(), "{}.\n{assumption}", status::MISSING);
+        print_assumption("resources run where a fresh start puts them");
         status::assume_online(&mut started);
         for _ in 0..START_TRANSITIONS {
             started = dry_run::after_transition(&scheduler::unpack(&started, now()).0, now());
@@ -56,6 +51,13 @@ fn document(file: Option<&Path>, stdin: &mut dyn Read) -> Result<Document, Failu
         tree.set_attr("have-quorum", 1);
     }
     Ok(Document { tree, text: None })
+}
+
+fn print_assumption(about_resources: &str) {
+    let assumption = format!("Assuming that all nodes are online, and {about_resources}.");
+    // The result does not depend on this hint.
+    let _ =
+        writeln!(io::stderr(), "{}\n{}", fit_error(format!("{}.", status::MISSING)), fit_error(assumption));
 }
 
 /// A live CIB may lack node states too, while the cluster starts; nothing is assumed of that.

@@ -92,7 +92,7 @@ pub(super) fn ask(
         Err(error) => return Ok(Answer::NoCib(error.failure("Could not connect to the CIB"))),
     };
     if !live && let Some(hint) = cib_client::status::hint(&cib) {
-        tell(hint.to_owned());
+        tell(output::terminal::fit_error(hint.to_owned()));
     }
     let cib = match acceptable(&cib, &mut tell) {
         Ok(cib) => cib,

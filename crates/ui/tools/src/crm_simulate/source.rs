@@ -30,7 +30,9 @@ pub(super) fn cib(
         Source::Pipe => read_pipe(input).map_err(unreadable)?,
     };
     let cib = with_status(cib).map_err(unreadable)?;
-    cib_client::status::hint(&cib).into_iter().for_each(|hint| reporter.log(hint.to_owned()));
+    if let Some(hint) = cib_client::status::hint(&cib) {
+        reporter.log(output::terminal::fit_error(hint.to_owned()));
+    }
     usable(&cib, reporter)
 }
 
