@@ -31,7 +31,9 @@ pub fn report(
     let given = with_status(document.tree.clone()).map_err(|error| Failure::new(error.exit_code(), error))?;
     let accepted = upgrade::acceptable(&given, CompatLevel::NEWEST);
     // An upgrade may succeed although the CIB does not fit the schema that it claims.
-    let issues = schema_errors(&given, document.text.as_deref().unwrap_or_default());
+    let mut issues = schema_errors(&given, document.text.as_deref().unwrap_or_default());
+    // An added status section is not the user's mistake.
+    issues.retain(|issue| issue.element != "status" || document.tree.child("status").is_some());
     let is_usable = accepted.as_ref().is_ok_and(|accepted| issues.is_empty() || accepted.upgraded.is_some());
     if let (false, Some(first)) = (is_usable, issues.first()) {
         let failure = Failure::new(
@@ -45,7 +47,12 @@ pub fn report(
     let agents = agents::look_up(&cib);
     let mut findings = lint::lint(&cib, effective_time(&cib), &agents, &ignored);
     lint::add_schema_findings(&mut findings, &issues, &accepted.events, &ignored);
-    let unchecked = lint::agents(&cib).into_iter().filter(|name| !agents.described.contains_key(name));
+    // Units and init scripts take no parameters.
+    let takes_parameters = |(class, ..): &lint::AgentName| matches!(class.as_str(), "ocf" | "stonith");
+    let unchecked = lint::agents(&cib)
+        .into_iter()
+        .filter(takes_parameters)
+        .filter(|name| !agents.described.contains_key(name));
     let unchecked = unchecked.map(|name| lint::agent_label(&name)).collect();
     let places = places(&findings, &document.tree, document.text.as_deref());
     let worst = findings.iter().map(|finding| finding.rule.severity).max();

@@ -331,7 +331,8 @@ fn banned_everywhere(facts: &Facts<'_>, found: &mut Vec<Found>) {
         node.state.score == Score::MINUS_INFINITY && node.kind == scheduler::NodeKind::Guest
     };
     let all = facts.cluster.nodes.iter().filter(|node| !bundled(node)).count();
-    for (resource, nodes) in banned {
+    for (resource, mut nodes) in banned {
+        nodes.retain(|&node| !bundled(facts.cluster.node(node)));
         let id = &facts.cluster.resource(resource).id;
         if let Some(element) = facts.by_id.get(&**id)
             && nodes.len() >= all

@@ -38,13 +38,8 @@ pub(super) const RULES: &[Rule] = &[
     },
 ];
 
-/// Values that are accepted although the option's table does not list them.
-const LEGACY_VALUES: [(&str, &str); 4] = [
-    ("target-role", "Master"),
-    ("target-role", "Slave"),
-    ("stonith-action", "poweroff"),
-    ("fencing-action", "poweroff"),
-];
+/// Values of `target-role` that are accepted although its table does not list them.
+const LEGACY_ROLES: [&str; 2] = ["Master", "Slave"];
 
 /// Returns the expectation that a value fails, judging as leniently as the cluster does.
 fn expectation(name: &str, kind: Kind, value: &str) -> Option<String> {
@@ -67,7 +62,7 @@ fn expectation(name: &str, kind: Kind, value: &str) -> Option<String> {
         Kind::Percentage => (is_number(), "a percentage such as 80%"),
         Kind::Score => (is_number() || ["red", "yellow", "green"].contains(&value), "an integer or INFINITY"),
         Kind::Select(values) => {
-            let legacy = LEGACY_VALUES.iter().filter(|(option, _)| *option == name).map(|(_, value)| value);
+            let legacy = LEGACY_ROLES.iter().filter(|_| name == meta::TARGET_ROLE.name());
             let is_valid = values.iter().chain(legacy).any(|known| known.eq_ignore_ascii_case(value));
             return (!is_valid).then(|| format!("one of {}", values.join(", ")));
         }
@@ -137,7 +132,7 @@ pub(super) fn is_meta_as_parameter(facts: &Facts<'_>, holder: &Element, name: &s
         }
         None => name.contains('-'),
     };
-    is_undeclared && Scope::Resource.kind(name).is_some()
+    is_undeclared && Scope::Resource.kind(&name.replace('_', "-")).is_some()
 }
 
 fn misplaced(facts: &Facts<'_>, found: &mut Vec<Found>) {
@@ -161,9 +156,10 @@ fn misplaced(facts: &Facts<'_>, found: &mut Vec<Found>) {
     for holder in holders.filter(|holder| is_resource(holder) || holder.name() == "template") {
         for Setting { xml, name, .. } in facts.own_settings(holder, "instance_attributes") {
             if is_meta_as_parameter(facts, holder, name) {
+                let meant = name.replace('_', "-");
                 found.push(at(
                     xml,
-                    format!("{name} is {}, but is set as a parameter", Scope::Resource.noun()),
+                    format!("{meant} is {}, but is set as a parameter", Scope::Resource.noun()),
                 ));
             }
         }

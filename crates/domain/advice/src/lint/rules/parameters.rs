@@ -39,8 +39,8 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL103",
         name: "unknown-parameter",
         severity: Severity::Notice,
-        consequence: "the parameter has no effect, unless the cluster has another version of the agent",
-        remedy: "remove the parameter, or run the check on a cluster node",
+        consequence: "the agent's meta-data does not list the parameter, so it probably has no effect",
+        remedy: "remove the parameter, unless the cluster's version of the agent reads it",
         check: unknown_parameter,
     },
 ];
@@ -51,6 +51,7 @@ const OCF_PARAMETERS: [&str; 4] = ["trace_ra", "trace_file", "trace_dir", "OCF_C
 const FENCER_PARAMETERS: [&str; 7] =
     ["action", "nodename", "plug", "port", "priority", "provides", "stonith-timeout"];
 
+const OK: &str = "0";
 /// The exit code with which an agent's absence is recorded.
 const NOT_INSTALLED: &str = "5";
 
@@ -70,13 +71,14 @@ fn agents_in_history(facts: &Facts<'_>) -> (BTreeSet<AgentName>, BTreeSet<AgentN
         let part = |name| history.attr(name).map(str::to_owned);
         let (Some(class), Some(kind)) = (part("class"), part("type")) else { continue };
         let results: Vec<_> = history.elements().filter(|op| op.attr("op-status") != Some("-1")).collect();
+        let has_code = |code| results.iter().any(|op| op.attr("rc-code") == Some(code));
         // The probe of a unit that does not exist returns "not running".
-        let has_run = |op: &&Element| class != "systemd" || op.attr("rc-code") == Some("0");
-        let name = (class.clone(), part("provider"), kind);
-        if results.iter().any(|op| op.attr("rc-code") == Some(NOT_INSTALLED)) {
-            absent.insert(name);
-        } else if results.iter().any(has_run) {
+        let has_run = has_code(OK) || (class != "systemd" && !results.is_empty() && !has_code(NOT_INSTALLED));
+        let name = (class, part("provider"), kind);
+        if has_run {
             present.insert(name);
+        } else if has_code(NOT_INSTALLED) {
+            absent.insert(name);
         }
     }
     (present, absent)

@@ -13,7 +13,7 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL090",
         name: "rejected-setting",
         severity: Severity::Warning,
-        consequence: "the cluster ignores or overrides this part of the configuration, and crm_verify reports it",
+        consequence: "the cluster ignores, overrides or cannot carry out this part of the configuration; crm_verify reports it too",
         remedy: "correct or remove the setting",
         check: rejected,
     },
@@ -27,9 +27,20 @@ pub(super) const RULES: &[Rule] = &[
     },
 ];
 
-/// Parts of the scheduler's messages, each with the rule that reports the same in more detail.
-const COVERED: [(&str, &str); 2] =
-    [("since no fencing resources have been defined", "SL002"), ("Support for legacy name", "SL013")];
+/// Parts of the scheduler's messages, each with a rule whose finding is their cause.
+const CAUSED_BY: [(&str, &str); 7] = [
+    ("fencing is disabled", "SL001"),
+    (UNFENCEABLE, "SL001"),
+    ("data integrity cannot be guaranteed", "SL001"),
+    ("no fencing resources have been defined", "SL002"),
+    (UNFENCEABLE, "SL002"),
+    ("data integrity cannot be guaranteed", "SL002"),
+    ("Support for legacy name", "SL013"),
+];
+/// Parts of the scheduler's messages, each with a rule that may report the same element.
+const SAME_AS: [(&str, &str); 2] =
+    [("is duplicate of", "SL021"), ("is not a valid resource or tag", "SL060")];
+const UNFENCEABLE: &str = "is unclean but cannot be fenced";
 
 fn rejected(facts: &Facts<'_>, found: &mut Vec<Found>) {
     let own = CompatLevel::NEWEST.feature_set();
@@ -46,12 +57,17 @@ fn deprecated(facts: &Facts<'_>, found: &mut Vec<Found>) {
 
 fn pass_on(facts: &Facts<'_>, about: About, found: &mut Vec<Found>) {
     let invalid = invalid_settings(facts);
+    let with_findings = |(part, id): (&'static str, &str)| (part, findings(facts, id));
+    let (causes, equals) = (CAUSED_BY.map(with_findings), SAME_AS.map(with_findings));
+    // Without node states, every node seems unclean.
+    let has_status = facts.cib.descend(&["status", "node_state"]).is_some();
     let is_covered = |message: &str| {
-        let names_invalid = |word: &str| {
-            invalid.iter().any(|(setting, _)| setting.value == word && message.contains(setting.name))
-        };
-        words(message).any(names_invalid)
-            || COVERED.iter().any(|(part, id)| message.contains(part) && has_findings(facts, id))
+        let has_word = |wanted: &str| words(message).any(|word| word == wanted);
+        let is_named = |found: &Found| found.id.as_deref().is_some_and(has_word);
+        invalid.iter().any(|(setting, _)| has_word(setting.value) && message.contains(setting.name))
+            || causes.iter().any(|(part, found)| message.contains(part) && !found.is_empty())
+            || equals.iter().any(|(part, found)| message.contains(part) && found.iter().any(is_named))
+            || (!has_status && message.contains(UNFENCEABLE))
     };
     // The scheduler repeats a message for each instance and node.
     let mut seen = BTreeSet::new();
@@ -66,10 +82,10 @@ fn pass_on(facts: &Facts<'_>, about: About, found: &mut Vec<Found>) {
     }
 }
 
-fn has_findings(facts: &Facts<'_>, id: &str) -> bool {
+fn findings(facts: &Facts<'_>, id: &str) -> Vec<Found> {
     let mut found = Vec::new();
     rule(id).into_iter().for_each(|rule| (rule.check)(facts, &mut found));
-    !found.is_empty()
+    found
 }
 
 /// Splits a message so that IDs and values stand alone. An instance's number is split off too.
