@@ -22,6 +22,15 @@ const UNTYPED: &[(&str, &[&str])] = &[
         ],
     ),
     (
+        "reads a user's own file; tests/cli/inputs.case does the same with files that it makes",
+        &[
+            "CIB_file=cib.xml.gz crm_mon -1",
+            "CIB_file=report.tar.bz2 cibadmin --query > copy.xml",
+            "systole explain -x pcmk-Sat-31-Jan-2026.tar.bz2",
+            "systole lint sosreport-node1-2026-01-31-abcdefg.tar.xz",
+        ],
+    ),
+    (
         "changes the machine, as root",
         &[
             "apt install ./systole_*.deb",
