@@ -60,7 +60,8 @@ macro_rules! plan {
     };
 }
 const LINT: &str = report!(
-    "lint?: {dangers: number, warnings: number, notices: number, finding?: [{rule: text, name: text, severity: text, \
+    "lint?: {dangers: number, warnings: number, notices: number, unchecked?: [{agent: text}], \
+     finding?: [{rule: text, name: text, severity: text, \
      element: text, id?: text, text: text, consequence: text, remedy: text}]}"
 );
 const ACTION: &str = "{action?: text, deed?: text, resource?: text|null, node?: text|null, \
