@@ -29,7 +29,11 @@ pub(super) fn cib(
         Source::File(path) => read_file(path).map_err(unreadable)?,
         Source::Pipe => read_pipe(input).map_err(unreadable)?,
     };
-    usable(&with_status(cib).map_err(unreadable)?, reporter)
+    let cib = with_status(cib).map_err(unreadable)?;
+    if let Some(hint) = cib_client::status::hint(&cib) {
+        reporter.log(output::terminal::fit_error(hint.to_owned()));
+    }
+    usable(&cib, reporter)
 }
 
 fn unreadable(error: DocumentError) -> Failure {

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Lint rules that pass on the scheduler's complaints about the configuration, as `crm_verify` does.
+
+use super::options::invalid_settings;
+use crate::lint::facts::{Facts, at, overall};
+use crate::lint::{Found, Rule, Severity, rule};
+use model::{CompatLevel, FeatureSet};
+use scheduler::About;
+use std::collections::BTreeSet;
+
+pub(super) const RULES: &[Rule] = &[
+    Rule {
+        id: "SL090",
+        name: "rejected-setting",
+        severity: Severity::Warning,
+        consequence: "the cluster ignores, overrides or cannot carry out this part of the configuration; crm_verify reports it too",
+        remedy: "correct or remove the setting",
+        check: rejected,
+    },
+    Rule {
+        id: "SL091",
+        name: "deprecated-setting",
+        severity: Severity::Notice,
+        consequence: "a future release of Pacemaker will not support the setting",
+        remedy: "replace it, once all nodes support the replacement",
+        check: deprecated,
+    },
+];
+
+/// Parts of the scheduler's messages, each with a rule whose finding is their cause.
+const CAUSED_BY: [(&str, &str); 7] = [
+    ("fencing is disabled", "SL001"),
+    (UNFENCEABLE, "SL001"),
+    ("data integrity cannot be guaranteed", "SL001"),
+    ("no fencing resources have been defined", "SL002"),
+    (UNFENCEABLE, "SL002"),
+    ("data integrity cannot be guaranteed", "SL002"),
+    ("Support for legacy name", "SL013"),
+];
+/// Parts of the scheduler's messages, each with a rule that may report the same element.
+const SAME_AS: [(&str, &str); 2] =
+    [("is duplicate of", "SL021"), ("is not a valid resource or tag", "SL060")];
+const UNFENCEABLE: &str = "is unclean but cannot be fenced";
+
+fn rejected(facts: &Facts<'_>, found: &mut Vec<Found>) {
+    let own = CompatLevel::NEWEST.feature_set();
+    let is_newer = |text: &&str| text.parse::<FeatureSet>().is_ok_and(|theirs| theirs > own);
+    if let Some(theirs) = facts.cib.attr("crm_feature_set").filter(is_newer) {
+        found.push(overall("cib", format!("the feature set {theirs} is newer than this release's {own}")));
+    }
+    pass_on(facts, About::Configuration, found);
+}
+
+fn deprecated(facts: &Facts<'_>, found: &mut Vec<Found>) {
+    pass_on(facts, About::Deprecation, found);
+}
+
+fn pass_on(facts: &Facts<'_>, about: About, found: &mut Vec<Found>) {
+    let invalid = invalid_settings(facts);
+    let with_findings = |(part, id): (&'static str, &str)| (part, findings(facts, id));
+    let (causes, equals) = (CAUSED_BY.map(with_findings), SAME_AS.map(with_findings));
+    // Without node states, every node seems unclean.
+    let has_status = facts.cib.descend(&["status", "node_state"]).is_some();
+    let is_covered = |message: &str| {
+        let has_word = |wanted: &str| words(message).any(|word| word == wanted);
+        let is_named = |found: &Found| found.id.as_deref().is_some_and(has_word);
+        invalid.iter().any(|(setting, _)| has_word(setting.value) && message.contains(setting.name))
+            || causes.iter().any(|(part, found)| message.contains(part) && !found.is_empty())
+            || equals.iter().any(|(part, found)| message.contains(part) && found.iter().any(is_named))
+            || (!has_status && message.contains(UNFENCEABLE))
+    };
+    // The scheduler repeats a message for each instance and node.
+    let mut seen = BTreeSet::new();
+    for issue in facts.scheduler_issues().iter().filter(|issue| issue.about == about) {
+        let message = issue.message.as_str();
+        if seen.insert(message) && !is_covered(message) {
+            found.push(match words(message).find_map(|word| facts.by_id.get(word)) {
+                Some(element) => at(element, message),
+                None => overall("configuration", message),
+            });
+        }
+    }
+}
+
+fn findings(facts: &Facts<'_>, id: &str) -> Vec<Found> {
+    let mut found = Vec::new();
+    rule(id).into_iter().for_each(|rule| (rule.check)(facts, &mut found));
+    found
+}
+
+/// Splits a message so that IDs and values stand alone. An instance's number is split off too.
+fn words(message: &str) -> impl Iterator<Item = &str> {
+    message.split([' ', '\'', '"', ',', ':', '(', ')', '=']).filter(|word| !word.is_empty())
+}

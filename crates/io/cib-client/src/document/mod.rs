@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Reads XML documents from files and standard input, in the forms that users have: compressed, in UTF-16, or inside a
+//! report. The form is recognised by content. `docs/inputs.md` lists the forms and limits.
+
+pub(crate) mod encoding;
+mod format;
+mod fragment;
+mod report;
+
+#[cfg(test)]
+mod tests;
+
+pub use encoding::to_utf8;
+pub use format::{Format, describe_root};
+pub use fragment::as_cib;
+pub use report::is_report;
+
+use archive::{Stream, decompressed, read_bounded};
+use std::fs::File;
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
+use xml::{Element, ParseError};
+
+/// The size of a document that is not compressed, in bytes. The parser has the same limit.
+const PLAIN_BYTES_MAX: u64 = 1 << 30;
+/// The size of a document after decompression, in bytes. A CIB of 100 nodes and 1,000 resources has 30 MB.
+const UNPACKED_BYTES_MAX: u64 = 256 << 20;
+
+/// An error reading or parsing a document.
+#[derive(Debug, thiserror::Error)]
+pub enum DocumentError {
+    #[error("Could not read input XML: {}: {}", path.display(), diagnostics::os_error_text(source))]
+    Read {
+        /// `-` for standard input.
+        path: PathBuf,
+        source: io::Error,
+    },
+    #[error("Could not read input XML: {}: {source}", path.display())]
+    Parse {
+        /// `-` for standard input.
+        path: PathBuf,
+        source: ParseError,
+    },
+    #[error("Could not read input XML: {}: {format}", path.display())]
+    NotXml {
+        /// `-` for standard input.
+        path: PathBuf,
+        format: Format,
+    },
+    #[error(
+        "The input is not a CIB: expected a <cib> element, found <{0}>{hint}",
+        hint = describe_root(.0).map(|hint| format!("; {hint}")).unwrap_or_default()
+    )]
+    NotACib(String),
+}
+
+impl DocumentError {
+    /// True if there is no such file.
+    pub fn is_absent(&self) -> bool {
+        matches!(self, DocumentError::Read { source, .. } if source.kind() == io::ErrorKind::NotFound)
+    }
+
+    pub fn exit_code(&self) -> model::ExitCode {
+        match self {
+            DocumentError::Read { .. } | DocumentError::Parse { .. } | DocumentError::NotXml { .. } => {
+                model::ExitCode::DATAERR
+            }
+            DocumentError::NotACib(_) => model::ExitCode::CONFIG,
+        }
+    }
+
+    /// Returns the path and the error, without the "Could not read" prefix.
+    pub fn located_message(&self) -> String {
+        match self {
+            DocumentError::Read { path, source } => {
+                format!("{}: {}", path.display(), diagnostics::os_error_text(source))
+            }
+            DocumentError::Parse { path, source } => format!("{}: {source}", path.display()),
+            DocumentError::NotXml { path, format } => format!("{}: {format}", path.display()),
+            DocumentError::NotACib(_) => self.to_string(),
+        }
+    }
+}
+
+/// Reads a document from a file, or the newest CIB from a report.
+pub fn read_file(path: &Path) -> Result<Element, DocumentError> {
+    // Only a regular file can be read twice.
+    if path.is_file()
+        && let Ok(stream) = File::open(path).and_then(decompressed)
+        && !stream.is_tar()
+        && let limit = size_limit(&stream)
+        && let Some(tree) = in_pieces(&mut stream.take(limit))
+    {
+        return Ok(tree);
+    }
+    // The complete text allows for other encodings, and gives an accurate error.
+    parse(path, &read_bytes(path)?)
+}
+
+fn size_limit(stream: &Stream<'_>) -> u64 {
+    if stream.compression().is_some() { UNPACKED_BYTES_MAX } else { PLAIN_BYTES_MAX }
+}
+
+fn read_bytes(path: &Path) -> Result<Vec<u8>, DocumentError> {
+    let unreadable = |source| DocumentError::Read { path: path.to_owned(), source };
+    if !path.is_dir() {
+        return stream_bytes(path, &mut File::open(path).map_err(unreadable)?);
+    }
+    // Any other folder may well hold some cib.xml, but `--replace -x "$DIR/$UNSET"` must not load that.
+    if !archive::is_report_folder(path) {
+        let text = "Is a directory, but no unpacked crm_report, sosreport or pcs backup; name a file in it";
+        return Err(unreadable(io::Error::new(io::ErrorKind::IsADirectory, text)));
+    }
+    report::newest_cib(path, |walk| walk.path(path)).map_err(unreadable)
+}
+
+/// Returns the document in `source` as UTF-8. `path` names it in messages.
+fn stream_bytes(path: &Path, source: &mut dyn Read) -> Result<Vec<u8>, DocumentError> {
+    let unreadable = |error: io::Error| {
+        let is_truncated = error.kind() == io::ErrorKind::UnexpectedEof;
+        let source =
+            if is_truncated { io::Error::other("the file is truncated; copy it again") } else { error };
+        DocumentError::Read { path: path.to_owned(), source }
+    };
+    let stream = decompressed(source).map_err(unreadable)?;
+    if stream.is_tar() {
+        return report::newest_cib(path, |walk| walk.stream(stream)).map_err(unreadable);
+    }
+    if let Some(format) = Format::of(stream.start()) {
+        return Err(DocumentError::NotXml { path: path.to_owned(), format });
+    }
+    let limit = size_limit(&stream);
+    read_bounded(stream, limit).and_then(encoding::to_utf8).map_err(unreadable)
+}
+
+/// Parses through a buffer that fits the CPU cache: for a large CIB, fresh memory for the whole text would cost half as
+/// much as the parsing. Returns `None` on any error.
+fn in_pieces(source: &mut dyn Read) -> Option<Element> {
+    const PIECE: usize = 1 << 18;
+    let (mut buffer, mut filled) = (vec![0; PIECE], 0);
+    let mut pieces = xml::ChunkParser::new();
+    loop {
+        let count = match source.read(buffer.get_mut(filled..)?) {
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
+            count => count.ok()?,
+        };
+        filled += count;
+        if count == 0 {
+            pieces.take(buffer.get(..filled)?).ok()?;
+            return pieces.finish().ok();
+        }
+        if filled == buffer.len() {
+            let end = buffer.iter().rposition(|byte| *byte == b'>')? + 1;
+            pieces.take(buffer.get(..end)?).ok()?;
+            buffer.copy_within(end.., 0);
+            filled -= end;
+        }
+    }
+}
+
+/// Returns the UTF-8 text that [`read_file_or_stdin`] would parse.
+pub fn read_bytes_or_stdin(path: &Path, stdin: &mut dyn Read) -> Result<Vec<u8>, DocumentError> {
+    if path.as_os_str() == "-" { stream_bytes(path, stdin) } else { read_bytes(path) }
+}
+
+/// Parses a file, or `stdin` if the path is `-`.
+pub fn read_file_or_stdin(path: &Path, stdin: &mut dyn Read) -> Result<Element, DocumentError> {
+    if path.as_os_str() == "-" { read_pipe(stdin) } else { read_file(path) }
+}
+
+/// Reads a document from a stream.
+pub fn read_pipe(input: &mut dyn Read) -> Result<Element, DocumentError> {
+    let path = Path::new("-");
+    parse(path, &stream_bytes(path, input)?)
+}
+
+fn parse(path: &Path, bytes: &[u8]) -> Result<Element, DocumentError> {
+    xml::parse_bytes(bytes).map_err(|source| DocumentError::Parse { path: path.to_owned(), source })
+}
+
+/// Completes a CIB: wraps a bare `<configuration>`, and adds a status section if there is none. Fails on any other root.
+pub fn with_status(document: Element) -> Result<Element, DocumentError> {
+    let mut cib = as_cib(document);
+    if cib.name() != "cib" {
+        return Err(DocumentError::NotACib(cib.name().to_owned()));
+    }
+    cib.child_or_insert("status");
+    Ok(cib)
+}
