@@ -3,6 +3,7 @@
 //! Errors are part of the report, under `status`.
 
 use crate::explain::Query;
+use crate::plan::Status;
 use crate::{Document, usable};
 use diagnostics::Failure;
 use model::ExitCode;
@@ -21,9 +22,10 @@ pub fn explain(cib: &Element, resource: Option<&str>, node: Option<&str>, tries:
     })
 }
 
-/// Returns the report of `systole plan`. `new` is a CIB, a configuration section or a patchset.
+/// Returns the report of `systole plan`. `new` is a configuration section, or a copy of `old` that a command has
+/// changed, possibly in its status.
 pub fn plan(old: &Element, new: Element) -> String {
-    render("plan", &[], |out| crate::plan::report(old, new, Style::default(), out))
+    render("plan", &[], |out| crate::plan::predict_with(old, new, Status::OfNew, Style::default(), out)?.emit(out))
 }
 
 /// Returns the report of `systole lint`.

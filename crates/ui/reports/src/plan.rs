@@ -19,47 +19,125 @@ const FENCED: ExitCode = ExitCode::new(2);
 /// The cluster does not settle.
 const RESTLESS: ExitCode = ExitCode::new(3);
 
-/// Writes the effects of changing `old` to `new` (see [`changed`]), and returns the exit code for the most severe one.
-/// Fails if either CIB is invalid.
-pub fn report(old: &Element, new: Element, style: Style, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
-    let new = changed(old, new)?;
-    let (old, new) = (usable(old, out)?, usable(&new, out)?);
-    let now = effective_time(&old);
-    let plan = plan::plan(&old, &new, now, &mut |cluster, graph, cib| executed(cluster, graph, cib, now));
-    let code = if plan.prevents_settling() {
-        RESTLESS
-    } else if plan.fences() {
-        FENCED
-    } else if plan.interrupts() {
-        INTERRUPTED
-    } else {
-        ExitCode::OK
-    };
-    out.emit(&Report { plan, style })?;
-    Ok(code)
+const NO_STATUS: &str = "OLD has no status section, so the effect on running services is unknown (use 'live' as OLD)";
+
+/// The status section that the new configuration is judged against.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Status {
+    /// That of OLD.
+    Present,
+    /// That of NEW, if it has one: for a copy of OLD on which a command has changed tickets, attributes or failures.
+    OfNew,
 }
 
-/// Applies `new` (a CIB, a configuration section or a patchset) to `old`. Fails on any other element, or if the
-/// patchset does not apply.
-pub fn changed(old: &Element, new: Element) -> Result<Element, Failure> {
-    if matches!(new.name(), "patch" | "diff") {
-        let applied = patch::apply_unversioned(old, &new, Escaping::Modern);
-        let refused = |error| {
-            Failure::new(ExitCode::CONFIG, format_args!("the patchset does not apply to OLD: {error}"))
-        };
-        return applied.map(|applied| applied.cib).map_err(refused);
+/// The effects of a change. As a [`Message`], it is the report of `systole plan`.
+pub struct Prediction {
+    plan: Plan,
+    /// Remarks on the input.
+    notes: Vec<String>,
+    /// OLD has no status, so nothing counts as running.
+    lacks_status: bool,
+    style: Style,
+}
+
+/// Writes the effects of changing `old` to `new` (see [`predict`]), and returns the exit code for the most severe one.
+pub fn report(old: &Element, new: Element, style: Style, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
+    predict(old, new, style, out)?.emit(out)
+}
+
+/// Predicts the effects of changing `old` to `new` (see [`changed`]). Fails if either CIB is invalid; `out` gets the
+/// details.
+pub fn predict(old: &Element, new: Element, style: Style, out: &mut Output<'_>) -> Result<Prediction, Failure> {
+    predict_with(old, new, Status::Present, style, out)
+}
+
+/// Like [`predict`], with a choice of the status.
+pub fn predict_with(
+    old: &Element,
+    new: Element,
+    status: Status,
+    style: Style,
+    out: &mut Output<'_>,
+) -> Result<Prediction, Failure> {
+    let mut notes = Vec::new();
+    let has_own_status = plan::has_status(&new) && new.child("status") != old.child("status");
+    let mut old = old.clone();
+    if has_own_status && !plan::has_status(&old) {
+        notes.push("OLD has no status section, so that of NEW is used".to_owned());
+        old = plan::combined(&new, &old).unwrap_or(old);
+    } else if has_own_status && status == Status::Present {
+        notes.push("the status section of NEW differs from that of OLD, and is ignored".to_owned());
     }
+    let mut new = match status {
+        Status::OfNew if is_patch(&new) => patched(&old, &new)?,
+        Status::OfNew if has_own_status => new,
+        Status::OfNew | Status::Present => changed(&old, new)?,
+    };
+    plan::restore_members(&mut old);
+    for node in plan::restore_members(&mut new) {
+        notes.push(format!("NEW lacks the node {node}, which is a member: the cluster adds it again"));
+    }
+    let (old, new) = (usable(&old, out)?, usable(&new, out)?);
+    let now = effective_time(&old);
+    let plan = plan::plan(&old, &new, now, &mut |cluster, graph, cib| executed(cluster, graph, cib, now));
+    Ok(Prediction { plan, notes, lacks_status: !plan::has_status(&old), style })
+}
+
+/// Applies `new` (a CIB, a configuration section or a patchset) to `old`, whose status the result keeps. Fails on any
+/// other element, or if the patchset does not apply.
+pub fn changed(old: &Element, new: Element) -> Result<Element, Failure> {
+    let new = if is_patch(&new) { patched(old, &plan::without_status_changes(new))? } else { new };
     let what = "expected <cib>, <configuration> or <diff>";
     let unknown = || Failure::new(ExitCode::CONFIG, format_args!("NEW is <{}>; {what}", new.name()));
     plan::combined(old, &new).ok_or_else(unknown)
 }
 
-struct Report {
-    plan: Plan,
-    style: Style,
+fn is_patch(element: &Element) -> bool {
+    matches!(element.name(), "patch" | "diff")
 }
 
-impl Report {
+fn patched(old: &Element, patch: &Element) -> Result<Element, Failure> {
+    let refused =
+        |error| Failure::new(ExitCode::CONFIG, format_args!("the patchset does not apply to OLD: {error}"));
+    patch::apply_unversioned(old, patch, Escaping::Modern).map(|applied| applied.cib).map_err(refused)
+}
+
+impl Prediction {
+    pub const fn plan(&self) -> &Plan {
+        &self.plan
+    }
+
+    /// Whether the change interrupts a service, gets a node fenced, or keeps the cluster from settling.
+    pub fn interrupts(&self) -> bool {
+        self.exit_code() != ExitCode::OK
+    }
+
+    /// Returns the exit code for the most severe effect.
+    pub fn exit_code(&self) -> ExitCode {
+        if self.plan.prevents_settling() {
+            RESTLESS
+        } else if self.plan.fences() {
+            FENCED
+        } else if self.plan.interrupts() {
+            INTERRUPTED
+        } else {
+            ExitCode::OK
+        }
+    }
+
+    /// Adds the remark that OLD is a file, whose status may be outdated.
+    pub fn note_saved_status(&mut self) {
+        if !self.lacks_status {
+            self.notes.push("the status is a saved one; for the running cluster, use 'live' as OLD".to_owned());
+        }
+    }
+
+    /// Writes the report, and returns its exit code.
+    pub fn emit(&self, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
+        out.emit(self)?;
+        Ok(self.exit_code())
+    }
+
     fn write_outcome(&self, text: &mut String, outcome: &Outcome) {
         let (from, to) = (outcome.from.join(", "), outcome.to.join(", "));
         let place = match (from.is_empty(), to.is_empty(), from == to) {
@@ -138,7 +216,7 @@ impl Report {
     }
 }
 
-impl Message for Report {
+impl Message for Prediction {
     fn text(&self, quiet: bool) -> String {
         let plan = &self.plan;
         let mut text = String::new();
@@ -180,13 +258,15 @@ impl Message for Report {
             self.write_anyway(&mut text);
             text.push('\n');
         }
-        for why in &plan.blockers {
+        for why in self.notes.iter().filter(|_| !quiet).chain(&plan.blockers) {
             let _ = writeln!(text, "{} {why}", self.style.warning("note:"));
         }
         let verdict = if plan.prevents_settling() {
             self.style.bad("with the change the cluster does not settle")
         } else if plan.interrupts() || plan.fences() {
             self.style.bad("the change interrupts service")
+        } else if self.lacks_status {
+            self.style.warning(NO_STATUS)
         } else {
             self.style.good("the change interrupts no service")
         };
@@ -211,6 +291,8 @@ impl Message for Report {
             entry.text(&difference.text)
         }));
         let entry = entry.items(plan.blockers.iter().map(|why| Entry::new("held-back").text(why)));
+        let notes = self.notes.iter().map(String::as_str).chain(self.lacks_status.then_some(NO_STATUS));
+        let entry = entry.items(notes.map(|note| Entry::new("note").text(note)));
         let entry = entry.items(plan.steps.iter().map(|step| Entry::new("step").text(step)));
         let entry = entry.items(plan.fenced.iter().map(|fenced| {
             let entry = Entry::new("fenced").attr("node", &fenced.node).attr("reason", &fenced.reason);

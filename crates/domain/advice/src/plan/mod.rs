@@ -6,9 +6,11 @@
 mod baseline;
 mod difference;
 mod outcome;
+mod proposal;
 
 pub use difference::{Difference, Kind};
 pub use outcome::{Effect, Outcome};
+pub use proposal::{combined, has_status, restore_members, without_status_changes};
 
 use crate::explain::{View, blockers, fencing};
 use difference::differences;
@@ -67,29 +69,6 @@ pub struct Plan {
 type ActionKey = (String, String, String);
 
 type ActionKeys = BTreeSet<ActionKey>;
-
-/// Builds the proposed CIB from a `cib` or `configuration` element, using the status of `old` if `new` has none.
-/// Returns `None` for any other element.
-pub fn combined(old: &Element, new: &Element) -> Option<Element> {
-    let mut combined = match new.name() {
-        "cib" => new.clone(),
-        "configuration" => {
-            let mut cib = old.clone();
-            *cib.child_mut("configuration")? = new.clone();
-            cib
-        }
-        _ => return None,
-    };
-    let is_empty = combined.child("status").is_none_or(|status| status.first_element().is_none());
-    if is_empty && let Some(status) = old.child("status") {
-        *combined.child_or_insert("status") = status.clone();
-        // These attributes are runtime state, so they go with the status.
-        for name in ["have-quorum", "dc-uuid", "execution-date", "no-quorum-panic"] {
-            combined.set_attr_opt(name, old.attr(name));
-        }
-    }
-    Some(combined)
-}
 
 impl Plan {
     /// Whether the change itself interrupts a service.

@@ -7,6 +7,7 @@ use clap::Parser;
 use diagnostics::Failure;
 use model::ExitCode;
 use output::{Output, style};
+use reports::plan::{Status, predict_with};
 use std::ffi::OsString;
 use std::io::{self, Read};
 use std::path::PathBuf;
@@ -20,8 +21,9 @@ use std::path::PathBuf;
 ///
 /// Actions that are pending even without the change are listed separately and do not affect the exit code.
 ///
-/// NEW is a CIB, a configuration section, or a patchset (as for 'crm_diff' and 'cibadmin --patch'). If it has no
-/// status, the status of OLD is used. OLD may be "live" for the live CIB, CIB_file or CIB_shadow. Nothing is modified.
+/// NEW is a CIB, a configuration section, or a patchset (as for 'crm_diff' and 'cibadmin --patch'). It is judged
+/// against the status of OLD; its own status section is ignored. OLD may be "live" for the live CIB, CIB_file or
+/// CIB_shadow. Nothing is modified.
 ///
 /// Exit codes (the highest applies): 0 if the change interrupts no service; 1 if it stops, restarts, moves or demotes a
 /// resource; 2 if a node would be fenced; 3 if the cluster would not settle; 64 for a usage error; 65 if a file cannot
@@ -33,15 +35,18 @@ What would loading new.xml do to the cluster?
 
 \tsystole plan live new.xml
 
-Load it only if no service is interrupted:
+Show that plan, ask if it interrupts a service, and load the file:
 
-\tsystole plan --quiet live new.xml && cibadmin --replace --xml-file new.xml")]
+\tsystole config apply new.xml")]
 struct Options {
     #[command(flatten)]
     common: CommonOptions,
     /// Print only the effects on resources and nodes, not each action
     #[arg(short = 'q', long)]
     quiet: bool,
+    /// Use the status section of NEW, to try a change of tickets, transient attributes or failures
+    #[arg(long)]
+    with_status: bool,
     /// The current CIB: a file (decompressed if its name ends in .bz2), or "live"
     #[arg(value_name = "OLD")]
     old: Option<PathBuf>,
@@ -78,8 +83,14 @@ fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result
     let (Some(old), Some(new)) = (&options.old, &options.new) else {
         return Err(Failure::usage("two CIBs are needed; expected OLD NEW"));
     };
-    let old = document(Some(old.as_path()).filter(|path| path.as_os_str() != "live"), stdin)?.tree;
+    let file = Some(old.as_path()).filter(|path| path.as_os_str() != "live");
+    let old = document(file, stdin)?.tree;
     let new = super::tree(new, stdin)?;
     let style = style(out, options.common.is_to_file());
-    reports::plan::report(&old, new, style, out)
+    let status = if options.with_status { Status::OfNew } else { Status::Present };
+    let mut prediction = predict_with(&old, new, status, style, out)?;
+    if file.is_some() {
+        prediction.note_saved_status();
+    }
+    prediction.emit(out)
 }
