@@ -4,11 +4,14 @@
 //! A request that changes anything needs the right to make the corresponding change to the CIB. The CIB manager decides that, in
 //! dry runs on the user's behalf, before the request is relayed or acted on. Both the controller that the client is connected to
 //! and the one that executes the request check it, because either may be one that does not (Pacemaker checks `lrm_delete` only).
+//!
+//! The report of the DC's activity names only the resources and nodes that a query on the user's behalf returns.
 
 use super::Origin;
 use crate::core::Controld;
 use crate::core::daemons::{CibReply, Purpose};
 use crate::core::executor::quotable;
+use messages::activity;
 use messages::cib::{Command, option};
 use messages::controller::Envelope;
 use messages::core::Level;
@@ -27,6 +30,11 @@ const PENDING_MAX: usize = 10_000;
 /// Whether ACLs never apply to a user. Unlike `cib::acl::is_restricted`, this grants nothing to an empty name.
 pub(in crate::core) fn is_privileged(user: &str) -> bool {
     matches!(user, "root" | "hacluster")
+}
+
+/// Returns the view of a user who may read nothing.
+fn nothing() -> Element {
+    Element::new("cib")
 }
 
 /// A request that waits for the result of a dry run.
@@ -77,6 +85,17 @@ impl Controld {
         };
         let command = Command::new("cib_modify", 0, option::CAN_CREATE).section("status").data(update);
         self.dry_run(command, Check { request, from, user, removal });
+    }
+
+    /// Reports the DC's activity, once it is known what the request's user may read.
+    pub(super) fn report_activity_to_user(&mut self, request: Envelope, from: Origin) {
+        let user = request.extra("crm_user").filter(|user| !is_privileged(user) && self.cx.view.options.enable_acl);
+        let Some(user) = user.map(str::to_owned) else { return self.report_activity(&request, None) };
+        if self.cx.cib.open_authorizations() >= PENDING_MAX {
+            return self.report_activity(&request, Some(&nothing()));
+        }
+        let query = Command::new("cib_query", 0, option::XPATH | option::NO_CHILDREN).section(activity::ACL_XPATH);
+        self.dry_run(query, Check { request, from, user, removal: None });
     }
 
     /// Returns an update of the status element that the request is about, and an XPath of everything that it removes.
@@ -133,6 +152,10 @@ impl Controld {
     /// Continues with a request after one of its dry runs.
     pub(in crate::core) fn dry_run_done(&mut self, mut check: Check, reply: &CibReply) {
         let Check { request, user, .. } = &check;
+        if activity::is_request(request) {
+            let readable = reply.data.clone().filter(|_| reply.rc.is_ok()).unwrap_or_else(nothing);
+            return self.report_activity(request, Some(&readable));
+        }
         match reply.rc {
             LegacyRc::OK => {}
             LegacyRc::EACCES => {

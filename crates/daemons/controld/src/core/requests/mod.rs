@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Requests from clients and from other controllers.
 
+mod activity;
 mod authorization;
 mod clients;
 mod routing;
@@ -219,13 +220,15 @@ impl Controld {
     // --- asking -------------------------------------------------------------------------------------------------
 
     fn ping_reply(&mut self, message: &Envelope) -> Envelope {
-        let state = self.state.name();
-        self.cx.io.log(Level::Notice, format!("Current ping state: {state}"));
-        let data = Element::new("ping_response")
+        self.cx.io.log(Level::Notice, format!("Current ping state: {}", self.state.name()));
+        message.reply(Some(self.ping_response(message)))
+    }
+
+    fn ping_response(&self, message: &Envelope) -> Element {
+        Element::new("ping_response")
             .with_attr("crm_subsystem", &message.sys_to)
-            .with_attr("crmd_state", state)
-            .with_attr("result", "ok");
-        message.reply(Some(data))
+            .with_attr("crmd_state", self.state.name())
+            .with_attr("result", "ok")
     }
 
     fn node_info(&mut self, message: &Envelope) {

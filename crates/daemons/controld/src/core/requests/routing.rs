@@ -6,6 +6,7 @@
 use crate::core::Controld;
 use crate::core::liveness::{Event, Peer};
 use crate::core::state::{Signal, State};
+use messages::activity;
 use messages::controller::{Direction, Envelope};
 use messages::core::{ClusterNode, Level, Service};
 use xml::Element;
@@ -79,6 +80,9 @@ impl Controld {
             let text = format!("Ignoring invalid message {reference} with type '{server}' (not 'crmd')");
             self.cx.io.log(Level::Warning, text);
             return;
+        }
+        if activity::is_request(&message) && self.reports_activity(from) {
+            return self.report_activity_to_user(message, from);
         }
         let is_for = |system: &str| message.sys_to.eq_ignore_ascii_case(system);
         let host = message.host_to.as_deref().filter(|host| !host.is_empty());
