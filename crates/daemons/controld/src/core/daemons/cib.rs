@@ -97,6 +97,8 @@ pub(in crate::core) struct CibCalls {
     delayed_sync: Option<String>,
     /// The last update that has to succeed before this node requests shutdown.
     before_shutdown: Option<i32>,
+    /// The `<target>` version of the last diff.
+    version: Option<Element>,
 }
 
 impl CibCalls {
@@ -114,6 +116,15 @@ impl CibCalls {
     pub fn options_read(&mut self) -> bool {
         self.has_options = true;
         std::mem::take(&mut self.options_outdated)
+    }
+
+    pub fn follow_version(&mut self, diff: &Element) {
+        self.version = diff.descend(&["version", "target"]).cloned();
+    }
+
+    /// Returns the CIB's version after the last diff; empty before the first.
+    pub fn version(&self) -> String {
+        self.version.as_ref().map(messages::activity::cib_version).unwrap_or_default()
     }
 
     pub fn open_updates(&self) -> usize {

@@ -34,6 +34,7 @@ impl Controld {
         let touches = |test: fn(&str, &Element) -> bool| {
             diff.elements_named("change").any(|change| test(change.attr("path").unwrap_or_default(), change))
         };
+        self.cx.cib.follow_version(diff);
         self.follow_level(messages::cib::feature_set_after(diff));
         if touches(touches_options) && self.cx.cib.options_changed() {
             self.cx.cib().read_options();

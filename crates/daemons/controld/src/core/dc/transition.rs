@@ -90,7 +90,10 @@ impl Dc {
             let key = transition.key(id, target_rc(&action));
             match output {
                 Output::Lost(_) => self.action_lost(cx, &key, &action),
-                Output::Run(_) => self.run_action(cx, &key, &action),
+                Output::Run(_) => {
+                    transition.mark_initiated(id, cx.io.now.instant);
+                    self.run_action(cx, &key, &action);
+                }
                 _ => {
                     let text =
                         format!("Pseudo-action {id} ({}) fired and confirmed", action.identity.operation_key);

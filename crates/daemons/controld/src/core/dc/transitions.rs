@@ -14,6 +14,8 @@ pub(in crate::core) struct Transition {
     pub source: String,
     /// The number of confirmed actions when a scheduler input last listed the rest as unfinished; `None` if none has.
     listed_at: Option<usize>,
+    /// The actions that were initiated, and when.
+    initiated: Vec<(ActionId, Instant)>,
 }
 
 impl Transition {
@@ -24,6 +26,16 @@ impl Transition {
     /// Whether a later transition may hold actions because of this one.
     pub fn is_overlapped(&self) -> bool {
         self.listed_at.is_some()
+    }
+
+    pub fn mark_initiated(&mut self, action: ActionId, now: Instant) {
+        self.initiated.push((action, now));
+    }
+
+    /// Returns the actions that have no result yet, and when they were initiated.
+    pub fn in_flight(&self) -> impl Iterator<Item = (&Action, Instant)> {
+        let open = self.initiated.iter().filter(|&&(id, _)| self.walk.is_in_flight(id));
+        open.filter_map(|&(id, at)| Some((self.walk.action(id)?, at)))
     }
 
     fn mark_listed(&mut self) {
@@ -60,7 +72,7 @@ pub(in crate::core) struct Transitions {
 impl Transitions {
     pub fn begin(&mut self, walk: Walk, uuid: &str, source: String) {
         self.all.retain(Transition::is_in_progress);
-        self.all.push(Transition { walk, uuid: uuid.to_owned(), source, listed_at: None });
+        self.all.push(Transition { walk, uuid: uuid.to_owned(), source, listed_at: None, initiated: Vec::new() });
     }
 
     pub fn latest(&self) -> Option<&Transition> {
