@@ -20,7 +20,7 @@ pub fn suggestion(name: &str, known: &[&str]) -> Option<String> {
 }
 
 /// Returns the most similar names, best first.
-fn near<'a>(name: &str, known: &[&'a str]) -> Vec<&'a str> {
+pub fn near<'a>(name: &str, known: &[&'a str]) -> Vec<&'a str> {
     let name = name.to_lowercase();
     let most = 1 + name.chars().count() / 4;
     let mut found: Vec<(usize, &str)> = Vec::new();
