@@ -2,6 +2,7 @@
 //! Analysis of a CIB for administrators.
 //!
 //! - [`mod@explain`] explains a resource's placement and finds changes that would move it.
+//! - [`mod@health`] decides whether everything runs as configured, and [`failure`] describes what has failed.
 //! - [`plan`] predicts the effect of a configuration change.
 //! - [`lint`] finds risky settings in a valid configuration.
 //! - [`rehearse`] plans and evaluates fence device tests.
@@ -33,6 +34,8 @@
 
 mod edit;
 pub mod explain;
+pub mod failure;
+pub mod health;
 pub mod lint;
 pub mod plan;
 pub mod rehearse;

@@ -4,6 +4,7 @@
 
 use super::View;
 use super::describe::NO_DEVICE;
+use crate::failure::{exit_reason, missing_agent};
 use model::options::meta;
 use model::{Role, Score};
 use scheduler::{Action, Cause, Loss, NodeId, NodeKind, Reason, ResourceId, Variant};
@@ -129,7 +130,8 @@ impl View<'_> {
         let active = &self.cluster.resource(id).state.active_on;
         match worst {
             Some(failed) if task(failed) == "stop" || active.len() < 2 => {
-                format!("it is blocked because its {} failed on {}", task(failed), failed.node)
+                let reason = exit_reason(failed).map(|reason| format!(" ({reason})")).unwrap_or_default();
+                format!("it is blocked because its {} failed on {}{reason}", task(failed), failed.node)
             }
             _ if active.len() > 1 => {
                 let nodes: Vec<String> = active.iter().map(|&node| self.node_name(node)).collect();
@@ -291,6 +293,9 @@ impl View<'_> {
         }
         if self.cluster.options.stop_all {
             return "stop-all-resources is set".to_owned();
+        }
+        if let Some(missing) = missing_agent(self.cluster, id) {
+            return missing.to_string();
         }
         let nodes = (0..self.cluster.nodes.len()).map(NodeId::new);
         // Bundle nodes run only the bundled primitive, which is inside an implicit clone.

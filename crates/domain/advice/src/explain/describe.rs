@@ -2,10 +2,10 @@
 //! Maps the scheduler's causes to a machine-readable kind and a human-readable description.
 
 use super::{Term, View};
-use crate::edit;
+use crate::{edit, failure};
 use model::options::{cluster as option, meta};
 use model::{OcfCode, Score};
-use scheduler::{Cause, Cluster, FailureKind, NodeId, QuorumPolicy, ResourceId};
+use scheduler::{Cause, Cluster, FailedOperation, FailureKind, NodeId, QuorumPolicy, ResourceId};
 use std::collections::BTreeSet;
 
 /// ID prefixes of the constraints that `crm_resource --move` and `--ban` create.
@@ -95,7 +95,22 @@ impl View<'_> {
                         format!("{who} failed {} here, and migration-threshold is {threshold}", times(*count))
                     }
                 };
-                ("fail-count", Some(name(*failed)), text)
+                let reason = self.failures_on(*failed, node).find_map(failure::exit_reason);
+                let reason = reason.map(|reason| format!(" (exit reason: {reason})")).unwrap_or_default();
+                ("fail-count", Some(name(*failed)), text + &reason)
+            }
+            Cause::Failure { of: failed, .. }
+                if self.failures_on(*failed, node).any(failure::is_agent_missing) =>
+            {
+                let agent = self
+                    .cluster
+                    .resource(*failed)
+                    .agent
+                    .as_ref()
+                    .map(failure::agent_name)
+                    .unwrap_or_default();
+                let text = format!("the agent {agent} of {} is not installed here", name(*failed));
+                ("failure", Some(name(*failed)), text)
             }
             Cause::Failure { of: failed, task, rc, kind } => {
                 let what = match kind {
@@ -106,8 +121,13 @@ impl View<'_> {
                     FailureKind::Probe => "it cannot run here",
                     FailureKind::OnFailStop => "on-fail=stop keeps it stopped",
                 };
-                let code = OcfCode::new(*rc);
-                let text = format!("{task} of {} here returned {rc} ({code}): {what}", own(*failed));
+                let is_it = |known: &&FailedOperation| known.operation.attr("operation") == Some(&**task);
+                let recorded = self.failures_on(*failed, node).find(is_it);
+                let rc = recorded.and_then(failure::exit_code).unwrap_or(*rc);
+                let code = OcfCode::new(rc);
+                let reason = recorded.and_then(failure::exit_reason).map(|reason| format!(": {reason}"));
+                let reason = reason.unwrap_or_default();
+                let text = format!("{task} of {} here returned {rc} ({code}{reason}): {what}", own(*failed));
                 ("failure", Some(name(*failed)), text)
             }
             Cause::FailedThere { of: failed } => {
@@ -182,6 +202,12 @@ impl View<'_> {
             }
             Cause::Unknown => ("unknown", None, "not accounted for".to_owned()),
         }
+    }
+
+    /// Returns a resource's failures on a node, newest first.
+    fn failures_on(&self, id: ResourceId, node: NodeId) -> impl Iterator<Item = &FailedOperation> {
+        let name = &self.cluster.node(node).name;
+        failure::failures(self.cluster, id).into_iter().filter(move |failed| failed.node == **name)
     }
 
     /// Describes a rule and the values of the attributes it tests, on those nodes that agree with the first. Returns an

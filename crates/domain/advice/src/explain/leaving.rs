@@ -26,7 +26,7 @@ impl View<'_> {
             return String::new();
         }
         if placement.state.failed {
-            return "it failed and will be restarted; ".to_owned();
+            return "it failed and must be restarted; ".to_owned();
         }
         let reason = due.find_map(|action| self.reason(action, action.reason.as_ref()?));
         reason.map(|reason| format!("it is restarted: {reason}; ")).unwrap_or_default()

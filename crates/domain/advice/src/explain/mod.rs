@@ -28,7 +28,11 @@ use model::options::{cluster as option, meta};
 pub use change::{Budget, Change, Perform, Search, SearchRequest, smallest_changes};
 pub use overview::{Item, Outlook, Overview, overview};
 
+use crate::{failure, health};
 use scheduler::{Cluster, NodeId, ResourceId, Schedule, Variant};
+
+/// Maximum number of a resource's failures that are listed.
+const FAILURES_SHOWN: usize = 3;
 
 /// Filters for an explanation.
 #[derive(Clone, Debug, Default)]
@@ -142,6 +146,8 @@ pub struct Explanation {
     pub next: Vec<Place>,
     /// Special conditions, such as maintenance mode or a failure.
     pub notes: Vec<String>,
+    /// A primitive's failures that have an exit reason, newest first.
+    pub failures: Vec<String>,
     /// A sentence on how the node was chosen.
     pub choice: Option<String>,
     /// Scores by node; empty for a collective resource.
@@ -234,6 +240,7 @@ impl View<'_> {
             now: self.now(id),
             next: self.next(id),
             notes: self.notes(id),
+            failures: if is_leaf { self.failures(id) } else { Vec::new() },
             choice: if is_leaf { self.choice(id) } else { self.choice_of_part(id) },
             nodes: if is_leaf { self.nodes(id, question.node) } else { Vec::new() },
             promotion: self.promotion(id),
@@ -307,6 +314,18 @@ impl View<'_> {
         places
     }
 
+    fn failures(&self, id: ResourceId) -> Vec<String> {
+        if failure::missing_agent(self.cluster, id).is_some() {
+            return Vec::new();
+        }
+        let all = failure::failures(self.cluster, id).into_iter();
+        let own = all.filter(|failed| failed.resource == *self.cluster.resource(id).id);
+        own.filter(|failed| failure::exit_reason(failed).is_some())
+            .take(FAILURES_SHOWN)
+            .map(failure::describe)
+            .collect()
+    }
+
     fn notes(&self, id: ResourceId) -> Vec<String> {
         let resource = self.cluster.resource(id);
         let state = &resource.state;
@@ -318,6 +337,10 @@ impl View<'_> {
         if !self.cluster.quorate && resource.parent.is_none() && policy != "ignore" {
             notes.push(format!("the partition has no quorum (no-quorum-policy={policy})"));
         }
+        let instances = resource.parent.is_none().then(|| health::instances(self.cluster, id, &[])).flatten();
+        let mismatch =
+            instances.filter(|instances| instances.active > 0).and_then(|instances| instances.mismatch());
+        notes.extend(mismatch.map(|mismatch| format!("it has {mismatch}")));
         if resource.variant != Variant::Primitive {
             return notes;
         }

@@ -23,7 +23,7 @@ impl View<'_> {
         if let Some(why) = &unfenceable {
             words.push(why);
         } else if state.unclean {
-            words.push("it is unclean and will be fenced");
+            words.push("it is unclean and must be fenced");
         } else if !state.online {
             words.push("it is offline");
         }

@@ -4,6 +4,8 @@
 use super::change::{Perform, SearchRequest};
 use super::describe::without_quorum;
 use super::{Budget, Place, View, smallest_changes};
+use crate::failure::{self, MissingAgent};
+use crate::health::{self, Problem, ProblemKind};
 use model::WallTime;
 use scheduler::{ActionId, Cluster, NodeId, NodeKind, ResourceId, Schedule, Severity, Variant};
 use xml::Element;
@@ -31,6 +33,12 @@ pub enum Outlook {
     Changes,
     /// Running, but no instance will be promoted.
     Unpromoted,
+    /// A clone or bundle keeps running with the wrong number of instances, or of promoted ones.
+    Incomplete,
+    /// Failed, and no recovery is scheduled.
+    Failed,
+    /// An action is in progress, and nothing else is scheduled.
+    InTransition,
 }
 
 impl Outlook {
@@ -48,7 +56,15 @@ impl Outlook {
             Outlook::Starts => "will be started",
             Outlook::Changes => "will change its role",
             Outlook::Unpromoted => "has no promoted instance",
+            Outlook::Incomplete => "is incomplete",
+            Outlook::Failed => "needs attention",
+            Outlook::InTransition => "is in transition",
         }
+    }
+
+    /// Returns the change that is scheduled, as a verb; `None` if the outlook is a state.
+    pub fn change(self) -> Option<&'static str> {
+        self.as_str().strip_prefix("will ")
     }
 }
 
@@ -63,6 +79,11 @@ pub struct Item {
     pub next: Vec<Place>,
     /// The cause, if known.
     pub why: Option<String>,
+    /// The present problem, if the outlook is only that.
+    pub problem: Option<String>,
+    /// The latest failure that has an exit reason, unless `why` quotes it.
+    pub failure: Option<String>,
+    pub missing_agent: Option<MissingAgent>,
 }
 
 /// The result of [`overview`].
@@ -72,9 +93,11 @@ pub struct Overview {
     pub items: Vec<Item>,
     /// Number of resources that are running and stay unchanged.
     pub healthy: usize,
+    /// The verdict of [`health::health`].
+    pub is_healthy: bool,
     /// Cluster-wide blockers, such as a node that cannot shut down or loss of quorum.
     pub blockers: Vec<String>,
-    /// Cluster nodes that cannot run anything, with the reason.
+    /// Cluster nodes that cannot run anything, and other unclean nodes, with the reason.
     pub nodes: Vec<(String, String)>,
 }
 
@@ -88,37 +111,69 @@ pub fn overview(
 ) -> Overview {
     let view = View { cluster, schedule };
     let nodes = (0..cluster.nodes.len()).map(NodeId::new);
-    let nodes = nodes.filter(|&node| cluster.node(node).kind == NodeKind::Cluster);
+    let nodes = nodes.filter(|&id| {
+        let node = cluster.node(id);
+        node.kind == NodeKind::Cluster || node.state.unclean && health::bundle_of(cluster, node).is_none()
+    });
     let unavailable = nodes.filter_map(|node| Some((view.node_name(node), view.unavailable(node)?)));
-    let mut found = Overview { nodes: unavailable.collect(), ..Overview::default() };
+    let health = health::health(cluster, &[]);
+    let mut found =
+        Overview { nodes: unavailable.collect(), is_healthy: health.is_healthy(), ..Overview::default() };
     let critical = schedule.issues.iter().filter(|issue| issue.severity == Severity::Critical);
     found.blockers = critical.map(ToString::to_string).chain(without_quorum(cluster)).collect();
     let mut concerned = Vec::new();
     for &id in &schedule.top {
-        match view.outlook(id) {
-            Some(outlook) => concerned.push((id, outlook)),
-            None => found.healthy += 1,
+        match (view.outlook(id), health.of_resource(&cluster.resource(id).id)) {
+            (Some(outlook), _) => concerned.push((id, outlook, None)),
+            (None, Some(problem)) => concerned.push((id, lasting(problem), Some(problem))),
+            (None, None) => found.healthy += 1,
         }
     }
     let each = runs / concerned.len().max(1);
-    for (resource, outlook) in concerned {
+    for (resource, outlook, problem) in concerned {
         let budget = Budget { runs: each, nodes: 0 };
         let wish = SearchRequest { cib, now, cluster, schedule, resource, to: None, budget };
-        let causes = if each > 0 { smallest_changes(&wish, perform).causes } else { Vec::new() };
+        let searches = each > 0 && outlook != Outlook::InTransition;
+        let causes = if searches { smallest_changes(&wish, perform).causes } else { Vec::new() };
+        let why = causes.into_iter().next().or_else(|| match outlook {
+            Outlook::InTransition | Outlook::Failed => None,
+            Outlook::Incomplete => view.reason_for_idle_part(resource),
+            _ => view.reason_for_all(resource),
+        });
+        let missing_agent = failure::missing_agent(cluster, resource);
+        let failures = failure::failures(cluster, resource).into_iter().filter(|_| missing_agent.is_none());
+        let latest = failures.filter_map(|failed| Some((failed, failure::exit_reason(failed)?))).next();
+        let unquoted = latest.filter(|(_, reason)| why.as_ref().is_none_or(|why| !why.contains(reason)));
         found.items.push(Item {
             resource: view.resource_id(resource),
             outlook,
             now: view.now(resource),
             next: view.next(resource),
-            why: causes.into_iter().next().or_else(|| view.reason_for_all(resource)),
+            why,
+            problem: problem.map(ToString::to_string),
+            failure: unquoted.map(|(failed, _)| failure::describe(failed)),
+            missing_agent,
         });
     }
     found.items.sort_by_key(|item| item.outlook);
     found
 }
 
+/// Classifies a problem that no scheduled action changes.
+const fn lasting(problem: &Problem) -> Outlook {
+    match problem.kind {
+        ProblemKind::InTransition => Outlook::InTransition,
+        ProblemKind::Stopped => Outlook::Down,
+        ProblemKind::NoPromotedInstance => Outlook::Unpromoted,
+        ProblemKind::WrongCount => Outlook::Incomplete,
+        ProblemKind::Failed | ProblemKind::NoQuorum | ProblemKind::Unclean | ProblemKind::Unavailable => {
+            Outlook::Failed
+        }
+    }
+}
+
 impl View<'_> {
-    /// Classifies a resource as a whole; `None` if it is healthy and stays unchanged.
+    /// Classifies a resource as a whole; `None` if it runs and stays unchanged.
     fn outlook(&self, id: ResourceId) -> Option<Outlook> {
         let (now, next) = (self.now(id), self.next(id));
         let leaves = self.primitives(id);
@@ -131,6 +186,9 @@ impl View<'_> {
             nodes
         };
         let restarts = leaves.iter().any(|&leaf| self.is_restarted(leaf));
+        let is_about_to_start = |&leaf: &ResourceId| {
+            self.cluster.resource(leaf).state.active_on.is_empty() && self.destination(leaf).is_some()
+        };
         let (from, to) = (nodes(&now), nodes(&next));
         match (now.is_empty(), next.is_empty()) {
             (true, true) if self.cluster.resource(id).state.removed => None,
@@ -150,6 +208,8 @@ impl View<'_> {
                 Some(Outlook::Blocked)
             }
             _ if now != next && self.is_promotable(id) => Some(Outlook::Changes),
+            // A member starts on a node that has others already.
+            _ if leaves.iter().any(is_about_to_start) => Some(Outlook::Starts),
             _ if self.unpromoted(id).is_some() => Some(Outlook::Unpromoted),
             _ => None,
         }
@@ -171,6 +231,12 @@ impl View<'_> {
         let mut actions = placement.actions.iter().map(|&id| self.schedule.action(id));
         let stops = actions.any(|action| *action.task == *"stop" && action.in_graph && !action.pseudo);
         stops && placement.assigned.is_some() && placement.assigned == placement.current
+    }
+
+    /// Explains why the first idle member of a clone or bundle does not run.
+    fn reason_for_idle_part(&self, id: ResourceId) -> Option<String> {
+        let idle = self.primitives(id).into_iter().find(|&leaf| self.destination(leaf).is_none())?;
+        Some(format!("{} does not run: {}", self.resource_id(idle), self.root_blocker(idle)?.text))
     }
 
     /// Explains in one sentence why a resource is blocked or changes.

@@ -6,6 +6,7 @@ use super::change::{Candidate, Goal, INFINITY};
 use super::describe::{score, shell_word};
 use super::{configured_name, suspect};
 use crate::edit;
+use crate::failure::missing_agent;
 use model::Score;
 use scheduler::{Cause, NodeId, ResourceId, Term};
 use xml::Element;
@@ -33,7 +34,9 @@ impl<'a> Goal<'a> {
         Some(match &term.cause {
             Cause::Location { id, .. } => suspect::removal(self.cib, id),
             Cause::Colocation { id, .. } if !id.starts_with('#') => suspect::removal(self.cib, id),
-            Cause::FailCount { of, .. } | Cause::Failure { of, .. } | Cause::FailedThere { of } => {
+            Cause::FailCount { of, .. } | Cause::Failure { of, .. } | Cause::FailedThere { of }
+                if missing_agent(self.view.cluster, *of).is_none() =>
+            {
                 suspect::cleanup(self.cib, &self.view.resource_id(*of), &name)
             }
             _ => return None,

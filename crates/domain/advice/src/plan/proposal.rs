@@ -24,7 +24,8 @@ pub fn combined(old: &Element, new: &Element) -> Option<Element> {
         }
         _ => return None,
     };
-    *combined.child_or_insert("status") = old.child("status").cloned().unwrap_or_else(|| Element::new("status"));
+    *combined.child_or_insert("status") =
+        old.child("status").cloned().unwrap_or_else(|| Element::new("status"));
     for name in RUNTIME_ATTRIBUTES {
         combined.set_attr_opt(name, old.attr(name));
     }
@@ -48,7 +49,8 @@ pub fn without_status_changes(mut patch: Element) -> Element {
 /// the history of a node without an entry, so it would plan starts where the cluster moves resources.
 pub fn restore_members(cib: &mut Element) -> Vec<String> {
     let is_member = |state: &&Element| {
-        let is_true = |text: &str| model::parse_bool(text).unwrap_or_else(|| text.parse().is_ok_and(|at: i64| at > 0));
+        let is_true =
+            |text: &str| model::parse_bool(text).unwrap_or_else(|| text.parse().is_ok_and(|at: i64| at > 0));
         state.attr("in_ccm").is_some_and(is_true) && !state.attr("remote_node").is_some_and(is_true)
     };
     let status = cib.child("status").cloned();

@@ -5,8 +5,8 @@ use super::{Class, Scope, Suspect};
 use crate::edit;
 use crate::explain::change::Candidate;
 use crate::explain::describe::{shell_word, times};
-use model::OcfCode;
-use scheduler::{Cause, NodeId};
+use crate::failure::{self, MissingAgent, base_name};
+use scheduler::{Cause, FailedOperation, NodeId};
 use std::collections::BTreeMap;
 use xml::Element;
 
@@ -34,7 +34,7 @@ impl Scope<'_> {
             else {
                 continue;
             };
-            let text = self.describe_failure(&failed.resource, &failed.node, &failed.operation);
+            let text = self.describe_failure(failed);
             found.entry((base.to_owned(), failed.node.clone())).or_insert((distance, text));
         }
         for index in 0..self.view.cluster.resources.len() {
@@ -63,16 +63,43 @@ impl Scope<'_> {
             why,
             remedy: cleanup(self.cib, &resource, &node),
         };
-        found.into_iter().map(suspect).collect()
+        let mut all = Vec::new();
+        for (missing, distance) in self.missing_agents() {
+            let nodes: Vec<_> =
+                found.extract_if(.., |(resource, _), _| *resource == missing.resource).collect();
+            let clear = |cib: Element, ((resource, node), _): &((String, String), _)| {
+                edit::without_failures(&cib, resource, node)
+            };
+            let remedy = Candidate {
+                text: format!("correct the agent of {}, or install it", missing.resource),
+                commands: Vec::new(),
+                cib: nodes.iter().try_fold(self.cib.clone(), clear),
+                is_done_by_nodes: false,
+            };
+            all.push(Suspect { class: Class::Failure, distance, why: missing.to_string(), remedy });
+        }
+        all.extend(found.into_iter().map(suspect));
+        all
+    }
+
+    /// Lists the related primitives whose agent no node has, with their distances.
+    fn missing_agents(&self) -> Vec<(MissingAgent, usize)> {
+        let cluster = self.view.cluster;
+        let failed = cluster.failed.iter().filter(|failed| failure::is_agent_missing(failed));
+        let ids: BTreeMap<&str, _> = failed
+            .filter_map(|failed| {
+                Some((base_name(&failed.resource), cluster.resource_named(&failed.resource)?))
+            })
+            .collect();
+        let with_distance = |id| {
+            self.distance(id).and_then(|distance| Some((failure::missing_agent(cluster, id)?, distance)))
+        };
+        ids.into_values().filter_map(with_distance).collect()
     }
 
     /// Describes a failed operation. Without fencing, a failed stop leaves the resource's state unknown.
-    fn describe_failure(&self, resource: &str, node: &str, operation: &Element) -> String {
-        let task = operation.attr("operation").unwrap_or("an operation");
-        let rc = operation.attr("rc-code").and_then(|rc| rc.parse().ok());
-        let result = rc.map(|rc: i32| format!(" ({rc}: {})", OcfCode::new(rc))).unwrap_or_default();
-        let task = if task == "monitor" && operation.attr("interval") == Some("0") { "probe" } else { task };
-        let text = format!("{task} of {resource} failed on {node}{result}");
+    fn describe_failure(&self, failed: &FailedOperation) -> String {
+        let (task, text) = (failure::task(failed), failure::describe(failed));
         let options = &self.view.cluster.options;
         match (task, options.fencing_enabled && self.view.cluster.has_fencing()) {
             ("stop", false) => format!(
