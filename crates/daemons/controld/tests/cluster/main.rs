@@ -2,6 +2,7 @@
 //! What a cluster of controllers does: comes up, agrees on a leader, runs a resource, survives what happens to it.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)] // tests
 
+mod activity;
 mod alerts;
 mod authorization;
 mod handover;

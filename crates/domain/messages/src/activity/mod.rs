@@ -54,15 +54,24 @@ pub enum Wait {
     /// The cluster layer has yet to report whether a new membership has quorum.
     QuorumReport,
     /// A daemon of the DC is down: `scheduler` or `fencer`.
-    Daemon { name: String },
+    Daemon {
+        name: String,
+    },
     Fencing(Fencing),
     /// A node has not completed its join.
-    Join { node: String },
+    Join {
+        node: String,
+    },
     /// A node or its controller has this much time to appear before it is fenced.
-    Grace { node: String, left: Duration },
+    Grace {
+        node: String,
+        left: Duration,
+    },
     Action(Action),
     /// A scheduler run is in progress, or is delayed by the backoff between failing transitions.
-    Scheduler { backoff: Option<Duration> },
+    Scheduler {
+        backoff: Option<Duration>,
+    },
 }
 
 /// An action in flight.
@@ -95,7 +104,9 @@ pub struct Fencing {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Attempt {
     /// `age` is `None` if it is unknown.
-    InProgress { age: Option<Duration> },
+    InProgress {
+        age: Option<Duration>,
+    },
     /// The next one begins after this time.
     After(Duration),
     /// The DC tries again only when something else makes it run the scheduler.
@@ -111,7 +122,11 @@ impl Wait {
             | Wait::Grace { node, .. }
             | Wait::Fencing(Fencing { node, .. })
             | Wait::Action(Action { node, .. }) => Some(node),
-            Wait::Election | Wait::Quorum | Wait::QuorumReport | Wait::Daemon { .. } | Wait::Scheduler { .. } => None,
+            Wait::Election
+            | Wait::Quorum
+            | Wait::QuorumReport
+            | Wait::Daemon { .. }
+            | Wait::Scheduler { .. } => None,
         }
     }
 }
@@ -121,7 +136,7 @@ impl Activity {
     /// of [`ACL_XPATH`] in it.
     pub fn restrict(&mut self, readable: &Element) {
         let values = |element: &str, attribute: &str| -> BTreeSet<&str> {
-            let all = std::iter::once(readable).chain(readable.descendants());
+            let all = readable.descendants();
             all.filter(|found| found.name() == element).filter_map(|found| found.attr(attribute)).collect()
         };
         let (primitives, bundles) = (values("primitive", "id"), values("bundle", "id"));
@@ -145,7 +160,8 @@ fn is_implicit_resource(id: &str, bundle: &str) -> bool {
     let Some(rest) = id.strip_prefix(bundle).and_then(|rest| rest.strip_prefix('-')) else { return false };
     let number = ["docker-", "podman-"].iter().find_map(|runtime| rest.strip_prefix(runtime)).unwrap_or(rest);
     let address = rest.strip_prefix("ip-");
-    number.parse::<u32>().is_ok() || address.is_some_and(|address| address.parse::<std::net::Ipv4Addr>().is_ok())
+    let is_number = |text: &str| text.parse::<u32>().is_ok();
+    is_number(number) || address.is_some_and(|address| address.split('.').all(is_number))
 }
 
 /// Builds the request.
@@ -179,7 +195,8 @@ mod tests {
         let shown = ["web", "web:1", "db-0", "db-podman-2", "db-ip-10.0.0.1"].map(|id| start(id, "n1"));
         let hidden = [start("db-secret", "n1"), start("web", "n2"), Wait::Join { node: "n2".into() }];
         let mut activity = Activity { waits: [&hidden[..], &shown].concat(), ..Activity::default() };
-        let view = "<xpath-query><primitive id='web'/><bundle id='db'/><node_state uname='n1'/></xpath-query>";
+        let view =
+            "<xpath-query><primitive id='web'/><bundle id='db'/><node_state uname='n1'/></xpath-query>";
         activity.restrict(&xml::parse(view).unwrap());
         assert_eq!((activity.waits.as_slice(), activity.omitted), (&shown[..], 3));
     }

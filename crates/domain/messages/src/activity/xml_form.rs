@@ -16,8 +16,9 @@ fn ms(element: &Element, name: &str) -> Option<Duration> {
 
 impl Activity {
     pub fn to_xml(&self) -> Element {
-        let mut report =
-            Element::new(ELEMENT).with_attr("omitted", self.omitted).with_attr("restricted", self.is_restricted);
+        let mut report = Element::new(ELEMENT)
+            .with_attr("omitted", self.omitted)
+            .with_attr("restricted", self.is_restricted);
         if let Some(idle) = &self.idle {
             report.set_attr("idle-at-version", &idle.cib_version);
             report = with_ms(report, "recheck-ms", idle.recheck_in);
@@ -30,7 +31,8 @@ impl Activity {
         let report = response.child(ELEMENT)?;
         let waits: Vec<Wait> = report.elements().filter_map(Wait::from_xml).take(WAITS_MAX).collect();
         let omitted: usize = report.attr("omitted").and_then(|count| count.parse().ok()).unwrap_or(0);
-        let idle = |version: &str| Idle { cib_version: version.to_owned(), recheck_in: ms(report, "recheck-ms") };
+        let idle =
+            |version: &str| Idle { cib_version: version.to_owned(), recheck_in: ms(report, "recheck-ms") };
         Some(Activity {
             omitted: omitted.saturating_add(report.elements().count() - waits.len()),
             waits,
@@ -151,7 +153,8 @@ mod tests {
 
     #[test]
     fn unknown_and_incomplete_waits_count_as_omitted() {
-        let activity = read(xml::parse("<activity omitted='1'><future/><join/><quorum/></activity>").unwrap());
+        let activity =
+            read(xml::parse("<activity omitted='1'><future/><join/><quorum/></activity>").unwrap());
         assert_eq!(activity, Some(Activity { waits: vec![Wait::Quorum], omitted: 3, ..Activity::default() }));
     }
 }

@@ -72,7 +72,13 @@ pub(in crate::core) struct Transitions {
 impl Transitions {
     pub fn begin(&mut self, walk: Walk, uuid: &str, source: String) {
         self.all.retain(Transition::is_in_progress);
-        self.all.push(Transition { walk, uuid: uuid.to_owned(), source, listed_at: None, initiated: Vec::new() });
+        self.all.push(Transition {
+            walk,
+            uuid: uuid.to_owned(),
+            source,
+            listed_at: None,
+            initiated: Vec::new(),
+        });
     }
 
     pub fn latest(&self) -> Option<&Transition> {

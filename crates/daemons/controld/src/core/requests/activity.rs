@@ -111,7 +111,13 @@ fn fencings(dc: &Dc, cx: &Context, in_flight: &[(&graph::Action, Instant)]) -> V
             Some(known) => known.attempt = attempt,
             None => {
                 let is_unfencing = action.meta("stonith_action") == Some("on");
-                all.push(Fencing { node: node.name.clone(), is_unfencing, failures: 0, last_error: None, attempt });
+                all.push(Fencing {
+                    node: node.name.clone(),
+                    is_unfencing,
+                    failures: 0,
+                    last_error: None,
+                    attempt,
+                });
             }
         }
     }
@@ -119,7 +125,8 @@ fn fencings(dc: &Dc, cx: &Context, in_flight: &[(&graph::Action, Instant)]) -> V
 }
 
 fn action_wait(action: &graph::Action, age: Duration) -> Option<Wait> {
-    let span = |name: &str| Duration::from_millis(action.meta(name).and_then(|ms| ms.parse().ok()).unwrap_or(0));
+    let span =
+        |name: &str| Duration::from_millis(action.meta(name).and_then(|ms| ms.parse().ok()).unwrap_or(0));
     let task = match action.identity.operation.as_str() {
         "monitor" if span("interval").is_zero() => "probe",
         "do_shutdown" => "shutdown",
@@ -130,6 +137,7 @@ fn action_wait(action: &graph::Action, age: Duration) -> Option<Wait> {
         task: task.to_owned(),
         node: action.identity.node.as_ref()?.name.clone(),
         age: Some(age),
-        timeout: Some(span("timeout").saturating_add(span("start_delay"))).filter(|timeout| !timeout.is_zero()),
+        timeout: Some(span("timeout").saturating_add(span("start_delay")))
+            .filter(|timeout| !timeout.is_zero()),
     }))
 }

@@ -89,12 +89,14 @@ impl Controld {
 
     /// Reports the DC's activity, once it is known what the request's user may read.
     pub(super) fn report_activity_to_user(&mut self, request: Envelope, from: Origin) {
-        let user = request.extra("crm_user").filter(|user| !is_privileged(user) && self.cx.view.options.enable_acl);
+        let user =
+            request.extra("crm_user").filter(|user| !is_privileged(user) && self.cx.view.options.enable_acl);
         let Some(user) = user.map(str::to_owned) else { return self.report_activity(&request, None) };
         if self.cx.cib.open_authorizations() >= PENDING_MAX {
             return self.report_activity(&request, Some(&nothing()));
         }
-        let query = Command::new("cib_query", 0, option::XPATH | option::NO_CHILDREN).section(activity::ACL_XPATH);
+        let query =
+            Command::new("cib_query", 0, option::XPATH | option::NO_CHILDREN).section(activity::ACL_XPATH);
         self.dry_run(query, Check { request, from, user, removal: None });
     }
 
@@ -153,6 +155,10 @@ impl Controld {
     pub(in crate::core) fn dry_run_done(&mut self, mut check: Check, reply: &CibReply) {
         let Check { request, user, .. } = &check;
         if activity::is_request(request) {
+            // A new DC would treat a reply from a former one as a second DC.
+            if !self.reports_activity(check.from) {
+                return;
+            }
             let readable = reply.data.clone().filter(|_| reply.rc.is_ok()).unwrap_or_else(nothing);
             return self.report_activity(request, Some(&readable));
         }
