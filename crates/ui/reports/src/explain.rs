@@ -2,15 +2,19 @@
 //! The report of `systole explain`: a resource's placement, its pending actions, and changes that would move it.
 
 use super::effective_time;
-use super::overview;
 use super::sandbox::Sandbox;
+pub use super::waiting::Knowledge;
+use super::waiting::Waiting;
+use super::{misspelt, overview};
 use advice::explain::{
     self, ActionView, Budget, Explanation, NodeView, Place, Question, Search, SearchRequest, Term, Verdict,
 };
+use advice::failure::missing_agent;
 use diagnostics::Failure;
 use diagnostics::names::unknown;
 use model::{ExitCode, Score};
 use output::{Entry, Message, Output, Style};
+use progress::Prospect;
 use scheduler::{Cluster, ResourceId, Variant};
 use status::find::{base_name, find_all, in_order};
 use std::fmt::Write as _;
@@ -59,12 +63,14 @@ pub struct Query<'a> {
 pub fn report(
     cib: &Element,
     query: &Query<'_>,
+    knowledge: Knowledge<'_>,
     style: Style,
     out: &mut Output<'_>,
 ) -> Result<ExitCode, Failure> {
     let now = effective_time(cib);
     let (cluster, _) = scheduler::unpack_with_reasons(cib, now);
     let schedule = scheduler::schedule(&cluster, &scheduler::Options::default());
+    let waiting = Waiting::new(knowledge, &cluster, &schedule);
     let mut sandbox = Sandbox::default();
     let mut perform = |command: &str, cib: &xml::Element| sandbox.perform(command, cib);
     let Some(name) = query.resource else {
@@ -72,7 +78,7 @@ pub fn report(
             return Err(Failure::usage("--on and --action require RESOURCE"));
         }
         let found = explain::overview((cib, now), &cluster, &schedule, query.tries, &mut perform);
-        out.emit(&overview::Report { overview: found, style })?;
+        out.emit(&overview::Report { overview: found, waiting, style })?;
         return Ok(ExitCode::OK);
     };
     let Some((resource, instances)) = meant_by(&cluster, name) else {
@@ -107,7 +113,8 @@ pub fn report(
         let wish = SearchRequest { cib, now, cluster, schedule, resource, to: node, budget };
         explain::smallest_changes(&wish, &mut perform)
     });
-    out.emit(&Report { explanation, search, question, style })?;
+    let hint = missing_agent(&cluster, resource).as_ref().map(misspelt::hint);
+    out.emit(&Report { explanation, search, question, waiting, hint, style })?;
     Ok(ExitCode::OK)
 }
 
@@ -140,6 +147,9 @@ struct Report {
     explanation: Explanation,
     search: Option<Search>,
     question: Question,
+    waiting: Waiting,
+    /// The remedy for a missing agent.
+    hint: Option<String>,
     style: Style,
 }
 
@@ -162,6 +172,7 @@ fn places(places: &[Place]) -> String {
 impl Message for Report {
     fn text(&self, quiet: bool) -> String {
         let mut text = String::new();
+        self.waiting.write(&mut text, self.style);
         let causes = self.search.as_ref().map_or(&[][..], |search| &search.causes);
         if self.explanation.kind == "bundle" {
             self.write_briefly(&mut text, &self.explanation, causes);
@@ -171,12 +182,16 @@ impl Message for Report {
         if let Some(search) = self.search.as_ref().filter(|_| !quiet) {
             self.write_search(&mut text, search);
         }
+        let changes = self.explanation.now != self.explanation.next || is_restarted(&self.explanation);
+        self.waiting.write_note(&mut text, self.style, changes);
         self.style.fit(text)
     }
 
     fn entry(&self) -> Option<Entry> {
         let cause = self.search.as_ref().and_then(|search| search.causes.first());
-        let mut entry = report_entry("explanation", &self.explanation, cause);
+        let entry =
+            report_entry("explanation", &self.explanation, cause).attr_opt("hint", self.hint.as_ref());
+        let mut entry = self.waiting.add_to(entry);
         if let Some(search) = &self.search {
             entry = entry.child(search_entry(search));
         }
@@ -191,10 +206,10 @@ impl Report {
         let within = what.within.as_ref().map(|within| format!(", in {within}")).unwrap_or_default();
         let _ = writeln!(text, "{indent}{} ({}{within})", style.heading(&what.resource), what.kind);
         let next = match (what.now == what.next, is_restarted(what)) {
-            (true, true) => style.warning("stays, but is restarted"),
+            (true, true) => style.warning(&format!("stays, but {}", self.restart())),
             (true, false) if !what.now.is_empty() => "stays".to_owned(),
             (true, false) => "nowhere".to_owned(),
-            (false, _) => style.warning(&places(&what.next)),
+            (false, _) => self.destination(what),
         };
         let _ = writeln!(text, "{indent}  now     {}", places(&what.now));
         let _ = writeln!(text, "{indent}  next    {next}");
@@ -224,8 +239,36 @@ impl Report {
                 }
             }
         }
-        for note in what.notes.iter().filter(|note| !causes.contains(note)) {
+        for note in what
+            .notes
+            .iter()
+            .chain(&what.failures)
+            .filter(|note| !causes.iter().any(|cause| cause.contains(*note)))
+        {
             let _ = writeln!(text, "{indent}  note    {}", style.warning(note));
+        }
+        if let Some(hint) = self.hint.as_ref().filter(|_| indent.is_empty()) {
+            let _ = writeln!(text, "  hint    {hint}");
+        }
+    }
+
+    /// Returns the qualification of a scheduled change that is not under way; empty otherwise.
+    const fn delay(&self) -> &'static str {
+        match self.waiting.prospect {
+            Prospect::Proceeding => "",
+            Prospect::Waiting => " (waiting)",
+            Prospect::Stalled => " (due, but the cluster is not acting)",
+        }
+    }
+
+    fn destination(&self, what: &Explanation) -> String {
+        self.style.warning(&format!("{}{}", places(&what.next), self.delay()))
+    }
+
+    fn restart(&self) -> String {
+        match self.delay() {
+            "" => "is restarted".to_owned(),
+            delay => format!("needs a restart{delay}"),
         }
     }
 
@@ -243,11 +286,14 @@ impl Report {
         let width = leaves.iter().map(|part| part.resource.len()).max().unwrap_or(0);
         for part in leaves.iter().take(PARTS_SHOWN) {
             let place = match part.now == part.next {
-                true if is_restarted(part) => format!("{}, is restarted", places(&part.now)),
+                true if is_restarted(part) => format!("{}, {}", places(&part.now), self.restart()),
                 true => places(&part.now),
-                false => format!("{} -> {}", places(&part.now), self.style.warning(&places(&part.next))),
+                false => format!("{} -> {}", places(&part.now), self.destination(part)),
             };
             let _ = writeln!(text, "  {:<width$}  {place}", part.resource);
+            for failure in &part.failures {
+                let _ = writeln!(text, "      {}", self.style.warning(failure));
+            }
         }
         if leaves.len() > PARTS_SHOWN {
             let _ = writeln!(text, "  ... and {} more members", leaves.len() - PARTS_SHOWN);
@@ -405,7 +451,7 @@ fn report_entry(name: &str, what: &Explanation, cause: Option<&String>) -> Entry
     }
     entry = entry.items(what.now.iter().map(|at| place("now", at)));
     entry = entry.items(what.next.iter().map(|at| place("next", at)));
-    entry = entry.items(what.notes.iter().map(|note| Entry::new("note").text(note)));
+    entry = entry.items(what.notes.iter().chain(&what.failures).map(|note| Entry::new("note").text(note)));
     entry = entry.items(what.nodes.iter().map(node_entry));
     if let Some((score, terms)) = &what.promotion {
         let promotion = Entry::new("promotion").attr("score", *score);

@@ -2,30 +2,50 @@
 //! The reports for a CIB in memory, exactly as the commands print them with `--output-as=json`.
 //! Errors are part of the report, under `status`.
 
-use crate::explain::Query;
+use crate::explain::{Knowledge, Query};
 use crate::plan::Status;
 use crate::{Document, usable};
 use diagnostics::Failure;
 use model::ExitCode;
 use output::{Format, Output, Style, request};
+use progress::Prospect;
 use std::ffi::OsString;
 use xml::Element;
 
 /// Returns the report of `systole explain`; without a resource, the overview.
 pub fn explain(cib: &Element, resource: Option<&str>, node: Option<&str>, tries: usize) -> String {
+    explain_with(cib, resource, node, tries, Prospect::Proceeding)
+}
+
+/// Like [`explain`], for a running cluster. The caller shows what the DC is waiting for.
+pub fn explain_with(
+    cib: &Element,
+    resource: Option<&str>,
+    node: Option<&str>,
+    tries: usize,
+    prospect: Prospect,
+) -> String {
     let mut arguments = vec![format!("--tries={tries}")];
     arguments.extend(node.map(|node| format!("--on={node}")));
     arguments.extend(resource.into_iter().flat_map(|name| ["--".to_owned(), name.to_owned()]));
     let query = Query { resource, node, action: None, tries };
     render("explain", &arguments, |out| {
-        crate::explain::report(&usable(cib, out)?, &query, Style::default(), out)
+        crate::explain::report(
+            &usable(cib, out)?,
+            &query,
+            Knowledge::Prospect(prospect),
+            Style::default(),
+            out,
+        )
     })
 }
 
 /// Returns the report of `systole plan`. `new` is a configuration section, or a copy of `old` that a command has
 /// changed, possibly in its status.
 pub fn plan(old: &Element, new: Element) -> String {
-    render("plan", &[], |out| crate::plan::predict_with(old, new, Status::OfNew, Style::default(), out)?.emit(out))
+    render("plan", &[], |out| {
+        crate::plan::predict_with(old, new, Status::OfNew, Style::default(), out)?.emit(out)
+    })
 }
 
 /// Returns the report of `systole lint`.

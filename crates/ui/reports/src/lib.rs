@@ -8,9 +8,11 @@ mod agents;
 pub mod explain;
 pub mod json;
 pub mod lint;
+mod misspelt;
 mod overview;
 pub mod plan;
 mod sandbox;
+mod waiting;
 
 use cib::schema;
 use cib_client::upgrade::acceptable;

@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The report of `systole explain` without a resource: resources that are stopped or about to change, and why.
 
+use crate::misspelt;
+use crate::waiting::Waiting;
 use ::advice::explain::{Item, Outlook, Overview, Place};
 use output::{Entry, Message, Style};
+use progress::Prospect;
 use std::fmt::Write as _;
 
 pub(super) struct Report {
     pub overview: Overview,
+    pub waiting: Waiting,
     pub style: Style,
 }
 
@@ -22,13 +26,23 @@ fn places(places: &[Place]) -> String {
 }
 
 impl Report {
+    /// Words an outlook. A scheduled change is predicted only if nothing is known to hold it up.
+    fn outlook(&self, outlook: Outlook) -> String {
+        match (outlook.change(), self.waiting.prospect) {
+            (Some(change), Prospect::Waiting) => format!("is waiting to {change}"),
+            (Some(change), Prospect::Stalled) => format!("should {change}, but the cluster is not acting"),
+            (None, _) | (_, Prospect::Proceeding) => outlook.as_str().to_owned(),
+        }
+    }
+
     /// Writes a group of resources that share a cause.
     fn write_cause(&self, text: &mut String, why: Option<&String>, items: &[&Item]) {
         let width = items.iter().map(|item| item.resource.len()).max().unwrap_or(0);
         for item in items {
+            let word = self.outlook(item.outlook);
             let word = match item.outlook {
-                Outlook::Down | Outlook::Lost | Outlook::Stops => self.style.bad(item.outlook.as_str()),
-                _ => self.style.warning(item.outlook.as_str()),
+                Outlook::Down | Outlook::Lost | Outlook::Stops | Outlook::Failed => self.style.bad(&word),
+                _ => self.style.warning(&word),
             };
             let (now, next) = (places(&item.now), places(&item.next));
             let way = match (now == next, item.outlook) {
@@ -37,9 +51,15 @@ impl Report {
                 (false, _) => format!(" ({now} -> {next})"),
             };
             let _ = writeln!(text, "{:<width$}  {word}{way}", item.resource);
+            for line in item.problem.iter().chain(&item.failure) {
+                let _ = writeln!(text, "    {line}");
+            }
         }
         if let Some(why) = why {
             let _ = writeln!(text, "    because {why}");
+        }
+        for missing in items.iter().filter_map(|item| item.missing_agent.as_ref()) {
+            let _ = writeln!(text, "    {}", misspelt::hint(missing));
         }
     }
 }
@@ -47,6 +67,7 @@ impl Report {
 impl Message for Report {
     fn text(&self, _quiet: bool) -> String {
         let mut text = String::new();
+        self.waiting.write(&mut text, self.style);
         let items = &self.overview.items;
         let mut told: Vec<Option<&String>> = Vec::new();
         for item in items {
@@ -67,16 +88,22 @@ impl Message for Report {
         for (node, why) in &self.overview.nodes {
             let _ = writeln!(text, "node {}: {why}", self.style.heading(node));
         }
-        let is_well = items.is_empty() && self.overview.blockers.is_empty();
-        let healthy = match (self.overview.healthy, is_well) {
-            (0, true) => "no resources are configured".to_owned(),
-            (1, true) => "no problems: 1 resource is running, with no changes pending".to_owned(),
-            (count, true) => format!("no problems: {count} resources are running, with no changes pending"),
-            (0, false) => "no other resources are running".to_owned(),
-            (1, false) => "1 other resource is running, with no changes pending".to_owned(),
-            (count, false) => format!("{count} other resources are running, with no changes pending"),
+        let has_others = !items.is_empty() || !self.overview.blockers.is_empty();
+        let other = if has_others { "other " } else { "" };
+        let is_well =
+            !has_others && self.overview.is_healthy && self.waiting.prospect == Prospect::Proceeding;
+        let verdict = if is_well { "no problems: " } else { "" };
+        let _ = match self.overview.healthy {
+            0 if has_others => writeln!(text, "no other resources are running"),
+            0 => writeln!(text, "no resources are configured"),
+            1 => writeln!(text, "{verdict}1 {other}resource is running, with no changes pending"),
+            count => writeln!(text, "{verdict}{count} {other}resources are running, with no changes pending"),
         };
-        let _ = writeln!(text, "{healthy}");
+        self.waiting.write_note(
+            &mut text,
+            self.style,
+            items.iter().any(|item| item.outlook.change().is_some()),
+        );
         if let Some(item) = items.first() {
             let _ = writeln!(text, "(systole explain {} shows details and possible fixes)", item.resource);
         }
@@ -86,9 +113,14 @@ impl Message for Report {
     fn entry(&self) -> Option<Entry> {
         let place = |name: &str, at: &Place| Entry::new(name).attr("node", &at.node).attr("role", &at.role);
         let entry = Entry::new("overview").attr("well", self.overview.healthy);
+        let entry = self.waiting.add_to(entry.attr("healthy", self.overview.is_healthy));
         let entry = entry.items(self.overview.items.iter().map(|item| {
             let entry = Entry::new("resource").attr("id", &item.resource);
-            let entry = entry.attr("fortune", item.outlook.as_str()).attr_opt("cause", item.why.as_ref());
+            let entry =
+                entry.attr("fortune", self.outlook(item.outlook)).attr_opt("cause", item.why.as_ref());
+            let entry =
+                entry.attr_opt("problem", item.problem.as_ref()).attr_opt("failure", item.failure.as_ref());
+            let entry = entry.attr_opt("hint", item.missing_agent.as_ref().map(misspelt::hint));
             let entry = entry.items(item.now.iter().map(|at| place("now", at)));
             entry.items(item.next.iter().map(|at| place("next", at)))
         }));

@@ -19,7 +19,8 @@ const FENCED: ExitCode = ExitCode::new(2);
 /// The cluster does not settle.
 const RESTLESS: ExitCode = ExitCode::new(3);
 
-const NO_STATUS: &str = "OLD has no status section, so the effect on running services is unknown (use 'live' as OLD)";
+const NO_STATUS: &str =
+    "OLD has no status section, so the effect on running services is unknown (use 'live' as OLD)";
 
 /// The status section that the new configuration is judged against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,7 +48,12 @@ pub fn report(old: &Element, new: Element, style: Style, out: &mut Output<'_>) -
 
 /// Predicts the effects of changing `old` to `new` (see [`changed`]). Fails if either CIB is invalid; `out` gets the
 /// details.
-pub fn predict(old: &Element, new: Element, style: Style, out: &mut Output<'_>) -> Result<Prediction, Failure> {
+pub fn predict(
+    old: &Element,
+    new: Element,
+    style: Style,
+    out: &mut Output<'_>,
+) -> Result<Prediction, Failure> {
     predict_with(old, new, Status::Present, style, out)
 }
 
@@ -128,7 +134,8 @@ impl Prediction {
     /// Adds the remark that OLD is a file, whose status may be outdated.
     pub fn note_saved_status(&mut self) {
         if !self.lacks_status {
-            self.notes.push("the status is a saved one; for the running cluster, use 'live' as OLD".to_owned());
+            self.notes
+                .push("the status is a saved one; for the running cluster, use 'live' as OLD".to_owned());
         }
     }
 

@@ -7,7 +7,8 @@ use clap::Parser;
 use diagnostics::Failure;
 use model::ExitCode;
 use output::{Output, style};
-use reports::explain::{self, Query};
+use progress::Observation;
+use reports::explain::{self, Knowledge, Query};
 use std::ffi::OsString;
 use std::io::{self, Read};
 use std::path::PathBuf;
@@ -21,6 +22,9 @@ use std::path::PathBuf;
 /// one point lower would not.
 ///
 /// Without a resource, lists the resources that are stopped or about to change, and why.
+///
+/// On a running cluster, first says what the DC is waiting for (an action, fencing, quorum, a node or an election), or
+/// that it has given up or is idle.
 ///
 /// Each suggested command has been tested, exactly as printed, on a copy of the CIB.
 ///
@@ -94,7 +98,10 @@ pub fn command() -> clap::Command {
 }
 
 fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
-    let cib = read_cib(options.xml_file.as_deref(), stdin, out)?;
+    let (cib, observation) = match options.xml_file.as_deref() {
+        Some(file) => (read_cib(Some(file), stdin, out)?, Observation::default()),
+        None => progress::observe(|| read_cib(None, stdin, out))?,
+    };
     let query = Query {
         resource: options.resource.as_deref(),
         node: options.on.as_deref(),
@@ -102,5 +109,5 @@ fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result
         tries: options.tries,
     };
     let style = style(out, options.common.is_to_file());
-    explain::report(&cib, &query, style, out)
+    explain::report(&cib, &query, Knowledge::Observed(&observation), style, out)
 }
