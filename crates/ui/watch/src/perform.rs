@@ -80,15 +80,24 @@ pub fn apply_to_copy(site: &Sources, action: &Action, cib: &Element) -> Result<E
     xml::parse_bytes(&bytes).map_err(|error| format!("the command produced invalid XML: {error}"))
 }
 
-/// Returns the text of `systole explain` for a resource.
-pub fn explain_text(site: &Sources, cib: &Element, resource: &str) -> Result<String, String> {
-    run_on_copy(site, cib, None, ["explain", "--", resource].map(str::to_owned).to_vec())
+/// Returns the text of `systole explain` for a resource. It runs on the cluster, where it can ask the DC.
+pub fn explain_text(site: &Sources, place: &Source, resource: &str) -> Result<String, String> {
+    let action =
+        Action { argv: ["systole", "explain", "--", resource].map(str::to_owned).to_vec(), input: None };
+    perform(site, place, &action, &RunAs::CurrentUser)
+        .map(|outcome| outcome.output)
+        .map_err(|error| error.to_string())
 }
 
 /// Returns the text of `systole plan` for an action.
 pub fn plan_text(site: &Sources, cib: &Element, action: &Action) -> Result<String, String> {
     let new = apply_to_copy(site, action, cib)?;
-    run_on_copy(site, cib, Some(&new), ["plan", "--quiet", "live"].map(str::to_owned).to_vec())
+    run_on_copy(
+        site,
+        cib,
+        Some(&new),
+        ["plan", "--quiet", "--with-status", "live"].map(str::to_owned).to_vec(),
+    )
 }
 
 /// Runs one of our own commands on a copy of a CIB; a second CIB is named as the last argument.
