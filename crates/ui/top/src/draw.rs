@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Draws the screen, at 80 columns or more. Colour never carries information alone.
 
-use crate::rows::{About, Row};
+use crate::rows::{About, Head, Row};
 use crate::screen::{Dialog, Screen};
 use ratatui::Frame;
 use ratatui::layout::{Constraint, Layout, Rect};
@@ -10,8 +10,10 @@ use ratatui::text::{Line, Span};
 use ratatui::widgets::{Block, Clear, Paragraph, Wrap};
 use watch::Tone;
 
-/// Maximum number of problems shown below the title.
-const TROUBLES: usize = 2;
+/// Maximum number of lines for problems below the title.
+const TROUBLE_LINES_MAX: usize = 4;
+/// Maximum number of lines for a resource's failure.
+const FAILURE_LINES_MAX: usize = 2;
 
 fn style(tone: Option<Tone>) -> Style {
     let colour = match tone {
@@ -45,12 +47,28 @@ fn fit(text: &str, width: usize) -> String {
     format!("{shown:<width$}")
 }
 
+/// Breaks text at spaces into at most `lines_max` lines of `width`, each after `indent` spaces. The last is truncated.
+fn wrap(text: &str, indent: usize, width: usize, lines_max: usize) -> Vec<String> {
+    let room = width.saturating_sub(indent);
+    let mut lines: Vec<String> = Vec::new();
+    for word in text.split(' ') {
+        let is_last = lines.len() >= lines_max;
+        match lines.last_mut() {
+            Some(line) if is_last || line.chars().count() + word.chars().count() < room => {
+                *line += &format!(" {word}")
+            }
+            _ => lines.push(word.to_owned()),
+        }
+    }
+    lines.iter().map(|line| format!("{:indent$}{}", "", fit(line, room))).collect()
+}
+
 pub fn draw(screen: &mut Screen, frame: &mut Frame<'_>) {
-    let troubles = screen.head.troubles.len().min(TROUBLES);
-    let top = u16::try_from(2 + troubles).unwrap_or(2);
+    let head_lines = head_lines(&screen.head, usize::from(frame.area().width));
+    let top = u16::try_from(head_lines.len()).unwrap_or(2);
     let rows = Layout::vertical([Constraint::Length(top), Constraint::Min(1), Constraint::Length(1)]);
     let [head, list, foot] = rows.areas(frame.area());
-    draw_head(screen, frame, head);
+    frame.render_widget(Paragraph::new(head_lines), head);
     draw_list(screen, frame, list);
     draw_foot(screen, frame, foot);
     let dialog = screen.dialog.clone();
@@ -93,20 +111,24 @@ pub fn draw(screen: &mut Screen, frame: &mut Frame<'_>) {
     }
 }
 
-fn draw_head(screen: &Screen, frame: &mut Frame<'_>, area: Rect) {
-    let head = &screen.head;
+fn head_lines(head: &Head, width: usize) -> Vec<Line<'static>> {
     let bold = Style::new().add_modifier(Modifier::BOLD);
     let title = if head.title.is_empty() { "Connecting to the cluster ..." } else { &head.title };
     let mut lines = vec![
         Line::from(vec![
             Span::styled(format!(" {}  ", head.name), bold),
-            Span::styled(title, style(head.tone).patch(bold)),
+            Span::styled(fit(title, width), style(head.tone).patch(bold)),
         ]),
         Line::from(format!(" {}", head.facts)),
     ];
-    let troubles = head.troubles.iter().take(TROUBLES);
-    lines.extend(troubles.map(|(tone, title)| Line::styled(format!(" {title}"), style(*tone))));
-    frame.render_widget(Paragraph::new(lines), area);
+    let troubles = head.troubles.iter().flat_map(|(tone, text)| {
+        wrap(text, 1, width, TROUBLE_LINES_MAX - 1).into_iter().map(|line| Line::styled(line, style(*tone)))
+    });
+    lines.extend(troubles.take(TROUBLE_LINES_MAX));
+    lines.extend(
+        head.note.iter().flat_map(|note| wrap(note, 1, width, 2)).map(|line| Line::styled(line, style(None))),
+    );
+    lines
 }
 
 fn draw_list(screen: &mut Screen, frame: &mut Frame<'_>, area: Rect) {
@@ -135,6 +157,8 @@ fn draw_list(screen: &mut Screen, frame: &mut Frame<'_>, area: Rect) {
             Span::styled(fit(&row.more, more), Style::new().add_modifier(Modifier::DIM)),
         ]);
         lines.push((Some(index), line.style(Style::new().add_modifier(chosen))));
+        let failure = row.failure.iter().flat_map(|failure| wrap(failure, 5, width, FAILURE_LINES_MAX));
+        lines.extend(failure.map(|line| (None, Line::styled(line, style(Some(row.tone.min(Tone::Warn)))))));
     }
     if shown.is_empty() {
         let text = if screen.search.is_empty() { "   No data yet." } else { "   No matches." };
@@ -142,8 +166,9 @@ fn draw_list(screen: &mut Screen, frame: &mut Frame<'_>, area: Rect) {
     }
     screen.room = usize::from(area.height).max(1);
     let place = lines.iter().position(|(index, _)| *index == Some(at)).unwrap_or(0);
-    // Keep the selected row visible, and its heading if it is the first.
-    screen.from = screen.from.min(place.saturating_sub(1)).max((place + 1).saturating_sub(screen.room));
+    let end = place + 1 + lines.iter().skip(place + 1).take_while(|(index, _)| index.is_none()).count();
+    // Keep the selected row visible with its failure, and its heading if it is the first.
+    screen.from = screen.from.min(place.saturating_sub(1)).max(end.saturating_sub(screen.room).min(place));
     let seen: Vec<Line<'_>> =
         lines.into_iter().map(|(_, line)| line).skip(screen.from).take(screen.room).collect();
     frame.render_widget(Paragraph::new(seen), area);
@@ -200,6 +225,28 @@ mod tests {
         {
             assert!(text.contains(expected), "{expected}:\n{text}");
         }
+    }
+
+    #[test]
+    fn a_failure_is_shown_with_its_exit_reason_as_plain_text() {
+        let failure = "id=\"mail_last_failure_0\"";
+        let cib = EXAMPLE.replace(failure, &format!("{failure} exit-reason='disk&#13;full&#155;2J'"));
+        let text = drawn(&mut screen(&cib));
+        assert!(text.contains("monitor of mail failed on node1 (7: Not running): disk full 2J"), "{text}");
+    }
+
+    #[test]
+    fn bundles_are_on_the_first_screen_and_their_containers_are_not_nodes() {
+        let file = dev_support::corpus().join("scheduler/xml/cancel-behind-moving-remote.xml");
+        let Ok(cib) = std::fs::read_to_string(file) else {
+            return dev_support::not_run("top on a cluster with bundles", "there is no corpus");
+        };
+        let text = drawn(&mut screen(&cib));
+        let has =
+            |name: &str, words: &str| text.lines().any(|line| line.starts_with(name) && line.contains(words));
+        assert!(has(" ! ovn-dbs-bundle ", "no promoted instance"), "{text}");
+        assert!(has(" - rabbitmq-bundle ", "2 of 3 replicas"), "{text}");
+        assert!(text.contains("10 of 11 nodes are online") && !text.contains(" + galera-bundle-0"), "{text}");
     }
 
     #[test]

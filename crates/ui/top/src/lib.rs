@@ -110,7 +110,8 @@ fn spawn_request(watch: &Arc<Watch>, request: Request, answers: Sender<(u64, Res
         let (number, text) = match request {
             Request::End => return,
             Request::Why(number, resource) => {
-                (number, cib.and_then(|cib| watch::explain_text(site, cib, &resource)))
+                let place = watch.place().ok_or_else(|| "The cluster is not reachable.".to_owned());
+                (number, place.and_then(|place| watch::explain_text(site, place, &resource)))
             }
             Request::Plan(number, action) => {
                 (number, cib.and_then(|cib| watch::plan_text(site, cib, &action)))

@@ -10,8 +10,8 @@ use watch::{RESOURCE_SECTIONS, Snapshot, Tone, nodes_of, primitives};
 pub enum About {
     /// A node, and whether it is in standby.
     Node { standby: bool },
-    /// A resource, and whether it is disabled.
-    Resource { stopped: bool },
+    /// A resource, whether it is disabled, and whether no node has its agent.
+    Resource { stopped: bool, lacks_agent: bool },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,6 +22,8 @@ pub struct Row {
     pub words: String,
     /// A node's resources, or a resource's agent or members.
     pub more: String,
+    /// A resource's latest failure, with the agent's exit reason.
+    pub failure: Option<String>,
 }
 
 /// The header above the list.
@@ -32,15 +34,22 @@ pub struct Head {
     pub title: String,
     pub facts: String,
     pub troubles: Vec<(Option<Tone>, String)>,
+    /// The reason why the waits among the problems are not the DC's own report.
+    pub note: Option<String>,
 }
 
 fn word<'a>(piece: &'a Value, name: &str) -> &'a str {
     piece[name].as_str().unwrap_or_default()
 }
 
-fn items<'a>(snapshot: &'a Snapshot, section: &'a str) -> impl Iterator<Item = Value> + 'a {
+/// Returns the elements of a section, with their names.
+fn section<'a>(snapshot: &'a Snapshot, section: &'a str) -> impl Iterator<Item = (&'a String, Value)> + 'a {
     let of_section = snapshot.items().iter().filter(move |((known, _), _)| known == section);
-    of_section.filter_map(|(_, piece)| serde_json::from_str(piece).ok())
+    of_section.filter_map(|((_, name), piece)| Some((name, serde_json::from_str(piece).ok()?)))
+}
+
+fn items<'a>(snapshot: &'a Snapshot, name: &'a str) -> impl Iterator<Item = Value> + 'a {
+    section(snapshot, name).map(|(_, piece)| piece)
 }
 
 /// Builds the header.
@@ -60,7 +69,7 @@ pub fn head(snapshot: &Snapshot) -> Head {
         tone: tone(&verdict),
         title: word(&verdict, "title").into(),
         facts: word(&verdict, "facts").into(),
-        troubles: Vec::new(),
+        ..Head::default()
     };
     if let Some(trouble) = &snapshot.trouble {
         head = Head {
@@ -70,23 +79,40 @@ pub fn head(snapshot: &Snapshot) -> Head {
             ..head
         };
     }
-    // The first is the title already.
-    let told = items(snapshot, "trouble").map(|piece| (tone(&piece), word(&piece, "title").to_owned()));
-    head.troubles = told.filter(|(_, title)| *title != head.title).collect();
+    let mut troubles: Vec<(&String, Value)> = section(snapshot, "trouble").collect();
+    troubles.sort_by_key(|(number, _)| (number.len(), *number));
+    let has_waits = troubles.iter().any(|(_, piece)| piece["kind"].is_string());
+    for (_, piece) in &troubles {
+        let (title, text) = (word(piece, "title"), word(piece, "text"));
+        // The text of a wait has its age or error; that of another problem is a general explanation.
+        let details = Some(text).filter(|text| piece["kind"].is_string() && !text.is_empty());
+        let line = match (title == head.title, details) {
+            (true, None) => continue,
+            (true, Some(details)) => details.to_owned(),
+            (false, None) => title.to_owned(),
+            (false, Some(details)) => format!("{title}: {details}"),
+        };
+        head.troubles.push((tone(piece), line));
+    }
+    head.note = summary("progress")["note"].as_str().filter(|_| has_waits).map(|note| format!("({note})"));
     head
 }
 
-/// Returns all rows, nodes first, in natural order.
+/// Returns all rows, nodes first, in natural order; resources with problems come first. A bundle's containers are not nodes.
 pub fn rows(snapshot: &Snapshot) -> Vec<Row> {
     let mut things: Vec<(&str, Value)> = RESOURCE_SECTIONS
         .iter()
         .flat_map(|kind| items(snapshot, kind).map(move |piece| (*kind, piece)))
         .collect();
     things.sort_by(|(_, a), (_, b)| {
-        let bad = |piece: &Value| word(piece, "tone") != "bad";
+        let rank = |piece: &Value| match word(piece, "tone") {
+            "bad" => 0,
+            "warn" => 1,
+            _ => 2,
+        };
         let device = |piece: &Value| word(piece, "resource_agent").starts_with("stonith:");
-        bad(a)
-            .cmp(&bad(b))
+        rank(a)
+            .cmp(&rank(b))
             .then(device(a).cmp(&device(b)))
             .then_with(|| in_order(word(a, "id"), word(b, "id")))
     });
@@ -100,7 +126,7 @@ pub fn rows(snapshot: &Snapshot) -> Vec<Row> {
             }
         }
     }
-    let mut nodes: Vec<Value> = items(snapshot, "node").collect();
+    let mut nodes: Vec<Value> = items(snapshot, "node").filter(|node| node["bundle"].is_null()).collect();
     nodes.sort_by(|a, b| in_order(word(a, "name"), word(b, "name")));
     let nodes = nodes.iter().map(|node| Row {
         about: About::Node { standby: node["standby"] == true },
@@ -108,12 +134,17 @@ pub fn rows(snapshot: &Snapshot) -> Vec<Row> {
         tone: Tone::named(word(node, "tone")),
         words: format!("{}{}", word(node, "words"), if node["is_dc"] == true { ", DC" } else { "" }),
         more: running.get(word(node, "name")).map(|there| there.join(" ")).unwrap_or_default(),
+        failure: None,
     });
     let things = things.iter().map(|(kind, piece)| Row {
-        about: About::Resource { stopped: word(piece, "tone") == "off" },
+        about: About::Resource {
+            stopped: word(piece, "tone") == "off",
+            lacks_agent: piece["missing_agent"] == true,
+        },
         name: word(piece, "id").into(),
         tone: Tone::named(word(piece, "tone")),
         words: word(piece, "words").into(),
+        failure: piece["failure"].as_str().map(str::to_owned),
         more: match *kind {
             "resource" => word(piece, "resource_agent").into(),
             kind => {

@@ -222,8 +222,12 @@ impl Screen {
                 let resource = row.name.clone();
                 self.ask(format!("Placement of {resource}"), |number| Request::Why(number, resource))
             }
-            (KeyCode::Char('s'), About::Resource { stopped }) => {
+            (KeyCode::Char('s'), About::Resource { stopped, .. }) => {
                 self.plan(if *stopped { "start" } else { "stop" }, name, None)
+            }
+            // A cleanup does not help a misspelt agent; the explanation has the remedy.
+            (KeyCode::Char('c'), About::Resource { lacks_agent: true, .. }) => {
+                self.press_on(KeyCode::Enter, row)
             }
             (KeyCode::Char('c'), About::Resource { .. }) => self.plan("cleanup", name, None),
             (KeyCode::Char('x'), About::Resource { .. }) => self.plan("clear", name, None),

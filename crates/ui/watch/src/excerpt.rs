@@ -10,6 +10,8 @@ use xml::{Element, Node};
 
 /// A full update is used if more than one in this many resources is affected.
 const FULL_UPDATE_RATIO: usize = 3;
+/// The attributes of a `node_state` that decide whether the node is up.
+const MEMBERSHIP: [&str; 4] = ["in_ccm", "crmd", "join", "expected"];
 
 /// A partial CIB that yields the same status as the full CIB for the listed nodes and resources.
 #[derive(Clone, Debug)]
@@ -25,8 +27,8 @@ impl Excerpt {
     /// Returns whether the excerpt is authoritative for a status element.
     pub fn is_about(&self, (section, name): &Key) -> bool {
         match section.as_str() {
-            // These two need the full CIB.
-            "summary" => !matches!(name.as_str(), "resources_configured" | "verdict"),
+            // These need the full CIB.
+            "summary" => !matches!(name.as_str(), "resources_configured" | "verdict" | "progress"),
             "fencing" => true,
             "node" | "attributes" | "fail_counts" => self.nodes.contains(name),
             "failure" => name.rsplit_once(" on ").is_some_and(|(_, node)| self.nodes.contains(node)),
@@ -44,6 +46,10 @@ pub struct ResourceIndex {
     of_primitive: HashMap<Arc<str>, usize>,
     /// Positions that every excerpt needs: templates and fence devices.
     common: BTreeSet<usize>,
+    /// Positions of clones, whose wanted number of instances depends on the nodes.
+    clones: BTreeSet<usize>,
+    /// A resource is a bundle, or is [entangled](is_entangled): an excerpt may lack nodes.
+    has_other_nodes: bool,
 }
 
 impl ResourceIndex {
@@ -60,6 +66,8 @@ impl ResourceIndex {
                 {
                     self.common.insert(position);
                 }
+                self.clones.extend(matches!(resource.name(), "clone" | "master").then_some(position));
+                self.has_other_nodes |= resource.name() == "bundle" || is_entangled(resource);
             }
         }
         self
@@ -96,6 +104,13 @@ pub fn excerpt(index: &mut ResourceIndex, before: &Element, now: &Element) -> Op
         return None;
     }
     let states = changed(old_status, new_status)?;
+    let changes_node = |&(position, state): &(usize, &Element)| {
+        let was = old_status.children().get(position).and_then(Node::element);
+        was.is_none_or(|was| may_change_node(was, state))
+    };
+    if !nodes.is_empty() || states.iter().any(changes_node) {
+        affected.extend(&index.clones);
+    }
     nodes.extend(states.into_iter().filter_map(|(_, state)| state.attr("uname")));
     if before.attr("dc-uuid") != now.attr("dc-uuid") {
         let is_dc = |node: &&Element| {
@@ -116,6 +131,11 @@ pub fn excerpt(index: &mut ResourceIndex, before: &Element, now: &Element) -> Op
     }
     let chosen = || affected.iter().filter_map(|position| resources.children().get(*position)?.element());
     if chosen().any(is_entangled) {
+        return None;
+    }
+    let clones =
+        affected.intersection(&index.clones).filter_map(|at| resources.children().get(*at)?.element());
+    if clones.into_iter().any(|clone| index.has_other_nodes || may_be_constrained(clone, new)) {
         return None;
     }
     // A failure can lead to fencing, which affects every resource on the node.
@@ -147,6 +167,26 @@ fn changed<'a>(old: &'a Element, new: &'a Element) -> Option<Vec<(usize, &'a Ele
     });
     let all: Option<Vec<_>> = pairs.collect();
     Some(all?.into_iter().filter(|(_, _, differs)| *differs).map(|(at, is, _)| (at, is)).collect())
+}
+
+/// Whether a change of a `node_state` may change whether the node is up. A failure can make it unclean.
+fn may_change_node(old: &Element, new: &Element) -> bool {
+    MEMBERSHIP.iter().any(|name| old.attr(name) != new.attr(name))
+        || old.child("transient_attributes") != new.child("transient_attributes")
+        || histories(old).chain(histories(new)).any(has_failed)
+}
+
+/// Whether a location or colocation constraint may decide how many instances a clone should have.
+fn may_be_constrained(clone: &Element, configuration: &Element) -> bool {
+    let ids: Vec<&str> = clone.descendants().filter_map(Element::id).collect();
+    let tagged = configuration.child("tags").into_iter().flat_map(Element::descendants);
+    let constraints = configuration.child("constraints").into_iter().flat_map(Element::elements);
+    let placing =
+        constraints.filter(|constraint| constraint.name() != "rsc_order").flat_map(Element::descendants);
+    placing.chain(tagged).any(|element| {
+        element.attr("rsc-pattern").is_some()
+            || element.attr("rsc").or(element.id()).is_some_and(|id| ids.contains(&id))
+    })
 }
 
 /// Ticket constraints have effects beyond a single resource.
@@ -191,7 +231,7 @@ fn is_entangled(resource: &Element) -> bool {
 fn with_only(cib: &Element, index: &ResourceIndex, positions: &BTreeSet<usize>) -> Option<Element> {
     let mut part = cib.clone();
     let configuration = part.child_mut("configuration")?;
-    // Constraints do not affect the current status.
+    // Constraints affect the current status only of clones, for which there is no excerpt then.
     configuration.child_mut("constraints")?.clear();
     let resources = configuration.child_mut("resources")?;
     let all = resources.children();

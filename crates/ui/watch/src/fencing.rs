@@ -4,7 +4,7 @@
 
 use crate::source::Source;
 use ipc::Client;
-use messages::fencer::{self, HistoryEntry, Request, Topic, history_from_xml};
+use messages::fencer::{self, HistoryEntry, Request, Topic};
 use std::time::Duration;
 use tokio::sync::watch::Sender;
 use tokio::time::{sleep, timeout};
@@ -22,7 +22,7 @@ pub async fn follow(place: &Source, history: &Sender<Fencing>) {
     let mut has_published = false;
     loop {
         if let Some(mut client) = timeout(TIMEOUT, connected(place)).await.ok().flatten() {
-            while let Some(entries) = ask(&mut client).await {
+            while let Some(entries) = progress::fencing_history(&mut client, TIMEOUT).await {
                 history.send_replace(Some(entries));
                 has_published = true;
                 if client.next_event().await.is_err() {
@@ -45,14 +45,6 @@ async fn connected(place: &Source) -> Option<Client> {
         client.request(&fencer::Command::new(request, 0, 0, 0).to_xml(), None).await.ok()?;
     }
     Some(client)
-}
-
-async fn ask(client: &mut Client) -> Fencing {
-    let question = Request::History { target: None, known: None };
-    let question = fencer::Command::new(question, 1, fencer::options::SYNC, 120);
-    let answer = client.request(&question.to_xml(), Some(TIMEOUT)).await.ok()?;
-    let reply = fencer::Reply::from_xml(&answer)?;
-    Some(reply.data.map(|history| history_from_xml(&history).0).unwrap_or_default())
 }
 
 #[cfg(test)]

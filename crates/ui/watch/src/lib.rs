@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A live model of the cluster for `systole web` and `systole top`.
 //!
-//! [`Watch`] follows the CIB and the fencing history and publishes each state as a [`Snapshot`]. An [`Action`] is
+//! [`Watch`] follows the CIB, the fencing history and the DC, and publishes each state as a [`Snapshot`]. An [`Action`] is
 //! previewed or applied by running our tools as child processes, so the daemons enforce permissions.
 
 mod action;
 mod changes;
+mod dc;
 mod durations;
 mod excerpt;
 mod fencing;
+mod findings;
 mod follow;
 mod journal;
 mod measure;

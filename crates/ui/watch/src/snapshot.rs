@@ -2,10 +2,12 @@
 //! Snapshots of the cluster status, and their JSON form: the elements of `crm_mon --output-as=json` by section and
 //! name.
 
+use crate::dc::DcState;
 use crate::excerpt::{ResourceIndex, excerpt};
 use crate::fencing::Fencing;
 use crate::verdict::{AnnotatedStatus, StatusItems};
 use model::WallTime;
+use progress::{Answer, Evidence, Progress};
 use scheduler::Cluster;
 use std::sync::Arc;
 use xml::Element;
@@ -25,6 +27,8 @@ pub struct Snapshot {
     /// The fencing history; `None` until the fencer has replied.
     pub fencing: Fencing,
     pub(crate) annotated: Arc<AnnotatedStatus>,
+    pub(crate) evidence: Arc<Evidence>,
+    pub(crate) dc: DcState,
     /// The reason why the status is missing or incomplete.
     pub trouble: Option<String>,
 }
@@ -42,12 +46,45 @@ impl Snapshot {
         node: Option<&str>,
         fencing: Fencing,
     ) -> (Snapshot, Option<Cluster>) {
-        let (annotated, rest, trouble) = match status::json::status(&cib, taken, node, fencing.clone()) {
-            Ok(status) => (AnnotatedStatus::new(status.items), Some(status.cluster), None),
-            Err(why) => (AnnotatedStatus::default(), None, Some(why)),
-        };
-        let annotated = Arc::new(annotated);
-        (Snapshot { taken, cib: Some(cib), fencing, annotated, trouble, ..Snapshot::default() }, rest)
+        let found = status::json::status(&cib, taken, node, fencing.clone());
+        let snapshot = Snapshot { taken, cib: Some(cib), fencing, ..Snapshot::default() };
+        match found {
+            Ok(mut status) => {
+                let annotated = Arc::new(AnnotatedStatus::new(&mut status));
+                let evidence = Arc::new(Evidence::of(&status.cluster));
+                (Snapshot { annotated, evidence, ..snapshot }.concluded(taken), Some(status.cluster))
+            }
+            Err(why) => (Snapshot { trouble: Some(why), ..snapshot }, None),
+        }
+    }
+
+    /// Returns the snapshot with the DC's answer.
+    pub(crate) fn with_dc(self, dc: DcState, now: WallTime) -> Snapshot {
+        Snapshot { dc, ..self }.concluded(now)
+    }
+
+    fn concluded(mut self, now: WallTime) -> Snapshot {
+        if self.cib.is_some() && self.trouble.is_none() {
+            let progress =
+                Progress::new(&self.dc.answer, &self.evidence, self.fencing.as_deref(), self.dc.due, now);
+            Arc::make_mut(&mut self.annotated).conclude(progress);
+        }
+        self
+    }
+
+    /// Returns a copy for a later time at which the CIB is still the same.
+    pub(crate) fn retaken(&self, now: WallTime) -> Snapshot {
+        Snapshot { taken: now, ..self.clone() }
+    }
+
+    /// Whether there are waits that the DC has not reported itself.
+    pub(crate) fn has_inferred_waits(&self) -> bool {
+        self.progress().note.is_some() && !self.progress().lines.is_empty()
+    }
+
+    /// Returns what the DC is waiting for.
+    pub fn progress(&self) -> &Progress {
+        self.annotated.progress()
     }
 
     /// Updates the snapshot incrementally. Returns `None` if a full update is needed.
@@ -61,9 +98,15 @@ impl Snapshot {
     ) -> Option<Snapshot> {
         let before = self.cib.as_ref().filter(|_| self.trouble.is_none())?;
         let excerpt = excerpt(places, before, cib)?;
-        let status = status::json::status(&excerpt.cib, taken, node, fencing.clone()).ok()?;
-        let annotated = Arc::new(self.annotated.with(status.items, |key| excerpt.is_about(key)));
-        Some(Snapshot { taken, cib: Some(cib.clone()), fencing, annotated, ..Snapshot::default() })
+        let mut status = status::json::status(&excerpt.cib, taken, node, fencing.clone()).ok()?;
+        let annotated = Arc::new(self.annotated.with(&mut status, |key| excerpt.is_about(key)));
+        let evidence = Arc::new(
+            self.evidence.updated(Evidence::of(&status.cluster), |node| excerpt.nodes.contains(node)),
+        );
+        Some(
+            Snapshot { taken, cib: Some(cib.clone()), fencing, annotated, evidence, ..Snapshot::default() }
+                .concluded(taken),
+        )
     }
 
     /// Returns the status elements.
@@ -77,7 +120,12 @@ impl Snapshot {
         match cib_client::filtered::view_for_user(cib, user) {
             Ok(seen) if seen == *cib => self.clone(),
             Ok(seen) => {
+                let mut dc = self.dc.clone();
+                if let Answer::Report(activity) = &mut dc.answer {
+                    activity.restrict(&seen);
+                }
                 let snapshot = Snapshot::of(framed(seen, cib), self.taken, None, self.fencing.clone());
+                let snapshot = snapshot.with_dc(dc, self.taken);
                 Snapshot {
                     number: self.number,
                     place: self.place,

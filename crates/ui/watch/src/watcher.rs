@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Subscribes to the CIB manager and the fencer, and publishes snapshots. One thread and one connection per daemon
+//! Follows the CIB manager, the fencer and the DC, and publishes snapshots. One thread and one connection per daemon
 //! serve all viewers.
 
 use crate::changes::{ChangeLog, difference};
+use crate::dc::{self, DcState};
 use crate::fencing;
 use crate::follow::Follower;
 use crate::snapshot::Snapshot;
 use crate::source::{Source, Sources};
 use ipc::Client;
+use messages::activity::Activity;
 use messages::cib::{self, Notification, Reply};
 use model::WallTime;
+use progress::Answer;
 use std::path::Path;
 use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -24,6 +27,8 @@ const BATCH_DELAY: Duration = Duration::from_millis(25);
 const RETRY: Duration = Duration::from_millis(250);
 /// Time spent on a node without quorum before trying the others again.
 const INQUORATE_RETRY: Duration = Duration::from_secs(2);
+/// Interval at which the ages of pending actions are refreshed if the DC does not report them.
+const AGE_INTERVAL: Duration = Duration::from_secs(1);
 /// Timeout for a daemon's reply.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -173,6 +178,15 @@ impl Watch {
             _ = fencing.changed() => {}
             () = sleep(RETRY) => {}
         }
+        let (cib_sender, cib_receiver) = channel(cib.clone());
+        // Until the first answer, the DC counts as waiting for nothing.
+        let (dc_sender, mut dc) = channel(DcState { answer: Answer::Report(Activity::default()), due: 0 });
+        let mut asker = pin!(dc::follow(place, cib_receiver, &dc_sender, now));
+        let mut has_published = false;
+        let publish = |snapshot: Snapshot| {
+            let snapshot = Snapshot { place: index, is_pacemaker, ..snapshot };
+            self.publish(snapshot.with_dc(dc_sender.borrow().clone(), now()));
+        };
         let mut follower = Follower::new(place.node.clone());
         let mut publish_at = Instant::now();
         let since = Instant::now();
@@ -186,13 +200,15 @@ impl Watch {
                         return Disconnect::Inquorate;
                     }
                     if let Some(snapshot) = follower.update(&cib, &fencing.borrow(), now()) {
-                        self.publish(Snapshot { place: index, is_pacemaker, ..snapshot });
+                        publish(snapshot);
+                        has_published = true;
                     }
                     publish_at = Instant::now() + if is_inquorate && others { RETRY } else { follower.idle_interval() };
                 }
                 full_update = follower.full_update() => {
                     if let Some(snapshot) = full_update {
-                        self.publish(Snapshot { place: index, is_pacemaker, ..snapshot });
+                        publish(snapshot);
+                        has_published = true;
                     }
                     // Something may have happened meanwhile.
                     let is_over = follower.knows(&cib, &fencing.borrow());
@@ -219,7 +235,13 @@ impl Watch {
                             Err(why) => return lost(&why),
                         },
                     }
+                    cib_sender.send_replace(cib.clone());
                     publish_at = publish_at.min(Instant::now() + BATCH_DELAY);
+                }
+                () = &mut asker => {}
+                _ = dc.changed(), if has_published => publish(self.snapshot().retaken(now())),
+                () = sleep(AGE_INTERVAL), if has_published && self.snapshot().has_inferred_waits() => {
+                    publish(self.snapshot().retaken(now()));
                 }
                 () = &mut fencer => {}
                 _ = fencing.changed() => {
