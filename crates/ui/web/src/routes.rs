@@ -42,9 +42,11 @@ macro_rules! report {
 }
 const PLACE: &str = "a location consists of a node and a role";
 const EXPLANATION: &str = report!(
-    "overview?: {well: number, resource?: [{id: text, fortune: text, cause?: text, now?: [{node: text, role: text}], \
+    "overview?: {well: number, healthy: flag, prospect: text, \
+     resource?: [{id: text, fortune: text, cause?: text, problem?: text, failure?: text, hint?: text, now?: [{node: text, role: text}], \
      next?: [{node: text, role: text}]}], held-up?: [text], node?: [{name: text, reason: text}]}, \
-     explanation?: {resource: text, kind: text, within?: text, cause?: text, choice?: text, now?: [{node: text, role: text}], \
+     explanation?: {resource: text, kind: text, within?: text, cause?: text, choice?: text, hint?: text, \
+     prospect: text, now?: [{node: text, role: text}], \
      next?: [{node: text, role: text}], note?: [text], node?: [{name: text, verdict: text, score?: number, reason?: [text], \
      term?: [any]}], promotion?: any, action?: [any], part?: [any], changes?: {runs: number, complete: flag, \
      other-cause?: [text], change?: [{text: text, to?: text, role?: text, amount?: number, command?: text, also?: [text]}], \
@@ -53,7 +55,7 @@ const EXPLANATION: &str = report!(
 macro_rules! plan {
     () => {
         report!(
-    "plan?: {complete: flag, rounds: number, interrupts: flag, difference?: [any], held-back?: [text], step?: [text], \
+    "plan?: {complete: flag, rounds: number, interrupts: flag, difference?: [any], held-back?: [text], note?: [text], step?: [text], \
      fenced?: [{node: text, reason: text, anyway: flag, cause?: [text]}], resource?: [{id: text, fate: text, interrupts: flag, \
      instead?: text, anyway: flag, cause?: [text], from?: [{node: text}], to?: [{node: text}]}]}"
 )

@@ -22,9 +22,14 @@ pub async fn explain(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiErr
     let owned = |name| request.parameter(name).map(str::to_owned);
     let (resource, node) = (owned("resource"), owned("node"));
     let (cib, key) = seen(&app, &request).await?;
-    let key = format!("explain {key} {tries} {resource:?} {node:?}");
+    let prospect = match request.parameter("at") {
+        None => app.watch.snapshot().progress().prospect,
+        Some(_) => Default::default(),
+    };
+    let key = format!("explain {key} {prospect:?} {tries} {resource:?} {node:?}");
     let tries = usize::try_from(tries).unwrap_or(0);
-    let job = move || reports::json::explain(&cib, resource.as_deref(), node.as_deref(), tries);
+    let job =
+        move || reports::json::explain_with(&cib, resource.as_deref(), node.as_deref(), tries, prospect);
     let text = app.cached(key, job).await?;
     app.offer(&text);
     Ok(Reply::json(text.to_string()))
