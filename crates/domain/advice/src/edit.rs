@@ -208,6 +208,13 @@ pub(crate) fn without_failures(cib: &Element, resource: &str, node: &str) -> Opt
     Some(cib)
 }
 
+/// Releases a parked node.
+pub(crate) fn without_parking(cib: &Element, node: &str) -> Option<Element> {
+    let mut cib = cib.clone();
+    node_state_mut(&mut cib, node)?.child_mut("lrm")?.remove_attr(model::status::PARKED);
+    Some(cib)
+}
+
 /// Removes a node attribute, whether permanent or transient.
 pub(crate) fn without_node_attribute(cib: &Element, node: &str, name: &str) -> Option<Element> {
     let mut cib = cib.clone();

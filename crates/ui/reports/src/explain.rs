@@ -183,7 +183,7 @@ impl Message for Report {
             self.write_search(&mut text, search);
         }
         let changes = self.explanation.now != self.explanation.next || is_restarted(&self.explanation);
-        self.waiting.write_note(&mut text, self.style, changes);
+        self.waiting.write_note(&mut text, self.style, changes && !quiet);
         self.style.fit(text)
     }
 
@@ -226,7 +226,8 @@ impl Report {
                 for side_effects in others {
                     let _ = writeln!(text, "{indent}  also    {side_effects}");
                 }
-                if let Some(choice) = choice {
+                // The choice would only repeat that the agent is missing.
+                if let Some(choice) = choice.filter(|choice| self.hint.is_none() || !choice.contains(cause)) {
                     let _ = writeln!(text, "{indent}  so      {choice}");
                 }
             }

@@ -236,6 +236,20 @@ mod tests {
     }
 
     #[test]
+    fn a_parked_node_is_shown_with_its_reason_and_release() {
+        let mut cib = xml::parse(EXAMPLE).unwrap();
+        let state = cib.child_mut("status").unwrap().child_with_id_mut("node_state", "2").unwrap();
+        state.set_attr(model::status::FENCE_SERIES, "count=2 time=1 rapid=false failure=x resource=db");
+        state.set_children([xml::Element::new("lrm").with_attr(model::status::PARKED, true)]);
+        let text = drawn(&mut screen(&cib.to_string())).replace("\n ", " ");
+        assert!(
+            text.contains("node2 is parked: it needed fencing 2 times because db failed there"),
+            "{text}"
+        );
+        assert!(text.contains("crm_resource --refresh --node node2"), "{text}");
+    }
+
+    #[test]
     fn bundles_are_on_the_first_screen_and_their_containers_are_not_nodes() {
         let file = dev_support::corpus().join("scheduler/xml/cancel-behind-moving-remote.xml");
         let Ok(cib) = std::fs::read_to_string(file) else {

@@ -81,7 +81,8 @@ pub fn head(snapshot: &Snapshot) -> Head {
     }
     let mut troubles: Vec<(&String, Value)> = section(snapshot, "trouble").collect();
     troubles.sort_by_key(|(number, _)| (number.len(), *number));
-    let has_waits = troubles.iter().any(|(_, piece)| piece["kind"].is_string());
+    let has_waits =
+        troubles.iter().any(|(_, piece)| piece["kind"].as_str().is_some_and(|kind| kind != "parked"));
     for (_, piece) in &troubles {
         let (title, text) = (word(piece, "title"), word(piece, "text"));
         // The text of a wait has its age or error; that of another problem is a general explanation.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Differences between snapshots, and a bounded log of them so that a reconnecting client can catch up.
 
-use crate::verdict::StatusItems;
+use crate::annotated::StatusItems;
 use std::collections::VecDeque;
 use std::fmt::Write as _;
 use std::sync::Arc;

@@ -36,6 +36,10 @@ pub async fn follow(
     loop {
         let seen = cib.borrow_and_update().clone();
         let mut answer = asker.ask().await;
+        if answer == Answer::TimedOut {
+            // The request is lost if the DC has just failed, and its successor may be working by now.
+            answer = asker.ask().await;
+        }
         let version = match &answer {
             Answer::Report(Activity { idle: Some(idle), .. }) => Some(idle.cib_version.clone()),
             _ => None,
@@ -71,4 +75,68 @@ pub async fn follow(
 fn count_due(cib: &Element, now: model::WallTime) -> usize {
     let Ok(cib) = cib_client::upgrade::acceptable(cib, |_| {}) else { return 0 };
     due_actions(&scheduler::schedule(&scheduler::unpack(&cib, now).0, &scheduler::Options::default()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use ipc::{ClientOptions, Server, ServerEvent, ServerOptions};
+    use messages::activity::Idle;
+    use messages::controller::Envelope;
+    use model::{CompatLevel, WallTime};
+    use tokio::sync::watch::channel;
+
+    /// Follows a controller that is idle although `disk` and its dependents should start. Returns the first state that
+    /// `is_final` accepts, and the number of requests by then and `linger` later.
+    async fn followed(
+        has_report: bool,
+        is_final: fn(&DcState) -> bool,
+        linger: Duration,
+    ) -> (DcState, usize) {
+        let text =
+            include_str!("../../../../docs/example.xml").replace("value=\"Stopped\"", "value=\"Started\"");
+        let cib = xml::parse(&text).unwrap();
+        let idle = Some(Idle { cib_version: cib_version(&cib), recheck_in: None });
+        let report = has_report.then(|| Activity { idle, ..Activity::default() }.to_xml());
+        let response = Element::new("ping_response").with_attr("crmd_state", "S_IDLE").with_children(report);
+        let folder = tempfile::tempdir().unwrap();
+        let name_prefix = format!("dc-{}-{has_report}-", std::process::id());
+        let directory = folder.path().to_owned();
+        let (mut server, mut events) = Server::new(ServerOptions {
+            name_prefix: name_prefix.clone(),
+            directory,
+            ..ServerOptions::default()
+        });
+        server.listen("crmd").unwrap();
+        let (count, requests) = channel(0);
+        tokio::spawn(async move {
+            while let Some(event) = events.recv().await {
+                let ServerEvent::Message { client, request, message, .. } = event else { continue };
+                count.send_modify(|count| *count += 1);
+                server.respond(client, request, Element::new("ack"));
+                let reply = Envelope::from_xml(&message).unwrap().reply(Some(response.clone()));
+                server.event(client, reply.to_xml("test", CompatLevel::NEWEST.feature_set()));
+            }
+        });
+        let place =
+            Source { ipc: ClientOptions { name_prefix, ..ClientOptions::default() }, ..Source::local() };
+        let ((_cib_sender, cib), (sender, mut state)) = (channel(cib), channel(DcState::default()));
+        tokio::spawn(async move { follow(&place, cib, &sender, WallTime::default).await });
+        let found =
+            timeout(Duration::from_secs(60), state.wait_for(is_final)).await.unwrap().unwrap().clone();
+        sleep(linger).await;
+        (found, *requests.borrow())
+    }
+
+    #[tokio::test]
+    async fn the_due_actions_of_an_idle_dc_are_counted() {
+        let (state, _) = followed(true, |state| state.due > 0, Duration::ZERO).await;
+        assert_eq!(state.due, 6, "three starts and their monitors");
+    }
+
+    #[tokio::test]
+    async fn a_dc_without_a_report_is_asked_once() {
+        let has_answered = |state: &DcState| matches!(state.answer, Answer::StateOnly { .. });
+        assert_eq!(followed(false, has_answered, BUSY_INTERVAL * 3).await.1, 1);
+    }
 }

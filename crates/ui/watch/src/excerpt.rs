@@ -2,7 +2,7 @@
 //! Extracts the nodes and resources affected by a change into a smaller CIB, so that a status update takes time
 //! proportional to the change and not to the cluster.
 
-use crate::verdict::{Key, RESOURCE_SECTIONS};
+use crate::annotated::{Key, RESOURCE_SECTIONS};
 use model::options::meta;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Adds to a node's or resource's summary what `crm_mon`'s elements do not show: wrong counts and roles, exit reasons,
-//! and which nodes are containers.
+//! and which nodes are containers or parked.
 
 use crate::summary::{Summary, Tone};
 use advice::failure;
@@ -26,7 +26,9 @@ impl<'a> Findings<'a> {
         if let Some(bundle) = health::bundle_of(self.cluster, node) {
             piece["bundle"] = (*self.cluster.resource(bundle).id).into();
         }
-        summary
+        let Some(series) = &node.state.parked else { return summary };
+        piece["parked"] = series.reason().into();
+        if node.state.online && !node.state.unclean { (Tone::Warn, "parked".to_owned()) } else { summary }
     }
 
     /// Adds members to a top-level resource's element, and returns its corrected summary.

@@ -5,6 +5,7 @@
 //! previewed or applied by running our tools as child processes, so the daemons enforce permissions.
 
 mod action;
+mod annotated;
 mod changes;
 mod dc;
 mod durations;
@@ -23,6 +24,7 @@ mod verdict;
 mod watcher;
 
 pub use action::{Action, KINDS, Kind, Needs};
+pub use annotated::RESOURCE_SECTIONS;
 pub use changes::{ChangeLog, difference};
 pub use cib::acl::is_restricted;
 pub use durations::{Durations, durations};
@@ -33,5 +35,4 @@ pub use saved_inputs::{INPUT_BYTES_MAX, SavedInput, SavedInputs};
 pub use snapshot::Snapshot;
 pub use source::{Source, Sources};
 pub use summary::{Tone, list, nodes_of, primitives};
-pub use verdict::RESOURCE_SECTIONS;
 pub use watcher::Watch;

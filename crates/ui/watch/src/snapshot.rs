@@ -2,10 +2,10 @@
 //! Snapshots of the cluster status, and their JSON form: the elements of `crm_mon --output-as=json` by section and
 //! name.
 
+use crate::annotated::{AnnotatedStatus, StatusItems};
 use crate::dc::DcState;
 use crate::excerpt::{ResourceIndex, excerpt};
 use crate::fencing::Fencing;
-use crate::verdict::{AnnotatedStatus, StatusItems};
 use model::WallTime;
 use progress::{Answer, Evidence, Progress};
 use scheduler::Cluster;

@@ -1,142 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Overall cluster health: a one-line verdict and a list of cluster-wide problems, most severe first.
 
-use crate::findings::Findings;
-use crate::summary::{Summary, Tone, collective, list, node, primitive};
+use crate::annotated::{Key, StatusItems};
+use crate::summary::{Tone, list};
 use messages::activity::{Action, Wait};
 use progress::{Line, Progress};
 use serde_json::{Value, json};
-use status::json::Status;
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 /// The age from which an action is listed. Most take less, and would only make the list flicker.
 const SLOW_ACTION: Duration = Duration::from_secs(2);
 
-/// Status elements as single-line JSON, by section and name.
-pub type StatusItems = BTreeMap<Key, Arc<str>>;
-
-/// Section and name.
-pub type Key = (String, String);
-
-/// The sections that contain resources.
-pub const RESOURCE_SECTIONS: [&str; 4] = ["resource", "group", "clone", "bundle"];
-
-/// The status with summaries: `tone` and `words` in every node and resource, the section `trouble`, and the verdict in
-/// the summary.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct AnnotatedStatus {
-    pub items: StatusItems,
-    /// The verdict's inputs from each node and resource.
-    facts: BTreeMap<Key, Fact>,
-    progress: Progress,
-}
-
 /// One element's contribution to the verdict.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Fact {
-    Node { online: bool, unclean: bool, problem: Option<String> },
+pub enum Fact {
+    Node { online: bool, unclean: bool, problem: Option<String>, parked: Option<String> },
     Resource { tone: Tone, is_device: bool, has_problem: bool },
-}
-
-impl AnnotatedStatus {
-    /// Returns a copy in which the elements selected by `is_about` are replaced by those in `found`.
-    pub fn with(&self, found: &mut Status, is_about: impl Fn(&Key) -> bool) -> AnnotatedStatus {
-        let part = AnnotatedStatus::new(found);
-        let mut all = self.clone();
-        all.items.retain(|key, _| !is_about(key));
-        all.facts.retain(|key, _| !is_about(key));
-        all.items.extend(part.items.into_iter().filter(|(key, _)| is_about(key)));
-        all.facts.extend(part.facts.into_iter().filter(|(key, _)| is_about(key)));
-        all
-    }
-
-    pub const fn progress(&self) -> &Progress {
-        &self.progress
-    }
-
-    /// Takes the elements out of `found`, and adds their summaries. [`AnnotatedStatus::conclude`] completes the result.
-    pub fn new(found: &mut Status) -> AnnotatedStatus {
-        let mut status = AnnotatedStatus::default();
-        let findings = Findings::of(&found.cluster);
-        for ((section, name), mut piece) in std::mem::take(&mut found.items) {
-            let mut fact = None;
-            if section == "node" {
-                let summary = node(&piece);
-                let summary = findings.node(&name, &mut piece, summary);
-                summarize(&mut piece, summary);
-                // A container counts as part of its bundle.
-                let (online, unclean) = (piece["online"] == true, piece["unclean"] == true);
-                let problem = findings.health.of_node(&name).map(ToString::to_string);
-                fact = piece.get("bundle").is_none().then_some(Fact::Node { online, unclean, problem });
-            } else if RESOURCE_SECTIONS.contains(&section.as_str()) {
-                let summary =
-                    if section == "resource" { primitive(&piece) } else { collective(&section, &piece) };
-                let summary = findings.resource(&name, &mut piece, summary);
-                let is_device =
-                    piece["resource_agent"].as_str().is_some_and(|agent| agent.starts_with("stonith:"));
-                fact = Some(Fact::Resource {
-                    tone: summary.0,
-                    is_device,
-                    has_problem: findings.health.of_resource(&name).is_some(),
-                });
-                annotate_members(&mut piece);
-                summarize(&mut piece, summary);
-            }
-            // IDs of removed resources may repeat; keep both.
-            let mut key = (section, name);
-            while status.items.contains_key(&key) {
-                key.1.push('\'');
-            }
-            status.facts.extend(fact.map(|fact| (key.clone(), fact)));
-            status.items.insert(key, piece.to_string().into());
-        }
-        status
-    }
-
-    /// Recomputes the verdict and the problem list.
-    pub fn conclude(&mut self, progress: Progress) {
-        let facts = Facts::of(self, &progress);
-        let troubles = facts.troubles();
-        let verdict = facts.verdict(&troubles);
-        self.items.retain(|(section, _), _| section != "trouble");
-        for (number, trouble) in troubles.into_iter().enumerate() {
-            self.items.insert(("trouble".into(), number.to_string()), trouble.to_string().into());
-        }
-        let mut summary = json!({"source": progress.source(), "prospect": progress.prospect.as_str()});
-        if let Some(note) = &progress.note {
-            summary["note"] = note.as_str().into();
-        }
-        self.items.insert(("summary".into(), "progress".into()), summary.to_string().into());
-        self.items.insert(("summary".into(), "verdict".into()), verdict.to_string().into());
-        self.progress = progress;
-    }
-}
-
-fn summarize(piece: &mut Value, (tone, words): Summary) {
-    piece["tone"] = tone.as_str().into();
-    piece["words"] = words.into();
-}
-
-/// Adds summaries to nested primitives.
-fn annotate_members(piece: &mut Value) {
-    for inner in ["resource", "group", "replica"] {
-        for part in piece[inner].as_array_mut().into_iter().flatten() {
-            if part["resource_agent"].is_string() {
-                let summary = primitive(part);
-                summarize(part, summary);
-            } else {
-                annotate_members(part);
-            }
-        }
-        // Mutable indexing inserts a missing member.
-        if piece[inner].is_null()
-            && let Some(members) = piece.as_object_mut()
-        {
-            members.remove(inner);
-        }
-    }
 }
 
 /// Returns the DC's waits as problems, without those that are over in a moment.
@@ -162,7 +42,7 @@ fn waits(progress: &Progress) -> Vec<Value> {
 
 /// The inputs of the verdict.
 #[derive(Debug, Default)]
-struct Facts<'a> {
+pub struct Facts<'a> {
     dc: Value,
     options: Value,
     nodes: usize,
@@ -171,6 +51,8 @@ struct Facts<'a> {
     unclean: Vec<&'a str>,
     /// The first reason why a node makes the cluster unhealthy.
     node_problem: Option<&'a str>,
+    /// The parked nodes, each with its reason.
+    parked: Vec<(&'a str, &'a str)>,
     running: usize,
     broken: Vec<&'a str>,
     /// Clones and bundles with the wrong number of instances.
@@ -181,17 +63,22 @@ struct Facts<'a> {
 }
 
 impl Facts<'_> {
-    fn of<'a>(status: &'a AnnotatedStatus, progress: &Progress) -> Facts<'a> {
+    pub fn of<'a>(
+        items: &StatusItems,
+        of_elements: &'a BTreeMap<Key, Fact>,
+        progress: &Progress,
+    ) -> Facts<'a> {
         let summary = |name: &str| {
-            let piece = status.items.get(&("summary".to_owned(), name.to_owned()));
+            let piece = items.get(&("summary".to_owned(), name.to_owned()));
             piece.and_then(|piece| serde_json::from_str(piece).ok()).unwrap_or_default()
         };
         let mut facts =
             Facts { dc: summary("current_dc"), options: summary("cluster_options"), ..Facts::default() };
         facts.waits = waits(progress);
-        for ((_, name), fact) in &status.facts {
+        for ((_, name), fact) in of_elements {
             match *fact {
-                Fact::Node { online, unclean, ref problem } => {
+                Fact::Node { online, unclean, ref problem, ref parked } => {
+                    facts.parked.extend(parked.as_deref().map(|reason| (name.as_str(), reason)));
                     facts.node_problem = facts.node_problem.or(problem.as_deref());
                     facts.nodes += 1;
                     facts.online += usize::from(online);
@@ -212,11 +99,19 @@ impl Facts<'_> {
     }
 
     /// Returns what the DC is waiting for, and then the cluster-wide problems, most severe first.
-    fn troubles(&self) -> Vec<Value> {
+    pub fn troubles(&self) -> Vec<Value> {
         let lacks_quorum = self.dc["present"] == true && self.dc["with_quorum"] == false;
         // The problem below says more about the lack of quorum.
         let waits = self.waits.iter().filter(|wait| !(lacks_quorum && wait["kind"] == "quorum"));
         let mut all: Vec<Value> = waits.cloned().collect();
+        all.extend(self.parked.iter().map(|&(node, reason)| {
+            let command = scheduler::release_command(node);
+            json!({
+                "tone": Tone::Warn.as_str(), "kind": "parked", "node": node, "title": format!("{node} is parked"),
+                "text": format!("{reason}; fix that, and release it with: {command}"), "command": command,
+                "action": null, "deed": null,
+            })
+        }));
         let waits_for = |kind: &str| self.waits.iter().any(|wait| wait["kind"] == kind);
         let mut add = |tone: Tone, title: String, text: &str, action: Option<&str>| {
             let tone = tone.as_str();
@@ -262,7 +157,7 @@ impl Facts<'_> {
         all
     }
 
-    fn verdict(&self, troubles: &[Value]) -> Value {
+    pub fn verdict(&self, troubles: &[Value]) -> Value {
         let first = |tone: Tone| {
             troubles
                 .iter()
@@ -317,6 +212,8 @@ impl Facts<'_> {
 #[allow(clippy::unwrap_used)] // a test may
 mod tests {
     use super::*;
+    use crate::annotated::AnnotatedStatus;
+    use status::json::Status;
 
     /// Annotates elements that have no findings.
     fn annotated(all: &[(&str, &str, Value)]) -> AnnotatedStatus {

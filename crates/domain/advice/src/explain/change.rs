@@ -188,7 +188,10 @@ impl Searcher<'_> {
         let obstacles = self.goal.obstacles(node);
         if unavailable.is_some() {
             let name = self.goal.view.node_name(node);
-            if self.goal.view.cluster.node(node).state.standby {
+            let state = &self.goal.view.cluster.node(node).state;
+            if state.parked.is_some() {
+                self.try_fixed(&suspect::release(self.goal.cib, &name), node);
+            } else if state.standby {
                 let word = shell_word(&name);
                 let candidate = Candidate {
                     text: format!("take {name} out of standby"),

@@ -4,7 +4,7 @@
 use super::describe::score;
 use super::{NodeView, Term, Verdict, View};
 use model::Score;
-use scheduler::{Candidate, Cause, ChoiceBy, NodeId, NodeKind, ResourceId, Variant};
+use scheduler::{Candidate, Cause, ChoiceBy, NodeId, NodeKind, ResourceId, Variant, release_command};
 
 /// Maximum number of excluded nodes listed with the choice.
 const EXCLUDED_SHOWN: usize = 3;
@@ -36,7 +36,10 @@ impl View<'_> {
         let unverified = state.watchdog_problem.as_ref();
         let unverified =
             unverified.map(|problem| format!("it can only be fenced by watchdog, and {problem}"));
-        if let Some(why) = &unverified {
+        let parked = state.parked.as_ref().map(|series| {
+            format!("it is parked: {}; release it with: {}", series.reason(), release_command(&known.name))
+        });
+        if let Some(why) = parked.as_ref().or(unverified.as_ref()) {
             words.push(why);
         } else if state.standby_on_fail {
             words.push("it is in standby after a resource failure (on-fail=standby)");

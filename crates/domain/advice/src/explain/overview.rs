@@ -233,8 +233,14 @@ impl View<'_> {
         stops && placement.assigned.is_some() && placement.assigned == placement.current
     }
 
-    /// Explains why the first idle member of a clone or bundle does not run.
+    /// Explains why a clone or bundle lacks an instance: by an allowed node that is down, or else by its first idle member.
     fn reason_for_idle_part(&self, id: ResourceId) -> Option<String> {
+        let mut hosts = health::hosts(self.cluster, id, &[]).map(|node| &node.name);
+        let down = hosts
+            .find_map(|name| Some(format!("{name}: {}", self.unavailable(self.cluster.node_named(name)?)?)));
+        if down.is_some() {
+            return down;
+        }
         let idle = self.primitives(id).into_iter().find(|&leaf| self.destination(leaf).is_none())?;
         Some(format!("{} does not run: {}", self.resource_id(idle), self.root_blocker(idle)?.text))
     }

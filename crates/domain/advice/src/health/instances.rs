@@ -99,7 +99,7 @@ fn wanted(cluster: &Cluster, id: ResourceId, absent: &[&str]) -> usize {
 }
 
 /// Returns the nodes that are not `absent`, and that the constraints of a top-level resource allow.
-pub(super) fn hosts<'a>(
+pub(crate) fn hosts<'a>(
     cluster: &'a Cluster,
     id: ResourceId,
     absent: &'a [&str],

@@ -8,6 +8,7 @@ mod instances;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use instances::hosts;
 pub use instances::{Instances, instances};
 
 use model::Role;
@@ -18,7 +19,7 @@ use std::fmt;
 /// The result of [`health`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Health {
-    /// Those of the cluster, then of nodes, then of resources; at most one for each subject.
+    /// Sorted by subject; at most one for each.
     pub problems: Vec<Problem>,
 }
 
@@ -30,7 +31,7 @@ pub struct Problem {
     text: String,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Subject {
     Cluster,
     Node(String),
@@ -60,14 +61,16 @@ impl Health {
     }
 
     pub fn of_node(&self, name: &str) -> Option<&Problem> {
-        self.problems.iter().find(|problem| matches!(&problem.subject, Subject::Node(known) if known == name))
+        self.of(&Subject::Node(name.to_owned()))
     }
 
     /// Returns the problem of a top-level resource.
     pub fn of_resource(&self, id: &str) -> Option<&Problem> {
-        self.problems
-            .iter()
-            .find(|problem| matches!(&problem.subject, Subject::Resource(known) if known == id))
+        self.of(&Subject::Resource(id.to_owned()))
+    }
+
+    fn of(&self, subject: &Subject) -> Option<&Problem> {
+        self.problems.get(self.problems.binary_search_by(|problem| problem.subject.cmp(subject)).ok()?)
     }
 }
 
@@ -98,6 +101,7 @@ pub fn health(cluster: &Cluster, absent: &[&str]) -> Health {
             add(Subject::Resource(cluster.resource(id).id.to_string()), finding);
         }
     }
+    problems.sort_by(|a, b| a.subject.cmp(&b.subject));
     Health { problems }
 }
 
@@ -118,6 +122,7 @@ fn judge_node(node: &Node, absent: &[&str]) -> Option<Finding> {
         () if state.unclean => (ProblemKind::Unclean, "unclean"),
         // A remote node is judged by its connection resource, which may be disabled.
         () if node.kind != NodeKind::Cluster || is_absent(node, absent) => return None,
+        () if state.parked.is_some() => (ProblemKind::Unavailable, "parked"),
         () if state.pending => (ProblemKind::Unavailable, "still joining"),
         () if !state.online => (ProblemKind::Unavailable, "offline"),
         () if state.shutdown => (ProblemKind::Unavailable, "shutting down"),
@@ -144,7 +149,7 @@ fn judge_resource(cluster: &Cluster, id: ResourceId, absent: &[&str]) -> Option<
         return None;
     }
     let stopped = parts.into_iter().find(|&part| !is_active(cluster, part) && !is_disabled(cluster, part))?;
-    let is_missed = absent.is_empty() || instances::hosts(cluster, id, absent).next().is_some();
+    let is_missed = absent.is_empty() || hosts(cluster, id, absent).next().is_some();
     is_missed.then(|| (ProblemKind::Stopped, format!("{} does not run", cluster.resource(stopped).id)))
 }
 

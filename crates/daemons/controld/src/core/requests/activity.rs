@@ -2,7 +2,7 @@
 //! The report of what the DC is waiting for ([`messages::activity`]). Making it changes and logs nothing.
 
 use super::Origin;
-use crate::core::dc::{Dc, NextAttempt, Phase};
+use crate::core::dc::{Dc, FailedFencing, NextAttempt, Phase};
 use crate::core::liveness::JoinPhase;
 use crate::core::state::State;
 use crate::core::{Context, Controld};
@@ -92,7 +92,7 @@ fn waits(dc: &Dc, cx: &Context) -> Vec<Wait> {
 /// Lists the fencings that have failed or are in flight, one for each target.
 fn fencings(dc: &Dc, cx: &Context, in_flight: &[(&graph::Action, Instant)]) -> Vec<Fencing> {
     let now = cx.io.now.instant;
-    let failed = dc.failed_fencings(cx).into_iter().map(|failed| Fencing {
+    let failed = dc.failed_fencings(cx).into_iter().map(|failed: FailedFencing| Fencing {
         node: failed.target,
         is_unfencing: failed.action == "on",
         failures: failed.failures,

@@ -62,6 +62,16 @@ pub(super) struct Scope<'a> {
     pub related: BTreeMap<String, usize>,
 }
 
+/// Proposes releasing a parked node.
+pub(super) fn release(cib: &Element, node: &str) -> Candidate {
+    Candidate {
+        text: format!("release the parked node {node}"),
+        commands: vec![scheduler::release_command(node)],
+        cib: edit::without_parking(cib, node),
+        is_done_by_nodes: true,
+    }
+}
+
 impl Scope<'_> {
     /// Returns the distance of a resource or clone instance; `None` if it is unrelated.
     fn distance(&self, id: ResourceId) -> Option<usize> {
@@ -147,7 +157,10 @@ impl Scope<'_> {
         };
         let mut found = Vec::new();
         let state = &node.state;
-        if state.standby && !state.standby_on_fail && state.watchdog_problem.is_none() {
+        if let Some(series) = &state.parked {
+            let why = format!("{name} is parked: {}", series.reason());
+            found.push(Suspect { class: Class::Node, distance: 0, why, remedy: release(self.cib, name) });
+        } else if state.standby && !state.standby_on_fail && state.watchdog_problem.is_none() {
             let lifetime =
                 |lifetime: &str| format!("crm_standby --node {word} --lifetime {lifetime} --delete");
             found.push(suspect(
