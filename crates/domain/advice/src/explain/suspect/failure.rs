@@ -65,15 +65,15 @@ impl Scope<'_> {
         };
         let mut all = Vec::new();
         for (missing, distance) in self.missing_agents() {
-            let nodes: Vec<_> =
-                found.extract_if(.., |(resource, _), _| *resource == missing.resource).collect();
-            let clear = |cib: Element, ((resource, node), _): &((String, String), _)| {
+            let mut failed = found.keys().filter(|(resource, _)| *resource == missing.resource);
+            let cib = failed.try_fold(self.cib.clone(), |cib, (resource, node)| {
                 edit::without_failures(&cib, resource, node)
-            };
+            });
+            found.retain(|(resource, _), _| *resource != missing.resource);
             let remedy = Candidate {
                 text: format!("correct the agent of {}, or install it", missing.resource),
                 commands: Vec::new(),
-                cib: nodes.iter().try_fold(self.cib.clone(), clear),
+                cib,
                 is_done_by_nodes: false,
             };
             all.push(Suspect { class: Class::Failure, distance, why: missing.to_string(), remedy });
