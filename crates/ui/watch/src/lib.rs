@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A live model of the cluster for `systole web` and `systole top`.
 //!
-//! [`Watch`] follows the CIB and the fencing history and publishes each state as a [`Snapshot`]. An [`Action`] is
+//! [`Watch`] follows the CIB, the fencing history and the DC, and publishes each state as a [`Snapshot`]. An [`Action`] is
 //! previewed or applied by running our tools as child processes, so the daemons enforce permissions.
 
 mod action;
+mod annotated;
 mod changes;
+mod dc;
 mod durations;
 mod excerpt;
 mod fencing;
+mod findings;
 mod follow;
 mod journal;
 mod measure;
@@ -21,6 +24,7 @@ mod verdict;
 mod watcher;
 
 pub use action::{Action, KINDS, Kind, Needs};
+pub use annotated::RESOURCE_SECTIONS;
 pub use changes::{ChangeLog, difference};
 pub use cib::acl::is_restricted;
 pub use durations::{Durations, durations};
@@ -31,5 +35,4 @@ pub use saved_inputs::{INPUT_BYTES_MAX, SavedInput, SavedInputs};
 pub use snapshot::Snapshot;
 pub use source::{Source, Sources};
 pub use summary::{Tone, list, nodes_of, primitives};
-pub use verdict::RESOURCE_SECTIONS;
 pub use watcher::Watch;
