@@ -9,12 +9,14 @@ mod disk;
 mod files;
 mod notes;
 mod reserve;
+mod revisions;
 
 #[cfg(test)]
 mod tests;
 
 pub use disk::Owner;
 pub use notes::StoredMetadata;
+pub use revisions::{REVISIONS_REQUEST, RevisionQuery};
 
 use crate::empty;
 use disk::{Disk, RealDisk};
