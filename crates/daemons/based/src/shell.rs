@@ -38,6 +38,13 @@ impl Effects<Based> for Writer {
                 tokio::task::spawn_blocking(move || outcomes.send(id, Event::Groups(members(names))));
                 return;
             }
+            Effect::ReadRevisions(query) => {
+                let (store, outcomes) = (self.store.clone(), outcomes.clone());
+                tokio::task::spawn_blocking(move || {
+                    outcomes.send(id, Event::Revisions(store.revisions(&query)))
+                });
+                return;
+            }
             Effect::Persist { ref cib, .. } => {
                 self.listeners.follow(cib);
                 effect

@@ -140,7 +140,7 @@ impl Based {
         self.is_primary = is_primary;
     }
 
-    fn context(&self, now: Now, message: &Element) -> Context {
+    pub(super) fn context(&self, now: Now, message: &Element) -> Context {
         let level = self.config.compat.level();
         Context {
             compat: level,
@@ -243,7 +243,8 @@ impl Based {
         let notes = self.replica.notes();
         let mut write = None;
         if outcome.must_be_written || root_changed || notes.agreed != old_notes.agreed {
-            write = self.persist(Some(last_written));
+            // The stored time is that of the last change of the configuration, by which revisions are recognized.
+            write = self.persist(outcome.configuration_changed.then_some(last_written));
         } else if notes.quorum_record != old_notes.quorum_record || notes.left != old_notes.left {
             self.persist(None);
         }

@@ -14,6 +14,7 @@ mod outbox;
 mod peers;
 mod replication;
 mod requests;
+mod revisions;
 mod shutdown;
 mod timer;
 
@@ -93,6 +94,8 @@ pub enum Effect {
     },
     /// Look up the members of these groups.
     LookUpGroups(Vec<String>),
+    /// Read stored revisions for a client.
+    ReadRevisions(::cib::store::RevisionQuery),
 }
 
 /// The result of an [`Effect`].
@@ -102,6 +105,8 @@ pub enum Event {
     Persisted(Result<(), String>),
     /// The members of each requested group.
     Groups(Vec<(String, Vec<String>)>),
+    /// The reply to a request for revisions.
+    Revisions(Result<Element, model::LegacyRc>),
 }
 
 /// The result of the CIB's last schema validation.
@@ -128,6 +133,7 @@ pub struct Based {
     /// Requests that wait for the cluster connection.
     waiting: Vec<Element>,
     pending_writes: BTreeSet<EffectId>,
+    revision_reads: std::collections::BTreeMap<EffectId, groups::ClientRequest>,
     replica: Replica,
     digest_check: DigestCheck,
     groups: GroupLookups,
@@ -148,6 +154,7 @@ impl Based {
             clients: Clients::default(),
             waiting: Vec::new(),
             pending_writes: BTreeSet::new(),
+            revision_reads: Default::default(),
             replica: Replica::new(&config.cib, &config.notes, config.stand_alone),
             digest_check: DigestCheck::default(),
             groups: GroupLookups::new(config.groups.clone()),
@@ -273,6 +280,7 @@ impl Core for Based {
                     self.client_request(now, request);
                 }
             }
+            Input::Done { effect, event: Event::Revisions(result) } => self.revisions_read(effect, result),
             Input::Shutdown if !self.shutdown.has_begun() => {
                 self.clients.disconnect_all(&mut self.out);
                 self.shutdown.begin(now.instant, self.local.is_some(), &mut self.timers, &mut self.out);

@@ -12,7 +12,7 @@ use model::{ExitCode, Flaw, LegacyRc, Now, flaw};
 use xml::Element;
 
 /// The call ID and the options of a request.
-fn call_of(message: &Element) -> (i32, CallOptions) {
+pub(super) fn call_of(message: &Element) -> (i32, CallOptions) {
     let number = |name| message.attr(name).and_then(|text| text.trim().parse::<i32>().ok());
     let options = number("cib_callopt").and_then(|bits| u32::try_from(bits).ok()).unwrap_or(0);
     (number("cib_callid").unwrap_or(0), CallOptions::from_bits(options))
@@ -83,6 +83,9 @@ impl Based {
 
     /// Executes a request locally, or forwards it.
     pub(super) fn client_request(&mut self, now: Now, request: ClientRequest) {
+        if request.message.attr("cib_op") == Some(::cib::store::REVISIONS_REQUEST) {
+            return self.request_revisions(now, request);
+        }
         let ClientRequest { client, request, mut message } = request;
         let (call, options) = call_of(&message);
         if options.has(CallOptions::TRANSACTION) {

@@ -56,6 +56,8 @@ impl Machines {
                 self.later(ends, due);
                 vec![(ends.since(now.instant), Box::new(Event::Persisted(result)))]
             }
+            // Simulated disks keep no backups.
+            Effect::ReadRevisions(_) => vec![(DISK, Box::new(Event::Revisions(Err(model::LegacyRc::ENXIO))))],
             // Simulated users belong to no groups.
             Effect::LookUpGroups(names) => {
                 let groups = names.into_iter().map(|name| (name, Vec::new())).collect();

@@ -177,6 +177,7 @@ impl Cluster {
                     let found = names.into_iter().map(|name| (name, node.members.clone()));
                     done.push((id, Event::Groups(found.collect())));
                 }
+                Output::Effect { effect: Effect::ReadRevisions(_), .. } => panic!("there is no store"),
                 Output::Exit { code } => node.exit = Some(code),
                 Output::Call { .. } => panic!("a CIB manager is nobody's client"),
             }
