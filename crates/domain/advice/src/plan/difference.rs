@@ -65,7 +65,7 @@ fn label(element: &Element) -> String {
 }
 
 /// Returns all differences in document order, with each parent's removals first.
-pub(super) fn differences(old: &Element, new: &Element) -> Vec<Difference> {
+pub fn differences(old: &Element, new: &Element) -> Vec<Difference> {
     let mut found = Vec::new();
     if let (Some(old), Some(new)) = (old.child("configuration"), new.child("configuration")) {
         compare(old, new, &mut Vec::new(), &mut found);
@@ -115,7 +115,8 @@ fn compare(old: &Element, new: &Element, owners: &mut Vec<String>, found: &mut V
             found.push(difference(Kind::Added, child, None, place, text));
             continue;
         };
-        let changed = changes(was, child);
+        let mut changed = changes(was, child);
+        changed.extend(reordering(was, child));
         if !changed.is_empty() {
             let text = format!("{}: {}{}", label(child), changed.join(", "), within(owners));
             found.push(difference(Kind::Changed, child, Some(was), place, text));
@@ -196,6 +197,21 @@ fn changes(old: &Element, new: &Element) -> Vec<String> {
         .collect()
 }
 
+/// Describes a changed order of the members of a group or a resource set, or of a constraint's sets.
+fn reordering(old: &Element, new: &Element) -> Option<String> {
+    if !matches!(new.name(), "group" | "resource_set" | "rsc_order" | "rsc_colocation") {
+        return None;
+    }
+    let common = |parent: &Element, other: &Element| {
+        let members =
+            parent.elements().filter(|it| matches!(it.name(), "primitive" | "resource_ref" | "resource_set"));
+        let ids = members.filter_map(|it| it.id().filter(|id| other.child_with_id(it.name(), id).is_some()));
+        ids.collect::<Vec<_>>().join(" ")
+    };
+    let (was, is) = (common(old, new), common(new, old));
+    (was != is).then(|| format!("order '{was}' -> '{is}'"))
+}
+
 impl Difference {
     /// Returns the new CIB with this difference reverted.
     pub(super) fn reverted(&self, new: &Element) -> Option<Element> {
@@ -205,6 +221,13 @@ impl Difference {
                 element.retain_attrs(|_| false);
                 for attribute in old.attributes().iter() {
                     element.set_attr(attribute.name().clone(), attribute.value());
+                }
+                if reordering(old, element).is_some() {
+                    let mut children: Vec<Element> = element.elements().cloned().collect();
+                    children.sort_by_key(|child| {
+                        old.elements().position(|was| key(was) == key(child)).unwrap_or(usize::MAX)
+                    });
+                    element.set_children(children);
                 }
             }),
             (Kind::Removed, Some(old)) => {
