@@ -103,6 +103,11 @@ fn patched(old: &Element, patch: &Element) -> Result<Element, Failure> {
 }
 
 impl Prediction {
+    /// Wraps a plan that was made for a running cluster.
+    pub const fn new(plan: Plan, style: Style) -> Prediction {
+        Prediction { plan, notes: Vec::new(), lacks_status: false, style }
+    }
+
     pub const fn plan(&self) -> &Plan {
         &self.plan
     }

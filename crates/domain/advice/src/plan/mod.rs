@@ -8,12 +8,11 @@ mod difference;
 mod outcome;
 mod proposal;
 
-pub use difference::{Difference, Kind};
+pub use difference::{Difference, Kind, differences};
 pub use outcome::{Effect, Outcome};
 pub use proposal::{combined, has_status, restore_members, without_status_changes};
 
 use crate::explain::{View, blockers, fencing};
-use difference::differences;
 use graph::TransitionGraph;
 use model::WallTime;
 use outcome::{NodeRoles, node_roles, outcomes};
