@@ -29,7 +29,7 @@ impl<'a> Index<'a> {
             let name = (element.name(), element.id());
             match name {
                 ("resource_ref" | "obj_ref" | "role", Some(id)) => {
-                    drop(index.references.insert((name, id), element))
+                    index.references.extend([((name, id), element)])
                 }
                 // These IDs are node IDs and user names, with a namespace of their own.
                 ("node" | "acl_target" | "acl_group", _) | (_, None) => {}

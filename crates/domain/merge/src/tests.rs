@@ -150,7 +150,7 @@ fn edited(mut model: Model, edits: &[Edit]) -> Model {
             4..=6 if members.iter().all(|member| member.0 != 4 + argument) => {
                 members.insert(position, (4 + argument, 0))
             }
-            7 | 8 => drop(members.remove(position)),
+            7 | 8 => _ = members.remove(position),
             9 | 10 => {
                 let member = members.remove(position);
                 members.insert(usize::from(argument) % (members.len() + 1), member);
