@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Simulated execution of a transition: records in a CIB what the executor, fencer and controller would have
-//! recorded, without running any agent. Used by `crm_simulate`, `crm_resource --restart` and `systole plan`.
+//! recorded, without running any agent. Used by `crm_simulate`, restarts, moves, drains and `systole plan`.
 
 pub mod execute;
 pub mod histories;

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The operations, and their form in the message to the worker.
+
+use std::time::Duration;
+use xml::Element;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Restart {
+    pub resource: String,
+    /// Restricts a clone or bundle to its instances on this node.
+    pub node: Option<String>,
+    /// With a node, only demotes the instance there.
+    pub is_demotion: bool,
+    /// The restart ends only when as many instances are promoted as before.
+    pub awaits_promotion: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Operation {
+    Restart(Restart),
+    /// Restarts a resource on one node after the other.
+    RollingRestart {
+        resource: String,
+    },
+    /// `force` moves a resource that would move back.
+    Move {
+        resource: String,
+        to: Option<String>,
+        from: Option<String>,
+        force: bool,
+    },
+    /// `force` stops resources that cannot run elsewhere.
+    Drain {
+        node: String,
+        force: bool,
+    },
+    Undrain {
+        node: String,
+    },
+    /// Drains one node after the other, and runs a shell command that restarts it. No nodes means all cluster nodes.
+    RestartNodes {
+        nodes: Vec<String>,
+        command: String,
+        force: bool,
+    },
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Job {
+    pub operation: Operation,
+    /// The longest time without progress; `None` derives it from the resources' timeouts.
+    pub timeout: Option<Duration>,
+}
+
+impl Job {
+    /// Returns the name under which to change the CIB. After a change of the nodes or the status by a client that is not
+    /// in `messages::cib::SAFE_CLIENTS`, the DC calls an election.
+    pub(crate) const fn client(&self) -> &'static str {
+        match self.operation {
+            Operation::Restart(_) | Operation::RollingRestart { .. } | Operation::Move { .. } => {
+                "crm_resource"
+            }
+            Operation::Drain { .. } | Operation::Undrain { .. } | Operation::RestartNodes { .. } => {
+                "crm_attribute"
+            }
+        }
+    }
+
+    pub(crate) fn to_xml(&self) -> Element {
+        let element = |tag: &'static str, attributes: &[(&'static str, Option<&String>)]| {
+            let mut element = Element::new(tag);
+            attributes.iter().for_each(|&(name, value)| element.set_attr_opt(name, value));
+            element
+        };
+        let mut job = match &self.operation {
+            Operation::Restart(Restart { resource, node, is_demotion, awaits_promotion }) => {
+                element("restart", &[("resource", Some(resource)), ("node", node.as_ref())])
+                    .with_attr("demotion", is_demotion)
+                    .with_attr("promotion", awaits_promotion)
+            }
+            Operation::RollingRestart { resource } => {
+                element("rolling-restart", &[("resource", Some(resource))])
+            }
+            Operation::Move { resource, to, from, force } => {
+                element("move", &[("resource", Some(resource)), ("to", to.as_ref()), ("from", from.as_ref())])
+                    .with_attr("force", force)
+            }
+            Operation::Drain { node, force } => {
+                element("drain", &[("node", Some(node))]).with_attr("force", force)
+            }
+            Operation::Undrain { node } => element("undrain", &[("node", Some(node))]),
+            Operation::RestartNodes { nodes, command, force } => {
+                element("restart-nodes", &[("command", Some(command))])
+                    .with_attr("force", force)
+                    .with_children(nodes.iter().map(|node| element("node", &[("name", Some(node))])))
+            }
+        };
+        job.set_attr_opt("timeout-ms", self.timeout.map(|timeout| timeout.as_millis()));
+        job
+    }
+
+    pub(crate) fn from_xml(job: &Element) -> Option<Job> {
+        let text = |name| job.attr(name).map(str::to_owned);
+        let flag = |name| job.attr(name) == Some("true");
+        let force = flag("force");
+        let operation = match job.name() {
+            "restart" => Operation::Restart(Restart {
+                resource: text("resource")?,
+                node: text("node"),
+                is_demotion: flag("demotion"),
+                awaits_promotion: flag("promotion"),
+            }),
+            "rolling-restart" => Operation::RollingRestart { resource: text("resource")? },
+            "move" => {
+                Operation::Move { resource: text("resource")?, to: text("to"), from: text("from"), force }
+            }
+            "drain" => Operation::Drain { node: text("node")?, force },
+            "undrain" => Operation::Undrain { node: text("node")? },
+            "restart-nodes" => {
+                let nodes = job.elements().filter_map(|node| node.attr("name")).map(str::to_owned).collect();
+                Operation::RestartNodes { nodes, command: text("command")?, force }
+            }
+            _ => return None,
+        };
+        let timeout = job.attr("timeout-ms").and_then(|ms| ms.parse().ok()).map(Duration::from_millis);
+        Some(Job { operation, timeout })
+    }
+}

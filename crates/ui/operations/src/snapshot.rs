@@ -1,0 +1,223 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The cluster at one time, real or simulated: where each resource is active, and whether actions are due.
+
+use crate::connection::Connection;
+use cib_client::filtered::{is_filtered, without_definition_changes};
+use cib_client::upgrade::acceptable;
+use diagnostics::{Failure, names};
+use model::{ExitCode, Role, WallTime};
+use scheduler::{Action, Cluster, NodeId, Resource, ResourceId, Variant};
+use status::find::{NameMatch, base_name, find};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, SystemTime};
+use xml::Element;
+
+/// Number of simulated transitions after which a cluster is considered not to settle, as in `systole plan`.
+const TRANSITIONS_MAX: usize = 10;
+
+/// A primitive that is active on a node. A promoted instance has two: one with `is_promoted`, and one without.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Place {
+    /// The ID, without the number of an anonymous instance.
+    pub primitive: String,
+    pub node: String,
+    pub is_promoted: bool,
+    /// The resource that reports name: the top-level one or, in a plain group, the member.
+    pub unit: String,
+    /// The top-level resource.
+    pub root: String,
+    pub is_fence_device: bool,
+}
+
+pub(crate) type Places = BTreeSet<Place>;
+
+#[derive(Clone)]
+pub(crate) struct Snapshot {
+    /// The CIB as read, for changes. `cluster.cib` is upgraded, for simulations.
+    pub raw: Element,
+    pub cluster: Cluster,
+}
+
+pub(crate) fn now() -> WallTime {
+    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
+    WallTime::from_secs(i64::try_from(now.as_secs()).unwrap_or(i64::MAX))
+}
+
+impl Snapshot {
+    pub fn read(connection: &mut Connection) -> Result<Snapshot, Failure> {
+        let raw = connection.read()?;
+        let mut cib = acceptable(&raw, drop).map_err(|refusal| Failure::new(ExitCode::CONFIG, refusal))?;
+        if is_filtered(connection.access()?, &raw) {
+            cib = without_definition_changes(cib, now());
+        }
+        Ok(Snapshot { raw, cluster: scheduler::unpack(&cib, now()).0 })
+    }
+
+    /// Simulates transitions from `cib` until no action is due.
+    pub fn settled(mut cib: Element, now: WallTime) -> Snapshot {
+        let mut cluster = scheduler::unpack(&cib, now).0;
+        for _ in 0..TRANSITIONS_MAX {
+            let schedule = scheduler::schedule(&cluster, &scheduler::Options::default());
+            if !schedule.actions.iter().any(is_due) {
+                break;
+            }
+            let Some(next) = dry_run::executed(&cluster, schedule.graph, cib.clone(), now) else { break };
+            cib = next;
+            cluster = scheduler::unpack(&cib, now).0;
+        }
+        Snapshot { raw: cib, cluster }
+    }
+
+    /// Returns the places that the actions already due lead to, such as those of another operation.
+    pub fn baseline(&self) -> Places {
+        Snapshot::settled(self.cluster.cib.clone(), self.cluster.now).active()
+    }
+
+    /// Returns whether no operation is pending, and no action is due.
+    pub fn is_idle(&self) -> bool {
+        let is_pending =
+            |resource: &Resource| resource.state.pending_action.is_some() && !resource.state.failed;
+        !self.cluster.resources.iter().any(is_pending)
+            && !scheduler::schedule(&self.cluster, &scheduler::Options::default()).actions.iter().any(is_due)
+    }
+
+    /// Returns all places, including those of instances that are starting, stopping or failed.
+    pub fn active(&self) -> Places {
+        self.places(self.cluster.top.iter().copied(), |_| true)
+    }
+
+    /// Returns the primitives and nodes with a pending stop. Its entry replaces that of the start, so a resource without a
+    /// recurring monitor no longer counts as active.
+    pub fn stopping(&self) -> BTreeSet<(&str, &str)> {
+        let stopping =
+            self.cluster.resources.iter().filter(|it| it.state.pending_action.as_deref() == Some("stop"));
+        stopping
+            .filter_map(|it| Some((primitive_name(it), &*self.cluster.node(it.state.pending_node?).name)))
+            .collect()
+    }
+
+    /// Returns the places of instances that are neither in transition nor failed.
+    pub fn running(&self) -> Places {
+        self.places(self.cluster.top.iter().copied(), |resource| {
+            !resource.state.failed
+                && resource.state.pending_action.as_deref().is_none_or(|task| task == "monitor")
+        })
+    }
+
+    /// Returns the places of all primitives at or below `resources` that pass `filter`.
+    pub fn places(
+        &self,
+        resources: impl IntoIterator<Item = ResourceId>,
+        filter: impl Fn(&Resource) -> bool,
+    ) -> Places {
+        let cluster = &self.cluster;
+        let (mut places, mut waiting) = (Places::new(), Vec::from_iter(resources));
+        while let Some(id) = waiting.pop() {
+            let resource = cluster.resource(id);
+            waiting.extend(&resource.children);
+            if resource.variant != Variant::Primitive || !filter(resource) {
+                continue;
+            }
+            let root = cluster.resource(self.root_of(id));
+            for &node in &resource.state.active_on {
+                let place = Place {
+                    primitive: primitive_name(resource).to_owned(),
+                    node: cluster.node(node).name.to_string(),
+                    is_promoted: false,
+                    unit: if root.variant == Variant::Group { &resource.id } else { &root.id }.to_string(),
+                    root: root.id.to_string(),
+                    is_fence_device: resource.state.fence_device,
+                };
+                if resource.state.role == Role::Promoted {
+                    places.insert(Place { is_promoted: true, ..place.clone() });
+                }
+                places.insert(place);
+            }
+        }
+        places
+    }
+
+    /// Returns the longest time that a top-level resource may take for a step: the operations of all its primitives in
+    /// sequence, whether they are active or not.
+    pub fn longest_timeout(&self) -> Duration {
+        let cluster = &self.cluster;
+        let (mut totals_ms, mut counted) = (BTreeMap::new(), BTreeSet::new());
+        for (index, resource) in cluster.resources.iter().enumerate() {
+            if resource.variant != Variant::Primitive || !counted.insert(base_name(&resource.id)) {
+                continue;
+            }
+            let id = ResourceId::new(index);
+            let roles = ["demote", "promote"].into_iter().filter(|_| cluster.is_promotable(id));
+            let migration = ["migrate_to", "migrate_from"].into_iter().filter(|_| resource.state.migratable);
+            let timeouts_ms =
+                roles.chain(migration).chain(["stop", "start"]).map(|task| cluster.timeout_ms_of(id, task));
+            let total_ms = totals_ms.entry(self.root_of(id)).or_default();
+            *total_ms = timeouts_ms.fold(*total_ms, u64::saturating_add);
+        }
+        Duration::from_millis(totals_ms.into_values().max().unwrap_or(0))
+    }
+
+    /// Returns the top-level resource that `id` belongs to, which may be a bundle.
+    pub fn root_of(&self, mut id: ResourceId) -> ResourceId {
+        while let Some(parent) = self.cluster.resource(id).parent {
+            id = parent;
+        }
+        id
+    }
+
+    /// Returns the nodes on which a top-level resource is active or promoted. A bundle's container counts as its host.
+    pub fn hosts(&self, root: &str, is_promoted: bool) -> BTreeSet<String> {
+        let cluster = &self.cluster;
+        let host =
+            |node: NodeId| match cluster.launcher_of(node).filter(|&launcher| cluster.is_of_bundle(launcher))
+            {
+                Some(container) => cluster.node_of(container),
+                None => Some(node),
+            };
+        let places =
+            self.places(cluster.resource_named(root), |resource| !is_bundle_connection(cluster, resource));
+        let nodes = places.iter().filter(|place| place.is_promoted == is_promoted);
+        let hosts = nodes.filter_map(|place| host(cluster.node_named(&place.node)?));
+        hosts.map(|host| cluster.node(host).name.to_string()).collect()
+    }
+
+    /// Finds a resource by its ID, or a cloned one by its configured ID.
+    pub fn resource(&self, name: &str) -> Result<ResourceId, Failure> {
+        find(&self.cluster, name, NameMatch::Base).ok_or_else(|| {
+            let known: Vec<&str> =
+                self.cluster.resources.iter().map(|resource| base_name(&resource.id)).collect();
+            unknown("Resource", name, &known)
+        })
+    }
+
+    /// Returns a node's name as the cluster spells it.
+    pub fn node_name(&self, name: &str) -> Result<String, Failure> {
+        let node = self.cluster.node_named(name).ok_or_else(|| {
+            let known: Vec<&str> = self.cluster.nodes.iter().map(|node| &*node.name).collect();
+            unknown("Node", name, &known)
+        })?;
+        Ok(self.cluster.node(node).name.to_string())
+    }
+}
+
+/// Returns whether a resource is the connection to a bundle's container, which may run on another node.
+fn is_bundle_connection(cluster: &Cluster, resource: &Resource) -> bool {
+    let replicas = resource.parent.map_or(&[][..], |parent| &cluster.resource(parent).replicas);
+    replicas
+        .iter()
+        .filter_map(|replica| replica.remote)
+        .any(|remote| cluster.resource(remote).id == resource.id)
+}
+
+fn primitive_name(resource: &Resource) -> &str {
+    if resource.state.unique { &resource.id } else { base_name(&resource.id) }
+}
+
+fn unknown(kind: &str, name: &str, known: &[&str]) -> Failure {
+    let hint = names::suggestion(name, known).map(|hint| format!(": {hint}")).unwrap_or_default();
+    Failure::new(ExitCode::NOSUCH, format_args!("{kind} '{name}' not found{hint}"))
+}
+
+fn is_due(action: &Action) -> bool {
+    action.in_graph && !action.pseudo && action.runnable
+}

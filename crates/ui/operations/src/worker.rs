@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Runs a job in a process of its own session, which survives the command and its terminal.
+//!
+//! The command writes the job to the worker's standard input, and reads one XML element per line from its standard
+//! output: the events, then `<end>`. The command passes SIGINT and SIGTERM on as a request to cancel.
+
+use crate::connection::Connection;
+use crate::request::Job;
+use crate::runner::{Event, execute};
+use cib_client::CibLocation;
+use diagnostics::{Failure, os_error_text};
+use model::ExitCode;
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::{Pid, setsid};
+use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
+use std::ffi::OsString;
+use std::io::{self, BufRead, BufReader, Read, Write};
+use std::os::unix::process::CommandExt;
+use std::process::{Child, Command, Stdio};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::Duration;
+use xml::Element;
+
+/// The worker's name in the table of programs.
+pub const WORKER: &str = "operation-worker";
+
+/// Limit on a job's size in bytes, above that of a command line.
+const JOB_BYTES_MAX: u64 = 16 << 20;
+/// The longest delay before a signal is passed on.
+const SIGNAL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The time for which a command stays attached to its operation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Follow {
+    ToEnd,
+    UntilBegun,
+}
+
+/// Carries out a job on the CIB that the environment selects, and passes its progress to `report`.
+///
+/// Only the local CIB manager gets a worker: a remote one may ask for a password, and a file has no cluster to wait for.
+/// Without a worker, SIGHUP cancels too.
+pub fn run(job: &Job, follow: Follow, report: &mut dyn FnMut(Event)) -> Result<(), Failure> {
+    if !matches!(CibLocation::from_environment(), Ok(CibLocation::Live)) {
+        let signal = catch(&[SIGHUP, SIGINT, SIGTERM]).map_err(os_failure)?;
+        return execute(job, Connection::new(job.client()), &signal, report);
+    }
+    let signal = catch(&[SIGINT, SIGTERM]).map_err(os_failure)?;
+    let (mut child, lines) = start(job).map_err(os_failure)?;
+    let mut is_cancelled = false;
+    loop {
+        if signal.swap(0, Ordering::Relaxed) != 0 {
+            if std::mem::replace(&mut is_cancelled, true) {
+                return Err(Failure::new(
+                    ExitCode::ERROR,
+                    "cancelled; the clean-up goes on in the background",
+                ));
+            }
+            // If the worker has exited, its last line follows.
+            let _ = i32::try_from(child.id()).map(|pid| kill(Pid::from_raw(pid), Signal::SIGINT));
+            report(Event::Note("Cancelling".to_owned()));
+        }
+        let message = match lines.recv_timeout(SIGNAL_INTERVAL) {
+            Ok(message) => message,
+            Err(RecvTimeoutError::Timeout) => continue,
+            Err(RecvTimeoutError::Disconnected) => {
+                let status = child.wait().map_err(os_failure)?;
+                let text =
+                    format!("the worker ended with {status}; its temporary settings expire by themselves");
+                return Err(Failure::new(ExitCode::ERROR, text));
+            }
+        };
+        match event_of(&message) {
+            Some(Event::Begun) if follow == Follow::UntilBegun => return Ok(()),
+            Some(event) => report(event),
+            None => {
+                child.wait().map_err(os_failure)?;
+                return result_of(&message);
+            }
+        }
+    }
+}
+
+fn start(job: &Job) -> io::Result<(Child, mpsc::Receiver<Element>)> {
+    // This path still works after an upgrade has replaced the binary.
+    let mut command = Command::new("/proc/self/exe");
+    command.arg0("systole").arg(WORKER).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
+    let mut child = command.spawn()?;
+    let (mut stdin, stdout) = child.stdin.take().zip(child.stdout.take()).ok_or(io::ErrorKind::BrokenPipe)?;
+    stdin.write_all(xml::write_compact(&job.to_xml()).as_bytes())?;
+    let (sender, lines) = mpsc::channel();
+    std::thread::spawn(move || {
+        let lines = BufReader::new(stdout).lines().map_while(Result::ok);
+        lines.filter_map(|line| xml::parse(&line).ok()).try_for_each(|message| sender.send(message))
+    });
+    Ok((child, lines))
+}
+
+/// Runs the worker; the job is on standard input.
+pub fn worker(_args: Vec<OsString>) -> ExitCode {
+    // Fails only if a shell made this process a group leader.
+    let _ = setsid();
+    // A command that is suspended must not block the renewal of holds, so a thread does the writing.
+    let (sender, messages) = mpsc::channel::<Element>();
+    let writer = std::thread::spawn(move || {
+        // The command may be gone.
+        messages.iter().try_for_each(|message| writeln!(io::stdout(), "{}", xml::write_compact(&message)))
+    });
+    let result = catch(&[SIGHUP, SIGINT, SIGTERM]).map_err(os_failure).and_then(|signal| {
+        let mut text = String::new();
+        io::stdin().take(JOB_BYTES_MAX).read_to_string(&mut text).map_err(os_failure)?;
+        let job = xml::parse(&text).ok().as_ref().and_then(Job::from_xml);
+        let job = job.ok_or_else(|| Failure::usage("the worker got no valid job"))?;
+        execute(&job, Connection::new(job.client()), &signal, &mut |event| {
+            drop(sender.send(event_xml(event)))
+        })
+    });
+    let _ = sender.send(result_xml(&result));
+    drop(sender);
+    let _ = writer.join();
+    result.map_or_else(|failure| failure.code, |()| ExitCode::OK)
+}
+
+/// Returns a cell that receives the number of each of these signals.
+fn catch(signals: &[i32]) -> io::Result<Arc<AtomicUsize>> {
+    let cell = Arc::new(AtomicUsize::new(0));
+    for &signal in signals {
+        signal_hook::flag::register_usize(signal, cell.clone(), signal.unsigned_abs() as usize)?;
+    }
+    Ok(cell)
+}
+
+fn os_failure(error: io::Error) -> Failure {
+    Failure::new(ExitCode::OSERR, format_args!("cannot run the worker: {}", os_error_text(&error)))
+}
+
+/// Builds a message with a text and a list.
+fn message(tag: &'static str, text: Option<&String>, items: &[String]) -> Element {
+    let mut message = Element::new(tag);
+    message.set_attr_opt("text", text);
+    message.with_children(items.iter().map(|item| Element::new("item").with_attr("text", item)))
+}
+
+fn items(message: &Element) -> Vec<String> {
+    message.elements().filter_map(|item| item.attr("text")).map(str::to_owned).collect()
+}
+
+fn event_xml(event: Event) -> Element {
+    match &event {
+        Event::Begun => message("begun", None, &[]),
+        Event::Waiting { goal, names } => message("waiting", Some(goal), names),
+        Event::GaveUp { goal, names } => message("gave-up", Some(goal), names),
+        Event::Note(text) => message("note", Some(text), &[]),
+    }
+}
+
+/// Returns `None` for `<end>`.
+fn event_of(message: &Element) -> Option<Event> {
+    let (text, names) = (message.attr("text").unwrap_or_default().to_owned(), items(message));
+    match message.name() {
+        "begun" => Some(Event::Begun),
+        "waiting" => Some(Event::Waiting { goal: text, names }),
+        "gave-up" => Some(Event::GaveUp { goal: text, names }),
+        "note" => Some(Event::Note(text)),
+        _ => None,
+    }
+}
+
+fn result_xml(result: &Result<(), Failure>) -> Element {
+    match result {
+        Ok(()) => Element::new("end"),
+        Err(failure) => {
+            message("end", failure.text.as_ref(), &failure.details).with_attr("code", failure.code.value())
+        }
+    }
+}
+
+fn result_of(end: &Element) -> Result<(), Failure> {
+    let Some(code) = end.attr("code") else { return Ok(()) };
+    let code = code.parse().map_or(ExitCode::ERROR, ExitCode::new);
+    Err(Failure { code, text: end.attr("text").map(str::to_owned), details: items(end) })
+}
