@@ -120,6 +120,8 @@ fn clear_expired(site: &mut Site<'_>) -> Result<(), Failure> {
             format!("{id}-lifetime")
         } else if id.starts_with("cli-prefer-") {
             format!("cli-prefer-lifetime-end-{}", constraint.attr("rsc").unwrap_or_default())
+        } else if id.starts_with(::operations::HOLD_PREFIX) {
+            format!("{id}-end")
         } else {
             continue;
         };

@@ -128,7 +128,7 @@ struct Ids {
 }
 
 /// Creates a ban and warns about its effect.
-pub(super) fn keep_off(
+fn keep_off(
     site: &mut Site<'_>,
     name: &str,
     node: &str,

@@ -178,8 +178,7 @@ pub(super) struct Options {
     #[arg(short = 'F', long, help_heading = "Advanced")]
     fail: bool,
     /// (Advanced) Tell the cluster to restart this resource and anything that depends on it. This temporarily modifies the
-    /// CIB, and other CIB modifications should be avoided while this is in progress. If a node is fenced because the stop
-    /// portion of the restart fails, CIB modifications such as target-role may remain.
+    /// CIB. The modification is removed even if the command times out or is killed, and expires if this node is lost.
     #[arg(long, help_heading = "Advanced")]
     restart: bool,
     /// (Advanced) Wait until the cluster settles into a stable state

@@ -84,7 +84,7 @@ impl Wanted<'_> {
 }
 
 /// One parameter that is to be set, or deleted.
-pub(super) struct Change<'w> {
+struct Change<'w> {
     pub kind: AttributeKind,
     pub set: Option<&'w str>,
     pub id: Option<&'w str>,
@@ -105,11 +105,6 @@ impl<'w> Change<'w> {
             force: options.force,
             recursive: options.recursive,
         }
-    }
-
-    /// Selects a meta-attribute by name.
-    pub const fn of_meta(name: &'w str, force: bool) -> Change<'w> {
-        Change { kind: AttributeKind::Meta, set: None, id: None, name, force, recursive: false }
     }
 
     const fn wanted(&self) -> Wanted<'w> {
@@ -224,7 +219,7 @@ pub(super) fn set(site: &mut Site<'_>, out: &mut Output<'_>) -> Result<ExitCode,
 }
 
 /// Sets a resource parameter and reports the change.
-pub(super) fn set_value(
+fn set_value(
     site: &mut Site<'_>,
     id: ResourceId,
     requested: &str,
@@ -397,7 +392,7 @@ pub(super) fn delete(site: &mut Site<'_>, out: &mut Output<'_>) -> Result<ExitCo
 }
 
 /// Deletes a resource parameter and reports the change.
-pub(super) fn delete_value(
+fn delete_value(
     site: &mut Site<'_>,
     id: ResourceId,
     requested: &str,
