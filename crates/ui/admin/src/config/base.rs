@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Finds the revision that a file is a copy of.
+//!
+//! The file's epoch alone would be wrong: `pcs -f` and tools with `CIB_file` raise it with each edit, to the number of a
+//! revision that someone else has made meanwhile. They keep the time and the author of the last change, though
+//! (`cib_no_mtime` in Pacemaker's lib/cib/cib_file.c), and these identify the revision.
+
+use super::document::Document;
+use super::revisions::{CURRENT, Revision, RevisionId, Revisions};
+use cib::Version;
+use diagnostics::Failure;
+use jiff::civil::DateTime;
+use model::ExitCode;
+use xml::Element;
+
+/// Each node stamps a change by its own clock.
+const CLOCK_TOLERANCE_S: i64 = 2;
+/// The number of revisions that a file without a version is compared with.
+const COMPARED_MAX: usize = 30;
+
+const AUTHOR: [&str; 3] = ["update-origin", "update-client", "update-user"];
+
+pub(super) struct Base {
+    pub id: RevisionId,
+    pub document: Document,
+    /// The reason to ask the user before relying on it.
+    pub doubt: Option<String>,
+}
+
+pub(super) fn find(revisions: &mut Revisions, file: &Document) -> Result<Base, Failure> {
+    let current = revisions.current_document();
+    if file.is_same(&current) {
+        return Ok(Base { id: RevisionId::of(&revisions.current), document: current, doubt: None });
+    }
+    let list = revisions.list()?;
+    let Some(root) = file.root.as_ref().filter(|root| root.attr("epoch").is_some()) else {
+        return by_content(revisions, file, &list);
+    };
+    let mut candidates = candidates(root, &list);
+    // An edit by a tool resets `num_updates`, so any other value vouches for the epoch.
+    let id = RevisionId::of(root);
+    let has_exact = candidates.first().is_some_and(|newest| newest.id == id);
+    if (has_exact && Version::of(root).num_updates > 0) || revisions.is_plain_file()? {
+        candidates.retain(|revision| revision.id == id);
+    }
+    // Several changes within the tolerance: the file is closest to its base. One that a tool has edited differs from it.
+    let mut best: Option<(usize, Base)> = None;
+    for revision in candidates {
+        let document = revisions.load(revision)?;
+        let distance = document.differences(file).len();
+        if best.as_ref().is_none_or(|(least, _)| distance < *least && distance > 0) {
+            best = Some((distance, Base { id: revision.id, document, doubt: None }));
+        }
+    }
+    let problem = format!("the file (version {id}) is no copy of a revision that this node has");
+    best.map(|(_, base)| base).ok_or_else(|| unknown_base(&problem, "REVISION"))
+}
+
+/// Returns the revisions that match a file's root element, newest first.
+fn candidates<'l>(root: &Element, list: &'l [Revision]) -> Vec<&'l Revision> {
+    let id = RevisionId::of(root);
+    let is_possible = |revision: &Revision| {
+        revision.id.admin_epoch == id.admin_epoch
+            && revision.id.epoch <= id.epoch
+            && AUTHOR.iter().all(|name| revision.root.attr(name) == root.attr(name))
+    };
+    let later_by_s =
+        |revision: &Revision| Some(written(&revision.root)?.duration_since(written(root)?).as_secs());
+    let is_simultaneous =
+        |revision: &Revision| later_by_s(revision).is_none_or(|s| s.abs() <= CLOCK_TOLERANCE_S);
+    let found: Vec<&Revision> = list.iter().filter(|it| is_possible(it) && is_simultaneous(it)).collect();
+    if !found.is_empty() {
+        return found;
+    }
+    // Pacemaker stamps the stored file again whenever it writes it, so the change lies between two stamps.
+    let brackets = |(revision, previous): &(&Revision, &Revision)| {
+        is_possible(revision) && later_by_s(revision) > Some(0) && later_by_s(previous) < Some(0)
+    };
+    list.iter().zip(list.iter().skip(1)).filter(brackets).map(|(revision, _)| revision).collect()
+}
+
+fn written(root: &Element) -> Option<DateTime> {
+    DateTime::strptime("%a %b %e %H:%M:%S %Y", root.attr("cib-last-written")?).ok()
+}
+
+/// Takes a file without a version for a copy of the current configuration, unless it is closer to an earlier one.
+fn by_content(revisions: &mut Revisions, file: &Document, list: &[Revision]) -> Result<Base, Failure> {
+    let current = revisions.current_document();
+    let (least, mut doubt) = (current.differences(file).len(), None);
+    for revision in list.iter().skip(1).take(COMPARED_MAX) {
+        let Some(earlier) = revisions.load_if_intact(revision)? else { continue };
+        let distance = earlier.differences(file).len();
+        if distance < least {
+            let problem = format!(
+                "the file has no version, and would revert changes made after revision {}",
+                revision.id
+            );
+            return Err(unknown_base(&problem, &revision.id.to_string()));
+        }
+        if distance == least && !earlier.is_same(&current) {
+            doubt.get_or_insert(format!(
+                "the file has no version, and may overwrite changes made after revision {}",
+                revision.id
+            ));
+        }
+    }
+    Ok(Base { id: RevisionId::of(&revisions.current), document: current, doubt })
+}
+
+fn unknown_base(problem: &str, example: &str) -> Failure {
+    let remedy = format!(
+        "name the revision or file that it was copied from with --base {example}, or use --base {CURRENT} to overwrite"
+    );
+    Failure::new(ExitCode::OLD, format_args!("{problem}; {remedy}"))
+}

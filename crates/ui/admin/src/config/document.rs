@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! A configuration from a file or a revision, made comparable with the current one.
+
+use advice::plan::{Difference, differences};
+use cib::schema::{DeclaredSchema, SchemaVersion};
+use diagnostics::Failure;
+use model::{CompatLevel, ExitCode};
+use std::collections::BTreeSet;
+use std::path::Path;
+use xml::Element;
+
+#[derive(Clone)]
+pub(super) struct Document {
+    /// The root element; `None` for a bare `<configuration>`.
+    pub root: Option<Element>,
+    /// The administrator's part of the configuration, in the current schema and with the current node IDs.
+    pub configuration: Element,
+    /// The IDs of elements with content that ACLs hide.
+    pub partial: BTreeSet<String>,
+}
+
+impl Document {
+    /// Takes a `<cib>` or a `<configuration>`.
+    pub fn new(tree: &Element, current: &Element) -> Document {
+        let root = (tree.name() == "cib").then(|| tree.without_children());
+        let tree = match (schema_of(tree), schema_of(current)) {
+            (Some(old), Some(new)) if old < new => {
+                cib::upgrade::upgrade(tree, Some(new), CompatLevel::NEWEST).cib
+            }
+            _ => tree.clone(),
+        };
+        let configuration = if root.is_some() { tree.child("configuration").cloned() } else { Some(tree) };
+        let mut configuration =
+            merge::without_managed(&configuration.unwrap_or_else(|| Element::new("configuration")));
+        // A rebuilt cluster may have given the same nodes other IDs.
+        let members = current.descend(&["configuration", "nodes"]).into_iter().flat_map(Element::elements);
+        let members: Vec<&Element> = members.filter(|member| member.attr("uname").is_some()).collect();
+        for node in configuration.child_mut("nodes").into_iter().flat_map(Element::elements_mut) {
+            let member = members.iter().find(|member| member.attr("uname") == node.attr("uname"));
+            node.set_attr_opt("id", member.and_then(|member| member.id()));
+        }
+        Document { root, configuration, partial: BTreeSet::new() }
+    }
+
+    /// Reads a file; `-` is standard input.
+    pub fn read(path: &Path, current: &Element) -> Result<Document, Failure> {
+        let tree = cib_client::read_file_or_stdin(path, &mut std::io::stdin());
+        let tree = tree.map_err(|error| Failure::new(error.exit_code(), error))?;
+        if tree.name() != "configuration" && (tree.name() != "cib" || tree.child("configuration").is_none()) {
+            let text = format!(
+                "{} has <{}>; expected a whole <cib> or <configuration>",
+                path.display(),
+                tree.name()
+            );
+            return Err(Failure::new(ExitCode::DATAERR, text));
+        }
+        Ok(Document::new(&tree, current))
+    }
+
+    pub fn is_same(&self, other: &Document) -> bool {
+        merge::is_same(&self.configuration, &other.configuration)
+    }
+
+    /// Describes the changes from this document to `new`.
+    pub fn differences(&self, new: &Document) -> Vec<Difference> {
+        let [old, new] =
+            [self, new].map(|document| Element::new("cib").with_child(document.configuration.clone()));
+        differences(&old, &new)
+    }
+}
+
+fn schema_of(cib: &Element) -> Option<SchemaVersion> {
+    match DeclaredSchema::of(cib) {
+        Ok(Some(DeclaredSchema::Version(version))) => Some(version),
+        _ => None,
+    }
+}

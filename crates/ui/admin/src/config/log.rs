@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! `systole config log` and `diff`, and the choice of the change to undo.
+
+use super::commit::merged;
+use super::document::Document;
+use super::revisions::{Revision, RevisionId, Revisions};
+use advice::plan::Difference;
+use diagnostics::Failure;
+use model::ExitCode;
+use output::{Entry, Output};
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+/// The start of the client name of an undo. The undone revision follows, so that every node's store records it.
+pub(super) const UNDO_CLIENT: &str = "systole-undo-";
+
+/// A revision that changed the administrator's part of the configuration.
+pub(super) struct Step {
+    pub revision: Revision,
+    pub before: Document,
+    pub after: Document,
+    /// The number of versions since the previous stored revision.
+    pub changes: i32,
+    undoes: Option<RevisionId>,
+    is_undone: bool,
+    /// A plain `undo` would revert it, if no newer step qualifies.
+    pub is_undoable: bool,
+}
+
+/// Calls `visit` with each step, newest first, until it returns false.
+pub(super) fn walk(revisions: &mut Revisions, mut visit: impl FnMut(Step) -> bool) -> Result<(), Failure> {
+    let list = revisions.list()?;
+    let mut undone = BTreeSet::new();
+    let Some((newest, older)) = list.split_first() else { return Ok(()) };
+    let mut newer = (newest, revisions.current_document());
+    for previous in older {
+        let Some(before) = revisions.load_if_intact(previous)? else { continue };
+        let (revision, after) = std::mem::replace(&mut newer, (previous, before.clone()));
+        if before.is_same(&after) {
+            continue;
+        }
+        let client = revision.root.attr("update-client").unwrap_or_default();
+        let undoes = client.strip_prefix(UNDO_CLIENT).and_then(|name| revisions.parse(Path::new(name)));
+        let is_undone = undone.contains(&revision.id);
+        undone.extend(undoes.filter(|_| !is_undone));
+        let current = &revisions.current;
+        let has_effect = || merged(current, &after, &before).map_or(true, |(new, _)| new != *current);
+        let is_undoable = undoes.is_none() && !is_undone && has_effect();
+        let is_same_series = revision.id.admin_epoch == previous.id.admin_epoch;
+        let changes = if is_same_series { revision.id.epoch.saturating_sub(previous.id.epoch) } else { 1 };
+        if !visit(Step { revision: revision.clone(), before, after, changes, undoes, is_undone, is_undoable })
+        {
+            break;
+        }
+    }
+    Ok(())
+}
+
+/// Returns the newest step that passes `filter`.
+pub(super) fn find(
+    revisions: &mut Revisions,
+    filter: impl Fn(&Step) -> bool,
+) -> Result<Option<Step>, Failure> {
+    let mut found = None;
+    walk(revisions, |step| {
+        found = Some(step).filter(&filter);
+        found.is_none()
+    })?;
+    Ok(found)
+}
+
+pub(super) fn show(
+    revisions: &mut Revisions,
+    limit: usize,
+    out: &mut Output<'_>,
+) -> Result<ExitCode, Failure> {
+    let (mut entries, mut lines, mut undo) = (Vec::new(), Vec::new(), None);
+    let is_full = |entries: &Vec<Entry>| limit != 0 && entries.len() >= limit;
+    walk(revisions, |step| {
+        undo = undo.or(step.is_undoable.then_some(step.revision.id));
+        if !is_full(&entries) {
+            let differences = step.before.differences(&step.after);
+            lines.push(heading(&step));
+            lines.extend(described(&differences).map(|text| format!("  {text}")));
+            entries.push(entry(&step).items(differences.iter().map(difference_entry)));
+        }
+        !is_full(&entries) || undo.is_none()
+    })?;
+    if lines.is_empty() {
+        lines.push("No changes are stored".to_owned());
+    }
+    out.add_once(Entry::new("log").attr_opt("undo", undo.map(|id| id.to_string())).items(entries));
+    lines.iter().try_for_each(|line| out.info(line)).map(|()| ExitCode::OK)
+}
+
+fn heading(step: &Step) -> String {
+    let mut heading = step.revision.id.to_string();
+    for (lead, name) in [("  ", "cib-last-written"), ("  ", "update-user"), (" on ", "update-origin")] {
+        heading.extend(step.revision.root.attr(name).map(|value| format!("{lead}{value}")));
+    }
+    let client = step.undoes.map(|id| format!("undo of {id}"));
+    let remarks = [
+        client.or(step.revision.root.attr("update-client").map(str::to_owned)),
+        (step.changes > 1).then(|| format!("the last of {} changes", step.changes)),
+        step.is_undone.then(|| "undone".to_owned()),
+    ];
+    match remarks.into_iter().flatten().collect::<Vec<_>>() {
+        remarks if remarks.is_empty() => heading,
+        remarks => format!("{heading} ({})", remarks.join(", ")),
+    }
+}
+
+fn entry(step: &Step) -> Entry {
+    let attr = |name| step.revision.root.attr(name);
+    Entry::new("revision")
+        .attr("id", step.revision.id.to_string())
+        .attr_opt("time", attr("cib-last-written"))
+        .attr_opt("user", attr("update-user"))
+        .attr_opt("node", attr("update-origin"))
+        .attr_opt("client", attr("update-client"))
+        .attr("changes", step.changes)
+        .attr("undone", step.is_undone)
+        .attr_opt("undoes", step.undoes.map(|id| id.to_string()))
+}
+
+fn difference_entry(difference: &Difference) -> Entry {
+    let entry =
+        Entry::new("difference").attr("kind", difference.kind.as_str()).attr("element", &difference.element);
+    entry.attr_opt("id", difference.id.as_ref()).text(&difference.text)
+}
+
+/// Describes the differences of two documents that are not the same.
+fn described(differences: &[Difference]) -> impl Iterator<Item = &str> {
+    let other = differences.is_empty().then_some("comments or the order of elements changed");
+    differences.iter().map(|difference| difference.text.as_str()).chain(other)
+}
+
+pub(super) fn diff(
+    revisions: &mut Revisions,
+    names: &[PathBuf],
+    out: &mut Output<'_>,
+) -> Result<ExitCode, Failure> {
+    let from = match names.first() {
+        Some(name) => revisions.document(name)?,
+        None => find(revisions, |_| true)?.map_or_else(|| revisions.current_document(), |step| step.before),
+    };
+    let to = match names.get(1) {
+        Some(name) => revisions.document(name)?,
+        None => revisions.current_document(),
+    };
+    let differences = from.differences(&to);
+    out.add_once(
+        Entry::new("diff").attr("equal", from.is_same(&to)).items(differences.iter().map(difference_entry)),
+    );
+    match from.is_same(&to) {
+        true => out.info("No differences")?,
+        false => described(&differences).try_for_each(|text| out.info(text))?,
+    }
+    Ok(ExitCode::OK)
+}

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Command line of `systole config`.
+
+mod backup;
+mod base;
+mod change;
+mod commit;
+mod document;
+mod log;
+mod revisions;
+
+use crate::confirm::Consent;
+use change::Change;
+use clap::Parser;
+use model::ExitCode;
+use operations::Connection;
+use revisions::Revisions;
+use std::ffi::OsString;
+use std::path::PathBuf;
+use tools::cli::{self, CommonOptions, Failure, Output, Tool, style};
+
+/// List, compare, undo, apply, back up and restore configurations
+///
+/// 'log' lists the last changes. Each has a revision, ADMIN_EPOCH.EPOCH; a node keeps the last 100.
+///
+/// 'diff [FROM [TO]]' compares two revisions or files. TO defaults to the current configuration, and FROM to the one
+/// before the last change.
+///
+/// 'undo [REVISION]' reverts that change, and keeps later ones. The default is the last change that is not yet undone.
+///
+/// 'apply FILE' makes the changes in FILE, an edited copy of the CIB, and keeps what others have changed since the copy
+/// was taken. A conflict is refused. A second run does nothing.
+///
+/// 'backup [FILE]' saves the configuration, and 'restore FILE|REVISION' returns to one.
+///
+/// Each change shows its plan first, asks if it interrupts a service, and is made atomically.
+///
+/// Exit codes: 0 if it is done, or there is nothing to do; 4 if ACLs forbid it; 78 if the result is invalid; 103 for a
+/// conflict, or if the base of FILE is unknown; 105 if there is no such revision; 107 if it was not confirmed.
+#[derive(Clone, Debug, Parser)]
+#[command(after_help = "Examples:
+
+Edit the configuration while others work on it:
+
+\tsystole config backup new.xml
+\t$EDITOR new.xml
+\tsystole config apply new.xml
+
+Take the change back:
+
+\tsystole config undo")]
+struct Options {
+    #[command(flatten)]
+    common: CommonOptions,
+    #[command(flatten)]
+    consent: Consent,
+    /// The configuration that FILE is a copy of: a revision, a file, or "current" (with apply; default: found by FILE's
+    /// version)
+    #[arg(long, value_name = "BASE")]
+    base: Option<PathBuf>,
+    /// The number of changes to list (with log; 0 for all)
+    #[arg(long, value_name = "N", default_value_t = 20)]
+    limit: usize,
+    /// The subcommand
+    #[arg(value_name = "SUBCOMMAND", value_parser = ["log", "diff", "undo", "apply", "backup", "restore"])]
+    subcommand: Option<String>,
+    /// Revisions, or files ("-" for stdin)
+    #[arg(value_name = "ARGUMENT")]
+    arguments: Vec<PathBuf>,
+}
+
+impl Tool for Options {
+    const NAME: &'static str = "config";
+    const CALL: &'static str = "systole config";
+    const USAGE: &'static str = "[OPTION...] log|diff|undo|apply|backup|restore [ARGUMENT...]";
+
+    fn common(&self) -> &CommonOptions {
+        &self.common
+    }
+}
+
+/// Runs the program; the first argument is its name.
+pub fn main(args: Vec<OsString>) -> ExitCode {
+    cli::main(&args, work)
+}
+
+/// Returns the command-line definition, for the man page and completion.
+pub fn command() -> clap::Command {
+    cli::documentation::<Options>()
+}
+
+fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
+    let subcommand = options.subcommand.as_deref().unwrap_or_default();
+    if options.base.is_some() && subcommand != "apply" {
+        return Err(Failure::usage("--base is an option of 'apply'"));
+    }
+    let open = || Revisions::open(Connection::new("systole-config"));
+    let change = match (subcommand, options.arguments.as_slice()) {
+        ("log", []) => return log::show(&mut open()?, options.limit, out),
+        ("diff", names @ ([] | [_] | [_, _])) => return log::diff(&mut open()?, names, out),
+        ("backup", file @ ([] | [_])) if !options.consent.dry_run => return backup::save(file.first(), out),
+        ("undo", name @ ([] | [_])) => Change::undo(&mut open()?, name.first())?,
+        ("apply", [file]) => Change::apply(&mut open()?, file, options.base.as_deref())?,
+        ("restore", [name]) => Change::restore(&mut open()?, name)?,
+        _ => {
+            return Err(Failure::usage(
+                "expected 'log', 'diff [FROM [TO]]', 'undo [REVISION]', 'apply FILE', 'backup [FILE]' or 'restore FILE'",
+            ));
+        }
+    };
+    commit::commit(change, options.consent, style(out, options.common.is_to_file()), out)
+}

@@ -1,0 +1,200 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The revisions of the configuration: the current CIB, and the files of the CIB store.
+//!
+//! The store is the source, not the history's journal, because its files are complete, have the secrets, and are written
+//! by Pacemaker too. They are read through the CIB manager, which applies the user's ACLs. A node's store lacks the
+//! versions of the time when it was down, and may lack one of two changes that came within one write.
+
+use super::document::Document;
+use cib::Version;
+use cib::store::{REVISIONS_REQUEST, RevisionQuery, Store};
+use cib_client::CibAccess;
+use diagnostics::Failure;
+use messages::cib::{Command, option};
+use model::{CompatLevel, ExitCode, LegacyRc};
+use operations::Connection;
+use std::collections::BTreeSet;
+use std::fmt;
+use std::path::Path;
+use xml::Element;
+
+/// The word for the current revision.
+pub(super) const CURRENT: &str = "current";
+
+/// The store's file of the newest revision.
+const LIVE_FILE: &str = "cib.xml";
+
+/// A CIB's version without `num_updates`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct RevisionId {
+    pub admin_epoch: i32,
+    pub epoch: i32,
+}
+
+impl RevisionId {
+    pub fn of(cib: &Element) -> RevisionId {
+        let Version { admin_epoch, epoch, .. } = Version::of(cib);
+        RevisionId { admin_epoch, epoch }
+    }
+}
+
+impl fmt::Display for RevisionId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}.{}", self.admin_epoch, self.epoch)
+    }
+}
+
+#[derive(Clone)]
+pub(super) struct Revision {
+    pub id: RevisionId,
+    /// The root element, with the time and the author.
+    pub root: Element,
+    /// The store's file; `None` for the current CIB.
+    file: Option<String>,
+}
+
+pub(super) struct Revisions {
+    connection: Connection,
+    pub current: Element,
+}
+
+impl Revisions {
+    pub fn open(mut connection: Connection) -> Result<Revisions, Failure> {
+        Ok(Revisions { current: connection.read()?, connection })
+    }
+
+    /// Returns whether the CIB is a file outside a store, which has no revisions and records no author.
+    pub fn is_plain_file(&mut self) -> Result<bool, Failure> {
+        let access = self.connection.access()?;
+        Ok(matches!(access, CibAccess::File { .. }) && store_of(access).is_none())
+    }
+
+    /// Lists the revisions, newest first, beginning with the current one.
+    pub fn list(&mut self) -> Result<Vec<Revision>, Failure> {
+        let current =
+            Revision { id: RevisionId::of(&self.current), root: self.current.without_children(), file: None };
+        if self.is_plain_file()? {
+            return Ok(vec![current]);
+        }
+        let reply = self.request(None)?;
+        let stored = reply.elements_named("revision").filter_map(|entry| {
+            let root = entry.child("cib")?.clone();
+            Some(Revision { id: RevisionId::of(&root), root, file: Some(entry.attr("file")?.to_owned()) })
+        });
+        let mut list: Vec<Revision> = stored.filter(|revision| revision.id < current.id).collect();
+        list.insert(0, current);
+        // Stable, so that of two files with one version the newer remains.
+        list.sort_by_key(|revision| std::cmp::Reverse(revision.id));
+        list.dedup_by_key(|revision| revision.id);
+        Ok(list)
+    }
+
+    pub fn load(&mut self, revision: &Revision) -> Result<Document, Failure> {
+        let Some(file) = &revision.file else { return Ok(self.current_document()) };
+        let reply = self.request(Some(file))?;
+        let replaced = || {
+            Failure::new(
+                ExitCode::NOSUCH,
+                format_args!("revision {} was just replaced; try again", revision.id),
+            )
+        };
+        let cib = reply.child("cib").filter(|cib| RevisionId::of(cib) == revision.id).ok_or_else(replaced)?;
+        Ok(Document { partial: partial(&reply), ..Document::new(cib, &self.current) })
+    }
+
+    /// Like [`Revisions::load`]; `None` if the file is damaged or was just replaced.
+    pub fn load_if_intact(&mut self, revision: &Revision) -> Result<Option<Document>, Failure> {
+        match self.load(revision) {
+            Err(failure) if failure.code == ExitCode::NOSUCH => Ok(None),
+            loaded => loaded.map(Some),
+        }
+    }
+
+    pub fn current_document(&self) -> Document {
+        Document::new(&self.current, &self.current)
+    }
+
+    /// Returns the IDs of the current elements with content that ACLs hide, as far as the store knows them.
+    pub fn partial_now(&mut self) -> Result<BTreeSet<String>, Failure> {
+        if !cib_client::filtered::is_filtered(self.connection.access()?, &self.current)
+            || self.is_plain_file()?
+        {
+            return Ok(BTreeSet::new());
+        }
+        Ok(self.request(Some(LIVE_FILE)).map(|reply| partial(&reply)).unwrap_or_default())
+    }
+
+    /// Parses `EPOCH`, `ADMIN_EPOCH.EPOCH` or a whole version; `None` for anything else.
+    pub fn parse(&self, name: &Path) -> Option<RevisionId> {
+        let (text, current) = (name.to_str()?, RevisionId::of(&self.current));
+        if text == CURRENT {
+            return Some(current);
+        }
+        match text.parse::<u32>() {
+            Ok(epoch) => Some(RevisionId { epoch: i32::try_from(epoch).ok()?, ..current }),
+            Err(_) => {
+                text.parse().ok().map(|Version { admin_epoch, epoch, .. }| RevisionId { admin_epoch, epoch })
+            }
+        }
+    }
+
+    /// Reads the revision of this name, or else the file.
+    pub fn document(&mut self, name: &Path) -> Result<Document, Failure> {
+        match self.parse(name) {
+            None => Document::read(name, &self.current),
+            Some(id) if id == RevisionId::of(&self.current) => Ok(self.current_document()),
+            Some(id) => {
+                let list = self.list()?;
+                self.load(list.iter().find(|revision| revision.id == id).ok_or_else(|| unknown(id, &list))?)
+            }
+        }
+    }
+
+    fn request(&mut self, file: Option<&str>) -> Result<Element, Failure> {
+        let result = match store_of(self.connection.access()?) {
+            Some(store) => store.revisions(&RevisionQuery {
+                file: file.map(str::to_owned),
+                cib: self.current.clone(),
+                // Whoever can read the store's files needs no ACLs.
+                user: None,
+                facts: Default::default(),
+            }),
+            None => {
+                let command = Command::new(REVISIONS_REQUEST, 0, option::SCOPE_LOCAL);
+                let answer = self.connection.call(Command { section: file.map(str::to_owned), ..command })?;
+                answer.data.filter(|_| answer.rc.is_ok()).ok_or(answer.rc)
+            }
+        };
+        result.map_err(|rc| match rc {
+            LegacyRc::EINVAL | LegacyRc::EPROTO => Failure::new(
+                ExitCode::UNIMPLEMENT_FEATURE,
+                "this node's CIB manager is too old to serve revisions; use another node",
+            ),
+            rc => {
+                let what =
+                    file.map_or("the revisions".to_owned(), |file| format!("the stored revision {file}"));
+                Failure::new(rc.exit_code(), format_args!("Could not read {what}: {}", rc.text()))
+            }
+        })
+    }
+}
+
+/// Returns the store if the CIB is a CIB manager's own file.
+fn store_of(access: &CibAccess) -> Option<Store> {
+    let CibAccess::File { path: Some(path), .. } = access else { return None };
+    let folder = path.with_file_name(".");
+    (path.ends_with(LIVE_FILE) && folder.join("cib.xml.sig").exists())
+        .then(|| Store::new(folder, CompatLevel::NEWEST))
+}
+
+fn partial(reply: &Element) -> BTreeSet<String> {
+    reply.elements_named("partial").filter_map(Element::id).map(str::to_owned).collect()
+}
+
+pub(super) fn unknown(id: RevisionId, list: &[Revision]) -> Failure {
+    let oldest = list.last().map(|oldest| format!(" (its oldest is {})", oldest.id)).unwrap_or_default();
+    Failure::new(
+        ExitCode::NOSUCH,
+        format_args!("this node has no revision {id}{oldest}; see 'systole config log'"),
+    )
+}

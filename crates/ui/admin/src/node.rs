@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Command line of `systole node`.
+
+use crate::operate::{OperationOptions, operate};
+use clap::Parser;
+use model::ExitCode;
+use operations::Operation;
+use std::ffi::OsString;
+use tools::cli::{self, CommonOptions, Failure, Output, Tool};
+
+/// Drain a node, return it to service, or restart nodes one at a time
+///
+/// 'drain NODE' moves all resources away, and leaves the node in standby once they run elsewhere. It is refused if a
+/// resource has nowhere to go. 'undrain NODE' ends the standby.
+///
+/// 'restart --exec COMMAND [NODE...]' drains each node, runs COMMAND here with the node's name as $1, and waits until the
+/// node has left and rejoined (by default for 30 minutes). It goes on to the next node only if the whole cluster is
+/// healthy and nothing has failed. Without names it takes all cluster nodes, this one last. Ctrl-C takes effect once
+/// the current node is back.
+///
+/// The operation goes on if the terminal is lost or the command is killed; ctrl-C cancels it. Either way, and after a
+/// timeout, its temporary settings are removed. If this node is lost, they expire.
+///
+/// Exit codes: 0 if it is done; 105 for an unknown name; 107 if it was not confirmed; 113 if it was refused before any
+/// change; 124 if it timed out; 1 if it failed or was cancelled.
+#[derive(Clone, Debug, Parser)]
+#[command(after_help = "Examples:
+
+Reboot two nodes, one after the other:
+
+\tsystole node restart node2 node3 --exec 'ssh \"$1\" reboot'")]
+struct Options {
+    #[command(flatten)]
+    operation: OperationOptions,
+    /// The shell command that restarts the node $1 (with restart)
+    #[arg(long, value_name = "COMMAND")]
+    exec: Option<String>,
+    /// Drain a node even if resources would stop or stay on it
+    #[arg(short = 'f', long)]
+    force: bool,
+    /// The subcommand
+    #[arg(value_name = "SUBCOMMAND", value_parser = ["drain", "undrain", "restart"])]
+    subcommand: Option<String>,
+    /// The nodes' names
+    #[arg(value_name = "NODE")]
+    nodes: Vec<String>,
+}
+
+impl Tool for Options {
+    const NAME: &'static str = "node";
+    const CALL: &'static str = "systole node";
+    const USAGE: &'static str = "[OPTION...] drain|undrain|restart [NODE...]";
+
+    fn common(&self) -> &CommonOptions {
+        &self.operation.common
+    }
+}
+
+/// Runs the program; the first argument is its name.
+pub fn main(args: Vec<OsString>) -> ExitCode {
+    cli::main(&args, work)
+}
+
+/// Returns the command-line definition, for the man page and completion.
+pub fn command() -> clap::Command {
+    cli::documentation::<Options>()
+}
+
+fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
+    let force = options.force;
+    let operation = match (options.subcommand.as_deref(), options.nodes.as_slice(), options.exec.clone()) {
+        (Some("drain"), [node], None) => Operation::Drain { node: node.clone(), force },
+        (Some("undrain"), [node], None) => Operation::Undrain { node: node.clone() },
+        (Some("restart"), nodes, Some(command)) => {
+            Operation::RestartNodes { nodes: nodes.to_vec(), command, force }
+        }
+        _ => {
+            return Err(Failure::usage(
+                "expected 'drain NODE', 'undrain NODE' or 'restart --exec COMMAND [NODE...]'",
+            ));
+        }
+    };
+    operate(operation, &options.operation, out)
+}

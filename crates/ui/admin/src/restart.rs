@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Command line of `systole restart`.
+
+use crate::operate::{OperationOptions, operate};
+use clap::Parser;
+use model::ExitCode;
+use operations::{Operation, Restart};
+use std::ffi::OsString;
+use tools::cli::{self, CommonOptions, Failure, Output, Tool};
+
+/// Restart a resource and all that depends on it
+///
+/// Shows the plan, and asks if it interrupts other resources. The resource starts again on the same node.
+///
+/// With --rolling, restarts the instances of a clone or bundle one node at a time, promoted ones last. Each step begins
+/// only if the whole cluster is healthy, and any new failure ends the series.
+///
+/// The operation goes on if the terminal is lost or the command is killed; ctrl-C cancels it. Either way, and after a
+/// timeout, its temporary settings are removed. If this node is lost, they expire.
+///
+/// Exit codes: 0 if it is done; 105 for an unknown name; 107 if it was not confirmed; 113 if it was refused before any
+/// change; 124 if it timed out; 1 if it failed or was cancelled.
+#[derive(Clone, Debug, Parser)]
+#[command(after_help = "Examples:
+
+Restart the instance of a clone on one node:
+
+\tsystole restart proxy --node node2
+
+Restart all instances without an outage:
+
+\tsystole restart proxy --rolling")]
+struct Options {
+    #[command(flatten)]
+    operation: OperationOptions,
+    /// Restart only the instances on this node
+    #[arg(short = 'N', long, value_name = "NODE", conflicts_with = "rolling")]
+    node: Option<String>,
+    /// Restart on one node after the other
+    #[arg(long)]
+    rolling: bool,
+    /// The resource's ID
+    #[arg(value_name = "RESOURCE")]
+    resource: Option<String>,
+}
+
+impl Tool for Options {
+    const NAME: &'static str = "restart";
+    const CALL: &'static str = "systole restart";
+    const USAGE: &'static str = "[OPTION...] RESOURCE";
+
+    fn common(&self) -> &CommonOptions {
+        &self.operation.common
+    }
+}
+
+/// Runs the program; the first argument is its name.
+pub fn main(args: Vec<OsString>) -> ExitCode {
+    cli::main(&args, work)
+}
+
+/// Returns the command-line definition, for the man page and completion.
+pub fn command() -> clap::Command {
+    cli::documentation::<Options>()
+}
+
+fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
+    let resource = options.resource.clone().ok_or_else(|| Failure::usage("a resource is needed"))?;
+    let node = options.node.clone();
+    let operation = match options.rolling {
+        true => Operation::RollingRestart { resource },
+        false => Operation::Restart(Restart { resource, node, is_demotion: false, awaits_promotion: true }),
+    };
+    operate(operation, &options.operation, out)
+}
