@@ -12,6 +12,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("shell-quoting", ""),
     ("xml", "model"),
     ("rules", "model xml"),
+    ("merge", "xml"),
     ("cib", "model xml rules"),
     ("graph", "model xml"),
     ("messages", "model xml"),
@@ -50,10 +51,15 @@ const ALLOWED: &[(&str, &str)] = &[
         "model xml cib scheduler advice shell-quoting agents diagnostics cib-client output status dry-run",
     ),
     (
+        "operations",
+        "model xml cib merge messages scheduler advice diagnostics cib-client output status dry-run",
+    ),
+    (
         "tools",
         "model xml cib rules graph messages scheduler advice shell-quoting compat agents ipc diagnostics \
-         cib-client output status dry-run reports",
+         cib-client output status dry-run reports operations",
     ),
+    ("admin", "model xml cib merge messages advice diagnostics cib-client output reports operations tools"),
     ("migrate", "model xml cib graph scheduler compat agents runtime output tools"),
     ("tune", "model xml messages sys compat ipc cluster diagnostics cib-client output tools"),
     ("watch", "model xml cib messages scheduler shell-quoting ipc cib-client status"),
@@ -63,7 +69,7 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "systole",
         "model sys agents address cluster diagnostics attrd based controld execd fenced pacemakerd sbd schedulerd \
-         output tools migrate tune web top demo",
+         output tools admin migrate tune web top demo",
     ),
     // testing and development
     ("workspace-hack", ""),

@@ -11,6 +11,7 @@ const PURE: &[(&str, &[&str])] = &[
     ("crates/domain/model/src", &[]),
     ("crates/domain/xml/src", &[]),
     ("crates/domain/cib/src", &["store"]),
+    ("crates/domain/merge/src", &[]),
     ("crates/domain/rules/src", &[]),
     ("crates/domain/shell-quoting/src", &[]),
     ("crates/domain/graph/src", &[]),

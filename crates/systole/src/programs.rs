@@ -83,6 +83,19 @@ pub const ALL: &[Program] = &[
     inner("lint", "find risky settings in a configuration", tools::advice::lint::main)
         .documented(tools::advice::lint::command)
         .with_page("systole-lint"),
+    inner("config", "list, undo, apply, back up and restore configurations", admin::config::main)
+        .documented(admin::config::command)
+        .with_page("systole-config"),
+    inner("restart", "restart a resource, at once or one node at a time", admin::restart::main)
+        .documented(admin::restart::command)
+        .with_page("systole-restart"),
+    inner("move", "move a resource, and leave no constraint behind", admin::relocate::main)
+        .documented(admin::relocate::command)
+        .with_page("systole-move"),
+    inner("node", "drain a node, or restart nodes one at a time", admin::node::main)
+        .documented(admin::node::command)
+        .with_page("systole-node"),
+    inner(admin::WORKER, "carry out a restart, move or drain", admin::worker),
     inner("compat-level", "show or raise the compatibility level", tools::compat_level::main)
         .documented(tools::compat_level::command)
         .with_page("systole-compat-level"),
