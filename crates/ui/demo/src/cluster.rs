@@ -69,7 +69,7 @@ impl Cluster {
             .stdin(Stdio::piped())
             .spawn()
             .context("cannot start lab-guard")?;
-        let started = Self::start_infrastructure(&layout, &options);
+        let started = Self::start_infrastructure(&layout, &options, guard.id());
         let (machines, switch, hub) = match started {
             Ok(parts) => parts,
             Err(error) => {
@@ -81,13 +81,17 @@ impl Cluster {
         Ok(Cluster { machines, switch, hub, guard })
     }
 
-    fn start_infrastructure(layout: &Layout, options: &Options) -> Result<(Arc<Machines>, Switch, Child)> {
+    fn start_infrastructure(
+        layout: &Layout,
+        options: &Options,
+        guard_pid: u32,
+    ) -> Result<(Arc<Machines>, Switch, Child)> {
         let machines = Arc::new(Machines {
             layout: layout.clone(),
             nodes: options.nodes.clone(),
             autostart: options.autostart,
-            // The PID keeps the IPC names of concurrent clusters apart.
-            prefix: format!("lab{}.", std::process::id()),
+            // The guard's PID keeps the IPC names of concurrent clusters apart, also within one process.
+            prefix: format!("lab{guard_pid}."),
             running: Mutex::new(Some(BTreeMap::new())),
         });
         machines.write_on()?;
