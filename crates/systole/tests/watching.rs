@@ -2,6 +2,7 @@
 //! Tests that the tools reflect changes of a running cluster in bounded time.
 #![allow(clippy::panic, clippy::expect_used)] // a test may
 
+mod admin;
 mod common;
 
 use anyhow::{Context, Result, ensure};

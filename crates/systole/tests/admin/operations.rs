@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Restart, move, drain and rolling restarts: each does what it should, and leaves the configuration as it was.
+
+use super::{Site, TIMEOUT, thing};
+use anyhow::{Result, ensure};
+use demo::cluster::wait_for;
+use nix::sys::signal::{Signal, killpg};
+use nix::unistd::Pid;
+use std::os::unix::process::CommandExt;
+use std::process::{Child, Stdio};
+
+#[test]
+fn operations_finish_or_leave_no_trace() {
+    let promotable =
+        "<meta_attributes id='m'><nvpair id='p' name='promotable' value='true'/></meta_attributes>";
+    let resources = format!(
+        "{}<group id='pair'>{}{}</group><clone id='g-clone'><group id='g'>{}{}</group></clone>\
+         <clone id='db-clone'>{promotable}{}</clone>",
+        thing("web"),
+        thing("a"),
+        thing("b"),
+        thing("g1"),
+        thing("g2"),
+        thing("db"),
+    );
+    Site::test(
+        &resources,
+        &[
+            a_move_stays_or_is_refused,
+            a_restart_touches_only_what_was_named,
+            an_interrupted_restart_ends_with_the_service_back,
+            a_drain_is_kept_only_if_it_succeeds,
+            a_rolling_restart_stops_at_a_failure,
+            nodes_restart_one_at_a_time,
+            a_hold_expires_when_its_node_is_lost,
+        ],
+    );
+}
+
+/// Starts a command in a process group of its own, as a shell does.
+fn start(site: &Site, node: &str, line: &str) -> Result<Child> {
+    let mut command = site.shell(node, &format!("exec {line}"));
+    // The command dies with the node's power.
+    command.env(demo::machine::MARK, site.town.cluster.layout().node(node));
+    Ok(command.process_group(0).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?)
+}
+
+fn signal(command: &mut Child, signal: Signal) -> Result<()> {
+    killpg(Pid::from_raw(i32::try_from(command.id())?), signal)?;
+    ensure!(!command.wait()?.success(), "the command succeeded in spite of {signal}");
+    Ok(())
+}
+
+fn await_configuration(site: &Site, expected: &str) -> Result<()> {
+    wait_for("the original configuration", TIMEOUT, || Ok((site.configuration()? == expected).then_some(())))
+}
+
+fn a_move_stays_or_is_refused(site: &Site) -> Result<()> {
+    let before = site.configuration()?;
+    site.ok("systole move web n1 && systole move b n2 && systole move db-clone n1")?;
+    site.calls()?;
+    site.prints(0, "systole move web n2", "web runs on n2")?;
+    site.expect_calls("stop web n1, start web n2")?;
+    site.prints(0, "systole move web n2", "Nothing to do")?;
+    site.ok("systole move db n3")?;
+    site.expect_calls("demote db n1, promote db n3")?;
+    site.prints(113, "systole move shop-n1 n2", "shop-n1 would move back to n1 because of shop-n1-likes-n1")?;
+    site.prints(64, "systole move g n1 --from n9 || systole move g", "name one of them with --from")?;
+    site.ok("touch fail.web.start.n3")?;
+    let mut failing = start(site, "n1", "systole move web n3")?;
+    site.await_call("stop web n3")?;
+    signal(&mut failing, Signal::SIGINT)?;
+    site.calls()?;
+    site.prints(113, "systole move web n3", "web cannot run on n3")?;
+    site.ok("rm fail.*; crm_resource --cleanup -r web; systole move web n2")?;
+    site.calls()?;
+    site.expect_configuration(&before)
+}
+
+fn a_restart_touches_only_what_was_named(site: &Site) -> Result<()> {
+    let before = site.configuration()?;
+    for (command, calls) in [
+        ("crm_resource --restart -r g -N n2", "stop g2 n2, stop g1 n2, start g1 n2, start g2 n2"),
+        ("crm_resource --restart -r g2 -N n3", "stop g2 n3, start g2 n3"),
+        ("systole restart b", "stop b n2, start b n2"),
+        ("systole restart a --yes", "stop b n2, stop a n2, start a n2, start b n2"),
+        // Only stickiness keeps it on n2, the busiest node.
+        ("systole restart web", "stop web n2, start web n2"),
+    ] {
+        site.ok(command)?;
+        site.expect_calls(calls)?;
+    }
+    site.prints(107, "systole restart a", "this also interrupts b")?;
+    site.expect_configuration(&before)
+}
+
+fn an_interrupted_restart_ends_with_the_service_back(site: &Site) -> Result<()> {
+    let before = site.configuration()?;
+    for interruption in [Some(Signal::SIGHUP), Some(Signal::SIGKILL), Some(Signal::SIGINT), None] {
+        site.ok("touch gate.web.stop")?;
+        let timeout = if interruption.is_some() { "60s" } else { "2s" };
+        let mut command = start(site, "n1", &format!("crm_resource --restart -r web --timeout {timeout}"))?;
+        site.await_call("stop web")?;
+        match interruption {
+            Some(interruption) => signal(&mut command, interruption)?,
+            None => ensure!(command.wait()?.code() == Some(124)),
+        }
+        let is_cancelled = matches!(interruption, None | Some(Signal::SIGINT));
+        ensure!((site.configuration()? == before) == is_cancelled, "after {interruption:?}");
+        site.ok("rm gate.*")?;
+        site.await_call("start web")?;
+        await_configuration(site, &before)?;
+        ensure!(site.calls()?.len() == 2, "after {interruption:?}");
+    }
+    Ok(())
+}
+
+fn a_drain_is_kept_only_if_it_succeeds(site: &Site) -> Result<()> {
+    let before = site.configuration()?;
+    site.ok("touch gate.b.stop")?;
+    let mut cancelled = start(site, "n1", "systole node drain n2")?;
+    site.await_call("stop b")?;
+    signal(&mut cancelled, Signal::SIGINT)?;
+    site.expect_configuration(&before)?;
+    site.ok("rm gate.*")?;
+    site.calls()?;
+
+    site.ok("systole move pair n2; crm_resource --ban -r pair -N n1; crm_resource --ban -r pair -N n3")?;
+    site.prints(113, "systole node drain n2", "a, b would stop")?;
+    site.ok("crm_resource --clear -r pair; touch gate.b.stop; : > calls")?;
+    let mut orphaned = start(site, "n1", "systole node drain n2")?;
+    site.await_call("stop b")?;
+    signal(&mut orphaned, Signal::SIGKILL)?;
+    site.ok("rm gate.*")?;
+    wait_for("a permanent standby", TIMEOUT, || {
+        Ok(site.configuration()?.contains("nodes-2-standby").then_some(()))
+    })?;
+    ensure!(site.node_of("pair")? != "n2" && !site.configuration()?.contains("systole-hold"));
+    site.prints(0, "systole node drain n2", "Nothing to do")?;
+    site.ok("systole node undrain n2 --yes")?;
+    ensure!(site.calls()?.contains(&"start g2 n2".to_owned()) && site.configuration()? == before);
+    Ok(())
+}
+
+fn a_rolling_restart_stops_at_a_failure(site: &Site) -> Result<()> {
+    let before = site.configuration()?;
+    site.ok("systole move db n1")?;
+    site.calls()?;
+    site.prints(0, "systole restart --rolling db", "[3/3] n1")?;
+    let calls = site.calls()?.join(", ");
+    ensure!(calls.starts_with("stop db n2, start db n2, stop db n3, start db n3, demote db n1"), "{calls}");
+
+    site.ok("touch fail.g2.start.n2")?;
+    site.prints(124, "systole restart --rolling g2 --timeout 5s", "ended at n2; not restarted: n3")?;
+    ensure!(!site.calls()?.iter().any(|call| call.ends_with("n3")));
+    site.prints(113, "systole restart --rolling db", "the cluster is not healthy: g-clone")?;
+    site.ok("rm fail.*; crm_resource --cleanup -r g2")?;
+    site.await_call("start g2 n2")?;
+    site.calls()?;
+    site.expect_configuration(&before)
+}
+
+fn nodes_restart_one_at_a_time(site: &Site) -> Result<()> {
+    let (before, cluster) = (site.configuration()?, &site.town.cluster);
+    let mut command = start(site, "n1", "systole node restart n2 n3 --exec 'touch \"due.$1\"'")?;
+    for (node, next) in [("n2", "due.n3"), ("n3", "due.n1")] {
+        wait_for(&format!("the command for {node}"), TIMEOUT, || {
+            Ok(site.shared(&format!("due.{node}")).exists().then_some(()))
+        })?;
+        ensure!(
+            !site.ok("crm_resource --list")?.contains(&format!("Started {node}")),
+            "{node} is not drained"
+        );
+        cluster.stop(node)?;
+        ensure!(!site.shared(next).exists());
+        cluster.boot(node)?;
+    }
+    ensure!(command.wait()?.success() && site.configuration()? == before);
+    site.prints(1, "systole node restart n2 n3 --exec 'echo broken; exit 3'", "n2: broken")?;
+    site.calls()?;
+    site.expect_configuration(&before)
+}
+
+fn a_hold_expires_when_its_node_is_lost(site: &Site) -> Result<()> {
+    site.ok("systole move web n1; touch gate.web.stop; : > calls")?;
+    let mut command = start(site, "n3", "systole restart web --timeout 8s")?;
+    site.await_call("stop web")?;
+    site.town.cluster.crash("n3")?;
+    command.wait()?;
+    site.ok("rm gate.*")?;
+    site.await_call("start web")?;
+    ensure!(site.configuration()?.contains("systole-hold"), "the worker has survived");
+    site.calls()?;
+    site.ok("systole restart web")?;
+    ensure!(!site.configuration()?.contains("systole-hold"));
+    Ok(())
+}
