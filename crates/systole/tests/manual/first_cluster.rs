@@ -1,25 +1,24 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Holds the two files of docs/install.md, which people copy, to the programs that read them: Corosync, and crmsh.
 //!
-//! What the machine of a test does not have is put in its place: the nodes' key and addresses, their power switches, and
-//! a systemd that knows nginx.
+//! What the machine of a test does not have is put in its place: the nodes' key and addresses, and a systemd that
+//! knows nginx.
 
 use crate::desk::Desk;
+use demo::layout::write_executable;
 use dev_support::{not_run, root};
-use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 const PAGE: &str = "docs/install.md";
 const CRM: &str = "/usr/sbin/crm";
 const COROSYNC: &str = "/usr/sbin/corosync";
+const AGENTS: [&str; 2] = ["/usr/sbin/fence_ipmilan", "/usr/lib/ocf/resource.d/heartbeat/IPaddr2"];
 
-/// Says of itself what the real one says of the parameters on the page.
-const FENCE_IPMILAN: &str = r#"#!/bin/sh
-echo '<resource-agent name="fence_ipmilan"><longdesc/><parameters>'
-for name in ip username password lanplus; do
-    echo "<parameter name=\"$name\"><shortdesc lang=\"en\"/><content type=\"string\"/></parameter>"
-done
-echo '</parameters><actions><action name="off"/><action name="reboot"/><action name="monitor"/></actions></resource-agent>'
+/// Stands in for a systemd unit, with the recommendations that `agents::systemd` gives for every unit.
+const SYSTEMD_UNIT: &str = r#"#!/bin/sh
+echo '<resource-agent name="nginx"><version>1.1</version><parameters/><actions>
+<action name="start" timeout="100s"/><action name="stop" timeout="100s"/>
+<action name="monitor" timeout="100s" interval="60s"/></actions></resource-agent>'
 "#;
 
 #[test]
@@ -38,19 +37,18 @@ fn files_of_the_first_cluster_are_taken() {
     } else {
         not_run(PAGE, &format!("there is no {COROSYNC}"));
     }
-    if !Path::new(CRM).exists() {
-        return not_run(PAGE, &format!("there is no {CRM}"));
+    if let Some(missing) = AGENTS.into_iter().chain([CRM]).find(|path| !Path::new(path).exists()) {
+        return not_run(PAGE, &format!("there is no {missing}"));
     }
-    let text = file("crm").replace("systemd:nginx", "ocf:heartbeat:nginx");
+    let text = file("crm").replace("systemd:nginx", "ocf:systemd:nginx");
     std::fs::write(desk.folder().join("first.crm"), text).unwrap();
-    let agent = desk.names().join("fence_ipmilan");
-    std::fs::write(&agent, FENCE_IPMILAN).unwrap();
-    std::fs::set_permissions(&agent, PermissionsExt::from_mode(0o755)).unwrap();
+    write_executable(&desk.folder().join("resource.d/systemd/nginx"), SYSTEMD_UNIT).unwrap();
     let schemas = root().join("schemas");
     let said = desk.run(&format!(
         "mkdir -p .config/crm
-         printf '[path]\\ncrm_dtd_dir = {}\\n' > .config/crm/crm.conf
-         export OCF_ROOT=/usr/lib/ocf SYSTOLE_FENCE_PATH={} CIB_file=$PWD/cib.xml
+         printf '[path]\\ncrm_dtd_dir = {}\\nocf_root = %s\\n' $PWD > .config/crm/crm.conf
+         ln -s /usr/lib/ocf/lib . && ln -s /usr/lib/ocf/resource.d/heartbeat resource.d/
+         export CIB_file=$PWD/cib.xml PYTHONWARNINGS=ignore
          cibadmin --empty > cib.xml
          cibadmin --modify --xml-text '<cib have-quorum=\"1\"/>'
          for id in 1 2 3; do
@@ -58,7 +56,13 @@ fn files_of_the_first_cluster_are_taken() {
          done
          {CRM} configure load update first.crm && systole lint",
         schemas.display(),
-        desk.names().display()
     ));
     assert_eq!(said, "no problems found\n", "{PAGE}: first.crm");
+
+    // The service starts while one node is up, and stays there as the others join.
+    let said = desk.run(
+        "for id in 3 2 1; do crm_simulate -x cib.xml --node-up node$id --simulate --save-output cib.xml; done |
+         grep -E '^ *\\* (Start|Stop|Move) +web' | tr -s ' '",
+    );
+    assert_eq!(said, " * Start web ( node3 )\n", "{PAGE}: first.crm");
 }
