@@ -12,9 +12,10 @@ const GAP: &str = "...";
 const COMMANDS: [&str; 2] = ["crm_", "cibadmin "];
 
 /// What is different each time, and how it looks.
-const CHANGING: [(&str, &str); 8] = [
+const CHANGING: [(&str, &str); 9] = [
     ("DATE", r"\w{3}\s+\w{3}\s+\d+\s+\d\d:\d\d:\d\d\s+\d{4}"),
     ("DATE", r"\d{4}-\d\d-\d\d\s+\d\d:\d\d:\d\d(\.\d+)?( ?Z| ?[+-]\d\d:\d\d)?"),
+    ("REVISION DATE", r"\b0\.\d+\s+DATE"),
     ("SECONDS", r"\b\d+\.\d+ ?s\b"),
     ("PROCESS", r"\b(pacemaker-?[a-z]*|crm_[a-z]+|stonith_admin)(\.\d+|\[\d+\])"),
     ("PORT", r"\b127\.0\.0\.1:\d+"),
