@@ -9,7 +9,7 @@ use crate::snapshot::Snapshot;
 use crate::{listed, refusal};
 use diagnostics::Failure;
 use model::{ExitCode, Score};
-use scheduler::Variant;
+use scheduler::{Cluster, ResourceId, Variant};
 use std::collections::BTreeSet;
 
 pub(crate) struct Prepared {
@@ -55,8 +55,9 @@ pub(crate) fn prepare(
             )));
         }
     };
-    let ban = Hold::ban(&root, Some(&source), is_promoted);
-    let pin = to.as_deref().map(|to| Hold::pin(&root, to, is_promoted));
+    let addressed = |host| if is_promoted { promotion_node(cluster, id, host) } else { host };
+    let ban = Hold::ban(&root, Some(addressed(&source)), is_promoted);
+    let pin = to.as_deref().map(|to| Hold::pin(&root, addressed(to), is_promoted));
     let has_arrived = |after: &BTreeSet<String>| {
         !after.contains(&source)
             && after.len() >= hosts.len()
@@ -101,6 +102,15 @@ pub(crate) fn prepare(
         after.difference(&before).filter(|place| place.root == root && is_fixed).cloned().collect();
     moved.anywhere.extend(after.into_iter().filter(|place| place.root == root));
     Ok(Some(Prepared { stage, root, is_promoted, source, moved }))
+}
+
+/// Returns the node to name in a constraint on the promoted role. For a bundle that is the container on `host`: like
+/// Pacemaker's, the scheduler ignores such a constraint if it names the host.
+fn promotion_node<'c>(cluster: &'c Cluster, root: ResourceId, host: &'c str) -> &'c str {
+    let replicas = cluster.resource(root).replicas.iter();
+    let on_host = replicas.filter(|replica| cluster.node_of(replica.container) == cluster.node_named(host));
+    let best = on_host.max_by_key(|replica| replica.child.map(|child| cluster.role_of(child)));
+    best.and_then(|replica| replica.node).map_or(host, |node| &cluster.node(node).name)
 }
 
 /// Describes where a resource would go after the move, and the constraints that draw it there.
