@@ -41,6 +41,13 @@ impl Effects<Based> for Writer {
                 return;
             }
             Effect::History(job) => return self.recorder.submit(id, job, outcomes),
+            Effect::ReadRevisions(query) => {
+                let (store, outcomes) = (self.store.clone(), outcomes.clone());
+                tokio::task::spawn_blocking(move || {
+                    outcomes.send(id, Event::Revisions(store.revisions(&query)))
+                });
+                return;
+            }
             Effect::Persist { ref cib, .. } => {
                 self.listeners.follow(cib);
                 effect

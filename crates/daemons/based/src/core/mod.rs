@@ -15,6 +15,7 @@ mod peers;
 mod recording;
 mod replication;
 mod requests;
+mod revisions;
 mod shutdown;
 mod timer;
 
@@ -98,6 +99,8 @@ pub enum Effect {
     LookUpGroups(Vec<String>),
     /// Pass work to the recorder of the cluster's history. Nothing but a query waits for it.
     History(Box<HistoryJob>),
+    /// Read stored revisions for a client.
+    ReadRevisions(::cib::store::RevisionQuery),
 }
 
 /// The result of an [`Effect`].
@@ -109,6 +112,8 @@ pub enum Event {
     Groups(Vec<(String, Vec<String>)>),
     /// An output of the history's recorder.
     History(HistoryEvent),
+    /// The reply to a request for revisions.
+    Revisions(Result<Element, model::LegacyRc>),
 }
 
 /// The result of the CIB's last schema validation.
@@ -135,6 +140,7 @@ pub struct Based {
     /// Requests that wait for the cluster connection.
     waiting: Vec<Element>,
     pending_writes: BTreeSet<EffectId>,
+    revision_reads: std::collections::BTreeMap<EffectId, groups::ClientRequest>,
     replica: Replica,
     digest_check: DigestCheck,
     groups: GroupLookups,
@@ -157,6 +163,7 @@ impl Based {
             clients: Clients::default(),
             waiting: Vec::new(),
             pending_writes: BTreeSet::new(),
+            revision_reads: Default::default(),
             replica: Replica::new(&config.cib, &config.notes, config.stand_alone),
             digest_check: DigestCheck::default(),
             groups: GroupLookups::new(config.groups.clone()),
@@ -293,6 +300,7 @@ impl Core for Based {
                 }
             }
             Input::Done { effect, event: Event::History(event) } => self.history_event(effect, event),
+            Input::Done { effect, event: Event::Revisions(result) } => self.revisions_read(effect, result),
             Input::Shutdown if !self.shutdown.has_begun() => {
                 self.clients.disconnect_all(&mut self.out);
                 self.shutdown.begin(now.instant, self.local.is_some(), &mut self.timers, &mut self.out);

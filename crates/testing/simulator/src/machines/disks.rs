@@ -58,6 +58,8 @@ impl Machines {
             }
             // Simulated managers record no history, on which no decision depends.
             Effect::History(_) => Vec::new(),
+            // Simulated disks keep no backups.
+            Effect::ReadRevisions(_) => vec![(DISK, Box::new(Event::Revisions(Err(model::LegacyRc::ENXIO))))],
             // Simulated users belong to no groups.
             Effect::LookUpGroups(names) => {
                 let groups = names.into_iter().map(|name| (name, Vec::new())).collect();

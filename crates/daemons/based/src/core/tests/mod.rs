@@ -182,6 +182,7 @@ impl Cluster {
                     done.push((id, Event::Groups(found.collect())));
                 }
                 Output::Effect { id, effect: Effect::History(job) } => node.history.push((id, *job)),
+                Output::Effect { effect: Effect::ReadRevisions(_), .. } => panic!("there is no store"),
                 Output::Exit { code } => node.exit = Some(code),
                 Output::Call { .. } => panic!("a CIB manager is nobody's client"),
             }
