@@ -57,7 +57,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("migrate", "model xml cib graph scheduler compat agents runtime output tools"),
     ("tune", "model xml messages sys compat ipc cluster diagnostics cib-client output tools"),
     ("watch", "model xml cib messages scheduler shell-quoting ipc cib-client status"),
-    ("web", "model xml messages remote sbd status reports watch"),
+    ("web", "model xml messages agents remote cib-client sbd status reports watch"),
     ("top", "model watch"),
     ("demo", "model xml shell-quoting ipc watch web"),
     (
