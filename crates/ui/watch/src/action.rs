@@ -37,7 +37,7 @@ const RSC: &str = "--resource={rsc}";
 const NODE: &str = "--node={node}";
 
 /// All supported actions.
-pub const KINDS: [Kind; 16] = [
+pub const KINDS: [Kind; 20] = [
     kind("move", Needs::Both, &["crm_resource", RSC, "--move", NODE], "Move the resource to this node"),
     kind("ban", Needs::Both, &["crm_resource", RSC, "--ban", NODE], "Ban the resource from this node"),
     kind("clear", Needs::Resource, &["crm_resource", RSC, "--clear"], "Clear move and ban constraints"),
@@ -108,6 +108,20 @@ pub const KINDS: [Kind; 16] = [
         "Take the cluster out of maintenance mode",
     ),
     kind(
+        "maintenance-resource",
+        Needs::Resource,
+        &["crm_resource", RSC, "--meta", "--set-parameter=maintenance", "--parameter-value=true"],
+        "Put the resource in maintenance mode",
+    ),
+    kind(
+        "ready-resource",
+        Needs::Resource,
+        &["crm_resource", RSC, "--meta", "--delete-parameter=maintenance"],
+        "Take the resource out of maintenance mode",
+    ),
+    kind("fence", Needs::Node, &["stonith_admin", "--reboot={node}"], "Reboot the node by fencing"),
+    kind("release", Needs::Node, &["crm_resource", "--refresh", NODE], "Release a parked node"),
+    kind(
         "edit",
         Needs::Nothing,
         &["cibadmin", "--replace", "--scope=configuration", "--xml-pipe"],
@@ -169,6 +183,11 @@ impl Action {
     pub fn of_command(line: &str) -> Result<Action, String> {
         let argv = shell_quoting::split(line).filter(|argv| !argv.is_empty());
         Ok(Action { argv: argv.ok_or("the command has an unterminated quote")?, input: None })
+    }
+
+    /// Builds a command without input.
+    pub fn of_words(words: &[&str]) -> Action {
+        Action { argv: words.iter().map(|word| (*word).to_owned()).collect(), input: None }
     }
 
     /// Returns the shell-quoted command line.

@@ -26,7 +26,7 @@ pub use cib::acl::is_restricted;
 pub use durations::{Durations, durations};
 pub use journal::{Line, journal};
 pub use measure::{planning_time, written};
-pub use perform::{Outcome, RunAs, apply_to_copy, explain_text, perform, plan_text};
+pub use perform::{Outcome, RunAs, apply_to_copy, explain_text, perform, plan_text, query};
 pub use saved_inputs::{INPUT_BYTES_MAX, SavedInput, SavedInputs};
 pub use snapshot::Snapshot;
 pub use source::{Source, Sources};

@@ -4,6 +4,7 @@
 
 use crate::action::Action;
 use crate::source::{Source, Sources};
+use std::fs::File;
 use std::io::{Read, Write};
 use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::process::{Command, Stdio};
@@ -12,8 +13,12 @@ use xml::Element;
 
 /// A command is killed after this time.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
+/// The same for `stonith_admin`, which by default allows each fence device 120 s.
+const FENCING_TIMEOUT: Duration = Duration::from_secs(600);
 /// Maximum captured output, in bytes.
 const OUTPUT_BYTES_MAX: u64 = 64 << 10;
+/// Maximum size of a report that [`query`] returns.
+const REPORT_BYTES_MAX: u64 = 64 << 20;
 /// Variables that would redirect a tool to another CIB or user, or add log output.
 const CLEARED_VARIABLES: [&str; 9] = [
     "CIB_file",
@@ -47,6 +52,26 @@ pub struct Outcome {
 
 /// Runs an action on the cluster.
 pub fn perform(site: &Sources, place: &Source, action: &Action, user: &RunAs) -> std::io::Result<Outcome> {
+    run(on_cluster(site, place, action, user), action)
+}
+
+/// Runs a command that prints a report. Returns its standard output, and an outcome with only its standard error.
+pub fn query(
+    site: &Sources,
+    place: &Source,
+    action: &Action,
+    user: &RunAs,
+) -> std::io::Result<(String, Outcome)> {
+    let mut report = tempfile::tempfile()?;
+    let outcome = run_with_stdout(on_cluster(site, place, action, user), action, Some(&report))?;
+    if report.metadata()?.len() > REPORT_BYTES_MAX {
+        let why = format!("the output exceeds {} MiB", REPORT_BYTES_MAX >> 20);
+        return Err(std::io::Error::other(why));
+    }
+    Ok((read_back(&mut report, REPORT_BYTES_MAX)?, outcome))
+}
+
+fn on_cluster(site: &Sources, place: &Source, action: &Action, user: &RunAs) -> Command {
     let mut command = Command::new(&site.program);
     match user {
         RunAs::CurrentUser => command.arg0(action.argv.first().map_or("systole", String::as_str)),
@@ -54,7 +79,7 @@ pub fn perform(site: &Sources, place: &Source, action: &Action, user: &RunAs) ->
     };
     without_other_clusters(&mut command);
     command.envs(place.environment.iter().map(|(name, value)| (name, value)));
-    run(command, action)
+    command
 }
 
 /// Runs an action on a copy of `cib`. Returns the new CIB, or the command's output if it failed.
@@ -119,11 +144,22 @@ fn without_other_clusters(command: &mut Command) {
     }
 }
 
-fn run(mut command: Command, action: &Action) -> std::io::Result<Outcome> {
+fn run(command: Command, action: &Action) -> std::io::Result<Outcome> {
+    run_with_stdout(command, action, None)
+}
+
+fn read_back(file: &mut File, bytes_max: u64) -> std::io::Result<String> {
+    let mut bytes = Vec::new();
+    std::io::Seek::rewind(file)?;
+    file.take(bytes_max).read_to_end(&mut bytes)?;
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
+}
+
+fn run_with_stdout(mut command: Command, action: &Action, stdout: Option<&File>) -> std::io::Result<Outcome> {
     // One file for both streams keeps their order, and needs no concurrent reader.
-    let output = tempfile::tempfile()?;
+    let mut output = tempfile::tempfile()?;
     command.args(action.argv.get(1..).unwrap_or_default()).process_group(0);
-    command.stdout(output.try_clone()?).stderr(output.try_clone()?);
+    command.stdout(stdout.unwrap_or(&output).try_clone()?).stderr(output.try_clone()?);
     command.stdin(match &action.input {
         Some(text) => {
             let mut file = tempfile::tempfile()?;
@@ -133,28 +169,26 @@ fn run(mut command: Command, action: &Action) -> std::io::Result<Outcome> {
         }
         None => Stdio::null(),
     });
+    let is_fencing = action.argv.first().is_some_and(|program| program == "stonith_admin");
+    let timeout = if is_fencing { FENCING_TIMEOUT } else { COMMAND_TIMEOUT };
     let mut child = command.spawn()?;
     let since = Instant::now();
     let status = loop {
         if let Some(status) = child.try_wait()? {
             break Some(status);
         }
-        if since.elapsed() > COMMAND_TIMEOUT {
+        if since.elapsed() > timeout {
             child.kill()?;
             child.wait()?;
             break None;
         }
         std::thread::sleep(Duration::from_millis(5));
     };
-    let mut text = Vec::new();
-    let mut output = output;
-    std::io::Seek::rewind(&mut output)?;
-    output.take(OUTPUT_BYTES_MAX).read_to_end(&mut text)?;
-    let mut output = String::from_utf8_lossy(&text).into_owned();
+    let mut output = read_back(&mut output, OUTPUT_BYTES_MAX)?;
     if status.is_none() {
         output.push_str(&format!(
             "\nThe command timed out after {} s and was killed.",
-            COMMAND_TIMEOUT.as_secs()
+            timeout.as_secs()
         ));
     } else if let Some(signal) = status.and_then(|status| status.signal()) {
         output.push_str(&format!("\nThe command was terminated by signal {signal}."));
