@@ -7,6 +7,7 @@
 mod api;
 mod app;
 mod bench;
+mod change;
 mod guard;
 mod metrics;
 mod options;
@@ -17,6 +18,7 @@ mod server;
 mod session;
 mod shape;
 mod tls;
+mod tool;
 
 pub use bench::{Bench, Machine};
 pub use options::{as_user, command, main};

@@ -8,9 +8,15 @@ use hyper::header::{CONTENT_SECURITY_POLICY, HeaderValue};
 
 const HTML: &str = include_str!("page/page.html");
 /// In the order in which they are read.
-const STYLES: [&str; 3] =
-    [include_str!("page/look.css"), include_str!("page/parts.css"), include_str!("page/places.css")];
-const SCRIPTS: [&str; 10] = [
+const STYLES: &[&str] = &[
+    include_str!("page/look.css"),
+    include_str!("page/parts.css"),
+    include_str!("page/places.css"),
+    include_str!("page/forms.css"),
+    include_str!("page/charts.css"),
+];
+/// The scripts share one scope. `npm run check` runs ESLint and the type checker on those in `typed/`.
+const SCRIPTS: &[&str] = &[
     include_str!("page/base.js"),
     include_str!("page/server.js"),
     include_str!("page/words.js"),
@@ -19,7 +25,21 @@ const SCRIPTS: [&str; 10] = [
     include_str!("page/plan.js"),
     include_str!("page/past.js"),
     include_str!("page/bench.js"),
-    include_str!("page/edit.js"),
+    include_str!("page/typed/route.js"),
+    include_str!("page/typed/loader.js"),
+    include_str!("page/typed/bundles.js"),
+    include_str!("page/typed/configuration.js"),
+    include_str!("page/typed/objects.js"),
+    include_str!("page/typed/changes.js"),
+    include_str!("page/typed/editor.js"),
+    include_str!("page/typed/form.js"),
+    include_str!("page/typed/parameters.js"),
+    include_str!("page/typed/resource-form.js"),
+    include_str!("page/typed/constraint-form.js"),
+    include_str!("page/typed/dependencies.js"),
+    include_str!("page/typed/graph.js"),
+    include_str!("page/typed/lanes.js"),
+    include_str!("page/typed/history.js"),
     include_str!("page/start.js"),
 ];
 

@@ -64,7 +64,7 @@ const LINT: &str = report!(
      element: text, id?: text, text: text, consequence: text, remedy: text}]}"
 );
 const ACTION: &str = "{action?: text, deed?: text, resource?: text|null, node?: text|null, \
-    command?: text, text?: text, configuration?: text}";
+    command?: text, text?: text, base?: text, revision?: text, configuration?: text}";
 
 macro_rules! route {
     ($method:ident $path:literal $about:literal, $takes:expr, $body:expr, $gives:expr, $login:literal, $handler:path) => {
@@ -103,13 +103,30 @@ pub fn routes() -> Vec<Route> {
             &[AT], None, LINT, true, api::state::lint),
         route!(GET "/api/v1/configuration" "The configuration as XML", &[AT], None,
             "{configuration: text, text: text}", true, api::state::configuration),
+        route!(POST "/api/v1/validate" "Syntax and schema errors of a <configuration>, with their positions in the text",
+            &[], Some("{text: text}"), api::editor::ERRORS, true, api::editor::validate),
+        route!(GET "/api/v1/agents" "The agents that are installed on this node", &[], None,
+            "{agents: [text]}", true, api::agent::list),
+        route!(GET "/api/v1/agent" "An agent's meta-data; for a fence agent also the fencer's parameters",
+            &[("name", true, "CLASS:PROVIDER:TYPE or CLASS:TYPE")], None, api::agent::AGENT, true, api::agent::describe),
+        route!(GET "/api/v1/meta-attributes" "The meta-attributes of each kind of resource", &[], None,
+            api::agent::META_ATTRIBUTES, true, api::agent::meta_attributes),
+        route!(GET "/api/v1/revisions" "The report of 'systole config log': changes of the configuration, newest first",
+            &[("limit", false, "Maximum revisions (1 to 200)")], None, api::history::REVISIONS, true, api::history::revisions),
         route!(POST "/api/v1/plan" "Preview a change: the report of 'systole plan', the command, and the last stop and start \
          durations. Requires 'action' or its alias 'deed'", &[AT], Some(ACTION),
-            concat!("{command: text, configuration: text, took: {*: {stop-ms: number|null, start-ms: number|null}}, report: ", plan!(), "}"),
+            concat!("{command: text, configuration: text, took: {*: {stop-ms: number|null, start-ms: number|null}}, notes: [text], report: ", plan!(), "}"),
             true, api::change::plan),
         route!(POST "/api/v1/do" "Apply a change as the logged-in user. Requires 'action' or its alias 'deed'. Rejected if \
-         'configuration' is given and is not the current version", &[], Some(ACTION),
+         'configuration' is given and is not the current version. 'edit' merges the difference between 'base' and 'text' \
+         into the configuration; without 'base' it replaces it. 'undo' takes a 'revision'. 'restart', 'rolling-restart', \
+         'relocate' and 'drain' return as soon as they have begun", &[], Some(ACTION),
             "{command: text, ok: flag, code: number|null, said: text}", true, api::change::apply),
+        route!(GET "/api/v1/history" "The report of 'systole history': incidents, states over time, and availability",
+            &[("name", false, "Limit the report to this resource or node"), ("incident", false, "Limit the report to this incident"),
+              ("since", false, "A span before now (12h, 7d), a date, or @SECONDS since the epoch"), ("until", false, "As 'since'"),
+              ("limit", false, "Maximum incidents (1 to 1000)")],
+            None, api::history::HISTORY, true, api::history::history),
         route!(GET "/api/v1/moments" "Saved scheduler inputs, newest first; pass a name as the 'at' parameter",
             &[("before", false, "Milliseconds since the epoch"), ("count", false, "Maximum entries (1 to 200)")], None,
             "{moments: [{name: text, at: number, kind: text}]}", true, api::history::saved_inputs),

@@ -5,63 +5,61 @@
 use super::ApiRequest;
 use super::state::cib;
 use crate::app::App;
+use crate::change::Change;
 use crate::reply::{ApiError, Reply};
+use crate::tool;
 use hyper::StatusCode;
 use serde_json::{Value, json};
 use std::sync::Arc;
-use watch::Action;
-
-/// Returns the `action` field, or else its released alias `deed`.
-fn action_name(body: &Value) -> &str {
-    body["action"].as_str().or(body["deed"].as_str()).unwrap_or_default()
-}
-
-/// Parses the action in a request body.
-fn parse_action(app: &App, given: &Value) -> Result<Action, ApiError> {
-    let word = |name: &str| given[name].as_str();
-    match action_name(given) {
-        "edit" => {
-            let text = word("text")
-                .ok_or_else(|| ApiError::bad_request("'edit' needs the configuration as 'text'"))?;
-            Action::edit(text.to_owned()).map_err(ApiError::bad_request)
-        }
-        "command" => {
-            let line = word("command").ok_or_else(|| ApiError::bad_request("'command' needs a 'command'"))?;
-            if !app.has_offered(line) {
-                let why = "only commands offered by an explanation can be run: request the explanation again";
-                return Err(ApiError::bad_request(why));
-            }
-            Action::of_command(line).map_err(ApiError::bad_request)
-        }
-        kind => Action::new(kind, word("resource"), word("node")).map_err(ApiError::bad_request),
-    }
-}
 
 pub async fn plan(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
-    let action = parse_action(&app, &request.object()?)?;
-    let snapshot = app.snapshot(request.visitor()?, request.parameter("at")).await?;
+    let visitor = request.visitor()?;
+    let change = Change::parse(&request.object()?, visitor, |line| app.has_offered(line))?;
+    let at = request.parameter("at");
+    let snapshot = app.snapshot(visitor, at).await?;
     let old = cib(&snapshot)?.clone();
-    let (site, command) = (app.watch.site().clone(), action.line());
-    let planned = app.run_blocking(move || {
-        let new = watch::apply_to_copy(&site, &action, &old)?;
-        let took = watch::durations(&old);
-        Ok((reports::json::plan(&old, new), took))
-    });
-    let (report, took) =
-        planned.await?.map_err(|why: String| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, why))?;
-    let took: serde_json::Map<String, Value> = took
+    let command = change.line();
+    let (report, notes) = match change {
+        Change::Simulated { stand_in, .. } => {
+            let (site, old) = (app.watch.site().clone(), old.clone());
+            let planned = app.run_blocking(move || {
+                watch::apply_to_copy(&site, &stand_in, &old).map(|new| reports::json::plan(&old, new))
+            });
+            let refused = |why: String| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, why);
+            (planned.await?.map_err(refused)?, Vec::new())
+        }
+        Change::Planned(_) if at.is_some() => {
+            return Err(ApiError::bad_request("this action can be previewed only on the live cluster: omit 'at'"));
+        }
+        Change::Planned(command) => split_notes(tool::report(&app, visitor, command.dry_run()).await?)?,
+    };
+    let took: serde_json::Map<String, Value> = app
+        .run_blocking(move || watch::durations(&old))
+        .await?
         .into_iter()
         .map(|(id, took)| (id, json!({ "stop-ms": took.stop_ms, "start-ms": took.start_ms })))
         .collect();
     // Embed the report verbatim.
     let text = format!(
-        "{{\"command\":{},\"configuration\":{},\"took\":{},\"report\":{}}}",
+        "{{\"command\":{},\"configuration\":{},\"took\":{},\"notes\":{},\"report\":{}}}",
         Value::from(command),
         Value::from(snapshot.version()),
         Value::Object(took),
+        Value::from(notes),
         report.trim()
     );
     Ok(Reply::json(text))
+}
+
+/// Splits the report of a dry run into that of `systole plan` and the command's notes; 422 if there is nothing to do.
+fn split_notes(mut report: Value) -> Result<(String, Vec<String>), ApiError> {
+    let results = ["change", "operation"].map(|name| report.as_object_mut().and_then(|all| all.remove(name)));
+    let notes: Vec<String> = results.iter().flatten().flat_map(|result| tool::texts(&result["note"])).collect();
+    if report["plan"].is_null() {
+        let why = ["There is nothing to do.".to_owned()].into_iter().chain(notes).collect::<Vec<_>>().join("\n");
+        return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, why));
+    }
+    Ok((report.to_string(), notes))
 }
 
 pub async fn apply(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
@@ -69,8 +67,8 @@ pub async fn apply(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError
         return Err(ApiError::new(StatusCode::FORBIDDEN, why));
     }
     let given = request.object()?;
-    let action = parse_action(&app, &given)?;
     let visitor = request.visitor()?.clone();
+    let change = Change::parse(&given, &visitor, |line| app.has_offered(line))?;
     let snapshot = app.watch.snapshot();
     cib(&snapshot)?;
     let planned_for = given["configuration"].as_str().unwrap_or_default();
@@ -78,31 +76,14 @@ pub async fn apply(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError
         let why = "the configuration has changed since this was planned: preview the change again";
         return Err(ApiError::new(StatusCode::CONFLICT, why));
     }
-    let command = action.line();
+    let command = change.line();
     let watch = Arc::clone(&app.watch);
     let done = tokio::task::spawn_blocking(move || {
         let place = watch.place().ok_or_else(|| std::io::Error::other("no node is reachable"))?;
-        watch::perform(watch.site(), place, &action, &visitor.acts_as)
+        watch::perform(watch.site(), place, &change.action(), &visitor.acts_as)
     });
-    let failed = |why: String| {
-        ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, format!("could not run the command: {why}"))
-    };
-    let outcome =
-        done.await.map_err(|error| failed(error.to_string()))?.map_err(|error| failed(error.to_string()))?;
+    let outcome = done.await.map_err(tool::not_run)?.map_err(tool::not_run)?;
     let ok = outcome.code == Some(0);
     let answer = json!({ "command": command, "ok": ok, "code": outcome.code, "said": outcome.output });
     Ok(Reply::json(answer.to_string()))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn deed_is_an_alias_of_action() {
-        assert_eq!(action_name(&json!({"action": "ban"})), "ban");
-        assert_eq!(action_name(&json!({"deed": "ban"})), "ban");
-        assert_eq!(action_name(&json!({"action": "ban", "deed": "move"})), "ban");
-        assert_eq!(action_name(&json!({})), "");
-    }
 }

@@ -1,13 +1,41 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Saved scheduler inputs and log entries.
+//! Incidents, revisions of the configuration, saved scheduler inputs and log entries.
 
 use super::ApiRequest;
 use crate::app::App;
 use crate::reply::{ApiError, Reply};
+use crate::tool;
 use hyper::StatusCode;
 use serde_json::json;
 use std::sync::Arc;
-use watch::SavedInputs;
+use watch::{Action, SavedInputs};
+
+/// The report of `systole history`; docs/history.md explains the fields.
+pub const HISTORY: &str = "{history: {since_ms: number, until_ms: number, incidents: number, note?: [text], \
+    incident?: [{id: text, cause: text, planned: flag, summary: text, start_ms: number, end_ms: number, ongoing: flag, \
+    fencing?: [{target: text, succeeded: flag, text: text, *: any}], outage?: [{resource: text, duration_ms: number, *: any}], \
+    event?: [{at_ms: number, kind: text, text: text, *: any}], *: any}], \
+    lane?: [{kind: text, name: text, span?: [{start_ms: number, end_ms: number, state: text, *: any}], *: any}], \
+    availability?: [{resource: text, percent: text, down_ms: number, outages: number, *: any}], *: any}, *: any}";
+/// The report of `systole config log`.
+pub const REVISIONS: &str = "{log: {undo?: text, revision?: [{id: text, time?: text, user?: text, client?: text, \
+    undone?: flag, undoes?: text, difference?: [{text: text, *: any}], *: any}], *: any}, *: any}";
+
+pub async fn history(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
+    let limit = format!("--limit={}", request.number("limit", 50, (1, 1000))?);
+    let mut command = Action::of_words(&["systole", "history", "--output-as=json", &limit]);
+    for option in ["since", "until", "incident"] {
+        command.argv.extend(request.parameter(option).map(|value| format!("--{option}={value}")));
+    }
+    command.argv.extend(request.parameter("name").into_iter().flat_map(|name| ["--", name]).map(str::to_owned));
+    Ok(Reply::json(tool::report(&app, request.visitor()?, command).await?.to_string()))
+}
+
+pub async fn revisions(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
+    let limit = format!("--limit={}", request.number("limit", 20, (1, 200))?);
+    let command = Action::of_words(&["systole", "config", "log", "--output-as=json", &limit]);
+    Ok(Reply::json(tool::report(&app, request.visitor()?, command).await?.to_string()))
+}
 
 pub async fn saved_inputs(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
     request.visitor()?;

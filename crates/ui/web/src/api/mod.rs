@@ -2,7 +2,9 @@
 //! Request handlers, one function per route.
 
 pub mod account;
+pub mod agent;
 pub mod change;
+pub mod editor;
 pub mod history;
 pub mod machines;
 pub mod metrics;

@@ -6,13 +6,14 @@ const SHOWN = { nodes: 60, things: 60 };
 const wanted = { text: "", nodes: SHOWN.nodes, things: SHOWN.things };
 
 function drawNow() {
-  part("verdict", [verdict(), troubles()[0], lastFenced(), seen.loaded], () => seen.loaded ? drawVerdict(verdict()) : [h("p.soft", {}, "Connecting to the cluster …")]);
-  part("problems", [troubles(), seen.overview, seen.fixes, seen.state.failure, seen.at], drawProblems);
-  part("nodes", [seen.stamps.node, stamp(), wanted.nodes, seen.at], drawNodes);
-  part("resources", [stamp(), wanted, seen.loaded], drawThings);
+  part("verdict", [verdict(), troubles(), lastFenced(), seen.loaded], () => seen.loaded ? drawVerdict(verdict()) : [h("p.soft", {}, "Connecting to the cluster …")]);
+  part("problems", [troubles(), seen.overview, seen.fixes, seen.state.failure, seen.at, seen.overview && wrongItems().length && stamp()], drawProblems);
+  part("nodes", [seen.stamps.node, stamp(), wanted.nodes, seen.at, clusterOptions()], drawNodes);
+  part("resources", [stamp(), wanted, seen.loaded, seen.at], drawThings);
   part("advice", [seen.lint], drawAdvice);
 }
 
+const clusterOptions = () => (seen.state.summary || {}).cluster_options || {};
 const wrongItems = () => ((seen.overview || {}).resource || []).filter(isWrong);
 
 function drawVerdict({ tone, title, facts }) {
@@ -22,7 +23,8 @@ function drawVerdict({ tone, title, facts }) {
   return [sign(tone), h("div", {}, h("h2", {}, title),
     first && h("p", {}, first.text),
     h("p.soft", {}, facts),
-    fenced && h("p.soft.small", {}, `${fenced.target} was fenced at ${clock(fenced.at, false)}. `, h("button.link", { "data-key": "what", onclick: () => show("past") }, "Show history")))];
+    troubles().some((trouble) => trouble.kind) && h("p.soft.small", {}, ((seen.state.summary || {}).progress || {}).note),
+    fenced && h("p.soft.small", {}, `${fenced.target} was fenced at ${clock(fenced.at, false)}. `, pageLink("Show history", "history")))];
 }
 
 // Who comes back when all is over wants to know that there was something.
@@ -36,31 +38,43 @@ function lastFenced() {
 // --- what is wrong --------------------------------------------------------------------------------------------------
 
 function drawProblems() {
-  const cards = troubles().filter((trouble) => trouble.action || trouble.title !== verdict().title).map(({ tone, title, text, action }) =>
-    h(`div.card.problem.${tone}`, {}, h("h3", {}, title), text && h("p", {}, text), action && !seen.at && h("div.row", {}, deedButton(TITLES[action]({}), { action }))));
+  const cards = troubles().filter((trouble) => trouble.action || trouble.kind === "parked" || trouble.title !== verdict().title).map(({ tone, title, text, action, kind, node }) =>
+    h(`div.card.problem.${tone}`, {}, h("h3", {}, title), text && h("p", {}, text), action && !seen.at && h("div.row", {}, deedButton(TITLES[action]({}), { action })),
+      kind === "parked" && !seen.at && h("div.row", {}, deedButton(`Release ${node}`, { action: "release", node }))));
   const causes = new Map();
   for (const item of wrongItems()) {
     const key = item.cause || item.id;
     causes.set(key, [...(causes.get(key) || []), item]);
   }
   for (const [cause, items] of causes) cards.push(drawCause(cause, items));
-  const failures = sorted(seen.state.failure).filter((failure) => !wrongItems().some((item) => nameOf(failure) === item.id));
+  const failures = sorted(seen.state.failure).filter((failure) => !wrongItems().some((item) => nameOf(failure) === item.id) && !(pieceOf(nameOf(failure)) || {}).missing_agent);
   if (failures.length) cards.push(drawFailures(failures));
   return cards;
 }
 
+// A top-level resource or a primitive by its ID, and the top-level resource that contains it.
+const ownerOf = (id) => things().find(({ piece }) => piece.id === id || primitives(piece).some((one) => one.id === id));
+const pieceOf = (id) => [ownerOf(id)].filter(Boolean).flatMap(({ piece }) => [piece, ...primitives(piece)]).find((one) => one.id === id);
+
 function drawCause(cause, items) {
+  const pieces = items.slice(0, 6).map((item) => pieceOf(item.id)).filter(Boolean);
+  const misspelt = pieces.filter((piece) => piece.missing_agent);
   const title = `${list(items.map((item) => item.id), 4)} ${items.length > 1 ? items[0].fortune.replace(/^does /, "do ").replace(/^is /, "are ").replace(/^has /, "have ") : items[0].fortune}`;
-  const fixes = seen.fixes[cause] || [];
+  // A clean-up does not install an agent.
+  const fixes = misspelt.length ? [] : seen.fixes[cause] || [];
+  const failed = pieces.filter((piece) => piece.failure && !cause.includes(piece.failure.split(": ").at(-1)));
   // What somebody has stopped is no accident.
   const told = items.every((item) => things().some(({ piece }) => piece.id === item.id && isOff(piece)));
   return h(`div.card.problem.${told ? "warn" : "bad"}`, {},
     h("h3", {}, title),
     items[0].cause && h("p", {}, `Because ${items[0].cause}.`),
+    failed.map((piece) => h("p", {}, capital(piece.failure))),
+    items[0].hint && h("p", {}, capital(items[0].hint)),
     fixes.map((fix) => h("div.fix", {},
       h("div", {}, h("p", {}, `Possible fix: ${fix.text}`), fix.also && h("p.soft.small", {}, `Also ${list(fix.also, 4)}`)),
       seen.at ? null : h("button", { "data-key": `fix ${fix.command}`, onclick: () => plan({ action: "command", command: fix.command }, capital(fix.text)) }, "Preview"))),
-    h("div.row", {}, items.slice(0, 6).map((item) => h("button.link", { "data-key": `why ${item.id}`, onclick: () => why(item.id) }, `Why ${items.length > 1 ? item.id : ""}?`.replace(" ?", "?")))));
+    h("div.row", {}, items.slice(0, 6).map((item) => h("button.link", { "data-key": `why ${item.id}`, onclick: () => openWhy(item.id) }, `Why ${items.length > 1 ? item.id : ""}?`.replace(" ?", "?"))),
+      seen.at ? null : pieces.filter((piece) => piece.failure).map((piece) => pageLink(`Edit ${piece.id}`, "configuration/resource", { id: piece.id }))));
 }
 
 // `db_monitor_10000` is about db.
@@ -92,6 +106,12 @@ function byNode() {
       for (const node of thing.piece.node || []) add(all, node.name, { thing, parts: [thing.piece] });
       continue;
     }
+    if (thing.kind === "bundle") {
+      const on = new Map();
+      for (const { host, parts } of replicasOf(thing.piece)) if (host) add(on, host, parts);
+      for (const [name, replicas] of on) add(all, name, { thing, parts: replicas.flat() });
+      continue;
+    }
     const on = new Map();
     for (const one of primitives(thing.piece)) for (const name of nodesOf(one)) add(on, name, one);
     for (const [name, parts] of on) add(all, name, { thing, parts });
@@ -100,12 +120,12 @@ function byNode() {
 }
 
 function drawNodes() {
-  const nodes = sorted(seen.state.node);
+  const nodes = sorted(seen.state.node).filter((node) => !node.bundle);
   if (!nodes.length) return [];
   const running = byNode();
   nodes.sort((a, b) => (b.tone === "bad") - (a.tone === "bad"));
   return [
-    h("div.head", {}, h("h2", {}, "Nodes")),
+    h("div.head.spread", {}, h("h2", {}, "Nodes"), !seen.at && !clusterOptions()["maintenance-mode"] && deedButton("Cluster maintenance", { action: "maintenance-all" })),
     h("div.grid", {}, nodes.slice(0, wanted.nodes).map((node) => drawNode(node, running.get(node.name) || [], nodes.length > 12 ? 3 : 8))),
     more("nodes", nodes.length, "nodes"),
   ];
@@ -116,16 +136,20 @@ function drawNode(node, running, most) {
   running.sort((a, b) => (tone(b) === "bad") - (tone(a) === "bad"));
   const items = running.slice(0, most).map(({ thing, parts }) => {
     const promoted = parts.some(isPromoted);
-    const inside = thing.kind === "group" ? parts.map((one) => one.id).join(", ") : promoted ? "promoted" : isDevice(thing.piece) ? "fence device" : thing.kind === "clone" ? "clone" : null;
-    return h("li", {}, h("button.item", { "data-key": `${node.name} ${thing.piece.id}`, title: `Why is ${thing.piece.id} here?`, onclick: () => why(thing.piece.id) },
+    const inside = thing.kind === "group" ? parts.map((one) => one.id).join(", ") : promoted ? "promoted" : isDevice(thing.piece) ? "fence device" : KINDS[thing.kind] || null;
+    return h("li", {}, h("button.item", { "data-key": `${node.name} ${thing.piece.id}`, title: `Why is ${thing.piece.id} here?`, onclick: () => openWhy(thing.piece.id) },
       dot(worst(parts.map((one) => one.tone))), h("span.text", {}, h("b", {}, thing.piece.id), inside && h("small", {}, inside))));
   });
   const rest = running.length - items.length;
   const idle = node.online ? "No active resources." : node.unclean ? "Resource state is unknown." : "Not a cluster member.";
   const standby = node.standby || node.standby_onfail;
-  const tools = seen.at || !node.online ? null : h("div.tools", {},
-    deedButton(standby ? "End standby" : "Standby", { action: standby ? "online" : "standby", node: node.name }, "plain"),
-    deedButton(node.maintenance ? "End maintenance" : "Maintenance", { action: node.maintenance ? "ready" : "maintenance", node: node.name }, "plain"));
+  const button = (label, action) => deedButton(label, { action, node: node.name }, "plain");
+  const fence = clusterOptions()["stonith-enabled"] && button("Fence", "fence");
+  const tools = seen.at || !(node.online || (node.unclean && fence)) ? null : h("div.tools", {},
+    node.online && [
+      node.parked ? button("Release", "release") : standby ? button("End standby", "online") : [button("Drain", "drain"), button("Standby", "standby")],
+      node.maintenance ? button("End maintenance", "ready") : button("Maintenance", "maintenance")],
+    fence);
   return h(`article.card.node${node.online ? "" : ".away"}`, { "data-node": node.name },
     h("h3", {}, dot(node.tone), h("span", {}, node.name), word(node.tone, node.words), node.is_dc && word("", "DC", "Designated Controller")),
     items.length ? h("ul.runs", {}, items, rest > 0 && h("li.more.soft", {}, `and ${rest} more`)) : h("p.idle.soft", {}, idle),
@@ -136,26 +160,29 @@ function drawNode(node, running, most) {
 
 function drawThings() {
   const all = thingsByName();
-  if (!all.length) return seen.loaded && !seen.trouble ? [h("p.soft", {}, "No resources are configured yet.")] : [];
+  if (!all.length) return seen.loaded && !seen.trouble ? [h("p.soft", {}, "No resources are configured yet. ", !seen.at && pageLink("Add a resource", "configuration/resource"))] : [];
   const text = wanted.text.toLowerCase();
   const names = ({ piece }) => [piece.id, ...primitives(piece).flatMap((one) => [one.id, one.resource_agent])].join(" ").toLowerCase();
   const found = all.filter((thing) => !text || names(thing).includes(text));
   found.sort((a, b) => (b.piece.tone === "bad") - (a.piece.tone === "bad") || isDevice(a.piece) - isDevice(b.piece));
   return [
-    h("div.head", {}, h("h2", {}, "Resources"),
-      all.length > 8 && h("input", { type: "search", "data-key": "search", "aria-label": "Search resources", placeholder: "Search  ( / )", value: wanted.text, oninput: (event) => { wanted.text = event.target.value; wanted.things = SHOWN.things; draw(); } })),
+    h("div.head.spread", {}, h("h2", {}, "Resources"),
+      all.length > 8 && h("input", { type: "search", "data-key": "search", "aria-label": "Search resources", placeholder: "Search  ( / )", value: wanted.text, oninput: (event) => { wanted.things = SHOWN.things; setParameters({ q: event.target.value }, true); } }),
+      !seen.at && pageLink("Add a resource", "configuration/resource", {}, ".button")),
     found.length ? h("ul.card.list", {}, found.slice(0, wanted.things).map(drawThing)) : h("p.soft", {}, `No resource matches “${wanted.text}”.`),
     more("things", found.length, "resources"),
   ];
 }
 
 function drawThing({ kind, piece }) {
-  const agent = kind === "resource" ? piece.resource_agent : `${piece.multi_state ? "promotable clone" : KINDS[kind]} of ${list([...new Set(primitives(piece).map((one) => one.id))], 5)}`;
+  const agent = kind === "resource" ? piece.resource_agent : kind === "bundle" ? `bundle of ${piece.image}` : `${piece.multi_state ? "promotable clone" : KINDS[kind]} of ${list([...new Set(primitives(piece).map((one) => one.id))], 5)}`;
   const parts = primitives(piece);
   const members = kind === "group" && parts.some((one) => one.words !== parts[0].words) ? parts : [];
   return h("li", {},
-    h("button.item", { "data-key": `thing ${piece.id}`, onclick: () => why(piece.id) },
+    h("button.item", { "data-key": `thing ${piece.id}`, onclick: () => openWhy(piece.id) },
       dot(piece.tone), h("span.text", {}, h("b", {}, piece.id), h("small", {}, agent)), word(piece.tone, piece.words)),
+    piece.failure && h("p.members.small", {}, capital(piece.failure)),
+    kind === "bundle" && piece.tone !== "off" && h("div.members", {}, replicasOf(piece).slice(0, 24).map((replica) => word(replica.tone, replica.words))),
     members.length > 1 && piece.tone !== "off" && h("div.members", {}, members.map((one, index) => [index ? h("span.arrow", { "aria-hidden": "true" }, "→") : null, word(one.tone, `${one.id} ${one.words}`)])));
 }
 

@@ -24,7 +24,7 @@ async function loadPast(older) {
   draw();
   // What each of them was about takes some thinking: one after the other, newest first.
   for (const moment of past.moments) {
-    if (view !== "past" || past.stories.has(moment.name)) continue;
+    if (route.path !== "history/transitions" || past.stories.has(moment.name)) continue;
     const told = await ask(`/api/v1/explain?tries=0&at=${encodeURIComponent(moment.name)}`).catch((error) => ({ error: error.message }));
     past.stories.set(moment.name, told.overview || { error: told.error || "The scheduler input cannot be read." });
     draw();
@@ -33,7 +33,8 @@ async function loadPast(older) {
 
 // What was to be done at a moment, in lines.
 function story(overview) {
-  const nodes = (overview.node || []).map((node) => ["bad", `${node.name} had to be fenced`, node.reason]);
+  // These nodes could run nothing, for whatever reason; fencing itself is in the fencer's history.
+  const nodes = (overview.node || []).map((node) => ["off", `Node ${node.name}: ${node.reason}`]);
   const groups = new Map();
   for (const item of overview.resource || []) {
     if (isWrong(item)) continue;
@@ -74,30 +75,32 @@ function drawPast() {
         h("time", { datetime: new Date(entry.at).toISOString() }, clock(entry.at)),
         entry.lines.slice(0, 12).map(([, text, why_], index) => h(index ? "div.then" : "span", {}, text, why_ && h("p.soft.small", {}, capital(why_)))),
         entry.lines.length > 12 && h("p.soft", {}, `and ${entry.lines.length - 12} more`),
-        entry.moment && h("div", {}, h("button.link.small", { "data-key": entry.moment.name, onclick: () => openMoment(entry.moment) }, "Show the status at this time")))];
+        entry.moment && h("div", {}, pageLink("Show the status at this time", "status", { at: entry.moment.name }, ".small")))];
     });
     return [
-      h("div.head", {}, h("h2", {}, "History"), h("label.check", {}, h("input", { type: "checkbox", "data-key": "log", checked: past.log, onchange: (event) => { past.log = event.target.checked; draw(); } }), "Include log")),
+      h("div.head", {}, h("h2", {}, "Transitions"), h("label.check", {}, h("input", { type: "checkbox", "data-key": "log", checked: past.log, onchange: (event) => { past.log = event.target.checked; draw(); } }), "Include log")),
       past.error && h("p.sum.bad", {}, past.error),
-      rows.length ? h("ol.times", {}, rows) : h("p.soft", {}, past.loading ? "Loading …" : "No history on this node. Scheduler inputs are saved on the node that was DC at the time; open the page there."),
+      rows.length ? h("ol.times", {}, rows) : h("p.soft", {}, past.loading ? "Loading …" : "No transitions on this node. Scheduler inputs are saved on the node that was DC at the time; open the page there."),
       !past.end && past.moments.length ? h("div", {}, h("button", { "data-key": "older", onclick: () => loadPast(true) }, "Earlier")) : null,
     ];
   });
 }
 
-async function openMoment(moment) {
-  seen.at = moment;
-  Object.assign(seen, { overview: null, lint: null, fixes: {} });
+async function openMoment(name) {
+  const opened = { name, at: null };
+  Object.assign(seen, { at: opened, overview: null, lint: null, fixes: {} });
   endWhy();
   try {
     const data = await ask(query("/api/v1/state", {}));
+    if (seen.at !== opened) return;
     setState(data.state);
-    Object.assign(seen, { configuration: data.configuration, trouble: data.trouble });
+    opened.at = data.taken * 1000;
+    Object.assign(seen, { configuration: data.configuration, trouble: data.trouble, loaded: true });
   } catch (error) {
     say(error.message);
-    return backToNow();
+    return setParameters({ at: null }, true);
   }
-  show("now");
+  draw();
   lookCloser();
 }
 
@@ -109,5 +112,5 @@ function backToNow() {
 
 function drawThen() {
   $("then").hidden = !seen.at;
-  part("then", [seen.at], () => seen.at ? [h("span", {}, `Status as of ${day(seen.at.at)} at ${clock(seen.at.at)}`), h("button.link", { "data-key": "back", onclick: () => { backToNow(); show("now"); } }, "Back to live status")] : []);
+  part("then", [seen.at], () => seen.at ? [h("span", {}, seen.at.at === null ? "Loading …" : `Status as of ${day(seen.at.at)} at ${clock(seen.at.at)}`), h("button.link", { "data-key": "back", onclick: () => go("status", { at: null }) }, "Back to live status")] : []);
 }

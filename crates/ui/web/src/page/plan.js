@@ -2,7 +2,16 @@
 // What if: every change shows what it would do, and is then made, or not.
 
 const TITLES = {
-  move: (wish) => `Move ${wish.resource} to ${wish.node}`,
+  relocate: (wish) => `Move ${wish.resource} to ${wish.node}`,
+  move: (wish) => `Move ${wish.resource} to ${wish.node} with a constraint`,
+  restart: (wish) => `Restart ${wish.resource}`,
+  "rolling-restart": (wish) => `Restart ${wish.resource}, one node at a time`,
+  drain: (wish) => `Drain ${wish.node}`,
+  fence: (wish) => `Fence ${wish.node}`,
+  release: (wish) => `Release ${wish.node}`,
+  undo: (wish) => `Undo change ${wish.revision}`,
+  "maintenance-resource": (wish) => `Put ${wish.resource} in maintenance mode`,
+  "ready-resource": (wish) => `Take ${wish.resource} out of maintenance mode`,
   ban: (wish) => `Ban ${wish.resource} from ${wish.node}`,
   clear: (wish) => `Clear moves and bans of ${wish.resource}`,
   cleanup: (wish) => `Clean up failures of ${wish.resource}`,
@@ -17,12 +26,27 @@ const TITLES = {
   edit: () => "Change the configuration",
 };
 
+// Lasting effects that the plan does not show.
+const NOTES = {
+  relocate: "The move leaves no constraint behind.",
+  move: "This leaves a permanent location constraint. “Clear moves and bans” removes it.",
+  ban: "This leaves a permanent location constraint, even if no other node can run the resource. “Clear moves and bans” removes it.",
+  drain: "The node then stays in standby.",
+  fence: "The node is rebooted at once, without stopping its resources.",
+};
+// These go on after the request has returned.
+const OPERATIONS = ["restart", "rolling-restart", "relocate", "drain"];
+
 function deedButton(label, wish, style) {
-  return h(`button${style ? `.${style}` : ""}`, { "data-key": `${wish.action} ${wish.resource || ""} ${wish.node || ""}`, "data-deed": wish.action, onclick: () => plan(wish) }, label);
+  return h(`button${style ? `.${style}` : ""}`, { "data-key": `${wish.action} ${wish.resource || wish.revision || ""} ${wish.node || ""}`, "data-deed": wish.action, onclick: () => plan(wish) }, label);
 }
 
-async function plan(wish, title = TITLES[wish.action](wish)) {
+let previews = 0;
+
+// `discardInput` resets the form or editor that the change came from.
+async function plan(wish, title = TITLES[wish.action](wish), discardInput = null) {
   const dialog = $("plan");
+  const turn = ++previews;
   const show = (...content) => dialog.replaceChildren(h("form", { method: "dialog", onsubmit: (event) => event.preventDefault() }, h("h2", { id: "plan-title" }, `${title}?`), ...content.flat(9).filter(Boolean)));
   const close = (label) => h("button", { type: "button", onclick: () => dialog.close() }, label);
   show(h("p.soft", {}, "Simulating the change …"), h("footer", {}, close("Cancel")));
@@ -32,29 +56,38 @@ async function plan(wish, title = TITLES[wish.action](wish)) {
     planned = await ask("/api/v1/plan", wish);
     if (!planned.report.plan) throw new Error(((planned.report.status.errors || {}).error || ["The simulation failed."]).join(" "));
   } catch (error) {
-    return show(h("div.sum.bad", {}, h("b", {}, "The change is not possible"), error.message), h("footer", {}, close("Close")));
+    if (turn !== previews) return;
+    const conflicts = error.status === 409 && discardInput;
+    show(h("div.sum.bad", { role: "alert" }, h("b", {}, conflicts ? "This conflicts with a change made meanwhile" : "The change is not possible"), error.message),
+      h("footer", {}, close("Close"),
+        conflicts && h("button", { type: "button", onclick: () => { dialog.close(); discardInput(); } }, "Discard my change"),
+        wish.action === "relocate" && error.status === 422 && deedButton("Move with a constraint", { ...wish, action: "move" })));
+    return dialog.querySelector("button").focus();
   }
-  const go = h("button.main", { type: "button", "data-deed": "do" }, "Apply");
+  if (turn !== previews) return;
+  const go = h(`button.main${wish.action === "fence" ? ".danger" : ""}`, { type: "button", "data-deed": "do" }, wish.action === "fence" ? "Fence" : "Apply");
   go.onclick = async () => {
     go.disabled = true;
     go.textContent = "Applying …";
     try {
       const done = await ask("/api/v1/do", { ...wish, configuration: planned.configuration });
       if (!done.ok) throw new Error(done.said.trim() || `The command exited with code ${done.code}.`);
-      dialog.close();
-      say(`Done: ${title}`);
-      if (wish.action === "edit") edited();
+      if (turn === previews) dialog.close();
+      say(`${OPERATIONS.includes(wish.action) ? "Started" : "Done"}: ${title}`);
+      if (discardInput) discardInput();
     } catch (error) {
-      show(h("div.sum.bad", {}, h("b", {}, "The change failed"), error.message), h("footer", {}, close("Close"), error.status === 409 && h("button.main", { type: "button", onclick: () => plan(wish, title) }, "Preview again")));
+      if (turn !== previews || !dialog.open) return say(`Failed: ${title}: ${error.message}`);
+      show(h("div.sum.bad", {}, h("b", {}, "The change failed"), error.message), h("footer", {}, close("Close"), error.status === 409 && h("button.main", { type: "button", onclick: () => plan(wish, title, discardInput) }, "Preview again")));
     }
   };
-  show(drawPlan(planned), h("footer", {}, close("Cancel"), seen.me && seen.me["read-only"] ? h("p.soft", {}, "This page is read-only.") : go));
-  (seen.me && seen.me["read-only"] ? dialog.querySelector("button") : go).focus();
+  show(drawPlan(planned, NOTES[wish.action]), h("footer", {}, close("Cancel"), seen.me && seen.me["read-only"] ? h("p.soft", {}, "This page is read-only.") : go));
+  // Enter must not fence a node.
+  ((seen.me && seen.me["read-only"]) || wish.action === "fence" ? dialog.querySelector("footer button") : go).focus();
 }
 
 const FATES = { stopped: "bad", moved: "warn", restarted: "warn", demoted: "warn", "migrated live": "busy", reloaded: "busy", started: "good", promoted: "good" };
 
-function drawPlan({ report, took, command }) {
+function drawPlan({ report, took, command, notes }, effect) {
   const found = report.plan;
   const outcomes = found.resource || [];
   const mine = outcomes.filter((outcome) => !outcome.anyway && outcome.fate !== "untouched");
@@ -74,17 +107,20 @@ function drawPlan({ report, took, command }) {
           ? ["warn", "Service is interrupted", time ? `For about ${duration(time)}, based on the last stop and start times.` : "The duration is unknown: no stop or start time is recorded."]
           : ["good", "No service is interrupted", mine.length ? "" : "No actions are needed."];
   const row = (outcome) => {
-    const from = (outcome.from || []).map((place) => place.node).join(", ");
-    const to = (outcome.to || []).map((place) => place.node).join(", ");
+    const from = onHosts(outcome.from || []).map((place) => place.node).join(", ");
+    const to = onHosts(outcome.to || []).map((place) => place.node).join(", ");
     return h("li", {}, word(FATES[outcome.fate] || "", outcome.fate), h("span", {}, h("b", {}, outcome.id), " ", from && to && from !== to ? `${from} → ${to}` : from || to ? `on ${from || to}` : ""));
   };
   const untouched = outcomes.length - mine.length - anyway.length;
   return [
     h(`div.sum.${sum[0]}`, {}, h("b", {}, sum[1]), sum[2]),
+    [effect, ...notes].map((note) => note && h("p", {}, capital(note))),
     mine.length ? h("ul.fates", {}, mine.slice(0, 40).map(row), mine.length > 40 && h("li", {}, `and ${mine.length - 40} more`)) : null,
     untouched && mine.length ? h("p.soft", {}, `${count(untouched, "other resource is unaffected", "other resources are unaffected")}.`) : null,
     anyway.length ? h("div", {}, h("h3", {}, "Pending even without the change"), h("ul.fates", {}, anyway.slice(0, 20).map(row))) : null,
     (found["held-back"] || []).map((line) => h("p.soft", {}, capital(line))),
+    found.difference && h("details", {}, h("summary", {}, `Changes to the configuration (${found.difference.length})`),
+      h("ul.small", {}, found.difference.slice(0, 100).map((difference) => h("li", {}, difference.text)))),
     h("details", {}, h("summary", {}, "Actions and command"),
       h("ol.steps", {}, (found.step || []).slice(0, 100).map((step) => h("li", {}, step))),
       h("pre", {}, command)),

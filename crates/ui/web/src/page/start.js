@@ -1,17 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 // The page as a whole: which view is seen, keys, who has logged in, and the beginning.
 
-let view = "now";
-const VIEWS = { now: "Status", past: "History", edit: "Configuration" };
-
-function show(name) {
-  view = name;
-  if (name === "past") loadPast(false);
-  if (name === "edit") loadEdit();
-  draw();
-  scrollTo(0, 0);
-}
-
 let waiting = false;
 let pressed = false;
 let afterwards = null;
@@ -48,22 +37,20 @@ for (const end of ["pointerup", "pointercancel", "contextmenu", "blur"]) {
 function drawAll() {
   const known = Boolean(seen.me);
   $("login").hidden = known || !seen.asked;
-  for (const name of Object.keys(VIEWS)) $(name).hidden = !known || view !== name;
   const cluster = ((seen.state.summary || {}).cluster_options || {})["cluster-name"] || "Cluster";
   $("name").textContent = cluster;
   const { tone, title } = verdict();
   document.title = tone === "good" || !seen.loaded ? cluster : `${title} – ${cluster}`;
-  part("views", [view, known], () => known ? Object.entries(VIEWS).map(([name, text]) => h("button", { "data-key": name, "aria-current": view === name && "page", onclick: () => show(name) }, text)) : []);
+  // Screen readers announce only the title: the text below it counts seconds.
+  part("headline", [title], () => title);
   part("account", [seen.me, seen.live], () => known ? [
     seen.live ? h("span.row.small.soft", { title: "Receiving live updates" }, dot("good"), "live") : h("span.row.small", {}, dot("bad"), "connecting …"),
     h("button.plain.small", { "data-key": "out", title: "Log out", onclick: logOut }, seen.me.user)] : []);
   drawThen();
+  drawRoute();
   if (!known) return;
   $("main").setAttribute("aria-busy", String(!seen.loaded));
   drawBench();
-  if (view === "now") drawNow();
-  if (view === "past") drawPast();
-  if (view === "edit") drawEdit();
 }
 
 async function enter(credentials) {
@@ -107,16 +94,16 @@ async function begin() {
   seen.asked = true;
   watchCluster();
   lookAtBench();
-  draw();
+  followRoute();
 }
 
 document.addEventListener("keydown", (event) => {
   const typing = /^(INPUT|TEXTAREA|SELECT)$/.test(event.target.tagName);
-  if (event.key === "Escape" && asked && !$("plan").open) return endWhy();
+  if (event.key === "Escape" && asked && !$("plan").open) return openWhy(null);
   if (typing || event.ctrlKey || event.metaKey || event.altKey || $("plan").open || !seen.me) return;
   const names = Object.keys(VIEWS);
-  if (names[Number(event.key) - 1]) return show(names[Number(event.key) - 1]);
-  const search = document.querySelector("input[type=search]");
+  if (names[Number(event.key) - 1]) return go(names[Number(event.key) - 1]);
+  const search = document.querySelector(".view:not([hidden]) input[type=search]");
   if (event.key === "/" && search) {
     event.preventDefault();
     search.focus();

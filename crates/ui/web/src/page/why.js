@@ -24,7 +24,7 @@ async function why(resource, quietly, tries = instances() > 500 ? 0 : null) {
   drawCalmly(() => {
     if (turn !== asked || panel.hidden) return;
     drawn.delete("why");
-    part("why", [said, errors], () => (said ? drawWhy(resource, said) : [whyHead(resource, errors || "The resource no longer exists.")]));
+    part("why", [said, errors, stamp()], () => (said ? drawWhy(resource, said) : [whyHead(resource, errors || "The resource no longer exists.")]));
   });
 }
 
@@ -39,10 +39,10 @@ function endWhy() {
 
 function whyHead(resource, text) {
   return h("header", {}, h("div", {}, h("h2", {}, resource), text && h("p.soft", {}, text)),
-    h("button", { "data-key": "close", "aria-label": "Close", title: "Close (Esc)", onclick: endWhy }, "✕"));
+    h("button", { "data-key": "close", "aria-label": "Close", title: "Close (Esc)", onclick: () => openWhy(null) }, "✕"));
 }
 
-const where = (places) => (!places || !places.length ? "nowhere" : [...new Set(places.map((place) => (place.role === "Started" ? place.node : `${place.node} (${place.role.toLowerCase()})`)))].join(", "));
+const where = (places) => (!places || !places.length ? "nowhere" : [...new Set(onHosts(places).map((place) => (place.role === "Started" ? place.node : `${place.node} (${place.role.toLowerCase()})`)))].join(", "));
 
 // Of something that is made of parts, the first part that has nodes to tell of.
 function withNodes(said) {
@@ -53,42 +53,54 @@ function withNodes(said) {
 function drawWhy(resource, said) {
   const now = where(said.now);
   const next = where(said.next);
-  const state = now === next ? (now === "nowhere" ? "Not running" : `Running on ${now}`) : `${now === "nowhere" ? "Not running yet" : `Running on ${now}`}; next location: ${next}`;
+  const state = now === next ? (now === "nowhere" ? "Not running" : `Running on ${now}`) : `${now === "nowhere" ? "Not running yet" : `Running on ${now}`}; ${(said.prospect || "proceeding") === "proceeding" ? "next location" : said.prospect === "waiting" ? "waiting to move to" : "should be on, but nothing is being done"}: ${next}`;
   const detailed = withNodes(said);
   // Of a group it is said of its first member, by name.
   const choice = (detailed && detailed.choice) || said.choice;
   const changes = (said.changes && said.changes.change) || [];
-  const off = isOff((things().find(({ piece }) => piece.id === resource) || { piece: {} }).piece);
+  const piece = pieceOf(resource) || {};
+  const owner = ownerOf(resource) || { kind: "resource", piece };
+  const isReplicated = owner.kind === "clone" || owner.kind === "bundle";
+  const off = isOff(piece);
   const moved = JSON.stringify(said).includes('"cli-');
   return [
     whyHead(said.resource, said.kind),
     h("div", {}, h("h3", {}, state),
       said.cause && h("p.because", {}, `Because ${said.cause}`),
+      piece.failure && !(said.cause || "").includes(piece.failure.split(": ").at(-1)) && h("p", {}, capital(piece.failure)),
+      said.hint && h("p", {}, capital(said.hint)),
       choice && h(`p${said.cause ? ".soft" : ".because"}`, {}, capital(choice)),
       (said.note || []).map((note) => h("p.soft", {}, capital(note)))),
     seen.at ? null : h("div.row", {},
       deedButton(off ? "Start" : "Stop", { action: off ? "start" : "stop", resource }),
+      now !== "nowhere" && deedButton("Restart", { action: "restart", resource }),
+      now !== "nowhere" && isReplicated && deedButton("Rolling restart", { action: "rolling-restart", resource }),
+      deedButton(piece.maintenance ? "End maintenance" : "Maintenance", { action: piece.maintenance ? "ready-resource" : "maintenance-resource", resource }),
       moved && deedButton("Clear moves and bans", { action: "clear", resource }),
-      deedButton("Clean up", { action: "cleanup", resource })),
-    detailed && h("div.places", {}, h("h3", {}, detailed === said ? "Scores by node" : `Scores by node for ${detailed.resource}`), [...detailed.node].sort((a, b) => (b.verdict === "chosen") - (a.verdict === "chosen") || order(a.name, b.name)).slice(0, 40).map((node) => drawPlace(resource, node))),
+      !piece.missing_agent && deedButton("Clean up", { action: "cleanup", resource })),
+    h("div.row.links", {},
+      !seen.at && [pageLink("Edit", "configuration/resource", { id: resource }), pageLink("Add a constraint", "configuration/constraint", { rsc: resource })],
+      pageLink("Dependencies", "graph", { focus: owner.piece.id }), pageLink("History", "history", { name: resource })),
+    owner.kind === "bundle" && h("div", {}, h("h3", {}, "Replicas"), h("ul", {}, replicasOf(owner.piece).slice(0, 60).map((replica) => h("li.row", {}, dot(replica.tone), replica.words)))),
+    detailed && h("div.places", {}, h("h3", {}, detailed === said ? "Scores by node" : `Scores by node for ${detailed.resource}`), detailed.node.filter((node) => !isContainer(node.name)).sort((a, b) => (b.verdict === "chosen") - (a.verdict === "chosen") || order(a.name, b.name)).slice(0, 40).map((node) => drawPlace(resource, node, now !== "nowhere" && !isReplicated))),
     h("div", {}, h("h3", {}, "What would move it"),
       changes.length ? changes.map(drawChange) : said.changes ? h("p.soft", {}, "None of the tested changes.") : h("button", { "data-key": "try", onclick: () => why(resource, false, 15) }, "Search (may take a while)"),
       ((said.changes && said.changes.barred) || []).map((barred) => h("p.soft.small", {}, `No single change moves it to ${barred.node}: ${(barred.reason || ["several are needed"]).join("; ")}`))),
-    said.part && said.part.length && h("details", {}, h("summary", {}, `Members (${said.part.length})`),
+    owner.kind !== "bundle" && said.part && said.part.length && h("details", {}, h("summary", {}, `Members (${said.part.length})`),
       h("ul", {}, said.part.slice(0, 60).map((inner) => h("li", {}, h("b", {}, inner.resource), ` is on ${where(inner.now)}${where(inner.now) === where(inner.next) ? "" : `, moves to ${where(inner.next)}`}`, inner.choice && h("p.soft.small", {}, capital(inner.choice)))))),
   ];
 }
 
 const VERDICTS = { chosen: ["good", "chosen"], possible: ["", "possible"], banned: ["bad", "banned"] };
 
-function drawPlace(resource, node) {
+function drawPlace(resource, node, isMovable) {
   const [tone, text] = VERDICTS[node.verdict] || ["bad", node.verdict];
   const wish = (action, label) => deedButton(label, { action, resource, node: node.name });
   const telling = (node.term || []).filter((term) => term.cause !== "node" || term.value !== 0);
   const reasons = (node.reason || []).filter((reason) => !telling.some((term) => term.text === reason));
   return h(`div.place${node.verdict === "chosen" ? ".chosen" : ""}`, {},
     h("div.row", {}, h("span", {}, h("b", {}, node.name), " ", word(tone, text)),
-      seen.at ? null : node.verdict === "chosen" ? wish("ban", "Ban") : wish("move", "Move here")),
+      seen.at ? null : node.verdict === "chosen" ? wish("ban", "Ban") : isMovable && node.verdict === "possible" && wish("relocate", "Move here")),
     reasons.length ? h("ul.small.soft", {}, reasons.map((reason) => h("li", {}, capital(reason)))) : null,
     telling.length ? h("dl.terms.small.soft", {}, telling.map((term) => [h("dt", {}, score(term.value)), h("dd", {}, term.text)])) : null);
 }

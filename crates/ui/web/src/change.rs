@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The changes that the API accepts, and the commands that preview and apply each.
+
+use crate::reply::ApiError;
+use crate::session::Visitor;
+use crate::tool;
+use serde_json::Value;
+use std::io::Write;
+use tempfile::NamedTempFile;
+use watch::{Action, KINDS, RunAs};
+
+/// Actions that take time: the name, the subcommand, and the request's fields that are its operands. They run with
+/// `--no-wait`, so that they finish even if the request or this server does not.
+const OPERATIONS: [(&str, &[&str], &[&str]); 4] = [
+    ("restart", &["restart"], &["resource"]),
+    ("rolling-restart", &["restart", "--rolling"], &["resource"]),
+    ("relocate", &["move"], &["resource", "node"]),
+    ("drain", &["node", "drain"], &["node"]),
+];
+
+/// A requested change.
+#[derive(Debug)]
+pub enum Change {
+    /// One of Pacemaker's tools. The preview runs `stand_in`, usually the same command, on a copy of the CIB.
+    Simulated { action: Action, stand_in: Action },
+    /// One of our commands, which has its own `--dry-run`.
+    Planned(PlannedCommand),
+}
+
+/// A `systole` subcommand that plans before it acts.
+#[derive(Debug)]
+pub struct PlannedCommand {
+    subcommand: &'static [&'static str],
+    operands: Vec<String>,
+    is_detached: bool,
+    edit: Option<Edit>,
+}
+
+/// The inputs of `systole config apply`.
+#[derive(Debug)]
+struct Edit {
+    /// The configuration that the user started from. The file lasts as long as this value.
+    base: NamedTempFile,
+    text: String,
+}
+
+impl Change {
+    /// Parses a request body; 400 if it is incomplete. `is_offered` accepts the lines of the action `command`.
+    pub fn parse(body: &Value, visitor: &Visitor, is_offered: impl Fn(&str) -> bool) -> Result<Change, ApiError> {
+        let word = |name: &str| body[name].as_str();
+        // `deed` is a released alias.
+        let name = word("action").or(word("deed")).unwrap_or_default();
+        let required = |field: &str| match word(field).filter(|text| !text.is_empty()) {
+            Some(text) if text.contains('\0') => Err(ApiError::bad_request(format!("'{field}' contains a NUL character"))),
+            Some(text) => Ok(text.to_owned()),
+            None => Err(ApiError::bad_request(format!("'{name}' needs a '{field}'"))),
+        };
+        let planned = |subcommand, operands, is_detached, edit| {
+            Ok(Change::Planned(PlannedCommand { subcommand, operands, is_detached, edit }))
+        };
+        if let Some((_, subcommand, fields)) = OPERATIONS.iter().find(|(known, ..)| *known == name) {
+            let operands = fields.iter().map(|field| required(field)).collect::<Result<_, _>>()?;
+            return planned(*subcommand, operands, true, None);
+        }
+        let action = match name {
+            "undo" => return planned(&["config", "undo"], vec![required("revision")?], false, None),
+            "edit" => {
+                let text = word("text")
+                    .ok_or_else(|| ApiError::bad_request("'edit' needs the configuration as 'text'"))?
+                    .to_owned();
+                if let Some(base) = word("base") {
+                    let base = private_file(base, &visitor.acts_as).map_err(tool::not_run)?;
+                    return planned(&["config", "apply"], vec!["-".into()], false, Some(Edit { base, text }));
+                }
+                Action::edit(text)
+            }
+            "command" if !is_offered(&required("command")?) => {
+                Err("only commands offered by an explanation can be run: request the explanation again".into())
+            }
+            "command" => Action::of_command(&required("command")?),
+            _ if KINDS.iter().any(|kind| kind.name == name) => Action::new(name, word("resource"), word("node")),
+            _ => {
+                let known = KINDS.iter().map(|kind| kind.name).chain(OPERATIONS.map(|(name, ..)| name));
+                let known: Vec<&str> = known.chain(["undo"]).collect();
+                Err(format!("unknown action '{name}'; expected one of: {}", known.join(", ")))
+            }
+        };
+        let action = action.map_err(ApiError::bad_request)?;
+        let stand_in = if name == "fence" {
+            // A copy has no fencer, but its scheduler fences a node that has this attribute.
+            let node = format!("--node={}", required("node")?);
+            Action::of_words(&["crm_attribute", &node, "--name=terminate", "--update=true"])
+        } else {
+            action.clone()
+        };
+        Ok(Change::Simulated { action, stand_in })
+    }
+
+    /// Returns the command that applies the change. Keep `self` until it has ended.
+    pub fn action(&self) -> Action {
+        match self {
+            Change::Simulated { action, .. } => action.clone(),
+            Change::Planned(command) if command.is_detached => command.with(&["--yes", "--no-wait"]),
+            Change::Planned(command) => command.with(&["--yes"]),
+        }
+    }
+
+    /// Returns the command that an administrator would type.
+    pub fn line(&self) -> String {
+        match self {
+            Change::Simulated { action, .. } => action.line(),
+            Change::Planned(PlannedCommand { edit: Some(_), .. }) => {
+                "systole config apply --base=old.xml new.xml".to_owned()
+            }
+            Change::Planned(command) => command.with(&[]).line(),
+        }
+    }
+}
+
+impl PlannedCommand {
+    /// Returns the command that prints the plan as JSON. Keep `self` until it has ended.
+    pub fn dry_run(&self) -> Action {
+        self.with(&["--dry-run", "--output-as=json"])
+    }
+
+    fn with(&self, options: &[&str]) -> Action {
+        let mut action = Action::of_words(&[&["systole"], self.subcommand, options].concat());
+        if let Some(edit) = &self.edit {
+            action.argv.push(format!("--base={}", edit.base.path().display()));
+            action.input = Some(edit.text.clone());
+        }
+        if self.operands.iter().any(|operand| operand.starts_with('-')) {
+            action.argv.push("--".into());
+        }
+        action.argv.extend(self.operands.iter().cloned());
+        action
+    }
+}
+
+/// Writes a temporary file that only `user` can read: a configuration may contain passwords.
+fn private_file(text: &str, user: &RunAs) -> std::io::Result<NamedTempFile> {
+    let mut file = NamedTempFile::new()?;
+    file.write_all(text.as_bytes())?;
+    if let RunAs::User(name) = user {
+        let account = nix::unistd::User::from_name(name)?;
+        let account = account.ok_or_else(|| std::io::Error::other(format!("there is no user {name}")))?;
+        std::os::unix::fs::fchown(file.as_file(), Some(account.uid.as_raw()), None)?;
+    }
+    Ok(file)
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)] // a test may
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    fn parse(body: &Value) -> Result<Change, ApiError> {
+        Change::parse(body, &Visitor { name: "root".into(), acts_as: RunAs::CurrentUser }, |_| false)
+    }
+
+    #[test]
+    fn deed_is_an_alias_of_action() {
+        let line = |body| parse(&body).unwrap().line();
+        assert_eq!(line(json!({"deed": "drain", "node": "n1"})), "systole node drain n1");
+        assert_eq!(line(json!({"action": "fence", "deed": "drain", "node": "n1"})), "stonith_admin --reboot=n1");
+    }
+
+    #[test]
+    fn an_operand_cannot_turn_a_preview_into_a_change() {
+        let body = json!({"action": "relocate", "resource": "--yes", "node": "n1"});
+        let Change::Planned(command) = parse(&body).unwrap() else { panic!("{body}") };
+        assert_eq!(command.dry_run().line(), "systole move --dry-run --output-as=json -- --yes n1");
+    }
+
+    #[test]
+    fn a_missing_operand_is_named() {
+        let why = |body| parse(&body).unwrap_err().why;
+        assert_eq!(why(json!({"action": "relocate", "resource": "web"})), "'relocate' needs a 'node'");
+        assert_eq!(why(json!({"action": "undo"})), "'undo' needs a 'revision'");
+        assert_eq!(why(json!({"action": "restart", "resource": "a\0"})), "'resource' contains a NUL character");
+        assert!(why(json!({})).ends_with("drain, undo"));
+    }
+}

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+// The parts of the HTTP API that the typed scripts read. /api/v1/openapi.json describes all of it.
+// Reports omit empty arrays. Times are milliseconds since the epoch.
+
+interface NodeStatus { name: string; bundle?: string }
+
+interface ResourceStatus {
+  id: string;
+  tone: Tone;
+  words: string;
+  role?: string;
+  resource_agent?: string;
+  replica?: { id: string; resource?: ResourceStatus[] }[];
+}
+
+interface Trouble { tone: Tone; title: string; text?: string; kind?: string }
+
+interface ChangeRequest { action: string; resource?: string; node?: string; base?: string; text?: string; revision?: string }
+
+interface SchemaError { line: number | null; column: number | null; text: string }
+
+interface AgentParameter {
+  name: string;
+  type: string;
+  required: boolean;
+  advanced: boolean;
+  deprecated: boolean;
+  default: string | null;
+  values: string[];
+  summary: string | null;
+  description: string | null;
+}
+
+interface AgentAction { name: string; timeout: string | null; interval: string | null; role: string | null }
+
+interface Agent { name: string; summary: string | null; description: string | null; parameters: AgentParameter[]; actions: AgentAction[] }
+
+interface MetaAttributes { primitive: AgentParameter[]; group: AgentParameter[]; clone: AgentParameter[]; bundle: AgentParameter[] }
+
+interface Span { start_ms: number; end_ms: number; state: string; nodes?: string; incident?: string }
+
+interface Lane { kind: "node" | "resource"; name: string; span?: Span[]; spans_omitted?: number }
+
+interface Outage {
+  resource: string;
+  role: string;
+  duration_ms: number;
+  ongoing: boolean;
+  uncertainty_ms?: number;
+  from?: string;
+  to?: string;
+}
+
+interface Incident {
+  id: string;
+  planned: boolean;
+  summary: string;
+  start_ms: number;
+  end_ms: number;
+  ongoing: boolean;
+  user?: string;
+  client?: string;
+  detection?: { text: string };
+  fencing?: { target: string; action: string; reason?: string; succeeded: boolean; text: string }[];
+  outage?: Outage[];
+  event?: { at_ms: number; failed?: boolean; text: string; change?: { text: string }[] }[];
+}
+
+interface ClusterHistory {
+  since_ms: number;
+  until_ms: number;
+  incidents: number;
+  incident?: Incident[];
+  lane?: Lane[];
+  availability?: { resource: string; percent: string; down_ms: number; outages: number }[];
+  note?: string[];
+}
+
+interface Revision { id: string; time?: string; user?: string; client?: string; undone?: boolean; undoes?: string; difference?: { text: string }[] }

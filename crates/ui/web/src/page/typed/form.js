@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+// The frame and fields of the resource and constraint forms.
+//
+// A form keeps the configuration that it was opened on. It writes only the fields that the user changed into a copy,
+// and sends both; the server merges the difference with the changes of other administrators.
+
+/** @typedef {HTMLInputElement | HTMLSelectElement | HTMLTextAreaElement} Control */
+
+/**
+ * @typedef {object} Field
+ * @property {string} name
+ * @property {string} initial The configured value; empty if there is none.
+ * @property {Control} control
+ * @property {HTMLElement} element The control with its label.
+ */
+
+/** The open form. `key` is its URL; it is empty after the form was left unchanged, applied or cancelled. */
+const formState = { key: "", hasInput: false };
+
+/**
+ * Builds the form that the URL names, once: live updates must not disturb the input. A form with input survives a
+ * visit to another view.
+ * @param {(base: Configuration) => Promise<Child> | Child} build
+ */
+async function drawForm(build) {
+  const key = pageUrl(route.path, { id: route.parameters.get("id"), rsc: route.parameters.get("rsc") });
+  if (key === formState.key) return;
+  Object.assign(formState, { key, hasInput: false });
+  $("form").replaceChildren(placeholder(null));
+  let content;
+  try {
+    if (!isLive()) throw new Error("A past configuration cannot be changed.");
+    content = await build(await fetchConfiguration());
+  } catch (error) {
+    content = placeholder(/** @type {Error} */ (error).message);
+  }
+  if (key === formState.key) $("form").replaceChildren(h("div", {}, content));
+}
+
+/** Makes the next visit read the configuration again, unless that would discard input. */
+function forgetUnusedForm() {
+  if (!formState.hasInput) formState.key = "";
+}
+
+function closeForm() {
+  Object.assign(formState, { key: "", hasInput: false });
+  go("configuration");
+}
+
+/**
+ * @param {object} form
+ * @param {string} form.title
+ * @param {Configuration} form.base
+ * @param {() => string} form.change Returns the title of the preview; called after `write`.
+ * @param {(root: Element) => void} form.write Writes the input into a copy of the configuration.
+ * @param {{ id: string, remove: (root: Element) => void }} [form.existing] The element that is being edited.
+ * @param {...Child} content
+ */
+function formFrame({ title, base, change, write, existing }, ...content) {
+  const preview = (/** @type {(root: Element) => void} */ edit, /** @type {() => string} */ heading) => {
+    const root = parseXml(base.text);
+    edit(root);
+    if (root.isEqualNode(base.root)) return say("No changes.");
+    return plan({ action: "edit", base: base.text, text: new XMLSerializer().serializeToString(root) }, heading(), closeForm);
+  };
+  const submit = (/** @type {Event} */ event) => {
+    event.preventDefault();
+    preview(write, change);
+  };
+  const form = h("form.card.form", { onsubmit: submit, oninput: () => { formState.hasInput = true; } },
+    h("div.head.spread", {}, h("h2", {}, title), existing && pageLink("Show the XML", "configuration/xml", { id: existing.id })),
+    content,
+    h("div.row", {},
+      h("button.main", { "data-key": "preview" }, "Preview"),
+      h("button", { type: "button", onclick: closeForm }, "Cancel"),
+      existing && h("button.danger", { type: "button", onclick: () => preview(existing.remove, () => `Delete ${existing.id}`) }, "Delete")));
+  // The browser cannot focus an invalid field in a closed section.
+  form.addEventListener("invalid", (event) => /** @type {Element} */ (event.target).closest("details")?.setAttribute("open", ""), true);
+  return form;
+}
+
+/**
+ * @typedef {object} FieldOptions
+ * @property {string} [label] The default is the field's name.
+ * @property {string | null} [hint]
+ * @property {string | null} [fallback] The value that applies if the field is empty.
+ * @property {boolean} [required]
+ * @property {string[]} [choices] The only values allowed, besides the configured one.
+ * @property {string[]} [suggestions]
+ * @property {string} [pattern]
+ * @property {boolean} [isSecret]
+ */
+
+let fieldCount = 0;
+
+/**
+ * @param {string} name
+ * @param {string} value
+ * @param {FieldOptions} [options]
+ * @returns {Field}
+ */
+function formField(name, value, { label = name, hint, fallback, required, choices, suggestions, pattern, isSecret } = {}) {
+  const id = `field-${++fieldCount}`;
+  const common = { id, "data-field": name, required, "aria-describedby": hint && `${id}-hint` };
+  /** @type {Control} */
+  let control;
+  if (choices) {
+    const unset = h("option", { value: "" }, fallback ? `default (${fallback})` : "");
+    control = h("select", common, !(required && value) && unset, [...new Set([...choices, value])].filter(Boolean).map((text) => h("option", { value: text }, text)));
+  } else if (/[\r\n]/.test(value)) {
+    control = h("textarea", { ...common, rows: 4, spellcheck: "false" });
+  } else {
+    const autocomplete = isSecret ? "new-password" : "off";
+    control = h("input", { ...common, type: isSecret ? "password" : "text", placeholder: fallback, pattern, list: suggestions && `${id}-list`, autocomplete, autocapitalize: "off", spellcheck: "false" });
+  }
+  control.value = value;
+  const element = h("div.field", {},
+    h("label", { for: id }, label, required && h("span.soft.small", {}, " required")),
+    control,
+    suggestions && h("datalist", { id: `${id}-list` }, suggestions.map((text) => h("option", { value: text }))),
+    hint && h("p.soft.small", { id: `${id}-hint` }, hint));
+  // Read back, because a control may normalize line ends.
+  return { name, initial: control.value, control, element };
+}
+
+/**
+ * Returns the names and values of the fields that the user has changed.
+ * @param {Field[]} fields
+ * @returns {[string, string][]}
+ */
+function changedValues(fields) {
+  return fields.filter(({ control, initial }) => control.value !== initial).map(({ name, control }) => [name, control.value]);
+}
+
+/**
+ * Makes the field for a new element's ID.
+ * @param {Element} root
+ * @param {FieldOptions} options
+ */
+function idField(root, options) {
+  const field = formField("id", "", { label: "ID", ...options });
+  const used = new Set([...root.querySelectorAll("[id]")].map(({ id }) => id));
+  field.control.addEventListener("input", () => {
+    const id = field.control.value;
+    const isName = !id || /^[\p{L}_][\p{L}\p{N}._-]*$/u.test(id);
+    field.control.setCustomValidity(used.has(id) ? `The ID ${id} is in use; choose another.`
+      : isName ? "" : "Begin with a letter or _, and use only letters, digits, ., - and _.");
+  });
+  return field;
+}
+
+addEventListener("beforeunload", (event) => {
+  if (formState.hasInput || hasEditorInput()) event.preventDefault();
+});
