@@ -2,6 +2,7 @@
 //! Tests the web UI in a real browser against the demo.
 
 mod browser;
+mod page_views;
 
 use anyhow::{Context, Result, ensure};
 use browser::Browser;
@@ -98,7 +99,7 @@ fn a_person_goes_through_the_demo() -> Result<()> {
     // What if it were moved? Then it is.
     // The reasons are said anew whenever something happens, also while a button among them is pressed.
     let anew = "why(asked.resource, true).then(() => new Promise((done) => setTimeout(done, 200)))";
-    browser.click_while("#why [data-deed=move]", "Move here", anew)?;
+    browser.click_while("#why [data-deed=relocate]", "Move here", anew)?;
     browser.wait("document.querySelector('#plan').innerText.includes('Service is interrupted')", PATIENCE)?;
     let title = browser.find("document.querySelector('#plan-title').innerText")?;
     let goal =
@@ -108,17 +109,13 @@ fn a_person_goes_through_the_demo() -> Result<()> {
     browser.click("#plan [data-deed=do]", "Apply")?;
     browser.wait(&format!("({on}) === '{goal}'"), PATIENCE)?;
 
-    // And what happened?
-    browser.click("#views button", "History")?;
-    browser.wait(
-        &format!("document.querySelector('#past').innerText.includes('{victim} was fenced')"),
-        PATIENCE,
-    )?;
-    browser.click("#past button", "Show the status at this time")?;
-    browser.wait("document.querySelector('#then').innerText.includes('Status as of')", PATIENCE)?;
-    browser.click("#then button", "Back to live status")?;
-    browser
-        .wait("document.querySelector('#verdict').innerText.includes('The cluster is healthy')", PATIENCE)?;
+    // The move leaves nothing behind.
+    browser.click("#views button", "Configuration")?;
+    browser.read("#objects", "No constraints are configured")?;
+
+    page_views::add_a_resource_and_undo_it(&mut browser)?;
+    page_views::read_the_incident(&mut browser, &victim)?;
+    page_views::a_standby_is_not_reported_as_fencing(&mut browser, &host)?;
     ensure!(browser.errors().is_empty(), "{:?}", browser.errors());
     Ok(())
 }

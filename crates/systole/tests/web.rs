@@ -3,7 +3,7 @@
 //! with a reason, and keeps serving other clients.
 
 use anyhow::{Context, Result, ensure};
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::path::PathBuf;
@@ -69,6 +69,20 @@ impl Server {
         ensure!(answer.status == 200, "{path}: {answer:?}");
         Ok(serde_json::from_str(&answer.body)?)
     }
+
+    fn post(&self, path: &str, body: &Value) -> Result<Value> {
+        let answer = self.ask("POST", path, &[], &body.to_string())?;
+        ensure!(answer.status == 200, "{path}: {answer:?}");
+        Ok(serde_json::from_str(&answer.body)?)
+    }
+
+    /// Returns the configuration's text, once the server has read the file.
+    fn configuration(&self) -> Result<String> {
+        let answer = demo::cluster::wait_for("the configuration", Duration::from_secs(30), || {
+            Ok(self.get("/api/v1/configuration").ok())
+        })?;
+        Ok(answer["text"].as_str().context("no text")?.to_owned())
+    }
 }
 
 impl Drop for Server {
@@ -116,6 +130,9 @@ fn who_has_not_logged_in_sees_and_does_nothing() -> Result<()> {
     for path in
         ["state", "watch", "explain", "lint", "configuration", "moments", "journal", "bench", "session"]
     {
+        server.ask("GET", &format!("/api/v1/{path}"), &stranger, "")?.refused(401, "log in")?;
+    }
+    for path in ["agents", "agent", "meta-attributes", "revisions", "history"] {
         server.ask("GET", &format!("/api/v1/{path}"), &stranger, "")?.refused(401, "log in")?;
     }
     server.ask("GET", "/metrics", &stranger, "")?.refused(401, "log in")?;
@@ -273,6 +290,74 @@ fn a_change_is_planned_then_made_and_only_on_what_it_was_planned_for() -> Result
     ensure!(std::fs::read_to_string(&server.cib)?.contains("cli-ban-mail-on-node3"));
     let reader = Server::start(&["--read-only"])?;
     reader.ask("POST", "/api/v1/do", &[], &format!("{wish}}}"))?.refused(403, "is read-only")
+}
+
+#[test]
+fn an_edit_keeps_what_others_changed_and_names_a_conflict() -> Result<()> {
+    let server = Server::start(&[])?;
+    let base = server.configuration()?;
+    let edit = |old: &str, new: &str| json!({"action": "edit", "base": base, "text": base.replace(old, new)});
+    for change in [edit("ext4", "xfs"), edit("/srv", "/data")] {
+        let planned = server.post("/api/v1/plan", &change)?;
+        ensure!(planned["report"]["plan"]["difference"].as_array().map(Vec::len) == Some(1), "{planned}");
+        let done = server.post("/api/v1/do", &change)?;
+        ensure!(done["ok"] == true, "{done}");
+    }
+    let conflicting = edit("ext4", "btrfs");
+    server.ask("POST", "/api/v1/plan", &[], &conflicting.to_string())?.refused(409, "disk-fstype")?;
+    ensure!(server.post("/api/v1/do", &conflicting)?["ok"] == false);
+    let cib = std::fs::read_to_string(&server.cib)?;
+    ensure!(cib.contains("\"xfs\"") && cib.contains("\"/data\""), "{cib}");
+    Ok(())
+}
+
+#[test]
+fn a_read_only_server_previews_but_refuses_every_action() -> Result<()> {
+    let server = Server::start(&["--read-only"])?;
+    let base = server.configuration()?;
+    let before = std::fs::read(&server.cib)?;
+    let request = |action: &str| {
+        let text = base.replace("ext4", "xfs");
+        json!({"action": action, "resource": "mail", "node": "node3", "revision": "0.2", "base": base, "text": text})
+    };
+    let fencing = server.post("/api/v1/plan", &request("fence"))?;
+    let plan = &fencing["report"]["plan"];
+    ensure!(plan["fenced"][0]["node"] == "node3" && plan["complete"] == true, "{fencing}");
+    server.post("/api/v1/plan", &request("edit"))?;
+    let actions =
+        "edit undo restart rolling-restart relocate drain fence release maintenance-resource ready-resource";
+    for action in actions.split(' ') {
+        server.ask("POST", "/api/v1/do", &[], &request(action).to_string())?.refused(403, "is read-only")?;
+    }
+    ensure!(std::fs::read(&server.cib)? == before, "a preview changed the CIB");
+    Ok(())
+}
+
+#[test]
+fn errors_in_a_configuration_have_their_place() -> Result<()> {
+    let server = Server::start(&[])?;
+    let base = server.configuration()?;
+    let errors = |text: &str| {
+        Ok::<_, anyhow::Error>(server.post("/api/v1/validate", &json!({"text": text}))?["errors"].take())
+    };
+    ensure!(errors(&base)? == json!([]));
+    let misspelt = base.replace("with-rsc=\"disk\"", "with-rsc=\"disc\"");
+    let (index, line) =
+        misspelt.lines().enumerate().find(|(_, line)| line.contains("disc")).context("no colocation")?;
+    let found = errors(&misspelt)?;
+    ensure!(found[0]["line"] == index + 1, "{found}");
+    ensure!(found[0]["column"] == json!(line.find("with-rsc").map(|offset| offset + 1)), "{found}");
+    ensure!(errors("<configuration>\n<nodes>\n</configuration>")?[0]["line"] == 3);
+    Ok(())
+}
+
+#[test]
+fn only_installed_agents_are_run_for_their_meta_data() -> Result<()> {
+    let server = Server::start(&[])?;
+    server.configuration()?;
+    let describe = |name: &str| server.ask("GET", &format!("/api/v1/agent?name={name}"), &[], "");
+    describe("stonith:nologin")?.refused(404, "is not installed")?;
+    describe("IPaddr2")?.refused(400, "expected one such as ocf:heartbeat:IPaddr2")
 }
 
 #[test]

@@ -158,6 +158,56 @@ impl Browser {
         }
     }
 
+    /// Types over the content of a form control, once it is visible.
+    pub fn fill(&mut self, selector: &str, text: &str) -> Result<()> {
+        let control = format!("document.querySelector({})", Value::from(selector));
+        self.wait(&format!("{control}?.checkVisibility()"), Duration::from_secs(60))?;
+        self.find(&format!("{control}.focus(), {control}.select()"))?;
+        self.call("Input.insertText", json!({ "text": text })).map(drop)
+    }
+
+    /// Chooses an option of a `<select>`. Headless Chromium shows no list to click in.
+    pub fn choose(&mut self, selector: &str, value: &str) -> Result<()> {
+        let (select, value) =
+            (format!("document.querySelector({})", Value::from(selector)), Value::from(value));
+        self.wait(&format!("{select}?.checkVisibility()"), Duration::from_secs(60))?;
+        let changed = format!("{select}.dispatchEvent(new Event('change', {{bubbles: true}}))");
+        let chosen = self.find(&format!("{select}.value = {value}, {changed}, {select}.value"))?;
+        ensure!(chosen == value, "{selector} has no option {value}");
+        Ok(())
+    }
+
+    /// Presses the Enter key.
+    pub fn press_enter(&mut self) -> Result<()> {
+        for kind in ["keyDown", "keyUp"] {
+            let event = json!({ "type": kind, "key": "Enter", "text": "\r", "windowsVirtualKeyCode": 13 });
+            self.call("Input.dispatchKeyEvent", event)?;
+        }
+        Ok(())
+    }
+
+    /// Reloads the page, and waits until the old one is gone.
+    pub fn reload(&mut self) -> Result<()> {
+        self.find("window.isOldPage = true")?;
+        self.call("Page.reload", json!({}))?;
+        let since = Instant::now();
+        // An evaluation fails while the page is being replaced.
+        while !self.find("window.isOldPage === undefined").is_ok_and(|is_new| is_new == true) {
+            ensure!(since.elapsed() < Duration::from_secs(60), "the page was not reloaded");
+            std::thread::sleep(Duration::from_millis(10));
+        }
+        Ok(())
+    }
+
+    /// Waits until a visible element of a selector contains a text.
+    pub fn read(&mut self, selector: &str, text: &str) -> Result<()> {
+        let (selector, text) = (Value::from(selector), Value::from(text));
+        let found = format!(
+            "[...document.querySelectorAll({selector})].some((one) => one.checkVisibility() && one.innerText.includes({text}))"
+        );
+        self.wait(&found, Duration::from_secs(60)).map(drop)
+    }
+
     /// What went wrong in the page so far.
     pub fn errors(&self) -> &[String] {
         &self.errors

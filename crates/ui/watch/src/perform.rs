@@ -186,10 +186,7 @@ fn run_with_stdout(mut command: Command, action: &Action, stdout: Option<&File>)
     };
     let mut output = read_back(&mut output, OUTPUT_BYTES_MAX)?;
     if status.is_none() {
-        output.push_str(&format!(
-            "\nThe command timed out after {} s and was killed.",
-            timeout.as_secs()
-        ));
+        output.push_str(&format!("\nThe command timed out after {} s and was killed.", timeout.as_secs()));
     } else if let Some(signal) = status.and_then(|status| status.signal()) {
         output.push_str(&format!("\nThe command was terminated by signal {signal}."));
     }

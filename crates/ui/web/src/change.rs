@@ -46,12 +46,18 @@ struct Edit {
 
 impl Change {
     /// Parses a request body; 400 if it is incomplete. `is_offered` accepts the lines of the action `command`.
-    pub fn parse(body: &Value, visitor: &Visitor, is_offered: impl Fn(&str) -> bool) -> Result<Change, ApiError> {
+    pub fn parse(
+        body: &Value,
+        visitor: &Visitor,
+        is_offered: impl Fn(&str) -> bool,
+    ) -> Result<Change, ApiError> {
         let word = |name: &str| body[name].as_str();
         // `deed` is a released alias.
         let name = word("action").or(word("deed")).unwrap_or_default();
         let required = |field: &str| match word(field).filter(|text| !text.is_empty()) {
-            Some(text) if text.contains('\0') => Err(ApiError::bad_request(format!("'{field}' contains a NUL character"))),
+            Some(text) if text.contains('\0') => {
+                Err(ApiError::bad_request(format!("'{field}' contains a NUL character")))
+            }
             Some(text) => Ok(text.to_owned()),
             None => Err(ApiError::bad_request(format!("'{name}' needs a '{field}'"))),
         };
@@ -75,10 +81,13 @@ impl Change {
                 Action::edit(text)
             }
             "command" if !is_offered(&required("command")?) => {
-                Err("only commands offered by an explanation can be run: request the explanation again".into())
+                Err("only commands offered by an explanation can be run: request the explanation again"
+                    .into())
             }
             "command" => Action::of_command(&required("command")?),
-            _ if KINDS.iter().any(|kind| kind.name == name) => Action::new(name, word("resource"), word("node")),
+            _ if KINDS.iter().any(|kind| kind.name == name) => {
+                Action::new(name, word("resource"), word("node"))
+            }
             _ => {
                 let known = KINDS.iter().map(|kind| kind.name).chain(OPERATIONS.map(|(name, ..)| name));
                 let known: Vec<&str> = known.chain(["undo"]).collect();
@@ -163,7 +172,10 @@ mod tests {
     fn deed_is_an_alias_of_action() {
         let line = |body| parse(&body).unwrap().line();
         assert_eq!(line(json!({"deed": "drain", "node": "n1"})), "systole node drain n1");
-        assert_eq!(line(json!({"action": "fence", "deed": "drain", "node": "n1"})), "stonith_admin --reboot=n1");
+        assert_eq!(
+            line(json!({"action": "fence", "deed": "drain", "node": "n1"})),
+            "stonith_admin --reboot=n1"
+        );
     }
 
     #[test]
@@ -178,7 +190,10 @@ mod tests {
         let why = |body| parse(&body).unwrap_err().why;
         assert_eq!(why(json!({"action": "relocate", "resource": "web"})), "'relocate' needs a 'node'");
         assert_eq!(why(json!({"action": "undo"})), "'undo' needs a 'revision'");
-        assert_eq!(why(json!({"action": "restart", "resource": "a\0"})), "'resource' contains a NUL character");
+        assert_eq!(
+            why(json!({"action": "restart", "resource": "a\0"})),
+            "'resource' contains a NUL character"
+        );
         assert!(why(json!({})).ends_with("drain, undo"));
     }
 }

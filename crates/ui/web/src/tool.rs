@@ -31,7 +31,8 @@ pub async fn report(app: &App, visitor: &Visitor, command: Action) -> Result<Val
         return Ok(report);
     }
     let conflicts = report["conflict"].as_array().into_iter().flatten();
-    let mut lines: Vec<String> = conflicts.filter_map(|one| one["text"].as_str()).map(str::to_owned).collect();
+    let mut lines: Vec<String> =
+        conflicts.filter_map(|one| one["text"].as_str()).map(str::to_owned).collect();
     lines.extend(texts(&report["status"]["errors"]["error"]));
     if lines.is_empty() {
         lines.push(outcome.output.trim().to_owned());

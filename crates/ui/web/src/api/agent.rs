@@ -54,7 +54,9 @@ pub async fn describe(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiEr
     let (visitor, name) = (request.visitor()?, request.parameter("name").unwrap_or_default());
     let class = name.split_once(':').and_then(|(class, _)| Standard::named(class));
     let (Some(class), Some((prefix, agent))) = (class, name.rsplit_once(':')) else {
-        let why = format!("'{name}' is not an agent's name; expected one such as ocf:heartbeat:IPaddr2 or systemd:nginx");
+        let why = format!(
+            "'{name}' is not an agent's name; expected one such as ocf:heartbeat:IPaddr2 or systemd:nginx"
+        );
         return Err(ApiError::bad_request(why));
     };
     // These classes are executed for their meta-data, and any program in /usr/sbin would pass as a fence agent.
@@ -63,7 +65,10 @@ pub async fn describe(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiEr
         if !installed.iter().any(|known| known == agent) {
             let near = installed.iter().find(|known| known.eq_ignore_ascii_case(agent));
             let hint = near.map(|near| format!("; did you mean {prefix}:{near}?")).unwrap_or_default();
-            return Err(ApiError::new(StatusCode::NOT_FOUND, format!("{name} is not installed on this node{hint}")));
+            return Err(ApiError::new(
+                StatusCode::NOT_FOUND,
+                format!("{name} is not installed on this node{hint}"),
+            ));
         }
     }
     let command = Action::of_words(&["crm_resource", &format!("--show-metadata={name}")]);
@@ -96,7 +101,9 @@ fn agent_json(name: &str, class: Standard, agent: &Description) -> Value {
 /// agents have it as an attribute.
 fn parameter_json(parameter: &Element) -> Option<Value> {
     let flag = |name| parameter.attr(name).and_then(model::parse_bool) == Some(true);
-    let text = |name| parameter.child(name).map(|child| child.text().trim().to_owned()).filter(|text| !text.is_empty());
+    let text = |name| {
+        parameter.child(name).map(|child| child.text().trim().to_owned()).filter(|text| !text.is_empty())
+    };
     let content = parameter.child("content");
     let options = content.into_iter().flat_map(|content| content.elements_named("option"));
     let values: Vec<&str> = options.filter_map(|option| option.attr("value")).collect();
@@ -121,7 +128,9 @@ fn option_json(option: &OptionInfo) -> Value {
 pub async fn meta_attributes(_: Arc<App>, _: ApiRequest) -> Result<Reply, ApiError> {
     // Members inherit a collective resource's meta-attributes, but only a primitive can be a guest node.
     let inherited = || PRIMITIVE_META_ATTRIBUTES.iter().filter(|option| !option.name.starts_with("remote-"));
-    let with_inherited = |own: &[OptionInfo]| own.iter().map(option_json).chain(inherited().map(option_json)).collect::<Value>();
+    let with_inherited = |own: &[OptionInfo]| {
+        own.iter().map(option_json).chain(inherited().map(option_json)).collect::<Value>()
+    };
     let clone = [
         meta::PROMOTABLE.info,
         meta::CLONE_MAX.info,
@@ -156,8 +165,13 @@ mod tests {
         );
         let agent = agent_json("stonith:fence_x", Standard::Stonith, &agent.unwrap());
         assert_eq!(misfit(&agent, &schema(AGENT).unwrap(), ""), None);
-        let [auth, ipaddr, old, fencers @ ..] = agent["parameters"].as_array().unwrap().as_slice() else { panic!() };
-        assert_eq!((&auth["required"], &auth["values"], &auth["default"]), (&json!(true), &json!(["md5"]), &Value::Null));
+        let [auth, ipaddr, old, fencers @ ..] = agent["parameters"].as_array().unwrap().as_slice() else {
+            panic!()
+        };
+        assert_eq!(
+            (&auth["required"], &auth["values"], &auth["default"]),
+            (&json!(true), &json!(["md5"]), &Value::Null)
+        );
         assert!(ipaddr["deprecated"] == true && old["deprecated"] == true);
         assert!(fencers.iter().any(|parameter| parameter["name"] == "pcmk_host_list"));
     }

@@ -29,7 +29,9 @@ pub async fn plan(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError>
             (planned.await?.map_err(refused)?, Vec::new())
         }
         Change::Planned(_) if at.is_some() => {
-            return Err(ApiError::bad_request("this action can be previewed only on the live cluster: omit 'at'"));
+            return Err(ApiError::bad_request(
+                "this action can be previewed only on the live cluster: omit 'at'",
+            ));
         }
         Change::Planned(command) => split_notes(tool::report(&app, visitor, command.dry_run()).await?)?,
     };
@@ -54,9 +56,11 @@ pub async fn plan(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError>
 /// Splits the report of a dry run into that of `systole plan` and the command's notes; 422 if there is nothing to do.
 fn split_notes(mut report: Value) -> Result<(String, Vec<String>), ApiError> {
     let results = ["change", "operation"].map(|name| report.as_object_mut().and_then(|all| all.remove(name)));
-    let notes: Vec<String> = results.iter().flatten().flat_map(|result| tool::texts(&result["note"])).collect();
+    let notes: Vec<String> =
+        results.iter().flatten().flat_map(|result| tool::texts(&result["note"])).collect();
     if report["plan"].is_null() {
-        let why = ["There is nothing to do.".to_owned()].into_iter().chain(notes).collect::<Vec<_>>().join("\n");
+        let why =
+            ["There is nothing to do.".to_owned()].into_iter().chain(notes).collect::<Vec<_>>().join("\n");
         return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, why));
     }
     Ok((report.to_string(), notes))

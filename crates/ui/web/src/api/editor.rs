@@ -24,9 +24,7 @@ pub async fn validate(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiEr
 
 /// Returns the errors that `text` would add to the user's view of the CIB.
 fn errors(current: &Element, text: &str) -> Vec<Value> {
-    let error = |at: Option<Position>, text: String| {
-        json!({ "line": at.map(|at| at.line), "column": at.map(|at| at.column), "text": text })
-    };
+    let error = |at: Option<Position>, text: String| json!({ "line": at.map(|at| at.line), "column": at.map(|at| at.column), "text": text });
     let configuration = match xml::parse(text) {
         Ok(root) if root.name() == "configuration" => root,
         Ok(root) => {
@@ -42,7 +40,8 @@ fn errors(current: &Element, text: &str) -> Vec<Value> {
         return Vec::new();
     }
     // ACLs can hide required attributes and the targets of references.
-    let known: BTreeSet<String> = cib_client::schema_errors(current, "").iter().map(|issue| issue.message()).collect();
+    let known: BTreeSet<String> =
+        cib_client::schema_errors(current, "").iter().map(|issue| issue.message()).collect();
     let located = issues.iter().map(|issue| (issue.at, issue.message()));
     located.filter(|(_, text)| !known.contains(text)).map(|(at, text)| error(at, text)).collect()
 }

@@ -27,7 +27,9 @@ pub async fn history(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiErr
     for option in ["since", "until", "incident"] {
         command.argv.extend(request.parameter(option).map(|value| format!("--{option}={value}")));
     }
-    command.argv.extend(request.parameter("name").into_iter().flat_map(|name| ["--", name]).map(str::to_owned));
+    command
+        .argv
+        .extend(request.parameter("name").into_iter().flat_map(|name| ["--", name]).map(str::to_owned));
     Ok(Reply::json(tool::report(&app, request.visitor()?, command).await?.to_string()))
 }
 
