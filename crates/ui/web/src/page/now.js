@@ -53,8 +53,13 @@ function drawProblems() {
 }
 
 // A top-level resource or a primitive by its ID, and the top-level resource that contains it.
-const ownerOf = (id) => things().find(({ piece }) => piece.id === id || primitives(piece).some((one) => one.id === id));
-const pieceOf = (id) => [ownerOf(id)].filter(Boolean).flatMap(({ piece }) => [piece, ...primitives(piece)]).find((one) => one.id === id);
+let byId = { stamp: null, entries: null };
+function lookUp(id) {
+  if (byId.stamp !== stamp()) byId = { stamp: stamp(), entries: new Map(things().flatMap((owner) => [...primitives(owner.piece), owner.piece].map((piece) => [piece.id, { owner, piece }]))) };
+  return byId.entries.get(id) || {};
+}
+const ownerOf = (id) => lookUp(id).owner;
+const pieceOf = (id) => lookUp(id).piece;
 
 function drawCause(cause, items) {
   const pieces = items.slice(0, 6).map((item) => pieceOf(item.id)).filter(Boolean);

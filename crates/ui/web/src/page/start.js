@@ -91,6 +91,13 @@ async function begin() {
   } catch (error) {
     return logIn(error.status === 401 ? undefined : error.message);
   }
+  // The views still hold what the previous user was allowed to see.
+  if (seen.firstUser && seen.firstUser !== seen.me.user) {
+    Object.assign(formState, { hasInput: false });
+    Object.assign(editorState, { area: null });
+    return location.reload();
+  }
+  seen.firstUser = seen.me.user;
   seen.asked = true;
   watchCluster();
   lookAtBench();

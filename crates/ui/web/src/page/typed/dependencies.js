@@ -117,7 +117,9 @@ function reachable(start, index) {
  * @returns {{ columns: Slot[][], paths: { edge: Dependency, slots: Slot[] }[] }} Each path runs from left to right.
  */
 function layOut(ids, edges) {
-  const incoming = edgesByResource(edges, ["to"]);
+  // An address often starts before the service that it is placed with. The ordering then decides the columns.
+  const ordered = new Set(edges.filter(({ kind }) => kind === "order").map(({ from, to }) => `${from} ${to}`));
+  const incoming = edgesByResource(edges.filter(({ kind, from, to }) => kind === "order" || !ordered.has(`${to} ${from}`)), ["to"]);
   /** @type {Map<string, number>} */
   const depths = new Map();
   /** @type {(id: string) => number} Recursion is bounded by the number of resources drawn. */

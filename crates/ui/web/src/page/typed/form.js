@@ -83,6 +83,7 @@ function formFrame({ title, base, change, write, existing }, ...content) {
  * @typedef {object} FieldOptions
  * @property {string} [label] The default is the field's name.
  * @property {string | null} [hint]
+ * @property {string | null} [details] A longer text, folded under the hint.
  * @property {string | null} [fallback] The value that applies if the field is empty.
  * @property {boolean} [required]
  * @property {string[]} [choices] The only values allowed, besides the configured one.
@@ -99,7 +100,7 @@ let fieldCount = 0;
  * @param {FieldOptions} [options]
  * @returns {Field}
  */
-function formField(name, value, { label = name, hint, fallback, required, choices, suggestions, pattern, isSecret } = {}) {
+function formField(name, value, { label = name, hint, details, fallback, required, choices, suggestions, pattern, isSecret } = {}) {
   const id = `field-${++fieldCount}`;
   const common = { id, "data-field": name, required, "aria-describedby": hint && `${id}-hint` };
   /** @type {Control} */
@@ -118,7 +119,8 @@ function formField(name, value, { label = name, hint, fallback, required, choice
     h("label", { for: id }, label, required && h("span.soft.small", {}, " required")),
     control,
     suggestions && h("datalist", { id: `${id}-list` }, suggestions.map((text) => h("option", { value: text }))),
-    hint && h("p.soft.small", { id: `${id}-hint` }, hint));
+    details ? h("details.small", {}, h("summary", { id: `${id}-hint` }, hint || "Details"), h("p.prose", {}, details))
+      : hint && h("p.soft.small", { id: `${id}-hint` }, hint));
   // Read back, because a control may normalize line ends.
   return { name, initial: control.value, control, element };
 }

@@ -6,7 +6,12 @@ const GRAPH_RESOURCES_MAX = 150;
 const GRAPH_EDGES_MAX = 600;
 
 /** Sizes in CSS pixels. `lane` is the height that a long edge takes in a column that it crosses. */
-const GRAPH_SIZES = { width: 224, height: 76, columnGap: 72, rowGap: 14, lane: 2 };
+const GRAPH_SIZES = {
+  wide: { width: 224, height: 80, columnGap: 72, rowGap: 14, lane: 2 },
+  narrow: { width: 146, height: 80, columnGap: 36, rowGap: 10, lane: 2 },
+};
+const narrowScreen = matchMedia("(max-width: 640px)");
+narrowScreen.addEventListener("change", () => draw());
 
 /** @type {WeakMap<Configuration, Dependency[]>} */
 const dependencyCache = new WeakMap();
@@ -15,7 +20,7 @@ function drawGraph() {
   const { value, error } = currentConfiguration();
   const focus = route.parameters.get("focus");
   const scrolled = [...$("graph").querySelectorAll(".diagram")].map(({ scrollLeft }) => scrollLeft);
-  part("graph", [value?.version, error, focus, stamp(), seen.at], () => (value ? graphContent(value, focus) : placeholder(error)));
+  part("graph", [value?.version, error, focus, stamp(), seen.at, narrowScreen.matches], () => (value ? graphContent(value, focus) : placeholder(error)));
   $("graph").querySelectorAll(".diagram").forEach((diagram, index) => { diagram.scrollLeft = scrolled[index] ?? 0; });
 }
 
@@ -125,7 +130,7 @@ function graphLegend() {
  * @param {(id: string) => HTMLElement} box
  */
 function graphDiagram(ids, edges, box) {
-  const { width, height, columnGap, rowGap, lane } = GRAPH_SIZES;
+  const { width, height, columnGap, rowGap, lane } = GRAPH_SIZES[narrowScreen.matches ? "narrow" : "wide"];
   const { columns, paths } = layOut(ids, edges);
   const heightOf = (/** @type {Slot} */ slot) => (slot.id === null ? lane : height);
   const heights = columns.map((column) => column.reduce((sum, slot) => sum + heightOf(slot) + rowGap, -rowGap));

@@ -58,9 +58,8 @@ function parameterField({ name, type, values, summary, description, default: fal
   const choices = type === "select" && values.length ? values : undefined;
   const suggestions = type === "boolean" ? ["true", "false"] : undefined;
   const hint = [summary, !choices && type !== "string" && `(${type.replace("_", " ")})`].filter(Boolean).join(" ");
-  const field = formField(name, value, { hint, fallback, required, choices, suggestions, isSecret: type !== "boolean" && isSecretName(name) });
-  if (description && description !== summary) field.element.append(h("details.small", {}, h("summary", {}, "Details"), h("p.prose", {}, description)));
-  return field;
+  const details = description === summary ? null : description;
+  return formField(name, value, { hint, details, fallback, required, choices, suggestions, isSecret: type !== "boolean" && isSecretName(name) });
 }
 
 const OPERATION_ATTRIBUTES = ["name", "interval", "timeout", "role"];

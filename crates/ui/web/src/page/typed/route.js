@@ -87,7 +87,7 @@ function followRoute() {
   const [, name = "", search = ""] = /^#\/([^?]*)\??(.*)$/.exec(location.hash) ?? [];
   const path = PAGES.has(name) ? name : "status";
   const parameters = new URLSearchParams(search);
-  const isNewPage = path !== route.path || ["id", "incident"].some((key) => parameters.get(key) !== route.parameters.get(key));
+  const isNewPage = path !== route.path || ["id", "incident", "at"].some((key) => parameters.get(key) !== route.parameters.get(key));
   Object.assign(route, { path, parameters });
   wanted.text = parameters.get("q") ?? "";
 
@@ -117,9 +117,10 @@ function drawRoute() {
   part("views", [view, Boolean(page)], () => page && Object.entries(VIEWS).map(([path, text]) =>
     h("button", { "data-key": path, "aria-current": path === view && "page", onclick: () => go(path) }, text)));
   const tabs = Object.entries((page && TABS[view]) ?? {});
+  const tab = tabs.some(([path]) => path === route.path) ? route.path : view;
   $("tabs").hidden = !tabs.length;
   part("tabs", [route.path, seen.at, tabs], () => tabs.map(([path, text]) =>
-    h("a", { href: pageUrl(path), "data-key": path, "aria-current": path === route.path && "page" }, text)));
+    h("a", { href: pageUrl(path), "data-key": path, "aria-current": path === tab && "page" }, text)));
   // The status view opens with this itself.
   const wait = page && view !== "status" && !seen.at ? troubles().find((trouble) => trouble.kind) : undefined;
   $("waiting").hidden = !wait;
