@@ -32,6 +32,8 @@ pub enum Change {
 pub struct PlannedCommand {
     subcommand: &'static [&'static str],
     operands: Vec<String>,
+    /// The node that a clone's instance is to leave.
+    from: Option<String>,
     is_detached: bool,
     edit: Option<Edit>,
 }
@@ -61,8 +63,9 @@ impl Change {
             Some(text) => Ok(text.to_owned()),
             None => Err(ApiError::bad_request(format!("'{name}' needs a '{field}'"))),
         };
+        let from = word("from").filter(|_| name == "relocate").map(|_| required("from")).transpose()?;
         let planned = |subcommand, operands, is_detached, edit| {
-            Ok(Change::Planned(PlannedCommand { subcommand, operands, is_detached, edit }))
+            Ok(Change::Planned(PlannedCommand { subcommand, operands, from, is_detached, edit }))
         };
         if let Some((_, subcommand, fields)) = OPERATIONS.iter().find(|(known, ..)| *known == name) {
             let operands = fields.iter().map(|field| required(field)).collect::<Result<_, _>>()?;
@@ -134,6 +137,7 @@ impl PlannedCommand {
 
     fn with(&self, options: &[&str]) -> Action {
         let mut action = Action::of_words(&[&["systole"], self.subcommand, options].concat());
+        action.argv.extend(self.from.as_ref().map(|node| format!("--from={node}")));
         if let Some(edit) = &self.edit {
             action.argv.push(format!("--base={}", edit.base.path().display()));
             action.input = Some(edit.text.clone());
@@ -180,9 +184,9 @@ mod tests {
 
     #[test]
     fn an_operand_cannot_turn_a_preview_into_a_change() {
-        let body = json!({"action": "relocate", "resource": "--yes", "node": "n1"});
+        let body = json!({"action": "relocate", "resource": "--yes", "node": "n1", "from": "n2"});
         let Change::Planned(command) = parse(&body).unwrap() else { panic!("{body}") };
-        assert_eq!(command.dry_run().line(), "systole move --dry-run --output-as=json -- --yes n1");
+        assert_eq!(command.dry_run().line(), "systole move --dry-run --output-as=json --from=n2 -- --yes n1");
     }
 
     #[test]

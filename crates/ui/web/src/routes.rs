@@ -64,7 +64,7 @@ const LINT: &str = report!(
      element: text, id?: text, text: text, consequence: text, remedy: text}]}"
 );
 const ACTION: &str = "{action?: text, deed?: text, resource?: text|null, node?: text|null, \
-    command?: text, text?: text, base?: text, revision?: text, configuration?: text}";
+    command?: text, text?: text, from?: text, base?: text, revision?: text, configuration?: text}";
 
 macro_rules! route {
     ($method:ident $path:literal $about:literal, $takes:expr, $body:expr, $gives:expr, $login:literal, $handler:path) => {
@@ -119,7 +119,8 @@ pub fn routes() -> Vec<Route> {
             true, api::change::plan),
         route!(POST "/api/v1/do" "Apply a change as the logged-in user. Requires 'action' or its alias 'deed'. Rejected if \
          'configuration' is given and is not the current version. 'edit' merges the difference between 'base' and 'text' \
-         into the configuration; without 'base' it replaces it. 'undo' takes a 'revision'. 'restart', 'rolling-restart', \
+         into the configuration; without 'base' it replaces it. 'undo' takes a 'revision'; 'relocate' of a clone's instance \
+         takes its node as 'from'. 'restart', 'rolling-restart', \
          'relocate' and 'drain' return as soon as they have begun", &[], Some(ACTION),
             "{command: text, ok: flag, code: number|null, said: text}", true, api::change::apply),
         route!(GET "/api/v1/history" "The report of 'systole history': incidents, states over time, and availability",

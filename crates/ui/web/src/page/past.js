@@ -37,7 +37,7 @@ function story(overview) {
   const nodes = (overview.node || []).map((node) => ["off", `Node ${node.name}: ${node.reason}`]);
   const groups = new Map();
   for (const item of overview.resource || []) {
-    if (isWrong(item)) continue;
+    if (!item.fortune.startsWith("will ")) continue;
     const key = JSON.stringify([item.fortune, where(item.now), where(item.next), item.cause || ""]);
     groups.set(key, [...(groups.get(key) || []), item.id]);
   }

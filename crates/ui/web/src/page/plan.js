@@ -2,7 +2,7 @@
 // What if: every change shows what it would do, and is then made, or not.
 
 const TITLES = {
-  relocate: (wish) => `Move ${wish.resource} to ${wish.node}`,
+  relocate: (wish) => (wish.promotes ? `Promote ${wish.resource} on ${wish.node}` : `Move ${wish.resource}${wish.from ? ` from ${wish.from}` : ""} to ${wish.node}`),
   move: (wish) => `Move ${wish.resource} to ${wish.node} with a constraint`,
   restart: (wish) => `Restart ${wish.resource}`,
   "rolling-restart": (wish) => `Restart ${wish.resource}, one node at a time`,
@@ -61,7 +61,7 @@ async function plan(wish, title = TITLES[wish.action](wish), discardInput = null
     show(h("div.sum.bad", { role: "alert" }, h("b", {}, conflicts ? "This conflicts with a change made meanwhile" : "The change is not possible"), error.message),
       h("footer", {}, close("Close"),
         conflicts && h("button", { type: "button", onclick: () => { dialog.close(); discardInput(); } }, "Discard my change"),
-        wish.action === "relocate" && error.status === 422 && deedButton("Move with a constraint", { ...wish, action: "move" })));
+        wish.action === "relocate" && !wish.from && !wish.promotes && error.status === 422 && deedButton("Move with a constraint", { ...wish, action: "move" })));
     return dialog.querySelector("button").focus();
   }
   if (turn !== previews) return;
@@ -114,7 +114,7 @@ function drawPlan({ report, took, command, notes }, effect) {
   const untouched = outcomes.length - mine.length - anyway.length;
   return [
     h(`div.sum.${sum[0]}`, {}, h("b", {}, sum[1]), sum[2]),
-    [effect, ...notes].map((note) => note && h("p", {}, capital(note))),
+    [effect, ...notes, ...(found.note || [])].map((note) => note && h("p", {}, capital(note))),
     mine.length ? h("ul.fates", {}, mine.slice(0, 40).map(row), mine.length > 40 && h("li", {}, `and ${mine.length - 40} more`)) : null,
     untouched && mine.length ? h("p.soft", {}, `${count(untouched, "other resource is unaffected", "other resources are unaffected")}.`) : null,
     anyway.length ? h("div", {}, h("h3", {}, "Pending even without the change"), h("ul.fates", {}, anyway.slice(0, 20).map(row))) : null,

@@ -62,6 +62,11 @@ function drawWhy(resource, said) {
   const owner = ownerOf(resource) || { kind: "resource", piece };
   const isReplicated = owner.kind === "clone" || owner.kind === "bundle";
   const off = isOff(piece);
+  // Of a clone, the scores are those of one instance, and so is the move.
+  const instance = detailed && onHosts(detailed.now || [])[0];
+  const move = instance && { action: "relocate", resource, from: isReplicated ? instance.node : undefined };
+  const hosts = onHosts(said.now || []);
+  const unpromoted = hosts.some(isPromoted) ? hosts.filter((place) => !isPromoted(place)) : [];
   const moved = JSON.stringify(said).includes('"cli-');
   return [
     whyHead(said.resource, said.kind),
@@ -76,13 +81,14 @@ function drawWhy(resource, said) {
       now !== "nowhere" && deedButton("Restart", { action: "restart", resource }),
       now !== "nowhere" && isReplicated && deedButton("Rolling restart", { action: "rolling-restart", resource }),
       deedButton(piece.maintenance ? "End maintenance" : "Maintenance", { action: piece.maintenance ? "ready-resource" : "maintenance-resource", resource }),
+      [...new Set(unpromoted.map((place) => place.node))].slice(0, 4).map((node) => deedButton(`Promote on ${node}`, { action: "relocate", resource, node, promotes: true })),
       moved && deedButton("Clear moves and bans", { action: "clear", resource }),
       !piece.missing_agent && deedButton("Clean up", { action: "cleanup", resource })),
     h("div.row.links", {},
       !seen.at && [pageLink("Edit", "configuration/resource", { id: resource }), pageLink("Add a constraint", "configuration/constraint", { rsc: resource })],
       pageLink("Dependencies", "graph", { focus: owner.piece.id }), pageLink("History", "history", { name: resource })),
     owner.kind === "bundle" && h("div", {}, h("h3", {}, "Replicas"), h("ul", {}, replicasOf(owner.piece).slice(0, 60).map((replica) => h("li.row", {}, dot(replica.tone), replica.words)))),
-    detailed && h("div.places", {}, h("h3", {}, detailed === said ? "Scores by node" : `Scores by node for ${detailed.resource}`), detailed.node.filter((node) => !isContainer(node.name)).sort((a, b) => (b.verdict === "chosen") - (a.verdict === "chosen") || order(a.name, b.name)).slice(0, 40).map((node) => drawPlace(resource, node, now !== "nowhere" && !isReplicated))),
+    detailed && h("div.places", {}, h("h3", {}, detailed === said ? "Scores by node" : `Scores by node for ${detailed.resource}`), detailed.node.filter((node) => !isContainer(node.name)).sort((a, b) => (b.verdict === "chosen") - (a.verdict === "chosen") || order(a.name, b.name)).slice(0, 40).map((node) => drawPlace(resource, node, move))),
     h("div", {}, h("h3", {}, "What would move it"),
       changes.length ? changes.map(drawChange) : said.changes ? h("p.soft", {}, "None of the tested changes.") : h("button", { "data-key": "try", onclick: () => why(resource, false, 15) }, "Search (may take a while)"),
       ((said.changes && said.changes.barred) || []).map((barred) => h("p.soft.small", {}, `No single change moves it to ${barred.node}: ${(barred.reason || ["several are needed"]).join("; ")}`))),
@@ -93,14 +99,14 @@ function drawWhy(resource, said) {
 
 const VERDICTS = { chosen: ["good", "chosen"], possible: ["", "possible"], banned: ["bad", "banned"] };
 
-function drawPlace(resource, node, isMovable) {
+function drawPlace(resource, node, move) {
   const [tone, text] = VERDICTS[node.verdict] || ["bad", node.verdict];
   const wish = (action, label) => deedButton(label, { action, resource, node: node.name });
   const telling = (node.term || []).filter((term) => term.cause !== "node" || term.value !== 0);
   const reasons = (node.reason || []).filter((reason) => !telling.some((term) => term.text === reason));
   return h(`div.place${node.verdict === "chosen" ? ".chosen" : ""}`, {},
     h("div.row", {}, h("span", {}, h("b", {}, node.name), " ", word(tone, text)),
-      seen.at ? null : node.verdict === "chosen" ? wish("ban", "Ban") : isMovable && node.verdict === "possible" && wish("relocate", "Move here")),
+      seen.at ? null : node.verdict === "chosen" ? wish("ban", "Ban") : move && node.verdict === "possible" && node.name !== move.from && deedButton("Move here", { ...move, node: node.name })),
     reasons.length ? h("ul.small.soft", {}, reasons.map((reason) => h("li", {}, capital(reason)))) : null,
     telling.length ? h("dl.terms.small.soft", {}, telling.map((term) => [h("dt", {}, score(term.value)), h("dd", {}, term.text)])) : null);
 }

@@ -37,7 +37,7 @@ const isPromoted = (piece) => piece.role === "Promoted";
 const RANK = ["bad", "busy", "warn", "good", "off"];
 const worst = (tones) => RANK.find((tone) => tones.includes(tone)) || "off";
 
-const BROKEN = ["does not run", "is blocked", "cannot be recovered", "has no promoted instance", "has too few instances"];
+const BROKEN = ["does not run", "is blocked", "cannot be recovered", "has no promoted instance", "is incomplete", "needs attention"];
 const isWrong = (item) => BROKEN.includes(item.fortune);
 
 // What is wrong with the cluster as a whole.
