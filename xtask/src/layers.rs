@@ -15,7 +15,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("cib", "model xml rules"),
     ("graph", "model xml"),
     ("messages", "model xml"),
-    ("scheduler", "model xml rules graph"),
+    ("scheduler", "model xml rules graph shell-quoting"),
     ("election", "model messages"),
     ("alerts", "model xml rules messages"),
     ("fencing-topology", "model xml rules messages"),
@@ -45,20 +45,21 @@ const ALLOWED: &[(&str, &str)] = &[
     // ui: `watch`, `web` and `top` must not depend on `tools`
     ("output", "model xml rules shell-quoting diagnostics"),
     ("status", "model xml messages scheduler cib-client output"),
+    ("progress", "model xml messages scheduler advice ipc cib-client output"),
     ("dry-run", "model xml graph scheduler diagnostics output status"),
     (
         "reports",
-        "model xml cib scheduler advice shell-quoting agents diagnostics cib-client output status dry-run",
+        "model xml cib scheduler advice shell-quoting agents diagnostics cib-client output status progress dry-run",
     ),
     (
         "tools",
         "model xml cib rules graph messages scheduler advice shell-quoting compat agents ipc diagnostics \
-         cib-client output status dry-run reports",
+         cib-client output status progress dry-run reports",
     ),
     ("migrate", "model xml cib graph scheduler compat archive agents runtime cib-client output tools"),
     ("tune", "model xml messages sys compat ipc cluster diagnostics cib-client output tools"),
-    ("watch", "model xml cib messages scheduler shell-quoting ipc cib-client status"),
     ("web", "model xml messages agents remote cib-client sbd status reports watch"),
+    ("watch", "model xml cib messages scheduler advice shell-quoting ipc cib-client output status progress"),
     ("top", "model watch"),
     ("demo", "model xml shell-quoting ipc watch web"),
     (

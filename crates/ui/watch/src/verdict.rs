@@ -1,153 +1,85 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Overall cluster health: a one-line verdict and a list of cluster-wide problems, most severe first.
 
-use crate::summary::{Tone, collective, list, node, primitive};
+use crate::annotated::{Key, StatusItems};
+use crate::summary::{Tone, list};
+use messages::activity::{Action, Wait};
+use progress::{Line, Progress};
 use serde_json::{Value, json};
-use status::json::StatusItem;
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::time::Duration;
 
-/// Status elements as single-line JSON, by section and name.
-pub type StatusItems = BTreeMap<Key, Arc<str>>;
-
-/// Section and name.
-pub type Key = (String, String);
-
-/// The sections that contain resources.
-pub const RESOURCE_SECTIONS: [&str; 4] = ["resource", "group", "clone", "bundle"];
-
-/// The status with summaries: `tone` and `words` in every node and resource, the section `trouble`, and the verdict in
-/// the summary.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct AnnotatedStatus {
-    pub items: StatusItems,
-    /// The verdict's inputs from each node and resource.
-    facts: BTreeMap<Key, Fact>,
-}
+/// The age from which an action is listed. Most take less, and would only make the list flicker.
+const SLOW_ACTION: Duration = Duration::from_secs(2);
 
 /// One element's contribution to the verdict.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Fact {
-    Node { online: bool, unclean: bool },
-    Resource { tone: Tone, is_device: bool },
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Fact {
+    Node { online: bool, unclean: bool, problem: Option<String>, parked: Option<String> },
+    Resource { tone: Tone, is_device: bool, has_problem: bool },
 }
 
-impl AnnotatedStatus {
-    pub fn new(found: Vec<StatusItem>) -> AnnotatedStatus {
-        let mut status = AnnotatedStatus::annotate(found);
-        status.conclude();
-        status
+/// Returns the DC's waits as problems, without those that are over in a moment.
+fn waits(progress: &Progress) -> Vec<Value> {
+    let is_lasting = |line: &&Line| match line {
+        Line::Wait(Wait::Action(Action { age, .. })) => age.is_none_or(|age| age >= SLOW_ACTION),
+        Line::Wait(Wait::Scheduler { backoff }) => backoff.is_some(),
+        _ => true,
+    };
+    let mut lines: Vec<&Line> = progress.lines.iter().filter(is_lasting).collect();
+    // The rest of a list of quick actions is quick too.
+    if lines.len() < progress.lines.len() {
+        lines.retain(|line| !matches!(line, Line::More(_)));
     }
-
-    /// Returns a copy in which the elements selected by `is_about` are replaced by those in `found`.
-    pub fn with(&self, found: Vec<StatusItem>, is_about: impl Fn(&Key) -> bool) -> AnnotatedStatus {
-        let part = AnnotatedStatus::annotate(found);
-        let mut all = self.clone();
-        all.items.retain(|key, _| !is_about(key));
-        all.facts.retain(|key, _| !is_about(key));
-        all.items.extend(part.items.into_iter().filter(|(key, _)| is_about(key)));
-        all.facts.extend(part.facts.into_iter().filter(|(key, _)| is_about(key)));
-        all.conclude();
-        all
-    }
-
-    fn annotate(found: Vec<StatusItem>) -> AnnotatedStatus {
-        let mut status = AnnotatedStatus::default();
-        for ((section, name), mut piece) in found {
-            let mut fact = None;
-            if section == "node" || RESOURCE_SECTIONS.contains(&section.as_str()) {
-                let (tone, words) = match section.as_str() {
-                    "node" => node(&piece),
-                    "resource" => primitive(&piece),
-                    kind => collective(kind, &piece),
-                };
-                fact = Some(Fact::of(&section, &piece, tone));
-                if section != "node" {
-                    annotate_members(&mut piece);
-                }
-                piece["tone"] = tone.as_str().into();
-                piece["words"] = words.into();
-            }
-            // IDs of removed resources may repeat; keep both.
-            let mut key = (section, name);
-            while status.items.contains_key(&key) {
-                key.1.push('\'');
-            }
-            status.facts.extend(fact.map(|fact| (key.clone(), fact)));
-            status.items.insert(key, piece.to_string().into());
-        }
-        status
-    }
-
-    /// Recomputes the verdict and the problem list.
-    fn conclude(&mut self) {
-        let facts = Facts::of(self);
-        let (troubles, verdict) = (facts.troubles(), facts.verdict());
-        self.items.retain(|(section, _), _| section != "trouble");
-        for (number, trouble) in troubles.into_iter().enumerate() {
-            self.items.insert(("trouble".into(), number.to_string()), trouble.to_string().into());
-        }
-        self.items.insert(("summary".into(), "verdict".into()), verdict.to_string().into());
-    }
-}
-
-impl Fact {
-    fn of(section: &str, piece: &Value, tone: Tone) -> Fact {
-        if section == "node" {
-            return Fact::Node { online: piece["online"] == true, unclean: piece["unclean"] == true };
-        }
-        let is_device = piece["resource_agent"].as_str().is_some_and(|agent| agent.starts_with("stonith:"));
-        Fact::Resource { tone, is_device }
-    }
-}
-
-/// Adds summaries to nested primitives.
-fn annotate_members(piece: &mut Value) {
-    for inner in ["resource", "group", "replica"] {
-        for part in piece[inner].as_array_mut().into_iter().flatten() {
-            if part["resource_agent"].is_string() {
-                let (tone, words) = primitive(part);
-                part["tone"] = tone.as_str().into();
-                part["words"] = words.into();
-            } else {
-                annotate_members(part);
-            }
-        }
-        // Mutable indexing inserts a missing member.
-        if piece[inner].is_null()
-            && let Some(members) = piece.as_object_mut()
-        {
-            members.remove(inner);
-        }
-    }
+    let trouble = |line: &Line| {
+        let mut trouble = output::value(&line.entry());
+        trouble["tone"] = if line.is_fault() { Tone::Bad } else { Tone::Busy }.as_str().into();
+        (trouble["action"], trouble["deed"]) = (Value::Null, Value::Null);
+        trouble
+    };
+    lines.into_iter().map(trouble).collect()
 }
 
 /// The inputs of the verdict.
 #[derive(Debug, Default)]
-struct Facts<'a> {
+pub struct Facts<'a> {
     dc: Value,
     options: Value,
     nodes: usize,
     online: usize,
     lost: Vec<&'a str>,
     unclean: Vec<&'a str>,
+    /// The first reason why a node makes the cluster unhealthy.
+    node_problem: Option<&'a str>,
+    /// The parked nodes, each with its reason.
+    parked: Vec<(&'a str, &'a str)>,
     running: usize,
     broken: Vec<&'a str>,
+    /// Clones and bundles with the wrong number of instances.
+    incomplete: Vec<&'a str>,
     stopped: Vec<&'a str>,
+    waits: Vec<Value>,
     busy: usize,
 }
 
 impl Facts<'_> {
-    fn of(status: &AnnotatedStatus) -> Facts<'_> {
+    pub fn of<'a>(
+        items: &StatusItems,
+        of_elements: &'a BTreeMap<Key, Fact>,
+        progress: &Progress,
+    ) -> Facts<'a> {
         let summary = |name: &str| {
-            let piece = status.items.get(&("summary".to_owned(), name.to_owned()));
+            let piece = items.get(&("summary".to_owned(), name.to_owned()));
             piece.and_then(|piece| serde_json::from_str(piece).ok()).unwrap_or_default()
         };
         let mut facts =
             Facts { dc: summary("current_dc"), options: summary("cluster_options"), ..Facts::default() };
-        for ((_, name), fact) in &status.facts {
+        facts.waits = waits(progress);
+        for ((_, name), fact) in of_elements {
             match *fact {
-                Fact::Node { online, unclean } => {
+                Fact::Node { online, unclean, ref problem, ref parked } => {
+                    facts.parked.extend(parked.as_deref().map(|reason| (name.as_str(), reason)));
+                    facts.node_problem = facts.node_problem.or(problem.as_deref());
                     facts.nodes += 1;
                     facts.online += usize::from(online);
                     if unclean {
@@ -157,15 +89,30 @@ impl Facts<'_> {
                 Fact::Resource { tone: Tone::Bad, .. } => facts.broken.push(name),
                 Fact::Resource { tone: Tone::Off, .. } => facts.stopped.push(name),
                 Fact::Resource { tone: Tone::Busy, .. } => facts.busy += 1,
-                Fact::Resource { is_device, .. } => facts.running += usize::from(!is_device),
+                Fact::Resource { is_device, has_problem, .. } => {
+                    facts.running += usize::from(!is_device);
+                    facts.incomplete.extend(has_problem.then_some(name.as_str()));
+                }
             }
         }
         facts
     }
 
-    /// Returns cluster-wide problems, most severe first.
-    fn troubles(&self) -> Vec<Value> {
-        let mut all = Vec::new();
+    /// Returns what the DC is waiting for, and then the cluster-wide problems, most severe first.
+    pub fn troubles(&self) -> Vec<Value> {
+        let lacks_quorum = self.dc["present"] == true && self.dc["with_quorum"] == false;
+        // The problem below says more about the lack of quorum.
+        let waits = self.waits.iter().filter(|wait| !(lacks_quorum && wait["kind"] == "quorum"));
+        let mut all: Vec<Value> = waits.cloned().collect();
+        all.extend(self.parked.iter().map(|&(node, reason)| {
+            let command = scheduler::release_command(node);
+            json!({
+                "tone": Tone::Warn.as_str(), "kind": "parked", "node": node, "title": format!("{node} is parked"),
+                "text": format!("{reason}; fix that, and release it with: {command}"), "command": command,
+                "action": null, "deed": null,
+            })
+        }));
+        let waits_for = |kind: &str| self.waits.iter().any(|wait| wait["kind"] == kind);
         let mut add = |tone: Tone, title: String, text: &str, action: Option<&str>| {
             let tone = tone.as_str();
             // `deed` is a released alias of `action`.
@@ -174,7 +121,7 @@ impl Facts<'_> {
         let are = |names: &[&str]| if names.len() > 1 { "are" } else { "is" };
         let names = |names: &[&str]| list(names.iter().copied());
         let (dc, options) = (&self.dc, &self.options);
-        if dc["present"] == true && dc["with_quorum"] == false {
+        if lacks_quorum {
             let text = "Without quorum no resources are started, so that none runs twice. Recovery resumes \
              when enough nodes rejoin.";
             add(Tone::Bad, "The partition has no quorum".into(), text, None);
@@ -185,9 +132,9 @@ impl Facts<'_> {
         }
         if !self.unclean.is_empty() {
             let text = "The node is unclean, for example after a failed stop. Its resources are recovered after fencing.";
-            add(Tone::Bad, format!("{} will be fenced", names(&self.unclean)), text, None);
+            add(Tone::Bad, format!("{} must be fenced", names(&self.unclean)), text, None);
         }
-        if dc["present"] == false {
+        if dc["present"] == false && !waits_for("election") {
             let text = "The nodes are electing a DC. This should finish shortly.";
             add(Tone::Busy, "The cluster has no DC".into(), text, None);
         }
@@ -210,8 +157,7 @@ impl Facts<'_> {
         all
     }
 
-    fn verdict(&self) -> Value {
-        let troubles = self.troubles();
+    pub fn verdict(&self, troubles: &[Value]) -> Value {
         let first = |tone: Tone| {
             troubles
                 .iter()
@@ -228,7 +174,14 @@ impl Facts<'_> {
         } else if let Some(broken) = broken {
             (Tone::Bad, broken)
         } else if self.busy > 0 || first(Tone::Busy).is_some() {
-            (Tone::Busy, "A transition is in progress".to_owned())
+            let wait = self.waits.first().and_then(|wait| wait["title"].as_str());
+            (Tone::Busy, wait.unwrap_or("A transition is in progress").to_owned())
+        } else if let Some(first) = self.incomplete.first() {
+            let title = match self.incomplete.len() {
+                1 => format!("{first} is incomplete"),
+                many => format!("{many} resources are incomplete"),
+            };
+            (Tone::Warn, title)
         } else if let Some(title) = first(Tone::Warn) {
             (Tone::Warn, title.to_owned())
         } else if let Some(first) = self.stopped.first() {
@@ -239,6 +192,8 @@ impl Facts<'_> {
             (Tone::Warn, title)
         } else if self.online < self.nodes {
             (Tone::Warn, format!("All resources are running, on {} of {} nodes", self.online, self.nodes))
+        } else if let Some(problem) = self.node_problem {
+            (Tone::Warn, problem.to_owned())
         } else {
             (Tone::Good, "The cluster is healthy".to_owned())
         };
@@ -257,12 +212,19 @@ impl Facts<'_> {
 #[allow(clippy::unwrap_used)] // a test may
 mod tests {
     use super::*;
+    use crate::annotated::AnnotatedStatus;
+    use status::json::Status;
 
-    fn items(all: &[(&str, &str, Value)]) -> Vec<StatusItem> {
+    /// Annotates elements that have no findings.
+    fn annotated(all: &[(&str, &str, Value)]) -> AnnotatedStatus {
         let piece = |(section, name, piece): &(&str, &str, Value)| {
             (((*section).to_owned(), (*name).to_owned()), piece.clone())
         };
-        all.iter().map(piece).collect()
+        let (cluster, _) = scheduler::unpack(&xml::Element::new("cib"), model::WallTime::default());
+        let mut status =
+            AnnotatedStatus::new(&mut Status { items: all.iter().map(piece).collect(), cluster });
+        status.conclude(Progress::default());
+        status
     }
 
     fn piece(items: &StatusItems, section: &str, name: &str) -> Value {
@@ -270,7 +232,7 @@ mod tests {
     }
 
     fn cluster(second: Value, role: &str) -> StatusItems {
-        let status = AnnotatedStatus::new(items(&[
+        let status = annotated(&[
             ("node", "n1", json!({"name": "n1", "online": true, "health": "green"})),
             ("node", "n2", second),
             (
@@ -279,14 +241,14 @@ mod tests {
                 json!({"id": "web", "resource_agent": "ocf:x:y", "role": role, "node": [{"name": "n1"}]}),
             ),
             ("summary", "current_dc", json!({"present": true, "with_quorum": true})),
-        ]));
+        ]);
         status.items
     }
 
     #[test]
     fn a_suggested_action_is_sent_under_both_names() {
         let options = json!({"maintenance-mode": true});
-        let status = AnnotatedStatus::new(items(&[("summary", "cluster_options", options)]));
+        let status = annotated(&[("summary", "cluster_options", options)]);
         let trouble = piece(&status.items, "trouble", "0");
         assert_eq!(trouble["action"], "ready-all");
         assert_eq!(trouble["deed"], "ready-all");

@@ -39,6 +39,8 @@ pub(in crate::core) enum Purpose {
     Takeover,
     /// The state of a fenced node.
     Fenced { target: String },
+    /// The record of repeated fencing. A failure only leaves the node to be probed.
+    Parking,
     /// An operation's result.
     History { operation: String },
     /// A deletion, described for the log.
@@ -97,6 +99,8 @@ pub(in crate::core) struct CibCalls {
     delayed_sync: Option<String>,
     /// The last update that has to succeed before this node requests shutdown.
     before_shutdown: Option<i32>,
+    /// The `<target>` version of the last diff.
+    version: Option<Element>,
 }
 
 impl CibCalls {
@@ -114,6 +118,15 @@ impl CibCalls {
     pub fn options_read(&mut self) -> bool {
         self.has_options = true;
         std::mem::take(&mut self.options_outdated)
+    }
+
+    pub fn follow_version(&mut self, diff: &Element) {
+        self.version = diff.descend(&["version", "target"]).cloned();
+    }
+
+    /// Returns the CIB's version after the last diff; empty before the first.
+    pub fn version(&self) -> String {
+        self.version.as_ref().map(messages::activity::cib_version).unwrap_or_default()
     }
 
     pub fn open_updates(&self) -> usize {
@@ -249,6 +262,11 @@ impl CibClient<'_> {
 
     pub fn modify(&mut self, section: &str, data: Element, purpose: Purpose) -> i32 {
         self.call("cib_modify", option::NONE, Some(section), Some(data), purpose)
+    }
+
+    /// Merges `data` into the elements that an XPath selects.
+    pub fn modify_matches(&mut self, xpath: &str, data: Element, purpose: Purpose) {
+        self.call("cib_modify", option::XPATH, Some(xpath), Some(data), purpose);
     }
 
     /// Modifies an element, or creates it.

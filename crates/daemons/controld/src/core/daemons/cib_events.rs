@@ -34,6 +34,7 @@ impl Controld {
         let touches = |test: fn(&str, &Element) -> bool| {
             diff.elements_named("change").any(|change| test(change.attr("path").unwrap_or_default(), change))
         };
+        self.cx.cib.follow_version(diff);
         self.follow_level(messages::cib::feature_set_after(diff));
         if touches(touches_options) && self.cx.cib.options_changed() {
             self.cx.cib().read_options();
@@ -41,6 +42,7 @@ impl Controld {
         if touches(alerts::affects_alerts) {
             self.cx.cib().read_alerts();
         }
+        self.cx.view.park_due.read_diff(diff);
         self.cx.operations().watch_own_history(notification, diff);
         self.cx.operations().review_watch_policies(diff);
         if let Some(client) = self.untrusted_client(notification).filter(|_| touches(touches_nodes)) {
@@ -114,6 +116,7 @@ impl Controld {
                 | Purpose::Quorum
                 | Purpose::Takeover
                 | Purpose::Erase { .. }
+                | Purpose::Parking
                 | Purpose::Unimportant,
                 _,
             ) => {}
