@@ -12,6 +12,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("shell-quoting", ""),
     ("xml", "model"),
     ("rules", "model xml"),
+    ("merge", "xml"),
     ("cib", "model xml rules"),
     ("graph", "model xml"),
     ("messages", "model xml"),
@@ -52,11 +53,16 @@ const ALLOWED: &[(&str, &str)] = &[
         "model xml cib scheduler advice shell-quoting agents diagnostics cib-client output status progress dry-run",
     ),
     (
+        "operations",
+        "model xml cib merge messages scheduler advice diagnostics cib-client output status dry-run",
+    ),
+    (
         "tools",
         "model xml cib rules graph messages scheduler advice shell-quoting compat agents ipc diagnostics \
-         cib-client output status progress dry-run reports",
+         cib-client output status progress dry-run reports operations",
     ),
     ("migrate", "model xml cib graph scheduler compat archive agents runtime cib-client output tools"),
+    ("admin", "model xml cib merge messages advice diagnostics cib-client output reports operations tools"),
     ("tune", "model xml messages sys compat ipc cluster diagnostics cib-client output tools"),
     ("web", "model xml messages agents remote cib-client sbd status reports watch"),
     ("watch", "model xml cib messages scheduler advice shell-quoting ipc cib-client output status progress"),
@@ -65,7 +71,7 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "systole",
         "model sys agents address cluster diagnostics attrd based controld execd fenced pacemakerd sbd schedulerd \
-         output tools migrate tune web top demo",
+         output tools admin migrate tune web top demo",
     ),
     // testing and development
     ("workspace-hack", ""),
