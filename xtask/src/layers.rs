@@ -18,6 +18,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("messages", "model xml"),
     ("scheduler", "model xml rules graph shell-quoting"),
     ("election", "model messages"),
+    ("history", "model xml messages"),
     ("alerts", "model xml rules messages"),
     ("fencing-topology", "model xml rules messages"),
     ("advice", "model xml cib rules graph scheduler fencing-topology shell-quoting"),
@@ -36,10 +37,10 @@ const ALLOWED: &[(&str, &str)] = &[
     ("cib-client", "model xml cib messages scheduler compat archive ipc remote diagnostics"),
     // daemons: none depends on another
     ("attrd", "model xml cib rules messages election alerts runtime"),
-    ("based", "model xml cib messages agents ipc remote runtime"),
+    ("based", "model xml cib messages history agents ipc remote runtime"),
     ("controld", "model xml graph messages scheduler election alerts agents ipc remote runtime"),
     ("execd", "model xml messages agents triggers remote runtime"),
-    ("fenced", "model xml rules messages scheduler fencing-topology agents runtime"),
+    ("fenced", "model xml rules messages scheduler fencing-topology history agents runtime"),
     ("pacemakerd", "model xml messages sys compat ipc cluster runtime"),
     ("sbd", "model xml cib messages scheduler sys ipc cluster runtime"),
     ("schedulerd", "model xml cib graph messages scheduler agents runtime"),
@@ -64,14 +65,15 @@ const ALLOWED: &[(&str, &str)] = &[
     ("migrate", "model xml cib graph scheduler compat archive agents runtime cib-client output tools"),
     ("admin", "model xml cib merge messages advice diagnostics cib-client output reports operations tools"),
     ("tune", "model xml messages sys compat ipc cluster diagnostics cib-client output tools"),
-    ("web", "model xml messages agents remote cib-client sbd status reports watch"),
+    ("timeline", "model xml cib history archive cib-client tools"),
     ("watch", "model xml cib messages scheduler advice shell-quoting ipc cib-client output status progress"),
+    ("web", "model xml messages agents remote cib-client sbd status reports watch"),
     ("top", "model watch"),
     ("demo", "model xml shell-quoting ipc watch web"),
     (
         "systole",
         "model sys agents address cluster diagnostics attrd based controld execd fenced pacemakerd sbd schedulerd \
-         output tools admin migrate tune web top demo",
+         output tools admin migrate timeline tune web top demo",
     ),
     // testing and development
     ("workspace-hack", ""),

@@ -12,6 +12,7 @@ mod history_update;
 mod ids;
 mod outbox;
 mod peers;
+mod recording;
 mod replication;
 mod requests;
 mod revisions;
@@ -22,6 +23,7 @@ mod timer;
 mod tests;
 
 pub(crate) use history_update::HistoryUpdate;
+pub use recording::{HistoryEvent, HistoryJob, HistoryQuery};
 
 use ::cib::acl::Groups;
 use ::cib::schema;
@@ -31,6 +33,7 @@ use groups::GroupLookups;
 use messages::core::{ClusterNode, Core, EffectId, Input, Level, Membership, Output};
 use model::{ExitCode, Instant, NodeCompat, Now};
 use outbox::Outbox;
+use recording::Recording;
 use replication::Replica;
 use replication::digest_check::DigestCheck;
 use shutdown::Shutdown;
@@ -96,6 +99,8 @@ pub enum Effect {
     LookUpGroups(Vec<String>),
     /// Read stored revisions for a client.
     ReadRevisions(::cib::store::RevisionQuery),
+    /// Pass work to the recorder of the cluster's history. Nothing but a query waits for it.
+    History(Box<HistoryJob>),
 }
 
 /// The result of an [`Effect`].
@@ -107,6 +112,8 @@ pub enum Event {
     Groups(Vec<(String, Vec<String>)>),
     /// The reply to a request for revisions.
     Revisions(Result<Element, model::LegacyRc>),
+    /// An output of the history's recorder.
+    History(HistoryEvent),
 }
 
 /// The result of the CIB's last schema validation.
@@ -137,6 +144,8 @@ pub struct Based {
     replica: Replica,
     digest_check: DigestCheck,
     groups: GroupLookups,
+    /// `None` unless the shell records the cluster's history.
+    recording: Option<Recording>,
     shutdown: Shutdown,
     timers: Timers,
     out: Outbox,
@@ -158,6 +167,7 @@ impl Based {
             replica: Replica::new(&config.cib, &config.notes, config.stand_alone),
             digest_check: DigestCheck::default(),
             groups: GroupLookups::new(config.groups.clone()),
+            recording: None,
             shutdown: Shutdown::default(),
             timers: Timers::default(),
             out: Outbox::default(),
@@ -185,6 +195,12 @@ impl Based {
             based.persist(None);
         }
         based
+    }
+
+    /// Enables [`Effect::History`]. `is_respawned` tells a restart of this daemon from one of the node's cluster services.
+    #[must_use]
+    pub fn with_history(self, is_respawned: bool) -> Based {
+        Based { recording: Some(Recording::new(is_respawned)), ..self }
     }
 
     /// The current CIB.
@@ -254,6 +270,9 @@ impl Core for Based {
     type Effect = Effect;
 
     fn handle(&mut self, now: Now, input: Input<Event>) {
+        if let Some(recording) = &mut self.recording {
+            recording.observe(now, &input, &mut self.out);
+        }
         match input {
             Input::ClientConnected { client, channel, credentials } => {
                 self.client_connected(now, client, channel, credentials);
@@ -265,7 +284,7 @@ impl Core for Based {
             Input::ClusterJoined { local } => {
                 self.local = Some(local);
                 for message in std::mem::take(&mut self.waiting) {
-                    self.forward(message);
+                    self.forward(now, message);
                 }
             }
             Input::Membership(membership) => self.membership_changed(now, &membership),
@@ -281,6 +300,7 @@ impl Core for Based {
                 }
             }
             Input::Done { effect, event: Event::Revisions(result) } => self.revisions_read(effect, result),
+            Input::Done { effect, event: Event::History(event) } => self.history_event(effect, event),
             Input::Shutdown if !self.shutdown.has_begun() => {
                 self.clients.disconnect_all(&mut self.out);
                 self.shutdown.begin(now.instant, self.local.is_some(), &mut self.timers, &mut self.out);
