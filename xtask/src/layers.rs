@@ -67,7 +67,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("tune", "model xml messages sys compat ipc cluster diagnostics cib-client output tools"),
     ("timeline", "model xml cib history archive cib-client tools"),
     ("watch", "model xml cib messages scheduler advice shell-quoting ipc cib-client output status progress"),
-    ("web", "model xml messages remote sbd status reports watch"),
+    ("web", "model xml messages agents remote cib-client sbd status reports watch"),
     ("top", "model watch"),
     ("demo", "model xml shell-quoting ipc watch web"),
     (
