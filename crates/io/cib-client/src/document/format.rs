@@ -126,7 +126,7 @@ impl fmt::Display for Format {
             }
             Format::CrmshConfiguration => (
                 "a configuration in crmsh's syntax",
-                "convert it with 'cibadmin --empty > NEW; CIB_file=NEW crm configure load replace FILE'",
+                "convert it with 'cibadmin --empty > NEW; CIB_file=NEW crm --force configure load replace FILE'",
             ),
             Format::PcsConfiguration => {
                 ("pcs's output or commands", "save the CIB with 'pcs cluster cib FILE'")
