@@ -41,11 +41,6 @@ pub struct Prediction {
     style: Style,
 }
 
-/// Writes the effects of changing `old` to `new` (see [`predict`]), and returns the exit code for the most severe one.
-pub fn report(old: &Element, new: Element, style: Style, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
-    predict(old, new, style, out)?.emit(out)
-}
-
 /// Predicts the effects of changing `old` to `new` (see [`changed`]). Fails if either CIB is invalid; `out` gets the
 /// details.
 pub fn predict(

@@ -3,7 +3,7 @@
 
 use super::facts::{Facts, is_resource};
 use model::options::{
-    CLUSTER_OPTIONS, FENCING_PARAMETERS, Kind, OptionInfo, PRIMITIVE_META_ATTRIBUTES, meta,
+    CLUSTER_OPTIONS, FENCING_PARAMETERS, Kind, OptionInfo, PRIMITIVE_META_ATTRIBUTES, SYSTOLE_CLUSTER_OPTIONS, meta,
 };
 use xml::Element;
 
@@ -56,7 +56,7 @@ impl Scope {
     /// Returns the known names, legacy ones included, with their types.
     pub fn options(self) -> impl Iterator<Item = (&'static str, Kind)> {
         let (tables, others): (&[&[OptionInfo]], &[(&str, Kind)]) = match self {
-            Scope::Cluster => (&[CLUSTER_OPTIONS], &[]),
+            Scope::Cluster => (&[CLUSTER_OPTIONS, SYSTOLE_CLUSTER_OPTIONS], &[]),
             Scope::Resource => (&[PRIMITIVE_META_ATTRIBUTES, UNLISTED_META_ATTRIBUTES], &[]),
             Scope::Operation => (&[], &OPERATION_META_ATTRIBUTES),
             Scope::Device => (&[FENCING_PARAMETERS], &[]),

@@ -200,6 +200,27 @@ fn run(
             Some(after) => cib = after,
             None => return end,
         }
+        record_changed_agents(view, &mut cib);
+    }
+}
+
+/// Gives each deleted history the resource's present agent. Like Pacemaker's, the simulation skips `delete` actions, so a
+/// resource whose agent has changed would be restarted in every transition.
+fn record_changed_agents(view: View<'_>, cib: &mut Element) {
+    for action in view.schedule.actions.iter().filter(|action| action.in_graph && *action.task == *"delete") {
+        let (Some(resource), Some(node)) = (action.resource, action.node) else { continue };
+        let (resource, node) = (view.cluster.resource(resource), view.cluster.node(node));
+        let state = cib.child_mut("status").and_then(|status| status.child_with_id_mut("node_state", &node.id));
+        let histories = state.and_then(|state| state.child_mut("lrm")?.child_mut("lrm_resources"));
+        let id = resource.history_id.as_ref().unwrap_or(&resource.id);
+        if let Some(history) = histories.and_then(|all| all.child_with_id_mut("lrm_resource", id)) {
+            for name in ["class", "provider", "type"] {
+                match resource.xml.attr(name) {
+                    Some(value) => history.set_attr(name, value),
+                    None => drop(history.remove_attr(name)),
+                }
+            }
+        }
     }
 }
 

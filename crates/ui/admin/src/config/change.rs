@@ -5,6 +5,7 @@ use super::base;
 use super::document::Document;
 use super::log::{self, UNDO_CLIENT};
 use super::revisions::{RevisionId, Revisions, unknown};
+use cib_client::masked_values;
 use diagnostics::Failure;
 use model::ExitCode;
 use operations::listed;
@@ -111,10 +112,3 @@ impl Change {
     }
 }
 
-/// Returns the IDs of the nvpairs whose values `crm_report` has replaced.
-fn masked_values(tree: &xml::Element) -> Vec<&str> {
-    tree.descendants()
-        .filter(|pair| pair.attr("value") == Some("****"))
-        .filter_map(xml::Element::id)
-        .collect()
-}

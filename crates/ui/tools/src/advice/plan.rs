@@ -47,7 +47,7 @@ struct Options {
     /// Use the status section of NEW, to try a change of tickets, transient attributes or failures
     #[arg(long)]
     with_status: bool,
-    /// The current CIB: a file (decompressed if its name ends in .bz2), or "live"
+    /// The current CIB: a file, a report, or "live"
     #[arg(value_name = "OLD")]
     old: Option<PathBuf>,
     /// The CIB, the configuration, or the patchset to apply ("-" for stdin)

@@ -2,7 +2,7 @@
 //! The DC's call to the scheduler: when it is made, and which answer counts.
 
 use super::{Dc, FencingRetry, Phase, guest_history, scheduler_input, starvation};
-use crate::core::daemons::{CibReply, Locks, Purpose};
+use crate::core::daemons::{CibReply, Locks, ParkMark, Purpose};
 use crate::core::liveness::JoinPhase;
 use crate::core::options::Options;
 use crate::core::state::{Signal, State};
@@ -139,7 +139,7 @@ fn reconcile(cx: &mut Context, cib: &mut Element) {
         cx.attrd().renew_shutdown_requests(status);
     }
     for (guest, unprobed) in guest_history::mark_unconnected(cib, cx.io.now.wall) {
-        cx.cib().erase_history_except(&guest, unprobed, Locks::Keep);
+        cx.cib().erase_history_except(&guest, unprobed, Locks::Keep, ParkMark::Erase);
     }
     // Rules may select other property sets by now.
     cx.view.options = Options::read(cib.descend(&["configuration", "crm_config"]), cx.io.now.wall);
