@@ -47,7 +47,16 @@ impl CibSession {
 
     /// Returns the whole CIB.
     pub fn query(&mut self) -> Result<Element, Failure> {
-        let reply = self.ask(Command::new(Operation::Query.as_str(), 0, option::SCOPE_LOCAL))?;
+        self.ask_for_data(Command::new(Operation::Query.as_str(), 0, option::SCOPE_LOCAL))
+    }
+
+    /// Returns one section. A large cluster's status is many times the size of its configuration.
+    pub fn query_section(&mut self, section: &str) -> Result<Element, Failure> {
+        self.ask_for_data(Command::new(Operation::Query.as_str(), 0, option::SCOPE_LOCAL).section(section))
+    }
+
+    fn ask_for_data(&mut self, command: Command) -> Result<Element, Failure> {
+        let reply = self.ask(command)?;
         let empty = || Failure::new(ExitCode::PROTOCOL, "Could not query the CIB: the reply is empty");
         reply.ok_or_else(empty)
     }

@@ -65,11 +65,13 @@ pub fn instances(cluster: &Cluster, id: ResourceId, absent: &[&str]) -> Option<I
     let sample = all.first().map_or(&[][..], Vec::as_slice);
     let is_enabled = sample.first().is_some_and(|&member| !is_disabled(cluster, member));
     let wanted = if is_enabled { wanted(cluster, id, absent) } else { 0 };
-    let may_promote = sample.last().is_some_and(|&member| {
+    let promotable = sample.last().filter(|&&member| {
         cluster.is_promotable(member)
             && !matches!(target_role(cluster, member), Some(Role::Stopped | Role::Unpromoted))
     });
-    let promoted_max = if may_promote { resource.instances.promoted_max } else { 0 };
+    // A bundle's inner clone can also be made promotable by a meta-attribute.
+    let promoted_max =
+        promotable.map_or(0, |&member| cluster.resource(cluster.top_of(member)).instances.promoted_max);
     let promoted = all.iter().filter(is_promoted).count();
     Some(Instances {
         active: all.iter().filter(runs).count(),

@@ -3,7 +3,8 @@
 
 use super::facts::{Facts, is_resource};
 use model::options::{
-    CLUSTER_OPTIONS, FENCING_PARAMETERS, Kind, OptionInfo, PRIMITIVE_META_ATTRIBUTES, SYSTOLE_CLUSTER_OPTIONS, meta,
+    CLUSTER_OPTIONS, FENCING_PARAMETERS, Kind, OptionInfo, PRIMITIVE_META_ATTRIBUTES,
+    SYSTOLE_CLUSTER_OPTIONS, meta,
 };
 use xml::Element;
 

@@ -41,8 +41,7 @@ enum Found {
 
 impl Wanted<'_> {
     /// Returns a resource's matching pairs.
-    fn all<'c>(&self, cib: &'c Element, resource: &str) -> Vec<&'c Element> {
-        let Some(resources) = cib.descend(&["configuration", "resources"]) else { return Vec::new() };
+    fn all<'c>(&self, resources: &'c Element, resource: &str) -> Vec<&'c Element> {
         let Some(holder) = resources.descendants().find(|element| element.id() == Some(resource)) else {
             return Vec::new();
         };
@@ -63,8 +62,8 @@ impl Wanted<'_> {
 
     /// Searches the current CIB, and prints the matches if there are several.
     fn find(&self, session: &mut CibSession, resource: &str, out: &mut Output<'_>) -> Result<Found, Failure> {
-        let cib = session.query()?;
-        let all = self.all(&cib, resource);
+        let resources = session.query_section("resources")?;
+        let all = self.all(&resources, resource);
         match all.as_slice() {
             [] => Ok(Found::Nothing),
             [pair] => Ok(Found::One(pair.id().map(str::to_owned))),
