@@ -68,14 +68,17 @@ pub fn a_standby_is_not_reported_as_fencing(browser: &mut Browser, node: &str) -
     apply(browser)?;
     browser.read(&format!("[data-node={node}] button"), "End standby")?;
     browser.click("#views button", "History")?;
-    browser.read("#timeline .incidents a", "standby")?;
-    let fenced =
-        format!("new RegExp('{node} (was|had to be) fenced|{node} was lost').test(document.body.innerText)");
-    ensure!(browser.find(&fenced)? == false, "the incidents have {node} as fenced");
+    // The demo has fenced nodes before, so only the entries about the standby count.
+    let check = |browser: &mut Browser, entries: &str| -> Result<()> {
+        browser.read(entries, "standby")?;
+        let texts = format!("[...document.querySelectorAll('{entries}')].map((one) => one.innerText)");
+        let entry = browser.find(&format!("{texts}.find((text) => text.includes('standby'))"))?.to_string();
+        ensure!(entry.contains(node) && !entry.contains("fenced"), "{entry}");
+        Ok(())
+    };
+    check(browser, "#timeline .incidents a")?;
     browser.click("#tabs a", "Transitions")?;
-    browser.read("#past", "was fenced")?;
-    ensure!(browser.find(&fenced)? == false, "the transitions have {node} as fenced");
-    Ok(())
+    check(browser, "#past .times > li")
 }
 
 fn tool(cib: &Path, arguments: &[&str]) -> Command {
@@ -152,7 +155,8 @@ fn forms_and_the_editor_keep_concurrent_changes() -> Result<()> {
     for kept in ["batch-limit", "order-web-mail", "migration-limit", "score=\"200\"", "db-then-web"] {
         ensure!(result.contains(kept), "{kept} is lost: {result}");
     }
-    ensure!(!result.contains("disk"), "{result}");
+    let (configuration, _) = result.split_once("<status>").unwrap_or_default();
+    ensure!(configuration.contains("mail") && !configuration.contains("disk"), "{configuration}");
     ensure!(browser.errors().is_empty(), "{:?}", browser.errors());
     Ok(())
 }

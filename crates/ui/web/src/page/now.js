@@ -7,7 +7,7 @@ const wanted = { text: "", nodes: SHOWN.nodes, things: SHOWN.things };
 
 function drawNow() {
   part("verdict", [verdict(), troubles(), lastFenced(), seen.loaded], () => seen.loaded ? drawVerdict(verdict()) : [h("p.soft", {}, "Connecting to the cluster …")]);
-  part("problems", [troubles(), seen.overview, seen.fixes, seen.state.failure, seen.at, seen.overview && wrongItems().length && stamp()], drawProblems);
+  part("problems", [troubles(), seen.overview, seen.fixes, seen.state.failure, seen.at, things().some(({ piece }) => piece.tone === "bad") && stamp()], drawProblems);
   part("nodes", [seen.stamps.node, stamp(), wanted.nodes, seen.at, clusterOptions()], drawNodes);
   part("resources", [stamp(), wanted, seen.loaded, seen.at], drawThings);
   part("advice", [seen.lint], drawAdvice);
@@ -47,6 +47,13 @@ function drawProblems() {
     causes.set(key, [...(causes.get(key) || []), item]);
   }
   for (const [cause, items] of causes) cards.push(drawCause(cause, items));
+  // What the cluster is about to recover has no card above, but the verdict counts it.
+  const bad = things().map(({ piece }) => piece).filter((piece) => piece.tone === "bad");
+  const explained = new Set(bad.length ? wrongItems().map((item) => (ownerOf(item.id) || {}).piece) : []);
+  const others = bad.filter((piece) => !explained.has(piece));
+  if (others.length) cards.push(h("div.card.problem.bad", {},
+    others.slice(0, 5).map((piece) => h("p", {}, h("button.link", { "data-key": `bad ${piece.id}`, onclick: () => openWhy(piece.id) }, h("b", {}, piece.id)), `: ${stateWords(piece)}`)),
+    others.length > 5 && h("p.soft", {}, `and ${others.length - 5} more`)));
   const failures = sorted(seen.state.failure).filter((failure) => !wrongItems().some((item) => nameOf(failure) === item.id) && !(pieceOf(nameOf(failure)) || {}).missing_agent);
   if (failures.length) cards.push(drawFailures(failures));
   return cards;
@@ -170,7 +177,7 @@ function drawThings() {
   const text = wanted.text.toLowerCase();
   const names = ({ piece }) => [piece.id, ...primitives(piece).flatMap((one) => [one.id, one.resource_agent])].join(" ").toLowerCase();
   const found = all.filter((thing) => !text || names(thing).includes(text));
-  found.sort((a, b) => (b.piece.tone === "bad") - (a.piece.tone === "bad") || isDevice(a.piece) - isDevice(b.piece));
+  found.sort((a, b) => (b.piece.tone === "bad") - (a.piece.tone === "bad") || (b.piece.tone === "warn") - (a.piece.tone === "warn") || isDevice(a.piece) - isDevice(b.piece));
   return [
     h("div.head.spread", {}, h("h2", {}, "Resources"),
       all.length > 8 && h("input", { type: "search", "data-key": "search", "aria-label": "Search resources", placeholder: "Search  ( / )", value: wanted.text, oninput: (event) => { wanted.things = SHOWN.things; setParameters({ q: event.target.value }, true); } }),
@@ -186,7 +193,7 @@ function drawThing({ kind, piece }) {
   const members = kind === "group" && parts.some((one) => one.words !== parts[0].words) ? parts : [];
   return h("li", {},
     h("button.item", { "data-key": `thing ${piece.id}`, onclick: () => openWhy(piece.id) },
-      dot(piece.tone), h("span.text", {}, h("b", {}, piece.id), h("small", {}, agent)), word(piece.tone, piece.words)),
+      dot(piece.tone), h("span.text", {}, h("b", {}, piece.id), h("small", {}, agent)), word(piece.tone, stateWords(piece))),
     piece.failure && h("p.members.small", {}, capital(piece.failure)),
     kind === "bundle" && piece.tone !== "off" && h("div.members", {}, replicasOf(piece).slice(0, 24).map((replica) => word(replica.tone, replica.words))),
     members.length > 1 && piece.tone !== "off" && h("div.members", {}, members.map((one, index) => [index ? h("span.arrow", { "aria-hidden": "true" }, "→") : null, word(one.tone, `${one.id} ${one.words}`)])));

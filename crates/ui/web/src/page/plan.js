@@ -80,22 +80,22 @@ async function plan(wish, title = TITLES[wish.action](wish), discardInput = null
       show(h("div.sum.bad", {}, h("b", {}, "The change failed"), error.message), h("footer", {}, close("Close"), error.status === 409 && h("button.main", { type: "button", onclick: () => plan(wish, title, discardInput) }, "Preview again")));
     }
   };
-  show(drawPlan(planned, NOTES[wish.action]), h("footer", {}, close("Cancel"), seen.me && seen.me["read-only"] ? h("p.soft", {}, "This page is read-only.") : go));
+  show(drawPlan(planned, wish.action), h("footer", {}, close("Cancel"), seen.me && seen.me["read-only"] ? h("p.soft", {}, "This page is read-only.") : go));
   // Enter must not fence a node.
   ((seen.me && seen.me["read-only"]) || wish.action === "fence" ? dialog.querySelector("footer button") : go).focus();
 }
 
 const FATES = { stopped: "bad", moved: "warn", restarted: "warn", demoted: "warn", "migrated live": "busy", reloaded: "busy", started: "good", promoted: "good" };
 
-function drawPlan({ report, took, command, notes }, effect) {
+function drawPlan({ report, took, command, notes }, action) {
   const found = report.plan;
-  const outcomes = found.resource || [];
+  const outcomes = joinBundleOutcomes(found.resource || []).sort((a, b) => b.interrupts - a.interrupts);
   const mine = outcomes.filter((outcome) => !outcome.anyway && outcome.fate !== "untouched");
   const anyway = outcomes.filter((outcome) => outcome.anyway && outcome.fate !== "untouched");
   const fenced = (found.fenced || []).filter((node) => !node.anyway);
   const hurt = mine.filter((outcome) => outcome.interrupts);
   const known = (outcome) => took[outcome.id] || {};
-  const time = hurt.reduce((sum, outcome) => sum + (known(outcome)["stop-ms"] || 0) + (outcome.fate === "stopped" ? 0 : known(outcome)["start-ms"] || 0), 0);
+  const time = (found.resource || []).filter((outcome) => outcome.interrupts && !outcome.anyway).reduce((sum, outcome) => sum + (known(outcome)["stop-ms"] || 0) + (outcome.fate === "stopped" ? 0 : known(outcome)["start-ms"] || 0), 0);
   const back = hurt.filter((outcome) => outcome.fate !== "stopped");
   const sum = !found.complete
     ? ["bad", "The cluster would not settle", "It would keep scheduling actions. Review the change before applying it."]
@@ -107,19 +107,21 @@ function drawPlan({ report, took, command, notes }, effect) {
           ? ["warn", "Service is interrupted", time ? `For about ${duration(time)}, based on the last stop and start times.` : "The duration is unknown: no stop or start time is recorded."]
           : ["good", "No service is interrupted", mine.length ? "" : "No actions are needed."];
   const row = (outcome) => {
-    const from = onHosts(outcome.from || []).map((place) => place.node).join(", ");
-    const to = onHosts(outcome.to || []).map((place) => place.node).join(", ");
+    const names = (places) => [...new Set(onHosts(places).map((place) => place.node))].sort(order).join(", ");
+    const from = names(outcome.from);
+    const to = names(outcome.to);
     return h("li", {}, word(FATES[outcome.fate] || "", outcome.fate), h("span", {}, h("b", {}, outcome.id), " ", from && to && from !== to ? `${from} → ${to}` : from || to ? `on ${from || to}` : ""));
   };
   const untouched = outcomes.length - mine.length - anyway.length;
   return [
     h(`div.sum.${sum[0]}`, {}, h("b", {}, sum[1]), sum[2]),
-    [effect, ...notes, ...(found.note || [])].map((note) => note && h("p", {}, capital(note))),
+    [NOTES[action], ...notes, ...(found.note || [])].map((note) => note && h("p", {}, capital(note))),
     mine.length ? h("ul.fates", {}, mine.slice(0, 40).map(row), mine.length > 40 && h("li", {}, `and ${mine.length - 40} more`)) : null,
     untouched && mine.length ? h("p.soft", {}, `${count(untouched, "other resource is unaffected", "other resources are unaffected")}.`) : null,
     anyway.length ? h("div", {}, h("h3", {}, "Pending even without the change"), h("ul.fates", {}, anyway.slice(0, 20).map(row))) : null,
     (found["held-back"] || []).map((line) => h("p.soft", {}, capital(line))),
-    found.difference && h("details", {}, h("summary", {}, `Changes to the configuration (${found.difference.length})`),
+    // The preview of fencing sets an attribute, which the fencing itself does not.
+    found.difference && action !== "fence" && h("details", {}, h("summary", {}, `Changes to the configuration (${found.difference.length})`),
       h("ul.small", {}, found.difference.slice(0, 100).map((difference) => h("li", {}, difference.text)))),
     h("details", {}, h("summary", {}, "Actions and command"),
       h("ol.steps", {}, (found.step || []).slice(0, 100).map((step) => h("li", {}, step))),

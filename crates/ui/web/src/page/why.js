@@ -102,7 +102,7 @@ const VERDICTS = { chosen: ["good", "chosen"], possible: ["", "possible"], banne
 function drawPlace(resource, node, move) {
   const [tone, text] = VERDICTS[node.verdict] || ["bad", node.verdict];
   const wish = (action, label) => deedButton(label, { action, resource, node: node.name });
-  const telling = (node.term || []).filter((term) => term.cause !== "node" || term.value !== 0);
+  const telling = (node.term || []).filter((term, index, all) => (term.cause !== "node" || term.value !== 0) && !(term.value <= -1000000 && all.slice(0, index).some((other) => other.text === term.text)));
   const reasons = (node.reason || []).filter((reason) => !telling.some((term) => term.text === reason));
   return h(`div.place${node.verdict === "chosen" ? ".chosen" : ""}`, {},
     h("div.row", {}, h("span", {}, h("b", {}, node.name), " ", word(tone, text)),

@@ -13,6 +13,8 @@ interface ResourceStatus {
   replica?: { id: string; resource?: ResourceStatus[] }[];
 }
 
+interface Place { node: string; role: string }
+
 interface Trouble { tone: Tone; title: string; text?: string; kind?: string }
 
 interface ChangeRequest { action: string; resource?: string; node?: string; base?: string; text?: string; revision?: string }

@@ -26,7 +26,7 @@ function replicasOf(bundle) {
 
 /**
  * Replaces containers by their hosts in a list of locations, and keeps the highest role of each host.
- * @param {{ node: string, role: string }[]} places
+ * @param {Place[]} places
  */
 function onHosts(places) {
   if (!places.some(({ node }) => isContainer(node))) return places;
@@ -44,4 +44,35 @@ function onHosts(places) {
     if (host && roles.get(host) !== "Promoted") roles.set(host, role === "Promoted" ? role : "Started");
   }
   return [...roles].map(([node, role]) => ({ node, role }));
+}
+
+/**
+ * Returns a resource's state in words; a bundle's names its hosts instead of its containers.
+ * @param {ResourceStatus} piece
+ */
+function stateWords(piece) {
+  const [, problem, verb] = /^(|.*?, )(running|promoted|unmanaged) on /.exec(piece.words) ?? [];
+  if (!piece.replica || !verb) return piece.words;
+  const replicas = replicasOf(piece).filter(({ parts }) => verb !== "promoted" || parts.some(({ role }) => role === "Promoted"));
+  return `${problem}${verb} on ${list([...new Set(replicas.flatMap(({ host }) => host ?? []))].sort(order))}`;
+}
+
+/**
+ * Joins a plan's outcomes for the containers, connections and inner resource of a bundle, as far as their fates agree.
+ * @template {{ id: string, fate: string, anyway: boolean, interrupts: boolean, from?: Place[], to?: Place[] }} T
+ * @param {T[]} outcomes
+ */
+function joinBundleOutcomes(outcomes) {
+  /** @type {Map<string, T>} */
+  const joined = new Map();
+  for (const outcome of outcomes) {
+    const owner = ownerOf(outcome.id);
+    const id = owner?.kind === "bundle" ? owner.piece.id : outcome.id;
+    const key = id === outcome.id ? String(joined.size) : `${id} ${outcome.fate} ${outcome.anyway}`;
+    const { from = [], to = [], interrupts = false } = joined.get(key) ?? {};
+    joined.set(key, { ...outcome, id, interrupts: interrupts || outcome.interrupts, from: [...from, ...outcome.from ?? []], to: [...to, ...outcome.to ?? []] });
+  }
+  // A bundle of which anything changes is not also unaffected.
+  const changed = new Set([...joined.values()].filter(({ fate }) => fate !== "untouched").map(({ id }) => id));
+  return [...joined.values()].filter(({ id, fate }) => fate !== "untouched" || !changed.has(id));
 }

@@ -81,9 +81,9 @@ function graphContent(configuration, focus) {
 function graphBox(resource, status, isFocus) {
   const members = [...resource.querySelectorAll("primitive")].map(({ id }) => id);
   const kind = resource.tagName === "primitive" ? agentOf(resource) : [resource.tagName, members.join(" → ")].filter(Boolean).join(": ");
-  const title = [resource.id, kind, status?.words].filter(Boolean).join("\n");
+  const title = [resource.id, kind, status && stateWords(status)].filter(Boolean).join("\n");
   return h(`button.box.${status?.tone ?? "off"}`, { "data-key": `box ${resource.id}`, "aria-current": isFocus && "true", title, onclick: () => openWhy(resource.id) },
-    h("b", {}, resource.id), h("small", {}, kind), h("small.state", {}, status?.words));
+    h("b", {}, resource.id), h("small", {}, kind), h("small.state", {}, status && stateWords(status)));
 }
 
 /**

@@ -41,8 +41,8 @@ function incidentList(report) {
     const href = pageUrl("history", { incident: incident.id });
     const tone = incidentTone(incident);
     return h("li", {}, h("a.item", { href, "data-key": href }, dot(tone),
-      h("span.text", {}, h("b", {}, incident.summary), h("small", {}, `${day(incident.start_ms)}, ${clock(incident.start_ms)}`)),
-      incident.ongoing ? word(tone, "ongoing") : incident.planned && word("", "planned")));
+      h("span.text", {}, h(tone === "bad" ? "b" : "span", {}, incident.summary),
+        h("small", {}, `${day(incident.start_ms)}, ${clock(incident.start_ms)} `, incident.ongoing ? word(tone, "ongoing") : incident.planned && word("", "planned")))));
   });
   const more = () => setParameters({ limit: String(Math.min(1000, 4 * incidents.length)) }, true);
   return h("section", {}, h("div.head", {}, h("h2", {}, "Incidents")), h("ul.card.list.incidents", {}, rows),

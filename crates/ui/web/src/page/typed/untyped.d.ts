@@ -42,6 +42,7 @@ declare function troubles(): Trouble[];
 
 // now.js, why.js, plan.js, past.js and start.js
 declare const wanted: { text: string };
+declare function ownerOf(id: string): { kind: string; piece: ResourceStatus } | undefined;
 declare function drawNow(): void;
 declare const asked: { resource: string } | null;
 declare function why(resource: string): Promise<void>;
