@@ -6,7 +6,7 @@ use crate::hold::{Hold, with_holds};
 use crate::request::{Job, Operation};
 use crate::snapshot::Snapshot;
 use crate::{drain, relocate, restart, rolling};
-use advice::plan::{Effect, Plan};
+use advice::plan::{Effect, Outcome, Plan};
 use diagnostics::Failure;
 use model::WallTime;
 use std::collections::BTreeSet;
@@ -84,7 +84,13 @@ impl Stage {
         if self.is_restart {
             let held = self.settled().raw;
             let pinned = with_holds(&held, OWNER, pins, WallTime::from_secs(self.now.secs.saturating_add(1)));
-            plan.steps.extend(self.simulate(&held, &pinned).steps);
+            let start = self.simulate(&held, &pinned);
+            plan.steps.extend(start.steps);
+            // The start of a clone's instance can restart resources that its stop has left running.
+            for outcome in start.outcomes.into_iter().filter(Outcome::is_interrupted_by_change) {
+                plan.outcomes.retain(|it| it.effect != Effect::Untouched || it.resource != outcome.resource);
+                plan.outcomes.push(outcome);
+            }
         }
         for outcome in plan.outcomes.iter_mut().filter(|it| !it.in_baseline && it.effect != Effect::Untouched)
         {
