@@ -61,7 +61,7 @@ fn files_of_the_first_cluster_are_taken() {
 
     // The service starts while one node is up, and stays there as the others join.
     let said = desk.run(
-        "for id in 3 2 1; do crm_simulate -x cib.xml --node-up node$id --simulate --save-output cib.xml; done |
+        "for id in 3 2 1; do crm_simulate -x cib.xml --node-up node$id --simulate --save-output cib.xml; done 2>&1 |
          grep -E '^ *\\* (Start|Stop|Move) +web' | tr -s ' '",
     );
     assert_eq!(said, " * Start web ( node3 )\n", "{PAGE}: first.crm");
