@@ -9,20 +9,12 @@ use anyhow::{Context, Result, ensure};
 use common::Town;
 use demo::cluster::wait_for;
 use demo::trace::now_us;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 const RUNS: usize = 20;
 
-/// Waits for the other tests' clusters to end. The clusters of one process have the same IPC names.
-fn only_cluster() -> MutexGuard<'static, ()> {
-    static CLUSTER: Mutex<()> = Mutex::new(());
-    CLUSTER.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 #[test]
 fn twenty_machines_in_a_row_lose_their_power() {
-    let _only = only_cluster();
     let town = Town::new("").expect("a whole cluster");
     let mut victims: Vec<String> = Vec::new();
     for run in 0..RUNS {

@@ -6,19 +6,24 @@ use demo::cluster::{Cluster, Options, wait_for};
 use demo::layout::Layout;
 use demo::scenario::{self, Shop};
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 /// A cluster of three with a service that prefers each node, and whatever else is asked for.
 pub struct Town {
     pub cluster: Cluster,
     pub shops: Vec<Shop>,
-    // Last, so that the cluster ends before its folder goes.
+    // After the cluster, so that it ends before its folder goes.
     folder: tempfile::TempDir,
+    _turn: MutexGuard<'static, ()>,
 }
 
 impl Town {
     /// Makes it and waits until every service answers where it prefers to be.
     pub fn new(further: &str) -> Result<Town> {
+        // One at a time: a program cannot be executed while another test's child has inherited it open for writing.
+        static TURN: Mutex<()> = Mutex::new(());
+        let turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
         let folder = tempfile::Builder::new().prefix("lab-").tempdir()?;
         let layout = Layout::new(folder.path());
         let nodes = scenario::nodes(3);
@@ -29,7 +34,7 @@ impl Town {
         let binary = PathBuf::from(env!("CARGO_BIN_EXE_systole"));
         let root = folder.path().to_owned();
         let cluster = Cluster::new(Options { binary, root, nodes, cib, autostart: false, remove: false })?;
-        let town = Town { cluster, shops, folder };
+        let town = Town { cluster, shops, folder, _turn: turn };
         for node in town.cluster.nodes() {
             town.cluster.boot(node)?;
         }

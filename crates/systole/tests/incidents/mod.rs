@@ -217,7 +217,6 @@ fn read_offline(town: &Town, live: &Value) -> Result<()> {
 
 #[test]
 fn every_node_names_each_cause() -> Result<()> {
-    let _only = crate::only_cluster();
     let town = Town::new("")?;
     for step in [lose_the_dc, fail_resources, administer, cut_a_cable] {
         step(&town)?;
@@ -232,7 +231,6 @@ fn every_node_names_each_cause() -> Result<()> {
 
 #[test]
 fn a_full_or_hung_disk_does_not_hold_up_a_failover() -> Result<()> {
-    let _only = crate::only_cluster();
     let town = Town::new("")?;
     let hour = now_us() / 3_600_000_000 * 3600;
     for name in [hour, hour + 3600].map(|hour| format!("events-{hour}.v1")) {

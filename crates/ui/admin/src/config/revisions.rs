@@ -18,6 +18,9 @@ use std::fmt;
 use std::path::Path;
 use xml::Element;
 
+/// The limit on further attempts to read a revision whose file has been replaced.
+const RELOADS_MAX: usize = 5;
+
 /// The word for the current revision.
 pub(super) const CURRENT: &str = "current";
 
@@ -89,7 +92,21 @@ impl Revisions {
         Ok(list)
     }
 
+    /// Reads a revision. A concurrent change moves the newest one to another file, so this looks for it again.
     pub fn load(&mut self, revision: &Revision) -> Result<Document, Failure> {
+        let mut loaded = self.load_file(revision);
+        for _ in 0..RELOADS_MAX {
+            if !loaded.as_ref().is_err_and(|failure| failure.code == ExitCode::NOSUCH) {
+                break;
+            }
+            if let Some(moved) = self.list()?.iter().find(|listed| listed.id == revision.id) {
+                loaded = self.load_file(moved);
+            }
+        }
+        loaded
+    }
+
+    fn load_file(&mut self, revision: &Revision) -> Result<Document, Failure> {
         let Some(file) = &revision.file else { return Ok(self.current_document()) };
         let reply = self.request(Some(file))?;
         let replaced = || {
