@@ -12,7 +12,7 @@ use serde_json::Value;
 const EDITS: [&str; 12] = [
     "crm_resource -r web --meta -p target-role -v Stopped",
     "crm_resource -r address --meta -p target-role -v Stopped",
-    "for id in web address; do crm_resource -r $id --meta -d target-role; done",
+    "for id in web address; do crm_resource -r $id --meta -d target-role || :; done",
     "crm_attribute --node NODE --name standby --update on",
     "for node in node1 node2 node3; do crm_attribute --node $node --name standby --delete; done",
     "crm_resource -r site --ban --node NODE",
