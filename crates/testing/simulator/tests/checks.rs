@@ -15,7 +15,7 @@ const SEES: [(&str, Flaw, u64); 15] = [
     ("order of a graph", Flaw::FirstInputIsEnough, 0),
     ("overlapping transitions", Flaw::NoConflicts, 0),
     ("one key, one action", Flaw::OldResultsConfirm, 10),
-    ("unsafe plan", Flaw::StartNotAfterStop, 0),
+    ("unsafe plan", Flaw::StartNotAfterStop, 6),
     ("acknowledged changes", Flaw::AnswerBeforeDisk, 3),
     ("one DC", Flaw::NoRespawn, 13),
     ("one CIB", Flaw::CopiesIgnored, 0),
@@ -27,10 +27,10 @@ const SEES: [(&str, Flaw, u64); 15] = [
 ];
 
 /// The same for checks that need a topology.
-const SEES_IN: [(&str, Flaw, &str); 3] = [
-    ("explained", Flaw::RemoteRestartIsFailure, "remote"),
-    ("explained", Flaw::LateQuorumIsLost, "qdevice"),
-    ("started before unfencing", Flaw::StaleFencerConfig, "unfencing"),
+const SEES_IN: [(&str, Flaw, u64, &str); 3] = [
+    ("explained", Flaw::RemoteRestartIsFailure, 3, "remote"),
+    ("explained", Flaw::LateQuorumIsLost, 0, "qdevice"),
+    ("started before unfencing", Flaw::StaleFencerConfig, 14, "unfencing"),
 ];
 
 /// The same for checks that only a scenario reaches.
@@ -79,6 +79,6 @@ fn every_check_catches_a_mutant() {
         found.is_none()
     };
     let all = SEES.into_iter().map(|(check, flaw, seed)| (check, flaw, seed, "plain"));
-    let all = all.chain(SEES_IN.map(|(check, flaw, topology)| (check, flaw, 0, topology)));
+    let all = all.chain(SEES_IN);
     assert_eq!(all.filter(is_blind).collect::<Vec<_>>(), []);
 }

@@ -5,7 +5,7 @@
 //! worker places them, renews their rules, watches the CIB and removes them, so the command that started it may die. If
 //! the worker dies too, the rules expire, and any DC ends their effect. The next operation deletes what has expired.
 //!
-//! [`preview`] simulates an operation, and [`run`] carries it out.
+//! [`preview()`] simulates an operation, and [`run`] carries it out.
 
 mod connection;
 mod drain;

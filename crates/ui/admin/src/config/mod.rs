@@ -37,6 +37,10 @@ use tools::cli::{self, CommonOptions, Failure, Output, Tool, style};
 ///
 /// Exit codes: 0 if it is done, or there is nothing to do; 4 if ACLs forbid it; 78 if the result is invalid; 103 for a
 /// conflict, or if the base of FILE is unknown; 105 if there is no such revision; 107 if it was not confirmed.
+#[allow(
+    rustdoc::broken_intra_doc_links,
+    reason = "this is the help text, where brackets mark optional arguments"
+)]
 #[derive(Clone, Debug, Parser)]
 #[command(after_help = "Examples:
 
