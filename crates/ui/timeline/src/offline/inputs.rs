@@ -8,7 +8,7 @@ use crate::Events;
 use archive::{decompressed, read_bounded};
 use cib::Version;
 use history::observe::{self, Author, Partition};
-use history::{Fact, Loss, line};
+use history::{Fact, Loss, NodeChange, line};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use xml::Element;
@@ -114,6 +114,14 @@ pub fn reconstruct(files: Vec<SavedCib>, lines: LogLines, unreadable: &mut Vec<S
                     client: text("update-client"),
                     origin: text("update-origin"),
                 };
+                // A node that was fenced and is back before the next scheduler run is online in both inputs.
+                observe::checkpoint(&cib, partition, &mut |fact| {
+                    if let Fact::Node { name, change: NodeChange::Online } = fact
+                        && log.has_joined(name, previous_ms, at_ms)
+                    {
+                        emit(fact);
+                    }
+                });
                 observe::status_changes(old, &cib, partition, &mut emit);
                 observe::configuration_changes(old, &cib, author, &mut emit);
             }

@@ -137,6 +137,12 @@ impl Log {
         Some((at_ms, detection_ms.unwrap_or(0)))
     }
 
+    /// Whether a node has entered the membership between these times.
+    pub fn has_joined(&self, node: &str, from_ms: i64, to_ms: i64) -> bool {
+        let text = format!("Node {node} state is now member");
+        self.between(from_ms, to_ms + 1).any(|message| message.text == text)
+    }
+
     /// Emits the successful changes of role and the fencing operations from a time on. Inputs have more detail about failures.
     pub fn emit(&self, since_ms: i64, emit: &mut dyn FnMut(i64, Fact<'_>)) {
         let (mut began, mut reasons, mut concluded) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());

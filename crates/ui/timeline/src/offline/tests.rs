@@ -67,3 +67,30 @@ fn a_failover_is_reconstructed_from_inputs_and_logs() {
         Some(Fact::Fencing(Fencing { reason: "peer is no longer part of the cluster", .. }))
     ));
 }
+
+const REBOOT_LOG: &str = "\
+Jan 31 13:00:00.020 n2 pacemaker-schedulerd[9] notice: Calculated transition 0, saving inputs in /p/pe-input-0.bz2
+Jan 31 13:01:00.100 n2 pacemaker-fenced[7] notice: Client stonith_admin.8 wants to fence (reboot) n1 using any device
+Jan 31 13:01:01.100 n2 pacemaker-fenced[7] notice: Operation 'reboot' targeting n1 by n2 for stonith_admin.8@n2: OK (complete)
+Jan 31 13:01:30.100 n2 pacemaker-controld[8] notice: Node n1 state is now member | nodeid=1 previous=lost
+Jan 31 13:01:31.100 n2 pacemaker-schedulerd[9] notice: Calculated transition 1, saving inputs in /p/pe-input-1.bz2
+Jan 31 13:05:00.100 n1 pacemaker-fenced[7] notice: Client stonith_admin.9 wants to fence (reboot) n2 using any device
+";
+
+#[test]
+fn a_node_that_is_fenced_and_returns_between_two_inputs_is_online_again() {
+    let report = tempfile::tempdir().unwrap();
+    let online = "in_ccm='true' crmd='online' join='member'";
+    fs::create_dir_all(report.path().join("n2/pengine")).unwrap();
+    for (name, text) in [
+        ("pengine/pe-input-0.bz2", &*input(0, online)),
+        ("pengine/pe-input-1.bz2", &input(91, online)),
+        ("pacemaker.log.extract.txt", REBOOT_LOG),
+    ] {
+        fs::write(report.path().join("n2").join(name), text).unwrap();
+    }
+    let events = super::read(report.path()).unwrap();
+    let timeline = Timeline::new(events.text.lines().map(|text| Line::parse(text).unwrap()).collect());
+    let causes: Vec<Cause> = timeline.incidents.iter().map(|incident| incident.cause).collect();
+    assert_eq!(causes, [Cause::FencingRequest, Cause::NodeJoined, Cause::FencingRequest]);
+}
