@@ -167,6 +167,11 @@ impl Fencing<'_> {
     pub fn is_scheduled(&self) -> bool {
         matches!(self.client, "pacemaker-controld" | "crmd")
     }
+
+    /// Whether the target has asked a peer to fence it. The peer's fencer then replaces the client's name with its own.
+    pub fn is_relayed(&self) -> bool {
+        self.client == "pacemaker-fenced"
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

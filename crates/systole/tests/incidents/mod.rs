@@ -103,8 +103,8 @@ fn lose_the_dc(town: &Town) -> Result<()> {
     Ok(())
 }
 
-fn fail_resources(town: &Town) -> Result<()> {
-    let run = |tool, arguments: &[&str]| town.cluster.tool_stdout("n1", tool, arguments);
+/// Kills a service's process, and returns whether an event revealed that.
+fn kill_a_service(town: &Town) -> Result<bool> {
     let is_pid_file = |path: &PathBuf| path.to_string_lossy().ends_with("shop-n2-web.pid");
     let pid_file =
         files(&town.cluster.layout().node("n2")).into_iter().find(is_pid_file).context("no pid file")?;
@@ -112,7 +112,15 @@ fn fail_resources(town: &Town) -> Result<()> {
     let before_us = now_us();
     kill(Pid::from_raw(pid), Signal::SIGKILL)?;
     let killed = incident(town, "n1", "resource-failure", before_us, 1)?;
-    ensure!(killed["resource"] == "shop-n2-web" && killed["detection"]["by"] == "event", "{killed}");
+    ensure!(killed["resource"] == "shop-n2-web", "{killed}");
+    town.whole()?;
+    Ok(killed["detection"]["by"] == "event")
+}
+
+fn fail_resources(town: &Town) -> Result<()> {
+    let run = |tool, arguments: &[&str]| town.cluster.tool_stdout("n1", tool, arguments);
+    // A regular monitor that is already running can find the failure first.
+    ensure!(kill_a_service(town)? || kill_a_service(town)? || kill_a_service(town)?, "no event was first");
 
     write_executable(&town.cluster.layout().ocf().join("resource.d/test/file"), AGENT)?;
     let file = town.cluster.layout().shared("flag").display().to_string();

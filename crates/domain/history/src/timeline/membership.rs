@@ -209,7 +209,11 @@ impl<'a> Builder<'a> {
                     fencing.is_scheduled()
                         && (may_need_it || (it.cause == Cause::FencingRequest && is_about_target))
                 });
-                let incident = known.or(recovery).unwrap_or_else(|| {
+                // A DC that must be fenced for its own failure relays the request.
+                let relayed = self.incidents.latest(event.at_ms, QUIET_MS, |it| {
+                    fencing.is_relayed() && it.cause.is_failure() && it.nodes.contains(&fencing.target)
+                });
+                let incident = known.or(recovery).or(relayed).unwrap_or_else(|| {
                     let incident = self.incidents.open(Cause::FencingRequest, event, fencing.target);
                     self.incidents.get(incident).is_planned = !fencing.is_scheduled();
                     incident
