@@ -107,3 +107,27 @@ fn a_result_that_comes_while_the_history_is_on_its_way_is_not_lost() {
         assert_eq!(operation(&world, "web_last_0"), Some((begun, "0")), "{:#?}", world.tail());
     }
 }
+
+#[test]
+fn old_dc_lost_before_the_status_is_read_is_recorded_as_lost() {
+    let mut world = World::new(&["a", "z", "b"], Box::new(|_| Plan::new().graph()));
+    world.boot_all();
+    world.run_for(Duration::from_secs(30));
+    let old_dc = world.dc().unwrap();
+    world.held_cib_replies = Some(Vec::new());
+    world.behead(old_dc);
+    world.settle();
+    world.kill(old_dc);
+    world.settle();
+    let dc = world.dc().unwrap();
+    let replies = world.held_cib_replies.take().unwrap();
+    assert!(!replies.is_empty());
+    for message in replies {
+        world.input(dc, Input::ServiceEvent { service: Service::Based, message });
+    }
+    world.run_for(Duration::from_secs(5));
+    let state = world.node_state(old_dc).unwrap();
+    let attributes = ["in_ccm", "crmd", "expected"].map(|name| state.attr(name).unwrap());
+    assert_eq!(attributes, ["0", "0", "member"]);
+    assert_eq!(world.states()[dc], "S_IDLE");
+}

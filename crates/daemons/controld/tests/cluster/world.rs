@@ -59,6 +59,8 @@ pub struct World {
     pub thoughtful: BTreeSet<usize>,
     /// If set, the scheduler's answers collect here, and the test delivers them.
     pub held_answers: Option<Vec<Element>>,
+    /// If set, the CIB manager's replies collect here from the next query of the status section on, and the test delivers them.
+    pub held_cib_replies: Option<Vec<Element>>,
     /// How busy machines are, in hundredths of a process that wants to run; they have two processors.
     pub busy: BTreeMap<usize, u32>,
     /// Nodes not upgraded yet, from their next boot on.
@@ -114,6 +116,7 @@ impl World {
             forgetful: BTreeSet::new(),
             thoughtful: BTreeSet::new(),
             held_answers: None,
+            held_cib_replies: None,
             busy: BTreeMap::new(),
             older: BTreeSet::new(),
             without_executor: BTreeSet::new(),
@@ -460,7 +463,12 @@ impl World {
             rc,
             data,
         };
-        self.event(index, Service::Based, reply.to_xml());
+        let queries_status = reply.op == "cib_query" && message.attr("cib_section") == Some("status");
+        let is_dc = self.held_cib_replies.is_some() && self.dc() == Some(index);
+        match self.held_cib_replies.as_mut().filter(|held| is_dc && (queries_status || !held.is_empty())) {
+            Some(held) => held.push(reply.to_xml()),
+            None => self.event(index, Service::Based, reply.to_xml()),
+        }
         None
     }
 

@@ -144,6 +144,11 @@ impl Dc {
             cx.cib().create("status", state, Purpose::NodeUpdate);
         }
         cx.view.peers.take_over(&takeover);
+        if !self.phase.is_joining() {
+            // A membership change has completed the join ahead of this reply, when lost nodes could not get an entry yet (rule L1).
+            // The scheduler waits for both the reply and this update.
+            cx.cib().write_nodes(Fields::ALL, "do_state_transition");
+        }
     }
 
     /// Treats the nodes that are still in this join phase as unresponsive, and returns whether there are any (rule L4).
