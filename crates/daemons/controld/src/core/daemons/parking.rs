@@ -14,6 +14,10 @@ use xml::Element;
 pub(in crate::core) struct ParkDue(BTreeSet<String>);
 
 impl ParkDue {
+    pub fn contains(&self, node: &str) -> bool {
+        self.0.contains(&node.to_ascii_lowercase())
+    }
+
     /// Reads the `<node_state>` elements that a CIB diff creates or modifies.
     pub fn read_diff(&mut self, diff: &Element) {
         let results =
@@ -44,7 +48,7 @@ impl CibClient<'_> {
 
     /// Marks the erased history of a node that was just fenced, if the DC that requested that has asked for it.
     pub fn park_if_due(&mut self, node: &str) {
-        if !self.view.park_due.0.contains(&node.to_ascii_lowercase()) {
+        if !self.view.park_due.contains(node) {
             return;
         }
         let (Some(name), Some(id)) = (quotable(node), self.history_id(node)) else { return };

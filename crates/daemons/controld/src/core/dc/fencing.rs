@@ -122,7 +122,9 @@ impl Dc {
                 updates.extend(action.meta(meta).map(|value| Attribute::set(&call.target, name, value)));
             }
             cx.attrd().set(&updates);
-        } else if !call.is_notified && !cx.is_back(&call.target, call.requested_at) {
+        } else if cx.has_restarted(&call.target, call.requested_at) {
+            cx.park_restarted(&call.target);
+        } else if !call.is_notified {
             cx.fencer.mark_recorded(&call.target);
             cx.record_fenced(&call.target, action.identity.node.as_ref().map_or("", |node| &node.id));
         }

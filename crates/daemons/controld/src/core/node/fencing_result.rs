@@ -61,13 +61,18 @@ impl Context {
     }
 
     /// Whether the target's current controller started after the fencing was requested.
-    pub fn is_back(&mut self, target: &str, requested_at: Instant) -> bool {
+    pub fn has_restarted(&self, target: &str, requested_at: Instant) -> bool {
         let is_back = |peer: &Peer| peer.has_controller() && peer.has_started_since(requested_at);
-        let is_back = self.view.peers.by_name(target).is_some_and(is_back);
-        if is_back {
-            self.io.log(Level::Notice, format!("Node {target} was fenced and has already rejoined"));
+        self.view.peers.by_name(target).is_some_and(is_back)
+    }
+
+    /// Parks a node that is due for it, and whose controller was back before the DC's own fencing of it succeeded. No join ends
+    /// during a fencing, so the node has been sent no action, and its history is that of its previous boot (rule P2).
+    pub fn park_restarted(&mut self, target: &str) {
+        if self.view.park_due.contains(target) && self.view.peers.join_phase(target) < JoinPhase::Finalized {
+            self.cib().erase_node_history(target);
+            self.cib().park_if_due(target);
         }
-        is_back
     }
 
     /// Whether the target has had a controller since the fencing was requested, and may have been given resources. A stalled node
@@ -96,7 +101,8 @@ impl Context {
         let Some(id) = self.view.peers.id_of(target).map(|id| id.to_string()).or(remote) else { return };
         let is_own = self.fencer.is_own(notice);
         let requested_at = if is_own { self.fencer.mark_notified(target) } else { None };
-        if self.is_back(target, requested_at.unwrap_or_else(|| self.requested_at(notice))) {
+        if self.has_restarted(target, requested_at.unwrap_or_else(|| self.requested_at(notice))) {
+            self.io.log(Level::Notice, format!("Node {target} was fenced and has already rejoined"));
             // It may have rebooted by itself before the device acted, and be about to disappear.
             if dc.is_some() && self.view.peers.join_phase(target) != JoinPhase::Confirmed {
                 self.fencer.defer(notice, now, true);
