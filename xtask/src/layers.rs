@@ -18,7 +18,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("messages", "model xml"),
     ("scheduler", "model xml rules graph shell-quoting"),
     ("election", "model messages"),
-    ("history", "model xml messages"),
+    ("history", "model xml merge messages"),
     ("alerts", "model xml rules messages"),
     ("fencing-topology", "model xml rules messages"),
     ("advice", "model xml cib rules graph scheduler fencing-topology shell-quoting"),

@@ -168,9 +168,10 @@ impl Fencing<'_> {
         matches!(self.client, "pacemaker-controld" | "crmd")
     }
 
-    /// Whether the target has asked a peer to fence it. The peer's fencer then replaces the client's name with its own.
-    pub fn is_relayed(&self) -> bool {
-        self.client == "pacemaker-fenced"
+    /// Whether a DC has asked a peer to fence it. The peer's fencer replaces the client's name with its own, but keeps the reason,
+    /// which for any other client names the user.
+    pub fn is_relayed_by_dc(&self) -> bool {
+        self.client == "pacemaker-fenced" && !self.reason.starts_with("user ")
     }
 }
 
@@ -212,6 +213,18 @@ impl<'a> Change<'a> {
     pub fn moved_resource(&self) -> Option<&'a str> {
         let id = self.steps().find(|(name, _)| *name == "rsc_location")?.1?;
         id.strip_prefix("cli-prefer-").or_else(|| Some(id.strip_prefix("cli-ban-")?.rsplit_once("-on-")?.0))
+    }
+
+    /// The restart, move or drain that has made the change, if it is to a hold: the hold's ID without its number.
+    pub fn hold_owner(&self) -> Option<&'a str> {
+        let id = self.steps().find_map(|(_, id)| id?.strip_prefix(merge::HOLD_PREFIX))?;
+        Some(id.rsplit_once('-')?.0)
+    }
+
+    /// The resource that a new location constraint names.
+    pub fn constrained_resource(&self) -> Option<&'a str> {
+        self.steps().next_back().filter(|(name, _)| *name == "rsc_location")?;
+        self.new.split(' ').find_map(|attribute| attribute.strip_prefix("rsc="))
     }
 
     /// The node whose entry has changed, if any.

@@ -80,7 +80,13 @@ pub(crate) fn execute(
     signal: &AtomicUsize,
     report: &mut dyn FnMut(Event),
 ) -> Result<(), Failure> {
-    let owner = format!("{:x}-{:x}", now().secs, std::process::id());
+    // The history takes an incident's cause from the first word.
+    let kind = match job.operation {
+        Operation::Restart(_) | Operation::RollingRestart { .. } => "restart",
+        Operation::Move { .. } => "move",
+        Operation::Drain { .. } | Operation::Undrain { .. } | Operation::RestartNodes { .. } => "drain",
+    };
+    let owner = format!("{kind}-{:x}-{:x}", now().secs, std::process::id());
     let runner = &mut Runner {
         connection,
         timeout: job.timeout,

@@ -161,6 +161,13 @@ fn trigger_text(cause: Cause, fact: &Fact<'_>, incident: &Incident<'_>) -> Strin
         (Cause::Unstandby, Fact::Change(it)) => {
             format!("{} was taken out of standby{}", it.node().unwrap_or_default(), author(it))
         }
+        (Cause::Move | Cause::Restart, Fact::Change(it)) if it.hold_owner().is_some() => {
+            let verb = if cause == Cause::Move { "move" } else { "restart" };
+            match incident.resource {
+                Some(resource) => format!("{verb} of {resource}{}", author(it)),
+                None => format!("end of a {verb}{}", author(it)),
+            }
+        }
         (Cause::Move, Fact::Change(it)) => {
             let verb = if it.new.is_empty() { "released from its move or ban" } else { "moved" };
             format!("{} was {verb}{}", it.moved_resource().unwrap_or_default(), author(it))

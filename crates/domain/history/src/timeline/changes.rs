@@ -2,27 +2,24 @@
 //! Classifies changes of the configuration and of node attributes.
 
 use super::incidents::{BURST_MS, QUIET_MS};
-use super::{Builder, Cause, Event};
-use crate::{Attribute, Change};
+use super::{Builder, Cause, Event, Incident};
+use crate::{Attribute, Change, ChangeKind};
 
 impl<'a> Builder<'a> {
     pub(super) fn configuration(&mut self, event: Event, change: Change<'a>) {
+        if let Some(owner) = change.hold_owner() {
+            return self.hold(event, change, owner);
+        }
         let cause = cause_of(&change);
         // The daemons' bookkeeping, such as `dc-version` and new nodes.
         if matches!(change.client, "crmd" | "pacemaker-controld") && cause == Cause::Configuration {
             self.incidents.mention(event, QUIET_MS);
             return;
         }
-        let command = (change.user, change.client, change.origin);
-        // One command may need several updates. They follow each other without an operation in between.
-        let same = self.last_command.filter(|(known, _)| *known == command).and_then(|(_, last)| {
-            self.incidents.latest(event.at_ms, BURST_MS / 2, |it| it.events.last() == Some(&last))
-        });
-        let incident = match same {
+        let incident = match self.same_command(event, &change) {
             Some(incident) => self.incidents.add(incident, event),
             None => self.incidents.open(cause, event, ""),
         };
-        self.last_command = Some((command, event.index));
         let it = self.incidents.get(incident);
         // A move first deletes the constraints of the last one.
         let is_clearer = it.cause == Cause::Configuration || (cause == Cause::Move && !change.new.is_empty());
@@ -30,6 +27,44 @@ impl<'a> Builder<'a> {
             (it.cause, it.trigger, it.resource) = (cause, event.index, resource_of(&change));
             it.nodes = change.node().into_iter().collect();
         }
+    }
+
+    /// Notes a change's command, and returns the incident that the same command has just begun. One command may need several
+    /// updates, which follow each other without an operation in between.
+    fn same_command(&mut self, event: Event, change: &Change<'a>) -> Option<usize> {
+        let command = (change.user, change.client, change.origin);
+        let (_, last) =
+            self.last_command.replace((command, event.index)).filter(|(known, _)| *known == command)?;
+        self.incidents.latest(event.at_ms, BURST_MS / 2, |it| it.events.last() == Some(&last))
+    }
+
+    /// Keeps the steps of a restart, move or drain in one incident, until another incident comes between them.
+    fn hold(&mut self, event: Event, change: Change<'a>, owner: &'a str) {
+        let own = self.last_hold.filter(|(known, _)| *known == owner).map(|(_, incident)| incident);
+        if let (Some(incident), ChangeKind::Modify) = (own, change.kind) {
+            // A renewal has no consequences.
+            return self.incidents.get(incident).events.push(event.index);
+        }
+        let is_release = change.kind == ChangeKind::Delete;
+        let cause = match change.node() {
+            Some(_) if is_release => Cause::Unstandby,
+            Some(_) => Cause::Standby,
+            None if owner.starts_with("move-") => Cause::Move,
+            None => Cause::Restart,
+        };
+        // In a rolling restart, each node's drain is an incident.
+        let is_same_node = |it: &Incident<'a>| change.node().is_none_or(|node| it.nodes.contains(&node));
+        let continued =
+            self.incidents.latest(event.at_ms, i64::MAX, is_same_node).filter(|it| own == Some(*it));
+        // A drain replaces its hold with a permanent standby.
+        let replaced = self.same_command(event, &change).filter(|_| is_release);
+        let incident = continued
+            .or(replaced)
+            .unwrap_or_else(|| self.incidents.open(cause, event, change.node().unwrap_or_default()));
+        self.incidents.add(incident, event);
+        let resource = &mut self.incidents.get(incident).resource;
+        *resource = resource.or(change.constrained_resource());
+        self.last_hold = Some((owner, incident));
     }
 
     pub(super) fn attribute(&mut self, event: Event, attribute: Attribute<'a>) {

@@ -31,6 +31,7 @@ pub enum Cause {
     Unstandby,
     Maintenance,
     Move,
+    Restart,
     Configuration,
     Attribute,
     Cleanup,
@@ -56,6 +57,7 @@ impl Cause {
             Cause::Unstandby => "unstandby",
             Cause::Maintenance => "maintenance",
             Cause::Move => "move",
+            Cause::Restart => "restart",
             Cause::Configuration => "configuration",
             Cause::Attribute => "attribute",
             Cause::Cleanup => "cleanup",
@@ -77,8 +79,11 @@ impl Cause {
     }
 
     fn is_planned(self) -> bool {
-        use Cause::{Cleanup, Configuration, Maintenance, Move, Shutdown, Standby, Unstandby};
-        matches!(self, Standby | Unstandby | Maintenance | Move | Configuration | Cleanup | Shutdown)
+        use Cause::{Cleanup, Configuration, Maintenance, Move, Restart, Shutdown, Standby, Unstandby};
+        matches!(
+            self,
+            Standby | Unstandby | Maintenance | Move | Restart | Configuration | Cleanup | Shutdown
+        )
     }
 }
 

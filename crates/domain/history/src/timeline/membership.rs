@@ -69,12 +69,18 @@ impl<'a> Builder<'a> {
     }
 
     fn starting(&mut self, event: Event, name: &'a str) {
-        match self.nodes.get(name).presence() {
-            Presence::Lost(incident) | Presence::Fenced(incident) => {
+        let node = self.nodes.get(name);
+        match (node.presence(), node.fencing()) {
+            (Presence::Lost(incident) | Presence::Fenced(incident), _) => {
                 self.incidents.get(incident).has_restarted = true
             }
+            // It has rebooted in less time than Corosync needs to detect a loss.
+            (_, Some((incident, requested_ms))) => {
+                self.incidents.add(incident, event);
+                self.resources.stop_all(name, When::at(requested_ms, Some(incident)));
+            }
             // No other node has seen it go, as after a power loss of the whole cluster.
-            Presence::Online => {
+            (Presence::Online, None) => {
                 let gap_ms = event.at_ms - self.last_seen_ms;
                 let incident = self.loss_incident(event, name, Detection::Restart { gap_ms });
                 self.resources
@@ -211,7 +217,7 @@ impl<'a> Builder<'a> {
                 });
                 // A DC that must be fenced for its own failure relays the request.
                 let relayed = self.incidents.latest(event.at_ms, QUIET_MS, |it| {
-                    fencing.is_relayed() && it.cause.is_failure() && it.nodes.contains(&fencing.target)
+                    fencing.is_relayed_by_dc() && it.cause.is_failure() && it.nodes.contains(&fencing.target)
                 });
                 let incident = known.or(recovery).or(relayed).unwrap_or_else(|| {
                     let incident = self.incidents.open(Cause::FencingRequest, event, fencing.target);

@@ -57,6 +57,8 @@ struct Builder<'a> {
     last_seen_ms: i64,
     /// The user, client and node of the last change of the configuration, and its event.
     last_command: Option<((&'a str, &'a str, &'a str), usize)>,
+    /// The owner of the last hold that has changed, and its incident.
+    last_hold: Option<(&'a str, usize)>,
 }
 
 impl<'a> Timeline<'a> {
@@ -72,6 +74,7 @@ impl<'a> Timeline<'a> {
             partitions: Partitions::of(&events),
             last_seen_ms: 0,
             last_command: None,
+            last_hold: None,
         };
         for (index, line) in events.iter().enumerate() {
             if let Some(fact) = line.fact() {

@@ -161,3 +161,46 @@ fn no_mix_of_damaged_events_panics() {
         }
     }
 }
+
+#[test]
+fn a_fenced_node_that_is_back_before_its_loss_has_not_crashed() {
+    let events = "100 fencing|n1|reboot|requested|stonith_admin|n1; 103 node|n1|starting; \
+                  103 fencing|n1|reboot|succeeded|stonith_admin|n1; 106 start n2 web";
+    assert_eq!(incidents(events), ["fencing-request n1 web:100-106"]);
+}
+
+#[test]
+fn only_the_dc_relays_its_fencing_for_a_failure() {
+    let events = |reason: &str| {
+        incidents(&format!(
+            "100 stop n1 web 1; 110 fencing|n1|reboot|requested|pacemaker-fenced|n2||{reason}"
+        ))
+        .len()
+    };
+    assert_eq!((events("web failed there"), events("user root requested it")), (1, 2));
+}
+
+#[test]
+fn the_steps_of_a_restart_or_move_are_one_incident() {
+    for (kind, to) in [("restart", "n1"), ("move", "n2")] {
+        let hold = format!("constraints/rsc_location[systole-hold-{kind}-6b-1f-0]");
+        let events = format!(
+            "100 change|a|b|n2|0.2|create|{hold}|=|rsc=web; 102 stop n1 web; \
+             130 change|a|b|n2|0.3|modify|{hold}/rule[r]/date_expression[e]|end=1|2; \
+             140 change|a|b|n2|0.4|delete|{hold}|=rsc=web|; 142 start {to} web"
+        );
+        assert_eq!(incidents(&events), [format!("{kind}  web:101-142")]);
+    }
+}
+
+#[test]
+fn a_drain_does_not_end_the_standby() {
+    let hold = "nodes/node[n1]/instance_attributes[systole-hold-drain-6b-1f-0]";
+    let begun = format!("100 change|a|b|n2|0.2|create|{hold}|=|score=1; 102 stop n1 web; 104 start n2 web");
+    let released = format!("105 change|a|b|n2|0.3|delete|{hold}|=score=1|");
+    let standby = "105 change|a|b|n2|0.3|create|nodes/node[n1]/x/nvpair[p]|standby=|on";
+    assert_eq!(incidents(&format!("{begun}; {released}; {standby}")), ["standby n1 web:101-104"]);
+    assert!(
+        incidents(&format!("{begun}; {standby}; {released}")).iter().all(|it| it.starts_with("standby n1"))
+    );
+}
