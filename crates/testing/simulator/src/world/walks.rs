@@ -47,6 +47,9 @@ struct Action {
     /// The operation key; `None` if no executor runs this action.
     key: Option<String>,
     resource: Option<String>,
+    node: Option<String>,
+    /// The resource that runs the guest node, if this action is on a guest's connection.
+    container: Option<String>,
     is_work: bool,
     /// A pseudo-action that only passes an ordering on. The fencing of a guest is more than that.
     is_link: bool,
@@ -73,6 +76,8 @@ impl Graph {
     fn conflicts(&self, id: i32, other: &Action) -> bool {
         let Some(own) = self.actions.get(&id) else { return false };
         let copies = self.actions.values().filter(|action| other.is_work && action.key == other.key);
+        // An ordering after a guest's container applies only in that guest.
+        let copies = copies.filter(|copy| copy.node == other.node || !self.is_in_container(copy, own));
         let mut open: Vec<i32> = copies.flat_map(|action| &action.after).copied().collect();
         let mut seen = BTreeSet::new();
         while let Some(earlier) = open.pop() {
@@ -83,6 +88,13 @@ impl Graph {
             }
         }
         own.resource == other.resource || seen.contains(&id)
+    }
+
+    /// Whether `inner` runs on the guest node whose container is the resource of `outer`.
+    fn is_in_container(&self, inner: &Action, outer: &Action) -> bool {
+        let mut connections = self.actions.values().filter(|action| action.container.is_some());
+        connections
+            .any(|connection| connection.resource == inner.node && connection.container == outer.resource)
     }
 }
 
@@ -116,8 +128,11 @@ impl Walks {
                     && action.attr("operation").is_some_and(|name| WORK.contains(&name));
                 let resource = action.child("primitive").and_then(Element::id).map(str::to_owned);
                 let is_link = action.name() == "pseudo_event" && action.attr("operation") != Some("stonith");
-                let known =
-                    Action { key: key.map(str::to_owned), resource, is_work, is_link, after: after.clone() };
+                let node = action.attr("on_node").map(str::to_owned);
+                let container = action.child("attributes").and_then(|meta| meta.attr("CRM_meta_container"));
+                let container = container.filter(|_| is_connection).map(str::to_owned);
+                let key = key.map(str::to_owned);
+                let known = Action { key, resource, node, container, is_work, is_link, after: after.clone() };
                 Some((number(action, "id")?, known))
             })
         });
@@ -224,6 +239,45 @@ mod tests {
         assert_eq!(walks.wrong.len(), 1);
         walks.begins("3:7:0:x", "a_start_0", Duration::ZERO);
         assert_eq!(walks.wrong.len(), 1, "that of the old graph is only late");
+    }
+
+    #[test]
+    fn only_an_ordering_after_a_container_is_limited_to_its_node() {
+        let synapse = |id: i32, resource: &str, node: &str, inputs: &str| {
+            let (agent, meta) =
+                if resource == "guest" { ("remote", "CRM_meta_container='box'") } else { ("Dummy", "") };
+            format!(
+                "<synapse><action_set><rsc_op id='{id}' operation='start' operation_key='{resource}_start_0' \
+                 on_node='{node}'><primitive id='{resource}' type='{agent}'/><attributes {meta}/></rsc_op></action_set>\
+                 <inputs>{inputs}</inputs></synapse>"
+            )
+        };
+        let answer = |id: i32, synapses: &[String]| {
+            let graph =
+                format!("<transition_graph transition_id='{id}'>{}</transition_graph>", synapses.concat());
+            xml::parse(&format!("<r><crm_xml>{graph}</crm_xml></r>")).unwrap()
+        };
+        let request = "<r><crm_xml><cib><status><systole_unfinished><action resource='box' operation='start'/>\
+                       </systole_unfinished></status></cib></crm_xml></r>";
+        let after_box = "<trigger><rsc_op id='1'/></trigger>";
+        for (planned_on, begins_on, violations) in
+            [("guest", "n2", 0), ("guest", "guest", 1), ("n3", "n2", 1)]
+        {
+            let mut walks = Walks::default();
+            let first = [
+                synapse(1, "box", "n1", ""),
+                synapse(2, "guest", "n1", after_box),
+                synapse(3, "a", planned_on, after_box),
+            ];
+            walks.planned(1, &answer(7, &first));
+            walks.asks(1, "1:7:0:x");
+            walks.begins("1:7:0:x", "box_start_0", Duration::ZERO);
+            walks.plans(1, &xml::parse(request).unwrap());
+            walks.planned(1, &answer(8, &[synapse(1, "a", begins_on, "")]));
+            walks.asks(1, "1:8:0:x");
+            walks.begins("1:8:0:x", "a_start_0", Duration::ZERO);
+            assert_eq!(walks.overtaken.len(), violations, "{planned_on} {begins_on}");
+        }
     }
 
     #[test]
