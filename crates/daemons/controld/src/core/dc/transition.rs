@@ -147,6 +147,15 @@ impl Dc {
         let Some(node) = &action.identity.node else { return false };
         let router = action.identity.router_node.as_deref().unwrap_or(&node.name);
         let id = key.action;
+        let has_no_host = cx.view.remote_nodes.is_known(&node.name) && !cx.view.peers.is_active(router);
+        if action.identity.operation == "cancel" && has_no_host {
+            // It would time out, and every later transition would repeat it (rule T8).
+            let (name, node) = (&action.identity.operation_key, &node.name);
+            let text = format!("Not cancelling {name} on {node}: no active controller hosts its connection");
+            cx.io.log(Level::Info, text);
+            self.confirm(key, true);
+            return true;
+        }
         let mut payload = action.to_xml();
         payload.set_attr("transition-key", key);
         let mut request =
