@@ -6,6 +6,7 @@
 //! would stay failed. So the failure keeps the current time for as long as it is the latest result.
 
 use super::{has_failure_timeout, history_mut, is_reachable, number, state_mut};
+use crate::core::liveness::{Entry, Since};
 use model::WallTime;
 use xml::Element;
 
@@ -29,10 +30,15 @@ fn is_counted(state: &Element, resource: &str) -> bool {
     })
 }
 
+/// Whether a `<node_state>` is that of a connected remote or guest node, which has neither a controller nor a join state.
+fn is_connected_remote(state: &Element) -> bool {
+    state.attr("remote_node").is_some() && Entry::read(state).member.is_some_and(|since| since != Since::No)
+}
+
 /// Sets the time of such failures to now.
 pub(super) fn keep_failures_current(cib: &mut Element, now: WallTime) {
     let states = cib.child("status").into_iter().flat_map(Element::elements);
-    let found = states.filter(|state| is_reachable(state)).flat_map(|state| {
+    let found = states.filter(|state| is_reachable(state) || is_connected_remote(state)).flat_map(|state| {
         let resources = state.descend(&["lrm", "lrm_resources"]).into_iter().flat_map(Element::elements);
         resources.filter_map(move |resource| {
             let ids = [state.id()?, resource.id()?, current_failure(resource)?.id()?];
