@@ -12,6 +12,7 @@ mod join;
 mod nodes;
 mod parking;
 mod record;
+mod remote_shutdown;
 mod results;
 mod scheduler_input;
 mod scheduling;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The DC's call to the scheduler: when it is made, and which answer counts.
 
-use super::{Dc, FencingRetry, Phase, guest_history, scheduler_input, starvation};
+use super::{Dc, FencingRetry, Phase, guest_history, remote_shutdown, scheduler_input, starvation};
 use crate::core::daemons::{CibReply, Locks, ParkMark, Purpose};
 use crate::core::liveness::JoinPhase;
 use crate::core::options::Options;
@@ -77,6 +77,14 @@ impl Dc {
         }
         self.parking.read(cx, &cib);
         scheduler_input::prepare(&cx.view, &reasons, &unfinished, cx.io.now.wall, &mut cib);
+        // Otherwise the input may lack a connection that another partition has, or that is being started.
+        if cx.view.peers.is_quorate() && unfinished.is_empty() {
+            for node in remote_shutdown::stale_requests(&cib, cx.io.now.wall) {
+                let text = format!("Clearing the shutdown request of {node}: its connection has ended");
+                cx.io.log(Level::Notice, text);
+                cx.attrd().purge(&node);
+            }
+        }
         self.fence_reasons = reasons;
         let mut request = cx.io.request("pe_calc", "pengine", "tengine").with_payload(cib);
         if self.fencing_retry == FencingRetry::Scheduling {
