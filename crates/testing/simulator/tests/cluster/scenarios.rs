@@ -43,3 +43,13 @@ fn a_controller_that_was_started_again_leaves_without_being_fenced() {
         assert!(!record.contains("Requesting fencing"), "{node}");
     }
 }
+
+/// The checks accept any stop on a node that was shut down, so rule L11 needs an assertion of its own.
+#[test]
+fn a_guest_is_not_recovered_after_its_host_restarts_in_maintenance() {
+    let text = include_str!("../../scenarios/guest-host-restarts-in-maintenance.scenario");
+    let record = watch(&text.parse().unwrap()).record.join("\n");
+    let (_, after) = record.split_once("-- no-maintenance").unwrap();
+    assert!(after.contains("Result of probe operation for r1 on guest1: OK"));
+    assert!(!after.contains("guest1 power lost"));
+}
