@@ -20,8 +20,9 @@ const CREDENTIALS_BYTES: usize = 32;
 struct Control([u8; CREDENTIALS_BYTES]);
 
 thread_local! {
-    /// Shared by all connections of a thread. Each datagram is copied out at its actual size.
-    static BUFFER: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
+    /// Shared by all connections of a thread. Each datagram is copied out at its actual size. A zeroed allocation, unlike
+    /// a resized one, takes memory only for the pages that a datagram has filled.
+    static BUFFER: RefCell<Vec<u8>> = RefCell::new(vec![0; BUFFER_BYTES]);
 }
 
 /// A datagram and its sender's user ID.
@@ -43,7 +44,6 @@ pub async fn receive(socket: &UnixDatagram) -> io::Result<Datagram> {
 /// data is an error.
 pub fn receive_now(socket: RawFd) -> io::Result<Datagram> {
     BUFFER.with_borrow_mut(|buffer| {
-        buffer.resize(BUFFER_BYTES, 0);
         let mut control = Control([0; CREDENTIALS_BYTES]);
         let mut slices = [IoSliceMut::new(buffer)];
         let flags = MsgFlags::MSG_DONTWAIT | MsgFlags::MSG_CMSG_CLOEXEC;
