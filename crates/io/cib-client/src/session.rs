@@ -13,7 +13,10 @@ use xml::Element;
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// An open CIB. Changes to a file are saved immediately.
-pub struct CibSession(CibAccess);
+pub struct CibSession {
+    access: CibAccess,
+    is_scratch: bool,
+}
 
 /// A rejected command.
 #[derive(Clone, Debug)]
@@ -32,17 +35,29 @@ impl From<AccessError> for Failure {
 impl CibSession {
     /// Opens the CIB that the environment selects. `program` is the client name sent to the CIB manager.
     pub fn open(program: &str) -> Result<CibSession, Failure> {
-        Ok(CibSession(CibAccess::open(program)?))
+        Ok(CibSession { access: CibAccess::open(program)?, is_scratch: false })
     }
 
     /// Opens a file, as `CIB_file` would.
     pub fn open_file(path: &std::path::Path) -> Result<CibSession, Failure> {
-        Ok(CibSession(CibAccess::open_file(path.to_owned())?))
+        Ok(CibSession { access: CibAccess::open_file(path.to_owned())?, is_scratch: false })
+    }
+
+    /// Opens a copy of a CIB's resources in memory, without schema or ACLs. Changes to it are never saved.
+    pub fn scratch(cib: &Element) -> CibSession {
+        let resources = cib.descend(&["configuration", "resources"]).cloned();
+        let configuration = Element::new("configuration").with_children(resources);
+        let cib = Element::new("cib").with_attr("validate-with", "none").with_child(configuration);
+        let cib = cib.with_child(Element::new("status"));
+        CibSession {
+            access: CibAccess::File { path: None, cib, changed: false, is_valid: true },
+            is_scratch: true,
+        }
     }
 
     /// Returns whether the CIB is a file, in which case no daemons are available.
     pub const fn is_file(&self) -> bool {
-        matches!(self.0, CibAccess::File { .. })
+        matches!(self.access, CibAccess::File { .. })
     }
 
     /// Returns the whole CIB.
@@ -64,7 +79,7 @@ impl CibSession {
     /// Returns the whole CIB, leaving a rejection for the caller to report.
     pub fn read(&mut self) -> Result<Result<Element, Refused>, Failure> {
         let query = Command::new(Operation::Query.as_str(), 0, option::SCOPE_LOCAL);
-        let answer = self.0.call(query, TIMEOUT)?;
+        let answer = self.access.call(query, TIMEOUT)?;
         let refused = |rc, reason| Err(Refused { rc, reason });
         Ok(match answer.data {
             Some(cib) if answer.rc.is_ok() => Ok(cib),
@@ -75,7 +90,7 @@ impl CibSession {
 
     /// Returns whether ACLs have removed anything from a CIB that was just read.
     pub fn is_filtered(&mut self, view: &Element) -> bool {
-        crate::filtered::is_filtered(&mut self.0, view)
+        crate::filtered::is_filtered(&mut self.access, view)
     }
 
     /// Merges `data` into the matching element of `section`.
@@ -97,9 +112,9 @@ impl CibSession {
         data: Element,
     ) -> Result<Result<(), Refused>, Failure> {
         let command = Command::new(operation.as_str(), 0, options).section(section).data(data);
-        let answer = self.0.call(command, TIMEOUT)?;
+        let answer = self.access.call(command, TIMEOUT)?;
         if answer.rc.is_ok() {
-            return Ok(Ok(self.0.save()?));
+            return self.save().map(Ok);
         }
         Ok(Err(Refused { rc: answer.rc.standard(), reason: answer.reason }))
     }
@@ -107,7 +122,7 @@ impl CibSession {
     /// Applies an operation to the whole CIB.
     pub fn change_all(&mut self, operation: Operation, data: Element) -> Result<(), Failure> {
         self.ask(Command::new(operation.as_str(), 0, option::NONE).data(data))?;
-        Ok(self.0.save()?)
+        self.save()
     }
 
     fn change(
@@ -118,11 +133,15 @@ impl CibSession {
         data: Element,
     ) -> Result<(), Failure> {
         self.ask(Command::new(operation.as_str(), 0, options).section(section).data(data))?;
-        Ok(self.0.save()?)
+        self.save()
+    }
+
+    fn save(&mut self) -> Result<(), Failure> {
+        if self.is_scratch { Ok(()) } else { Ok(self.access.save()?) }
     }
 
     fn ask(&mut self, command: Command) -> Result<Option<Element>, Failure> {
-        let answer = self.0.call(command, TIMEOUT)?;
+        let answer = self.access.call(command, TIMEOUT)?;
         match (answer.rc.is_ok(), answer.reason) {
             (true, _) => Ok(answer.data),
             (false, Some(reason)) => Err(Failure::new(answer.rc.exit_code(), reason)),

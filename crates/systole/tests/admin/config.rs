@@ -139,8 +139,11 @@ fn acls_apply(site: &Site) -> Result<()> {
     // An operator who may only set target-role can still restart.
     site.calls()?;
     let before = site.configuration()?;
-    site.ok("CIB_user=otto crm_resource --restart -r db")?;
-    ensure!(site.calls()?.len() == 2 && site.configuration()? == before);
+    site.prints(0, "CIB_user=otto crm_resource --restart -r db", "Deleted 'db' option")?;
+    site.ok("CIB_user=otto systole restart db")?;
+    ensure!(site.calls()?.len() == 4 && site.configuration()? == before);
+    site.prints(0, "CIB_user=otto crm_resource --restart -r pair", "Deleted 'pair' option")?;
+    site.calls()?;
 
     site.ok("crm_resource --delete -r db -t primitive")?;
     site.prints(4, "CIB_user=ada systole config undo", "db has settings that you may not read")

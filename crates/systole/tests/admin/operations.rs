@@ -28,6 +28,7 @@ fn operations_finish_or_leave_no_trace() {
         &[
             a_move_stays_or_is_refused,
             a_restart_touches_only_what_was_named,
+            crm_resource_reports_the_target_role,
             an_interrupted_restart_ends_with_the_service_back,
             a_drain_is_kept_only_if_it_succeeds,
             a_rolling_restart_stops_at_a_failure,
@@ -94,12 +95,63 @@ fn a_restart_touches_only_what_was_named(site: &Site) -> Result<()> {
     site.expect_configuration(&before)
 }
 
+/// Scripts read these lines, which Pacemaker prints too.
+fn crm_resource_reports_the_target_role(site: &Site) -> Result<()> {
+    let before = site.configuration()?;
+    let text = site.ok("crm_resource --restart -r web")?;
+    let expected = "\
+Set 'web' option: id=web-meta_attributes-target-role set=web-meta_attributes name=target-role value=stopped
+Waiting for 1 resources to stop:
+ * web
+Deleted 'web' option: id=web-meta_attributes-target-role name=target-role
+Waiting for 1 resources to start again:
+ * web
+";
+    ensure!(text == expected, "{text}");
+    let text = site.ok("crm_resource --restart -r db")?;
+    let expected = "\
+Performing update of 'target-role' on 'db-clone', the parent of 'db:0'
+Set 'db-clone' option: id=db-clone-meta_attributes-target-role set=db-clone-meta_attributes name=target-role value=stopped
+";
+    ensure!(text.starts_with(expected) && text.contains("\nDeleted 'db-clone' option: "), "{text}");
+    ensure!(site.calls()?.iter().filter(|call| call.starts_with("stop db")).count() == 3);
+    site.expect_configuration(&before)?;
+
+    // Each holder gets its own role back: a disabled member stays so.
+    site.ok("crm_resource -r b --meta -p target-role -v Stopped")?;
+    site.calls()?;
+    let with_role = site.configuration()?;
+    let text = site.ok("crm_resource --restart -r pair")?;
+    let expected = "\
+Set 'b' option: id=b-meta_attributes-target-role name=target-role value=Stopped
+Deleted 'pair' option: id=pair-meta_attributes-target-role name=target-role
+";
+    ensure!(text.contains(expected) && site.calls()?.len() == 2, "{text}");
+    site.expect_configuration(&with_role)?;
+    site.ok("crm_resource -r b --meta -p target-role -v Started")?;
+    site.calls()?;
+    let text = site.ok("crm_resource --restart -r b --output-as=xml")?;
+    for role in ["stopped", "Started"] {
+        let pair =
+            format!("<nvpair id=\"b-meta_attributes-target-role\" value=\"{role}\" name=\"target-role\"/>");
+        ensure!(text.contains("<resource-settings>") && text.contains(&pair), "{text}");
+    }
+    site.ok("cibadmin --delete -X '<meta_attributes id=\"b-meta_attributes\"/>'")?;
+    // As under Pacemaker, nothing has kept the group on its node.
+    site.ok("systole move pair n2")?;
+    site.calls()?;
+    site.expect_configuration(&before)
+}
+
 fn an_interrupted_restart_ends_with_the_service_back(site: &Site) -> Result<()> {
     let before = site.configuration()?;
-    for interruption in [Some(Signal::SIGHUP), Some(Signal::SIGKILL), Some(Signal::SIGINT), None] {
+    let interruptions = [Some(Signal::SIGHUP), Some(Signal::SIGKILL), Some(Signal::SIGINT), None];
+    // One uses `target-role`, the other a hold.
+    let tools = ["crm_resource --restart -r", "systole restart"];
+    for (tool, interruption) in tools.into_iter().flat_map(|tool| interruptions.map(|it| (tool, it))) {
         site.ok("touch gate.web.stop")?;
         let timeout = if interruption.is_some() { "60s" } else { "2s" };
-        let mut command = start(site, "n1", &format!("crm_resource --restart -r web --timeout {timeout}"))?;
+        let mut command = start(site, "n1", &format!("{tool} web --timeout {timeout}"))?;
         site.await_call("stop web")?;
         match interruption {
             Some(interruption) => signal(&mut command, interruption)?,

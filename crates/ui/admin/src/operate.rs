@@ -78,7 +78,11 @@ pub(crate) fn operate(
                 format!("Waiting for {} to {goal}", listed(names))
             }
             Event::Note(note) => note,
-            Event::Begun | Event::Waiting { .. } | Event::GaveUp { .. } => return,
+            Event::Begun
+            | Event::Disabled
+            | Event::Enabled
+            | Event::Waiting { .. }
+            | Event::GaveUp { .. } => return,
         };
         // The operation goes on without a terminal.
         let _ = out.info(&line).and_then(|()| out.flush());

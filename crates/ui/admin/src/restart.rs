@@ -69,7 +69,7 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let node = options.node.clone();
     let operation = match options.rolling {
         true => Operation::RollingRestart { resource },
-        false => Operation::Restart(Restart { resource, node, is_demotion: false, awaits_promotion: true }),
+        false => Operation::Restart(Restart { resource, node, awaits_promotion: true, ..Restart::default() }),
     };
     operate(operation, &options.operation, out)
 }

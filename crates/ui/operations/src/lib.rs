@@ -4,6 +4,7 @@
 //! An operation changes the configuration only by *holds*: constraints and node attributes with a date rule. A detached
 //! worker places them, renews their rules, watches the CIB and removes them, so the command that started it may die. If
 //! the worker dies too, the rules expire, and any DC ends their effect. The next operation deletes what has expired.
+//! The exception is a restart by `target-role`, which survives the command but cannot expire.
 //!
 //! [`preview()`] simulates an operation, and [`run`] carries it out.
 
@@ -22,6 +23,7 @@ mod snapshot;
 mod worker;
 
 pub use connection::{Connection, Guard};
+pub use marks::STOPPED;
 pub use merge::HOLD_PREFIX;
 pub use preview::{Preview, preview};
 pub use request::{Job, Operation, Restart};

@@ -6,7 +6,8 @@
 //! lib/pacemaker/pcmk_sched_actions.c), and the stop overwrites that record. So a *mark* on the digests restarts exactly
 //! one instance and its dependents, in one transition.
 //!
-//! ACLs often let operators write `target-role` and nothing else. That setting cannot expire.
+//! Scripts expect `crm_resource --restart` to set `target-role`, and ACLs often let operators write nothing else. That
+//! setting cannot expire.
 
 use crate::snapshot::Places;
 use model::options::meta;
@@ -15,9 +16,10 @@ use xml::Element;
 const DIGESTS: [&str; 2] = ["op-digest", "op-restart-digest"];
 const MARK: &str = "restart-";
 
+const META_SET: &str = "meta_attributes";
 const TARGET_ROLE: &str = meta::TARGET_ROLE.name();
 /// In lower case, unlike the value that crmsh and pcs write, so that a concurrent stop by either is not reverted.
-const STOPPED: &str = "stopped";
+pub const STOPPED: &str = "stopped";
 
 /// Returns `cib` with the last operations at `places` marked or unmarked.
 pub(crate) fn with_marks(cib: &Element, places: &Places, is_marked: bool) -> Element {
@@ -53,71 +55,87 @@ fn last_operation<'c>(cib: &'c mut Element, primitive: &str, node: &str) -> Opti
     history.child_with_id_mut("lrm_rsc_op", &format!("{primitive}_last_0"))
 }
 
-/// Returns `cib` with a resource disabled, including members with a `target-role` of their own.
-pub(crate) fn disabled(cib: &Element, resource: &str) -> Element {
-    edited(cib, resource, &mut |element| {
-        let mut has_own = false;
-        visit_roles(element, &mut |owner, pair| {
-            has_own |= owner == resource;
-            pair.set_attr("value", STOPPED);
-        });
-        if has_own {
-            return;
+/// Returns a resource's ID, and those of its members with a `target-role` of their own.
+pub(crate) fn role_holders(cib: &Element, resource: &str) -> Vec<String> {
+    let members = definition(cib, resource).into_iter().flat_map(Element::descendants);
+    let holders = members.filter(|it| is_resource(it) && (it.id() == Some(resource) || has_role(it)));
+    holders.filter_map(Element::id).map(str::to_owned).collect()
+}
+
+/// Returns `cib` with these resources disabled, under the IDs that `crm_resource --set-parameter` would choose.
+pub(crate) fn disabled(cib: &Element, holders: &[String]) -> Element {
+    edited(cib, holders, &mut |holder| {
+        if has_role(holder) {
+            let pairs = meta_sets(holder).flat_map(Element::elements_mut);
+            return pairs.filter(|pair| is_role(pair)).for_each(|pair| pair.set_attr("value", STOPPED));
         }
-        // The set is the one that `crm_resource` would use, and stays: such ACLs allow its creation, but not its removal.
-        let id = format!("{resource}-meta_attributes");
-        if element.child_with_id("meta_attributes", &id).is_none() {
-            element.push(Element::new("meta_attributes").with_attr("id", &id));
+        let id = default_set_id(holder);
+        if holder.child_with_id(META_SET, &id).is_none() {
+            holder.push(Element::new(META_SET).with_attr("id", &id));
         }
-        if let Some(set) = element.child_with_id_mut("meta_attributes", &id) {
+        if let Some(set) = holder.child_with_id_mut(META_SET, &id) {
             let pair = Element::new("nvpair").with_attr("id", format!("{id}-{TARGET_ROLE}"));
             set.push(pair.with_attr("name", TARGET_ROLE).with_attr("value", STOPPED));
         }
     })
 }
 
-/// Reverts [`disabled`], to the values in the `original` CIB.
-pub(crate) fn enabled(cib: &Element, resource: &str, original: &Element) -> Element {
-    let is_ours =
-        |pair: &Element| pair.attr("name") == Some(TARGET_ROLE) && pair.attr("value") == Some(STOPPED);
-    let original =
-        |pair: &Element| original.descendants().find(|was| was.name() == "nvpair" && was.id() == pair.id());
-    edited(cib, resource, &mut |element| {
-        for set in element.elements_mut().filter(|set| set.name() == "meta_attributes") {
+/// Reverts [`disabled`], to the values in the `original` CIB. `keeps_sets` leaves the sets that it has added.
+pub(crate) fn enabled(cib: &Element, holders: &[String], original: &Element, keeps_sets: bool) -> Element {
+    let is_ours = |pair: &Element| is_role(pair) && pair.attr("value") == Some(STOPPED);
+    edited(cib, holders, &mut |holder| {
+        let before = holder.id().and_then(|id| definition(original, id));
+        let original = |element: &Element| {
+            before?.descendants().find(|was| was.name() == element.name() && was.id() == element.id())
+        };
+        for set in meta_sets(holder) {
             set.remove_elements(|pair| is_ours(pair) && original(pair).is_none());
-        }
-        visit_roles(element, &mut |_, pair| {
-            if is_ours(pair) {
+            for pair in set.elements_mut().filter(|pair| is_ours(pair)) {
                 pair.set_attr_opt("value", original(pair).and_then(|was| was.attr("value")));
             }
+        }
+        let id = default_set_id(holder);
+        holder.remove_elements(|set| {
+            !keeps_sets && set.id() == Some(&id) && set.first_element().is_none() && original(set).is_none()
         });
     })
 }
 
-/// Returns `cib` with `edit` applied to a resource's element.
-fn edited(cib: &Element, resource: &str, edit: &mut dyn FnMut(&mut Element)) -> Element {
+/// Returns `cib` with `edit` applied to these resources' elements.
+fn edited(cib: &Element, resources: &[String], edit: &mut dyn FnMut(&mut Element)) -> Element {
     // Recursion is bounded by the nesting of resources.
-    fn below(parent: &mut Element, resource: &str, edit: &mut dyn FnMut(&mut Element)) {
+    fn below(parent: &mut Element, resources: &[String], edit: &mut dyn FnMut(&mut Element)) {
         for child in parent.elements_mut().filter(|child| is_resource(child)) {
-            if child.id() == Some(resource) { edit(child) } else { below(child, resource, edit) }
+            if resources.iter().any(|id| child.id() == Some(id)) {
+                edit(child);
+            }
+            below(child, resources, edit);
         }
     }
     let mut cib = cib.clone();
-    below(cib.child_or_insert("configuration").child_or_insert("resources"), resource, edit);
+    below(cib.child_or_insert("configuration").child_or_insert("resources"), resources, edit);
     cib
 }
 
-/// Calls `visit` with each `target-role` nvpair of a resource and its members, and the ID of its owner.
-fn visit_roles(resource: &mut Element, visit: &mut dyn FnMut(&str, &mut Element)) {
-    let owner = resource.id().unwrap_or_default().to_owned();
-    for child in resource.elements_mut() {
-        if is_resource(child) {
-            visit_roles(child, visit);
-        } else if child.name() == "meta_attributes" {
-            let pairs = child.elements_mut().filter(|pair| pair.attr("name") == Some(TARGET_ROLE));
-            pairs.for_each(|pair| visit(&owner, pair));
-        }
-    }
+fn definition<'c>(cib: &'c Element, resource: &str) -> Option<&'c Element> {
+    let resources = cib.descend(&["configuration", "resources"])?;
+    resources.descendants().find(|element| is_resource(element) && element.id() == Some(resource))
+}
+
+fn default_set_id(resource: &Element) -> String {
+    format!("{}-{META_SET}", resource.id().unwrap_or_default())
+}
+
+fn meta_sets(resource: &mut Element) -> impl Iterator<Item = &mut Element> {
+    resource.elements_mut().filter(|set| set.name() == META_SET)
+}
+
+fn has_role(resource: &Element) -> bool {
+    resource.elements_named(META_SET).flat_map(Element::elements).any(is_role)
+}
+
+fn is_role(pair: &Element) -> bool {
+    pair.attr("name") == Some(TARGET_ROLE)
 }
 
 fn is_resource(element: &Element) -> bool {

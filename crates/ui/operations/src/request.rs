@@ -13,6 +13,8 @@ pub struct Restart {
     pub is_demotion: bool,
     /// The restart ends only when as many instances are promoted as before.
     pub awaits_promotion: bool,
+    /// The resources whose `target-role` is to stop it, as in Pacemaker. If that would not, a hold does.
+    pub role_holders: Vec<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -73,10 +75,11 @@ impl Job {
             element
         };
         let mut job = match &self.operation {
-            Operation::Restart(Restart { resource, node, is_demotion, awaits_promotion }) => {
+            Operation::Restart(Restart { resource, node, is_demotion, awaits_promotion, role_holders }) => {
                 element("restart", &[("resource", Some(resource)), ("node", node.as_ref())])
                     .with_attr("demotion", is_demotion)
                     .with_attr("promotion", awaits_promotion)
+                    .with_children(role_holders.iter().map(|id| element("holder", &[("name", Some(id))])))
             }
             Operation::RollingRestart { resource } => {
                 element("rolling-restart", &[("resource", Some(resource))])
@@ -102,6 +105,7 @@ impl Job {
     pub(crate) fn from_xml(job: &Element) -> Option<Job> {
         let text = |name| job.attr(name).map(str::to_owned);
         let flag = |name| job.attr(name) == Some("true");
+        let names = || job.elements().filter_map(|child| child.attr("name")).map(str::to_owned).collect();
         let force = flag("force");
         let operation = match job.name() {
             "restart" => Operation::Restart(Restart {
@@ -109,6 +113,7 @@ impl Job {
                 node: text("node"),
                 is_demotion: flag("demotion"),
                 awaits_promotion: flag("promotion"),
+                role_holders: names(),
             }),
             "rolling-restart" => Operation::RollingRestart { resource: text("resource")? },
             "move" => {
@@ -116,10 +121,7 @@ impl Job {
             }
             "drain" => Operation::Drain { node: text("node")?, force },
             "undrain" => Operation::Undrain { node: text("node")? },
-            "restart-nodes" => {
-                let nodes = job.elements().filter_map(|node| node.attr("name")).map(str::to_owned).collect();
-                Operation::RestartNodes { nodes, command: text("command")?, force }
-            }
+            "restart-nodes" => Operation::RestartNodes { nodes: names(), command: text("command")?, force },
             _ => return None,
         };
         let timeout = job.attr("timeout-ms").and_then(|ms| ms.parse().ok()).map(Duration::from_millis);

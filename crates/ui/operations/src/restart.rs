@@ -8,22 +8,30 @@ use crate::preview::Stage;
 use crate::request::Restart;
 use crate::runner::{Event, Runner, START, STOP, Until};
 use crate::snapshot::{Place, Places, Snapshot};
-use crate::{marks, refusal};
+use crate::{listed, marks, refusal};
 use diagnostics::Failure;
 use model::ExitCode;
 use scheduler::{Resource, Variant};
 use status::find::{base_name, find_all};
 use std::collections::BTreeSet;
 
+/// The way in which a restart stops its subject.
+#[derive(PartialEq, Eq)]
+enum Means {
+    /// Holds. `fallback` is the resource to disable if ACLs forbid them; `None` if that would stop more than the subject.
+    Ban { fallback: Option<String> },
+    /// Marks in the instances' history.
+    Mark,
+    /// The `target-role` of the request's `role_holders`.
+    Role,
+}
+
 /// A restart that the scheduler would carry out.
 pub(crate) struct Prepared {
     pub stage: Stage,
     /// The instances to restart.
     subject: Places,
-    /// Whether the restart marks the instances' history instead of banning them.
-    is_marked: bool,
-    /// The resource to disable if ACLs forbid that; `None` if that would stop more than the subject.
-    fallback: Option<String>,
+    means: Means,
     stopped: Expectation,
     /// The holds during the start.
     pub pins: Vec<Hold>,
@@ -67,8 +75,22 @@ pub(crate) fn prepare(snapshot: &Snapshot, request: &Restart) -> Result<Prepared
     let is_in_group =
         resource.parent.is_some_and(|parent| cluster.resource(parent).variant == Variant::Group);
     let is_instance = base_name(name) != name;
-    let is_marked = root.variant == Variant::Clone && (is_in_group || is_instance) && !is_demotion;
-    let holds = if is_marked {
+    let configured = if is_collective && !is_in_group { &root.id } else { base_name(&resource.id) };
+    // A member's own `target-role` can override that of a holder.
+    let disabled = (!request.role_holders.is_empty())
+        .then(|| marks::disabled(&cluster.cib, &request.role_holders))
+        .filter(|cib| subject.is_disjoint(&Snapshot::settled(cib.clone(), cluster.now).active()));
+    let means = if disabled.is_some() {
+        Means::Role
+    } else if root.variant == Variant::Clone && (is_in_group || is_instance) && !is_demotion {
+        Means::Mark
+    } else {
+        let is_whole = !is_instance && (node.is_none() || !is_collective);
+        Means::Ban { fallback: is_whole.then(|| configured.to_owned()) }
+    };
+    let holds = if means == Means::Role {
+        Vec::new()
+    } else if means == Means::Mark {
         // Changes nothing, but makes the DC schedule even if it ignores a history entry of its current transition.
         let node = subject.first().map(|place| place.node.clone());
         vec![Hold::Location { resource: root.id.to_string(), node, score: "0", is_promoted: false }]
@@ -84,13 +106,14 @@ pub(crate) fn prepare(snapshot: &Snapshot, request: &Restart) -> Result<Prepared
     stage.is_restart = true;
     stage.named =
         snapshot.places(named.iter().copied(), |_| true).into_iter().map(|place| place.primitive).collect();
-    let configured = if is_collective && !is_in_group { &root.id } else { base_name(&resource.id) };
-    let fallback = (!is_instance && (node.is_none() || !is_collective)).then(|| configured.to_owned());
 
     let baseline = snapshot.baseline();
     let mut before = snapshot.active();
     before.retain(|place| baseline.contains(place) || subject.contains(place));
-    let (lost, pins) = if is_marked {
+    let (lost, pins) = if let Some(disabled) = disabled {
+        stage.proposed = disabled;
+        (before.difference(&stage.settled().active()).cloned().collect(), Vec::new())
+    } else if means == Means::Mark {
         stage.proposed = marks::with_marks(&stage.proposed, &subject, true);
         let restarted = stage.interrupted(snapshot);
         let is_restarted = |place: &Place| restarted.contains(&(place.primitive.clone(), place.node.clone()));
@@ -116,7 +139,7 @@ pub(crate) fn prepare(snapshot: &Snapshot, request: &Restart) -> Result<Prepared
         ..Expectation::default()
     };
     let stopped = Expectation { absent: lost, ..Expectation::default() };
-    Ok(Prepared { stage, subject, is_marked, fallback, stopped, pins, started })
+    Ok(Prepared { stage, subject, means, stopped, pins, started })
 }
 
 /// Returns the pins that bring back the resources that would start elsewhere, since stickiness ends with the stop.
@@ -140,33 +163,70 @@ pub(crate) fn run(runner: &mut Runner<'_>, request: &Restart) -> Result<(), Fail
     prepared.stage.check()?;
     runner.check_cancelled(Until::Idle)?;
     let holds = prepared.stage.holds.clone();
-    let placed = match prepared.is_marked {
-        true => runner
-            .hold_and_change(holds, Guard::Everything, |cib| marks::with_marks(cib, &prepared.subject, true)),
-        false => runner.hold(holds),
-    };
-    let stopped = match (placed, &prepared.fallback) {
-        (Ok(()), _) if prepared.is_marked => stop_marked(runner, &before, &prepared.subject)?,
-        (Ok(()), _) => {
-            runner.report(Event::Begun);
-            let stopped = runner.expect(STOP, &before, &prepared.stopped)?;
-            runner.hold(prepared.pins.clone())?;
-            stopped
+    let stopped = match &prepared.means {
+        Means::Role => stop_disabled(runner, &before, &prepared.stopped, &request.role_holders, true)?,
+        Means::Mark => {
+            let marked = |cib: &_| marks::with_marks(cib, &prepared.subject, true);
+            runner.hold_and_change(holds, Guard::Everything, marked)?;
+            stop_marked(runner, &before, &prepared.subject)?
         }
-        (Err(failure), Some(resource)) if failure.code == ExitCode::INSUFFICIENT_PRIV => {
-            runner.change(Guard::Configuration, |cib| marks::disabled(cib, resource))?;
-            runner.report(Event::Begun);
-            let stopped = runner.expect(STOP, &before, &prepared.stopped);
-            let enabled = runner.change(Guard::Nothing, |cib| marks::enabled(cib, resource, &before.raw));
-            enabled.map_err(|failure| {
-                failure.with_detail(format_args!("Could not unset target-role for {resource}"))
-            })?;
-            stopped?
-        }
-        (Err(failure), _) => return Err(failure),
+        Means::Ban { fallback } => match (runner.hold(holds), fallback) {
+            (Ok(()), _) => {
+                runner.report(Event::Begun);
+                let stopped = runner.expect(STOP, &before, &prepared.stopped)?;
+                runner.hold(prepared.pins.clone())?;
+                stopped
+            }
+            (Err(failure), Some(resource)) if failure.code == ExitCode::INSUFFICIENT_PRIV => {
+                let holders = marks::role_holders(&before.raw, resource);
+                stop_disabled(runner, &before, &prepared.stopped, &holders, false)?
+            }
+            (Err(failure), _) => return Err(failure),
+        },
     };
     runner.expect(START, &stopped, &prepared.started)?;
     runner.hold(Vec::new())
+}
+
+/// Disables `holders` until the expectation is met or given up. `is_requested` says that they are the request's.
+fn stop_disabled(
+    runner: &mut Runner<'_>,
+    before: &Snapshot,
+    expectation: &Expectation,
+    holders: &[String],
+    is_requested: bool,
+) -> Result<Snapshot, Failure> {
+    let failed = |verb: &str, failure: Failure| {
+        let text = format!("Could not {verb} target-role for {}: {}", listed(holders), failure.code);
+        Failure { details: failure.text.into_iter().collect(), ..Failure::new(failure.code, text) }
+    };
+    if let Err(failure) = runner.change(Guard::Configuration, |cib| marks::disabled(cib, holders)) {
+        // After a lost reply, the change may have been made.
+        let _ = enable(runner, before, holders);
+        return Err(failed("set", failure));
+    }
+    runner.report(Event::Begun);
+    if is_requested {
+        runner.report(Event::Disabled);
+    }
+    let stopped = runner.expect(STOP, before, expectation);
+    enable(runner, before, holders).map_err(|failure| failed("unset", failure))?;
+    if is_requested {
+        runner.report(Event::Enabled);
+    }
+    stopped
+}
+
+/// Restores the `target-role` of `holders`.
+fn enable(runner: &mut Runner<'_>, before: &Snapshot, holders: &[String]) -> Result<(), Failure> {
+    let mut restore = |keeps_sets| {
+        runner.change(Guard::Nothing, |cib| marks::enabled(cib, holders, &before.raw, keeps_sets))
+    };
+    match restore(false) {
+        // The right to write an nvpair covers the creation of its set, but not the removal.
+        Err(failure) if failure.code == ExitCode::INSUFFICIENT_PRIV => restore(true),
+        result => result,
+    }
 }
 
 /// Waits until the stops have replaced the marks, and removes those that remain otherwise.

@@ -89,7 +89,7 @@ pub(crate) fn instance_steps(snapshot: &Snapshot, resource: &str) -> Result<Vec<
         nodes.push(None);
     }
     let restart =
-        |node| Restart { resource: resource.to_owned(), node, is_demotion: false, awaits_promotion: true };
+        |node| Restart { resource: resource.to_owned(), node, awaits_promotion: true, ..Restart::default() };
     Ok(nodes.into_iter().map(restart).collect())
 }
 

@@ -38,6 +38,10 @@ const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 pub enum Event {
     /// The first change is made.
     Begun,
+    /// The `target-role` of a restart's `role_holders` is set to `stopped`.
+    Disabled,
+    /// Their `target-role` is restored.
+    Enabled,
     /// A step has begun, and waits for these resources or nodes to do `goal`.
     Waiting {
         goal: String,

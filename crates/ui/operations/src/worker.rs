@@ -150,6 +150,8 @@ fn items(message: &Element) -> Vec<String> {
 fn event_xml(event: Event) -> Element {
     match &event {
         Event::Begun => message("begun", None, &[]),
+        Event::Disabled => message("disabled", None, &[]),
+        Event::Enabled => message("enabled", None, &[]),
         Event::Waiting { goal, names } => message("waiting", Some(goal), names),
         Event::GaveUp { goal, names } => message("gave-up", Some(goal), names),
         Event::Note(text) => message("note", Some(text), &[]),
@@ -161,6 +163,8 @@ fn event_of(message: &Element) -> Option<Event> {
     let (text, names) = (message.attr("text").unwrap_or_default().to_owned(), items(message));
     match message.name() {
         "begun" => Some(Event::Begun),
+        "disabled" => Some(Event::Disabled),
+        "enabled" => Some(Event::Enabled),
         "waiting" => Some(Event::Waiting { goal: text, names }),
         "gave-up" => Some(Event::GaveUp { goal: text, names }),
         "note" => Some(Event::Note(text)),

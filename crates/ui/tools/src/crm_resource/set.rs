@@ -83,7 +83,7 @@ impl Wanted<'_> {
 }
 
 /// One parameter that is to be set, or deleted.
-struct Change<'w> {
+pub(super) struct Change<'w> {
     pub kind: AttributeKind,
     pub set: Option<&'w str>,
     pub id: Option<&'w str>,
@@ -104,6 +104,11 @@ impl<'w> Change<'w> {
             force: options.force,
             recursive: options.recursive,
         }
+    }
+
+    /// Describes a change of a meta-attribute, wherever it is set.
+    pub const fn of_meta(name: &'w str, force: bool) -> Change<'w> {
+        Change { kind: AttributeKind::Meta, set: None, id: None, name, force, recursive: false }
     }
 
     const fn wanted(&self) -> Wanted<'w> {
@@ -199,6 +204,7 @@ impl<'w> Change<'w> {
 /// A parameter that was set.
 struct Set {
     element: String,
+    resource_id: ResourceId,
     resource: String,
     holder: String,
     set: Option<String>,
@@ -217,20 +223,21 @@ pub(super) fn set(site: &mut Site<'_>, out: &mut Output<'_>) -> Result<ExitCode,
     Ok(ExitCode::OK)
 }
 
-/// Sets a resource parameter and reports the change.
-fn set_value(
+/// Sets a resource parameter and reports the change. Returns the resources whose attribute sets it has changed.
+pub(super) fn set_value(
     site: &mut Site<'_>,
     id: ResourceId,
     requested: &str,
     change: &Change<'_>,
     value: &str,
     out: &mut Output<'_>,
-) -> Result<(), Failure> {
+) -> Result<Vec<ResourceId>, Failure> {
     let Some(set_element) = change.kind.set_element() else {
         let mut element = kept_element(site, id)?;
         element.set_attr(change.name.to_owned(), value);
         replace(site, element)?;
-        return out.info(format_args!("Set attribute: name={} value={value}", change.name));
+        out.info(format_args!("Set attribute: name={} value={value}", change.name))?;
+        return Ok(Vec::new());
     };
     let mut done = Vec::new();
     let mut seen = BTreeSet::new();
@@ -258,7 +265,8 @@ fn set_value(
         }
     }
     ended?;
-    tell(&done, set_element, change.name, value, out)
+    tell(&done, set_element, change.name, value, out)?;
+    Ok(done.iter().map(|set| set.resource_id).collect())
 }
 
 /// Updates an existing parameter, or adds it to a set named after the resource. Returns the colocated dependents if the
@@ -311,6 +319,7 @@ fn set_in(
         attempt(site, Operation::Modify, data)?;
         done.push(Set {
             element: site.cluster.resource(holder).xml.name().to_owned(),
+            resource_id: holder,
             resource: site.cluster.resource(holder).id.to_string(),
             holder: name,
             set,
@@ -391,7 +400,7 @@ pub(super) fn delete(site: &mut Site<'_>, out: &mut Output<'_>) -> Result<ExitCo
 }
 
 /// Deletes a resource parameter and reports the change.
-fn delete_value(
+pub(super) fn delete_value(
     site: &mut Site<'_>,
     id: ResourceId,
     requested: &str,
@@ -451,7 +460,7 @@ fn pair(id: &str, name: &str, value: &str) -> Element {
 }
 
 /// Returns a resource's XML before any schema upgrade.
-fn kept_element(site: &Site<'_>, id: ResourceId) -> Result<Element, Failure> {
+pub(super) fn kept_element(site: &Site<'_>, id: ResourceId) -> Result<Element, Failure> {
     let resources = site.kept.descend(&["configuration", "resources"]);
     let id = site.cluster.resource(id).xml.id();
     let found = resources.and_then(|all| all.descendants().find(|element| element.id() == id));
