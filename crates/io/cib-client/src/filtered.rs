@@ -4,18 +4,23 @@
 //! The history's digests cover parameters that the user may not read, so to that user every such resource looks changed
 //! and due for a restart that never comes. Tools that schedule assume instead that resources run as they are
 //! configured.
+//!
+//! A view may also violate the schema, for example by a constraint on a hidden resource. Tools schedule its valid part.
 
 use crate::upgrade::acceptable;
 use crate::{CibAccess, acl_facts};
-use ::cib::{Context, Operation, Request, Version, acl};
+use ::cib::{Context, Operation, Request, Version, acl, schema};
 use messages::cib::{Command, option};
 use model::WallTime;
 use model::options::cluster::ENABLE_ACL;
+use std::collections::BTreeSet;
 use std::time::Duration;
 use xml::{Element, Escaping};
 
 /// Timeout for the CIB manager's digest.
 const PING_TIMEOUT: Duration = Duration::from_secs(30);
+/// Limit on the rounds of [`valid_part`]. A removal can invalidate only the parent or a referring element.
+const PRUNING_ROUNDS_MAX: usize = 16;
 
 /// Returns whether ACLs have removed anything from `view`, the result of a query for the whole CIB.
 pub fn is_filtered(access: &mut CibAccess, view: &Element) -> bool {
@@ -53,8 +58,52 @@ fn differs(view: &Element, pong: Option<&Element>) -> bool {
 /// Returns a filtered CIB whose history matches the visible definitions. The result must never be written back.
 pub fn without_definition_changes(view: Element, now: WallTime) -> Element {
     // The caller reports a CIB that cannot be used.
-    let Ok(usable) = acceptable(&view, |_| {}) else { return view };
+    let Ok(usable) = acceptable(&valid_part(view.clone()), |_| {}) else { return view };
     scheduler::unpack(&usable, now).0.with_current_digests(view)
+}
+
+/// Returns a view with all required sections, and without the elements that violate the schema, such as a constraint on
+/// a hidden resource or a clone of one. The result must never be written back.
+pub fn valid_part(mut view: Element) -> Element {
+    if view.attr("validate-with").is_none() {
+        view.set_attr("validate-with", "none");
+    }
+    for section in ["crm_config", "nodes", "resources", "constraints"] {
+        view.child_or_insert("configuration").child_or_insert(section);
+    }
+    for _ in 0..PRUNING_ROUNDS_MAX {
+        let paths: BTreeSet<Vec<usize>> =
+            schema::validate(&view).into_iter().map(|issue| issue.path).collect();
+        // From the end, so that a removal shifts no other path. The root and its children stay.
+        if paths.iter().rev().filter(|path| path.len() > 1).filter_map(|path| view.remove_at(path)).count()
+            == 0
+        {
+            break;
+        }
+    }
+    view
+}
+
+/// Returns the [`valid_part`] of a view, without the history of hidden resources: they would seem removed from the
+/// configuration, and due to stop.
+pub fn schedulable(view: Element, now: WallTime) -> Element {
+    let mut view = valid_part(view);
+    let Ok(usable) = acceptable(&view, |_| {}) else { return view };
+    let cluster = scheduler::unpack(&usable, now).0;
+    let defined: BTreeSet<&str> =
+        cluster.resources.iter().filter(|it| !it.state.removed).map(|it| base_name(&it.id)).collect();
+    for state in view.child_mut("status").into_iter().flat_map(Element::elements_mut) {
+        if let Some(histories) = state.child_mut("lrm").and_then(|lrm| lrm.child_mut("lrm_resources")) {
+            histories
+                .remove_elements(|history| history.id().is_none_or(|id| !defined.contains(base_name(id))));
+        }
+    }
+    view
+}
+
+/// Strips an instance's number from its ID.
+fn base_name(id: &str) -> &str {
+    id.split_once(':').map_or(id, |(name, _)| name)
 }
 
 /// Applies `user`'s ACLs to a CIB; hidden parameters do not count as definition changes. Fails if the user may read
@@ -115,6 +164,34 @@ mod tests {
             cib("<nvpair id='x' name='port' value='1'/><nvpair id='p' name='password' value='new'/>");
         *edited.child_or_insert("status") = view.child("status").unwrap().clone();
         assert!(restarts(&edited));
+    }
+
+    #[test]
+    fn references_to_hidden_resources_are_left_out() {
+        let mut view = cib(PASSWORD);
+        let configuration = view.child_or_insert("configuration");
+        configuration.remove_elements(|section| section.name() == "nodes");
+        configuration.child_or_insert("resources").push(Element::new("clone").with_attr("id", "c"));
+        *configuration.child_or_insert("constraints") = xml::parse(
+            "<constraints><rsc_order id='on-c' first='c' then='db'/><rsc_order id='on-x' first='x' then='db'/>\
+             <rsc_location id='kept' rsc='db' node='n1' score='1'/><rsc_order id='of-set'><resource_set id='set'>\
+             <resource_ref id='x'/></resource_set></rsc_order></constraints>",
+        )
+        .unwrap();
+        let part = valid_part(view);
+        assert_eq!(schema::validate(&part), []);
+        let ids = |section| -> Vec<&str> {
+            part.descend(&["configuration", section]).unwrap().elements().filter_map(Element::id).collect()
+        };
+        assert_eq!((ids("resources"), ids("constraints")), (vec!["db"], vec!["kept"]));
+    }
+
+    #[test]
+    fn a_hidden_resource_is_not_due_to_stop() {
+        let mut view = cib(PASSWORD);
+        assert_eq!(schedulable(view.clone(), NOW), view);
+        view.child_or_insert("configuration").child_or_insert("resources").remove_elements(|_| true);
+        assert!(restarts(&view) && !restarts(&schedulable(view, NOW)));
     }
 
     #[test]

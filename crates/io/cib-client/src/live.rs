@@ -54,14 +54,14 @@ pub fn query_cib() -> Result<Element, LiveError> {
     query(&mut CibAccess::open("systole")?)
 }
 
-/// Returns the CIB for scheduling: parameters that ACLs hide do not count as changes.
-pub fn query_for_scheduling(now: WallTime) -> Result<Element, LiveError> {
+/// Returns the CIB for scheduling, and whether ACLs have filtered it. Hidden parameters do not count as changes.
+pub fn query_for_scheduling(now: WallTime) -> Result<(Element, bool), LiveError> {
     let mut access = CibAccess::open("systole")?;
     let view = query(&mut access)?;
     Ok(if filtered::is_filtered(&mut access, &view) {
-        filtered::without_definition_changes(view, now)
+        (filtered::without_definition_changes(view, now), true)
     } else {
-        view
+        (view, false)
     })
 }
 

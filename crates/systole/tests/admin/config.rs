@@ -15,6 +15,7 @@ fn configurations_are_applied_undone_and_restored() {
             a_new_order_is_a_change,
             concurrent_changes_all_survive,
             acls_apply,
+            a_partial_view_can_be_edited,
         ],
     );
 }
@@ -147,4 +148,42 @@ fn acls_apply(site: &Site) -> Result<()> {
 
     site.ok("crm_resource --delete -r db -t primitive")?;
     site.prints(4, "CIB_user=ada systole config undo", "db has settings that you may not read")
+}
+
+/// The view is invalid: it has a constraint on a hidden resource.
+fn a_partial_view_can_be_edited(site: &Site) -> Result<()> {
+    let order = "<rsc_order id='o' first='secret' then='pair'/>";
+    let acls = "<acls><acl_role id='most'><acl_permission id='p5' kind='write' xpath='/cib'/>\
+        <acl_permission id='p6' kind='deny' reference='secret'/></acl_role>\
+        <acl_target id='eve'><role id='most'/></acl_target></acls>";
+    site.ok(&format!("cibadmin --create -o resources -X \"{}\"", thing("secret")))?;
+    site.ok(&format!("cibadmin --create -o constraints -X \"{order}\""))?;
+    site.ok(&format!("cibadmin --modify -o acls -X \"{acls}\" && {}", set("b", "v", "before")))?;
+    site.calls()?;
+    let apply = |edit: &str| {
+        format!("export CIB_user=eve; cibadmin -Q > view.xml; sed '{edit}' view.xml | systole config apply -")
+    };
+    let text = site.ok(&apply("s/\"before/\"after/"))?;
+    ensure!(text.contains("partial view") && !text.contains("secret"), "{text}");
+    ensure!(meta(site, "b", "v")? == "after" && site.configuration()?.contains("<rsc_order"));
+    site.prints(
+        107,
+        &apply("s/name=\"v\" value=\"after/name=\"target-role\" value=\"Stopped/"),
+        "b would be stopped",
+    )?;
+    site.prints(78, &apply("s/then=/kind=\"Odd\" then=/"), "Odd")?;
+    // Only the CIB manager can tell a hidden ID from a wrong one.
+    site.prints(78, &apply("s/then=\"pair/then=\"typo/"), "typo is hidden or does not exist")?;
+    site.prints(0, &apply("s/then=/kind=\"Optional\" then=/"), "Optional")?;
+    site.expect_calls("")?;
+    for command in [
+        "systole explain b",
+        "systole plan live view.xml",
+        "systole restart b",
+        "crm_resource -W -r b",
+        "crm_mon -1",
+    ] {
+        site.ok(&format!("CIB_user=eve {command}"))?;
+    }
+    Ok(())
 }

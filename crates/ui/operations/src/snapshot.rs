@@ -2,7 +2,7 @@
 //! The cluster at one time, real or simulated: where each resource is active, and whether actions are due.
 
 use crate::connection::Connection;
-use cib_client::filtered::{is_filtered, without_definition_changes};
+use cib_client::filtered::{is_filtered, schedulable, without_definition_changes};
 use cib_client::upgrade::acceptable;
 use diagnostics::{Failure, names};
 use model::{ExitCode, Role, WallTime};
@@ -46,10 +46,11 @@ pub(crate) fn now() -> WallTime {
 impl Snapshot {
     pub fn read(connection: &mut Connection) -> Result<Snapshot, Failure> {
         let raw = connection.read()?;
-        let mut cib = acceptable(&raw, drop).map_err(|refusal| Failure::new(ExitCode::CONFIG, refusal))?;
-        if is_filtered(connection.access()?, &raw) {
-            cib = without_definition_changes(cib, now());
-        }
+        let cib = match is_filtered(connection.access()?, &raw) {
+            true => schedulable(without_definition_changes(raw.clone(), now()), now()),
+            false => raw.clone(),
+        };
+        let cib = acceptable(&cib, drop).map_err(|refusal| Failure::new(ExitCode::CONFIG, refusal))?;
         Ok(Snapshot { raw, cluster: scheduler::unpack(&cib, now()).0 })
     }
 

@@ -42,9 +42,9 @@ pub fn explain_with(
 
 /// Returns the report of `systole plan`. `new` is a configuration section, or a copy of `old` that a command has
 /// changed, possibly in its status.
-pub fn plan(old: &Element, new: Element) -> String {
+pub fn plan(old: &Element, new: Element, is_filtered: bool) -> String {
     render("plan", &[], |out| {
-        crate::plan::predict_with(old, new, Status::OfNew, Style::default(), out)?.emit(out)
+        crate::plan::predict(old, new, Status::OfNew, is_filtered, Style::default(), out)?.emit(out)
     })
 }
 

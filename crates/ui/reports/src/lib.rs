@@ -48,10 +48,9 @@ pub fn usable(cib: &Element, out: &mut Output<'_>) -> Result<Element, Failure> {
         lines.iter().for_each(|line| out.error(line));
         Failure::new(ExitCode::CONFIG, refusal)
     })?;
-    match schema::validate(&cib).into_iter().next() {
-        Some(issue) => {
-            Err(Failure::new(ExitCode::CONFIG, format_args!("the configuration is not valid: {issue}")))
-        }
-        None => Ok(cib),
-    }
+    schema::validate(&cib).first().map_or(Ok(cib), |issue| Err(invalid(issue)))
+}
+
+fn invalid(issue: &schema::Issue) -> Failure {
+    Failure::new(ExitCode::CONFIG, format_args!("the configuration is not valid: {issue}"))
 }

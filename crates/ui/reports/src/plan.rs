@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The report of `systole plan`: the effects of a configuration change on each resource and node.
 
-use super::{effective_time, usable};
+use super::{effective_time, invalid, usable};
 use advice::plan::{self, Effect, Fenced, Outcome, Plan};
 use cib::patch;
+use cib::schema::{self, Issue, Problem};
+use cib_client::filtered::{schedulable, valid_part};
 use diagnostics::Failure;
 use dry_run::executed;
 use model::ExitCode;
 use output::{Entry, Message, Output, Style};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::fmt::Write as _;
+use std::mem::discriminant;
 use xml::{Element, Escaping};
 
 /// Some service is interrupted.
@@ -21,6 +24,9 @@ const RESTLESS: ExitCode = ExitCode::new(3);
 
 const NO_STATUS: &str =
     "OLD has no status section, so the effect on running services is unknown (use 'live' as OLD)";
+
+const PARTIAL_VIEW: &str =
+    "this plan is based on a partial view: ACLs hide part of the CIB, so the change may have other effects";
 
 /// The status section that the new configuration is judged against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,21 +48,12 @@ pub struct Prediction {
 }
 
 /// Predicts the effects of changing `old` to `new` (see [`changed`]). Fails if either CIB is invalid; `out` gets the
-/// details.
+/// details. If ACLs have filtered `old`, only errors that cannot be due to that count.
 pub fn predict(
     old: &Element,
     new: Element,
-    style: Style,
-    out: &mut Output<'_>,
-) -> Result<Prediction, Failure> {
-    predict_with(old, new, Status::Present, style, out)
-}
-
-/// Like [`predict`], with a choice of the status.
-pub fn predict_with(
-    old: &Element,
-    new: Element,
     status: Status,
+    is_filtered: bool,
     style: Style,
     out: &mut Output<'_>,
 ) -> Result<Prediction, Failure> {
@@ -78,10 +75,47 @@ pub fn predict_with(
     for node in plan::restore_members(&mut new) {
         notes.push(format!("NEW lacks the node {node}, which is a member: the cluster adds it again"));
     }
+    let mut differences = None;
+    if is_filtered {
+        notes.push(PARTIAL_VIEW.to_owned());
+        notes.extend(unknown_references(&old, &new)?);
+        differences = Some(plan::differences(&old, &new));
+        let visible = schedulable(old.clone(), effective_time(&old));
+        // A resource that the change deletes keeps its history, and so is stopped.
+        new = valid_part(if new.child("status") == old.child("status") {
+            plan::combined(&visible, &new).unwrap_or(new)
+        } else {
+            schedulable(new, effective_time(&old))
+        });
+        old = visible;
+    }
     let (old, new) = (usable(&old, out)?, usable(&new, out)?);
     let now = effective_time(&old);
-    let plan = plan::plan(&old, &new, now, &mut |cluster, graph, cib| executed(cluster, graph, cib, now));
+    let mut plan = plan::plan(&old, &new, now, &mut |cluster, graph, cib| executed(cluster, graph, cib, now));
+    if let Some(differences) = differences {
+        plan.differences = differences;
+    }
     Ok(Prediction { plan, notes, lacks_status: !plan::has_status(&old), style })
+}
+
+/// Returns a note for each new reference to an ID that a filtered CIB lacks. Fails on any other new schema error.
+fn unknown_references(old: &Element, new: &Element) -> Result<Vec<String>, Failure> {
+    let key = |issue: &Issue| {
+        let target = match &issue.problem {
+            Problem::DanglingReference { value, .. } => Some(value.clone()),
+            _ => None,
+        };
+        (issue.element.clone(), issue.id.clone(), discriminant(&issue.problem), target)
+    };
+    let known: HashSet<_> = schema::validate(old).iter().map(key).collect();
+    let added = schema::validate(new).into_iter().filter(|issue| !known.contains(&key(issue)));
+    let note = |issue: Issue| match &issue.problem {
+        Problem::DanglingReference { value, .. } => {
+            Ok(format!("{value} is hidden or does not exist; the plan ignores the new reference to it"))
+        }
+        _ => Err(invalid(&issue)),
+    };
+    added.map(note).collect()
 }
 
 /// Applies `new` (a CIB, a configuration section or a patchset) to `old`, whose status the result keeps. Fails on any

@@ -24,6 +24,8 @@ pub struct Snapshot {
     pub is_pacemaker: bool,
     /// `None` if the cluster is unreachable.
     pub cib: Option<Element>,
+    /// The part of `cib` that can be scheduled, if ACLs have filtered it.
+    pub schedulable: Option<Element>,
     /// The fencing history; `None` until the fencer has replied.
     pub fencing: Fencing,
     pub(crate) annotated: Arc<AnnotatedStatus>,
@@ -124,9 +126,13 @@ impl Snapshot {
                 if let Answer::Report(activity) = &mut dc.answer {
                     activity.restrict(&seen);
                 }
-                let snapshot = Snapshot::of(framed(seen, cib), self.taken, None, self.fencing.clone());
+                let seen = framed(seen, cib);
+                let schedulable = cib_client::filtered::schedulable(seen.clone(), self.taken);
+                let snapshot = Snapshot::of(schedulable.clone(), self.taken, None, self.fencing.clone());
                 let snapshot = snapshot.with_dc(dc, self.taken);
                 Snapshot {
+                    cib: Some(seen),
+                    schedulable: Some(schedulable),
                     number: self.number,
                     place: self.place,
                     is_pacemaker: self.is_pacemaker,
@@ -263,5 +269,23 @@ mod tests {
         assert_eq!((seen.trouble.as_deref(), seen.version().as_str()), (None, "1.7"));
         let has = |section: &str| seen.items().keys().any(|(known, _)| known == section);
         assert!(has("node") && !has("resource"));
+    }
+
+    #[test]
+    fn a_constraint_on_a_hidden_resource_is_shown_but_not_scheduled() {
+        let mut cib = cib("vip").with_attr("validate-with", "pacemaker-3.9");
+        let acls = "<acls><acl_role id='r'><acl_permission id='p' kind='read' xpath='/cib'/>\
+                    <acl_permission id='q' kind='deny' reference='vip'/></acl_role>\
+                    <acl_target id='ann'><role id='r'/></acl_target></acls>";
+        let options = "<cluster_property_set id='o'><nvpair id='a' name='enable-acl' value='true'/></cluster_property_set>";
+        let location = "<rsc_location id='l' rsc='vip' node='n1' score='1'/>";
+        let configuration = cib.child_mut("configuration").unwrap();
+        configuration.push(xml::parse(acls).unwrap());
+        configuration.child_mut("crm_config").unwrap().push(xml::parse(options).unwrap());
+        configuration.child_mut("constraints").unwrap().push(xml::parse(location).unwrap());
+        let seen = Snapshot::of(cib, WallTime::from_secs(9), None, None).for_user("ann");
+        assert_eq!(seen.trouble, None);
+        let has_location = |cib: Option<Element>| cib.unwrap().descendants().any(|it| it.id() == Some("l"));
+        assert!(has_location(seen.cib) && !has_location(seen.schedulable));
     }
 }

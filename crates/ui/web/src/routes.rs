@@ -234,7 +234,7 @@ mod tests {
         let ban = "<rsc_location id='ban' rsc='mail' node='node3' score='-INFINITY'/>";
         let constraints = changed.child_mut("configuration").unwrap().child_mut("constraints").unwrap();
         constraints.push(xml::parse(ban).unwrap());
-        let output = fits(&reports::json::plan(&cib, changed), plan!());
+        let output = fits(&reports::json::plan(&cib, changed, false), plan!());
         assert_eq!(output["plan"]["interrupts"], true);
         let snapshot = watch::Snapshot::of(cib, model::WallTime::from_secs(1), None, None);
         fits(&snapshot.to_json("r"), STATE);

@@ -14,7 +14,7 @@ use merge::Conflict;
 use model::ExitCode;
 use operations::{Connection, Guard, listed};
 use output::{Entry, Message, Output, Style};
-use reports::plan::{Prediction, predict};
+use reports::plan::{Prediction, Status, predict};
 use std::collections::BTreeSet;
 use xml::Element;
 
@@ -70,12 +70,13 @@ pub(super) fn commit(
             return report.end("unchanged", None, out);
         }
         check_complete(&current, &new, &change.partial)?;
-        let view = match is_filtered(connection.access()?, &current) {
+        let is_filtered = is_filtered(connection.access()?, &current);
+        let view = match is_filtered {
             true => without_definition_changes(current.clone(), reports::now()),
             false => current.clone(),
         };
         let configuration = new.child_or_insert("configuration").clone();
-        let prediction = predict(&view, configuration, style, out)?;
+        let prediction = predict(&view, configuration, Status::Present, is_filtered, style, out)?;
         let risks = risks(&prediction, &change);
         report.prediction = Some(prediction);
         report.show(out)?;

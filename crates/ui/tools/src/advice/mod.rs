@@ -7,6 +7,7 @@ pub mod lint;
 pub mod plan;
 pub mod rehearse;
 
+use cib_client::filtered::schedulable;
 use cib_client::upgrade::acceptable;
 use cib_client::{CibLocation, live, status};
 use cib_client::{
@@ -25,7 +26,9 @@ const START_TRANSITIONS: usize = 3;
 
 /// Reads a CIB to explain, upgraded and validated. If a file has no status, its nodes count as online.
 fn read_cib(file: Option<&Path>, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result<Element, Failure> {
-    let mut cib = usable(&without_masked_changes(source_cib(file, stdin)?, now()), out)?;
+    let (cib, is_filtered) = source_cib(file, stdin)?;
+    let cib = if is_filtered { schedulable(cib, now()) } else { cib };
+    let mut cib = usable(&without_masked_changes(cib, now()), out)?;
     if is_saved_without_status(file, &cib) {
         print_assumption("nothing runs yet");
         status::assume_online(&mut cib);
@@ -34,9 +37,10 @@ fn read_cib(file: Option<&Path>, stdin: &mut dyn Read, out: &mut Output<'_>) -> 
 }
 
 /// Reads the CIB that a change is judged against. If a file has no status, it gets that of a fresh start, because a
-/// change would interrupt nothing in a cluster that runs nothing.
-fn document(file: Option<&Path>, stdin: &mut dyn Read) -> Result<Document, Failure> {
-    let mut tree = without_masked_changes(source_cib(file, stdin)?, now());
+/// change would interrupt nothing in a cluster that runs nothing. Also returns whether ACLs have filtered it.
+fn baseline(file: Option<&Path>, stdin: &mut dyn Read) -> Result<(Element, bool), Failure> {
+    let (tree, is_filtered) = source_cib(file, stdin)?;
+    let mut tree = without_masked_changes(tree, now());
     // The caller reports a CIB that cannot be used.
     if is_saved_without_status(file, &tree)
         && let Ok(mut started) = acceptable(&tree, |_| {})
@@ -50,7 +54,7 @@ fn document(file: Option<&Path>, stdin: &mut dyn Read) -> Result<Document, Failu
         *tree.child_or_insert("status") = started.child_or_insert("status").clone();
         tree.set_attr("have-quorum", 1);
     }
-    Ok(Document { tree, text: None })
+    Ok((tree, is_filtered))
 }
 
 fn print_assumption(about_resources: &str) {
@@ -66,21 +70,23 @@ fn is_saved_without_status(file: Option<&Path>, cib: &Element) -> bool {
     status::is_missing(cib) && (file.is_some() || !is_live())
 }
 
-/// Reads a CIB as [`source`] does, and completes it.
-fn source_cib(file: Option<&Path>, stdin: &mut dyn Read) -> Result<Element, Failure> {
-    let tree = match file {
-        Some(path) => tree(path, stdin)?,
-        None => source(None, stdin)?.tree,
+/// Reads a CIB as [`source`] does, and completes it. Also returns whether ACLs have filtered it.
+fn source_cib(file: Option<&Path>, stdin: &mut dyn Read) -> Result<(Element, bool), Failure> {
+    let (tree, is_filtered) = match file {
+        Some(path) => (tree(path, stdin)?, false),
+        None => selected_cib()?,
     };
-    with_status(tree).map_err(|error| Failure::new(error.exit_code(), error))
+    Ok((with_status(tree).map_err(|error| Failure::new(error.exit_code(), error))?, is_filtered))
+}
+
+fn selected_cib() -> Result<(Element, bool), Failure> {
+    live::query_for_scheduling(now()).map_err(|error| Failure::new(error.exit_code(), error))
 }
 
 /// Reads a document with its text from a file (`-`: stdin), or else the CIB that the environment selects.
 fn source(file: Option<&Path>, stdin: &mut dyn Read) -> Result<Document, Failure> {
     let Some(path) = file else {
-        let tree =
-            live::query_for_scheduling(now()).map_err(|error| Failure::new(error.exit_code(), error))?;
-        return Ok(Document { tree, text: None });
+        return Ok(Document { tree: selected_cib()?.0, text: None });
     };
     let read = read_bytes_or_stdin(path, stdin).and_then(|bytes| {
         let tree = xml::parse_bytes(&bytes);

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Command line of `systole plan`. The report itself is in [`reports::plan`].
 
-use super::document;
+use super::baseline;
 use crate::command_line::{self, CommonOptions, Tool};
 use clap::Parser;
 use diagnostics::Failure;
 use model::ExitCode;
 use output::{Output, style};
-use reports::plan::{Status, predict_with};
+use reports::plan::{Status, predict};
 use std::ffi::OsString;
 use std::io::{self, Read};
 use std::path::PathBuf;
@@ -84,11 +84,11 @@ fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result
         return Err(Failure::usage("two CIBs are needed; expected OLD NEW"));
     };
     let file = Some(old.as_path()).filter(|path| path.as_os_str() != "live");
-    let old = document(file, stdin)?.tree;
+    let (old, is_filtered) = baseline(file, stdin)?;
     let new = super::tree(new, stdin)?;
     let style = style(out, options.common.is_to_file());
     let status = if options.with_status { Status::OfNew } else { Status::Present };
-    let mut prediction = predict_with(&old, new, status, style, out)?;
+    let mut prediction = predict(&old, new, status, is_filtered, style, out)?;
     if file.is_some() {
         prediction.note_saved_status();
     }

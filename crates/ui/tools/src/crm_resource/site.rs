@@ -3,7 +3,7 @@
 
 use super::options::Options;
 use super::{PROGRAM, usage};
-use cib_client::filtered::without_definition_changes;
+use cib_client::filtered::{valid_part, without_definition_changes};
 use cib_client::upgrade::acceptable;
 use cib_client::{CibSession, Refused};
 use diagnostics::Failure;
@@ -86,11 +86,14 @@ pub(super) fn read(
         out.error(format_args!("Could not obtain the current CIB: {rc}"));
         super::refused(rc)
     })?;
-    let cib = acceptable(&kept, |line| out.warn(line)).map_err(|refusal| {
+    let cib = match session.is_filtered(&kept) {
+        true => valid_part(without_definition_changes(kept.clone(), now)),
+        false => kept.clone(),
+    };
+    let cib = acceptable(&cib, |line| out.warn(line)).map_err(|refusal| {
         out.error(format_args!("Could not upgrade the current CIB XML: {refusal}"));
         Failure::bare(ExitCode::CONFIG)
     })?;
-    let cib = if session.is_filtered(&kept) { without_definition_changes(cib, now) } else { cib };
     let (cluster, issues) = scheduler::unpack(&cib, now);
     log(&issues, verbose, out);
     Ok((kept, cluster))

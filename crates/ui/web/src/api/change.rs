@@ -3,7 +3,7 @@
 //! run as the logged-in user, so the daemons enforce permissions.
 
 use super::ApiRequest;
-use super::state::cib;
+use super::state::{cib, schedulable};
 use crate::app::App;
 use crate::change::Change;
 use crate::reply::{ApiError, Reply};
@@ -17,13 +17,14 @@ pub async fn plan(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError>
     let change = Change::parse(&request.object()?, visitor, |line| app.has_offered(line))?;
     let at = request.parameter("at");
     let snapshot = app.snapshot(visitor, at).await?;
-    let old = cib(&snapshot)?.clone();
+    let (old, is_filtered) = (schedulable(&snapshot)?.clone(), snapshot.schedulable.is_some());
     let command = change.line();
     let (report, notes) = match change {
         Change::Simulated { stand_in, .. } => {
             let (site, old) = (app.watch.site().clone(), old.clone());
             let planned = app.run_blocking(move || {
-                watch::apply_to_copy(&site, &stand_in, &old).map(|new| reports::json::plan(&old, new))
+                watch::apply_to_copy(&site, &stand_in, &old)
+                    .map(|new| reports::json::plan(&old, new, is_filtered))
             });
             let refused = |why: String| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, why);
             (planned.await?.map_err(refused)?, Vec::new())

@@ -56,11 +56,16 @@ pub fn cib(snapshot: &Snapshot) -> Result<&Element, ApiError> {
     })
 }
 
+/// Like [`cib`], without the elements that ACLs have made invalid.
+pub fn schedulable(snapshot: &Snapshot) -> Result<&Element, ApiError> {
+    snapshot.schedulable.as_ref().map_or_else(|| cib(snapshot), Ok)
+}
+
 /// Returns the requested CIB and its cache key.
 async fn seen(app: &App, request: &ApiRequest) -> Result<(Element, String), ApiError> {
     let (visitor, at) = (request.visitor()?, request.parameter("at"));
     let snapshot = app.snapshot(visitor, at).await?;
-    let cib = cib(&snapshot)?.clone();
+    let cib = schedulable(&snapshot)?.clone();
     let updates = cib.attr("num_updates").unwrap_or("0");
     // Users who are subject to ACLs each have their own view.
     let user = if watch::is_restricted(&visitor.name) { &visitor.name } else { "" };

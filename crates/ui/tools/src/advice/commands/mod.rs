@@ -105,13 +105,13 @@ pub fn command() -> clap::Command {
 
 fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let file = |path: &Option<PathBuf>| path.clone().filter(|path| path.as_os_str() != "live");
-    let old = source_cib(file(&options.old).as_deref(), stdin)?;
+    let old = source_cib(file(&options.old).as_deref(), stdin)?.0;
     let commands = match &options.new {
         None => making(&usable(&old, out)?, options.program),
         Some(new) => {
             let new = match file(&options.new) {
                 Some(_) => changed(&old, super::tree(new, stdin)?)?,
-                None => source_cib(None, stdin)?,
+                None => source_cib(None, stdin)?.0,
             };
             let (from, to) = (usable(&old, out)?, usable(&new, out)?);
             let mut commands = changing(&from, &to, options.program);
