@@ -2,7 +2,8 @@
 //! Crash-safe writing of CIB files. A file keeps its compression and encoding, and a report is never overwritten.
 
 use super::document::encoding::{self, Utf16};
-use super::{is_report, local_now};
+use super::document::is_report;
+use super::local_now;
 use ::cib::last_written;
 use ::cib::store::{Owner, Store, StoreError};
 use archive::Compression;

@@ -13,7 +13,7 @@ mod tests;
 pub use encoding::to_utf8;
 pub use format::{Format, describe_root};
 pub use fragment::as_cib;
-pub use report::is_report;
+pub(crate) use report::is_report;
 
 use archive::{Stream, decompressed, read_bounded};
 use std::fs::File;
@@ -82,6 +82,20 @@ impl DocumentError {
     }
 }
 
+/// A document's text.
+pub struct Text {
+    /// In UTF-8.
+    pub bytes: Vec<u8>,
+    /// The document is the newest CIB of a report or backup.
+    pub is_from_report: bool,
+}
+
+impl Text {
+    const fn of_report(bytes: Vec<u8>) -> Text {
+        Text { bytes, is_from_report: true }
+    }
+}
+
 /// Reads a document from a file, or the newest CIB from a report.
 pub fn read_file(path: &Path) -> Result<Element, DocumentError> {
     // Only a regular file can be read twice.
@@ -94,14 +108,14 @@ pub fn read_file(path: &Path) -> Result<Element, DocumentError> {
         return Ok(tree);
     }
     // The complete text allows for other encodings, and gives an accurate error.
-    parse(path, &read_bytes(path)?)
+    parse(path, &read_bytes(path)?.bytes)
 }
 
 fn size_limit(stream: &Stream<'_>) -> u64 {
     if stream.compression().is_some() { UNPACKED_BYTES_MAX } else { PLAIN_BYTES_MAX }
 }
 
-fn read_bytes(path: &Path) -> Result<Vec<u8>, DocumentError> {
+fn read_bytes(path: &Path) -> Result<Text, DocumentError> {
     let unreadable = |source| DocumentError::Read { path: path.to_owned(), source };
     if !path.is_dir() {
         return stream_bytes(path, &mut File::open(path).map_err(unreadable)?);
@@ -111,11 +125,11 @@ fn read_bytes(path: &Path) -> Result<Vec<u8>, DocumentError> {
         let text = "Is a directory, but no unpacked crm_report, sosreport or pcs backup; name a file in it";
         return Err(unreadable(io::Error::new(io::ErrorKind::IsADirectory, text)));
     }
-    report::newest_cib(path, |walk| walk.path(path)).map_err(unreadable)
+    report::newest_cib(path, |walk| walk.path(path)).map(Text::of_report).map_err(unreadable)
 }
 
 /// Returns the document in `source` as UTF-8. `path` names it in messages.
-fn stream_bytes(path: &Path, source: &mut dyn Read) -> Result<Vec<u8>, DocumentError> {
+fn stream_bytes(path: &Path, source: &mut dyn Read) -> Result<Text, DocumentError> {
     let unreadable = |error: io::Error| {
         let is_truncated = error.kind() == io::ErrorKind::UnexpectedEof;
         let source =
@@ -124,13 +138,14 @@ fn stream_bytes(path: &Path, source: &mut dyn Read) -> Result<Vec<u8>, DocumentE
     };
     let stream = decompressed(source).map_err(unreadable)?;
     if stream.is_tar() {
-        return report::newest_cib(path, |walk| walk.stream(stream)).map_err(unreadable);
+        return report::newest_cib(path, |walk| walk.stream(stream)).map(Text::of_report).map_err(unreadable);
     }
     if let Some(format) = Format::of(stream.start()) {
         return Err(DocumentError::NotXml { path: path.to_owned(), format });
     }
     let limit = size_limit(&stream);
-    read_bounded(stream, limit).and_then(encoding::to_utf8).map_err(unreadable)
+    let bytes = read_bounded(stream, limit).and_then(encoding::to_utf8).map_err(unreadable)?;
+    Ok(Text { bytes, is_from_report: false })
 }
 
 /// Parses through a buffer that fits the CPU cache: for a large CIB, fresh memory for the whole text would cost half as
@@ -160,6 +175,11 @@ fn in_pieces(source: &mut dyn Read) -> Option<Element> {
 
 /// Returns the UTF-8 text that [`read_file_or_stdin`] would parse.
 pub fn read_bytes_or_stdin(path: &Path, stdin: &mut dyn Read) -> Result<Vec<u8>, DocumentError> {
+    Ok(read_text_or_stdin(path, stdin)?.bytes)
+}
+
+/// Like [`read_bytes_or_stdin`], with the text's origin. A pipe cannot be examined again for that.
+pub fn read_text_or_stdin(path: &Path, stdin: &mut dyn Read) -> Result<Text, DocumentError> {
     if path.as_os_str() == "-" { stream_bytes(path, stdin) } else { read_bytes(path) }
 }
 
@@ -171,7 +191,7 @@ pub fn read_file_or_stdin(path: &Path, stdin: &mut dyn Read) -> Result<Element, 
 /// Reads a document from a stream.
 pub fn read_pipe(input: &mut dyn Read) -> Result<Element, DocumentError> {
     let path = Path::new("-");
-    parse(path, &stream_bytes(path, input)?)
+    parse(path, &stream_bytes(path, input)?.bytes)
 }
 
 fn parse(path: &Path, bytes: &[u8]) -> Result<Element, DocumentError> {

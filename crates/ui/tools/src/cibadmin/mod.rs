@@ -10,9 +10,7 @@ pub(crate) mod tests;
 use crate::command_line;
 use ::cib::upgrade::Severity;
 use cib_client::upgrade::report_events;
-use cib_client::{
-    Answer, CibAccess, is_report, issue_line, masked_values, read_bytes_or_stdin, schema_errors,
-};
+use cib_client::{Answer, CibAccess, Text, issue_line, masked_values, read_text_or_stdin, schema_errors};
 use diagnostics::Failure;
 use diagnostics::names;
 use messages::cib::{Command, option};
@@ -101,18 +99,20 @@ struct Input {
     tree: Element,
     /// The source text, for the positions of schema errors.
     text: String,
+    is_from_report: bool,
 }
 
 fn read_input(options: &Options, action: Action, stdin: &mut dyn Read) -> Result<Input, Failure> {
     let mut from_file = |path: &Path| {
-        let bytes = read_bytes_or_stdin(path, stdin).map_err(|error| error.located_message())?;
+        let Text { bytes, is_from_report } =
+            read_text_or_stdin(path, stdin).map_err(|error| error.located_message())?;
         let tree = xml::parse_bytes(&bytes).map_err(|error| format!("{}: {error}", path.display()))?;
-        Ok(Input { tree, text: String::from_utf8(bytes).unwrap_or_default() })
+        Ok(Input { tree, text: String::from_utf8(bytes).unwrap_or_default(), is_from_report })
     };
     let (source, read) = if let Some(file) = &options.xml_file {
         (file.display().to_string(), from_file(file))
     } else if let Some(text) = &options.xml_text {
-        let read = xml::parse(text).map(|tree| Input { tree, text: text.clone() });
+        let read = xml::parse(text).map(|tree| Input { tree, text: text.clone(), is_from_report: false });
         ("input string".to_owned(), read.map_err(|error| error.to_string()))
     } else if options.xml_pipe {
         ("stdin".to_owned(), from_file(Path::new("-")))
@@ -135,8 +135,8 @@ fn ask(
     out: &mut Output<'_>,
 ) -> Result<(), Failure> {
     let action = options.action;
-    let (mut input, text) = input.map(|input| (input.tree, input.text)).unzip();
     input.iter().try_for_each(|input| refuse_masked_report(options, input))?;
+    let (mut input, text) = input.map(|input| (input.tree, input.text)).unzip();
     if let (Action::Replace, Some(input)) = (action, &mut input)
         && input.name() == "cib"
         && ::cib::find_section(input, Some("status")).is_none()
@@ -207,9 +207,8 @@ fn ask(
 
 /// Keeps the masked passwords of a report from replacing the real ones, which would break fencing unnoticed. Plain
 /// files are loaded as Pacemaker loads them.
-fn refuse_masked_report(options: &Options, input: &Element) -> Result<(), Failure> {
-    let is_report = !options.force && options.xml_file.as_deref().is_some_and(is_report);
-    let masked = if is_report { masked_values(input) } else { Vec::new() };
+fn refuse_masked_report(options: &Options, input: &Input) -> Result<(), Failure> {
+    let masked = if input.is_from_report && !options.force { masked_values(&input.tree) } else { Vec::new() };
     if masked.is_empty() {
         return Ok(());
     }
