@@ -121,6 +121,26 @@ fn every_rule_flags_its_bad_cases_and_passes_its_good_ones() {
 }
 
 #[test]
+fn a_word_of_a_scheduler_message_is_not_taken_for_an_id() {
+    let places = |old: &str, new: &str| -> Vec<(String, Option<String>)> {
+        let alerts = "<alerts><alert id='a' path='/a'/><alert id='for' path='/b'/><alert id='value' path='/c'/></alerts>";
+        let text = read("sound.xml")
+            .replace(old, new)
+            .replace("</configuration>", &format!("{alerts}</configuration>"));
+        let found = lint(&xml::parse(&text).unwrap(), NOW, &advice(), &BTreeSet::new());
+        let found = found.into_iter().filter(|finding| ["SL090", "SL091"].contains(&finding.rule.id));
+        found.map(|finding| (finding.element, finding.id)).collect()
+    };
+    let default = places("name=\"priority\" value=\"1\"", "name='resource-stickiness' value='#default'");
+    assert_eq!(default, [("configuration".to_owned(), None)]);
+    // "Ignoring clone-node-max of 2 for base": 2 is a node's ID too.
+    let limit = "<meta_attributes id='x'><nvpair id='y' name='clone-node-max' value='2'/>\
+                 <nvpair id='z' name='globally-unique' value='false'/></meta_attributes>";
+    let clone = places("<clone id=\"base\">", &format!("<clone id='base'>{limit}"));
+    assert_eq!(clone, [("clone".to_owned(), Some("base".to_owned()))]);
+}
+
+#[test]
 fn ids_and_names_are_unique_and_rules_can_be_ignored() {
     let rules: Vec<_> = lint::rules().collect();
     assert!(rules.windows(2).all(|pair| pair[0].id < pair[1].id), "ids are in order");

@@ -6,7 +6,8 @@ use crate::lint::facts::{Facts, at, overall};
 use crate::lint::{Found, Rule, Severity, rule};
 use model::{CompatLevel, FeatureSet};
 use scheduler::About;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use xml::Element;
 
 pub(super) const RULES: &[Rule] = &[
     Rule {
@@ -42,6 +43,11 @@ const SAME_AS: [(&str, &str); 2] =
     [("is duplicate of", "SL021"), ("is not a valid resource or tag", "SL060")];
 const UNFENCEABLE: &str = "is unclean but cannot be fenced";
 
+/// The attributes that hold an ID.
+const ID_ATTRIBUTES: [&str; 8] = ["id", "id-ref", "template", "rsc", "with-rsc", "first", "then", "dc-uuid"];
+/// A suffix that no real ID has.
+const MARK: &str = ".systole-lint-mark";
+
 fn rejected(facts: &Facts<'_>, found: &mut Vec<Found>) {
     let own = CompatLevel::NEWEST.feature_set();
     let is_newer = |text: &&str| text.parse::<FeatureSet>().is_ok_and(|theirs| theirs > own);
@@ -71,15 +77,44 @@ fn pass_on(facts: &Facts<'_>, about: About, found: &mut Vec<Found>) {
     };
     // The scheduler repeats a message for each instance and node.
     let mut seen = BTreeSet::new();
-    for issue in facts.scheduler_issues().iter().filter(|issue| issue.about == about) {
-        let message = issue.message.as_str();
-        if seen.insert(message) && !is_covered(message) {
-            found.push(match words(message).find_map(|word| facts.by_id.get(word)) {
-                Some(element) => at(element, message),
-                None => overall("configuration", message),
-            });
+    let issues = facts.scheduler_issues().iter().filter(|issue| issue.about == about);
+    let messages: Vec<&str> =
+        issues.map(|issue| issue.message.as_str()).filter(|it| seen.insert(*it) && !is_covered(it)).collect();
+    let subjects = subjects(facts, &messages);
+    found.extend(messages.into_iter().map(|message| match subjects.get(message) {
+        Some(element) => at(element, message),
+        None => overall("configuration", message),
+    }));
+}
+
+/// Returns the first element that each message names, if any.
+///
+/// The scheduler's messages are plain text, and any of their words or values can be an ID by chance ("in a future
+/// release"). So the scheduler runs again with those IDs marked: a word that stays unmarked is not one.
+fn subjects<'a>(facts: &Facts<'a>, messages: &[&str]) -> BTreeMap<String, &'a Element> {
+    let candidates: BTreeSet<&str> =
+        messages.iter().flat_map(|it| words(it)).filter(|word| facts.by_id.contains_key(word)).collect();
+    if candidates.is_empty() {
+        return BTreeMap::new();
+    }
+    let mut cib = facts.cib.clone();
+    mark(&mut cib, &candidates);
+    let marked = Facts::new(&cib, facts.now, facts.agents);
+    let subject = |message: &str| {
+        let id = words(message).find_map(|word| word.strip_suffix(MARK))?;
+        Some((message.replace(MARK, ""), *facts.by_id.get(id)?))
+    };
+    marked.scheduler_issues().iter().filter_map(|issue| subject(&issue.message)).collect()
+}
+
+/// Appends [`MARK`] to these IDs, and to the references to them. The parser limits the depth.
+fn mark(element: &mut Element, ids: &BTreeSet<&str>) {
+    for name in ID_ATTRIBUTES {
+        if let Some(id) = element.attr(name).and_then(|id| ids.get(id)) {
+            element.set_attr(name, format!("{id}{MARK}"));
         }
     }
+    element.elements_mut().for_each(|child| mark(child, ids));
 }
 
 fn findings(facts: &Facts<'_>, id: &str) -> Vec<Found> {
