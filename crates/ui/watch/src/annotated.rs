@@ -3,7 +3,7 @@
 
 use crate::findings::Findings;
 use crate::summary::{Summary, collective, node, primitive};
-use crate::verdict::{Fact, Facts};
+use crate::verdict::{Fact, Facts, missing_status};
 use progress::Progress;
 use serde_json::{Value, json};
 use status::json::Status;
@@ -87,9 +87,10 @@ impl AnnotatedStatus {
     }
 
     /// Recomputes the verdict and the problem list.
-    pub fn conclude(&mut self, progress: Progress) {
+    pub fn conclude(&mut self, progress: Progress, lacks_status: bool) {
         let facts = Facts::of(&self.items, &self.facts, &progress);
-        let troubles = facts.troubles();
+        let troubles: Vec<Value> =
+            lacks_status.then(missing_status).into_iter().chain(facts.troubles()).collect();
         let verdict = facts.verdict(&troubles);
         self.items.retain(|(section, _), _| section != "trouble");
         for (number, trouble) in troubles.into_iter().enumerate() {

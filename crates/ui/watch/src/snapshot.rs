@@ -28,6 +28,8 @@ pub struct Snapshot {
     pub schedulable: Option<Element>,
     /// The fencing history; `None` until the fencer has replied.
     pub fencing: Fencing,
+    /// The CIB is a file without node states.
+    pub(crate) lacks_status: bool,
     pub(crate) annotated: Arc<AnnotatedStatus>,
     pub(crate) evidence: Arc<Evidence>,
     pub(crate) dc: DcState,
@@ -39,6 +41,12 @@ impl Snapshot {
     /// Computes a snapshot from a CIB.
     pub fn of(cib: Element, taken: WallTime, node: Option<&str>, fencing: Fencing) -> Snapshot {
         Snapshot::with_cluster(cib, taken, node, fencing).0
+    }
+
+    /// Computes a snapshot from a CIB file. Unlike a cluster that is starting, one without node states gets a hint.
+    pub fn of_file(cib: Element, taken: WallTime) -> Snapshot {
+        let lacks_status = cib_client::status::is_missing(&cib);
+        Snapshot { lacks_status, ..Snapshot::of(cib, taken, None, None) }.concluded(taken)
     }
 
     /// Also returns the unpacked cluster, so that the caller can publish the snapshot before the slow drop.
@@ -69,7 +77,7 @@ impl Snapshot {
         if self.cib.is_some() && self.trouble.is_none() {
             let progress =
                 Progress::new(&self.dc.answer, &self.evidence, self.fencing.as_deref(), self.dc.due, now);
-            Arc::make_mut(&mut self.annotated).conclude(progress);
+            Arc::make_mut(&mut self.annotated).conclude(progress, self.lacks_status);
         }
         self
     }
@@ -129,7 +137,8 @@ impl Snapshot {
                 let seen = framed(seen, cib);
                 let schedulable = cib_client::filtered::schedulable(seen.clone(), self.taken);
                 let snapshot = Snapshot::of(schedulable.clone(), self.taken, None, self.fencing.clone());
-                let snapshot = snapshot.with_dc(dc, self.taken);
+                let snapshot =
+                    Snapshot { lacks_status: self.lacks_status, ..snapshot }.with_dc(dc, self.taken);
                 Snapshot {
                     cib: Some(seen),
                     schedulable: Some(schedulable),
@@ -229,6 +238,19 @@ mod tests {
         assert_eq!(json["state"]["resource"]["vip"]["role"], "Stopped");
         assert_eq!(json["state"]["node"]["n1"]["online"], false);
         assert_eq!(json["state"]["summary"]["current_dc"]["present"], false);
+    }
+
+    #[test]
+    fn a_file_without_status_says_so_first() {
+        let title = |snapshot: Snapshot| {
+            let json: serde_json::Value = serde_json::from_str(&snapshot.to_json("")).unwrap();
+            json["state"]["summary"]["verdict"]["title"].as_str().unwrap().to_owned()
+        };
+        let (mut cib, now) = (cib("vip"), WallTime::from_secs(9));
+        assert_eq!(title(Snapshot::of_file(cib.clone(), now)), "This CIB has no status");
+        assert!(!title(Snapshot::of(cib.clone(), now, None, None)).contains("no status"));
+        cib_client::status::assume_online(&mut cib);
+        assert!(!title(Snapshot::of_file(cib, now)).contains("no status"));
     }
 
     #[test]

@@ -40,6 +40,13 @@ fn waits(progress: &Progress) -> Vec<Value> {
     lines.into_iter().map(trouble).collect()
 }
 
+/// Returns the problem of a file without node states, which explains all the others.
+pub fn missing_status() -> Value {
+    let text = "It is like the cib.xml on disk or a backup, so nodes seem lost and resources stopped. \
+                'cibadmin --query' saves one with status.";
+    json!({ "tone": Tone::Bad.as_str(), "title": "This CIB has no status", "text": text, "action": null, "deed": null })
+}
+
 /// The inputs of the verdict.
 #[derive(Debug, Default)]
 pub struct Facts<'a> {
@@ -223,7 +230,7 @@ mod tests {
         let (cluster, _) = scheduler::unpack(&xml::Element::new("cib"), model::WallTime::default());
         let mut status =
             AnnotatedStatus::new(&mut Status { items: all.iter().map(piece).collect(), cluster });
-        status.conclude(Progress::default());
+        status.conclude(Progress::default(), false);
         status
     }
 

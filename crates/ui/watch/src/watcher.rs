@@ -146,9 +146,7 @@ impl Watch {
             });
             match read {
                 Ok(None) => {}
-                Ok(Some(Ok(cib))) => {
-                    self.publish(Snapshot { place: index, ..Snapshot::of(cib, now(), None, None) })
-                }
+                Ok(Some(Ok(cib))) => self.publish(Snapshot { place: index, ..Snapshot::of_file(cib, now()) }),
                 Ok(Some(Err(error))) => {
                     return Disconnect::Lost(error.located_message());
                 }

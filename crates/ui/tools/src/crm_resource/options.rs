@@ -442,6 +442,12 @@ pub(super) struct Needs {
 }
 
 impl Command {
+    /// Returns whether the output depends on where resources run.
+    pub const fn shows_status(self) -> bool {
+        use Command::{List, ListAllOperations, ListCts, ListOperations, Locate, Move, Restart, Why};
+        matches!(self, List | ListCts | ListOperations | ListAllOperations | Locate | Why | Move | Restart)
+    }
+
     pub const fn needs(self) -> Needs {
         let nothing = Needs {
             cib: false,

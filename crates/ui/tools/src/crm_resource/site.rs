@@ -10,6 +10,7 @@ use diagnostics::Failure;
 use diagnostics::log::{Level, Log, Source};
 use model::{ExitCode, WallTime};
 use output::Output;
+use output::terminal::fit_error;
 use scheduler::{Cluster, ConfigIssue, Node, NodeId, Resource, ResourceId, Variant};
 use status::find;
 use xml::Element;
@@ -34,6 +35,12 @@ impl<'a> Site<'a> {
         out: &mut Output<'_>,
     ) -> Result<Site<'a>, Failure> {
         let (kept, cluster) = read(&mut session, now, options.common.verbose, out)?;
+        if let Some(hint) = cib_client::status::hint(&kept)
+            && session.is_file()
+            && options.command.shows_status()
+        {
+            out.warn(fit_error(hint.to_owned()));
+        }
         let needs = options.command.needs();
         let node = options
             .node
