@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Holds the two files of docs/install.md, which people copy, to the programs that read them: Corosync, and crmsh.
+//! Tests the two files of docs/install.md with the programs that read them: Corosync and crmsh.
 //!
-//! What the machine of a test does not have is put in its place: the nodes' key and addresses, and a systemd that
-//! knows nginx.
+//! The test's machine lacks the nodes' key and addresses, and a systemd that knows nginx, so these are replaced.
 
 use crate::desk::Desk;
 use demo::layout::write_executable;
@@ -11,6 +10,7 @@ use std::path::Path;
 
 const PAGE: &str = "docs/install.md";
 const CRM: &str = "/usr/sbin/crm";
+const PCS: &str = "/usr/sbin/pcs";
 const COROSYNC: &str = "/usr/sbin/corosync";
 const AGENTS: [&str; 2] = ["/usr/sbin/fence_ipmilan", "/usr/lib/ocf/resource.d/heartbeat/IPaddr2"];
 
@@ -29,13 +29,19 @@ fn files_of_the_first_cluster_are_taken() {
         rest.split("```").next().unwrap().to_owned()
     };
     let mut desk = Desk::new();
-    if Path::new(COROSYNC).exists() {
-        let text = file("text").replace("10.0.0.1\n", "127.0.0.1\n").replace("crypto_", "#crypto_");
-        std::fs::write(desk.folder().join("corosync.conf"), text).unwrap();
-        let said = desk.run(&format!("{COROSYNC} -t -c $PWD/corosync.conf; echo $?"));
-        assert!(said.ends_with("0\n"), "{PAGE}: Corosync does not take corosync.conf:\n{said}");
+    if let Some(missing) = [COROSYNC, PCS].into_iter().find(|path| !Path::new(path).exists()) {
+        not_run(PAGE, &format!("there is no {missing}"));
     } else {
-        not_run(PAGE, &format!("there is no {COROSYNC}"));
+        let (_, rest) = page.split_once("\npcs cluster setup").unwrap();
+        let arguments = rest.split("```").next().unwrap().replace("/etc/corosync/", "");
+        let said = desk.run(&format!(
+            "echo 'the default of the package' > corosync.conf
+             {PCS} cluster setup {arguments}
+             grep -c -E 'cluster_name: town|ring0_addr: 10.0.0.[123]|crypto_cipher: aes256' corosync.conf
+             sed -i 's/10.0.0.1$/127.0.0.1/; /crypto_/d; /logfile/d' corosync.conf
+             {COROSYNC} -t -c $PWD/corosync.conf > log 2>&1 || cat log"
+        ));
+        assert_eq!(said, "5\n", "{PAGE}: corosync.conf");
     }
     if let Some(missing) = AGENTS.into_iter().chain([CRM]).find(|path| !Path::new(path).exists()) {
         return not_run(PAGE, &format!("there is no {missing}"));
