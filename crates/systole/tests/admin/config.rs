@@ -185,5 +185,8 @@ fn a_partial_view_can_be_edited(site: &Site) -> Result<()> {
     ] {
         site.ok(&format!("CIB_user=eve {command}"))?;
     }
-    Ok(())
+    // The new member would land before b.
+    site.ok("cibadmin --modify -o acls -X \"<acl_permission id='p6' reference='a'/>\"")?;
+    let append = format!("s|</group>|{}&|", thing("c").replace('\'', "\""));
+    site.prints(4, &apply(&append), "its members' order cannot be set")
 }
