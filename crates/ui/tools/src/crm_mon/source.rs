@@ -3,6 +3,7 @@
 
 use super::settings::FenceLevel;
 use ::cib::Operation;
+use cib_client::filtered::{is_filtered, valid_part};
 use cib_client::live;
 use cib_client::upgrade::acceptable;
 use cib_client::{AccessError, CibAccess, CibLocation};
@@ -113,7 +114,9 @@ pub(super) fn ask(
 fn query(place: CibLocation) -> Result<Element, AccessError> {
     let mut cib = CibAccess::open_at(place, "crm_mon")?;
     let answer = cib.call(Command::new(Operation::Query.as_str(), 0, option::SCOPE_LOCAL), TIMEOUT)?;
-    Ok(answer.data.unwrap_or_else(|| Element::new("cib")))
+    let Some(view) = answer.data else { return Ok(Element::new("cib")) };
+    // A view that violates the schema could not be upgraded.
+    Ok(if is_filtered(&mut cib, &view) { valid_part(view) } else { view })
 }
 
 /// Queries the fencing history.
