@@ -106,7 +106,7 @@ pub fn ask_local() -> Answer {
     asked.unwrap_or_else(|error| Answer::Unreachable(error.to_string()))
 }
 
-/// What the daemons know beyond the CIB. The default is nothing, as for a file.
+/// The daemons' state beyond the CIB. The default is empty, as for a file.
 #[derive(Clone, Debug, Default)]
 pub struct Observation {
     pub answer: Answer,

@@ -44,7 +44,7 @@ impl Prospect {
     }
 }
 
-/// What the cluster is waiting for.
+/// The cluster's current waits.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Progress {
     /// Most fundamental first.

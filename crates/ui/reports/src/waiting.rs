@@ -6,7 +6,7 @@ use progress::{Evidence, Observation, Progress, Prospect, due_actions};
 use scheduler::{Cluster, Schedule};
 use std::fmt::Write as _;
 
-/// What is known of the DC's work on the CIB that is explained.
+/// The available information on the DC's work on the CIB that is explained.
 #[derive(Clone, Copy, Debug)]
 pub enum Knowledge<'a> {
     /// The report says what the DC is waiting for.
