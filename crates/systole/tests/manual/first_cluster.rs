@@ -33,10 +33,9 @@ fn files_of_the_first_cluster_are_taken() {
         not_run(PAGE, &format!("there is no {missing}"));
     } else {
         let (_, rest) = page.split_once("\npcs cluster setup").unwrap();
-        let arguments = rest.split("```").next().unwrap().replace("/etc/corosync/", "");
+        let arguments = rest.split("\nmv ").next().unwrap();
         let said = desk.run(&format!(
-            "echo 'the default of the package' > corosync.conf
-             {PCS} cluster setup {arguments}
+            "{PCS} cluster setup {arguments} > log 2>&1 || cat log
              grep -c -E 'cluster_name: town|ring0_addr: 10.0.0.[123]|crypto_cipher: aes256' corosync.conf
              sed -i 's/10.0.0.1$/127.0.0.1/; /crypto_/d; /logfile/d' corosync.conf
              {COROSYNC} -t -c $PWD/corosync.conf > log 2>&1 || cat log"

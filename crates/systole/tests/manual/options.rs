@@ -22,7 +22,7 @@ pub fn look_up(desk: &Desk, line: &str) -> Result<(), String> {
         // What comes before the options may be a command of the program, and a command of that.
         let depth = match words[..] {
             ["cargo", "xtask", "lab" | "bench", ..] => 4,
-            ["cargo", "xtask", ..] => 3,
+            ["cargo", "xtask", ..] | ["pcs", ..] => 3,
             ["cargo" | "systole", ..] => 2,
             _ => 1,
         };

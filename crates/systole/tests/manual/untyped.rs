@@ -48,8 +48,8 @@ const UNTYPED: &[(&str, &[&str])] = &[
             "echo c > /proc/sysrq-trigger",
             "install /usr/share/pacemaker/alerts/alert_file.sh.sample /etc/alert_file.sh",
             "install --owner=hacluster --mode=0600 /dev/null /var/log/alerts.log",
-            "node1 addr=10.0.0.1 node2 addr=10.0.0.2 node3 addr=10.0.0.3",
-            "pcs cluster setup town --corosync_conf /etc/corosync/corosync.conf --overwrite \\",
+            "mv corosync.conf /etc/corosync",
+            "pcs cluster setup town --corosync_conf corosync.conf \\",
             "psktool --username hacluster --pskfile /etc/pacemaker/cib-credentials",
             "scp /etc/corosync/authkey /etc/corosync/corosync.conf node2:/etc/corosync",
             "scp /etc/corosync/authkey /etc/corosync/corosync.conf node3:/etc/corosync",
@@ -130,6 +130,8 @@ fn commands_that_are_not_typed_are_listed_and_exist() {
     let pages = pages();
     for page in &pages {
         let lines = page.blocks().filter(|block| block.kind == "sh").flat_map(|block| block.text());
+        // An indented line continues a command.
+        let lines = lines.filter(|line| !line.starts_with(' '));
         let commands: Vec<&str> = lines.map(|line| line.split(" #").next().unwrap().trim()).collect();
         shown.extend(commands.iter().copied());
         let mentioned = page.text.lines().flat_map(|line| in_text.captures_iter(line));
