@@ -37,6 +37,7 @@ const UNTYPED: &[(&str, &[&str])] = &[
             "apt install ./systole_*.deb crmsh fence-agents nginx",
             "apt install ./target/deb/systole_*.deb crmsh",
             "apt install pacemaker pacemaker-cli-utils",
+            "apt install pcs",
             "apt install systemd-container debootstrap iproute2 nftables",
             "chgrp haclient /etc/pacemaker/authkey",
             "chmod 600 /etc/pacemaker/cib-credentials",
@@ -47,6 +48,8 @@ const UNTYPED: &[(&str, &[&str])] = &[
             "echo c > /proc/sysrq-trigger",
             "install /usr/share/pacemaker/alerts/alert_file.sh.sample /etc/alert_file.sh",
             "install --owner=hacluster --mode=0600 /dev/null /var/log/alerts.log",
+            "mv corosync.conf /etc/corosync",
+            "pcs cluster setup town --corosync_conf corosync.conf \\",
             "psktool --username hacluster --pskfile /etc/pacemaker/cib-credentials",
             "scp /etc/corosync/authkey /etc/corosync/corosync.conf node2:/etc/corosync",
             "scp /etc/corosync/authkey /etc/corosync/corosync.conf node3:/etc/corosync",
@@ -127,6 +130,8 @@ fn commands_that_are_not_typed_are_listed_and_exist() {
     let pages = pages();
     for page in &pages {
         let lines = page.blocks().filter(|block| block.kind == "sh").flat_map(|block| block.text());
+        // An indented line continues a command.
+        let lines = lines.filter(|line| !line.starts_with(' '));
         let commands: Vec<&str> = lines.map(|line| line.split(" #").next().unwrap().trim()).collect();
         shown.extend(commands.iter().copied());
         let mentioned = page.text.lines().flat_map(|line| in_text.captures_iter(line));

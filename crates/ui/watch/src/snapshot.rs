@@ -24,8 +24,12 @@ pub struct Snapshot {
     pub is_pacemaker: bool,
     /// `None` if the cluster is unreachable.
     pub cib: Option<Element>,
+    /// The part of `cib` that can be scheduled, if ACLs have filtered it.
+    pub schedulable: Option<Element>,
     /// The fencing history; `None` until the fencer has replied.
     pub fencing: Fencing,
+    /// The CIB is a file without node states.
+    pub(crate) lacks_status: bool,
     pub(crate) annotated: Arc<AnnotatedStatus>,
     pub(crate) evidence: Arc<Evidence>,
     pub(crate) dc: DcState,
@@ -37,6 +41,12 @@ impl Snapshot {
     /// Computes a snapshot from a CIB.
     pub fn of(cib: Element, taken: WallTime, node: Option<&str>, fencing: Fencing) -> Snapshot {
         Snapshot::with_cluster(cib, taken, node, fencing).0
+    }
+
+    /// Computes a snapshot from a CIB file. Unlike a cluster that is starting, one without node states gets a hint.
+    pub fn of_file(cib: Element, taken: WallTime) -> Snapshot {
+        let lacks_status = cib_client::status::is_missing(&cib);
+        Snapshot { lacks_status, ..Snapshot::of(cib, taken, None, None) }.concluded(taken)
     }
 
     /// Also returns the unpacked cluster, so that the caller can publish the snapshot before the slow drop.
@@ -67,7 +77,7 @@ impl Snapshot {
         if self.cib.is_some() && self.trouble.is_none() {
             let progress =
                 Progress::new(&self.dc.answer, &self.evidence, self.fencing.as_deref(), self.dc.due, now);
-            Arc::make_mut(&mut self.annotated).conclude(progress);
+            Arc::make_mut(&mut self.annotated).conclude(progress, self.lacks_status);
         }
         self
     }
@@ -124,9 +134,14 @@ impl Snapshot {
                 if let Answer::Report(activity) = &mut dc.answer {
                     activity.restrict(&seen);
                 }
-                let snapshot = Snapshot::of(framed(seen, cib), self.taken, None, self.fencing.clone());
-                let snapshot = snapshot.with_dc(dc, self.taken);
+                let seen = framed(seen, cib);
+                let schedulable = cib_client::filtered::schedulable(seen.clone(), self.taken);
+                let snapshot = Snapshot::of(schedulable.clone(), self.taken, None, self.fencing.clone());
+                let snapshot =
+                    Snapshot { lacks_status: self.lacks_status, ..snapshot }.with_dc(dc, self.taken);
                 Snapshot {
+                    cib: Some(seen),
+                    schedulable: Some(schedulable),
                     number: self.number,
                     place: self.place,
                     is_pacemaker: self.is_pacemaker,
@@ -226,6 +241,19 @@ mod tests {
     }
 
     #[test]
+    fn a_file_without_status_says_so_first() {
+        let title = |snapshot: Snapshot| {
+            let json: serde_json::Value = serde_json::from_str(&snapshot.to_json("")).unwrap();
+            json["state"]["summary"]["verdict"]["title"].as_str().unwrap().to_owned()
+        };
+        let (mut cib, now) = (cib("vip"), WallTime::from_secs(9));
+        assert_eq!(title(Snapshot::of_file(cib.clone(), now)), "This CIB has no status");
+        assert!(!title(Snapshot::of(cib.clone(), now, None, None)).contains("no status"));
+        cib_client::status::assume_online(&mut cib);
+        assert!(!title(Snapshot::of_file(cib, now)).contains("no status"));
+    }
+
+    #[test]
     fn names_stay_text() {
         let name = "x&lt;script&gt;&quot;&#10;}";
         let mut snapshot = Snapshot::of(cib(name), WallTime::from_secs(9), None, None);
@@ -263,5 +291,23 @@ mod tests {
         assert_eq!((seen.trouble.as_deref(), seen.version().as_str()), (None, "1.7"));
         let has = |section: &str| seen.items().keys().any(|(known, _)| known == section);
         assert!(has("node") && !has("resource"));
+    }
+
+    #[test]
+    fn a_constraint_on_a_hidden_resource_is_shown_but_not_scheduled() {
+        let mut cib = cib("vip").with_attr("validate-with", "pacemaker-3.9");
+        let acls = "<acls><acl_role id='r'><acl_permission id='p' kind='read' xpath='/cib'/>\
+                    <acl_permission id='q' kind='deny' reference='vip'/></acl_role>\
+                    <acl_target id='ann'><role id='r'/></acl_target></acls>";
+        let options = "<cluster_property_set id='o'><nvpair id='a' name='enable-acl' value='true'/></cluster_property_set>";
+        let location = "<rsc_location id='l' rsc='vip' node='n1' score='1'/>";
+        let configuration = cib.child_mut("configuration").unwrap();
+        configuration.push(xml::parse(acls).unwrap());
+        configuration.child_mut("crm_config").unwrap().push(xml::parse(options).unwrap());
+        configuration.child_mut("constraints").unwrap().push(xml::parse(location).unwrap());
+        let seen = Snapshot::of(cib, WallTime::from_secs(9), None, None).for_user("ann");
+        assert_eq!(seen.trouble, None);
+        let has_location = |cib: Option<Element>| cib.unwrap().descendants().any(|it| it.id() == Some("l"));
+        assert!(has_location(seen.cib) && !has_location(seen.schedulable));
     }
 }

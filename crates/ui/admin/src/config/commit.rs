@@ -14,7 +14,7 @@ use merge::Conflict;
 use model::ExitCode;
 use operations::{Connection, Guard, listed};
 use output::{Entry, Message, Output, Style};
-use reports::plan::{Prediction, predict};
+use reports::plan::{Prediction, Status, predict};
 use std::collections::BTreeSet;
 use xml::Element;
 
@@ -70,12 +70,14 @@ pub(super) fn commit(
             return report.end("unchanged", None, out);
         }
         check_complete(&current, &new, &change.partial)?;
-        let view = match is_filtered(connection.access()?, &current) {
+        check_order(&current, &new, &change.partial)?;
+        let is_filtered = is_filtered(connection.access()?, &current);
+        let view = match is_filtered {
             true => without_definition_changes(current.clone(), reports::now()),
             false => current.clone(),
         };
         let configuration = new.child_or_insert("configuration").clone();
-        let prediction = predict(&view, configuration, style, out)?;
+        let prediction = predict(&view, configuration, Status::Present, is_filtered, style, out)?;
         let risks = risks(&prediction, &change);
         report.prediction = Some(prediction);
         report.show(out)?;
@@ -144,6 +146,29 @@ fn check_complete(current: &Element, new: &Element, partial: &BTreeSet<String>) 
         )),
         None => Ok(()),
     }
+}
+
+/// Refuses to add or move a member of a group that has a hidden one. A patchset gives positions, which the CIB manager
+/// counts in the whole group. If a visible member is `partial` too, a hidden one cannot be detected.
+fn check_order(current: &Element, new: &Element, partial: &BTreeSet<String>) -> Result<(), Failure> {
+    fn groups(cib: &Element) -> impl Iterator<Item = &Element> {
+        let resources =
+            cib.descend(&["configuration", "resources"]).into_iter().flat_map(Element::descendants);
+        resources.filter(|element| element.name() == "group")
+    }
+    let is_partial = |element: &Element| element.id().is_some_and(|id| partial.contains(id));
+    for group in groups(current).filter(|group| is_partial(group) && !group.elements().any(is_partial)) {
+        let Some(edited) = groups(new).find(|edited| edited.id() == group.id()) else { continue };
+        let mut before = group.elements_named("primitive");
+        if !edited.elements_named("primitive").all(|member| before.any(|old| old.id() == member.id())) {
+            let id = group.id().unwrap_or_default();
+            let text = format!(
+                "{id} has content that you may not read, so its members' order cannot be set; ask an administrator"
+            );
+            return Err(Failure::new(ExitCode::INSUFFICIENT_PRIV, text));
+        }
+    }
+    Ok(())
 }
 
 /// Returns the reasons to ask the user.

@@ -3,13 +3,14 @@
 
 use super::options::Options;
 use super::{PROGRAM, usage};
-use cib_client::filtered::without_definition_changes;
+use cib_client::filtered::{valid_part, without_definition_changes};
 use cib_client::upgrade::acceptable;
 use cib_client::{CibSession, Refused};
 use diagnostics::Failure;
 use diagnostics::log::{Level, Log, Source};
 use model::{ExitCode, WallTime};
 use output::Output;
+use output::terminal::fit_error;
 use scheduler::{Cluster, ConfigIssue, Node, NodeId, Resource, ResourceId, Variant};
 use status::find;
 use xml::Element;
@@ -34,6 +35,12 @@ impl<'a> Site<'a> {
         out: &mut Output<'_>,
     ) -> Result<Site<'a>, Failure> {
         let (kept, cluster) = read(&mut session, now, options.common.verbose, out)?;
+        if let Some(hint) = cib_client::status::hint(&kept)
+            && session.is_file()
+            && options.command.shows_status()
+        {
+            out.warn(fit_error(hint.to_owned()));
+        }
         let needs = options.command.needs();
         let node = options
             .node
@@ -86,11 +93,14 @@ pub(super) fn read(
         out.error(format_args!("Could not obtain the current CIB: {rc}"));
         super::refused(rc)
     })?;
-    let cib = acceptable(&kept, |line| out.warn(line)).map_err(|refusal| {
+    let cib = match session.is_filtered(&kept) {
+        true => valid_part(without_definition_changes(kept.clone(), now)),
+        false => kept.clone(),
+    };
+    let cib = acceptable(&cib, |line| out.warn(line)).map_err(|refusal| {
         out.error(format_args!("Could not upgrade the current CIB XML: {refusal}"));
         Failure::bare(ExitCode::CONFIG)
     })?;
-    let cib = if session.is_filtered(&kept) { without_definition_changes(cib, now) } else { cib };
     let (cluster, issues) = scheduler::unpack(&cib, now);
     log(&issues, verbose, out);
     Ok((kept, cluster))
