@@ -53,7 +53,7 @@ function incidentList(report) {
 function describeOutage({ resource, role, duration_ms, ongoing, uncertainty_ms, from, to }) {
   const state = `${ongoing ? "has been" : "was"} ${role === "Promoted" ? "without a promoted instance" : "down"}`;
   const way = from && to && from !== to ? ` (${from} → ${to})` : from || to ? ` (on ${from || to})` : "";
-  const doubt = uncertainty_ms ? `; it may have failed up to ${exactDuration(uncertainty_ms)} before the monitor noticed` : "";
+  const doubt = uncertainty_ms ? `; it may have failed up to ${exactDuration(uncertainty_ms)} before that was noticed` : "";
   return `${resource} ${state} for ${exactDuration(duration_ms)}${way}${doubt}`;
 }
 
