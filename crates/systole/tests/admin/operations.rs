@@ -229,6 +229,11 @@ fn nodes_restart_one_at_a_time(site: &Site) -> Result<()> {
     }
     ensure!(command.wait()?.success() && site.configuration()? == before);
     site.prints(1, "systole node restart n2 n3 --exec 'echo broken; exit 3'", "n2: broken")?;
+    site.ok("printf '#!/bin/sh\\necho \"given $*.\"; exit 3\\n' > update-node; chmod +x update-node")?;
+    for (command, expected) in [("./update-node", "given n2."), ("./update-node -n $1", "given -n n2.")] {
+        site.ok("crm_resource --wait")?;
+        site.prints(1, &format!("systole node restart n2 --exec '{command}'"), expected)?;
+    }
     site.calls()?;
     site.expect_configuration(&before)
 }

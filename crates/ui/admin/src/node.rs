@@ -16,7 +16,7 @@ use tools::cli::{self, CommonOptions, Failure, Output, Tool};
 /// 'restart --exec COMMAND [NODE...]' drains each node, runs COMMAND here with the node's name as $1, and waits until the
 /// node has left and rejoined (by default for 30 minutes). It goes on to the next node only if the whole cluster is
 /// healthy and nothing has failed. Without names it takes all cluster nodes, this one last. Ctrl-C takes effect once
-/// the current node is back.
+/// the current node is back. If COMMAND is only a program's name or path, that program gets the node as its argument.
 ///
 /// The operation goes on if the terminal is lost or the command is killed; ctrl-C cancels it. Either way, and after a
 /// timeout, its temporary settings are removed. If this node is lost, they expire.

@@ -178,7 +178,7 @@ impl NodeCommand {
         let start = || {
             let output = tempfile::tempfile()?;
             let mut shell = Command::new("/bin/sh");
-            shell.args(["-c", command, "sh", node]).process_group(0).stdin(Stdio::null());
+            shell.args(["-c", &shell_script(command), "sh", node]).process_group(0).stdin(Stdio::null());
             let process = shell.stdout(output.try_clone()?).stderr(output.try_clone()?).spawn()?;
             Ok(NodeCommand { process, output, offset: 0 })
         };
@@ -193,6 +193,13 @@ impl NodeCommand {
         self.offset += count as u64;
         String::from_utf8_lossy(&bytes).replace(|c: char| c.is_control() && c != '\n', " ")
     }
+}
+
+/// Returns the script for `sh -c`. A program does not see that shell's `$1`, so one that stands alone is passed the node.
+fn shell_script(command: &str) -> String {
+    let is_program =
+        !command.is_empty() && command.chars().all(|c| c.is_alphanumeric() || "/._-+~".contains(c));
+    if is_program { format!("{command} \"$1\"") } else { command.to_owned() }
 }
 
 fn cannot_run(error: std::io::Error) -> Failure {
