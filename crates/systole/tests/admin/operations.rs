@@ -4,6 +4,7 @@
 use super::{Site, TIMEOUT, thing};
 use anyhow::{Result, ensure};
 use demo::cluster::wait_for;
+use demo::layout::write_executable;
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use std::os::unix::process::CommandExt;
@@ -229,7 +230,7 @@ fn nodes_restart_one_at_a_time(site: &Site) -> Result<()> {
     }
     ensure!(command.wait()?.success() && site.configuration()? == before);
     site.prints(1, "systole node restart n2 n3 --exec 'echo broken; exit 3'", "n2: broken")?;
-    site.ok("printf '#!/bin/sh\\necho \"given $*.\"; exit 3\\n' > update-node; chmod +x update-node")?;
+    write_executable(&site.shared("update-node"), "#!/bin/sh\necho \"given $*.\"; exit 3\n")?;
     for (command, expected) in [("./update-node", "given n2."), ("./update-node -n $1", "given -n n2.")] {
         site.ok("crm_resource --wait")?;
         site.prints(1, &format!("systole node restart n2 --exec '{command}'"), expected)?;
