@@ -29,6 +29,9 @@ pub(super) const STARVATION_LIMIT: Duration = Duration::from_secs(2);
 /// The time that an action has to complete before the DC plans beside it (rule T7). Most take less, and a run beside them has to
 /// be repeated.
 pub(super) const TRANSITION_DRAIN_TIMEOUT: Duration = Duration::from_millis(100);
+/// The scheduler's wait for a fail count (rule T1). It normally takes a few milliseconds, but there may be no attribute writer, and
+/// a count that is `INFINITY` already does not change the CIB.
+pub(super) const FAIL_COUNT_TIMEOUT: Duration = Duration::from_millis(250);
 /// The wait for unseen nodes after quorum is gained. Without it, a cluster that boots together would fence its last nodes.
 pub(super) const STARTUP_GRACE: Duration = Duration::from_secs(5);
 /// The wait for a controller to be respawned. Fencing its node would interrupt every resource there.
@@ -92,6 +95,7 @@ enum Timer {
     DcAbsent,
     Grace,
     TransitionBackoff,
+    FailCount,
     FencingRetry,
     QuorumGained,
     /// `join-integration-timeout`, `join-finalization-timeout`, the scheduler's timeout or `cluster-recheck-interval`.
@@ -101,7 +105,7 @@ enum Timer {
 }
 
 impl Timer {
-    const ALL: [Timer; 21] = [
+    const ALL: [Timer; 22] = [
         Timer::Election,
         Timer::SyncBackoff,
         Timer::CibCall,
@@ -118,6 +122,7 @@ impl Timer {
         Timer::DcAbsent,
         Timer::Grace,
         Timer::TransitionBackoff,
+        Timer::FailCount,
         Timer::FencingRetry,
         Timer::QuorumGained,
         Timer::DcPhase,
@@ -153,6 +158,7 @@ impl Controld {
             },
             Timer::Grace => dc.and(cx.view.peers.grace_deadline()),
             Timer::TransitionBackoff => dc?.backoff.deadline(),
+            Timer::FailCount => dc?.fail_counts.deadline(),
             Timer::FencingRetry => dc?.fencing_retry.deadline(),
             Timer::QuorumGained => dc?.quorum_recheck,
             Timer::DcPhase => dc?.phase.deadline(),
@@ -183,6 +189,7 @@ impl Controld {
             Timer::DcAbsent => self.dc_timed_out(),
             Timer::Grace => self.cx.view.peers.expire_grace(now.instant),
             Timer::TransitionBackoff => self.as_dc(|dc, _| dc.backoff.expire(now.instant)),
+            Timer::FailCount => self.as_dc(|dc, _| dc.fail_counts.expire()),
             Timer::FencingRetry => self.as_dc(Dc::retry_fencing),
             Timer::QuorumGained => self.as_dc(|dc, cx| dc.restart(&mut cx.io, "Quorum gained", None)),
             Timer::DcPhase => self.phase_timed_out(),

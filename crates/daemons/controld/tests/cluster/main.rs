@@ -5,6 +5,7 @@
 mod activity;
 mod alerts;
 mod authorization;
+mod fail_counts;
 mod handover;
 mod limits;
 mod locks;
@@ -165,16 +166,7 @@ fn a_failed_start_is_counted_and_moves_the_resource() {
 fn a_failed_monitor_is_counted_by_one_and_planned_for() {
     let mut world = idle_cluster();
     let plans = world.plans;
-    let key =
-        world.history(0, "web", "web_monitor_10000").unwrap().attr("transition-key").unwrap().to_owned();
-    let mut failure = world.history(0, "web", "web_monitor_10000").unwrap().clone();
-    failure.set_attr("id", "web_last_failure_0");
-    failure.set_attr("rc-code", 7);
-    failure.set_attr("transition-magic", format!("0:7;{key}"));
-    let state = format!(
-        "<status><node_state id='1' uname='n1'><lrm id='1'><lrm_resources><lrm_resource id='web'>{failure}</lrm_resource></lrm_resources></lrm></node_state></status>"
-    );
-    world.modify("status", &state);
+    world.fail_monitor(0, "web");
     assert!(world.plans > plans);
     let (host, name, value) =
         world.attributes.iter().find(|(_, name, _)| name.starts_with("fail-count")).unwrap();

@@ -520,6 +520,23 @@ impl World {
         self.modify_as("crmd", section, data);
     }
 
+    /// Records a failure of a resource's 10-second monitor.
+    pub fn fail_monitor(&mut self, index: usize, resource: &str) {
+        let mut failure =
+            self.history(index, resource, &format!("{resource}_monitor_10000")).unwrap().clone();
+        let magic = format!("0:7;{}", failure.attr("transition-key").unwrap());
+        failure.set_attr("id", format!("{resource}_last_failure_0"));
+        failure.set_attr("rc-code", 7);
+        failure.set_attr("transition-magic", magic);
+        let id = self.nodes[index].node.id;
+        let resources =
+            format!("<lrm_resources><lrm_resource id='{resource}'>{failure}</lrm_resource></lrm_resources>");
+        self.modify(
+            "status",
+            &format!("<status><node_state id='{id}'><lrm id='{id}'>{resources}</lrm></node_state></status>"),
+        );
+    }
+
     /// What an administrator does.
     pub fn modify_as(&mut self, client: &str, section: &str, data: &str) {
         let data = xml::parse(data).unwrap();

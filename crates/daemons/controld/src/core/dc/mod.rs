@@ -3,6 +3,7 @@
 
 mod abort;
 mod backoff;
+mod fail_counts;
 mod fencing;
 mod fencing_retry;
 mod guest_fencing;
@@ -27,6 +28,7 @@ use super::liveness::{Event, NodeId};
 use super::state::StateName;
 use super::timer::STARTUP_GRACE;
 use backoff::Backoff;
+use fail_counts::PendingFailCounts;
 use fencing_retry::FencingRetry;
 pub(super) use fencing_retry::{FailedFencing, NextAttempt};
 pub(super) use handover::{Absence, Candidacy};
@@ -99,6 +101,7 @@ pub(super) struct Dc {
     /// The verdicts against nodes in the last scheduler input, by node ID.
     fence_reasons: FenceReasons,
     pub backoff: Backoff,
+    pub fail_counts: PendingFailCounts,
     pub fencing_retry: FencingRetry,
     parking: Parking,
     starvation: Starvation,
@@ -118,6 +121,7 @@ impl Dc {
             recheck_by: None,
             fence_reasons: FenceReasons::new(),
             backoff: Backoff::default(),
+            fail_counts: PendingFailCounts::default(),
             fencing_retry: FencingRetry::None,
             parking: Parking::default(),
             starvation: Starvation::default(),

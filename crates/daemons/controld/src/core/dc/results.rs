@@ -25,6 +25,7 @@ impl Dc {
         if diff.attr("format") != Some("2") {
             return cx.io.log(Level::Warning, "Ignoring malformed CIB update (unknown patch format)");
         }
+        self.fail_counts.confirm(diff);
         if self.defers_change(cx.io.now.instant, diff) {
             return;
         }
@@ -349,6 +350,7 @@ impl Dc {
         if !only_time {
             let count = failcount_name(&key.resource, &key.operation, key.interval);
             updates.push(Attribute::set(&node, &count, value));
+            self.fail_counts.expect(seen.node, &count, cx.io.now.instant);
         }
         cx.attrd().set(&updates);
         true
@@ -362,7 +364,7 @@ enum Seen {
 }
 
 /// Returns the ID that an XPath gives for an element.
-fn in_path(path: &str, element: &str) -> Option<String> {
+pub(super) fn in_path(path: &str, element: &str) -> Option<String> {
     let start = path.find(&format!("/{element}[@id='"))?;
     let rest = path.get(start + element.len() + "/[@id='".len()..)?;
     rest.split('\'').next().map(str::to_owned)

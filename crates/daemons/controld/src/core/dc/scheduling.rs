@@ -19,7 +19,7 @@ use xml::Element;
 /// The progress of a scheduler run.
 #[derive(Clone, Debug)]
 pub(in crate::core) enum Scheduling {
-    /// CIB updates, the quick actions of an aborted transition, a grace period or the backoff have to end first.
+    /// CIB updates and fail counts, the quick actions of an aborted transition, a grace period or the backoff have to end first.
     WaitingForUpdates,
     /// This call queries the CIB. The actions were unfinished when it was made, so the reply may lack their results.
     Querying { call: i32, unfinished: BTreeSet<UnfinishedAction> },
@@ -48,6 +48,7 @@ impl Dc {
         let in_grace = cx.view.peers.settle_grace(cx.io.now.instant);
         let must_wait = in_grace
             || self.backoff.deadline().is_some()
+            || self.fail_counts.deadline().is_some()
             || !self.transitions.allow_scheduling(cx.io.now.instant);
         if cx.cib.open_updates() == 0 && cx.candidacy.has_scheduler() && !must_wait {
             let call = cx.cib().query(Purpose::Schedule);
