@@ -77,7 +77,9 @@ function drawCause(cause, items) {
   const failed = pieces.filter((piece) => piece.failure && !cause.includes(piece.failure.split(": ").at(-1)));
   // What somebody has stopped is no accident.
   const told = items.every((item) => things().some(({ piece }) => piece.id === item.id && isOff(piece)));
-  return h(`div.card.problem.${told ? "warn" : "bad"}`, {},
+  // An incomplete resource still serves, and the verdict does not count it among those that need attention.
+  const isServing = items.every((item) => pieceOf(item.id)?.tone === "warn");
+  return h(`div.card.problem.${told || isServing ? "warn" : "bad"}`, {},
     h("h3", {}, title),
     items[0].cause && h("p", {}, `Because ${items[0].cause}.`),
     !items[0].cause && items[0].problem && h("p", {}, capital(items[0].problem)),
