@@ -69,18 +69,38 @@ pub fn of_node(cluster: &Cluster, node: &str, has_disks: bool, past: &mut Past) 
     }
 }
 
+/// The resources that are active on a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ActiveResources {
+    None,
+    /// Only resources that the cluster neither stops nor recovers.
+    Unmanaged,
+    /// At least one that it does.
+    Managed,
+}
+
+/// Returns what the CIB shows as active on the node with this name.
+pub fn active_resources(cluster: &Cluster, node: &str) -> ActiveResources {
+    let state = cluster.node_named(node).map(|id| &cluster.node(id).state);
+    let Some(state) = state.filter(|state| !state.running.is_empty()) else { return ActiveResources::None };
+    if !state.maintenance && state.running.iter().any(|resource| cluster.resource(*resource).state.managed) {
+        ActiveResources::Managed
+    } else {
+        ActiveResources::Unmanaged
+    }
+}
+
 /// Whether the loss of Pacemaker is a clean stop: the node is shutting down and only unmanaged resources are active, or
 /// it is an idle remote node whose connection's host is shutting down.
 pub fn has_stopped_cleanly(cluster: &Cluster, node: &str, past: Past) -> bool {
+    let active = active_resources(cluster, node);
     let Some(node) = cluster.node_named(node).map(|id| cluster.node(id)) else { return false };
-    let state = &node.state;
     if past.stops {
-        return state.maintenance
-            || !state.running.iter().any(|resource| cluster.resource(*resource).state.managed);
+        return active != ActiveResources::Managed;
     }
     let mut hosts =
         node.connection.iter().flat_map(|connection| &cluster.resource(*connection).state.active_on);
-    state.running.is_empty() && hosts.any(|host| cluster.node(*host).state.shutdown)
+    active == ActiveResources::None && hosts.any(|host| cluster.node(*host).state.shutdown)
 }
 
 /// Corosync's quorum settings.

@@ -6,10 +6,14 @@
 //! must be healthy. Without disks, those two must stay healthy once they have been. The watchdog is armed when the node
 //! is first healthy.
 
+use super::health::ActiveResources;
 use super::settings::Settings;
 use messages::fencer::SbdState;
 use model::{Instant, Level};
 use std::time::Duration;
+
+/// The number of healthy reports that show contact with the cluster after a stop request. The first may rest on an earlier reply.
+const REPORTS_AFTER_STOP: u32 = 2;
 
 /// The component that a servant monitors.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -117,8 +121,8 @@ pub enum Event {
     UnknownNode,
     /// The CIB shows this node as a remote node.
     RemoteNode,
-    /// Whether the CIB shows resources as active on this node.
-    Active(bool),
+    /// The resources that the CIB shows as active on this node.
+    Active(ActiveResources),
     /// A servant has exited.
     Ended(usize, ServantExit),
     /// The watchdog cannot be armed.
@@ -178,10 +182,10 @@ pub struct Inquisitor {
     /// Pacemaker and the cluster layer have been healthy, and must stay so.
     has_cluster: bool,
     is_unknown_node: bool,
-    has_resources: bool,
+    active: ActiveResources,
     is_remote_node: bool,
-    /// A stop waits for the resources to stop.
-    is_stopping: bool,
+    /// The number of the Pacemaker servant's healthy reports since a stop request; `None` without such a request.
+    reports_since_stop: Option<u32>,
     survives_on_cluster: bool,
     fed_at: Instant,
     has_warned: bool,
@@ -204,9 +208,9 @@ impl Inquisitor {
             is_armed: false,
             has_cluster: false,
             is_unknown_node: false,
-            has_resources: false,
+            active: ActiveResources::None,
             is_remote_node: false,
-            is_stopping: false,
+            reports_since_stop: None,
             survives_on_cluster: false,
             fed_at: now,
             has_warned: false,
@@ -293,12 +297,16 @@ impl Inquisitor {
         Ok(())
     }
 
+    fn has_resources(&self) -> bool {
+        self.active != ActiveResources::None
+    }
+
     /// Whether the node has lost the cluster while armed. It cannot withdraw its announcement then.
     fn owes_reset(&self) -> bool {
         let mut servants = self.servants.iter().zip(&self.terms.subjects);
         let is_out_of_touch =
             servants.any(|(servant, subject)| *subject == Subject::Pacemaker && !servant.is_fresh);
-        is_out_of_touch && self.has_resources && matches!(self.state(), SbdState::Armed { .. })
+        is_out_of_touch && self.has_resources() && matches!(self.state(), SbdState::Armed { .. })
     }
 
     /// Whether the cluster may yet fence this node through its disks. systemd stops a remote node's SBD together with
@@ -308,7 +316,16 @@ impl Inquisitor {
         // A clean stop of Pacemaker resets `was_healthy`.
         let is_in_cluster =
             servants.any(|(servant, subject)| *subject == Subject::Pacemaker && servant.was_healthy);
-        self.is_remote_node && self.has_resources && is_in_cluster && self.state() == SbdState::UsesDisks
+        self.is_remote_node && self.has_resources() && is_in_cluster && self.state() == SbdState::UsesDisks
+    }
+
+    /// Whether a remote node may have lost the cluster since its last healthy report, so that its withdrawal reaches no one
+    /// (rule F5). With only unmanaged resources its executor exits at once, and no further report can follow.
+    fn must_confirm_contact(&self) -> bool {
+        self.is_remote_node
+            && self.active == ActiveResources::Managed
+            && matches!(self.state(), SbdState::Armed { .. })
+            && self.reports_since_stop.is_some_and(|reports| reports < REPORTS_AFTER_STOP)
     }
 
     /// Applies an event. Returns the final action if the inquisitor has to exit or self-fence.
@@ -321,7 +338,7 @@ impl Inquisitor {
                 orders.push(Action::Log(Level::Critical, text.to_owned()));
                 return Some(Action::Panic(PanicAction::Timeout));
             }
-            Event::Active(is_active) => self.has_resources = is_active,
+            Event::Active(active) => self.active = active,
             Event::RemoteNode => self.is_remote_node = true,
             Event::Stop => {
                 if self.must_watch_disks() {
@@ -330,7 +347,7 @@ impl Inquisitor {
                         "Waiting for resources to stop before exiting".to_owned(),
                     ));
                 }
-                self.is_stopping = true;
+                self.reports_since_stop.get_or_insert(0);
             }
             Event::NotArmed => return Some(Action::End { is_good: false }),
             Event::StartAll => {
@@ -341,6 +358,10 @@ impl Inquisitor {
             Event::Healthy(index) => {
                 let servant = self.servants.get_mut(index)?;
                 (servant.healthy_at, servant.was_healthy) = (Some(now), true);
+                if self.terms.subjects.get(index) == Some(&Subject::Pacemaker) {
+                    self.reports_since_stop =
+                        self.reports_since_stop.map(|reports| reports.saturating_add(1));
+                }
             }
             Event::Formed(index) => self.servants.get_mut(index)?.was_formed = true,
             Event::UnknownNode => self.is_unknown_node = true,
@@ -376,7 +397,8 @@ impl Inquisitor {
                 }
             }
         }
-        (self.is_stopping && !self.must_watch_disks()).then_some(Action::End { is_good: true })
+        let must_stay = self.must_watch_disks() || self.must_confirm_contact();
+        (self.reports_since_stop.is_some() && !must_stay).then_some(Action::End { is_good: true })
     }
 
     fn name(&self, index: usize) -> String {

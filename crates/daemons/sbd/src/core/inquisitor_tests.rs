@@ -168,16 +168,37 @@ fn it_counts_as_armed_only_while_a_lost_cluster_resets_the_node() {
 
 #[test]
 fn a_node_that_has_lost_the_cluster_does_not_disarm_with_active_resources() {
-    for (is_active, well, last) in [
-        (true, &[1][..], Action::Panic(PanicAction::Timeout)),
-        (true, &[0, 1], Action::End { is_good: true }),
-        (false, &[1], Action::End { is_good: true }),
+    for (active, well, last) in [
+        (ActiveResources::Managed, &[1][..], Action::Panic(PanicAction::Timeout)),
+        (ActiveResources::Unmanaged, &[1], Action::Panic(PanicAction::Timeout)),
+        (ActiveResources::Managed, &[0, 1], Action::End { is_good: true }),
+        (ActiveResources::None, &[1], Action::End { is_good: true }),
     ] {
         let mut diskless = inquisitor(0, true, true);
         pass(&mut diskless, 0, 10, &[0, 1]);
-        diskless.handle(seconds(9), Event::Active(is_active));
+        diskless.handle(seconds(9), Event::Active(active));
         pass(&mut diskless, 10, 15, well);
         assert_eq!(diskless.handle(seconds(15), Event::Stop).last(), Some(&last));
+    }
+}
+
+#[test]
+fn a_remote_node_disarms_only_on_reports_that_follow_the_stop_request() {
+    let exit = Action::End { is_good: true };
+    for (active, well, last) in [
+        (ActiveResources::Managed, &[0, 1][..], (11, &exit)),
+        (ActiveResources::Managed, &[1], (18, &Action::Panic(PanicAction::Timeout))),
+        (ActiveResources::Unmanaged, &[1], (9, &exit)),
+        (ActiveResources::None, &[1], (9, &exit)),
+    ] {
+        let mut sbd = inquisitor(0, true, true);
+        pass(&mut sbd, 0, 10, &[0, 1]);
+        sbd.handle(seconds(9), Event::RemoteNode);
+        sbd.handle(seconds(9), Event::Active(active));
+        let mut orders: Vec<_> =
+            sbd.handle(seconds(9), Event::Stop).into_iter().map(|order| (9, order)).collect();
+        orders.extend(pass(&mut sbd, 10, 30, well));
+        assert_eq!(end(&orders), Some(last), "{active:?}");
     }
 }
 
@@ -186,7 +207,7 @@ fn a_remote_node_watches_its_disk_until_its_resources_have_stopped() {
     let exit = Action::End { is_good: true };
     for (is_remote, then, last) in [
         (false, Event::Stop, exit.clone()),
-        (true, Event::Active(false), exit.clone()),
+        (true, Event::Active(ActiveResources::None), exit.clone()),
         (true, Event::Ended(1, ServantExit::CleanStop), exit),
         (
             true,
@@ -196,7 +217,7 @@ fn a_remote_node_watches_its_disk_until_its_resources_have_stopped() {
     ] {
         let mut sbd = inquisitor(1, true, true);
         pass(&mut sbd, 0, 10, &[0, 1, 2]);
-        sbd.handle(seconds(9), Event::Active(true));
+        sbd.handle(seconds(9), Event::Active(ActiveResources::Managed));
         if is_remote {
             sbd.handle(seconds(9), Event::RemoteNode);
             sbd.handle(seconds(9), Event::Stop);

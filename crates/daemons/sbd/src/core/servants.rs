@@ -3,7 +3,7 @@
 //!
 //! Their processes (`watch`) and the simulator do the I/O.
 
-use super::health::{self, Health, HealthReport, Past, QuorumSettings};
+use super::health::{self, ActiveResources, Health, HealthReport, Past, QuorumSettings};
 use messages::pacemakerd::{PingResponse, State};
 use model::{Flaw, Instant, Now, WallTime, flaw};
 use std::time::Duration;
@@ -50,8 +50,8 @@ pub struct Findings {
     pub is_unknown_node: bool,
     /// The node is a remote node.
     pub is_remote_node: bool,
-    /// Resources are active on the node.
-    pub is_active: bool,
+    /// The resources that are active on the node.
+    pub active: ActiveResources,
     /// The node's health and its reason, if changed.
     pub new_opinion: Option<HealthReport>,
 }
@@ -99,7 +99,7 @@ impl PacemakerServant {
             is_formed: self.past.had_quorum,
             is_unknown_node: opinion == health::UNKNOWN_NODE,
             is_remote_node: cluster.node_named(node).is_some_and(|id| cluster.node(id).connection.is_some()),
-            is_active: cluster.node_named(node).is_some_and(|id| !cluster.node(id).state.running.is_empty()),
+            active: health::active_resources(&cluster, node),
             new_opinion: (std::mem::replace(&mut self.opinion, opinion) != opinion).then_some(opinion),
         }
     }

@@ -2,7 +2,7 @@
 //! The protocol from servants to the inquisitor: one byte on standard output for each report, and an exit code.
 
 use crate::Context;
-use crate::core::health::Health;
+use crate::core::health::{ActiveResources, Health};
 use crate::core::inquisitor::{Event, PanicAction, ServantExit};
 use std::io::{self, Write as _};
 use std::process::ExitStatus;
@@ -13,7 +13,8 @@ const STOP: u8 = b's';
 const FORMED: u8 = b'f';
 const UNKNOWN_NODE: u8 = b'n';
 const REMOTE_NODE: u8 = b'r';
-const ACTIVE: u8 = b'a';
+const MANAGED: u8 = b'a';
+const UNMANAGED: u8 = b'm';
 const IDLE: u8 = b'i';
 
 /// Exit codes, as in the servants of ClusterLabs' sbd.
@@ -34,7 +35,9 @@ pub fn decode_report(servant: usize, letter: u8) -> Option<Event> {
         FORMED => Some(Event::Formed(servant)),
         UNKNOWN_NODE => Some(Event::UnknownNode),
         REMOTE_NODE => Some(Event::RemoteNode),
-        ACTIVE | IDLE => Some(Event::Active(letter == ACTIVE)),
+        MANAGED => Some(Event::Active(ActiveResources::Managed)),
+        UNMANAGED => Some(Event::Active(ActiveResources::Unmanaged)),
+        IDLE => Some(Event::Active(ActiveResources::None)),
         _ => None,
     }
 }
@@ -93,9 +96,13 @@ impl<'c> Reporter<'c> {
         self.send(REMOTE_NODE);
     }
 
-    /// Reports whether resources are active on this node.
-    pub fn active(&self, is_active: bool) {
-        self.send(if is_active { ACTIVE } else { IDLE });
+    /// Reports the resources that are active on this node.
+    pub fn active(&self, active: ActiveResources) {
+        self.send(match active {
+            ActiveResources::None => IDLE,
+            ActiveResources::Unmanaged => UNMANAGED,
+            ActiveResources::Managed => MANAGED,
+        });
     }
 
     /// Requests the daemon's exit.

@@ -416,7 +416,7 @@ impl World {
             if findings.is_remote_node {
                 self.inquire(node, Event::RemoteNode);
             }
-            self.inquire(node, Event::Active(findings.is_active));
+            self.inquire(node, Event::Active(findings.active));
             if let Some((_, why)) = findings.new_opinion {
                 self.note(&self.name(node), format_args!("sbd Notice: Node state: {why}"));
             }
