@@ -145,7 +145,7 @@ impl<'a> Conflicts<'a> {
         let connection =
             action.node.and_then(|node| cluster.node(node).connection).map(|id| cluster.root_of(id));
         let is_through = |roots: &BTreeSet<ResourceId>| connection.is_some_and(|root| roots.contains(&root));
-        if is_on(&self.fence_targets) {
+        if is_on(&self.fence_targets) || self.repeats_start(action) {
             return true;
         }
         if action.task == Task::Fence && !action.pseudo {
@@ -166,6 +166,16 @@ impl<'a> Conflicts<'a> {
             || action.task == Task::Shutdown
             || is_through(&self.dependents)
             || action.resource.is_some_and(|id| is_held(cluster.root_of(id)))
+    }
+
+    /// Whether an action starts a resource where it is active already, because a node that is being fenced has it too. Every plan
+    /// has that start until the fencing ends, and a remote connection's start causes the next plan.
+    fn repeats_start(&self, action: &Action) -> bool {
+        let Some((id, node)) = action.resource.zip(action.node) else { return false };
+        let active_on = &self.cluster.resource(id).state.active_on;
+        action.task == Task::Start
+            && active_on.contains(&node)
+            && active_on.iter().any(|other| self.fence_targets.contains(other))
     }
 }
 
