@@ -5,12 +5,15 @@
 //! resource active, in maintenance mode or because its controller failed, the resource would be started elsewhere as well. So the
 //! node restores the history before it requests shutdown, and after every later clean-up.
 
+use super::Site;
 use super::history::ResourceHistory;
 use crate::core::context::Operations;
+use crate::core::daemons::Purpose;
 use messages::core::Level;
 use messages::execd::{Agent, OpResult};
 use model::{ExecStatus, Instant};
 use std::time::Duration;
+use xml::Element;
 
 /// A resource that the DC has not probed within this time is no longer configured, or not to be probed.
 const REPROBE_TIMEOUT: Duration = Duration::from_secs(600);
@@ -55,11 +58,13 @@ impl Operations<'_> {
             return;
         }
         let now = self.io.now.instant;
-        for (id, Unprobed { since, history }) in std::mem::take(&mut self.executor.unprobed) {
-            let Some(latest) = history.latest_if_active().filter(|_| now.since(since) < REPROBE_TIMEOUT)
-            else {
-                continue;
-            };
+        let mut unprobed = std::mem::take(&mut self.executor.unprobed);
+        unprobed.retain(|_, unprobed| now.since(unprobed.since) < REPROBE_TIMEOUT);
+        if !unprobed.is_empty() && !self.executor.site.is_remote() {
+            self.restore_history_section();
+        }
+        for (id, Unprobed { history, .. }) in unprobed {
+            let Some(latest) = history.latest_if_active() else { continue };
             let text = format!("{id} may still be active here: it has not been probed since its clean-up");
             self.io.log(Level::Warning, text);
             let call = self.record(&history.agent, latest, None);
@@ -67,5 +72,15 @@ impl Operations<'_> {
             // The next join overwrites the CIB's history with the cache.
             self.remember(&history.agent, latest);
         }
+    }
+
+    /// Writes the `<lrm>` that a refresh has deleted. Without it the history reads as lost, not as empty, and the node is fenced.
+    fn restore_history_section(&mut self) {
+        let Site { id, name } = &self.executor.site;
+        let lrm = Element::new("lrm").with_attr("id", id).with_child(Element::new("lrm_resources"));
+        let state =
+            Element::new("node_state").with_attr("id", id).with_attr("uname", &**name).with_child(lrm);
+        let call = self.cib().modify("status", Element::new("status").with_child(state), Purpose::NodeUpdate);
+        self.cib.delay_shutdown_for(call);
     }
 }
