@@ -154,6 +154,14 @@ pub fn feature_set_after(patchset: &Element) -> Option<&str> {
     changes.find_map(|change| change.descend(&["change-result", "cib"])?.attr("crm_feature_set"))
 }
 
+/// Returns the new value of `have-quorum`, if a patchset sets it.
+pub fn quorum_change(patchset: &Element) -> Option<bool> {
+    let changes = patchset.elements_named("change").filter(|change| change.attr("path") == Some("/cib"));
+    let mut attributes = changes.filter_map(|change| change.child("change-list")).flat_map(Element::elements);
+    let quorum = attributes.find(|attribute| attribute.attr("name") == Some("have-quorum"))?;
+    model::parse_bool(quorum.attr("value")?)
+}
+
 /// Builds the response to [`register`].
 pub fn registered(client_id: &str, compat: CompatLevel) -> Element {
     let name =

@@ -101,6 +101,8 @@ pub(in crate::core) struct CibCalls {
     before_shutdown: Option<i32>,
     /// The `<target>` version of the last diff.
     version: Option<Element>,
+    /// The last change of `have-quorum` was to false, and this controller has not corrected it.
+    shows_quorum_loss: bool,
 }
 
 impl CibCalls {
@@ -120,8 +122,16 @@ impl CibCalls {
         std::mem::take(&mut self.options_outdated)
     }
 
-    pub fn follow_version(&mut self, diff: &Element) {
+    pub fn follow(&mut self, diff: &Element) {
         self.version = diff.descend(&["version", "target"]).cloned();
+        if let Some(has_quorum) = messages::cib::quorum_change(diff) {
+            self.shows_quorum_loss = !has_quorum;
+        }
+    }
+
+    /// Returns whether `have-quorum` was changed to false since the last call.
+    pub fn take_quorum_loss(&mut self) -> bool {
+        std::mem::take(&mut self.shows_quorum_loss)
     }
 
     /// Returns the CIB's version after the last diff; empty before the first.

@@ -3,6 +3,7 @@
 
 use super::{CibReply, Purpose};
 use crate::core::Controld;
+use crate::core::dc::correct_quorum;
 use crate::core::liveness::Fields;
 use crate::core::options::Options;
 use crate::core::state::{Signal, State};
@@ -34,7 +35,7 @@ impl Controld {
         let touches = |test: fn(&str, &Element) -> bool| {
             diff.elements_named("change").any(|change| test(change.attr("path").unwrap_or_default(), change))
         };
-        self.cx.cib.follow_version(diff);
+        self.cx.cib.follow(diff);
         self.follow_level(messages::cib::feature_set_after(diff));
         if touches(touches_options) && self.cx.cib.options_changed() {
             self.cx.cib().read_options();
@@ -54,6 +55,7 @@ impl Controld {
             self.cx.io.raise_first(Signal::Election);
         }
         if let Some(dc) = self.state.dc() {
+            correct_quorum(&mut self.cx);
             dc.cib_changed(&mut self.cx, notification, diff);
         }
     }

@@ -166,6 +166,7 @@ impl Dc {
             Purpose::Takeover,
         );
         cib.read_options();
+        correct_quorum(cx);
     }
 
     /// Writes `have-quorum` and `dc-uuid`, and reacts to the quorum state.
@@ -184,5 +185,13 @@ impl Dc {
         if !had_quorum {
             cx.view.peers.allow_startup(until);
         }
+    }
+}
+
+/// Reverts a loss of quorum that another partition's DC or CIB has brought into this one (rule Q4).
+pub(super) fn correct_quorum(cx: &mut Context) {
+    if cx.view.peers.is_quorate() && cx.cib.take_quorum_loss() {
+        cx.io.log(Level::Info, "Correcting the CIB's quorum status: this partition has quorum");
+        cx.cib().modify("cib", Element::new("cib").with_attr("have-quorum", 1), Purpose::Quorum);
     }
 }
