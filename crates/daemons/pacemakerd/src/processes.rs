@@ -120,11 +120,13 @@ impl Effects<Pacemakerd> for Processes {
             }
             Effect::Check { service, pid } => {
                 let (options, program) = (self.options.clone(), self.program(service));
-                let outcomes = outcomes.clone();
+                let (outcomes, paths) = (outcomes.clone(), self.paths.clone());
                 tokio::task::spawn_local(async move {
                     let endpoint = find_endpoint(service, &options, &program).await;
                     let is_alive = pid.is_some_and(|pid| runs(pid, &program));
-                    outcomes.send(id, Event::Checked(CheckResult { endpoint, is_alive }));
+                    // Last, so that a process that was found gone has left its request.
+                    let is_panic_requested = runtime::panic_request::take(&paths);
+                    outcomes.send(id, Event::Checked(CheckResult { endpoint, is_alive, is_panic_requested }));
                 });
             }
             Effect::Start { service, respawned } => {
@@ -148,6 +150,8 @@ impl Effects<Pacemakerd> for Processes {
 impl Processes {
     /// Panics the host on a real node, and kills the node's daemons in any case.
     fn panic(&self, pids: &[u32]) -> Result<(), String> {
+        // The next pacemakerd must not find this request.
+        runtime::panic_request::take(&self.paths);
         // Kill SBD first, so that the watchdog fires if the rest fails.
         if let Some(sbd) = runtime::sbd::locate(&self.paths) {
             let _ = send_signal(sbd, StopSignal::Kill);

@@ -15,6 +15,7 @@ mod environment;
 mod group;
 mod local_time;
 mod log;
+pub mod panic_request;
 mod recorder;
 mod run;
 pub mod sbd;

@@ -138,13 +138,19 @@ pub fn run_as<C: Core, E: Effects<C>>(
             return ExitCode::OSERR;
         }
     };
-    let tasks = tokio::task::LocalSet::new();
+    let (tasks, paths) = (tokio::task::LocalSet::new(), environment.paths.clone());
     let code = runtime.block_on(tasks.run_until(async {
         match Driver::start(guise, daemon, environment, core, effects, log.clone()).await {
             Ok(driver) => driver.run().await,
             Err(code) => code,
         }
     }));
+    if code == ExitCode::PANIC
+        && let Err(error) = crate::panic_request::leave(&paths)
+    {
+        let text = format!("Cannot leave the panic request in {}: {error}", paths.run.display());
+        log.write("shell", Level::Error, &text);
+    }
     drop(tasks);
     // A blocked effect must not delay the exit.
     runtime.shutdown_background();

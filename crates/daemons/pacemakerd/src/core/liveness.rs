@@ -8,6 +8,11 @@ use model::{ExitCode, Now};
 
 impl Pacemakerd {
     pub(super) fn looked(&mut self, now: Now, index: usize, purpose: Purpose, look: CheckResult) {
+        if look.is_panic_requested {
+            self.is_fatal = true;
+            self.panic("A subdaemon requested panic".to_owned());
+            self.stop(now);
+        }
         let liveness = self.interpret_check(index, look);
         match purpose {
             Purpose::Startup => self.found(now, index, liveness),

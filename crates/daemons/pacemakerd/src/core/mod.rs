@@ -127,6 +127,8 @@ pub struct CheckResult {
     pub endpoint: Endpoint,
     /// Whether the known process exists and runs the subdaemon's program.
     pub is_alive: bool,
+    /// Whether any subdaemon has exited with [`ExitCode::PANIC`], which shows only here if it was not a child of this process.
+    pub is_panic_requested: bool,
 }
 
 /// The server of a subdaemon's IPC endpoint.

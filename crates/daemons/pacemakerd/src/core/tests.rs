@@ -25,6 +25,7 @@ struct Machine {
     story: Vec<String>,
     said: Vec<(String, Element)>,
     exit: Option<ExitCode>,
+    is_panic_requested: bool,
     panicked: bool,
 }
 
@@ -43,6 +44,7 @@ impl Machine {
             story: Vec::new(),
             said: Vec::new(),
             exit: None,
+            is_panic_requested: false,
             panicked: false,
         }
     }
@@ -79,7 +81,8 @@ impl Machine {
                 let endpoint = serving
                     .map_or(Endpoint::Unresponsive, |(pid, _)| Endpoint::Trusted { pid, is_program: true });
                 let is_alive = pid.is_some() && found.map(|(pid, _)| pid) == pid;
-                self.feed(id, Event::Checked(CheckResult { endpoint, is_alive }));
+                let is_panic_requested = std::mem::take(&mut self.is_panic_requested);
+                self.feed(id, Event::Checked(CheckResult { endpoint, is_alive, is_panic_requested }));
             }
             Effect::Start { service, .. } if self.slow.contains(&service) => {}
             Effect::Start { service, respawned } => {
@@ -295,6 +298,24 @@ fn panic_takes_the_machine_down() {
 }
 
 #[test]
+fn an_adopted_subdaemon_can_request_panic() {
+    for is_stopping in [false, true] {
+        let mut machine = Machine::off();
+        machine.running.insert(Service::Fenced, (500, None));
+        machine.stubborn.push(Service::Fenced);
+        machine.settle();
+        if is_stopping {
+            machine.shut_down();
+        }
+        machine.running.remove(&Service::Fenced);
+        machine.is_panic_requested = true;
+        machine.wait(10);
+        assert!(machine.panicked, "stopping: {is_stopping}");
+        assert_eq!(machine.exit, Some(ExitCode::FATAL));
+    }
+}
+
+#[test]
 fn one_that_cannot_be_started_is_fatal() {
     let mut core = Pacemakerd::new(Config { compat: CompatLevel::NEWEST, fail_fast: false });
     let (mut lines, mut exit) = (Vec::new(), None);
@@ -303,9 +324,11 @@ fn one_that_cannot_be_started_is_fatal() {
             Output::Effect { id, effect } => {
                 let event = match effect {
                     Effect::WatchCluster => Event::ClusterUp,
-                    Effect::Check { .. } => {
-                        Event::Checked(CheckResult { endpoint: Endpoint::Unresponsive, is_alive: false })
-                    }
+                    Effect::Check { .. } => Event::Checked(CheckResult {
+                        endpoint: Endpoint::Unresponsive,
+                        is_alive: false,
+                        is_panic_requested: false,
+                    }),
                     Effect::Start { .. } => Event::NotStarted { reason: "no such file".into() },
                     Effect::LeaveCluster => Event::Signalled(Err("it refuses".into())),
                     other => panic!("{other:?}"),
@@ -327,7 +350,11 @@ fn an_unauthorized_ipc_server_is_fatal() {
     let Some(Output::Effect { id, .. }) = core.poll() else { panic!() };
     core.handle(Now::default(), Input::Done { effect: id, event: Event::ClusterUp });
     let Some(Output::Effect { id, .. }) = core.poll() else { panic!() };
-    let look = CheckResult { endpoint: Endpoint::Unauthorized { pid: 9, uid: 1234 }, is_alive: false };
+    let look = CheckResult {
+        endpoint: Endpoint::Unauthorized { pid: 9, uid: 1234 },
+        is_alive: false,
+        is_panic_requested: false,
+    };
     core.handle(Now::default(), Input::Done { effect: id, event: Event::Checked(look) });
     assert!(matches!(core.poll(), Some(Output::Log { level: Level::Critical, .. })));
     assert!(matches!(core.poll(), Some(Output::Exit { code: ExitCode::FATAL })));

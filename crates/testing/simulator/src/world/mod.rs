@@ -170,6 +170,8 @@ pub struct World {
     doomed: BTreeSet<Place>,
     /// Nodes whose scheduler dies whenever it has made a plan.
     short_lived: BTreeSet<u32>,
+    /// Nodes on which a daemon has left a request to panic.
+    panic_requests: BTreeSet<u32>,
     /// The extra latency of cluster traffic, by receiving node.
     lag: BTreeMap<u32, Duration>,
     /// The arrival time of the last cluster delivery to each node, which preserves ordering.
@@ -229,6 +231,7 @@ impl World {
             starved: BTreeSet::new(),
             doomed: BTreeSet::new(),
             short_lived: BTreeSet::new(),
+            panic_requests: BTreeSet::new(),
             lag: BTreeMap::new(),
             line: BTreeMap::new(),
             late: BTreeMap::new(),

@@ -51,6 +51,7 @@ impl World {
         // Drop the node's pending deliveries.
         self.queue.retain(|delivery| delivery.node() != Some(id));
         self.sbds.remove(&id);
+        self.panic_requests.remove(&id);
         if !self.is_remote(id) {
             self.schedule(DETECTION_DELAY, Delivery::Detected { node: id });
         }

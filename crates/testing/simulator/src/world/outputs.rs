@@ -124,6 +124,9 @@ impl World {
                     let text = format!("{} on {name}, at {:.3?}", place.1.program(), self.clock);
                     self.ended_uncalled.push(text);
                 }
+                if code == ExitCode::PANIC {
+                    self.panic_requests.insert(place.0);
+                }
                 self.end(place, ProcessExit::Exited(code));
                 self.announce_membership();
             }

@@ -26,7 +26,9 @@ impl World {
                     self.processes.get(&(place.0, service)).map(|process| pid_of(process.incarnation));
                 let endpoint =
                     serving.map_or(Endpoint::Unresponsive, |pid| Endpoint::Trusted { pid, is_program: true });
-                let look = CheckResult { endpoint, is_alive: pid.is_some() && serving == pid };
+                let is_panic_requested = self.panic_requests.remove(&place.0);
+                let look =
+                    CheckResult { endpoint, is_alive: pid.is_some() && serving == pid, is_panic_requested };
                 self.tell_supervisor(place.0, id, Event::Checked(look));
             }
             Effect::Start { service, respawned } => {
