@@ -2,7 +2,8 @@
 //! The SBD of a remote node, as its executor announces it to the cluster.
 //!
 //! SBD arms only after it has seen the node online, which needs the connection. Resource requests are held back until
-//! then, so that no resource starts on a node that could not be fenced.
+//! then, so that no resource starts on a node that could not be fenced. SBD disarms only after more replies from the
+//! cluster (rule F5), so an executor that is free to exit keeps the connection until then.
 
 use messages::core::ClientId;
 use messages::fencer::SbdState;
@@ -16,8 +17,11 @@ const INSPECTION_INTERVAL: Duration = Duration::from_secs(1);
 /// The same while no SBD runs. Looking for one takes a scan of `/proc`, and it is started together with the executor.
 const ABSENT_INTERVAL: Duration = Duration::from_secs(30);
 
-/// Time for SBD to appear, or to arm once the node is online. It needs two or three of its loops.
-const START_TIMEOUT: Duration = Duration::from_secs(10);
+/// The same while the executor's exit waits for SBD.
+const DISARM_INTERVAL: Duration = Duration::from_millis(200);
+
+/// Time for SBD to appear, to arm once the node is online, or to disarm. It needs two or three of its loops.
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Limits the requests that are held back. A controller has a few dozen in flight at most.
 const HELD_MAX: usize = 10_000;
@@ -43,6 +47,10 @@ pub(super) struct RemoteSbd {
     /// CIB.
     subscribers: Vec<ClientId>,
     hold: Hold,
+    /// SBD was armed when the announcement was withdrawn.
+    was_armed: bool,
+    /// When the executor exits although SBD is still armed.
+    exit_at: Option<Instant>,
 }
 
 impl RemoteSbd {
@@ -54,6 +62,8 @@ impl RemoteSbd {
             inspect_at: state.map(|_| now + INSPECTION_INTERVAL),
             subscribers: Vec::new(),
             hold: Hold::None,
+            was_armed: false,
+            exit_at: None,
         }
     }
 
@@ -118,7 +128,7 @@ impl RemoteSbd {
 
     /// Records a state that was read. Returns the released requests if there is something to announce.
     pub fn inspected(&mut self, state: SbdState, now: Instant) -> Option<Vec<Held>> {
-        let is_settled = state == SbdState::Absent && now.since(self.started_at) > START_TIMEOUT;
+        let is_settled = state == SbdState::Absent && now.since(self.started_at) > CHANGE_TIMEOUT;
         self.inspect_at = Some(now + if is_settled { ABSENT_INTERVAL } else { INSPECTION_INTERVAL });
         self.change(state, now)
     }
@@ -126,8 +136,25 @@ impl RemoteSbd {
     /// Withdraws the announcement: systemd stops SBD together with the executor. Returns as [`RemoteSbd::inspected`]
     /// does.
     pub fn withdraw(&mut self, now: Instant) -> Option<Vec<Held>> {
-        self.inspect_at = None;
+        self.inspect_at = self.inspect_at.filter(|_| self.exit_at.is_some());
+        self.was_armed |= matches!(self.state, SbdState::Armed { .. });
         if self.state == SbdState::Absent { None } else { self.change(SbdState::Stopped, now) }
+    }
+
+    /// Begins the wait for SBD to disarm. Returns false if there is nothing to wait for.
+    pub fn await_disarming(&mut self, now: Instant) -> bool {
+        if self.was_armed && self.exit_at.is_none() {
+            (self.inspect_at, self.exit_at) = (Some(now), Some(now + CHANGE_TIMEOUT));
+        }
+        self.was_armed
+    }
+
+    /// Takes a state that was read after the withdrawal. Returns whether it ends the wait for SBD to disarm.
+    pub fn ends_wait(&mut self, state: SbdState, now: Instant) -> bool {
+        let Some(exit_at) = self.exit_at else { return false };
+        let is_over = exit_at <= now || !matches!(state, SbdState::Armed { .. });
+        self.inspect_at = (!is_over).then_some(now + DISARM_INTERVAL);
+        is_over
     }
 
     /// Gives up on an SBD that has not armed in time. Returns as [`RemoteSbd::inspected`] does.
@@ -146,7 +173,7 @@ impl RemoteSbd {
 
     fn begin_hold(&mut self, now: Instant) {
         if self.state == SbdState::Starting {
-            self.hold = Hold::Until(now + START_TIMEOUT, Vec::new());
+            self.hold = Hold::Until(now + CHANGE_TIMEOUT, Vec::new());
         }
     }
 
@@ -211,6 +238,23 @@ mod tests {
         let mut sbd = holding();
         assert_eq!(sbd.expire_hold(at(110)).map(|held| held.len()), Some(1));
         assert_eq!(sbd.notification().attr("overdue"), Some("true"));
+    }
+
+    #[test]
+    fn the_exit_waits_for_an_armed_sbd_to_disarm() {
+        let leaving = |state| {
+            let mut sbd = RemoteSbd::new(Some(state), at(0));
+            sbd.withdraw(at(100));
+            sbd
+        };
+        assert!(!leaving(SbdState::UsesDisks).await_disarming(at(100)));
+        let mut sbd = leaving(ARMED);
+        assert!(!sbd.ends_wait(SbdState::Absent, at(100)), "the cluster may still stop the resources");
+        assert!(sbd.await_disarming(at(100)) && sbd.take_due_inspection(at(100)));
+        assert!(!sbd.ends_wait(ARMED, at(101)));
+        sbd.withdraw(at(101));
+        assert!(sbd.take_due_inspection(at(102)), "a second signal does not end the inspections");
+        assert!(sbd.ends_wait(SbdState::Stopped, at(102)) && sbd.ends_wait(ARMED, at(110)));
     }
 
     #[test]

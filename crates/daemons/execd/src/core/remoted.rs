@@ -260,6 +260,10 @@ impl Remoted {
                 return self.log(Level::Info, "IPC proxy provider acknowledged shutdown request");
             }
             ProxiedBody::ShutdownNack if self.is_leaving => {
+                if self.sbd.await_disarming(now.instant) {
+                    return self
+                        .log(Level::Info, "No resources will be stopped: exiting once SBD has disarmed");
+                }
                 let text =
                     "Exiting immediately after IPC proxy provider indicated no resources will be stopped";
                 self.log(Level::Info, text);
@@ -388,7 +392,12 @@ impl Core for Remoted {
                 self.log(Level::Error, text);
                 self.outputs.push_back(Output::Exit { code: ExitCode::FATAL });
             }
-            Input::Done { event: Event::SbdInspected(state), .. } if !self.is_leaving => {
+            Input::Done { event: Event::SbdInspected(state), .. } if self.is_leaving => {
+                if self.sbd.ends_wait(state, now.instant) {
+                    self.executor.handle(now, Input::Shutdown);
+                }
+            }
+            Input::Done { event: Event::SbdInspected(state), .. } => {
                 let released = self.sbd.inspected(state, now.instant);
                 self.announce_sbd(now, released);
             }

@@ -4,9 +4,8 @@
 //! Each servant monitors one disk, Pacemaker or the cluster layer. The rules are those of `sbd-inquisitor.c` of
 //! ClusterLabs' sbd. With disks, a majority (or one of two) must be readable, or else Pacemaker and the cluster layer
 //! must be healthy. Without disks, those two must stay healthy once they have been. The watchdog is armed when the node
-//! is first healthy.
+//! is first healthy. Rule F5 of `docs/protocol.md` is stricter about quorum and about disarming.
 
-use super::health::ActiveResources;
 use super::settings::Settings;
 use messages::fencer::SbdState;
 use model::{Instant, Level};
@@ -117,12 +116,14 @@ pub enum Event {
     Unhealthy(usize),
     /// A servant has seen the cluster formed: with quorum (Pacemaker), or with more than one member (cluster layer).
     Formed(usize),
+    /// The cluster layer reports whether this node's partition has quorum.
+    Quorum(bool),
     /// The CIB has no node with the name that SBD uses.
     UnknownNode,
     /// The CIB shows this node as a remote node.
     RemoteNode,
-    /// The resources that the CIB shows as active on this node.
-    Active(ActiveResources),
+    /// Whether the CIB shows active resources on this node.
+    Active(bool),
     /// A servant has exited.
     Ended(usize, ServantExit),
     /// The watchdog cannot be armed.
@@ -181,8 +182,10 @@ pub struct Inquisitor {
     is_armed: bool,
     /// Pacemaker and the cluster layer have been healthy, and must stay so.
     has_cluster: bool,
+    /// The cluster layer's last report was that there is no quorum.
+    lacks_quorum: bool,
     is_unknown_node: bool,
-    active: ActiveResources,
+    has_resources: bool,
     is_remote_node: bool,
     /// The number of the Pacemaker servant's healthy reports since a stop request; `None` without such a request.
     reports_since_stop: Option<u32>,
@@ -207,8 +210,9 @@ impl Inquisitor {
             servants,
             is_armed: false,
             has_cluster: false,
+            lacks_quorum: false,
             is_unknown_node: false,
-            active: ActiveResources::None,
+            has_resources: false,
             is_remote_node: false,
             reports_since_stop: None,
             survives_on_cluster: false,
@@ -251,16 +255,12 @@ impl Inquisitor {
 
     /// Returns whether the watchdog must fire if this node loses contact with the cluster.
     pub fn state(&self) -> SbdState {
-        let mut servants = self.servants.iter().zip(&self.terms.subjects);
-        let pacemaker = servants.find(|(_, subject)| **subject == Subject::Pacemaker);
         let has_disks = self.terms.subjects.iter().any(Subject::is_disk);
-        match pacemaker {
+        match self.pacemaker_servant() {
             _ if !self.terms.has_watchdog => SbdState::NoWatchdog,
             _ if has_disks && self.terms.disks_decide => SbdState::UsesDisks,
             None => SbdState::IgnoresPacemaker,
-            Some((servant, _))
-                if self.is_armed && servant.was_healthy && (self.has_cluster || !has_disks) =>
-            {
+            Some(servant) if self.is_armed && servant.was_healthy && (self.has_cluster || !has_disks) => {
                 SbdState::Armed {
                     timeout_s: u32::try_from(self.terms.watchdog.as_secs()).unwrap_or(u32::MAX),
                 }
@@ -297,35 +297,30 @@ impl Inquisitor {
         Ok(())
     }
 
-    fn has_resources(&self) -> bool {
-        self.active != ActiveResources::None
+    fn pacemaker_servant(&self) -> Option<&Servant> {
+        self.servants.get(self.terms.subjects.iter().position(|subject| *subject == Subject::Pacemaker)?)
     }
 
     /// Whether the node has lost the cluster while armed. It cannot withdraw its announcement then.
     fn owes_reset(&self) -> bool {
-        let mut servants = self.servants.iter().zip(&self.terms.subjects);
-        let is_out_of_touch =
-            servants.any(|(servant, subject)| *subject == Subject::Pacemaker && !servant.is_fresh);
-        is_out_of_touch && self.has_resources() && matches!(self.state(), SbdState::Armed { .. })
+        let is_out_of_touch = self.pacemaker_servant().is_some_and(|servant| !servant.is_fresh);
+        is_out_of_touch && self.has_resources && matches!(self.state(), SbdState::Armed { .. })
     }
 
-    /// Whether the cluster may yet fence this node through its disks. systemd stops a remote node's SBD together with
-    /// its executor, not after it, and a message that no one reads counts as a successful fencing (rule F5).
-    fn must_watch_disks(&self) -> bool {
-        let mut servants = self.servants.iter().zip(&self.terms.subjects);
-        // A clean stop of Pacemaker resets `was_healthy`.
-        let is_in_cluster =
-            servants.any(|(servant, subject)| *subject == Subject::Pacemaker && servant.was_healthy);
-        self.is_remote_node && self.has_resources() && is_in_cluster && self.state() == SbdState::UsesDisks
-    }
-
-    /// Whether a remote node may have lost the cluster since its last healthy report, so that its withdrawal reaches no one
-    /// (rule F5). With only unmanaged resources its executor exits at once, and no further report can follow.
-    fn must_confirm_contact(&self) -> bool {
-        self.is_remote_node
-            && self.active == ActiveResources::Managed
-            && matches!(self.state(), SbdState::Armed { .. })
-            && self.reports_since_stop.is_some_and(|reports| reports < REPORTS_AFTER_STOP)
+    /// Whether the cluster may still rely on this SBD to reset the node, `reports` healthy reports after a stop request (rule F5).
+    /// A clean stop of Pacemaker ends that: it resets `was_healthy`, and with it the state.
+    fn is_relied_on(&self, reports: u32) -> bool {
+        match self.state() {
+            _ if !self.has_resources => false,
+            // systemd stops a remote node's SBD together with its executor, not after it, and a message that no one reads counts
+            // as a successful fencing.
+            SbdState::UsesDisks => {
+                self.is_remote_node && self.pacemaker_servant().is_some_and(|servant| servant.was_healthy)
+            }
+            // The node may have lost the cluster or its daemons since the last report, so that its withdrawal reaches no one.
+            SbdState::Armed { .. } => reports < REPORTS_AFTER_STOP,
+            _ => false,
+        }
     }
 
     /// Applies an event. Returns the final action if the inquisitor has to exit or self-fence.
@@ -338,14 +333,13 @@ impl Inquisitor {
                 orders.push(Action::Log(Level::Critical, text.to_owned()));
                 return Some(Action::Panic(PanicAction::Timeout));
             }
-            Event::Active(active) => self.active = active,
+            Event::Active(has_resources) => self.has_resources = has_resources,
             Event::RemoteNode => self.is_remote_node = true,
             Event::Stop => {
-                if self.must_watch_disks() {
-                    orders.push(Action::Log(
-                        Level::Notice,
-                        "Waiting for resources to stop before exiting".to_owned(),
-                    ));
+                if self.is_relied_on(0) {
+                    let text =
+                        "Not exiting yet: resources are active, and the cluster may need to fence this node";
+                    orders.push(Action::Log(Level::Notice, text.to_owned()));
                 }
                 self.reports_since_stop.get_or_insert(0);
             }
@@ -355,14 +349,8 @@ impl Inquisitor {
                     .iter_mut()
                     .for_each(|servant| (servant.restarts, servant.is_blocked) = (0, false));
             }
-            Event::Healthy(index) => {
-                let servant = self.servants.get_mut(index)?;
-                (servant.healthy_at, servant.was_healthy) = (Some(now), true);
-                if self.terms.subjects.get(index) == Some(&Subject::Pacemaker) {
-                    self.reports_since_stop =
-                        self.reports_since_stop.map(|reports| reports.saturating_add(1));
-                }
-            }
+            Event::Healthy(index) => self.record_health(now, index),
+            Event::Quorum(is_quorate) => self.lacks_quorum = !is_quorate,
             Event::Formed(index) => self.servants.get_mut(index)?.was_formed = true,
             Event::UnknownNode => self.is_unknown_node = true,
             Event::Unhealthy(index) => {
@@ -397,8 +385,21 @@ impl Inquisitor {
                 }
             }
         }
-        let must_stay = self.must_watch_disks() || self.must_confirm_contact();
-        (self.reports_since_stop.is_some() && !must_stay).then_some(Action::End { is_good: true })
+        self.reports_since_stop
+            .filter(|reports| !self.is_relied_on(*reports))
+            .map(|_| Action::End { is_good: true })
+    }
+
+    fn record_health(&mut self, now: Instant, index: usize) {
+        let Some(servant) = self.servants.get_mut(index) else { return };
+        if self.terms.subjects.get(index) == Some(&Subject::Pacemaker) {
+            // The CIB shows a loss of quorum only after an election and a join, and the peers do not wait for those (rule F5).
+            if servant.was_formed && self.lacks_quorum {
+                return;
+            }
+            self.reports_since_stop = self.reports_since_stop.map(|reports| reports.saturating_add(1));
+        }
+        (servant.healthy_at, servant.was_healthy) = (Some(now), true);
     }
 
     fn name(&self, index: usize) -> String {

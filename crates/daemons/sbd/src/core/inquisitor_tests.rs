@@ -168,37 +168,69 @@ fn it_counts_as_armed_only_while_a_lost_cluster_resets_the_node() {
 
 #[test]
 fn a_node_that_has_lost_the_cluster_does_not_disarm_with_active_resources() {
-    for (active, well, last) in [
-        (ActiveResources::Managed, &[1][..], Action::Panic(PanicAction::Timeout)),
-        (ActiveResources::Unmanaged, &[1], Action::Panic(PanicAction::Timeout)),
-        (ActiveResources::Managed, &[0, 1], Action::End { is_good: true }),
-        (ActiveResources::None, &[1], Action::End { is_good: true }),
-    ] {
+    for (has_resources, well, last) in
+        [(true, &[1][..], Action::Panic(PanicAction::Timeout)), (false, &[1], Action::End { is_good: true })]
+    {
         let mut diskless = inquisitor(0, true, true);
         pass(&mut diskless, 0, 10, &[0, 1]);
-        diskless.handle(seconds(9), Event::Active(active));
+        diskless.handle(seconds(9), Event::Active(has_resources));
         pass(&mut diskless, 10, 15, well);
         assert_eq!(diskless.handle(seconds(15), Event::Stop).last(), Some(&last));
     }
 }
 
 #[test]
-fn a_remote_node_disarms_only_on_reports_that_follow_the_stop_request() {
-    let exit = Action::End { is_good: true };
-    for (active, well, last) in [
-        (ActiveResources::Managed, &[0, 1][..], (11, &exit)),
-        (ActiveResources::Managed, &[1], (18, &Action::Panic(PanicAction::Timeout))),
-        (ActiveResources::Unmanaged, &[1], (9, &exit)),
-        (ActiveResources::None, &[1], (9, &exit)),
-    ] {
+fn cluster_layer_quorum_overrules_an_outdated_cib() {
+    let reset = Some((18, &Action::Panic(PanicAction::Timeout)));
+    for (disks, had_quorum, last) in [(0, true, reset), (1, true, reset), (0, false, None)] {
+        let mut sbd = inquisitor(disks, true, true);
+        let (pacemaker, cluster) = (disks, disks + 1);
+        pass(&mut sbd, 0, 10, &Vec::from_iter(0..=cluster));
+        if had_quorum {
+            sbd.handle(seconds(9), Event::Formed(pacemaker));
+        }
+        sbd.handle(seconds(9), Event::Quorum(false));
+        assert_eq!(end(&pass(&mut sbd, 10, 60, &[pacemaker, cluster])), last, "{disks} disks");
+    }
+}
+
+#[test]
+fn quorum_loss_is_harmless_if_brief_or_after_a_clean_stop() {
+    for then in [Event::Quorum(true), Event::Ended(0, ServantExit::CleanStop)] {
         let mut sbd = inquisitor(0, true, true);
         pass(&mut sbd, 0, 10, &[0, 1]);
-        sbd.handle(seconds(9), Event::RemoteNode);
-        sbd.handle(seconds(9), Event::Active(active));
+        sbd.handle(seconds(9), Event::Formed(0));
+        sbd.handle(seconds(9), Event::Quorum(false));
+        let mut orders = pass(&mut sbd, 10, 16, &[0, 1]);
+        sbd.handle(seconds(16), then);
+        orders.extend(pass(&mut sbd, 16, 60, &[0, 1]));
+        assert_eq!(end(&orders), None, "{then:?}");
+    }
+}
+
+#[test]
+fn a_clean_stop_that_follows_the_stop_request_disarms() {
+    let mut sbd = inquisitor(0, true, true);
+    pass(&mut sbd, 0, 10, &[0, 1]);
+    sbd.handle(seconds(9), Event::Active(true));
+    assert!(!sbd.handle(seconds(9), Event::Stop).contains(&Action::End { is_good: true }));
+    let orders = sbd.handle(seconds(10), Event::Ended(0, ServantExit::CleanStop));
+    assert_eq!(orders.last(), Some(&Action::End { is_good: true }));
+}
+
+#[test]
+fn a_node_disarms_only_on_reports_that_follow_the_stop_request() {
+    let (exit, reset) = (Action::End { is_good: true }, Action::Panic(PanicAction::Timeout));
+    for (has_resources, well, last) in
+        [(true, &[0, 1][..], (11, &exit)), (true, &[1], (18, &reset)), (false, &[1], (9, &exit))]
+    {
+        let mut sbd = inquisitor(0, true, true);
+        pass(&mut sbd, 0, 10, &[0, 1]);
+        sbd.handle(seconds(9), Event::Active(has_resources));
         let mut orders: Vec<_> =
             sbd.handle(seconds(9), Event::Stop).into_iter().map(|order| (9, order)).collect();
         orders.extend(pass(&mut sbd, 10, 30, well));
-        assert_eq!(end(&orders), Some(last), "{active:?}");
+        assert_eq!(end(&orders), Some(last), "{has_resources}, {well:?}");
     }
 }
 
@@ -207,7 +239,7 @@ fn a_remote_node_watches_its_disk_until_its_resources_have_stopped() {
     let exit = Action::End { is_good: true };
     for (is_remote, then, last) in [
         (false, Event::Stop, exit.clone()),
-        (true, Event::Active(ActiveResources::None), exit.clone()),
+        (true, Event::Active(false), exit.clone()),
         (true, Event::Ended(1, ServantExit::CleanStop), exit),
         (
             true,
@@ -217,7 +249,7 @@ fn a_remote_node_watches_its_disk_until_its_resources_have_stopped() {
     ] {
         let mut sbd = inquisitor(1, true, true);
         pass(&mut sbd, 0, 10, &[0, 1, 2]);
-        sbd.handle(seconds(9), Event::Active(ActiveResources::Managed));
+        sbd.handle(seconds(9), Event::Active(true));
         if is_remote {
             sbd.handle(seconds(9), Event::RemoteNode);
             sbd.handle(seconds(9), Event::Stop);

@@ -50,8 +50,8 @@ pub struct Findings {
     pub is_unknown_node: bool,
     /// The node is a remote node.
     pub is_remote_node: bool,
-    /// The resources that are active on the node.
-    pub active: ActiveResources,
+    /// Resources are active on the node.
+    pub has_resources: bool,
     /// The node's health and its reason, if changed.
     pub new_opinion: Option<HealthReport>,
 }
@@ -99,7 +99,7 @@ impl PacemakerServant {
             is_formed: self.past.had_quorum,
             is_unknown_node: opinion == health::UNKNOWN_NODE,
             is_remote_node: cluster.node_named(node).is_some_and(|id| cluster.node(id).connection.is_some()),
-            active: health::active_resources(&cluster, node),
+            has_resources: health::active_resources(&cluster, node) != ActiveResources::None,
             new_opinion: (std::mem::replace(&mut self.opinion, opinion) != opinion).then_some(opinion),
         }
     }

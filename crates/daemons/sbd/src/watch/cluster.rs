@@ -61,6 +61,7 @@ async fn monitor_membership(
         while let Ok(event) = timeout_at(next, group.next()).await {
             match event {
                 ClusterEvent::Membership(membership) => {
+                    reporter.quorum(membership.quorate);
                     if core.membership(membership.peers().count()) {
                         reporter.formed();
                     }

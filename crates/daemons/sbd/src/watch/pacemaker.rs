@@ -160,7 +160,7 @@ impl Servant<'_> {
         if findings.is_remote_node {
             reporter.remote_node();
         }
-        reporter.active(findings.active);
+        reporter.active(findings.has_resources);
         if let Some(opinion) = findings.new_opinion {
             let level = if opinion.0 == Health::Unhealthy { Level::Warning } else { Level::Notice };
             self.context.log.write("sbd", level, &format!("Node state: {}", opinion.1));

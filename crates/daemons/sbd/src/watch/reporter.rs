@@ -2,7 +2,7 @@
 //! The protocol from servants to the inquisitor: one byte on standard output for each report, and an exit code.
 
 use crate::Context;
-use crate::core::health::{ActiveResources, Health};
+use crate::core::health::Health;
 use crate::core::inquisitor::{Event, PanicAction, ServantExit};
 use std::io::{self, Write as _};
 use std::process::ExitStatus;
@@ -11,10 +11,11 @@ const HEALTHY: u8 = b'w';
 const UNHEALTHY: u8 = b'u';
 const STOP: u8 = b's';
 const FORMED: u8 = b'f';
+const QUORATE: u8 = b'q';
+const INQUORATE: u8 = b'l';
 const UNKNOWN_NODE: u8 = b'n';
 const REMOTE_NODE: u8 = b'r';
-const MANAGED: u8 = b'a';
-const UNMANAGED: u8 = b'm';
+const ACTIVE: u8 = b'a';
 const IDLE: u8 = b'i';
 
 /// Exit codes, as in the servants of ClusterLabs' sbd.
@@ -33,11 +34,12 @@ pub fn decode_report(servant: usize, letter: u8) -> Option<Event> {
         UNHEALTHY => Some(Event::Unhealthy(servant)),
         STOP => Some(Event::Stop),
         FORMED => Some(Event::Formed(servant)),
+        QUORATE => Some(Event::Quorum(true)),
+        INQUORATE => Some(Event::Quorum(false)),
         UNKNOWN_NODE => Some(Event::UnknownNode),
         REMOTE_NODE => Some(Event::RemoteNode),
-        MANAGED => Some(Event::Active(ActiveResources::Managed)),
-        UNMANAGED => Some(Event::Active(ActiveResources::Unmanaged)),
-        IDLE => Some(Event::Active(ActiveResources::None)),
+        ACTIVE => Some(Event::Active(true)),
+        IDLE => Some(Event::Active(false)),
         _ => None,
     }
 }
@@ -86,6 +88,11 @@ impl<'c> Reporter<'c> {
         self.send(FORMED);
     }
 
+    /// Reports whether the cluster layer has quorum.
+    pub fn quorum(&self, is_quorate: bool) {
+        self.send(if is_quorate { QUORATE } else { INQUORATE });
+    }
+
     /// Reports that the CIB has no node with the name that SBD uses.
     pub fn unknown_node(&self) {
         self.send(UNKNOWN_NODE);
@@ -96,13 +103,9 @@ impl<'c> Reporter<'c> {
         self.send(REMOTE_NODE);
     }
 
-    /// Reports the resources that are active on this node.
-    pub fn active(&self, active: ActiveResources) {
-        self.send(match active {
-            ActiveResources::None => IDLE,
-            ActiveResources::Unmanaged => UNMANAGED,
-            ActiveResources::Managed => MANAGED,
-        });
+    /// Reports whether resources are active on this node.
+    pub fn active(&self, has_resources: bool) {
+        self.send(if has_resources { ACTIVE } else { IDLE });
     }
 
     /// Requests the daemon's exit.

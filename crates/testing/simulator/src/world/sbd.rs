@@ -277,6 +277,7 @@ impl World {
             servant.disconnected();
             return self.report_health(node, &Subject::Cluster, Health::Unhealthy);
         };
+        let is_quorate = corosync.is_quorate(node) && self.network.has_votes();
         let topology = &self.physics.topology;
         let layer = QuorumSettings {
             two_node: topology.has(Feature::TwoNode),
@@ -286,6 +287,7 @@ impl World {
         let health = servant
             .health_report(Some(layer), WATCHDOG_S)
             .map_or(Health::Undecided, |(_, opinion)| opinion.0);
+        self.inquire(node, Event::Quorum(is_quorate));
         if is_formed {
             self.report(node, &Subject::Cluster, Event::Formed);
         }
@@ -416,7 +418,7 @@ impl World {
             if findings.is_remote_node {
                 self.inquire(node, Event::RemoteNode);
             }
-            self.inquire(node, Event::Active(findings.active));
+            self.inquire(node, Event::Active(findings.has_resources));
             if let Some((_, why)) = findings.new_opinion {
                 self.note(&self.name(node), format_args!("sbd Notice: Node state: {why}"));
             }
