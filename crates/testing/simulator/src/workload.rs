@@ -18,6 +18,8 @@ pub(crate) const ON_FABRIC: &str = "data";
 /// The ticket, and the resource that depends on it.
 pub(crate) const TICKET: &str = "site";
 pub(crate) const WITH_TICKET: &str = "t1";
+/// The resource that allows live migration.
+pub(crate) const MIGRATABLE: &str = "vm";
 /// The transient attribute of the remote node, and the resource that needs it.
 pub(crate) const REMOTE_ATTRIBUTE: &str = "link";
 pub(crate) const WITH_ATTRIBUTE: &str = "app";
@@ -204,7 +206,7 @@ impl Draft {
             self.clone(9, copies);
         }
         if topology.has(Feature::Migration) {
-            self.dummy_with("vm", "allow-migrate", "true");
+            self.dummy_with(MIGRATABLE, "allow-migrate", "true");
         }
         if topology.has(Feature::Tickets) {
             self.agent(WITH_TICKET, Allowed::ONE);

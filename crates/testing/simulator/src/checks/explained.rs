@@ -9,7 +9,7 @@ use super::{Kind, Violation};
 use crate::fault::Fault;
 use crate::machines::{Fact, What};
 use crate::topology::{Feature, REMOTE, Topology};
-use crate::workload::{WITH_ATTRIBUTE, WITH_TICKET};
+use crate::workload::{MIGRATABLE, WITH_ATTRIBUTE, WITH_TICKET};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -96,6 +96,10 @@ impl Causes {
             // A new `pacemaker-remoted` starts without transient attributes.
             Fault::RestartRemote if is_calm && is_unmanaged => {
                 _ = open.stoppable.insert(WITH_ATTRIBUTE.to_owned())
+            }
+            // Without the target's history, Pacemaker's scheduler, and so ours, reads the last migration as incomplete.
+            Fault::CleanUp(resource, _) if resource == MIGRATABLE => {
+                _ = open.stoppable.insert(resource.clone())
             }
             Fault::Heal
             | Fault::Mend

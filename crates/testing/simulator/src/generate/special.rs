@@ -4,6 +4,7 @@
 use super::Kind;
 use crate::fault::Fault;
 use crate::topology::{Feature, REMOTE, Topology};
+use crate::workload::MIGRATABLE;
 use messages::core::Service;
 use std::time::Duration;
 
@@ -25,7 +26,9 @@ const FAULTS: &[(&[Feature], usize, Kind)] = &[
     (&[Feature::SbdDisk], 1, |_, node| Some(Fault::LoseSbdDisk(node))),
     (&[Feature::Levels], 4, super::Planner::stuck),
     (&[Feature::Unfencing], 5, |_, _| Some(Fault::AddFabric)),
-    (&[Feature::Migration], 4, |plan, node| Some(Fault::Place("vm".to_owned(), node, !plan.rng.one_in(4)))),
+    (&[Feature::Migration], 4, |plan, node| {
+        Some(Fault::Place(MIGRATABLE.to_owned(), node, !plan.rng.one_in(4)))
+    }),
     (&[Feature::Tickets], 5, |plan, _| Some(Fault::Ticket(plan.rng.one_in(2)))),
     (&[Feature::Remote, Feature::Guest, Feature::Bundle], 2, |_, _| Some(Fault::Refresh)),
     (&[Feature::Remote], 1, |_, _| Some(Fault::Crash(remote()))),
