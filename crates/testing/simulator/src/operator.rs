@@ -65,6 +65,15 @@ impl Operator {
 
     /// Requests fencing of a node, as `stonith_admin --reboot` does.
     pub fn fence(&mut self, world: &mut World, by: &str, node: &str) {
+        self.request_fencing(world, by, node, "reboot", fencer::options::TIMEOUT_UPDATES);
+    }
+
+    /// Confirms that a node is off, as `stonith_admin --confirm` does.
+    pub fn confirm(&mut self, world: &mut World, by: &str, node: &str) {
+        self.request_fencing(world, by, node, "off", fencer::options::MANUAL_ACK);
+    }
+
+    fn request_fencing(&mut self, world: &mut World, by: &str, node: &str, action: &str, options: u32) {
         let target = world.uname(node);
         let mut tell = |request: fencer::Request, options: u32| {
             self.asked += 1;
@@ -72,8 +81,8 @@ impl Operator {
             world.tell(by, Service::Fenced, fencer::Command::new(request, call, options, 60).to_xml());
         };
         tell(fencer::Request::Register { client_name: "stonith_admin".to_owned() }, 0);
-        let fence = fencer::Fence { target, action: "reboot".to_owned(), ..fencer::Fence::default() };
-        tell(fencer::Request::Fence(fence), fencer::options::TIMEOUT_UPDATES);
+        let fence = fencer::Fence { target, action: action.to_owned(), ..fencer::Fence::default() };
+        tell(fencer::Request::Fence(fence), options);
     }
 
     /// Enables or disables standby for a node.

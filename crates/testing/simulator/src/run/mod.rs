@@ -488,6 +488,7 @@ impl Run {
             self.boot_all();
             if look % LOOKS_BEFORE_REBOOT == LOOKS_BEFORE_REBOOT - 1 {
                 self.reboot_incomplete();
+                self.confirm_disarmed_remote();
             }
             self.take_back();
             self.release_parked_nodes();

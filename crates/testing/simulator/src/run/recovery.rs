@@ -6,7 +6,7 @@ use super::{Run, are_together};
 use crate::checks::{Kind, Violation};
 use crate::fault::Fault;
 use crate::machines::{Allowed, What};
-use crate::topology::REMOTE;
+use crate::topology::{Feature, REMOTE};
 use std::time::Duration;
 use xml::Element;
 
@@ -63,6 +63,18 @@ impl Run {
                 self.stalled.push(Violation { kind: Kind::Liveness, check: "no reboot loop", text });
             }
         }
+    }
+
+    /// Powers the remote node off and confirms that, if its watchdog is its only fencing and it has withdrawn its announcement
+    /// with resources active. The cluster cannot recover those by itself (rule F4).
+    pub(super) fn confirm_disarmed_remote(&mut self) {
+        let physics = &self.world.physics;
+        let by = self.names.iter().find(|node| self.is_whole(node) && physics.knows_disarmed(node, REMOTE));
+        let Some(by) = by.filter(|_| physics.topology.has(Feature::Watchdog)).cloned() else { return };
+        self.apply(&Fault::Crash(REMOTE.to_owned()));
+        let now = self.world.now().instant;
+        self.world.physics.fenced(now, REMOTE);
+        self.operator.confirm(&mut self.world, &by, REMOTE);
     }
 
     /// Releases the parked nodes, but only once every resource runs somewhere: that much the cluster has to achieve by itself.
