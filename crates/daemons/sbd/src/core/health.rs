@@ -79,11 +79,13 @@ pub enum ActiveResources {
     Managed,
 }
 
-/// Returns what the CIB shows as active on the node with this name.
+/// Returns what the CIB shows as possibly active on the node with this name.
 pub fn active_resources(cluster: &Cluster, node: &str) -> ActiveResources {
-    let state = cluster.node_named(node).map(|id| &cluster.node(id).state);
-    let Some(state) = state.filter(|state| !state.running.is_empty()) else { return ActiveResources::None };
-    if !state.maintenance && state.running.iter().any(|resource| cluster.resource(*resource).state.managed) {
+    let node = cluster.node_named(node).filter(|node| cluster.possibly_active_on(*node).next().is_some());
+    let Some(node) = node else { return ActiveResources::None };
+    if !cluster.node(node).state.maintenance
+        && cluster.possibly_active_on(node).any(|resource| resource.state.managed)
+    {
         ActiveResources::Managed
     } else {
         ActiveResources::Unmanaged

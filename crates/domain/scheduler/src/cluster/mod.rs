@@ -174,6 +174,13 @@ impl Cluster {
         &self.resources[id.index()]
     }
 
+    /// Returns the primitives that are active on a node, or may have been when its history was erased (rule L9).
+    pub fn possibly_active_on(&self, node: NodeId) -> impl Iterator<Item = &Resource> {
+        let state = &self.node(node).state;
+        let is_unprobed = |resource: &&Resource| state.is_unprobed(&resource.id) && !resource.state.removed;
+        state.running.iter().map(|id| self.resource(*id)).chain(self.resources.iter().filter(is_unprobed))
+    }
+
     /// Finds a node by name, ignoring case.
     pub fn node_named(&self, name: &str) -> Option<NodeId> {
         let fits = |node: &Node| !node.reserved && node.name.eq_ignore_ascii_case(name);

@@ -122,6 +122,14 @@ impl NodeState {
         Allowed { score: self.score.value(), probe, count: 0 }
     }
 
+    /// Returns whether the resource with this ID is one of `unprobed`.
+    pub(crate) fn is_unprobed(&self, id: &str) -> bool {
+        // Instances of an anonymous clone share the entry without the instance number.
+        let base_name = || id.rsplit_once(':').map(|(base, _)| base);
+        !self.unprobed.is_empty()
+            && (self.unprobed.contains(id) || base_name().is_some_and(|base| self.unprobed.contains(base)))
+    }
+
     /// Returns whether the node's own state allows resources to be assigned to it.
     pub fn is_available(&self) -> bool {
         self.online && !self.shutdown && !self.unclean && !self.standby && !self.maintenance

@@ -236,12 +236,7 @@ impl Status {
 
     /// Whether a primitive may be active on a node that has not probed it since its history was erased.
     pub(crate) fn is_unprobed_on(&self, cluster: &Cluster, id: ResourceId, node: NodeId) -> bool {
-        let (unprobed, resource) = (&self.node(node).unprobed, cluster.resource(id));
-        // Instances of an anonymous clone share the entry without the instance number.
-        let base_name = || resource.id.rsplit_once(':').map(|(base, _)| base);
-        !unprobed.is_empty()
-            && !self.resource(id).removed
-            && (unprobed.contains(&resource.id) || base_name().is_some_and(|base| unprobed.contains(base)))
+        self.node(node).is_unprobed(&cluster.resource(id).id) && !self.resource(id).removed
     }
 
     /// Whether the cluster could fence a node now.

@@ -67,7 +67,7 @@ impl Withdrawal {
     }
 }
 
-/// The resources that the CIB's status shows as active.
+/// The resources that the CIB's status shows as possibly active.
 struct Activity<'a> {
     cib: &'a Element,
     cluster: Cluster,
@@ -79,14 +79,13 @@ impl Activity<'_> {
         let is_of_node =
             |state: &&Element| state.attr("uname").is_some_and(|name| name.eq_ignore_ascii_case(node));
         self.cib.child("status")?.elements_named("node_state").find(is_of_node)?.child("lrm")?;
-        Some(!self.cluster.node(self.cluster.node_named(node)?).state.running.is_empty())
+        Some(self.cluster.possibly_active_on(self.cluster.node_named(node)?).next().is_some())
     }
 
     fn any_unmanaged_on(&self, node: &str) -> bool {
-        let Some(state) = self.cluster.node_named(node).map(|id| &self.cluster.node(id).state) else {
-            return false;
-        };
-        state.running.iter().any(|id| state.maintenance || !self.cluster.resource(*id).state.managed)
+        let Some(node) = self.cluster.node_named(node) else { return false };
+        let is_in_maintenance = self.cluster.node(node).state.maintenance;
+        self.cluster.possibly_active_on(node).any(|resource| is_in_maintenance || !resource.state.managed)
     }
 }
 
