@@ -90,6 +90,8 @@ pub(super) struct Agent {
     pub is_active: bool,
     /// Mirrors `node_in_maintenance` in the CIB while the connection is active.
     pub is_in_maintenance: bool,
+    /// The executor was told in maintenance that it may exit. It waits for its SBD first, and maintenance can end meanwhile.
+    pub may_exit: bool,
 }
 
 impl Agent {
@@ -338,7 +340,7 @@ impl Connections<'_> {
         };
         let state = reply.data.as_ref().filter(|_| reply.rc.is_ok());
         executor.possibly_active = PossiblyActive::read(state);
-        agent.is_active = true;
+        (agent.is_active, agent.may_exit) = (true, false);
         agent.is_in_maintenance = state.is_some_and(super::nodes::is_in_maintenance);
         self.log_remote(Level::Info, name, "connected");
         if op.exec.action == "start" {
@@ -415,7 +417,7 @@ impl Connections<'_> {
             self.start_failed(name, reason, is_permanent);
         } else if agent.is_taken_over() {
             self.disconnect(name);
-        } else if agent.is_in_maintenance && !flaw::has(Flaw::RemoteRestartIsFailure) {
+        } else if (agent.is_in_maintenance || agent.may_exit) && !flaw::has(Flaw::RemoteRestartIsFailure) {
             self.io
                 .log(Level::Notice, format!("Unmanaged Pacemaker Remote node {name} disconnected: {reason}"));
             // Recorded as a stop. Otherwise the scheduler would assume a live connection when maintenance ends, find it failed,

@@ -254,6 +254,7 @@ impl Proxy<'_> {
         } else {
             let text = format!("Remote resource for {node} is not managed so no ordered shutdown happening");
             self.io.log(Level::Notice, text);
+            self.remotes.get_mut(node).into_iter().for_each(|remote| remote.agent.may_exit = true);
             self.send_to_program(by, "0", ProxiedBody::ShutdownNack);
         }
     }
