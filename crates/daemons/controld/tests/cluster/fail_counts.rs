@@ -16,21 +16,13 @@ fn after_failure() -> (World, usize) {
     (world, plans)
 }
 
-fn write_attribute(world: &mut World, node_id: u32, name: &str) {
-    let id = format!("{node_id}-{}", name.replace('#', "."));
-    let pair = format!("<nvpair id='{id}' name='{name}' value='1'/>");
-    let set = format!("<instance_attributes id='status-{node_id}'>{pair}</instance_attributes>");
-    let attributes = format!("<transient_attributes id='{node_id}'>{set}</transient_attributes>");
-    world.modify("status", &format!("<status><node_state id='{node_id}'>{attributes}</node_state></status>"));
-}
-
 #[test]
 fn the_scheduler_runs_once_the_count_is_in_the_cib() {
     let (mut world, plans) = after_failure();
-    write_attribute(&mut world, 1, "last-failure-web#monitor_10000");
-    write_attribute(&mut world, 2, FAIL_COUNT);
+    world.write_attribute("n1", "last-failure-web#monitor_10000", "1");
+    world.write_attribute("n2", FAIL_COUNT, "1");
     assert_eq!(world.plans, plans, "{:#?}", world.tail());
-    write_attribute(&mut world, 1, FAIL_COUNT);
+    world.write_attribute("n1", FAIL_COUNT, "1");
     assert_eq!(world.plans, plans + 1, "{:#?}", world.tail());
 }
 

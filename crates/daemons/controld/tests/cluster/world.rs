@@ -686,23 +686,30 @@ impl World {
         let is_removed = update.value.is_none();
         let value = update.value.unwrap_or_default();
         self.attributes.push((host.clone(), name.clone(), value.clone()));
+        assert!(
+            update.is_remote || self.nodes.iter().any(|node| *node.node.name == *host),
+            "{host} is no node"
+        );
+        if !is_removed {
+            self.write_attribute(&host, &name, &value);
+        }
+    }
+
+    /// Writes a transient attribute to the CIB, as the attribute manager does.
+    pub fn write_attribute(&mut self, host: &str, name: &str, value: &str) {
         let node = self.nodes.iter().find(|node| *node.node.name == *host);
         // Remote nodes go by their names.
-        assert!(node.is_some() || update.is_remote, "{host} is no node");
-        if is_removed {
-            return;
-        }
-        let node_id = node.map_or(host.clone(), |node| node.node.id.to_string());
+        let node_id = node.map_or(host.to_owned(), |node| node.node.id.to_string());
         let id = format!("status-{node_id}");
         let pair = Element::new("nvpair")
             .with_attr("id", format!("{id}-{}", name.replace('#', ".")))
-            .with_attr("name", &name)
-            .with_attr("value", &value);
+            .with_attr("name", name)
+            .with_attr("value", value);
         let set = Element::new("instance_attributes").with_attr("id", &id).with_child(pair);
         let attributes = Element::new("transient_attributes").with_attr("id", &node_id).with_child(set);
         let state = Element::new("node_state")
             .with_attr("id", &node_id)
-            .with_attr("uname", &host)
+            .with_attr("uname", host)
             .with_child(attributes);
         let command = CibCommand::new("cib_modify", 1, messages::cib::option::CAN_CREATE);
         let data = Element::new("status").with_child(state);
