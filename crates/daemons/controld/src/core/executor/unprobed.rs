@@ -80,7 +80,8 @@ impl Operations<'_> {
         let lrm = Element::new("lrm").with_attr("id", id).with_child(Element::new("lrm_resources"));
         let state =
             Element::new("node_state").with_attr("id", id).with_attr("uname", &**name).with_child(lrm);
-        let call = self.cib().modify("status", Element::new("status").with_child(state), Purpose::NodeUpdate);
+        let purpose = Purpose::History { operation: "the refresh".to_owned() };
+        let call = self.cib().modify("status", Element::new("status").with_child(state), purpose);
         self.cib.delay_shutdown_for(call);
     }
 }
