@@ -3,7 +3,8 @@
 //! of programs there.
 //!
 //! All cluster nodes reach a remote node, whatever their partition, unless it is unplugged. TCP then retransmits until it is back.
-//! The end of a process closes its connections; a loss of power is noticed only by a peer that sends after the reboot.
+//! The end of a process closes its connections; a loss of power is noticed by a peer that sends after the reboot, and by the
+//! remote executor's keepalive.
 
 use super::{CLUSTER_DELAY, Caller, Delivery, IPC_DELAY, Place, Process, World};
 use crate::erased::{AnyEffect, AnyEvent};
@@ -18,6 +19,8 @@ use std::time::Duration;
 
 /// The controller's TCP connect timeout, as in the real daemon.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+/// The remote executor's TCP keepalive timeout, which follows the watchdog's.
+const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(super::WATCHDOG_S as u64);
 /// `RestartSec` of `pacemaker_remote.service`.
 const RESTART_DELAY: Duration = Duration::from_secs(1);
 
@@ -308,6 +311,19 @@ impl World {
                 Delivery::Input { to: place, incarnation, input: Input::Done { effect, event } },
             );
         }
+    }
+
+    /// Lets the remote ends time out of the connections whose host has lost power.
+    pub(super) fn abandon_links_of(&mut self, host: u32) {
+        let links =
+            self.links.all.iter().filter(|(_, link)| link.host.place.0 == host && link.remote.is_open);
+        for link in links.map(|(id, _)| *id).collect::<Vec<_>>() {
+            self.schedule(KEEPALIVE_TIMEOUT, Delivery::KeepaliveExpired { link });
+        }
+    }
+
+    pub(super) fn keepalive_expired(&mut self, link: u64) {
+        self.arrive_by_link(link, gone(link));
     }
 
     /// Closes the connections of a process that has ended.

@@ -123,6 +123,10 @@ enum Delivery {
     PowerOn {
         node: u32,
     },
+    /// A remote executor's TCP keepalive ends this connection.
+    KeepaliveExpired {
+        link: u64,
+    },
     /// An input for this incarnation of a node's SBD.
     Sbd {
         node: u32,
@@ -387,6 +391,7 @@ impl World {
             Delivery::Spawn { .. } => {}
             Delivery::WornOut { node, incarnation } => self.worn_out(node, incarnation),
             Delivery::PowerOn { node } => self.power_on(&self.name(node)),
+            Delivery::KeepaliveExpired { link } => self.keepalive_expired(link),
             Delivery::Sbd { node, life, input } => self.sbd_input(node, life, input),
         }
     }
@@ -508,7 +513,10 @@ impl Delivery {
             Delivery::Input { to, .. } | Delivery::Wake { to, .. } => Some(to.0),
             Delivery::Spawn { place, .. } => Some(place.0),
             Delivery::WornOut { node, .. } => Some(*node),
-            Delivery::Detected { .. } | Delivery::Announce | Delivery::PowerOn { .. } => None,
+            Delivery::Detected { .. }
+            | Delivery::Announce
+            | Delivery::PowerOn { .. }
+            | Delivery::KeepaliveExpired { .. } => None,
             // SBD has real-time priority, so it also runs on a starved node.
             Delivery::Sbd { .. } => None,
         }
