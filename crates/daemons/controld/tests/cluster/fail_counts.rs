@@ -21,8 +21,10 @@ fn the_scheduler_runs_once_the_count_is_in_the_cib() {
     let (mut world, plans) = after_failure();
     world.write_attribute("n1", "last-failure-web#monitor_10000", "1");
     world.write_attribute("n2", FAIL_COUNT, "1");
+    world.settle();
     assert_eq!(world.plans, plans, "{:#?}", world.tail());
     world.write_attribute("n1", FAIL_COUNT, "1");
+    world.settle();
     assert_eq!(world.plans, plans + 1, "{:#?}", world.tail());
 }
 
