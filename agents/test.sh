@@ -1,20 +1,15 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# Runs every agent below agents/ocf through its life, in a temporary folder, with made-up tools of the cluster around it; and
-# checks how they describe themselves. Prints what is not as expected, then 'N passed, N failed'. Needs xmllint; any user may
-# run it. It takes some seconds.
+# Runs every agent below agents/ocf through its life, in a temporary folder, with made-up tools of the cluster around it.
+# Prints what is not as expected, then 'N passed, N failed'. Any user may run it. It takes some seconds.
+# crates/io/agents/tests/shipped.rs runs it, and checks the agents' meta-data.
 
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 passed=0 failed=0
-
-if ! command -v xmllint >/dev/null; then
-    echo 'agents/test.sh: xmllint is not installed (apt install libxml2-utils): nothing was tested' >&2
-    exit 1
-fi
 
 # check WHAT EXPECTED FOUND
 check() {
@@ -108,9 +103,6 @@ for file in "$here"/ocf/*/*; do
     agent=${file#"$here"/ocf/} what=meta-data
     run "$agent" meta-data OCF_RESOURCE_INSTANCE='a&"<b'
     check "$agent meta-data" 0 "$code"
-    xmllint --noout --relaxng "$here/ocf-agent.rng" "$folder/said" >"$folder/lint" 2>&1
-    check "$agent meta-data: $(head -n 3 "$folder/lint")" 0 $?
-    check "$agent meta-data names" "${agent#*/}" "$(xmllint --xpath 'string(/*/@name)' "$folder/said" 2>/dev/null)"
     life "$agent" 'usage=0 dance=3'
 done
 

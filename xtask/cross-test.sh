@@ -20,4 +20,4 @@ export TARGET_CC="$cpu-linux-gnu-gcc" SYSTOLE_TEST_RUNNER="$emulator" CARGO_PROF
 export QEMU_LD_PREFIX="${QEMU_LD_PREFIX:-/usr/$cpu-linux-gnu}"
 # The cross C library comes without GnuTLS and PAM.
 exec cargo test --no-fail-fast --target "$target" --config "target.$target.linker='$TARGET_CC'" \
-    --config "target.$target.runner='$emulator'" --lib --test corosync "$@" -- --skip tls:: --skip pam::
+    --config "target.$target.runner='$emulator'" --lib "$@" -- --skip tls:: --skip pam::

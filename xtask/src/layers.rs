@@ -78,14 +78,15 @@ const ALLOWED: &[(&str, &str)] = &[
     // testing and development
     ("workspace-hack", ""),
     ("dev-support", ""),
-    ("fuzz_targets", "model xml cib rules"),
-    ("lab", "xml dev-support"),
+    ("rng", ""),
+    ("fuzz_targets", "model xml cib rules rng"),
+    ("lab", "xml dev-support rng"),
     ("bench", "model xml cib scheduler tools dev-support lab"),
-    ("conformance", "model xml cib scheduler tools migrate dev-support"),
+    ("conformance", "model xml cib scheduler tools migrate dev-support rng"),
     (
         "simulator",
         "model xml cib messages sys agents cluster runtime attrd based controld execd fenced pacemakerd \
-         sbd schedulerd",
+         sbd schedulerd rng",
     ),
     ("xtask", "model cib dev-support fuzz_targets"),
 ];

@@ -16,6 +16,7 @@ mod portable;
 mod purity;
 mod rpm;
 mod schema;
+mod test;
 mod verify;
 
 use anyhow::{Context, Result};
@@ -28,7 +29,9 @@ use std::os::unix::process::CommandExt as _;
 #[derive(Parser)]
 #[command(bin_name = "cargo xtask")]
 enum Task {
-    /// Run all checks: layers, purity of the cores, format, lints, docs and tests
+    /// Build and run the tests, and list those that this machine has to skip
+    Test(test::Options),
+    /// Run all checks: layers, purity of the cores, format, lints, docs, tests and long simulations
     Verify(verify::Options),
     /// Format the code, apply the lints' suggestions and regenerate the schemas
     Fix,
@@ -66,6 +69,7 @@ struct Forwarded {
 
 fn main() -> Result<()> {
     match Task::parse() {
+        Task::Test(options) => test::run(&options),
         Task::Verify(options) => verify::run(&options),
         Task::Fix => verify::fix(),
         Task::Conformance(_) | Task::Faults(_) => forward("conformance"),

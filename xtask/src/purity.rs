@@ -9,14 +9,14 @@ use std::path::{Path, PathBuf};
 /// Directories of pure code, each with the names of its exempt files and subdirectories.
 const PURE: &[(&str, &[&str])] = &[
     ("crates/domain/model/src", &[]),
-    ("crates/domain/xml/src", &[]),
+    ("crates/domain/xml/src", &["tests"]),
     ("crates/domain/cib/src", &["store"]),
     ("crates/domain/merge/src", &[]),
     ("crates/domain/rules/src", &[]),
     ("crates/domain/shell-quoting/src", &[]),
     ("crates/domain/graph/src", &[]),
     ("crates/domain/scheduler/src", &[]),
-    ("crates/domain/advice/src", &[]),
+    ("crates/domain/advice/src", &["tests"]),
     ("crates/domain/messages/src", &[]),
     ("crates/domain/election/src", &[]),
     ("crates/domain/history/src", &[]),
@@ -30,7 +30,8 @@ const PURE: &[(&str, &[&str])] = &[
     ("crates/daemons/schedulerd/src/core", &[]),
     ("crates/daemons/controld/src/core", &[]),
     ("crates/daemons/sbd/src/core", &[]),
-    ("crates/testing/fuzz_targets/src", &[]),
+    ("crates/testing/rng/src", &[]),
+    ("crates/testing/fuzz_targets/src", &["tests"]),
     ("crates/testing/simulator/src", &["main.rs", "flaws.rs", "many.rs", "output.rs"]),
 ];
 

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `verify` runs all checks, and `fix` applies the corrections that can be automated.
 
+use crate::test::{self, Suite};
 use crate::{features, fuzz, layers, purity, schema};
-use anyhow::{Result, anyhow};
+use anyhow::Result;
 use clap::Args;
 use dev_support::{cargo, check, root};
 use std::path::{Path, PathBuf};
@@ -18,6 +19,9 @@ pub struct Options {
     /// Build the tests, but do not run them
     #[arg(long, conflicts_with = "quick")]
     no_run: bool,
+    /// Fail if a test is skipped
+    #[arg(long)]
+    no_skips: bool,
 }
 
 /// Runs the checks, and stops at the first step that fails.
@@ -25,6 +29,7 @@ pub fn run(options: &Options) -> Result<()> {
     layers::verify()?;
     features::verify()?;
     purity::verify()?;
+    test::layout::verify()?;
     fuzz::verify()?;
     licences()?;
     schema::verify()?;
@@ -48,65 +53,16 @@ pub fn run(options: &Options) -> Result<()> {
             .args(["doc", "--quiet", "--workspace", "--no-deps", "--document-private-items", "--locked"])
             .env("RUSTDOCFLAGS", "-D warnings"),
     )?;
-    if !options.quick {
+    if options.no_run {
         step("building the tests");
-        for mut command in [workspace_tests()].into_iter().chain(simulations()) {
-            check(command.arg("--no-run"))?;
-        }
-    }
-    if !options.quick && !options.no_run {
+        test::build(&Suite::ALL)?;
+    } else if !options.quick {
         step("tests");
-        // The other tests spend much of their time waiting for daemons, so the simulations run beside them.
-        std::thread::scope(|scope| {
-            let simulations = scope.spawn(simulate);
-            let tests = check(&mut workspace_tests())
-                .and_then(|()| check(Command::new("sh").arg(root().join("agents/test.sh"))))
-                .and_then(|()| check(cargo().args(["xtask", "conformance"])));
-            step("simulator and model checks");
-            let (report, outcome) =
-                simulations.join().map_err(|_| anyhow!("the simulator's thread panicked"))?;
-            print!("{report}");
-            tests.and(outcome)
-        })?;
+        test::run_suites(&Suite::ALL, None, options.no_skips)?;
     }
     step("done");
-    println!("verify: all checks passed");
+    println!("verify: no check failed");
     Ok(())
-}
-
-const TEST: [&str; 4] = ["test", "--quiet", "--locked", "--no-fail-fast"];
-
-fn workspace_tests() -> Command {
-    let mut command = cargo();
-    command.args(TEST).args(["--workspace", "--exclude", "simulator"]);
-    command
-}
-
-/// Returns the commands for the simulator's tests and the model checks. Both select the same features, which add the mutants.
-fn simulations() -> [Command; 2] {
-    let model_checks = ["--package=controld", "--package=based", "--package=election", "--test=model_check"];
-    [&[][..], &model_checks].map(|selection| {
-        let mut command = cargo();
-        command
-            .args(TEST)
-            .args(["--config=.cargo/simulator.toml", "--package=simulator", "--features=flaws"])
-            .args(selection);
-        command
-    })
-}
-
-/// Runs those commands at the lowest priority. Returns their output, and the first failure.
-fn simulate() -> (String, Result<()>) {
-    let mut report = String::new();
-    let outcome = simulations().iter_mut().try_for_each(|command| {
-        // On Linux this affects only the calling thread and its children (setpriority(2)).
-        rustix::process::setpriority_process(None, 19)?;
-        let output = command.output()?;
-        report += &String::from_utf8_lossy(&[output.stdout, output.stderr].concat());
-        anyhow::ensure!(output.status.success(), "{command:?} ended with {}", output.status);
-        Ok(())
-    });
-    (report, outcome)
 }
 
 /// Regenerates the schemas, applies the lints' suggestions and formats the code.

@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Tests that bad input and failing disks or agents produce clear errors and leave the cluster running.
-#![allow(clippy::panic, clippy::expect_used)] // a test may
 
-mod common;
-
+use crate::common::Town;
 use anyhow::{Context, Result, ensure};
-use common::Town;
 use demo::cluster::wait_for;
 use demo::trace::now_us;
 use std::time::Duration;

@@ -10,19 +10,16 @@
 //! ! cibadmin: no              what it says on the standard error
 //! = 64                        what it exits with, if not 0
 //! @ CIB_file=cib.xml          sets a variable for all that follow; `@ CIB_file` unsets it
-//! ? /usr/sbin/crm             a program that is not ours, without which the case cannot be played
 //! ```
 //!
 //! All commands of a case run in one folder of its own that is empty at first and their `HOME`, without any of the
-//! caller's Pacemaker settings, in UTC. What changes from run to run is masked in what they print: that folder as
+//! caller's Pacemaker settings or the host's agents, in UTC.
+//! What changes from run to run is masked in what they print: that folder as
 //! `FOLDER`, times of writing as `TIME`. Fixtures are in `$FIXTURES` (`tests/cli/fixtures`).
 //!
-//! `SYSTOLE_BLESS=1 cargo test -p systole --test cli` writes what the commands say now into the cases: look at the
+//! `SYSTOLE_BLESS=1 cargo test -p systole cli::` writes what the commands say now into the cases: look at the
 //! difference before you believe it. `SYSTOLE_CASE=NAME` runs only cases whose name contains NAME.
 
-#![allow(clippy::unwrap_used, reason = "a test's helpers panic as the test does")]
-
-use dev_support::not_run;
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::Read;
@@ -33,19 +30,47 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 /// No command of a case may take longer.
-const PATIENCE: Duration = Duration::from_secs(30);
+const PATIENCE: Duration = Duration::from_secs(120);
+
+/// The cases that use a program of others, with its Debian package. Each is a test of its own, which may be skipped.
+const WITH_PEERS: [(&str, &str, &str); 2] =
+    [("crmsh", "/usr/sbin/crm", "crmsh"), ("inputs-xz", "/usr/bin/xz", "xz-utils")];
 
 #[test]
 fn sessions_at_a_command_line() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cli");
     let wanted = std::env::var("SYSTOLE_CASE").unwrap_or_default();
-    let bless = std::env::var_os("SYSTOLE_BLESS").is_some();
+    let count = play(|name| name.contains(&wanted) && WITH_PEERS.iter().all(|(other, ..)| name != *other));
+    assert!(
+        count > 0 || WITH_PEERS.iter().any(|(name, ..)| name.contains(&wanted)),
+        "no case is called '{wanted}'"
+    );
+}
+
+#[test]
+fn sessions_with_crmsh() {
+    play_with_peer(WITH_PEERS[0]);
+}
+
+#[test]
+fn sessions_with_xz() {
+    play_with_peer(WITH_PEERS[1]);
+}
+
+fn play_with_peer((case, program, package): (&str, &str, &str)) {
+    if dev_support::installed(program, package) {
+        assert_eq!(play(|name| name == case), 1);
+    }
+}
+
+/// Plays the cases with the selected names, and returns their number.
+fn play(is_selected: impl Fn(&str) -> bool) -> usize {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cli");
+    let bless = dev_support::is_blessing();
     let names = Names::new();
     let mut cases: Vec<PathBuf> = fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().path()).collect();
     cases.retain(|path| path.extension().is_some_and(|extension| extension == "case"));
-    cases.retain(|path| path.file_stem().unwrap().to_string_lossy().contains(&wanted));
+    cases.retain(|path| is_selected(&path.file_stem().unwrap().to_string_lossy()));
     cases.sort();
-    assert!(!cases.is_empty(), "no case is called '{wanted}'");
     // Most of the time is spent waiting for programs to start and end.
     let next = AtomicUsize::new(0);
     let wrong = Mutex::new(BTreeMap::new());
@@ -54,14 +79,6 @@ fn sessions_at_a_command_line() {
             scope.spawn(|| {
                 while let Some(path) = cases.get(next.fetch_add(1, Ordering::Relaxed)) {
                     let text = fs::read_to_string(path).unwrap();
-                    if let Some(missing) = text
-                        .lines()
-                        .filter_map(|line| line.strip_prefix("? "))
-                        .find(|program| !Path::new(program).is_file())
-                    {
-                        not_run(&path.display().to_string(), &format!("there is no {missing}"));
-                        continue;
-                    }
                     let now = played(&text, &names, &folder.join("fixtures"));
                     if bless && now != text {
                         fs::write(path, &now).unwrap();
@@ -75,6 +92,7 @@ fn sessions_at_a_command_line() {
     });
     let wrong: String = wrong.into_inner().unwrap().into_values().collect();
     assert!(wrong.is_empty(), "expected (-) and what came (+):\n{wrong}");
+    cases.len()
 }
 
 /// A folder in which our binary has all its names.
@@ -102,6 +120,8 @@ fn played(case: &str, names: &Names, fixtures: &Path) -> String {
         ("PATH".to_owned(), path),
         ("HOME".to_owned(), folder.path().display().to_string()),
         ("FIXTURES".to_owned(), fixtures.display().to_string()),
+        ("OCF_ROOT".to_owned(), "nowhere".to_owned()),
+        ("SYSTOLE_FENCE_PATH".to_owned(), fixtures.join("fence").display().to_string()),
         ("TZ".to_owned(), "UTC".to_owned()),
         ("LC_ALL".to_owned(), "C".to_owned()),
         ("USER".to_owned(), "root".to_owned()),

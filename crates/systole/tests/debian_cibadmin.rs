@@ -3,11 +3,8 @@
 //! out, and what is on disk afterwards.
 //!
 //! Needs root (for a network namespace of its own, as IPC names are the network namespace's) and Debian's Pacemaker
-//! tools. Where they are missing the test says so and, under `CI=true`, fails.
+//! tools.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
-
-use dev_support::not_run;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
@@ -88,22 +85,10 @@ impl Drop for Manager {
     }
 }
 
-/// What is missing to run these tests.
-fn missing() -> Option<String> {
-    let tools = [DEBIAN, "/usr/bin/unshare", "/usr/bin/nsenter"];
-    if let Some(tool) = tools.iter().find(|tool| !Path::new(tool).exists()) {
-        return Some(format!("{tool} is not installed"));
-    }
-    let namespace = Command::new("unshare").args(["-n", "true"]).stderr(Stdio::null()).status();
-    (!namespace.is_ok_and(|status| status.success()))
-        .then(|| "not allowed to make a network namespace".to_owned())
-}
-
-/// Says loudly that a test was not run; in CI that is a failure.
-fn can_run(test: &str) -> bool {
-    let Some(missing) = missing() else { return true };
-    not_run(test, &missing);
-    false
+/// Reports a skip unless Debian's program is installed and network namespaces can be made.
+fn can_run() -> bool {
+    dev_support::installed(DEBIAN, "pacemaker-cli-utils")
+        && dev_support::Namespaces::as_root(&["--net"]).is_some()
 }
 
 const DUMMY: &str = r#"<primitive id="d" class="ocf" provider="pacemaker" type="Dummy"/>"#;
@@ -199,7 +184,7 @@ fn survives(manager: Manager, program: &str) {
 
 #[test]
 fn debians_cibadmin_reads_and_writes() {
-    if !can_run("debians_cibadmin_reads_and_writes") {
+    if !can_run() {
         return;
     }
     for compat in ["3.0", "2.1"] {
@@ -211,7 +196,7 @@ fn debians_cibadmin_reads_and_writes() {
 
 #[test]
 fn our_cibadmin_does_the_same() {
-    if !can_run("our_cibadmin_does_the_same") {
+    if !can_run() {
         return;
     }
     let ours = env!("CARGO_BIN_EXE_systole");
@@ -239,7 +224,7 @@ fn our_cibadmin_does_the_same() {
 
 #[test]
 fn an_edited_file_is_put_aside_and_said_so() {
-    if !can_run("an_edited_file_is_put_aside_and_said_so") {
+    if !can_run() {
         return;
     }
     let manager = Manager::start("3.0");
@@ -263,7 +248,7 @@ fn an_edited_file_is_put_aside_and_said_so() {
 
 #[test]
 fn a_cib_in_a_file_is_changed_as_debian_changes_it() {
-    if !can_run("a_cib_in_a_file_is_changed_as_debian_changes_it") {
+    if !can_run() {
         return;
     }
     let folder = tempfile::tempdir().unwrap();

@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! End-to-end failover: services recover on another node, and only after fencing.
-#![allow(clippy::panic, clippy::expect_used)] // a test may
 
-mod common;
-mod incidents;
-
+use crate::common::Town;
 use anyhow::{Context, Result, ensure};
-use common::Town;
 use demo::cluster::wait_for;
 use demo::trace::now_us;
 use std::time::Duration;

@@ -2,14 +2,11 @@
 //! The configurations of docs/fencing.md for one kind of machine and another, tried: Debian's fence agents, run by our fencer,
 //! against devices that are only programs on loopback.
 //!
-//! Needs Debian's packages fence-agents, ipmitool, openipmi, snmp, snmpd and openssl. Where they are missing it says so and, under
-//! `CI=true`, fails.
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
+//! Needs Debian's packages fence-agents, ipmitool, openipmi, snmp, snmpd and openssl.
 
 use demo::cluster::{Cluster, Options, wait_for};
 use demo::layout::Layout;
 use demo::scenario;
-use dev_support::not_run;
 use std::collections::BTreeMap;
 use std::fs;
 use std::net::{TcpListener, UdpSocket};
@@ -18,14 +15,14 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-const PROGRAMS: [&str; 7] = [
-    "/usr/sbin/fence_redfish",
-    "/usr/bin/ipmitool",
-    "/usr/bin/ipmi_sim",
-    "/usr/bin/snmpset",
-    "/usr/sbin/snmpd",
-    "/usr/bin/openssl",
-    "/usr/bin/python3",
+const PROGRAMS: [(&str, &str); 7] = [
+    ("/usr/sbin/fence_redfish", "fence-agents"),
+    ("/usr/bin/ipmitool", "ipmitool"),
+    ("/usr/bin/ipmi_sim", "openipmi"),
+    ("/usr/bin/snmpset", "snmp"),
+    ("/usr/sbin/snmpd", "snmpd"),
+    ("/usr/bin/openssl", "openssl"),
+    ("/usr/bin/python3", "python3"),
 ];
 /// Who is fenced: no node, only a name for what a device switches.
 const TARGET: &str = "machine";
@@ -88,8 +85,8 @@ fn device(agent: &str, here: &[(&str, &str)]) -> String {
 
 #[test]
 fn the_configurations_of_the_manual_fence() {
-    if let Some(missing) = PROGRAMS.into_iter().find(|program| !Path::new(program).exists()) {
-        return not_run("fence agents against devices", &format!("there is no {missing}"));
+    if !dev_support::all_installed(&PROGRAMS) {
+        return;
     }
     let folder = tempfile::Builder::new().prefix("lab-").tempdir().unwrap();
     let own = folder.path().join("devices");

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Tests `systole rehearse` on three nodes: a working fence device, a failing one, and a trial fencing.
-#![allow(clippy::unwrap_used, clippy::panic, clippy::expect_used, reason = "a test fails by panicking")]
 
-mod common;
-
-use common::Town;
+use crate::common::Town;
 use demo::cluster::wait_for;
 use std::time::Duration;
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! SBD without a disk, beside the daemons of a real node: they start and stop in step, and the node ends itself when they do not
 //! answer any more.
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
 use demo::cluster::{Cluster, Options, wait_for};
 use demo::layout::Layout;

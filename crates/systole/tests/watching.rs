@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Tests that the tools reflect changes of a running cluster in bounded time.
-#![allow(clippy::panic, clippy::expect_used)] // a test may
 
-mod admin;
-mod common;
-
+use crate::common::Town;
 use anyhow::{Context, Result, ensure};
-use common::Town;
 use demo::cluster::wait_for;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};

@@ -311,23 +311,16 @@ mod tests {
 
     #[tokio::test]
     async fn unprivileged_daemons_have_the_supplementary_groups_of_their_user() {
-        const TEST: &str =
-            "processes::tests::unprivileged_daemons_have_the_supplementary_groups_of_their_user";
         const FOLDER: &str = "SYSTOLE_TEST_FOLDER";
         // The check runs in a mount namespace with its own /etc/group.
         let Some(folder) = std::env::var_os(FOLDER) else {
-            let unshare = || std::process::Command::new("unshare");
-            if !unshare().args(["--mount", "true"]).status().is_ok_and(|status| status.success()) {
-                return dev_support::not_run(TEST, "needs root and unshare");
-            }
+            let Some(namespaces) = dev_support::Namespaces::as_root(&["--mount"]) else { return };
             let folder = tempfile::tempdir().unwrap();
             let script = r#"cd "$SYSTOLE_TEST_FOLDER" && chmod 755 . && echo extra:x:4711:nobody >group &&
                 mount --bind group /etc/group && printf '#!/bin/sh\nexec id -G\n' >pacemaker-based &&
                 chmod 755 pacemaker-based && exec "$@""#;
-            let mut command = unshare();
-            command.args(["--mount", "sh", "-c", script, "sh"]).arg(std::env::current_exe().unwrap());
-            let ended = command.args(["--exact", TEST]).env(FOLDER, folder.path()).output().unwrap();
-            return assert!(String::from_utf8_lossy(&ended.stdout).contains(" 1 passed"), "{ended:?}");
+            let setting = format!("{FOLDER}={}", folder.path().display());
+            return namespaces.rerun(&["env", &setting, "sh", "-c", script, "sh"]);
         };
         let user = User::from_name("nobody").unwrap().unwrap();
         let processes = Processes {

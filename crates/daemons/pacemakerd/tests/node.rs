@@ -31,14 +31,18 @@ fn main() {
         let daemon = Daemon { service, clients_of: &[], cluster: false };
         std::process::exit(runtime::run(daemon, &environment, Dummy::default(), Nothing).value());
     }
-    // Test runners list the tests first.
-    if args.iter().any(|arg| arg == "--list") {
-        return println!("a_node_boots_respawns_and_ends: test\nothers: test");
-    }
-    for (name, test) in TESTS {
-        println!("test {name} ...");
-        test();
-        println!("test {name} ... ok");
+    // The part of the standard harness's command line that test runners use.
+    let has = |option: &str| args.iter().any(|arg| arg == option);
+    let filter = args.iter().skip(1).map(|arg| arg.to_string_lossy()).find(|arg| !arg.starts_with('-'));
+    let is_selected =
+        |name: &str| !has("--ignored") && filter.as_ref().is_none_or(|part| name.contains(&**part));
+    for (name, test) in TESTS.into_iter().filter(|(name, _)| is_selected(name)) {
+        if has("--list") {
+            println!("{name}: test");
+        } else {
+            test();
+            println!("test {name} ... ok");
+        }
     }
 }
 

@@ -39,3 +39,5 @@ pub mod health;
 pub mod lint;
 pub mod plan;
 pub mod rehearse;
+#[cfg(test)]
+mod tests;

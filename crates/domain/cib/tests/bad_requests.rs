@@ -2,8 +2,6 @@
 //! Tests that invalid requests are rejected with a reason and leave the CIB unchanged, with both full and
 //! incremental validation, and inside and outside transactions.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
-
 use cib::patch::PatchError;
 use cib::{CallOptions, Context, Operation, Outcome, Refusal, Request, Version, perform};
 use model::{CompatLevel, LegacyRc};

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Tests of the results, versions and errors of CIB operations.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
-
 use cib::{CallOptions, Context, Operation, Origin, Outcome, Refusal, Request, Version, perform, query};
 use model::{CompatLevel, LegacyRc};
 use proptest::prelude::*;

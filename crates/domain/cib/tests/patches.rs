@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Tests that the patchset between any two trees turns one into the other.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
-
 use cib::patch::{PatchError, apply, apply_unversioned, make, touches, with_digest};
 use proptest::prelude::*;
 use xml::{Element, Escaping, Node};

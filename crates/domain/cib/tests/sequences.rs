@@ -3,26 +3,10 @@
 //! requests change nothing, that patchsets reproduce the result, and that ACLs allow exactly the permitted
 //! changes.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    reason = "a test fails by panicking"
-)]
-
-#[path = "verdicts/damage.rs"]
-mod damage;
-#[path = "verdicts/examples.rs"]
-#[allow(dead_code, reason = "names are for the other tests")]
-mod examples;
-#[path = "verdicts/prng.rs"]
-mod prng;
-
+use crate::damage::Damager;
+use crate::examples::{self, Example};
 use cib::{CallOptions, Context, Operation, Outcome, Refusal, Request, Version, patch, perform, schema};
-use damage::Damager;
-use examples::Example;
-use prng::Prng;
+use rng::Rng;
 use xml::{Element, Escaping, digest_v2};
 
 fn digest(cib: &Element) -> String {
@@ -70,23 +54,23 @@ impl Ground {
         Ground { damager: Damager::new(&examples), examples, valid }
     }
 
-    fn cib(&self, prng: &mut Prng) -> Element {
-        self.examples[*prng.pick(&self.valid)].tree.clone()
+    fn cib(&self, rng: &mut Rng) -> Element {
+        self.examples[*rng.one_of(&self.valid)].tree.clone()
     }
 
     /// Returns a random request, usually built from a mutated copy of the CIB.
-    fn request(&self, cib: &Element, prng: &mut Prng) -> Request {
+    fn request(&self, cib: &Element, rng: &mut Rng) -> Request {
         // As it is read: text between elements is no part of a CIB.
-        let damaged = |prng: &mut Prng| xml::parse(&self.damager.damage(cib, prng).to_string()).unwrap();
-        let wanted = if prng.one_in(4) { cib.clone() } else { damaged(prng) };
-        let section = *prng.pick(&["resources", "constraints", "crm_config", "nodes", "configuration"]);
+        let damaged = |rng: &mut Rng| xml::parse(&self.damager.damage(cib, rng).to_string()).unwrap();
+        let wanted = if rng.one_in(4) { cib.clone() } else { damaged(rng) };
+        let section = *rng.one_of(&["resources", "constraints", "crm_config", "nodes", "configuration"]);
         let part =
             cib::find_section(&wanted, Some(section)).cloned().unwrap_or_else(|| Element::new(section));
         let elements: Vec<&Element> = part.elements().collect();
-        let element = (!elements.is_empty()).then(|| (*prng.pick(&elements)).clone());
+        let element = (!elements.is_empty()).then(|| (*rng.one_of(&elements)).clone());
         let xpath =
             |element: &Element| format!("//{}[@id='{}']", element.name(), element.id().unwrap_or("-"));
-        let request = match (prng.below(9), element) {
+        let request = match (rng.below(9), element) {
             (0, _) => Request::new(Operation::Replace).section(section).input(part),
             (1, _) => {
                 Request::new(Operation::Modify).section(section).input(part).with(CallOptions::CAN_CREATE)
@@ -105,7 +89,7 @@ impl Ground {
             }
             (4, Some(element)) => {
                 let mut fresh = element;
-                fresh.set_attr("id", format!("fresh-{}", prng.below(1_000)));
+                fresh.set_attr("id", format!("fresh-{}", rng.below(1_000)));
                 Request::new(Operation::Create).section(section).input(fresh)
             }
             (5, Some(element)) => Request::new(Operation::Delete).xpath(&xpath(&element)),
@@ -113,11 +97,11 @@ impl Ground {
             (7, Some(element)) => Request::new(Operation::Modify).section(section).input(element),
             _ => {
                 let state =
-                    Element::new("node_state").with_attr("id", prng.below(5)).with_attr("x", prng.below(3));
+                    Element::new("node_state").with_attr("id", rng.below(5)).with_attr("x", rng.below(3));
                 Request::new(Operation::Modify).section("status").input(state).with(CallOptions::CAN_CREATE)
             }
         };
-        if prng.one_in(5) { request.with(CallOptions::SCORE_UPDATE) } else { request }
+        if rng.one_in(5) { request.with(CallOptions::SCORE_UPDATE) } else { request }
     }
 }
 
@@ -166,15 +150,15 @@ fn command(request: &Request) -> Element {
 #[test]
 fn one_by_one_and_in_a_transaction_are_the_same() {
     let ground = Ground::new();
-    let mut prng = Prng::new(31);
+    let mut rng = Rng::new(31);
     let (mut done, mut refused, mut steps) = (0, 0, 0);
     for number in 0..350 {
-        let before = ground.cib(&mut prng);
+        let before = ground.cib(&mut rng);
         let mut requests = Vec::new();
         let mut now = before.clone();
         let mut ended = Ok(());
-        for _ in 0..=prng.below(4) {
-            let request = ground.request(&now, &mut prng);
+        for _ in 0..=rng.below(4) {
+            let request = ground.request(&now, &mut rng);
             let result = run(&now, &request);
             requests.push(request);
             match result {
@@ -208,12 +192,12 @@ fn one_by_one_and_in_a_transaction_are_the_same() {
 #[test]
 fn a_patch_from_any_configuration_to_any_other_leads_there() {
     let ground = Ground::new();
-    let mut prng = Prng::new(32);
+    let mut rng = Rng::new(32);
     for number in 0..800 {
-        let old = ground.cib(&mut prng);
+        let old = ground.cib(&mut rng);
         let mut new = old.clone();
-        for _ in 0..=prng.below(3) {
-            new = ground.damager.damage(&new, &mut prng);
+        for _ in 0..=rng.below(3) {
+            new = ground.damager.damage(&new, &mut rng);
         }
         // Texts are no part of a CIB that was read.
         let new = with_version_of(xml::parse(&new.to_string()).unwrap(), &old);
@@ -270,7 +254,7 @@ fn without_resources(cib: &Element) -> Element {
 #[test]
 fn users_change_what_they_may_and_nothing_else() {
     let ground = Ground::new();
-    let mut prng = Prng::new(33);
+    let mut rng = Rng::new(33);
     let cibs: Vec<Element> = ground
         .valid
         .iter()
@@ -280,8 +264,8 @@ fn users_change_what_they_may_and_nothing_else() {
     assert!(!cibs.is_empty());
     let (mut allowed, mut denied) = (0, 0);
     for number in 0..800 {
-        let cib = prng.pick(&cibs);
-        let request = ground.request(cib, &mut prng);
+        let cib = rng.one_of(&cibs);
+        let request = ground.request(cib, &mut rng);
         // The result for root determines which access is needed.
         let Ok(outcome) = run(cib, &request) else { continue };
         let as_user = |user: &str| {

@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Tests of the CIB store under crashes, manual edits and disk errors.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
-
 use cib::Version;
 use cib::store::{Source, Store, StoreError, StoredMetadata};
 use model::CompatLevel;
 use std::fs;
-use std::process::Command;
 use tempfile::TempDir;
 use xml::Element;
 
@@ -194,20 +191,9 @@ fn a_file_that_stays_half_written_leaves_the_old_cib() {
     }
     let (folder, store) = store();
     store.write(&numbered(1), WHEN).unwrap();
-    let run = Command::new("sh")
-        // Without the signal that would end the program, the call fails.
-        .args(["-c", r#"trap "" XFSZ; ulimit -f 16; exec "$0" --exact "$1" --nocapture"#])
-        .arg(std::env::current_exe().unwrap())
-        .arg("a_file_that_stays_half_written_leaves_the_old_cib")
-        .env(LIMITED, folder.path())
-        .output()
-        .unwrap();
-    let said = String::from_utf8_lossy(&run.stdout);
-    assert!(
-        run.status.success() && said.contains("1 passed"),
-        "{said}{}",
-        String::from_utf8_lossy(&run.stderr)
-    );
+    // Without the signal that would end the program, the call fails.
+    let script = r#"trap "" XFSZ; ulimit -f 16; exec "$@""#;
+    dev_support::rerun(&[&format!("{LIMITED}={}", folder.path().display()), "sh", "-c", script, "sh"]);
     assert!(!folder.path().join("cib.new").exists());
     let loaded = store.read().unwrap();
     assert_eq!((loaded.source, loaded.cib.attr("epoch")), (Source::Live, Some("1")));

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Property tests of upgrades, and a comparison with Debian's Pacemaker, on random configurations.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
-
-mod random_cib;
-
+use crate::random_cib;
+use crate::random_cib::claiming;
 use cib::schema::is_valid_for;
 use cib::upgrade::upgrade;
 use cib::{CallOptions, Context, Operation, Request, perform};
@@ -12,7 +10,6 @@ use model::CompatLevel;
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
-use random_cib::claiming;
 use std::path::Path;
 use std::process::Command;
 use xml::Element;
@@ -97,8 +94,7 @@ fn anonymous(mut cib: Element) -> Element {
 
 #[test]
 fn debians_pacemaker_comes_to_the_same() {
-    if !Path::new(DEBIAN).exists() {
-        dev_support::not_run("debians_pacemaker_comes_to_the_same", &format!("{DEBIAN} is not installed"));
+    if !dev_support::installed(DEBIAN, "pacemaker-cli-utils") {
         return;
     }
     let folder = tempfile::tempdir().unwrap();

@@ -10,27 +10,11 @@
 //! Trees are compared with attribute order and without text. Temporary markers are ignored, because Pacemaker
 //! marks original elements and we mark the others.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
-
 use cib::schema::SchemaVersion;
 use cib::upgrade::{Note, steps};
 use std::fs;
 use std::path::{Path, PathBuf};
 use xml::{Element, Node};
-
-fn corpus() -> Option<PathBuf> {
-    let folder = dev_support::corpus();
-    let folder = folder.join("schemas");
-    if folder.is_dir() {
-        return Some(folder);
-    }
-    let missing = format!(
-        "no references at {}; put Pacemaker's cts/schemas (release 3.0.2) there, or set SYSTOLE_CORPUS",
-        folder.display()
-    );
-    dev_support::not_run("upgrades are not compared with Pacemaker's references", &missing);
-    None
-}
 
 /// The tree without marks.
 fn unmarked(element: &Element) -> Element {
@@ -96,7 +80,7 @@ fn compare(folder: &Path, from: SchemaVersion) -> (Vec<String>, usize) {
 
 #[test]
 fn every_step_comes_to_what_pacemakers_does() {
-    let Some(folder) = corpus() else { return };
+    let Some(folder) = dev_support::corpus_folder("schemas") else { return };
     for (cases, major, minor, at_least) in [("test-2", 2, 10, 27 * 3), ("test-3", 3, 10, 25 * 6)] {
         let from = SchemaVersion::new(major, minor).unwrap();
         let (differences, references) = compare(&folder.join(cases), from);

@@ -11,6 +11,8 @@
 mod age;
 mod election;
 mod storm;
+#[cfg(test)]
+mod tests;
 mod vote;
 
 pub use election::{DEFAULT_TIMEOUT, Election};

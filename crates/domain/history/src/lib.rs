@@ -14,6 +14,8 @@ pub mod observe;
 pub mod replication;
 pub mod request;
 pub mod secrets;
+#[cfg(test)]
+mod tests;
 pub mod timeline;
 
 pub use fact::{

@@ -27,3 +27,5 @@ pub mod failures;
 pub mod fencer;
 pub mod ids;
 pub mod pacemakerd;
+#[cfg(test)]
+mod tests;

@@ -26,6 +26,8 @@ mod error;
 mod input;
 mod number;
 mod pattern;
+#[cfg(test)]
+mod tests;
 mod time;
 mod values;
 

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Regression cases, each a folder with a `cib.xml` and the `expected` result.
 //!
-//! `BLESS=1 cargo test -p scheduler --test cases` rewrites the results; review the diff before committing.
-#![allow(clippy::unwrap_used, clippy::panic)] // a test may
+//! `SYSTOLE_BLESS=1 cargo test -p scheduler cases::` rewrites the results; review the diff before committing.
 
-mod damage;
-
-use damage::{Numbers, damage};
+use crate::damage::damage;
+use rng::Rng;
 use scheduler::{Cluster, ConfigIssue, Options, Schedule};
 use std::fmt::Write as _;
 use std::path::PathBuf;
@@ -78,7 +76,7 @@ fn every_case_comes_out_as_expected() {
         let (cluster, issues, schedule) = plan(&read(&name));
         let ours = describe(&cluster, &issues, &schedule);
         let path = folder().join(&name).join("expected");
-        if std::env::var_os("BLESS").is_some() {
+        if dev_support::is_blessing() {
             std::fs::write(&path, &ours).unwrap();
         }
         let expected = std::fs::read_to_string(&path).unwrap();
@@ -106,13 +104,13 @@ fn rounds(by_default: usize) -> usize {
 
 #[test]
 fn no_cib_makes_it_panic() {
-    let mut numbers = Numbers::new(1);
+    let mut rng = Rng::new(1);
     for name in names() {
         let cib = read(&name);
         for _ in 0..rounds(20) {
             let mut damaged = cib.clone();
-            for _ in 0..=numbers.next(6) {
-                damage(&mut damaged, &mut numbers);
+            for _ in 0..=rng.below(6) {
+                damage(&mut damaged, &mut rng);
             }
             if let Some(path) = std::env::var_os("SYSTOLE_LAST") {
                 // Keeps the input of a run that hangs or crashes available for inspection.

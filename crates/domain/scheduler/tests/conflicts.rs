@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Rule T7: which actions are held because of the unfinished actions of earlier transitions.
-#![allow(clippy::unwrap_used)] // a test may
 
 use graph::{ActionKind, UnfinishedAction};
 use std::collections::BTreeSet;

@@ -1,41 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Schedules the corpus CIBs, intact and with a random element removed.
 //!
-//! The corpus is at `SYSTOLE_CORPUS` or `../shared/corpus`. If it is missing, the tests warn, or fail under
-//! `CI=true`. `SYSTOLE_ROUNDS` multiplies the number of rounds.
-#![allow(clippy::unwrap_used, clippy::panic)] // a test may
+//! `SYSTOLE_ROUNDS` multiplies the number of rounds.
 
-#[allow(dead_code)] // others damage more
-mod damage;
-
-use damage::Numbers;
+use rng::Rng;
 use std::fs;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use xml::Element;
 
-/// Returns the corpus files; `None`, after a warning, if they are missing.
-fn files() -> Option<Vec<PathBuf>> {
-    let corpus = match std::env::var_os("SYSTOLE_CORPUS") {
-        Some(folder) => PathBuf::from(folder),
-        None => Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../../shared/corpus"),
-    };
-    let entries = fs::read_dir(corpus.join("scheduler/xml")).into_iter().flatten();
-    let mut files: Vec<PathBuf> = entries.map(|entry| entry.unwrap().path()).collect();
-    files.sort();
-    if !files.is_empty() {
-        return Some(files);
-    }
-    let missing = format!("no CIBs below {}; put the corpus there, or set SYSTOLE_CORPUS", corpus.display());
-    eprintln!("\n*** NOT RUN: real CIBs with something missing: {missing} ***\n");
-    assert!(std::env::var("CI").as_deref() != Ok("true"), "this test must run in CI: {missing}");
-    None
-}
-
 /// Removes a random element other than the root, and returns its tag.
-fn remove_one(cib: &mut Element, numbers: &mut Numbers) -> String {
-    let mut which = numbers.next(cib.descendants().count() - 1);
+fn remove_one(cib: &mut Element, rng: &mut Rng) -> String {
+    let mut which = rng.below(cib.descendants().count() - 1);
     let mut at = cib;
     loop {
         let mut inside = None;
@@ -67,7 +43,7 @@ fn plan(cib: &Element) {
 
 #[test]
 fn whatever_is_missing_the_rest_is_scheduled() {
-    let Some(files) = files() else { return };
+    let Some(files) = dev_support::corpus_files(&["scheduler/xml"]) else { return };
     let rounds = std::env::var("SYSTOLE_ROUNDS").ok().and_then(|text| text.parse().ok()).unwrap_or(1);
     let next = AtomicUsize::new(0);
     let work = || {
@@ -76,9 +52,9 @@ fn whatever_is_missing_the_rest_is_scheduled() {
             let Some(file) = files.get(place) else { return };
             let cib = xml::parse(&fs::read_to_string(file).unwrap()).unwrap();
             for round in 0..rounds {
-                let mut numbers = Numbers::new((place * 1_000 + round) as u64);
+                let mut rng = Rng::new((place * 1_000 + round) as u64);
                 let mut damaged = cib.clone();
-                let gone = remove_one(&mut damaged, &mut numbers);
+                let gone = remove_one(&mut damaged, &mut rng);
                 let ended = catch_unwind(AssertUnwindSafe(|| plan(&damaged)));
                 assert!(ended.is_ok(), "{} without {gone}", file.display());
             }
@@ -90,7 +66,7 @@ fn whatever_is_missing_the_rest_is_scheduled() {
 
 #[test]
 fn nothing_is_started_while_it_may_run_elsewhere() {
-    let Some(files) = files() else { return };
+    let Some(files) = dev_support::corpus_files(&["scheduler/xml"]) else { return };
     let mut found = Vec::new();
     for file in files {
         let cib = xml::parse(&fs::read_to_string(&file).unwrap()).unwrap();

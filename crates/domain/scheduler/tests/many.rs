@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Schedules 100,000 constraints of each kind within a time limit. Without the scheduler's work limits, some would
 //! take hours or exhaust memory.
-#![allow(clippy::unwrap_used)] // a test may
 
+use rng::Rng;
 use scheduler::{ConfigIssue, Options, Schedule};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use xml::Element;
 
 const CONSTRAINTS: usize = 100_000;
 const RESOURCES: usize = 2_000;
-/// A generous time limit, even for a debug build on a busy machine.
+/// A generous limit of CPU time, even for a debug build.
 const LONG: Duration = Duration::from_secs(1_800);
 
 fn element(name: &'static str, attributes: &[(&'static str, &str)]) -> Element {
@@ -20,16 +20,12 @@ fn element(name: &'static str, attributes: &[(&'static str, &str)]) -> Element {
 
 /// A cluster at its first start, with constraints between two resources each.
 fn plan(constraint: impl Fn(&str, usize, usize) -> Element) -> (Vec<ConfigIssue>, Schedule) {
-    let begin = Instant::now();
     let ids: Vec<String> = (0..RESOURCES).map(|n| format!("r{n}")).collect();
     let resources = ids.iter().map(|id| {
         element("primitive", &[("id", id), ("class", "ocf"), ("provider", "pacemaker"), ("type", "Dummy")])
     });
-    let mut random = 1_u64;
-    let mut next = || {
-        random = random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (random >> 33) as usize % RESOURCES
-    };
+    let mut rng = Rng::new(1);
+    let mut next = || rng.below(RESOURCES);
     let constraints = (0..CONSTRAINTS).map(|n| {
         let (a, b) = (next(), next());
         constraint(&format!("c{n}"), a, if a == b { (b + 1) % RESOURCES } else { b })
@@ -50,11 +46,11 @@ fn plan(constraint: impl Fn(&str, usize, usize) -> Element) -> (Vec<ConfigIssue>
     let cib = element("cib", &[("have-quorum", "true")])
         .with_children([configuration, Element::new("status").with_children(states)]);
     let (cluster, mut issues) = scheduler::unpack(&cib, model::WallTime::from_secs(1_000_000));
-    let mut schedule = scheduler::schedule(&cluster, &Options::default());
+    let mut schedule =
+        dev_support::within_cpu_time(LONG, || scheduler::schedule(&cluster, &Options::default()));
     issues.append(&mut schedule.issues);
     // The warning about disabled fencing is independent of the constraints.
     issues.retain(|issue| !issue.to_string().starts_with("Blind faith"));
-    assert!(begin.elapsed() < LONG, "it took {:?}", begin.elapsed());
     (issues, schedule)
 }
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Status sections written by earlier Pacemaker releases.
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use scheduler::Options;
 

@@ -2,13 +2,11 @@
 //! Properties of random CIBs: no panic, deterministic output, graphs that complete, and no unsafe starts.
 //!
 //! `SYSTOLE_ROUNDS` multiplies the number of cases.
-#![allow(clippy::unwrap_used, clippy::panic)] // a test may
 
-mod random_cib;
-
+use crate::random_cib;
+use crate::random_cib::{Choices, MOMENT};
 use graph::walk::{Ending, Limits, Outcome, Output, Walk};
 use proptest::prelude::*;
-use random_cib::{Choices, MOMENT};
 use scheduler::{ActionId, Cluster, Schedule};
 
 fn plan(text: &str) -> (Cluster, Schedule) {

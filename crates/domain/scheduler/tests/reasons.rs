@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Checks that the ledger sums to the printed scores, has a cause for every term, and changes no decision.
-#![allow(clippy::unwrap_used)] // a test may
 
 use scheduler::{Cause, Options, ScoreLine};
 use std::path::{Path, PathBuf};

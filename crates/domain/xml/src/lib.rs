@@ -22,6 +22,8 @@ mod digest;
 mod id;
 mod markup;
 mod parse;
+#[cfg(test)]
+mod tests;
 mod tree;
 mod write;
 mod xpath;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Runs the shipped agents through start, monitor, stop and injected failures, and tests the errors for invalid
 //! agents.
-#![allow(clippy::unwrap_used, clippy::panic)] // helpers of tests count as tests
 
 use agents::run::Ledger;
 use agents::{AgentEnvironment, Call, Catalogue, End, Finder, Standard, Verdict, ocf, run};
@@ -133,12 +132,11 @@ async fn dummy_fails_when_told_to() {
 #[tokio::test]
 async fn an_agent_that_hangs_is_killed_with_all_it_started() {
     let lab = Lab::new();
-    let begin = Instant::now();
-    let verdict = lab.act_within(300, DUMMY, "start", &[("op_sleep", "61")]).await;
-    assert!(begin.elapsed() < Duration::from_secs(4));
+    // Longer than a test may take, so that waiting for it is a failure.
+    let verdict = lab.act_within(300, DUMMY, "start", &[("op_sleep", "1261")]).await;
     assert_eq!((verdict.rc, verdict.status), (OcfCode::UNKNOWN_ERROR, ExecStatus::Timeout));
     assert_eq!(verdict.reason.as_deref(), Some("Resource agent did not complete within 300ms"));
-    assert_eq!(running("sleep 61"), 0, "the sleep it had started must be gone, too");
+    assert_eq!(running("sleep 1261"), 0, "the sleep it had started must be gone, too");
 }
 
 #[tokio::test]
@@ -190,7 +188,9 @@ async fn odd_ends_of_agents_are_told_apart() {
 
 #[tokio::test]
 async fn output_is_limited_and_a_daemon_that_keeps_the_pipe_does_not_hold_us() {
-    let text = "#!/bin/sh\nyes | head -c 5000000\nsleep 20 &\necho ocf-exit-reason:told >&2\nexit 1\n";
+    let text = "#!/bin/sh\nyes | head -c 5000000\n\
+                setsid sh -c 'echo $$ >\"$0.pid\"; exec sleep 120' \"$0\" &\nuntil [ -s \"$0.pid\" ]; do sleep 0.1; done\n\
+                echo ocf-exit-reason:told >&2\nexit 1\n";
     let lab = Lab::with_agent("Loud", text, 0o755);
     let parameters = BTreeMap::new();
     let call = Call {
@@ -199,12 +199,16 @@ async fn output_is_limited_and_a_daemon_that_keeps_the_pipe_does_not_hold_us() {
         resource: "r",
         action: "start",
         parameters: &parameters,
-        timeout_ms: 15_000,
+        timeout_ms: 240_000,
     };
     let invocation = ocf::invocation(&lab.finder, &call).unwrap();
-    let begin = Instant::now();
     let outcome = run::run(&invocation, std::future::pending()).await;
-    assert!(begin.elapsed() < Duration::from_secs(10));
+    let daemon = std::fs::read_to_string(invocation.program.with_extension("pid")).unwrap();
+    let daemon = nix::unistd::Pid::from_raw(daemon.trim().parse().unwrap());
+    // Empty for a zombie.
+    let command_line = std::fs::read(format!("/proc/{daemon}/cmdline")).unwrap_or_default();
+    assert!(!command_line.is_empty(), "the result came only when the daemon had ended");
+    nix::sys::signal::kill(daemon, nix::sys::signal::Signal::SIGKILL).unwrap();
     assert_eq!(outcome.stdout.len(), 1 << 20);
     let verdict = ocf::verdict(&invocation, &outcome);
     assert_eq!(verdict, failed(OcfCode::UNKNOWN_ERROR, "told"));
@@ -328,7 +332,7 @@ async fn agents_do_not_inherit_the_priority_of_their_daemon() {
             .status
             .success()
         {
-            return dev_support::not_run("agent priority", "needs root");
+            return dev_support::skip(&dev_support::Need::Root);
         }
     }
     let invocation = ocf::describe(&lab.finder, "test", "Priority").unwrap();

@@ -17,3 +17,5 @@ pub use node_history::NodeHistory;
 #[cfg(test)]
 #[path = "../../sys/tests/abi/mod.rs"]
 mod abi;
+#[cfg(test)]
+mod tests;

@@ -64,7 +64,7 @@ fn the_cib_outranks_the_library_and_the_library_the_distribution() {
 fn the_installed_library_has_the_feature_set_that_its_daemon_reports() {
     let output = std::process::Command::new("/usr/sbin/pacemakerd").arg("--features").output();
     let Some(text) = output.ok().map(|output| String::from_utf8_lossy(&output.stdout).into_owned()) else {
-        return dev_support::not_run("library feature set", "Pacemaker is not installed");
+        return dev_support::skip(&dev_support::Need::package("pacemaker"));
     };
     let level = Host::new(Path::new("/")).library_level().unwrap();
     assert!(text.contains(&format!("Supporting v{}:", level.feature_set())), "{text}");

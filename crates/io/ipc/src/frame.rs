@@ -362,12 +362,7 @@ mod tests {
 
     #[test]
     fn what_cannot_be_compressed_enough_is_refused() {
-        let mut state = 1u64;
-        let mut noise = || {
-            state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-            char::from(b'a' + (state >> 33) as u8 % 26)
-        };
-        let message = Element::new("m").with_attr("v", (0..SIZE * 4).map(|_| noise()).collect::<String>());
+        let message = Element::new("m").with_attr("v", rng::Rng::new(1).letters(SIZE * 4));
         let refused = encode(Dialect::Compressed, 1, 0, &message, SIZE);
         assert!(matches!(refused, Err(FrameError::TooLarge { .. })));
         assert_eq!(there_and_back(Dialect::Multipart, &message).1.message.unwrap(), message);

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Tests client and server with small and large messages, in both framings.
-#![allow(clippy::unwrap_used, clippy::panic)]
 
-mod common;
-
-use common::{Place, echo, large};
+use crate::common::{Place, echo, large};
 use ipc::{
     Client, ClientEvent, ClientOptions, ConnectError, Dialect, ListenError, RequestError, Server,
     ServerEvent, ServerOptions, Sockets,

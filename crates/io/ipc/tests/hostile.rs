@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Tests protocol violations: the server must not crash or grow without bound, and must keep serving other clients.
-#![allow(clippy::unwrap_used, clippy::panic)]
 
-mod common;
-
-use common::{Place, echo, large};
+use crate::common::{Place, echo, large};
 use ipc::{ConnectError, Dialect, ServerEvent, ServerOptions};
 use std::io::{Read, Write};
 use std::os::linux::net::SocketAddrExt;

@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Tests against other processes: Debian's `cibadmin` and executor (2.1.5, with libqb), and other users.
 //!
-//! Their abstract socket names are fixed, so they run in a separate network namespace. Without namespaces, Debian's
-//! programs or the right to change users, a test fails under `CI=true` and is reported as skipped otherwise.
-#![allow(clippy::unwrap_used, clippy::panic)]
+//! Their abstract socket names are fixed, so they run in a separate network namespace.
 
 use ipc::{ClientOptions, ConnectError, Server, ServerEvent, ServerOptions};
+use std::io::{BufRead as _, BufReader};
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
-use std::path::PathBuf;
-use std::process::{Command, ExitCode, Stdio};
+use std::process::{Command, Stdio};
 use xml::Element;
 
 const CIBADMIN: &str = "/usr/sbin/cibadmin";
@@ -18,71 +16,46 @@ const EXECUTOR: &str = "/usr/lib/pacemaker/pacemaker-execd";
 /// A user and group that own nothing and are in no group of the cluster.
 const NOBODY: u32 = 65_534;
 
-fn main() -> ExitCode {
-    let args: Vec<String> = std::env::args().skip(1).collect();
-    let args: Vec<&str> = args.iter().map(String::as_str).collect();
-    match args.as_slice() {
-        ["cibadmin"] => debians_cibadmin_is_served(),
-        ["executor"] => debians_executor_serves_us(),
-        ["cibadmin", "by files"] => {
-            sockets_become_files();
-            debians_cibadmin_is_served();
-        }
-        ["executor", "by files"] => {
-            sockets_become_files();
-            debians_executor_serves_us();
-        }
-        ["connect", prefix] => connect(prefix),
-        ["serve", prefix] => serve_as_a_stranger(prefix),
-        ["spoof", base] => spoof(base),
-        args if args.contains(&"--list") => {
-            println!(
-                "debians_cibadmin_is_served: test\ndebians_executor_serves_us: test\n\
-                 debians_programs_and_we_meet_by_files: test\nstrangers_are_kept_out: test"
-            );
-        }
-        _ => return run_all(),
+/// Tells a process of another user what to do: `connect PREFIX`, `serve PREFIX` or `spoof BASE`.
+const ROLE: &str = "SYSTOLE_TEST_ROLE";
+/// Precedes that process's answer, to tell it from the harness's output.
+const ANSWER: &str = "answer: ";
+
+/// Runs `body` in new namespaces, if Debian's programs are installed.
+fn isolated(programs: &[(&str, &str)], body: impl FnOnce()) {
+    if dev_support::is_rerun() {
+        body();
+    } else if dev_support::all_installed(programs)
+        && let Some(namespaces) = dev_support::Namespaces::as_root(&["--net", "--mount"])
+    {
+        namespaces.rerun(&[]);
     }
-    ExitCode::SUCCESS
 }
 
-fn run_all() -> ExitCode {
-    let isolated = |program: &str| {
-        let mut command = Command::new("unshare");
-        command.args(["--net", "--mount"]).arg(program);
-        command
-    };
-    let can_isolate = isolated("true").status().is_ok_and(|status| status.success());
-    let inside = |what: &[&str]| isolated(own().to_str().unwrap()).args(what).status().unwrap().success();
-    let is_there = |program: &str| can_isolate && std::path::Path::new(program).exists();
-    let cibadmin = test("debians_cibadmin_is_served", is_there(CIBADMIN), || inside(&["cibadmin"]));
-    let executor = test("debians_executor_serves_us", is_there(EXECUTOR), || inside(&["executor"]));
-    let has_both = is_there(CIBADMIN) && is_there(EXECUTOR);
-    let files = test("debians_programs_and_we_meet_by_files", has_both, || {
-        inside(&["cibadmin", "by files"]) && inside(&["executor", "by files"])
+#[test]
+fn debians_cibadmin_is_served() {
+    isolated(&[(CIBADMIN, "pacemaker-cli-utils")], serve_cibadmin);
+}
+
+#[test]
+fn debians_executor_serves_us() {
+    isolated(&[(EXECUTOR, "pacemaker")], ask_executor);
+}
+
+#[test]
+fn debians_cibadmin_is_served_by_files() {
+    isolated(&[(CIBADMIN, "pacemaker-cli-utils")], || {
+        sockets_become_files();
+        serve_cibadmin();
     });
-    let can_become =
-        Command::new("true").uid(NOBODY).gid(NOBODY).status().is_ok_and(|status| status.success());
-    let strangers = test("strangers_are_kept_out", can_become, || {
-        strangers_are_kept_out();
-        true
+}
+
+#[test]
+fn debians_executor_serves_us_by_files() {
+    isolated(&[(EXECUTOR, "pacemaker")], || {
+        sockets_become_files();
+        ask_executor();
     });
-    if cibadmin && executor && files && strangers { ExitCode::SUCCESS } else { ExitCode::FAILURE }
-}
-
-fn test(name: &str, can_be_done: bool, run: impl FnOnce() -> bool) -> bool {
-    println!("test {name} ...");
-    if !can_be_done {
-        println!("test {name} ... NOT DONE: needs root, 'unshare', {CIBADMIN} and {EXECUTOR}");
-        return !std::env::var("CI").is_ok_and(|value| value == "true");
-    }
-    let is_good = run();
-    println!("test {name} ... {}", if is_good { "ok" } else { "FAILED" });
-    is_good
-}
-
-fn own() -> PathBuf {
-    std::env::current_exe().unwrap()
 }
 
 // --- other users ------------------------------------------------------------------------------------------------
@@ -94,9 +67,11 @@ fn options(prefix: &str) -> ClientOptions {
 /// Connects as another user, and prints the result for the parent process.
 fn connect(prefix: &str) {
     match ipc::blocking::Client::connect("cib_rw", &options(prefix)) {
-        Ok(mut client) => println!("{}", client.request(&Element::new("whoami"), None).unwrap().name()),
-        Err(ConnectError::Refused { reason, .. }) => println!("refused: {}", reason.kind()),
-        Err(error) => println!("{error}"),
+        Ok(mut client) => {
+            println!("\n{ANSWER}{}", client.request(&Element::new("whoami"), None).unwrap().name())
+        }
+        Err(ConnectError::Refused { reason, .. }) => println!("\n{ANSWER}refused: {}", reason.kind()),
+        Err(error) => println!("\n{ANSWER}{error}"),
     }
 }
 
@@ -108,7 +83,7 @@ fn serve_as_a_stranger(prefix: &str) {
     let (mut server, _happenings) =
         Server::new(ServerOptions { name_prefix: prefix.to_owned(), directory, ..ServerOptions::default() });
     server.listen("crmd").unwrap();
-    println!("ready");
+    println!("\n{ANSWER}ready");
     // Until our standard input ends.
     let _ = std::io::stdin().lines().next();
 }
@@ -129,16 +104,26 @@ fn spoof(base: &str) {
     socket.send(&datagram).unwrap();
 }
 
+#[test]
 fn strangers_are_kept_out() {
+    match std::env::var(ROLE).unwrap_or_default().split_once(' ') {
+        Some(("connect", prefix)) => return connect(prefix),
+        Some(("serve", prefix)) => return serve_as_a_stranger(prefix),
+        Some((_, base)) => return spoof(base),
+        None => {}
+    }
+    if !Command::new("true").uid(NOBODY).gid(NOBODY).status().is_ok_and(|status| status.success()) {
+        return dev_support::skip(&dev_support::Need::Root);
+    }
     // Use a location from which every user can run the binary.
     let folder = tempfile::tempdir().unwrap();
     std::fs::set_permissions(folder.path(), std::fs::Permissions::from_mode(0o755)).unwrap();
     let program = folder.path().join("peers");
-    std::fs::copy(own(), &program).unwrap();
+    std::fs::copy(std::env::current_exe().unwrap(), &program).unwrap();
     let prefix = format!("peers-{}-", std::process::id());
     let as_user = |gid: u32, args: &[&str]| {
-        let mut command = Command::new(&program);
-        command.uid(NOBODY).gid(gid).args(args);
+        let mut command = dev_support::rerun_command(&[], &program);
+        command.uid(NOBODY).gid(gid).env(ROLE, args.join(" "));
         command
     };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
@@ -151,7 +136,9 @@ fn strangers_are_kept_out() {
         server.listen("cib_rw").unwrap();
         let said = |mut command: Command| async move {
             let output = tokio::task::spawn_blocking(move || command.output().unwrap()).await.unwrap();
-            String::from_utf8(output.stdout).unwrap().trim().to_owned()
+            let text = String::from_utf8(output.stdout).unwrap();
+            assert!(output.status.success(), "{text}{}", String::from_utf8_lossy(&output.stderr));
+            text.lines().find_map(|line| line.strip_prefix(ANSWER)).unwrap_or_default().to_owned()
         };
         // Neither privileged nor of the group.
         assert_eq!(said(as_user(NOBODY, &["connect", &prefix])).await, "refused: permission denied");
@@ -168,6 +155,8 @@ fn strangers_are_kept_out() {
             server.respond(id, request, Element::new("nobody"));
             assert_eq!(client.await.unwrap(), "nobody");
             assert!(matches!(happenings.recv().await, Some(ServerEvent::Gone { .. })));
+        } else {
+            dev_support::skip(&dev_support::Need::package("pacemaker-common"));
         }
 
         // A message injected into another user's connection is ignored.
@@ -184,12 +173,8 @@ fn strangers_are_kept_out() {
         let mut command = as_user(NOBODY, &["serve", &prefix]);
         command.env("TMPDIR", "/tmp").stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut stranger = command.spawn().unwrap();
-        let mut ready = String::new();
-        std::io::BufRead::read_line(
-            &mut std::io::BufReader::new(stranger.stdout.take().unwrap()),
-            &mut ready,
-        )
-        .unwrap();
+        let mut lines = BufReader::new(stranger.stdout.take().unwrap()).lines();
+        assert!(lines.any(|line| line.unwrap().starts_with(ANSWER)));
         let refused = ipc::Client::connect("crmd", &options(&prefix)).await.unwrap_err();
         assert!(matches!(refused, ConnectError::Untrusted { uid: NOBODY, .. }), "{refused}");
         assert!(ipc::probe("crmd", &options(&prefix)).await.is_err());
@@ -200,7 +185,7 @@ fn strangers_are_kept_out() {
 
 // --- Debian -----------------------------------------------------------------------------------------------------
 
-fn debians_cibadmin_is_served() {
+fn serve_cibadmin() {
     let folder = tempfile::tempdir().unwrap();
     let directory = folder.path().join("qb");
     let (ready, is_ready) = std::sync::mpsc::channel();
@@ -306,7 +291,7 @@ async fn serve(options: ServerOptions, ready: &std::sync::mpsc::Sender<()>) {
 }
 
 /// Systole's client detects the framing of Pacemaker's server, over sockets and shared memory.
-fn debians_executor_serves_us() {
+fn ask_executor() {
     // The executor's files disappear with the namespace.
     for folder in ["/run", "/var/log", "/var/lib/pacemaker", "/dev/shm"] {
         assert!(Command::new("mount").args(["-t", "tmpfs", "none", folder]).status().unwrap().success());

@@ -330,7 +330,6 @@ mod tests {
 
     #[tokio::test]
     async fn the_system_policy_applies_unless_priorities_are_set() {
-        const TEST: &str = "connection::tests::the_system_policy_applies_unless_priorities_are_set";
         const POLICY_FILE: &str = "GNUTLS_SYSTEM_PRIORITY_FILE";
         const POLICY: &str = "[priorities]\nSYSTEM=NORMAL:-CIPHER-ALL:+CHACHA20-POLY1305\n";
         // GnuTLS reads the variable when it is loaded, so the checks run in child processes.
@@ -338,10 +337,7 @@ mod tests {
             for policy in [POLICY, ""] {
                 let file = tempfile::NamedTempFile::new().unwrap();
                 std::fs::write(&file, policy).unwrap();
-                let mut command = std::process::Command::new(std::env::current_exe().unwrap());
-                let ended = command.args(["--exact", TEST]).env(POLICY_FILE, file.path()).output().unwrap();
-                let report = String::from_utf8_lossy(&ended.stdout);
-                assert!(report.contains(" 1 passed"), "{policy}{report}");
+                dev_support::rerun(&[&format!("{POLICY_FILE}={}", file.path().display())]);
             }
             return;
         };

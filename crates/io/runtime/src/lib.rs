@@ -21,6 +21,8 @@ mod run;
 pub mod sbd;
 mod services;
 mod syslog;
+#[cfg(test)]
+mod tests;
 mod traced;
 
 pub use command_line::{answer, command_line, flag};

@@ -164,10 +164,7 @@ mod tests {
         let output = match Command::new("qb-blackbox").arg(path).env("TZ", "UTC").output() {
             Ok(output) => String::from_utf8(output.stdout).unwrap(),
             Err(_) => {
-                dev_support::not_run(
-                    "blackbox format",
-                    "qb-blackbox is not installed (Debian's libqb-tools)",
-                );
+                dev_support::skip(&dev_support::Need::package("libqb-tools"));
                 return;
             }
         };

@@ -150,7 +150,7 @@ mod tests {
             String::from_utf8(bytes).unwrap().trim().to_owned()
         };
         if output("ionice", &["-c1", "nice", "-n", "-40", "nice"]) != "-20" {
-            return dev_support::not_run("process priorities", "needs CAP_SYS_NICE");
+            return dev_support::skip(&dev_support::Need::Root);
         }
         let in_own_thread = move || {
             // The kernel refuses SCHED_RR with priority 0.

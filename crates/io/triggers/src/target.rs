@@ -166,8 +166,8 @@ mod tests {
     #[test]
     fn table_agrees_with_the_installed_agents() {
         let finder = agents::Finder::default();
-        if !finder.ocf_agent("heartbeat", "anything").unwrap().exists() {
-            return dev_support::not_run("pid files of agents", "needs resource-agents");
+        if !dev_support::installed(finder.ocf_agent("heartbeat", "anything").unwrap(), "resource-agents") {
+            return;
         }
         for (kind, parameter, default) in PID_FILES {
             let mut command = std::process::Command::new(finder.ocf_agent("heartbeat", kind).unwrap());

@@ -41,7 +41,8 @@ fn operations_finish_or_leave_no_trace() {
 
 /// Starts a command in a process group of its own, as a shell does.
 fn start(site: &Site, node: &str, line: &str) -> Result<Child> {
-    let mut command = site.shell(node, &format!("exec {line}"));
+    // Ignored signals are inherited: from `nohup`, or from a shell that has started the tests in the background.
+    let mut command = site.shell(node, &format!("exec env --default-signal {line}"));
     // The command dies with the node's power.
     command.env(demo::machine::MARK, site.town.cluster.layout().node(node));
     Ok(command.process_group(0).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?)

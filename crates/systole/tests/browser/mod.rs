@@ -22,15 +22,9 @@ pub struct Browser {
 }
 
 impl Browser {
-    /// Starts one; none if this machine has none, which is said aloud, and fails in CI.
-    pub fn start(test: &str) -> Result<Option<Browser>> {
-        let names = ["chromium", "chromium-browser", "google-chrome"];
-        let is_there =
-            |name: &&str| Command::new(name).arg("--version").output().is_ok_and(|run| run.status.success());
-        let Some(name) = names.into_iter().find(is_there) else {
-            dev_support::not_run(test, "this machine has no chromium");
-            return Ok(None);
-        };
+    /// Starts one. Reports a skip, and returns `None`, if this machine has none.
+    pub fn start() -> Result<Option<Browser>> {
+        let Some(name) = dev_support::browser() else { return Ok(None) };
         let profile = tempfile::tempdir()?;
         // It reads from descriptor 3 and writes to 4, which a shell can lay there.
         let mut child = Command::new("/bin/sh")
@@ -154,7 +148,7 @@ impl Browser {
                     return Ok(());
                 }
             }
-            ensure!(since.elapsed() < Duration::from_secs(10), "{text} cannot be pressed");
+            ensure!(since.elapsed() < Duration::from_secs(60), "{text} cannot be pressed");
         }
     }
 

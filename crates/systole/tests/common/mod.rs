@@ -43,7 +43,6 @@ impl Town {
     }
 
     /// The folder of it all.
-    #[allow(dead_code, reason = "each test file is a crate of its own, and not all look into the folder")]
     pub fn root(&self) -> &Path {
         self.folder.path()
     }

@@ -2,7 +2,7 @@
 //! Compares documented output with actual output, word by word, ignoring line breaks. `...` matches omitted lines, or
 //! the rest of a line. Variable values are masked by the table below.
 
-use crate::terminal::COLUMNS;
+use crate::manual::terminal::COLUMNS;
 use regex_lite::Regex;
 
 /// What stands for text that a page leaves out.
@@ -12,7 +12,7 @@ const GAP: &str = "...";
 const COMMANDS: [&str; 2] = ["crm_", "cibadmin "];
 
 /// What is different each time, and how it looks.
-const CHANGING: [(&str, &str); 9] = [
+const CHANGING: [(&str, &str); 10] = [
     ("DATE", r"\w{3}\s+\w{3}\s+\d+\s+\d\d:\d\d:\d\d\s+\d{4}"),
     ("DATE", r"\d{4}-\d\d-\d\d\s+\d\d:\d\d:\d\d(\.\d+)?( ?Z| ?[+-]\d\d:\d\d)?"),
     ("REVISION DATE", r"\b0\.\d+\s+DATE"),
@@ -21,6 +21,8 @@ const CHANGING: [(&str, &str); 9] = [
     ("PORT", r"\b127\.0\.0\.1:\d+"),
     ("id=FENCING", r"\bid=[0-9a-f]{8}\b"),
     ("FOLDER", r"/tmp/[^ ]*/demo\b"),
+    // The user of an unprivileged demo is its cluster user.
+    ("USER", r"\b(root|hacluster)\b"),
     // Which of the demo's nodes leads, and which one serves, is the cluster's affair.
     ("NODE", r"\bn[123]\b"),
 ];

@@ -2,7 +2,7 @@
 //! Runs a page's commands in a temporary directory with the example configuration, and with our tools first in `PATH`.
 //! Until the page runs `systole demo`, they behave as on a node of the example cluster.
 
-use crate::terminal::typed;
+use crate::manual::terminal::typed;
 use dev_support::root;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -39,7 +39,10 @@ impl Desk {
         symlink(BINARY, desk.folder.path().join("systole")).unwrap();
         fs::create_dir(desk.folder.path().join("docs")).unwrap();
         fs::copy(root().join(EXAMPLE), desk.folder.path().join(EXAMPLE)).unwrap();
-        fs::write(desk.session(), format!("export CIB_file=$PWD/{EXAMPLE}\n")).unwrap();
+        symlink(root().join("crates/systole/tests/cli/fixtures/fence"), desk.folder.path().join(".fence"))
+            .unwrap();
+        fs::write(desk.session(), format!("export CIB_file=$PWD/{EXAMPLE} SYSTOLE_FENCE_PATH=$PWD/.fence\n"))
+            .unwrap();
         desk
     }
 

@@ -3,16 +3,18 @@
 //!
 //! The test's machine lacks the nodes' key and addresses, and a systemd that knows nginx, so these are replaced.
 
-use crate::desk::Desk;
+use crate::manual::desk::Desk;
 use demo::layout::write_executable;
-use dev_support::{not_run, root};
-use std::path::Path;
+use dev_support::{all_installed, root};
 
 const PAGE: &str = "docs/install.md";
 const CRM: &str = "/usr/sbin/crm";
 const PCS: &str = "/usr/sbin/pcs";
 const COROSYNC: &str = "/usr/sbin/corosync";
-const AGENTS: [&str; 2] = ["/usr/sbin/fence_ipmilan", "/usr/lib/ocf/resource.d/heartbeat/IPaddr2"];
+const AGENTS: [(&str, &str); 2] = [
+    ("/usr/sbin/fence_ipmilan", "fence-agents"),
+    ("/usr/lib/ocf/resource.d/heartbeat/IPaddr2", "resource-agents"),
+];
 
 /// Stands in for a systemd unit, with the recommendations that `agents::systemd` gives for every unit.
 const SYSTEMD_UNIT: &str = r#"#!/bin/sh
@@ -29,9 +31,7 @@ fn files_of_the_first_cluster_are_taken() {
         rest.split("```").next().unwrap().to_owned()
     };
     let mut desk = Desk::new();
-    if let Some(missing) = [COROSYNC, PCS].into_iter().find(|path| !Path::new(path).exists()) {
-        not_run(PAGE, &format!("there is no {missing}"));
-    } else {
+    if all_installed(&[(COROSYNC, "corosync"), (PCS, "pcs")]) {
         let (_, rest) = page.split_once("\npcs cluster setup").unwrap();
         let arguments = rest.split("\nmv ").next().unwrap();
         let said = desk.run(&format!(
@@ -42,8 +42,8 @@ fn files_of_the_first_cluster_are_taken() {
         ));
         assert_eq!(said, "5\n", "{PAGE}: corosync.conf");
     }
-    if let Some(missing) = AGENTS.into_iter().chain([CRM]).find(|path| !Path::new(path).exists()) {
-        return not_run(PAGE, &format!("there is no {missing}"));
+    if !all_installed(&[AGENTS[0], AGENTS[1], (CRM, "crmsh")]) {
+        return;
     }
     let text = file("crm").replace("systemd:nginx", "ocf:systemd:nginx");
     std::fs::write(desk.folder().join("first.crm"), text).unwrap();
@@ -53,6 +53,7 @@ fn files_of_the_first_cluster_are_taken() {
         "mkdir -p .config/crm
          printf '[path]\\ncrm_dtd_dir = {}\\nocf_root = %s\\n' $PWD > .config/crm/crm.conf
          ln -s /usr/lib/ocf/lib . && ln -s /usr/lib/ocf/resource.d/heartbeat resource.d/
+         unset SYSTOLE_FENCE_PATH
          export CIB_file=$PWD/cib.xml PYTHONWARNINGS=ignore
          cibadmin --empty > cib.xml
          cibadmin --modify --xml-text '<cib have-quorum=\"1\"/>'

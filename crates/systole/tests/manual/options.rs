@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Checks documented commands and options against their help output.
 
-use crate::desk::Desk;
-use dev_support::{not_run, root};
+use crate::manual::desk::Desk;
+use dev_support::{Need, root};
 use std::process::{Command, Stdio};
 
 /// Whether code within a text is a command of ours with arguments.
@@ -11,12 +11,44 @@ pub fn is_ours(code: &str) -> bool {
     code.contains(' ') && ours.iter().any(|name| code.starts_with(name))
 }
 
-pub fn look_up(desk: &Desk, line: &str) -> Result<(), String> {
+/// The programs of others that the manual uses, by Debian package.
+const PACKAGES: &[(&str, &[&str])] = &[
+    ("apt", &["apt"]),
+    ("coreutils", &["chgrp", "chmod", "chown", "dd", "echo", "install", "mv"]),
+    ("corosync", &["corosync-keygen", "corosync-quorumtool"]),
+    ("crmsh", &["crm"]),
+    ("gnutls-bin", &["psktool"]),
+    ("libqb-tools", &["qb-blackbox"]),
+    ("openssh-client", &["scp", "ssh"]),
+    ("pcs", &["pcs"]),
+    ("procps", &["kill"]),
+    ("systemd", &["journalctl", "systemctl"]),
+];
+
+/// Whose commands are looked up.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Programs {
+    Ours,
+    /// Those in [`PACKAGES`]. One that is not installed is reported as a skip.
+    Others,
+}
+
+pub fn look_up(desk: &Desk, line: &str, programs: Programs) -> Result<(), String> {
     let line = line.replace("cargo run --release -- ", "systole ").replace("./systole ", "systole ");
     for command in line.split(['|', '&', ';']) {
         let is_setting = |word: &&str| *word == "export" || (word.contains('=') && !word.starts_with('-'));
         let words: Vec<&str> = command.split_whitespace().skip_while(is_setting).collect();
         let Some(program) = words.first() else { continue };
+        let package = PACKAGES.iter().find(|(_, names)| names.contains(program)).map(|(package, _)| package);
+        if package.is_some() != (programs == Programs::Others) {
+            continue;
+        }
+        if !exists(desk, program) {
+            let package =
+                package.ok_or_else(|| format!("{program} is neither ours nor listed in {}", file!()))?;
+            dev_support::skip(&Need::package(package));
+            continue;
+        }
         let options = words.iter().filter(|word| word.starts_with('-') && word.len() > 1);
         let options: Vec<&str> = options.map(|word| word.split('=').next().unwrap()).collect();
         // What comes before the options may be a command of the program, and a command of that.
@@ -28,16 +60,10 @@ pub fn look_up(desk: &Desk, line: &str) -> Result<(), String> {
         };
         // Others' programs are only called if there is something to ask.
         if depth == 1 && options.is_empty() {
-            if !exists(desk, program) {
-                not_run(&line, &format!("there is no {program}"));
-            }
             continue;
         }
         let names = words.iter().take(depth).take_while(|word| !word.starts_with('-'));
-        let Some(help) = help(desk, &names.copied().collect::<Vec<_>>()) else {
-            not_run(&line, &format!("there is no {program}"));
-            continue;
-        };
+        let help = help(desk, &names.copied().collect::<Vec<_>>());
         let mut known = help.split(|c: char| !(c.is_ascii_alphanumeric() || "-_".contains(c)));
         if let Some(option) = options.iter().find(|option| !known.clone().any(|word| word == **option)) {
             return Err(format!("there is no option {option}"));
@@ -58,14 +84,14 @@ fn exists(desk: &Desk, program: &str) -> bool {
     path(desk).split(':').any(|folder| std::path::Path::new(folder).join(program).is_file())
 }
 
-/// What a program says when it is asked for help; `None` if there is none.
-fn help(desk: &Desk, names: &[&str]) -> Option<String> {
+/// What a program says when it is asked for help.
+fn help(desk: &Desk, names: &[&str]) -> String {
     let mut command = Command::new("timeout");
     // Our tools name some of their options only when they are asked for all.
     let is_tool = desk.is_tool(names[0]);
     let question = if is_tool { "--help-all" } else { "--help" };
-    command.args(["1800", "env"]).args(names).arg(question).env("PATH", path(desk));
+    command.args(["1800", "env"]).args(names).arg(question).env("PATH", path(desk)).env("LC_ALL", "C");
     let output = command.current_dir(root()).stdin(Stdio::null()).output().unwrap();
     let said = [output.stdout, output.stderr].concat();
-    (output.status.code() != Some(127)).then(|| String::from_utf8_lossy(&said).into_owned())
+    String::from_utf8_lossy(&said).into_owned()
 }

@@ -9,7 +9,7 @@ use model::options::{
 use std::fs;
 
 const MARKER: &str =
-    "<!-- The rest is generated: SYSTOLE_BLESS=1 cargo test -p systole --test manual reference -->\n";
+    "<!-- The rest is generated: SYSTOLE_BLESS=1 cargo test -p systole manual::reference -->\n";
 
 #[test]
 fn lint_page_is_current() {
@@ -70,10 +70,7 @@ fn check_or_write(page: &str, expected: &str) {
     let text = fs::read_to_string(&path).unwrap();
     let (head, actual) = text.split_once(MARKER).unwrap();
     if actual != expected {
-        assert!(
-            std::env::var_os("SYSTOLE_BLESS").is_some(),
-            "{page} is outdated; run this test with SYSTOLE_BLESS=1"
-        );
+        assert!(dev_support::is_blessing(), "{page} is outdated; run this test with SYSTOLE_BLESS=1");
         // The other tests read the page concurrently, so replace it atomically.
         let temporary = path.with_extension("new");
         fs::write(&temporary, [head, MARKER, expected].concat()).unwrap();

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Documented commands that tests cannot run, and only check for existence. Each must be listed with a reason.
 
-use crate::desk::Desk;
-use crate::options;
-use crate::pages::pages;
+use crate::manual::desk::Desk;
+use crate::manual::options::{self, Programs};
+use crate::manual::pages::pages;
 use regex_lite::Regex;
 use std::collections::BTreeSet;
 
@@ -17,7 +17,7 @@ const UNTYPED: &[(&str, &[&str])] = &[
             "cargo xtask install --prefix ~/systole",
             "cargo xtask portable",
             "cargo xtask rpm",
-            "cargo xtask verify",
+            "cargo xtask test",
             "export PATH=~/systole/sbin:$PATH",
         ],
     ),
@@ -123,6 +123,15 @@ const UNTYPED: &[(&str, &[&str])] = &[
 
 #[test]
 fn commands_that_are_not_typed_are_listed_and_exist() {
+    check(Programs::Ours);
+}
+
+#[test]
+fn commands_of_other_programs_exist() {
+    check(Programs::Others);
+}
+
+fn check(programs: Programs) {
     let desk = Desk::new();
     let listed: BTreeSet<&str> = UNTYPED.iter().flat_map(|(_, commands)| commands.iter().copied()).collect();
     let in_text = Regex::new("`([^`]+)`").unwrap();
@@ -137,7 +146,7 @@ fn commands_that_are_not_typed_are_listed_and_exist() {
         let mentioned = page.text.lines().flat_map(|line| in_text.captures_iter(line));
         let mentioned = mentioned.map(|found| found.get(1).unwrap().as_str());
         for command in mentioned.filter(|command| options::is_ours(command)).chain(commands) {
-            if let Err(problem) = options::look_up(&desk, command) {
+            if let Err(problem) = options::look_up(&desk, command, programs) {
                 wrong += &format!("{}: {command}: {problem}\n", page.name);
             }
         }

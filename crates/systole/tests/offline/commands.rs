@@ -4,9 +4,9 @@
 //! Both are Debian's, and run our tools. They have ids of their own for what is inside of objects, and an order of their own;
 //! everything else has to be the same. The configurations are those of the corpus, found by `SYSTOLE_CORPUS` or beside the
 //! workspace, some at a time (`SYSTOLE_SEED` and `SYSTOLE_ROUNDS` say which and how many), and one that is made to be hard
-//! to quote. A test that cannot run says so and, under `CI=true`, fails.
+//! to quote.
 
-use dev_support::not_run;
+use dev_support::installed;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -131,20 +131,7 @@ fn plain(element: &Element, is_named: bool) -> String {
 
 /// Some CIBs of the corpus; none if it is not here, which has been said then.
 fn some_of_corpus(rounds: usize) -> Vec<PathBuf> {
-    let corpus = dev_support::corpus();
-    let mut files: Vec<PathBuf> = fs::read_dir(corpus.join("scheduler/xml"))
-        .into_iter()
-        .flatten()
-        .map(|entry| entry.unwrap().path())
-        .collect();
-    files.sort();
-    if files.is_empty() {
-        not_run(
-            "commands that make the corpus' configurations",
-            "no corpus; SYSTOLE_CORPUS says where it is",
-        );
-        return files;
-    }
+    let Some(files) = dev_support::corpus_files(&["scheduler/xml"]) else { return Vec::new() };
     let number = |name: &str, usual: usize| std::env::var(name).map_or(usual, |text| text.parse().unwrap());
     let (seed, rounds) = (number("SYSTOLE_SEED", 1), number("SYSTOLE_ROUNDS", rounds));
     // Steps of a length that has nothing in common with the number of files reach all of them.
@@ -188,16 +175,16 @@ fn comes_out_again(program: &str, rounds: usize) {
 
 #[test]
 fn crm_makes_it_again() {
-    if !Path::new("/usr/sbin/crm").is_file() {
-        return not_run("commands for crm", "there is no /usr/sbin/crm");
+    if !installed("/usr/sbin/crm", "crmsh") {
+        return;
     }
     comes_out_again("crm", 4);
 }
 
 #[test]
 fn pcs_makes_it_again() {
-    if !Path::new("/usr/sbin/pcs").is_file() {
-        return not_run("commands for pcs", "there is no /usr/sbin/pcs");
+    if !installed("/usr/sbin/pcs", "pcs") {
+        return;
     }
     comes_out_again("pcs", 1);
 }

@@ -3,23 +3,20 @@
 //! chance): what both print, and what both exit with.
 //!
 //! Debian's are of an older Pacemaker. Only what did not change since is asked: offsets after a blank, and spans of
-//! which no part is one second. Where they are missing the test says so and, under `CI=true`, fails.
+//! which no part is one second.
 
-use dev_support::not_run;
+use dev_support::installed;
+use rng::Rng;
 use std::collections::BTreeSet;
 use std::fmt::Write;
-use std::path::Path;
 use std::process::Command;
 
-/// Numbers that look like chance (xorshift).
-struct Chance(u64);
+/// A source of random dates, durations and rules.
+struct Chance(Rng);
 
 impl Chance {
     fn below(&mut self, limit: u64) -> u64 {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        (self.0 >> 11) % limit
+        self.0.roll(limit)
     }
 
     fn between(&mut self, low: u64, high: u64) -> u64 {
@@ -27,8 +24,7 @@ impl Chance {
     }
 
     fn one_of(&mut self, all: &[&str]) -> String {
-        let index = usize::try_from(self.below(all.len() as u64)).unwrap();
-        all[index].to_owned()
+        (*self.0.one_of(all)).to_owned()
     }
 
     /// In any form, now and then one that there is not.
@@ -79,15 +75,6 @@ impl Chance {
     }
 }
 
-/// True if Debian's tools are here; else it is said, or a failure.
-fn debian_has(program: &str) -> bool {
-    let is_there = Path::new(program).exists();
-    if !is_there {
-        not_run("dates and rules", &format!("{program} is not installed (Debian's pacemaker-cli-utils)"));
-    }
-    is_there
-}
-
 /// What Debian's program and ours print, and what they exit with, to the same arguments.
 fn both(name: &str, args: &[String]) -> [(Option<i32>, String); 2] {
     let ours = (env!("CARGO_BIN_EXE_systole"), Some(name));
@@ -102,10 +89,10 @@ fn both(name: &str, args: &[String]) -> [(Option<i32>, String); 2] {
 
 #[test]
 fn dates_and_durations_are_understood_alike() {
-    if !debian_has("/usr/sbin/iso8601") {
+    if !installed("/usr/sbin/iso8601", "pacemaker-cli-utils") {
         return;
     }
-    let mut chance = Chance(0x05EE_DDA7_E500);
+    let mut chance = Chance(Rng::new(0x05EE_DDA7_E500));
     let mut read = 0;
     for _ in 0..80 {
         let second = if chance.below(2) == 0 { chance.moment() } else { chance.span() };
@@ -123,11 +110,11 @@ fn dates_and_durations_are_understood_alike() {
 
 #[test]
 fn rules_are_judged_alike() {
-    if !debian_has("/usr/sbin/crm_rule") {
+    if !installed("/usr/sbin/crm_rule", "pacemaker-cli-utils") {
         return;
     }
     const RULES: u64 = 60;
-    let mut chance = Chance(0x05EE_D201_E500);
+    let mut chance = Chance(Rng::new(0x05EE_D201_E500));
     let mut rules = String::new();
     for number in 0..RULES {
         let [start, end] =

@@ -2,9 +2,8 @@
 //! Both digests of every CIB of the corpus, as Debian's `cibadmin` computes them.
 //!
 //! Needs Debian's Pacemaker tools (2.1, so it is the older escaping) and the corpus, found by `SYSTOLE_CORPUS` or beside
-//! the workspace at `../shared/corpus`. Where they are missing the test says so and, under `CI=true`, fails.
+//! the workspace at `../shared/corpus`.
 
-use dev_support::not_run;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -15,26 +14,8 @@ const DEBIAN: &str = "/usr/sbin/cibadmin";
 
 /// The CIBs of the corpus; `None` if there are none, which has been said then.
 fn documents() -> Option<Vec<PathBuf>> {
-    let corpus = dev_support::corpus();
-    let mut found = Vec::new();
-    for folder in ["scheduler/xml", "schemas/test-2/xml", "schemas/test-3/xml"] {
-        let files = fs::read_dir(corpus.join(folder)).into_iter().flatten();
-        found.extend(
-            files
-                .map(|entry| entry.unwrap().path())
-                .filter(|path| path.extension().is_some_and(|e| e == "xml")),
-        );
-    }
-    found.sort();
-    let missing = if !Path::new(DEBIAN).exists() {
-        format!("{DEBIAN} is not installed (Debian's pacemaker-cli-utils)")
-    } else if found.is_empty() {
-        format!("no CIBs below {}; put the corpus there, or set SYSTOLE_CORPUS", corpus.display())
-    } else {
-        return Some(found);
-    };
-    not_run("digests are not compared with cibadmin's", &missing);
-    None
+    let files = dev_support::corpus_files(&["scheduler/xml", "schemas/test-2/xml", "schemas/test-3/xml"])?;
+    dev_support::installed(DEBIAN, "pacemaker-cli-utils").then_some(files)
 }
 
 fn cibadmin(option: &str, path: &Path) -> String {

@@ -5,7 +5,6 @@
 #[allow(dead_code)]
 #[path = "../../../domain/scheduler/tests/random_cib/choices.rs"]
 mod choices;
-#[path = "../faults/mod.rs"]
 mod judge;
 
 use choices::Choices;

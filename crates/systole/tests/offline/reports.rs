@@ -3,9 +3,8 @@
 //! `cli/`, and what `crm_mon` and `crm_simulate` say of clusters of the corpus.
 //!
 //! Needs `xmllint` (Debian's libxml2-utils) and the corpus, found by `SYSTOLE_CORPUS` or beside the workspace at
-//! `../shared/corpus`. Where they are missing the test says so and, under `CI=true`, fails.
+//! `../shared/corpus`.
 
-use dev_support::not_run;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -47,13 +46,9 @@ fn reports_in(case: &str) -> Vec<String> {
 #[test]
 fn all_reports_are_as_their_schema_says() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let corpus = dev_support::corpus();
-    let clusters = files(&corpus.join("scheduler/xml"), "xml");
-    if clusters.is_empty() {
-        return not_run("reports are not checked", &format!("there is no corpus in {}", corpus.display()));
-    }
-    if Command::new("xmllint").arg("--version").output().is_err() {
-        return not_run("reports are not checked", "xmllint is not installed (Debian's libxml2-utils)");
+    let Some(clusters) = dev_support::corpus_files(&["scheduler/xml"]) else { return };
+    if !dev_support::installed("xmllint", "libxml2-utils") {
+        return;
     }
     let folder = tempfile::tempdir().unwrap();
     let mut count = 0;

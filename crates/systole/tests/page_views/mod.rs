@@ -2,7 +2,7 @@
 //! Tests the page's forms, editor, graph and history: as steps of the visit to the demo, and on CIB files.
 
 use crate::browser::Browser;
-use crate::{PATIENCE, Served};
+use crate::page::{PATIENCE, Served};
 use anyhow::{Result, ensure};
 use std::path::Path;
 use std::process::Command;
@@ -96,7 +96,7 @@ fn serve(browser: &mut Browser, cib: &Path) -> Result<Served> {
 
 #[test]
 fn forms_and_the_editor_keep_concurrent_changes() -> Result<()> {
-    let Some(mut browser) = Browser::start("forms_and_the_editor_keep_concurrent_changes")? else {
+    let Some(mut browser) = Browser::start()? else {
         return Ok(());
     };
     let folder = tempfile::tempdir()?;
@@ -163,7 +163,7 @@ fn forms_and_the_editor_keep_concurrent_changes() -> Result<()> {
 
 #[test]
 fn a_bundle_is_one_thing_and_moves_go_only_where_they_can() -> Result<()> {
-    let Some(mut browser) = Browser::start("a_bundle_is_one_thing_and_moves_go_only_where_they_can")? else {
+    let Some(mut browser) = Browser::start()? else {
         return Ok(());
     };
     let folder = tempfile::tempdir()?;

@@ -26,6 +26,9 @@ const CIB: &str = "cib.xml";
 /// A program's exit code, streams and files, by name.
 type Answer = Vec<(&'static str, String)>;
 
+const SAME: &str = "the same";
+const DIFFERENT: &str = "DIFFERENT";
+
 /// Runs the comparisons, and prints the count and seeds of each result. With a count of 1, also prints the diff.
 pub fn run(cases: &[Case], count: u64, seed: u64, against: &Path) -> Result<()> {
     let mut seen: BTreeMap<String, Vec<String>> = BTreeMap::new();
@@ -53,7 +56,7 @@ pub fn run(cases: &[Case], count: u64, seed: u64, against: &Path) -> Result<()> 
         }
         let names: Vec<&str> = different.iter().map(|(name, ..)| **name).collect();
         let kind =
-            if names.is_empty() { "the same".to_owned() } else { format!("DIFFERENT: {}", names.join(", ")) };
+            if names.is_empty() { SAME.to_owned() } else { format!("{DIFFERENT}: {}", names.join(", ")) };
         seen.entry(kind).or_default().push(seed.to_string());
     }
     for (kind, seeds) in &seen {
@@ -65,6 +68,8 @@ pub fn run(cases: &[Case], count: u64, seed: u64, against: &Path) -> Result<()> 
             if seeds.len() > 20 { " …" } else { "" }
         );
     }
+    anyhow::ensure!(!seen.keys().any(|kind| kind.starts_with(DIFFERENT)), "there are differences");
+    anyhow::ensure!(seen.contains_key(SAME), "no case gave the same result: check the reference");
     Ok(())
 }
 

@@ -2,7 +2,7 @@
 //! `cargo xtask faults`: injects faults into the corpus' CIBs, and scores the diagnoses of `systole explain`. The
 //! faults and their checks are shared with the tests of the `systole` crate.
 
-#[path = "../../../systole/tests/faults/mod.rs"]
+#[path = "../../../systole/tests/offline/faults/judge/mod.rs"]
 mod judge;
 
 use crate::{Case, corpus, random_cib};
@@ -42,7 +42,7 @@ pub struct Options {
 
 /// Fails if too few faults are diagnosed, or if any suggested command is wrong.
 pub fn run(options: &Options) -> Result<()> {
-    let Some(cases) = corpus()? else { return Ok(()) };
+    let cases = corpus()?;
     let program = match &options.program {
         Some(program) => {
             program.canonicalize().with_context(|| format!("cannot find {}", program.display()))?

@@ -18,7 +18,7 @@ mod random;
 pub mod random_cib;
 mod reduce;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 pub use case::Case;
 use case::{Kind, Verdict};
 use std::fs;
@@ -50,7 +50,7 @@ fn main() -> Result<()> {
     }
 }
 
-#[derive(clap::Args)]
+#[derive(clap::Args, Default)]
 struct Options {
     /// Show the differences in these cases, instead of the totals
     names: Vec<String>,
@@ -96,7 +96,7 @@ fn run(options: &Options) -> Result<()> {
     {
         return done;
     }
-    let Some(mut cases) = corpus()? else { return Ok(()) };
+    let mut cases = corpus()?;
     if let Some(file) = &options.only {
         let text = fs::read_to_string(file).with_context(|| format!("cannot read {}", file.display()))?;
         let names: Vec<&str> = text.lines().map(str::trim).collect();
@@ -160,27 +160,17 @@ fn check_floor(full: usize) -> Result<()> {
     Ok(())
 }
 
-/// Reads the corpus. If there is none, prints a notice and returns `None`, or fails in CI.
-pub fn corpus() -> Result<Option<Vec<Case>>> {
-    let Some(corpus) = find_corpus() else {
-        eprintln!(
-            "conformance: not run, as there is no corpus. A corpus is a folder `scheduler` with `cases.tsv` (a name, a \
-             tab, extra arguments) and the folders xml, exp, dot, scores, summary and stderr of Pacemaker's own \
-             cts/scheduler (release 3.0.2). Put it beside the workspace as ../shared/corpus, or set SYSTOLE_CORPUS to \
-             the folder that holds `scheduler`."
-        );
-        if std::env::var("CI").is_ok_and(|value| value == "true") {
-            bail!("the corpus is required when CI=true");
-        }
-        return Ok(None);
-    };
-    case::read_all(&corpus).map(Some)
-}
-
-/// The folder with the scheduler's cases.
-fn find_corpus() -> Option<PathBuf> {
+/// Reads the scheduler's cases.
+pub fn corpus() -> Result<Vec<Case>> {
     let folder = dev_support::corpus().join("scheduler");
-    folder.join("cases.tsv").is_file().then_some(folder)
+    ensure!(
+        folder.join("cases.tsv").is_file(),
+        "there is no corpus in {}. A corpus is a folder `scheduler` with `cases.tsv` (a name, a tab, extra arguments) and the \
+         folders xml, exp, dot, scores, summary and stderr of Pacemaker's own cts/scheduler (release 3.0.2). Set \
+         SYSTOLE_CORPUS to the folder that holds `scheduler`.",
+        folder.display()
+    );
+    case::read_all(&folder)
 }
 
 fn check_all(cases: &[Case]) -> Vec<Verdict> {
@@ -252,4 +242,9 @@ fn expectation(folder: &Path, kind: Kind, name: &str) -> PathBuf {
         Kind::Stderr => ("stderr", "stderr"),
     };
     folder.join(sub).join(format!("{name}.{extension}"))
+}
+
+#[test]
+fn the_corpus_gives_the_expected_output() -> Result<()> {
+    dev_support::corpus_folder("scheduler").map_or(Ok(()), |_| run(&Options::default()))
 }

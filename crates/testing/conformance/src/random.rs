@@ -24,7 +24,7 @@ pub struct Plan<'a> {
     pub keep: Option<PathBuf>,
 }
 
-/// Runs the comparisons, and prints the count and seeds of each verdict.
+/// Runs the comparisons, and prints the count and seeds of each verdict. Fails on a difference, or if nothing was compared.
 pub fn run(plan: &Plan<'_>) -> Result<()> {
     if let Some(folder) = &plan.keep {
         fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
@@ -54,12 +54,21 @@ pub fn run(plan: &Plan<'_>) -> Result<()> {
             .try_for_each(|thread| thread.join().unwrap_or_else(|_| anyhow::bail!("a thread panicked")))
     })?;
     let _ = std::panic::take_hook();
-    for (verdict, mut seeds) in seen.into_inner().unwrap_or_default() {
+    let mut seen = seen.into_inner().unwrap_or_default();
+    for (verdict, seeds) in &mut seen {
         seeds.sort_unstable();
         let shown: Vec<String> = seeds.iter().take(20).map(u64::to_string).collect();
         let more = if seeds.len() > 20 { " …" } else { "" };
         println!("{:>6} {} (seeds {}{more})", seeds.len(), verdict.words(), shown.join(" "));
     }
+    judge(&seen)
+}
+
+fn judge(seen: &BTreeMap<Verdict, Vec<u64>>) -> Result<()> {
+    let wrong: usize =
+        seen.iter().filter(|(verdict, _)| verdict.is_wrong()).map(|(_, seeds)| seeds.len()).sum();
+    anyhow::ensure!(wrong == 0, "{wrong} CIBs show a difference; --keep DIR saves them");
+    anyhow::ensure!(seen.contains_key(&Verdict::Same), "no CIB gave the same result: check the reference");
     Ok(())
 }
 
@@ -100,4 +109,13 @@ impl Plan<'_> {
         }
         Ok(verdict)
     }
+}
+
+#[test]
+fn a_difference_or_an_unusable_reference_is_a_failure() {
+    let passes =
+        |verdicts: &[Verdict]| judge(&verdicts.iter().map(|it| (it.clone(), vec![1])).collect()).is_ok();
+    assert!(passes(&[Verdict::Same, Verdict::NoAnswer]));
+    assert!(!passes(&[Verdict::Same, Verdict::Different(vec!["graph"])]));
+    assert!(!passes(&[Verdict::NoAnswer]));
 }

@@ -1,9 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Paths and commands shared by the tests and the development tasks. Nothing here is installed.
 
+mod rerun;
+mod skip;
+
 use anyhow::{Context, Result};
+use nix::time::ClockId;
+pub use rerun::{Namespaces, is_rerun, rerun, rerun_command};
+pub use skip::{Need, all_installed, browser, corpus_files, corpus_folder, installed, is_root, skip};
+use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 
 /// Returns the workspace's root directory.
 pub fn root() -> PathBuf {
@@ -15,20 +23,43 @@ pub fn corpus() -> PathBuf {
     std::env::var_os("SYSTOLE_CORPUS").map_or_else(|| root().join("../shared/corpus"), PathBuf::from)
 }
 
-/// Reports that a test cannot run on this machine.
+/// Whether tests are to rewrite their expected output instead of comparing it (`SYSTOLE_BLESS`).
+pub fn is_blessing() -> bool {
+    std::env::var_os("SYSTOLE_BLESS").is_some_and(|value| !value.is_empty() && value != "0")
+}
+
+/// Runs `work` on this thread, and asserts that it needs less CPU time than `limit`. Unlike the wall time, that does not
+/// depend on the machine's load.
 ///
 /// # Panics
 ///
-/// With `CI=true`, where no test may be skipped.
-pub fn not_run(test: &str, missing: &str) {
-    eprintln!("\n*** NOT RUN: {test}: {missing} ***\n");
-    assert!(std::env::var("CI").as_deref() != Ok("true"), "this must run in CI: {test}: {missing}");
+/// If it needs more.
+#[track_caller]
+#[expect(clippy::expect_used, reason = "a test fails by panicking")]
+pub fn within_cpu_time<T>(limit: Duration, work: impl FnOnce() -> T) -> T {
+    let used = || Duration::from(ClockId::CLOCK_THREAD_CPUTIME_ID.now().expect("the thread's CPU clock"));
+    let before = used();
+    let result = work();
+    let needed = used() - before;
+    assert!(needed < limit, "needed {needed:?} of CPU time, expected less than {limit:?}");
+    result
+}
+
+/// Returns the name of the running test, which the harness gives to its thread.
+fn test_name() -> String {
+    std::thread::current().name().unwrap_or("a test").to_owned()
 }
 
 /// Returns a Cargo command that runs in the workspace's root.
 pub fn cargo() -> Command {
-    let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    let mut command = outside_cargo(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     command.current_dir(root());
+    command
+}
+
+/// Returns a command without the variables with which Cargo has started this program.
+pub fn outside_cargo(program: impl AsRef<OsStr>) -> Command {
+    let mut command = Command::new(program);
     // `cargo run` describes this package in these variables. `ring`'s build script watches them, so passing them on would
     // rebuild it and all above it after every plain `cargo build`.
     for (name, _) in std::env::vars_os() {

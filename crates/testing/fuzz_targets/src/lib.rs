@@ -10,6 +10,8 @@ mod mutate;
 mod patch;
 mod rule;
 mod schema;
+#[cfg(test)]
+mod tests;
 mod tree;
 mod xpath;
 

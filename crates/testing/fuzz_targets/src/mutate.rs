@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A structure-aware mutator that keeps fuzz inputs well-formed XML.
 
+use rng::Rng;
 use xml::Element;
 
 const BYTES_MAX: usize = 1 << 16;
@@ -9,7 +10,7 @@ const BYTES_MAX: usize = 1 << 16;
 /// the result exceeds 64 KiB.
 pub fn mutate(text: &[u8], seed: u64, words: &[&str]) -> Option<String> {
     let mut tree = xml::parse_bytes(text).ok()?;
-    let mut random = Xorshift::new(seed);
+    let mut random = Rng::new(seed);
     for _ in 0..=random.below(4) {
         let place = random.below(tree.descendants().count());
         let taken = random.below(tree.descendants().count());
@@ -24,35 +25,16 @@ pub fn mutate(text: &[u8], seed: u64, words: &[&str]) -> Option<String> {
     Some(xml::write_compact(&tree)).filter(|text| text.len() <= BYTES_MAX)
 }
 
-/// A seeded xorshift generator.
-struct Xorshift(u64);
+/// Picks a dictionary token and strips its markup.
+fn word(random: &mut Rng, words: &[&str]) -> String {
+    let word = random.pick(words).copied().unwrap_or("x");
+    word.trim_matches(|c: char| !c.is_alphanumeric() && c != '-' && c != '#' && c != '%').to_owned()
+}
 
-impl Xorshift {
-    fn new(seed: u64) -> Xorshift {
-        // Decorrelate adjacent seeds.
-        let mixed = seed.wrapping_add(1).wrapping_mul(0x9E37_79B9_7F4A_7C15);
-        Xorshift((mixed ^ (mixed >> 29)) | 1)
-    }
-
-    fn below(&mut self, limit: usize) -> usize {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        let limit = u64::try_from(limit).unwrap_or(u64::MAX).max(1);
-        usize::try_from((self.0 >> 11) % limit).unwrap_or(0)
-    }
-
-    /// Picks a dictionary token and strips its markup.
-    fn word(&mut self, words: &[&str]) -> String {
-        let word = words.get(self.below(words.len())).copied().unwrap_or("x");
-        word.trim_matches(|c: char| !c.is_alphanumeric() && c != '-' && c != '#' && c != '%').to_owned()
-    }
-
-    fn name(&mut self, words: &[&str]) -> String {
-        let fits = |c: &char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
-        let name: String = self.word(words).chars().filter(fits).collect();
-        if name.starts_with(|c: char| c.is_ascii_alphabetic()) { name } else { "x".to_owned() }
-    }
+fn xml_name(random: &mut Rng, words: &[&str]) -> String {
+    let fits = |c: &char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
+    let name: String = word(random, words).chars().filter(fits).collect();
+    if name.starts_with(|c: char| c.is_ascii_alphabetic()) { name } else { "x".to_owned() }
 }
 
 struct Edit<'a> {
@@ -65,7 +47,7 @@ struct Edit<'a> {
 
 impl Edit<'_> {
     /// Returns the elements that replace `element`. The parser's depth limit bounds the recursion.
-    fn within(&self, element: &Element, number: &mut usize, random: &mut Xorshift) -> Vec<Element> {
+    fn within(&self, element: &Element, number: &mut usize, random: &mut Rng) -> Vec<Element> {
         let is_here = *number == self.place;
         *number += 1;
         let mut new = without_children(element, element.name(), |_| true);
@@ -77,7 +59,7 @@ impl Edit<'_> {
         if is_here { self.change(new, random) } else { vec![new] }
     }
 
-    fn change(&self, mut element: Element, random: &mut Xorshift) -> Vec<Element> {
+    fn change(&self, mut element: Element, random: &mut Rng) -> Vec<Element> {
         match random.below(10) {
             0 => {
                 let dropped = some_attribute(&element, random);
@@ -88,7 +70,7 @@ impl Edit<'_> {
             }
             1 => {
                 let name = some_attribute(&element, random).unwrap_or_else(|| "id".to_owned());
-                element.set_attr(name, random.word(self.words));
+                element.set_attr(name, word(random, self.words));
             }
             2 => {
                 if let Some(name) = some_attribute(self.elsewhere, random) {
@@ -96,9 +78,9 @@ impl Edit<'_> {
                     element.set_attr(name, value);
                 }
             }
-            3 => element.set_attr(random.name(self.words), random.word(self.words)),
+            3 => element.set_attr(xml_name(random, self.words), word(random, self.words)),
             4 => {
-                let mut new = without_children(&element, &random.name(self.words), |_| true);
+                let mut new = without_children(&element, &xml_name(random, self.words), |_| true);
                 element.elements().for_each(|child| new.push(child.clone()));
                 return vec![new];
             }
@@ -112,7 +94,7 @@ impl Edit<'_> {
     }
 }
 
-fn some_attribute(element: &Element, random: &mut Xorshift) -> Option<String> {
+fn some_attribute(element: &Element, random: &mut Rng) -> Option<String> {
     let mut names = Vec::new();
     for attribute in element.attributes() {
         names.push(attribute.name().to_string());

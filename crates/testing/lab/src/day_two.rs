@@ -8,7 +8,7 @@ mod faults;
 use crate::paths::LabPaths;
 use crate::tour::{self, testbed::Testbed};
 use anyhow::{Result, ensure};
-use std::hash::{DefaultHasher, Hash, Hasher};
+use rng::Rng;
 
 #[derive(clap::Args)]
 pub struct Options {
@@ -26,22 +26,6 @@ pub struct Options {
     seed: u64,
 }
 
-/// Seeded random choices.
-struct Choices(DefaultHasher);
-
-impl Choices {
-    fn new(seed: u64) -> Choices {
-        let mut hasher = DefaultHasher::new();
-        seed.hash(&mut hasher);
-        Choices(hasher)
-    }
-
-    fn of<T: Clone>(&mut self, items: &[T]) -> T {
-        self.0.write_u8(0);
-        items[self.0.finish() as usize % items.len()].clone()
-    }
-}
-
 /// The outcome of a change or a fault.
 struct Round {
     summary: String,
@@ -51,7 +35,7 @@ struct Round {
 pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
     let mut testbed = Testbed::up(paths, &tour::image(paths, options.stack.as_deref())?, 3)?;
     testbed.configure()?;
-    let mut choices = Choices::new(options.seed);
+    let mut rng = Rng::new(options.seed);
     let mut failed = 0;
     let mut report = |testbed: &mut Testbed, name: String, mut round: Round| -> Result<()> {
         println!("{name:<10} {}", round.summary);
@@ -66,14 +50,14 @@ pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
     };
     changes::back_up(&testbed)?;
     for number in 1..=options.changes {
-        let round = changes::apply_random(&mut testbed, &mut choices)?;
+        let round = changes::apply_random(&mut testbed, &mut rng)?;
         report(&mut testbed, format!("change {number}"), round)?;
     }
     let round = changes::restore(&mut testbed)?;
     report(&mut testbed, "restore".to_owned(), round)?;
     testbed.settle()?;
     for number in 1..=options.faults {
-        let round = faults::inject_random(&mut testbed, &mut choices)?;
+        let round = faults::inject_random(&mut testbed, &mut rng)?;
         report(&mut testbed, format!("fault {number}"), round)?;
     }
     ensure!(failed == 0, "{failed} rounds failed");

@@ -14,7 +14,6 @@ pub mod generate;
 pub mod machines;
 mod network;
 mod operator;
-mod rng;
 pub mod run;
 pub mod scenario;
 mod shrink;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The set-up of a simulated cluster beyond its nodes and one power switch: a set of features.
 
-use crate::rng::Rng;
+use rng::Rng;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;

@@ -2,8 +2,8 @@
 //! Generates variations of scenarios that once failed, since bugs tend to cluster.
 
 use crate::generate::Planner;
-use crate::rng::Rng;
 use crate::scenario::{Moment, Scenario};
+use rng::Rng;
 use std::time::Duration;
 
 /// The maximum number of mutations per plan.

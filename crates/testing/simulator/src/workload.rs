@@ -2,10 +2,10 @@
 //! Generates a configuration from a seed, with expected results that are stated independently of it.
 
 use crate::machines::Allowed;
-use crate::rng::Rng;
 use crate::scenario::Scenario;
 use crate::topology::{Feature, GUEST, REMOTE, RENAMED, REPLICA_PORT, REPLICAS, Topology};
 use crate::world::WATCHDOG_S;
+use rng::Rng;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Every check can fail. A check that is no longer given its evidence would otherwise pass unnoticed.
-#![allow(clippy::unwrap_used)] // a wrong name must fail the test
 
 use model::Flaw;
 use model::flaw::put_back;
 use simulator::{generate, run};
-use std::sync::{Mutex, PoisonError};
 
 /// Each check, a mutant that it must catch, and the seed at which the search starts.
 const SEES: [(&str, Flaw, u64); 15] = [
@@ -44,41 +42,40 @@ const SEES_WITH: [(&str, Flaw, &str); 3] = [
     ),
 ];
 
-/// A mutant is enabled for the whole process, so the tests take turns.
-static MUTANT: Mutex<()> = Mutex::new(());
-
 #[test]
 fn scenarios_catch_their_mutants() {
-    let _turn = MUTANT.lock().unwrap_or_else(PoisonError::into_inner);
-    for (check, flaw, scenario) in SEES_WITH {
-        let failed = |flaw| {
-            put_back(flaw);
-            run(&scenario.parse().unwrap()).violations
-        };
-        let found = failed(Some(flaw));
-        assert!(found.iter().any(|found| found.check == check), "{flaw:?}: {found:?}");
-        assert_eq!(failed(None), [], "{check}");
-    }
+    crate::with_mutants(|| {
+        for (check, flaw, scenario) in SEES_WITH {
+            let failed = |flaw| {
+                put_back(flaw);
+                run(&scenario.parse().unwrap()).violations
+            };
+            let found = failed(Some(flaw));
+            assert!(found.iter().any(|found| found.check == check), "{flaw:?}: {found:?}");
+            assert_eq!(failed(None), [], "{check}");
+        }
+    });
 }
 
 #[test]
 fn every_check_catches_a_mutant() {
-    let _turn = MUTANT.lock().unwrap_or_else(PoisonError::into_inner);
-    let is_blind = |&(check, flaw, first_seed, topology): &(&str, Flaw, u64, &str)| {
-        let choice = topology.parse().unwrap();
-        let fails = |seed, flaw| {
-            put_back(flaw);
-            run(&generate::scenario_in(&choice, seed, 5, 60))
-                .violations
-                .iter()
-                .any(|found| found.check == check)
+    crate::with_mutants(|| {
+        let is_blind = |&(check, flaw, first_seed, topology): &(&str, Flaw, u64, &str)| {
+            let choice = topology.parse().unwrap();
+            let fails = |seed, flaw| {
+                put_back(flaw);
+                run(&generate::scenario_in(&choice, seed, 5, 60))
+                    .violations
+                    .iter()
+                    .any(|found| found.check == check)
+            };
+            let found = (first_seed..500).find(|&seed| fails(seed, Some(flaw)) && !fails(seed, None));
+            // With `--nocapture`, this gives the seeds at which the search should start.
+            println!("{check}, {flaw:?}: {found:?}");
+            found.is_none()
         };
-        let found = (first_seed..500).find(|&seed| fails(seed, Some(flaw)) && !fails(seed, None));
-        // With `--nocapture`, this gives the seeds at which the search should start.
-        println!("{check}, {flaw:?}: {found:?}");
-        found.is_none()
-    };
-    let all = SEES.into_iter().map(|(check, flaw, seed)| (check, flaw, seed, "plain"));
-    let all = all.chain(SEES_IN);
-    assert_eq!(all.filter(is_blind).collect::<Vec<_>>(), []);
+        let all = SEES.into_iter().map(|(check, flaw, seed)| (check, flaw, seed, "plain"));
+        let all = all.chain(SEES_IN);
+        assert_eq!(all.filter(is_blind).collect::<Vec<_>>(), []);
+    });
 }

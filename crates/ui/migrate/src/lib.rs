@@ -11,6 +11,8 @@ mod progress;
 mod replay;
 mod report;
 mod source;
+#[cfg(test)]
+mod tests;
 mod workspace;
 
 pub use command::{command, main, run};

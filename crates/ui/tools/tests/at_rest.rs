@@ -7,14 +7,10 @@
 //! which a simulation does not note; orderings that contradict themselves, so that the first transition leaves something
 //! out. There are no remote or guest nodes: these are looked at once they are up. In all these cases Pacemaker's scheduler is
 //! not at rest either.
-#![allow(clippy::unwrap_used, clippy::panic)] // a test may
 
-#[allow(dead_code)] // it is made for the scheduler's tests
-#[path = "../../../domain/scheduler/tests/random_cib/mod.rs"]
-mod random_cib;
-
+use crate::random_cib;
+use crate::random_cib::{Choices, MOMENT};
 use model::WallTime;
-use random_cib::{Choices, MOMENT};
 use std::ffi::OsString;
 use std::path::Path;
 use std::{fs, io};

@@ -249,18 +249,60 @@ mod tests {
         assert!(text.contains("crm_resource --refresh --node node2"), "{text}");
     }
 
+    /// Three nodes, with three unpromoted replicas of `db`, and two of the three of `queue`.
+    fn bundles() -> String {
+        let started = |id: &str, provider: &str, agent: &str| {
+            format!(
+                "<lrm_resource id='{id}' class='ocf' provider='{provider}' type='{agent}'><lrm_rsc_op id='{id}_last_0' \
+                 operation='start' interval='0' call-id='1' rc-code='0' op-status='0' transition-key='1:1:0:x'/></lrm_resource>"
+            )
+        };
+        let state = |name: &str, attributes: &str, history: &str| {
+            format!(
+                "<node_state id='{name}' uname='{name}' {attributes}><lrm><lrm_resources>{history}</lrm_resources></lrm></node_state>"
+            )
+        };
+        let (mut nodes, mut status) = (String::new(), String::new());
+        for (index, running) in [&["db", "queue"][..], &["db", "queue"], &["db"]].into_iter().enumerate() {
+            let mut history = String::new();
+            for name in running {
+                let guest = format!("{name}-bundle-{index}");
+                history += &started(&format!("{name}-bundle-podman-{index}"), "heartbeat", "podman");
+                history += &started(&guest, "pacemaker", "remote");
+                status += &state(
+                    &guest,
+                    "remote_node='true' in_ccm='true'",
+                    &started(name, "pacemaker", "Stateful"),
+                );
+            }
+            nodes += &format!("<node id='n{index}' uname='n{index}'/>");
+            status += &state(
+                &format!("n{index}"),
+                "in_ccm='true' crmd='online' join='member' expected='member'",
+                &history,
+            );
+        }
+        let resources = [("db", 1), ("queue", 0)].map(|(name, promoted)| {
+            format!(
+                "<bundle id='{name}-bundle'><podman image='i' replicas='3' promoted-max='{promoted}'/>\
+                 <network control-port='312{promoted}'/><primitive id='{name}' class='ocf' provider='pacemaker' type='Stateful'/></bundle>"
+            )
+        });
+        format!(
+            "<cib validate-with='pacemaker-4.0' have-quorum='1' dc-uuid='n0'><configuration><crm_config/><nodes>{nodes}</nodes>\
+             <resources>{}</resources><constraints/></configuration><status>{status}</status></cib>",
+            resources.concat()
+        )
+    }
+
     #[test]
     fn bundles_are_on_the_first_screen_and_their_containers_are_not_nodes() {
-        let file = dev_support::corpus().join("scheduler/xml/cancel-behind-moving-remote.xml");
-        let Ok(cib) = std::fs::read_to_string(file) else {
-            return dev_support::not_run("top on a cluster with bundles", "there is no corpus");
-        };
-        let text = drawn(&mut screen(&cib));
+        let text = drawn(&mut screen(&bundles()));
         let has =
             |name: &str, words: &str| text.lines().any(|line| line.starts_with(name) && line.contains(words));
-        assert!(has(" ! ovn-dbs-bundle ", "no promoted instance"), "{text}");
-        assert!(has(" - rabbitmq-bundle ", "2 of 3 replicas"), "{text}");
-        assert!(text.contains("10 of 11 nodes are online") && !text.contains(" + galera-bundle-0"), "{text}");
+        assert!(has(" ! db-bundle ", "no promoted instance"), "{text}");
+        assert!(has(" - queue-bundle ", "2 of 3 replicas"), "{text}");
+        assert!(text.contains("3 nodes are online") && !text.contains(" + db-bundle-0"), "{text}");
     }
 
     #[test]

@@ -10,6 +10,8 @@ mod observe;
 mod recommend;
 mod report;
 mod sample;
+#[cfg(test)]
+mod tests;
 
 pub use command::{command, main};
 pub use context::Context;

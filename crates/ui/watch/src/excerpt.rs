@@ -351,21 +351,20 @@ mod tests {
             items.remove(&("summary".to_owned(), "resources_configured".to_owned()));
             items
         };
-        let (mut quick, mut choice) = (0, 1_usize);
+        let (mut quick, mut rng) = (0, rng::Rng::new(1));
         let mut index = ResourceIndex::default();
         for _ in 0..12 {
             let mut cib = cluster();
             let mut last = Snapshot::of(cib.clone(), now, None, None);
             for step in 0..30 {
-                choice =
-                    choice.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-                change(&mut cib, choice >> 33);
+                let choice = rng.below(usize::MAX);
+                change(&mut cib, choice);
                 let whole = Snapshot::of(cib.clone(), now, None, None);
                 if let Some(part) = last.after(&cib, now, None, None, &mut index) {
                     quick += 1;
                     let (part, whole) = (seen(&part), seen(&whole));
                     for (key, piece) in &whole {
-                        assert_eq!(part.get(key), Some(piece), "{key:?} after step {step}, {}", choice >> 33);
+                        assert_eq!(part.get(key), Some(piece), "{key:?} after step {step}, {choice}");
                     }
                     assert_eq!(part.len(), whole.len(), "step {step}");
                 }

@@ -5,6 +5,7 @@
 mod activity;
 mod alerts;
 mod authorization;
+mod debian_agents;
 mod fail_counts;
 mod handover;
 mod limits;

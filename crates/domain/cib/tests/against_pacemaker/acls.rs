@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Random permissions for a user, and steps as that user.
 
-use crate::random::Random;
-use crate::steps::{self, Step};
+use crate::against_pacemaker::random::Random;
+use crate::against_pacemaker::steps::{self, Step};
 use model::CompatLevel;
 use xml::Element;
 

@@ -2,8 +2,8 @@
 //! Patchset compatibility with `crm_diff` in both directions: it applies ours, and we apply its own (even
 //! incorrect ones) with the same result.
 
-use crate::random::Random;
-use crate::{Theirs, first_difference, number};
+use crate::against_pacemaker::random::Random;
+use crate::against_pacemaker::{Theirs, first_difference, number};
 use cib::patch;
 use model::CompatLevel;
 use std::fs;

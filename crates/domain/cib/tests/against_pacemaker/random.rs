@@ -1,29 +1,23 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A seeded RNG, and random edits of elements.
+//! Random edits of elements.
 
+use rng::Rng;
 use xml::{Element, Node};
 
-/// A source of numbers (xorshift64*) that gives the same ones for the same seed.
+/// A source of random edits, which are the same for the same seed.
 pub struct Random {
-    state: u64,
+    rng: Rng,
     /// Also values that Pacemaker 2.1 does not write as they are.
     odd_values: bool,
 }
 
 impl Random {
     pub fn new(seed: u64, odd_values: bool) -> Random {
-        Random { state: seed.wrapping_mul(0x9E37_79B9_7F4A_7C15) | 1, odd_values }
-    }
-
-    fn next(&mut self) -> u64 {
-        self.state ^= self.state >> 12;
-        self.state ^= self.state << 25;
-        self.state ^= self.state >> 27;
-        self.state.wrapping_mul(0x2545_F491_4F6C_DD1D)
+        Random { rng: Rng::new(seed), odd_values }
     }
 
     pub fn below(&mut self, limit: usize) -> usize {
-        (self.next() % limit.max(1) as u64) as usize
+        self.rng.below(limit)
     }
 
     /// True once in `times`.
@@ -32,7 +26,7 @@ impl Random {
     }
 
     pub fn one_of<'a, T>(&mut self, list: &'a [T]) -> &'a T {
-        &list[self.below(list.len())]
+        self.rng.one_of(list)
     }
 
     /// Any element of a tree, the root included.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! One step: the same request for `cibadmin` and for us.
 
-use crate::random::Random;
+use crate::against_pacemaker::random::Random;
 use cib::{CallOptions, Operation, Request, patch};
 use model::CompatLevel;
 use xml::{Element, Escaping, Node};

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The files in `schemas/` as Pacemaker's libraries use them, in programs such as sbd.
 
-use super::{all_examples, missing};
+use super::all_examples;
 use cib::schema::{self, SchemaVersion};
 use std::path::PathBuf;
 use std::process::Command;
@@ -15,6 +15,9 @@ fn schemas() -> PathBuf {
 
 #[test]
 fn the_stylesheet_takes_a_valid_cib_into_every_later_series() {
+    if !dev_support::installed("xsltproc", "xsltproc") {
+        return;
+    }
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("cib.xml");
     let series = [(2, 0), (3, 0), (4, 0)].map(|(major, minor)| SchemaVersion::new(major, minor).unwrap());
@@ -26,8 +29,8 @@ fn the_stylesheet_takes_a_valid_cib_into_every_later_series() {
             continue;
         }
         std::fs::write(&file, example.tree.to_string()).unwrap();
-        let output = Command::new("xsltproc").arg(schemas().join("upgrade-3.10-0.xsl")).arg(&file).output();
-        let Ok(output) = output else { return missing("xsltproc is not installed") };
+        let output =
+            Command::new("xsltproc").arg(schemas().join("upgrade-3.10-0.xsl")).arg(&file).output().unwrap();
         let result = xml::parse_bytes(&output.stdout).unwrap();
         let issues = later.find_map(|first| schema::validate_against(&result, *first).into_iter().next());
         assert_eq!(issues.map(|issue| issue.to_string()), None, "{}", example.name);
@@ -39,6 +42,9 @@ fn the_stylesheet_takes_a_valid_cib_into_every_later_series() {
 
 #[test]
 fn the_installed_library_reads_cibs_of_every_series() {
+    if !dev_support::installed("/usr/sbin/crm_mon", "pacemaker-cli-utils") {
+        return;
+    }
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("cib.xml");
     let alert = "<alerts><alert id='a' path='/bin/true'/></alerts>";
@@ -51,9 +57,12 @@ fn the_installed_library_reads_cibs_of_every_series() {
         );
         std::fs::write(&file, cib).unwrap();
         let mut crm_mon = Command::new("/usr/sbin/crm_mon");
-        let output =
-            crm_mon.args(["-1", "--xml-file"]).arg(&file).env("PCMK_schema_directory", schemas()).output();
-        let Ok(output) = output else { return missing("Pacemaker's crm_mon is not installed") };
+        let output = crm_mon
+            .args(["-1", "--xml-file"])
+            .arg(&file)
+            .env("PCMK_schema_directory", schemas())
+            .output()
+            .unwrap();
         assert!(String::from_utf8_lossy(&output.stdout).contains("Online: [ n1 ]"), "{schema}: {output:?}");
     }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `xmllint --relaxng`, many files at a time.
 
-use crate::Trial;
+use crate::verdicts::Trial;
 use cib::schema::SchemaVersion;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -12,17 +12,11 @@ pub struct Xmllint {
 }
 
 impl Xmllint {
-    /// With a folder of RNG files; an error says what is missing.
-    pub fn with(folder: &Path) -> Result<Xmllint, String> {
-        if Command::new("xmllint").arg("--version").output().is_err() {
-            return Err("there is no xmllint (apt install libxml2-utils)".to_owned());
-        }
-        let xmllint = Xmllint { folder: folder.to_owned() };
-        if SchemaVersion::ALL.into_iter().any(|version| xmllint.has(version)) {
-            Ok(xmllint)
-        } else {
-            Err(format!("there are no RNG files in {} (apt install pacemaker)", folder.display()))
-        }
+    /// With a folder of RNG files. Reports a skip if they or the program are missing.
+    pub fn with(folder: &Path) -> Option<Xmllint> {
+        let is_usable = dev_support::installed("xmllint", "libxml2-utils")
+            & dev_support::installed(folder.join("pacemaker-3.0.rng"), "pacemaker-common");
+        is_usable.then(|| Xmllint { folder: folder.to_owned() })
     }
 
     fn rng(&self, version: SchemaVersion) -> PathBuf {

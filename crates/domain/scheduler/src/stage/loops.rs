@@ -343,11 +343,8 @@ mod tests {
             }
             seen.contains(&to)
         };
-        let (mut acyclic, mut edges, mut random) = (Acyclic::new(40), Vec::new(), 1_u64);
-        let mut next = || {
-            random = random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-            (random >> 33) as usize % 40
-        };
+        let (mut acyclic, mut edges, mut rng) = (Acyclic::new(40), Vec::new(), rng::Rng::new(1));
+        let mut next = || rng.below(40);
         for _ in 0..600 {
             let (first, then) = (next(), next());
             let closes = reaches(&edges, then, first);

@@ -1,24 +1,26 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Random choices from a seed or a shrinkable list.
 
+use rng::Rng;
+
 /// A deterministic source of choices.
 pub struct Choices {
     list: Vec<u16>,
     at: usize,
-    /// The RNG state used after the list ends; `None` yields zeros.
-    state: Option<u64>,
+    /// Used after the list ends; `None` yields zeros.
+    rng: Option<Rng>,
 }
 
 impl Choices {
     /// Endless choices from a seed.
     pub fn from_seed(seed: u64) -> Choices {
-        Choices { list: Vec::new(), at: 0, state: Some(seed) }
+        Choices { list: Vec::new(), at: 0, rng: Some(Rng::new(seed)) }
     }
 
     /// Yields the listed choices, then zeros.
     #[allow(dead_code)] // used where properties are tested
     pub fn from_list(list: Vec<u16>) -> Choices {
-        Choices { list, at: 0, state: None }
+        Choices { list, at: 0, rng: None }
     }
 
     fn raw(&mut self) -> u16 {
@@ -26,13 +28,7 @@ impl Choices {
         if let Some(&choice) = self.list.get(self.at - 1) {
             return choice;
         }
-        let Some(state) = &mut self.state else { return 0 };
-        // SplitMix64 decorrelates adjacent seeds.
-        *state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut mixed = *state;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (mixed >> 40) as u16
+        self.rng.as_mut().map_or(0, |rng| rng.roll(1 << 16) as u16)
     }
 
     /// A number below a limit.

@@ -7,8 +7,7 @@ macro_rules! network_test {
     ($name:ident, $body:expr) => {
         #[test]
         fn $name() {
-            let (_crate, module) = module_path!().split_once("::").unwrap();
-            crate::network::isolated(&format!("{module}::{}", stringify!($name)), $body);
+            crate::network::isolated($body);
         }
     };
 }

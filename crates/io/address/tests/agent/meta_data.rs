@@ -3,7 +3,6 @@
 
 use crate::network::{IPADDR2, OURS, run, sh};
 use std::collections::BTreeSet;
-use std::process::Command;
 
 fn parameters(agent: &str) -> BTreeSet<String> {
     let text = sh(&format!("OCF_ROOT=/usr/lib/ocf {agent} meta-data | grep -v DOCTYPE"));
@@ -14,8 +13,8 @@ fn parameters(agent: &str) -> BTreeSet<String> {
 
 #[test]
 fn the_meta_data_is_valid() {
-    if Command::new("xmllint").arg("--version").output().is_err() {
-        return dev_support::not_run("the_meta_data_is_valid", "needs xmllint");
+    if !dev_support::installed("xmllint", "libxml2-utils") {
+        return;
     }
     let schema = dev_support::root().join("agents/ocf-agent.rng");
     sh(&format!("{OURS} meta-data | xmllint --noout --relaxng '{}' -", schema.display()));
@@ -23,8 +22,8 @@ fn the_meta_data_is_valid() {
 
 #[test]
 fn every_parameter_of_ipaddr2_is_described_or_refused() {
-    if !std::path::Path::new(IPADDR2).exists() {
-        return dev_support::not_run("every_parameter_of_ipaddr2_is_described_or_refused", IPADDR2);
+    if !dev_support::installed(IPADDR2, "resource-agents") {
+        return;
     }
     let (ours, theirs) = (parameters(OURS), parameters(IPADDR2));
     assert!(ours.intersection(&theirs).count() > 15);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A node and its neighbour, joined by a veth pair, and the means to run agents and capture packets there.
 
+use dev_support::Namespaces;
 use nix::sys::socket::{AddressFamily, MsgFlags, SockFlag, SockProtocol, SockType, recv, socket};
 use std::fs::File;
 use std::os::fd::{AsRawFd as _, OwnedFd};
@@ -12,8 +13,6 @@ pub const IPADDR2: &str = "/usr/lib/ocf/resource.d/heartbeat/IPaddr2";
 /// The MAC address of the node's `eth0`.
 pub const MAC: [u8; 6] = [2, 0, 0, 0, 0, 1];
 
-/// Set inside the namespaces.
-const INSIDE: &str = "SYSTOLE_TEST_ISOLATED";
 const SETUP: &str = "
 mount -t tmpfs none /run
 mkdir /run/resource-agents
@@ -30,9 +29,9 @@ ip -n peer address add 192.0.2.2/24 dev peer0
 ip -n peer address add 2001:db8::2/64 dev peer0 nodad
 ";
 
-/// Runs the named test again in new network, mount and PID namespaces. Its processes end with them.
-pub fn isolated(test: &str, body: fn()) {
-    if std::env::var_os(INSIDE).is_some() {
+/// Runs the test again in new network, mount and PID namespaces. Its processes end with them.
+pub fn isolated(body: fn()) {
+    if dev_support::is_rerun() {
         sh(SETUP);
         // The kernel activates a link, and IPv6 on it, some time after the carrier appears.
         wait_for("the link", || {
@@ -42,23 +41,12 @@ pub fn isolated(test: &str, body: fn()) {
         });
         return body();
     }
-    let unshare = || {
-        let mut command = Command::new("unshare");
-        command.args(["--net", "--mount", "--pid", "--kill-child", "--mount-proc"]);
-        command
-    };
-    let can_isolate = unshare().args(["ip", "link"]).output().is_ok_and(|ended| ended.status.success());
-    if !can_isolate || !std::path::Path::new(IPADDR2).exists() {
-        return dev_support::not_run(test, &format!("needs root, unshare, ip and {IPADDR2}"));
+    if dev_support::all_installed(&[("ip", "iproute2"), (IPADDR2, "resource-agents")])
+        && let Some(namespaces) =
+            Namespaces::as_root(&["--net", "--mount", "--pid", "--kill-child", "--mount-proc"])
+    {
+        namespaces.rerun(&[]);
     }
-    let ended = unshare()
-        .arg(std::env::current_exe().unwrap())
-        .args(["--exact", test])
-        .env(INSIDE, "1")
-        .output()
-        .unwrap();
-    let report = String::from_utf8_lossy(&ended.stdout);
-    assert!(report.contains(" 1 passed"), "{report}{}", String::from_utf8_lossy(&ended.stderr));
 }
 
 /// Runs a script that must succeed, and returns its output.

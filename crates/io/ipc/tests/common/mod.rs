@@ -73,15 +73,10 @@ pub async fn echo(server: Server, mut happenings: Receiver<ServerEvent>) {
 
 /// A message of about this many bytes, that hardly compresses if `noise`.
 pub fn large(bytes: usize, noise: bool) -> Element {
-    let mut state = 1u64;
-    let mut letter = || {
-        state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-        if noise { char::from(b'a' + (state >> 33) as u8 % 26) } else { 'x' }
-    };
+    let mut rng = rng::Rng::new(1);
     let child = |n: usize| {
-        Element::new("nvpair")
-            .with_attr("id", n)
-            .with_attr("value", (0..1000).map(|_| letter()).collect::<String>())
+        let value = if noise { rng.letters(1000) } else { "x".repeat(1000) };
+        Element::new("nvpair").with_attr("id", n).with_attr("value", value)
     };
     Element::new("cib").with_children((0..bytes / 1000).map(child).collect::<Vec<_>>())
 }

@@ -34,8 +34,16 @@ pub fn assert_in_c(headers: &[&str], facts: &[(&str, i64)]) {
     let output = child.wait_with_output().unwrap();
     let errors = String::from_utf8_lossy(&output.stderr);
     if errors.contains("No such file or directory") || errors.contains("file not found") {
-        dev_support::not_run("a header is missing, see CONTRIBUTING.md", &errors);
-        return;
+        let packages = headers.iter().map(|header| match *header {
+            "corosync/cpg.h" => "libcpg-dev",
+            "corosync/cmap.h" => "libcmap-dev",
+            _ if header.starts_with("qb/") => "libqb-dev",
+            _ if header.starts_with("linux/") => "linux-libc-dev",
+            _ => "libc6-dev",
+        });
+        // The compiler stops at the first missing header, so those behind it may be missing too.
+        let first = headers.iter().position(|header| errors.contains(header)).unwrap_or(0);
+        return packages.skip(first).for_each(|name| dev_support::skip(&dev_support::Need::package(name)));
     }
     assert!(output.status.success(), "{errors}");
 }

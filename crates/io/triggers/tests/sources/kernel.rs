@@ -10,7 +10,7 @@ fn sh(script: &str) {
 
 #[tokio::test]
 async fn addresses_and_their_links() {
-    if !is_isolated("kernel::addresses_and_their_links") {
+    if !dev_support::installed("ip", "iproute2") || !is_isolated() {
         return;
     }
     sh("ip link add v0 type veth peer name v1; ip link set v0 up; ip link set v1 up
@@ -40,7 +40,7 @@ async fn addresses_and_their_links() {
 
 #[tokio::test]
 async fn mount_points() {
-    if !is_isolated("kernel::mount_points") {
+    if !is_isolated() {
         return;
     }
     let folder = tempfile::tempdir().unwrap();

@@ -4,7 +4,7 @@
 
 mod kernel;
 #[allow(dead_code)] // the tests of `agents` use the rest
-#[path = "../../../agents/tests/common/systemd.rs"]
+#[path = "../../../agents/tests/mock.rs"]
 mod mock;
 mod processes;
 mod units;
@@ -32,22 +32,12 @@ async fn assert_quiet(subscription: &mut Subscription) {
 }
 
 /// Runs a test again in a process with its own network and mount namespaces. Returns true in that process.
-fn is_isolated(test: &str) -> bool {
-    if std::env::var_os("TRIGGERS_TEST_ISOLATED").is_some() {
-        return true;
+fn is_isolated() -> bool {
+    if !dev_support::is_rerun()
+        && let Some(namespaces) =
+            dev_support::Namespaces::as_anyone(&["--net", "--mount", "--propagation=private"])
+    {
+        namespaces.rerun(&[]);
     }
-    let unshare = || {
-        let mut command = std::process::Command::new("unshare");
-        command.args(["--net", "--mount", "--propagation=private"]);
-        command
-    };
-    if !unshare().args(["ip", "link"]).output().is_ok_and(|output| output.status.success()) {
-        dev_support::not_run(test, "needs root, unshare and ip");
-        return false;
-    }
-    let mut command = unshare();
-    command.arg(std::env::current_exe().unwrap()).args(["--exact", test]).env("TRIGGERS_TEST_ISOLATED", "1");
-    let output = String::from_utf8(command.output().unwrap().stdout).unwrap();
-    assert!(output.contains("ok. 1 passed"), "{output}");
-    false
+    dev_support::is_rerun()
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Pid files and containers.
 
-use crate::{ENDLESS, assert_quiet, event, is_isolated, sources};
+use crate::{ENDLESS, assert_quiet, event, sources};
 use std::fs;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -102,8 +102,8 @@ async fn invalid_pid_files_are_refused() {
 
 #[tokio::test]
 async fn pidfds_are_limited_and_not_inherited() {
-    if !is_isolated("processes::pidfds_are_limited_and_not_inherited") {
-        return;
+    if !dev_support::is_rerun() {
+        return dev_support::rerun(&[]);
     }
     nix::sys::resource::setrlimit(nix::sys::resource::Resource::RLIMIT_NOFILE, 2000, 2000).unwrap();
     let folder = tempfile::tempdir().unwrap();

@@ -9,10 +9,7 @@ use triggers::{Sources, Subscription, Target};
 const UNIT: &str = "good.service";
 
 async fn watched_unit(grace: Duration) -> Option<(Systemd, Subscription)> {
-    let Some(systemd) = Systemd::new().await else {
-        dev_support::not_run("unit signals", "there is no dbus-daemon here");
-        return None;
-    };
+    let systemd = Systemd::new().await?;
     let sources = Sources::new(systemd.units(), systemd.settings(), grace);
     let inactive = sources.clone().subscribe(Target::Unit("good".into())).await.err().unwrap();
     assert_eq!(inactive.0, "systemd unit good is not active");

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Random configuration changes. The agents must run the stops and starts of the plan, and no others.
 
-use super::{Choices, Round};
+use super::Round;
 use crate::tour::event::{Event, parse};
 use crate::tour::testbed::{SETTLE_TIMEOUT, Testbed};
 use crate::web_cluster::until_idle;
 use anyhow::{Context, Result};
+use rng::Rng;
 use serde_json::Value;
 
 /// Commands that edit a copy of the CIB. `NODE` stands for a random node, and `DIGIT` for 1, 2 or 3.
@@ -36,12 +37,12 @@ pub fn restore(testbed: &mut Testbed) -> Result<Round> {
 }
 
 /// Edits a copy of the CIB until it differs, and applies it.
-pub fn apply_random(testbed: &mut Testbed, choices: &mut Choices) -> Result<Round> {
+pub fn apply_random(testbed: &mut Testbed, rng: &mut Rng) -> Result<Round> {
     let members = testbed.members().to_vec();
     loop {
-        let edit = choices.of(&EDITS).replace("NODE", &choices.of(&members));
-        let edit = edit.replace("DIGIT", choices.of(&["1", "2", "3"]));
-        let node = &choices.of(&members);
+        let edit = rng.one_of(&EDITS).replace("NODE", rng.one_of::<String>(&members));
+        let edit = edit.replace("DIGIT", &(1 + rng.below(3)).to_string());
+        let node = rng.one_of(&members);
         let script = format!(
             "cibadmin --query > /lab/new.xml
              export CIB_file=/lab/new.xml

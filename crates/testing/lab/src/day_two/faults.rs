@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Random faults. On every node, the history must name the cause and the downtime that the client saw.
 
-use super::{Choices, Round};
+use super::Round;
 use crate::request::Request;
 use crate::tour::FENCING_TIMEOUT;
 use crate::tour::testbed::Testbed;
 use crate::web_cluster::{KILL_NGINX, REMOVE_ADDRESS};
 use anyhow::{Context, Result};
+use rng::Rng;
 use serde_json::Value;
 use std::time::{Duration, SystemTime};
 
@@ -91,8 +92,8 @@ impl Fault {
     }
 }
 
-pub fn inject_random(testbed: &mut Testbed, choices: &mut Choices) -> Result<Round> {
-    let (fault, node) = (choices.of(&Fault::ALL), testbed.owner()?);
+pub fn inject_random(testbed: &mut Testbed, rng: &mut Rng) -> Result<Round> {
+    let (fault, node) = (*rng.one_of(&Fault::ALL), testbed.owner()?);
     let has_events = fault != Fault::KilledPolledService;
     testbed.run(&node, &format!("crm_resource -r web --meta -p monitor-events -v {has_events}"))?;
     // This takes longer than the second to which `--since` is rounded.

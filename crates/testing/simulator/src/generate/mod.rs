@@ -6,11 +6,11 @@ mod calm;
 mod special;
 
 use crate::fault::Fault;
-use crate::rng::Rng;
 use crate::scenario::{Moment, Scenario};
 use crate::topology::{Feature, Topology};
 use crate::workload::Workload;
 use messages::core::Service;
+use rng::Rng;
 use std::collections::BTreeSet;
 use std::str::FromStr;
 use std::time::Duration;

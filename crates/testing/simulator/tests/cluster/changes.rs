@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Changes of the configuration that somebody was told are in, when nodes meet that have different ones.
 
-use crate::stage::{ask, cib, started, tail};
+use crate::cluster::stage::{ask, cib, started, tail};
 use messages::cib::{Command, option};
 use simulator::World;
 use simulator::machines::boot;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Whole failovers in virtual time: the daemons' own cores, no I/O, the same to the byte every time.
 
-use crate::stage::{self, assert_lawful, dc, started, tail, watched};
+use crate::cluster::stage::{self, assert_lawful, dc, started, tail, watched};
 use model::Instant;
 use simulator::World;
 use simulator::machines::{What, boot};

@@ -2,13 +2,13 @@
 //! Faults at moments nobody would choose, made from seeds: whatever happens, nothing runs twice, and when the faults are over
 //! everything runs again and stays.
 //!
-//! Each seed is one run, the same every time. `SYSTOLE_SEED=17 cargo test -p simulator --test cluster faults` replays one and
+//! Each seed is one run, the same every time. `SYSTOLE_SEED=17 cargo test -p simulator cluster::faults` replays one and
 //! prints its record; `SYSTOLE_SEEDS=1000` tries more than usual.
 
 use simulator::{Outcome, Scenario, generate, run, watch};
 
 /// How many runs, unless more are asked for.
-const RUNS: u64 = 25;
+const RUNS: u64 = if crate::IS_SAMPLE { 3 } else { 25 };
 
 fn complaint(scenario: &Scenario, outcome: &Outcome) -> Option<String> {
     let found: Vec<String> = outcome.violations.iter().map(ToString::to_string).collect();
@@ -36,7 +36,7 @@ fn whatever_fails_nothing_runs_twice_and_the_service_comes_back() {
 
 #[test]
 fn larger_clusters_bear_more() {
-    for (seed, nodes) in [(1, 2), (2, 5), (3, 9)] {
+    for (seed, nodes) in [(1, 2), (2, 5), (3, 9)].into_iter().take(if crate::IS_SAMPLE { 1 } else { 3 }) {
         let scenario = generate::scenario(seed, nodes, 20);
         let complaint = complaint(&scenario, &run(&scenario));
         assert_eq!(complaint, None, "seed {seed} with {nodes} nodes");

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Rule T7: recovery, fencing and joins go on beside a slow action, and what depends on that action waits.
 
-use crate::stage::{self, assert_lawful, dc, dummy, started, tail};
+use crate::cluster::stage::{self, assert_lawful, dc, dummy, started, tail};
 use simulator::World;
 use simulator::machines::{What, boot};
 use std::time::Duration;

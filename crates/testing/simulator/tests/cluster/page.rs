@@ -9,13 +9,7 @@ use std::process::Command;
 
 /// What a browser makes of a page, opened at a moment if one is given.
 fn drawn(test: &str, page: &str, moment: &str) -> Option<String> {
-    let browsers = ["chromium", "chromium-browser", "google-chrome"];
-    let is_there =
-        |name: &&str| Command::new(name).arg("--version").output().is_ok_and(|run| run.status.success());
-    let Some(browser) = browsers.into_iter().find(is_there) else {
-        dev_support::not_run(test, "this machine has no chromium");
-        return None;
-    };
+    let browser = dev_support::browser()?;
     let folder = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join(test);
     std::fs::create_dir_all(&folder).unwrap();
     let file = folder.join("page.html");

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Rules P1 to P4: a node that is fenced repeatedly for one resource comes back parked.
 
-use crate::stage::{self, ask, assert_lawful, dc, logged, started, tail, watched};
+use crate::cluster::stage::{self, ask, assert_lawful, dc, logged, started, tail, watched};
 use messages::cib::{Command, option};
 use messages::controller::Envelope;
 use messages::core::Service;

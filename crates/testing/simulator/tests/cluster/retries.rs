@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Rule F6: failed fencing is retried with backoff.
 
-use crate::stage::{self, assert_lawful, dc, logged, started, tail, watched};
+use crate::cluster::stage::{self, assert_lawful, dc, logged, started, tail, watched};
 use messages::core::Service;
 use messages::fencer::{Command, Request, history_from_xml, options};
 use simulator::World;

@@ -10,7 +10,7 @@ fn what_was_mended_stays_mended() {
     let mut paths: Vec<_> = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
     paths.sort();
     assert!(!paths.is_empty(), "there are no scenarios in {folder}");
-    for path in paths {
+    for path in paths.into_iter().step_by(if crate::IS_SAMPLE { 25 } else { 1 }) {
         let scenario: Scenario = std::fs::read_to_string(&path).unwrap().parse().unwrap();
         let found: Vec<String> = run(&scenario).violations.iter().map(ToString::to_string).collect();
         assert!(found.is_empty(), "{}: {}\n{}", path.display(), scenario.guards, found.join("\n"));

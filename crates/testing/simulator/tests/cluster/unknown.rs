@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Nodes and operations of which a new DC cannot know by itself: what it does not know must not run twice.
 
-use crate::stage::{assert_lawful, cib, dc, dummy, started, watched};
+use crate::cluster::stage::{assert_lawful, cib, dc, dummy, started, watched};
 use messages::core::Service;
 use model::Instant;
 use simulator::World;

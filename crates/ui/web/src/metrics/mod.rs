@@ -123,10 +123,7 @@ mod tests {
         let mut child = Command::new("promtool");
         child.args(["check", "metrics"]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let Ok(mut child) = child.spawn() else {
-            dev_support::not_run(
-                "promtool_finds_nothing_wrong",
-                "promtool is missing (Debian's package prometheus)",
-            );
+            dev_support::skip(&dev_support::Need::package("prometheus"));
             return;
         };
         child.stdin.take().unwrap().write_all(text.as_bytes()).unwrap();

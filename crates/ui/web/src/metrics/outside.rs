@@ -105,8 +105,7 @@ mod tests {
         let long = run("sh", &["-c", "head -c 300000 /dev/zero"]).unwrap();
         assert_eq!((long.0, long.1.len()), (true, 300_000));
         assert!(run("/nowhere/sbd", &[]).is_none());
-        let since = Instant::now();
-        assert!(run("sleep", &["60"]).is_none());
-        assert!(since.elapsed() < Duration::from_secs(30));
+        // Longer than a test may take, so that waiting for it is a failure.
+        assert!(run("sleep", &["1200"]).is_none());
     }
 }

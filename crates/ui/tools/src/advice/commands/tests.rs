@@ -105,27 +105,13 @@ fn sections_come_and_go() {
     turned(&tagged, &plain);
 }
 
-/// Lists the corpus CIBs (in `SYSTOLE_CORPUS` or beside the workspace). Reports the test as not run if there are none.
-fn corpus() -> Vec<PathBuf> {
-    let folder = dev_support::corpus();
-    let files = std::fs::read_dir(folder.join("scheduler/xml")).into_iter().flatten();
-    let mut files: Vec<PathBuf> = files.map(|entry| entry.unwrap().path()).collect();
-    files.sort();
-    if files.is_empty() {
-        let missing =
-            format!("no CIBs below {}; put the corpus there, or set SYSTOLE_CORPUS", folder.display());
-        dev_support::not_run("commands that make real configurations", &missing);
-    }
-    files
-}
-
 /// Creates sampled configurations from scratch, and converts each into the next. `SYSTOLE_SEED` selects the first and
 /// `SYSTOLE_ROUNDS` the sample size; one round per file covers the corpus.
 #[test]
 fn real_configurations_come_out_as_they_went_in() {
     let number = |name: &str, usual: usize| std::env::var(name).map_or(usual, |text| text.parse().unwrap());
     let (seed, rounds) = (number("SYSTOLE_SEED", 1), number("SYSTOLE_ROUNDS", 20));
-    let files = corpus();
+    let Some(files) = dev_support::corpus_files(&["scheduler/xml"]) else { return };
     let mut last: Option<Element> = None;
     for round in 0..rounds.min(files.len()) {
         // A stride coprime to the number of files visits all of them.

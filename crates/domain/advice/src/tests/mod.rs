@@ -1,0 +1,5 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Tests of the lint rules and the rehearsal on whole CIBs.
+
+mod lint;
+mod rehearse;

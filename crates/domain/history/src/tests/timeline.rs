@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The incidents and outages that events give. The events are written in version 1 of the journal's format, which this pins.
+
+use crate::line::{Line, hash};
+use crate::timeline::Timeline;
+
+const START: &str = "0 node|n1|online; 0 node|n2|online; 0 node|n3|online; 1 active|n1|web|0";
+const FENCED: &str =
+    "104 fencing|n1|reboot|requested|crmd|n2; 105 fencing|n1|reboot|succeeded|crmd|n2; 106 start n2 web";
+
+/// Expands `SECOND BODY; ...`. A body is a line's with `|` for tabs, or `ACTION NODE RESOURCE [RC]`, which takes a second.
+fn journal(events: &str) -> Vec<String> {
+    let line = |(index, event): (usize, &str)| {
+        let (second, body) = event.trim().split_once(' ').unwrap();
+        let body = match body.split(' ').collect::<Vec<_>>()[..] {
+            [action, node, resource, ref rc @ ..] if !body.contains('|') => {
+                let interval = if action == "monitor" { 10_000 } else { 0 };
+                format!("op|{node}|{resource}|{action}|{interval}|{}|0|0|0|1000", rc.first().unwrap_or(&"0"))
+            }
+            _ => body.to_owned(),
+        };
+        format!("{second}{index:06}\t{:016x}\t{}", hash(&[event.trim()]), body.replace('|', "\t"))
+    };
+    events.split(';').enumerate().map(line).collect()
+}
+
+/// Describes the incidents after [`START`]: `CAUSE NODE RESOURCE:FROM-TO ...`, in seconds.
+fn incidents(events: &str) -> Vec<String> {
+    let lines = journal(&format!("{START}; {events}"));
+    // Two copies, one of them reversed: order and duplicates do not matter.
+    let timeline =
+        Timeline::new(lines.iter().rev().chain(&lines).map(|text| Line::parse(text).unwrap()).collect());
+    let described = timeline.incidents.iter().map(|incident| {
+        let outages = incident.outages.iter().map(|it| &timeline.outages[*it]).map(|it| {
+            let end = it.end_ms.map(|ms| (ms / 1000).to_string()).unwrap_or_default();
+            format!(" {}{}:{}-{end}", it.resource, if it.is_promotion { "^" } else { "" }, it.start_ms / 1000)
+        });
+        format!("{} {}{}", incident.cause.as_str(), incident.nodes.join(","), outages.collect::<String>())
+    });
+    described.collect()
+}
+
+#[test]
+fn an_outage_begins_when_the_node_died() {
+    assert_eq!(
+        incidents(&format!("103 loss|n2|1|8000|n1; 103 loss|n3|1|8000|n1; {FENCED}")),
+        ["node-lost n1 web:95-106"]
+    );
+}
+
+#[test]
+fn the_majority_decides_who_was_lost() {
+    for at in [102, 104, 400] {
+        let events = format!(
+            "103 loss|n2|1|3000|n1; {at} loss|n1|0|3000|n2 n3; {FENCED}; 105 node|n1|online-alone; 105 stop n1 web"
+        );
+        assert_eq!(incidents(&events), [format!("node-isolated n1 web:{}-106", at.min(103) - 3)]);
+    }
+    let two_nodes = "103 loss|n1|1|3000|n2; 103 loss|n2|1|3000|n1; 104 fencing|n2|reboot|requested|crmd|n1";
+    assert_eq!(incidents(&format!("{two_nodes}; {FENCED}")), ["node-isolated n1 web:100-106"]);
+    let split = "103 loss|n1|0|3000|n2 n3; 103 loss|n2|0|3000|n1 n3; 105 stop n1 web";
+    assert_eq!(incidents(split), ["quorum-lost  web:104-"]);
+}
+
+#[test]
+fn nodes_that_are_lost_in_turn_are_no_split() {
+    let events = format!(
+        "103 loss|n2|1|3000|n1; {FENCED}; 110 node|n1|starting; 111 node|n1|online; 120 loss|n1|1|3000|n2"
+    );
+    assert_eq!(incidents(&events), ["node-lost n1 web:100-106", "node-joined n1", "node-lost n2 web:117-"]);
+}
+
+#[test]
+fn a_node_that_starts_while_it_is_cut_off_joins_when_the_cable_is_back() {
+    let back = "110 node|n1|starting; 130 node|n1|online-alone; 500 node|n1|online; 502 stop n2 web; 504 start n1 web";
+    let events = format!("103 loss|n2|1|3000|n1; {FENCED}; {back}");
+    assert_eq!(incidents(&events), ["node-lost n1 web:100-106", "node-joined n1 web:501-504"]);
+}
+
+#[test]
+fn a_standby_is_no_fencing() {
+    let events = "100 change|a|b|n2|0.2|create|nodes/node[n1]/x/nvpair[p]|standby=|on; 100 node|n1|standby; 102 stop n1 web; 104 start n2 web";
+    assert_eq!(incidents(events), ["standby n1 web:101-104"]);
+}
+
+#[test]
+fn a_node_that_is_fenced_goes_down_when_its_power_does() {
+    let fenced = "104 fencing|n1|off|requested|crmd|n2; 115 loss|n2|1|8000|n1; 115 fencing|n1|off|succeeded|crmd|n2; 117 start n2 web";
+    let moved = "100 change|a|b|n2|0.2|create|constraints/rsc_location[cli-prefer-web]|=|node=n2";
+    assert_eq!(incidents(&format!("{moved}; 103 stop n1 web 1; {fenced}")), ["stop-failure n1 web:107-117"]);
+    assert_eq!(incidents(&fenced.replace("crmd", "stonith_admin")), ["fencing-request n1 web:107-117"]);
+    assert_eq!(
+        incidents(&format!("100 node|n1|controller-down; {fenced}")),
+        ["daemon-failure n1 web:107-117"]
+    );
+}
+
+#[test]
+fn clones_are_down_without_any_instance_or_without_the_promoted_one() {
+    let events = "2 active|n1|db|1; 2 active|n2|db|0; 2 active|n3|db|0; 50 monitor n3 db 7; 103 loss|n2|1|3000|n1; 107 promote n2 db";
+    assert_eq!(incidents(events), ["resource-failure n3", "node-lost n1 db^:100-107 web:100-"]);
+}
+
+#[test]
+fn a_guest_goes_down_with_its_container() {
+    let events = "2 active|n1|box|0; 2 active|n1|guest|0|box; 2 active|guest|app|0; 100 monitor n1 box 7";
+    assert_eq!(incidents(events), ["resource-failure n1 box:99- app:99-"]);
+}
+
+#[test]
+fn a_migration_and_a_shutdown_in_maintenance_are_no_outages() {
+    let events = "100 attribute|n1|ping=0; 102 migrate_to n1 web; 103 migrate_from n2 web; 104 stop n1 web; \
+                  200 node|n2|shutdown-requested; 201 node|n2|stopping; 202 loss|n1|1|3000|n2";
+    assert_eq!(incidents(events), ["attribute ", "shutdown n2"]);
+}
+
+#[test]
+fn a_power_loss_of_all_nodes_shows_at_their_next_start() {
+    let events = "500 node|n1|starting; 501 node|n2|starting; 501 node|n3|starting; 505 node|n1|online; 507 start n1 web";
+    assert_eq!(incidents(events), ["node-lost n1,n2,n3 web:500-507", "cluster-start n1"]);
+}
+
+#[test]
+fn the_time_for_which_a_resource_is_disabled_does_not_count() {
+    let change = |at, role| {
+        format!(
+            "{at} change|a|b|n1|0.{at}|modify|resources/primitive[web]|target-role=|x; {at} resource|web|{role}"
+        )
+    };
+    let events = format!(
+        "{START}; 101 monitor n1 web 7; 110 start n1 web; {}; 201 stop n1 web; {}; 902 start n1 web",
+        change(200, "stopped"),
+        change(900, "started")
+    );
+    let lines = journal(&events);
+    let timeline = Timeline::new(lines.iter().map(|text| Line::parse(text).unwrap()).collect());
+    let it = timeline.resources[0].availability(10_000..1_010_000, &timeline.incidents);
+    assert_eq!((it.down_ms, it.planned_down_ms, it.stopped_ms, it.outages), (12_000, 2000, 700_000, 2));
+    assert_eq!((it.millipercent(), timeline.outages[0].uncertainty_ms), (Some(96_000), 10_000));
+}
+
+#[test]
+fn no_mix_of_damaged_events_panics() {
+    let events = format!(
+        "{START}; 103 loss|n2|1|3000|n1; {FENCED}; 2 active|n1|n1|1|n1; 9 stop n1 n1 1; 9 future|x; 9 resource|web|removed"
+    );
+    let lines = journal(&events);
+    for seed in 0..500_u64 {
+        let damaged = lines.iter().map(|text| {
+            let random = hash(&[text, &seed.to_string()]) as usize;
+            let mut fields: Vec<&str> = text.split('\t').collect();
+            let at = random % fields.len();
+            fields[at] =
+                ["", "0", "-1", "253370000000000000", "n1", "web", fields[at], fields[at]][random / 64 % 8];
+            fields.join("\t")
+        });
+        let damaged: Vec<String> = damaged.collect();
+        let timeline = Timeline::new(damaged.iter().filter_map(|text| Line::parse(text)).collect());
+        for lane in &timeline.resources {
+            assert!(lane.availability(0..1 << 50, &timeline.incidents).down_ms >= 0);
+        }
+    }
+}
+
+#[test]
+fn a_fenced_node_that_is_back_before_its_loss_has_not_crashed() {
+    let events = "100 fencing|n1|reboot|requested|stonith_admin|n1; 103 node|n1|starting; \
+                  103 fencing|n1|reboot|succeeded|stonith_admin|n1; 106 start n2 web";
+    assert_eq!(incidents(events), ["fencing-request n1 web:100-106"]);
+}
+
+#[test]
+fn only_the_dc_relays_its_fencing_for_a_failure() {
+    let events = |reason: &str| {
+        incidents(&format!(
+            "100 stop n1 web 1; 110 fencing|n1|reboot|requested|pacemaker-fenced|n2||{reason}"
+        ))
+        .len()
+    };
+    assert_eq!((events("web failed there"), events("user root requested it")), (1, 2));
+}
+
+#[test]
+fn the_steps_of_a_restart_or_move_are_one_incident() {
+    for (kind, to) in [("restart", "n1"), ("move", "n2")] {
+        let hold = format!("constraints/rsc_location[systole-hold-{kind}-6b-1f-0]");
+        let events = format!(
+            "100 change|a|b|n2|0.2|create|{hold}|=|rsc=web; 102 stop n1 web; \
+             130 change|a|b|n2|0.3|modify|{hold}/rule[r]/date_expression[e]|end=1|2; \
+             140 change|a|b|n2|0.4|delete|{hold}|=rsc=web|; 142 start {to} web"
+        );
+        assert_eq!(incidents(&events), [format!("{kind}  web:101-142")]);
+    }
+}
+
+#[test]
+fn a_drain_does_not_end_the_standby() {
+    let hold = "nodes/node[n1]/instance_attributes[systole-hold-drain-6b-1f-0]";
+    let begun = format!("100 change|a|b|n2|0.2|create|{hold}|=|score=1; 102 stop n1 web; 104 start n2 web");
+    let released = format!("105 change|a|b|n2|0.3|delete|{hold}|=score=1|");
+    let standby = "105 change|a|b|n2|0.3|create|nodes/node[n1]/x/nvpair[p]|standby=|on";
+    assert_eq!(incidents(&format!("{begun}; {released}; {standby}")), ["standby n1 web:101-104"]);
+    assert!(
+        incidents(&format!("{begun}; {standby}; {released}")).iter().all(|it| it.starts_with("standby n1"))
+    );
+}

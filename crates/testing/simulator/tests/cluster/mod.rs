@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Tests of whole clusters in virtual time.
+
+mod changes;
+mod failover;
+mod faults;
+mod overlap;
+mod page;
+mod parking;
+mod retries;
+mod rules;
+mod scenarios;
+mod stage;
+mod topologies;
+mod unknown;

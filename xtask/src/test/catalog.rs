@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Builds the test programs, and lists their tests.
+
+use anyhow::{Context, Result, ensure};
+use dev_support::{cargo, output, outside_cargo};
+use serde_json::Value;
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+/// A build and its tests.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Suite {
+    /// All crates in the development profile, with a sample of the simulations and model checks.
+    Workspace,
+    /// All simulations and model checks, with their mutants.
+    Long,
+}
+
+/// What runs as one process.
+pub enum Test {
+    /// A function in a test program, which runs in its package's `folder`.
+    Function { suite: Suite, folder: PathBuf, program: PathBuf, name: String },
+    /// The examples in the documentation of all crates, which only `rustdoc` can run.
+    Examples,
+}
+
+impl Suite {
+    pub const ALL: [Suite; 2] = [Suite::Workspace, Suite::Long];
+
+    /// Builds the suite, with Cargo's progress on stderr, and returns its tests.
+    pub fn tests(self) -> Result<Vec<Test>> {
+        let mut build = cargo();
+        build.args(["build", "--locked", "--tests", "--message-format=json-render-diagnostics"]);
+        let mut tests = Vec::new();
+        match self {
+            // The manual's tests ask the development programs for their options.
+            Suite::Workspace => {
+                build.args(["--workspace", "--bins"]);
+                tests.push(Test::Examples);
+            }
+            Suite::Long => {
+                build.args(["--config=.cargo/simulator.toml", "--package=simulator", "--features=flaws"]);
+            }
+        }
+        let built = build.stderr(Stdio::inherit()).output().context("cannot run cargo")?;
+        ensure!(built.status.success(), "the tests do not compile");
+        let mut programs = Vec::new();
+        for line in String::from_utf8(built.stdout)?.lines() {
+            let message: Value =
+                serde_json::from_str(line).with_context(|| format!("cargo printed {line}"))?;
+            if let Some(program) =
+                message["executable"].as_str().filter(|_| message["profile"]["test"] == true)
+            {
+                let manifest = message["manifest_path"].as_str().context("cargo names no manifest")?;
+                programs.push((Path::new(manifest).with_file_name(""), PathBuf::from(program)));
+            }
+        }
+        programs.sort();
+        for (folder, program) in programs {
+            let listed = output(Command::new(&program).args(["--list", "--format=terse"]))?;
+            tests.extend(listed.lines().filter_map(|line| line.strip_suffix(": test")).map(|name| {
+                Test::Function {
+                    suite: self,
+                    folder: folder.clone(),
+                    program: program.clone(),
+                    name: name.to_owned(),
+                }
+            }));
+        }
+        Ok(tests)
+    }
+}
+
+impl Test {
+    /// The name under which its progress is shown.
+    pub fn group(&self) -> String {
+        match self {
+            Test::Function { suite: Suite::Long, .. } => "long".to_owned(),
+            Test::Function { folder, .. } => {
+                folder.file_name().unwrap_or_default().to_string_lossy().into_owned()
+            }
+            Test::Examples => "documentation".to_owned(),
+        }
+    }
+
+    /// Whether it spends most of its time waiting for other processes.
+    pub fn mostly_waits(&self) -> bool {
+        self.group() == "systole"
+    }
+
+    pub fn command(&self) -> Command {
+        match self {
+            Test::Function { folder, program, name, .. } => {
+                let mut command = outside_cargo(program);
+                // `#[ignore]` must not turn into a pass.
+                command.current_dir(folder).args(["--exact", name, "--include-ignored", "--nocapture"]);
+                command
+            }
+            Test::Examples => {
+                let mut command = cargo();
+                command.args(["test", "--locked", "--workspace", "--doc", "--no-fail-fast"]);
+                command
+            }
+        }
+    }
+}
+
+impl fmt::Display for Test {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Test::Function { name, .. } => write!(f, "{} {name}", self.group()),
+            Test::Examples => write!(f, "{} examples", self.group()),
+        }
+    }
+}
