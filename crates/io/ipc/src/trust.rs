@@ -66,11 +66,17 @@ impl Trust {
         if !privileged && !self.is_member(client, &groups) {
             return None;
         }
+        // Whoever runs the daemons is the cluster's user. Under another name, as in the demo, ACLs would lock the daemons out.
+        let name = if client.uid == self.own_uid && client.uid != 0 {
+            CLUSTER_USER
+        } else {
+            user.as_ref().map_or(UNKNOWN_USER, |user| &user.name)
+        };
         Some(Credentials {
             uid: client.uid,
             gid: client.gid,
             pid: client.pid,
-            user: user.map_or_else(|| Arc::from(UNKNOWN_USER), |user| Arc::from(user.name)),
+            user: Arc::from(name),
             privileged,
         })
     }
@@ -120,6 +126,12 @@ mod tests {
         assert!(
             TRUST.admit(peer(1000, 9)).unwrap().privileged && TRUST.admit(peer(102, 9)).unwrap().privileged
         );
+    }
+
+    #[test]
+    fn the_daemons_own_user_is_the_cluster_user() {
+        assert_eq!(TRUST.admit(peer(1000, 9)).unwrap().user.as_ref(), CLUSTER_USER);
+        assert_eq!(Trust { own_uid: 0, ..TRUST }.admit(peer(0, 0)).unwrap().user.as_ref(), "root");
     }
 
     #[test]
