@@ -72,8 +72,9 @@ fn main() -> Result<()> {
         Task::Test(options) => test::run(&options),
         Task::Verify(options) => verify::run(&options),
         Task::Fix => verify::fix(),
-        Task::Conformance(_) | Task::Faults(_) => forward("conformance"),
-        Task::Bench(_) => forward("bench"),
+        // The corpus has dates in UTC.
+        Task::Conformance(_) | Task::Faults(_) => forward("conformance", &[("TZ", "UTC")]),
+        Task::Bench(_) => forward("bench", &[]),
         Task::Fuzz(options) => fuzz::run(&options),
         Task::Schema => schema::run(),
         Task::Deb(options) => deb::run(&options),
@@ -81,14 +82,14 @@ fn main() -> Result<()> {
         Task::Portable(options) => portable::run(&options),
         Task::CheckPackages(options) => package::check::run(&options),
         Task::Install(options) => install::run(&options),
-        Task::Lab(_) => forward("lab"),
+        Task::Lab(_) => forward("lab", &[]),
     }
 }
 
 /// Replaces this process with the program of `package`. Like a Cargo subcommand, it gets the task's name as its first argument.
-fn forward(package: &str) -> Result<()> {
+fn forward(package: &str, environment: &[(&str, &str)]) -> Result<()> {
     let mut command = cargo();
-    command.current_dir(".").args(["run", "--quiet", "--package", package]);
+    command.envs(environment.iter().copied()).current_dir(".").args(["run", "--quiet", "--package", package]);
     command.args(Build::new(cfg!(debug_assertions)).option());
     command.arg("--manifest-path").arg(dev_support::root().join("Cargo.toml"));
     Err(command.arg("--").args(std::env::args_os().skip(1)).exec()).context("cannot run cargo")

@@ -188,9 +188,7 @@ async fn odd_ends_of_agents_are_told_apart() {
 
 #[tokio::test]
 async fn output_is_limited_and_a_daemon_that_keeps_the_pipe_does_not_hold_us() {
-    let text = "#!/bin/sh\nyes | head -c 5000000\n\
-                setsid sh -c 'echo $$ >\"$0.pid\"; exec sleep 120' \"$0\" &\nuntil [ -s \"$0.pid\" ]; do sleep 0.1; done\n\
-                echo ocf-exit-reason:told >&2\nexit 1\n";
+    let text = "#!/bin/sh\nyes | head -c 5000000\nsleep 120 &\necho $! >\"$0.pid\"\necho ocf-exit-reason:told >&2\nexit 1\n";
     let lab = Lab::with_agent("Loud", text, 0o755);
     let parameters = BTreeMap::new();
     let call = Call {
@@ -204,11 +202,9 @@ async fn output_is_limited_and_a_daemon_that_keeps_the_pipe_does_not_hold_us() {
     let invocation = ocf::invocation(&lab.finder, &call).unwrap();
     let outcome = run::run(&invocation, std::future::pending()).await;
     let daemon = std::fs::read_to_string(invocation.program.with_extension("pid")).unwrap();
-    let daemon = nix::unistd::Pid::from_raw(daemon.trim().parse().unwrap());
     // Empty for a zombie.
-    let command_line = std::fs::read(format!("/proc/{daemon}/cmdline")).unwrap_or_default();
+    let command_line = std::fs::read(format!("/proc/{}/cmdline", daemon.trim())).unwrap_or_default();
     assert!(!command_line.is_empty(), "the result came only when the daemon had ended");
-    nix::sys::signal::kill(daemon, nix::sys::signal::Signal::SIGKILL).unwrap();
     assert_eq!(outcome.stdout.len(), 1 << 20);
     let verdict = ocf::verdict(&invocation, &outcome);
     assert_eq!(verdict, failed(OcfCode::UNKNOWN_ERROR, "told"));

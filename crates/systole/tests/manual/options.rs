@@ -3,6 +3,7 @@
 
 use crate::manual::desk::Desk;
 use dev_support::{Need, root};
+use std::collections::BTreeMap;
 use std::process::{Command, Stdio};
 
 /// Whether code within a text is a command of ours with arguments.
@@ -33,7 +34,13 @@ pub enum Programs {
     Others,
 }
 
-pub fn look_up(desk: &Desk, line: &str, programs: Programs) -> Result<(), String> {
+/// `helps` keeps the help of each command, since many recur and Cargo is slow to start.
+pub fn look_up(
+    desk: &Desk,
+    line: &str,
+    programs: Programs,
+    helps: &mut BTreeMap<String, String>,
+) -> Result<(), String> {
     let line = line.replace("cargo run --release -- ", "systole ").replace("./systole ", "systole ");
     for command in line.split(['|', '&', ';']) {
         let is_setting = |word: &&str| *word == "export" || (word.contains('=') && !word.starts_with('-'));
@@ -63,7 +70,8 @@ pub fn look_up(desk: &Desk, line: &str, programs: Programs) -> Result<(), String
             continue;
         }
         let names = words.iter().take(depth).take_while(|word| !word.starts_with('-'));
-        let help = help(desk, &names.copied().collect::<Vec<_>>());
+        let names: Vec<&str> = names.copied().collect();
+        let help = helps.entry(names.join(" ")).or_insert_with(|| help(desk, &names));
         let mut known = help.split(|c: char| !(c.is_ascii_alphanumeric() || "-_".contains(c)));
         if let Some(option) = options.iter().find(|option| !known.clone().any(|word| word == **option)) {
             return Err(format!("there is no option {option}"));

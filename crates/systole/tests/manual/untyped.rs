@@ -5,7 +5,7 @@ use crate::manual::desk::Desk;
 use crate::manual::options::{self, Programs};
 use crate::manual::pages::pages;
 use regex_lite::Regex;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 const UNTYPED: &[(&str, &[&str])] = &[
     (
@@ -135,7 +135,7 @@ fn check(programs: Programs) {
     let desk = Desk::new();
     let listed: BTreeSet<&str> = UNTYPED.iter().flat_map(|(_, commands)| commands.iter().copied()).collect();
     let in_text = Regex::new("`([^`]+)`").unwrap();
-    let (mut wrong, mut shown) = (String::new(), BTreeSet::new());
+    let (mut wrong, mut shown, mut helps) = (String::new(), BTreeSet::new(), BTreeMap::new());
     let pages = pages();
     for page in &pages {
         let lines = page.blocks().filter(|block| block.kind == "sh").flat_map(|block| block.text());
@@ -146,7 +146,7 @@ fn check(programs: Programs) {
         let mentioned = page.text.lines().flat_map(|line| in_text.captures_iter(line));
         let mentioned = mentioned.map(|found| found.get(1).unwrap().as_str());
         for command in mentioned.filter(|command| options::is_ours(command)).chain(commands) {
-            if let Err(problem) = options::look_up(&desk, command, programs) {
+            if let Err(problem) = options::look_up(&desk, command, programs, &mut helps) {
                 wrong += &format!("{}: {command}: {problem}\n", page.name);
             }
         }

@@ -246,5 +246,11 @@ fn expectation(folder: &Path, kind: Kind, name: &str) -> PathBuf {
 
 #[test]
 fn the_corpus_gives_the_expected_output() -> Result<()> {
-    dev_support::corpus_folder("scheduler").map_or(Ok(()), |_| run(&Options::default()))
+    if dev_support::is_rerun() {
+        run(&Options::default())?;
+    } else if dev_support::corpus_folder("scheduler").is_some() {
+        // The expected output has dates in UTC.
+        dev_support::rerun(&["TZ=UTC"]);
+    }
+    Ok(())
 }

@@ -337,6 +337,12 @@ fn values_are_the_same() {
     compare(&questions);
 }
 
+/// libxml2 reads `@a ore` as `@a or e`, and `1 div- 0` as a division. XPath 1.0 takes the longest token (section 3.7).
+fn has_name_like_an_operator(expression: &str) -> bool {
+    let mut names = expression.split(|c: char| !c.is_alphanumeric() && !matches!(c, '-' | '_'));
+    names.any(|name| ["or", "and", "div", "mod"].iter().any(|word| name.starts_with(word) && name != *word))
+}
+
 /// Whether an expression is one at all. Where only the evaluation would show that a text was taken for nodes,
 /// libxml2 may not notice; so what is damaged are expressions without functions.
 #[test]
@@ -344,8 +350,8 @@ fn damaged_expressions_are_judged_alike() {
     if !is_here() {
         return;
     }
-    // No blanks, and no words: libxml2 reads `@a ore` as `@a or e`, which XPath does not. And prefixes are
-    // part of names with us, where libxml2 asks for what they mean.
+    // No blanks and no words, which would split names. And prefixes are part of names with us, where libxml2 asks for
+    // what they mean.
     const PIECES: [&str; 20] = [
         "/", "//", "[", "]", "(", ")", "@", "*", ".", "..", "|", "=", "!", "<", "'", "\"", "::", "-", "1",
         "$",
@@ -364,7 +370,9 @@ fn damaged_expressions_are_judged_alike() {
                 _ => expression.insert_str(at, word(&mut rng, &PIECES)),
             }
         }
-        questions.push(format!("string(count(//{expression}) >= 0)"));
+        if !has_name_like_an_operator(&expression) {
+            questions.push(format!("string(count(//{expression}) >= 0)"));
+        }
     }
     compare(&questions);
 }

@@ -140,6 +140,9 @@ fn output_goes_where_it_is_sent() {
 
 #[test]
 fn help_shows_the_group_that_was_asked_for() {
+    if !dev_support::is_rerun() {
+        return dev_support::rerun(&["COLUMNS=80"]);
+    }
     let (code, out, _) = tell(&["-?"]);
     assert_eq!(code, 0);
     assert_eq!(

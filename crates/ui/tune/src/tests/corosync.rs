@@ -92,7 +92,7 @@ fn a_real_ring_is_sampled_and_accepts_the_recommendation() {
         && let Some(namespaces) =
             Namespaces::as_root(&["--net", "--mount", "--pid", "--kill-child", "--mount-proc"])
     {
-        namespaces.rerun(&[]);
+        namespaces.rerun(&["env", "COLUMNS=80"]);
     }
 }
 
