@@ -347,7 +347,12 @@ impl Checker<'_> {
         let (old_end, new_end) = (olds.len() - end, news.len() - end);
         let mut pairs =
             Pairs { new_of_old: BTreeMap::new(), news_paired: BTreeSet::new(), begin, old_end, new_end };
-        if self.in_place() && self.removed.is_empty() && only_ids_removed(old, new, begin..old_end) {
+        // Pacemaker compares a replaced element with its replacement, also if that has no ID.
+        let keeps_places = match self.replaced {
+            Some(at) => at.split_last().is_some_and(|(_, parent)| parent == path),
+            None => self.removed.is_empty(),
+        };
+        if keeps_places && only_ids_removed(old, new, begin..old_end) {
             pairs.new_of_old.extend((begin..old_end).zip(begin..old_end));
             pairs.news_paired.extend(begin..old_end);
             return pairs;
