@@ -67,6 +67,9 @@ flaws! {
     RefreshForgetsRemote, "refresh-forgets-remote", "a refresh erases the only record of what may run on a remote node";
     CyclicRank, "cyclic-rank", "CIBs without a quorum record are compared by another rule, so that the order has a cycle";
     NoConflicts, "no-conflicts", "a transition ignores the unfinished actions of earlier ones";
+    FencesBeforeHeldRecovery, "fences-before-held-recovery", "a node is fenced while the recovery of its resources is held";
+    OverlapStarvesShutdown, "overlap-starves-shutdown", "new transitions keep overlapping while a shutdown waits for all of them";
+    RetryResetsBootingNode, "retry-resets-booting-node", "a reboot that the device may have carried out is retried within a minute";
     FencingGivesUp, "fencing-gives-up", "failed fencing is not retried after fencing-max-attempts";
     NeverParks, "never-parks", "a node is probed again however often that gets it fenced";
     ParksNeededNode, "parks-needed-node", "a node stays parked although a service has no other";

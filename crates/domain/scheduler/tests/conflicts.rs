@@ -12,8 +12,10 @@ struct Case {
     resources: String,
     constraints: String,
     options: &'static [(&'static str, &'static str)],
-    /// Nodes without a status entry, which have to be fenced.
+    /// Lost nodes, which have to be fenced.
     unclean: &'static [&'static str],
+    /// `lrm_resource` elements of each lost node.
+    lost_history: String,
     /// `lrm_resource` elements of `n1`.
     history: String,
     /// Transient attributes of `n2`.
@@ -66,17 +68,25 @@ impl Case {
                 pairs(name, attributes)
             )
         };
+        let lost = |name: &&str| {
+            format!(
+                "<node_state id='{name}' uname='{name}' in_ccm='false' crmd='offline' join='down' expected='member'>\
+                 <lrm id='{name}'><lrm_resources>{}</lrm_resources></lrm></node_state>",
+                self.lost_history
+            )
+        };
         let text = format!(
             "<cib have-quorum='1' dc-uuid='n1'><configuration><crm_config><cluster_property_set id='o'>{}</cluster_property_set>\
              </crm_config><nodes>{}</nodes><resources><primitive id='power' class='stonith' type='fence_lab'/>{}</resources>\
              <constraints>{}</constraints><rsc_defaults><meta_attributes id='d'><nvpair id='s' name='resource-stickiness' \
-             value='1'/></meta_attributes></rsc_defaults></configuration><status>{}{}</status></cib>",
+             value='1'/></meta_attributes></rsc_defaults></configuration><status>{}{}{}</status></cib>",
             pairs("o", self.options),
             ["n1", "n2"].iter().chain(self.unclean).map(node).collect::<String>(),
             self.resources,
             self.constraints,
             online("n1", &self.history, &[]),
             online("n2", "", self.attributes),
+            self.unclean.iter().map(lost).collect::<String>(),
         );
         xml::parse(&text).unwrap()
     }
@@ -125,14 +135,14 @@ fn the_list_changes_nothing_but_the_held_actions() {
 }
 
 #[test]
-fn orderings_hold_prerequisites_and_dependents_but_not_siblings() {
+fn orderings_relate_resources_in_either_direction() {
     let resources =
         primitives("app db other sibling") + &format!("<group id='g'>{}</group>", primitives("lvm fs"));
     let constraints = order("g", "db") + &order("db", "app") + &order("g", "sibling");
     let history = ["lvm", "fs"].map(|id| started(id, 0)).concat();
     let case = Case { resources, constraints, history, options: NO_PROBES, ..Case::default() };
-    assert_eq!(case.free("stop db n1"), "other sibling");
-    assert_eq!(case.free("stop app n1"), "other sibling");
+    assert_eq!(case.free("stop db n1"), "other");
+    assert_eq!(case.free("stop app n1"), "other");
     assert_eq!(case.free("stop lvm n1"), "other");
     assert_eq!(case.free("stop other n1"), "app db sibling");
 }
@@ -148,14 +158,26 @@ fn a_set_that_requires_any_member_holds_across_its_pseudo_action() {
 }
 
 #[test]
-fn colocations_hold_siblings_unless_their_primary_is_a_clone() {
+fn colocations_relate_resources_in_either_direction() {
     let resources = primitives("a b c ip x y") + &format!("<clone id='base'>{}</clone>", primitives("dlm"));
     let constraints =
         [("a", "ip"), ("b", "ip"), ("x", "base"), ("y", "base")].map(|(a, b)| colocation(a, b)).concat();
     let case = Case { resources, constraints, ..Case::default() };
     assert_eq!(case.free("start a n1"), "c dlm x y");
-    assert_eq!(case.free("start x n1"), "a b c ip y");
+    assert_eq!(case.free("start x n1"), "a b c ip");
     assert_eq!(case.free("start dlm n1"), "a b c ip");
+}
+
+#[test]
+fn nothing_moves_to_an_instance_whose_start_is_held() {
+    let resources =
+        primitives("app other vip") + &format!("<clone id='proxies'>{}</clone>", primitives("proxy"));
+    let constraints = colocation("vip", "proxies")
+        + &order("proxies", "app")
+        + "<rsc_location id='home' rsc='vip' node='n2' score='100'/>";
+    let history = started("proxy", 0) + &started("vip", 0) + &started("app", -1);
+    let case = Case { resources, constraints, history, options: NO_PROBES, ..Case::default() };
+    assert_eq!(case.free("start app n1"), "other");
 }
 
 #[test]
@@ -172,7 +194,7 @@ fn a_service_is_not_stopped_while_its_start_has_to_wait() {
 }
 
 #[test]
-fn capacity_that_the_input_may_misstate_is_not_used() {
+fn resources_that_share_capacity_are_related() {
     let sized =
         |id| primitive(id, &format!("<utilization id='{id}-u'>{}</utilization>", pairs(id, &[("cpu", "1")])));
     let resources = sized("vm1") + &sized("vm2") + &primitives("ip");
@@ -181,11 +203,11 @@ fn capacity_that_the_input_may_misstate_is_not_used() {
     let case = Case { options: &[("placement-strategy", "balanced")], ..case };
     assert_eq!(case.free("stop vm1 n1"), "ip");
     assert_eq!(case.free("start vm1 n1"), "ip");
-    assert_eq!(Case { history: started("vm1", -1), ..case }.free("start vm1 n1"), "ip vm2");
+    assert_eq!(Case { history: started("vm1", -1), ..case }.free("start vm1 n1"), "ip");
 }
 
 #[test]
-fn an_action_with_unknown_effects_holds_all_but_fencing() {
+fn an_action_with_unknown_effects_holds_the_whole_plan() {
     let guest = primitive(
         "vm",
         &format!("<meta_attributes id='m'>{}</meta_attributes>", pairs("vm", &[("remote-node", "guest")])),
@@ -194,7 +216,7 @@ fn an_action_with_unknown_effects_holds_all_but_fencing() {
         primitives("a") + &guest + "<primitive id='far' class='ocf' provider='pacemaker' type='remote'/>";
     let case = Case { resources, unclean: &["n3"], ..Case::default() };
     for unfinished in ["stop deleted n1", "migrate_to far n1", "stop vm n1", "start guest n1"] {
-        assert_eq!(case.free(unfinished), "stonith:n3", "{unfinished}");
+        assert_eq!(case.free(unfinished), "", "{unfinished}");
     }
     let constraints = "<rsc_location id='l' rsc='a' node='n2' score='INFINITY'/>".into();
     let case = Case { constraints, history: started("vm", -1), unclean: &[], options: NO_PROBES, ..case };
@@ -213,26 +235,45 @@ fn an_action_on_a_remote_node_holds_its_connection() {
 }
 
 #[test]
-fn fencing_waits_only_for_fencing() {
+fn nothing_runs_beside_an_unfinished_fencing() {
     let case = Case { resources: primitives("a b"), unclean: &["n3", "n4"], ..Case::default() };
-    assert_eq!(case.free("start a n3"), "b stonith:n3 stonith:n4");
-    // Starts wait for all fencing.
-    assert_eq!(case.free("stonith - n3"), "stonith:n4");
-    let case = Case { options: &[("concurrent-fencing", "false")], ..case };
-    assert_eq!([case.free("stonith - n3"), case.free("stonith - n4")], ["", ""]);
+    assert_eq!(case.free("start a n1"), "b stonith:n3 stonith:n4");
+    assert_eq!(case.free("stonith - n3"), "");
 }
 
 #[test]
-fn shutdowns_and_removed_resources_wait_for_everything() {
-    let case = Case {
-        resources: primitives("a b"),
-        history: started("removed", 0),
-        attributes: &[("shutdown", "1")],
-        ..Case::default()
-    };
-    let all = plan(&case.cib());
-    let planned =
-        |operation| all.synapses.iter().any(|synapse| synapse.actions[0].identity.operation == operation);
-    assert!(planned("do_shutdown") && planned("stop"));
-    assert_eq!(case.free("start a n1"), "b");
+fn fencing_waits_with_the_recovery_that_follows_from_its_targets_history() {
+    let notify = format!("<meta_attributes id='m'>{}</meta_attributes>", pairs("dbs", &[("notify", "true")]));
+    let clone = format!("<clone id='dbs'>{notify}{}</clone>", primitives("db"));
+    for (server, id) in [(clone, "dbs"), (primitives("db"), "db")] {
+        let case = Case {
+            resources: server + &primitives("app other"),
+            constraints: order(id, "app"),
+            history: started("app", -1) + &started("other", -1),
+            unclean: &["n3"],
+            lost_history: started("db", 0),
+            options: NO_PROBES,
+            ..Case::default()
+        };
+        assert_eq!(case.free("start app n1"), "", "{id}");
+        assert_eq!(case.free("start other n1"), "app db stonith:n3", "{id}");
+    }
+}
+
+#[test]
+fn fencing_waits_for_unfinished_actions_on_its_target() {
+    let case =
+        Case { resources: primitives("other vm"), unclean: &["n3"], options: NO_PROBES, ..Case::default() };
+    assert_eq!([case.free("migrate_to vm n3"), case.free("stop vm n3")], ["", ""]);
+    // The source's history is the only record of a migration until the target has one.
+    let case = Case { lost_history: started("vm", 0), ..case };
+    assert_eq!(case.free("migrate_from vm n1"), "");
+}
+
+#[test]
+fn nothing_begins_that_a_shutdown_or_a_removed_resource_would_have_to_wait_for() {
+    let case = || Case { resources: primitives("a b"), ..Case::default() };
+    assert_eq!(case().free("start a n1"), "b");
+    assert_eq!(Case { attributes: &[("shutdown", "1")], ..case() }.free("start a n1"), "");
+    assert_eq!(Case { history: started("removed", 0), ..case() }.free("start a n1"), "");
 }

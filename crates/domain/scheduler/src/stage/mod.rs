@@ -12,6 +12,7 @@ mod implicit;
 mod loops;
 mod order;
 mod parking;
+mod parts;
 mod probes;
 mod remote;
 pub(crate) mod scores;
