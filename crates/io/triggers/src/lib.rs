@@ -75,7 +75,7 @@ pub struct Sources {
     state_folder: PathBuf,
     restart_grace: Duration,
     unit_signals: Hub<String>,
-    netlink: Hub<address::Key>,
+    netlink: Hub<std::net::IpAddr>,
     mounts: Hub<PathBuf>,
     /// Has one further reference for each open pidfd.
     pidfds: Arc<()>,

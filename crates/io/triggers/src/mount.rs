@@ -2,7 +2,7 @@
 //! Watches a mount point. `/proc/self/mountinfo` reports `POLLPRI` after each change of the mount table; see proc(5).
 
 use crate::hub::Subscribers;
-use crate::{Sources, Subscription, Unavailable};
+use crate::{Sources, Subscription, Trigger, Unavailable};
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::fs::File;
@@ -37,8 +37,15 @@ pub(crate) async fn subscribe(sources: Arc<Sources>, directory: String) -> Resul
         return Ok(crate::completed(format!("nothing is mounted on {}", directory.display())));
     }
     Ok(Box::pin(async move {
-        unmounts.changed().await.map_err(|_| no_table("it is no longer readable"))?;
-        Ok(format!("{} was unmounted", directory.display()).into())
+        loop {
+            unmounts.changed().await.map_err(|_| no_table("it is no longer readable"))?;
+            // Like a clean stop, this is deliberate, and may be the first half of a remount.
+            let age = sources.restart_grace;
+            tokio::time::sleep(age).await;
+            if !sources.blocking(mount_points).await?.contains(&directory) {
+                return Ok(Trigger { text: format!("{} was unmounted", directory.display()), age });
+            }
+        }
     }))
 }
 

@@ -42,7 +42,6 @@ pub enum Target {
         engine: String,
         name: String,
     },
-    /// An IP address and its link.
     Address(IpAddr),
     /// A mount point.
     Mount(String),
