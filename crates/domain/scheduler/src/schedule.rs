@@ -20,8 +20,9 @@ pub struct Options {
     pub sanitized: bool,
     /// Adds capacity and utilization lines to [`Schedule::scores`].
     pub record_utilization: bool,
-    /// Adds the target's [`crate::FenceSeries`] to fencing actions, for the DC. Pacemaker's graphs have none.
-    pub counts_fencings: bool,
+    /// Adds the target's [`crate::FenceSeries`] to fencing actions, and marks the monitors of resources that have failed.
+    /// Pacemaker's graphs have neither.
+    pub is_for_dc: bool,
 }
 
 impl Default for Options {
@@ -31,7 +32,7 @@ impl Default for Options {
             transition_id: 1,
             sanitized: false,
             record_utilization: false,
-            counts_fencings: false,
+            is_for_dc: false,
         }
     }
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Rule T7: which actions are held because of the unfinished actions of earlier transitions.
+//! Rule T7: which actions are held because of the unfinished actions of earlier transitions. Also the marks of rule T9.
 
 use graph::{ActionKind, UnfinishedAction};
 use std::collections::BTreeSet;
@@ -276,4 +276,22 @@ fn nothing_begins_that_a_shutdown_or_a_removed_resource_would_have_to_wait_for()
     assert_eq!(case().free("start a n1"), "b");
     assert_eq!(Case { attributes: &[("shutdown", "1")], ..case() }.free("start a n1"), "");
     assert_eq!(Case { history: started("removed", 0), ..case() }.free("start a n1"), "");
+}
+
+#[test]
+fn the_dc_is_told_which_monitors_follow_a_failure_on_any_node() {
+    let monitored = |id| {
+        primitive(id, &format!("<operations><op id='{id}-m' name='monitor' interval='60s'/></operations>"))
+    };
+    let resources =
+        format!("<group id='g'>{}{}</group>{}", monitored("a"), monitored("b"), monitored("other"));
+    let case = Case { resources, attributes: &[("fail-count-a#monitor_60000", "1")], ..Case::default() };
+    let (cluster, _) = scheduler::unpack(&case.cib(), model::WallTime::from_secs(1_700_000_000));
+    for (is_for_dc, expected) in [(true, &["a_monitor_60000", "b_monitor_60000"][..]), (false, &[])] {
+        let graph =
+            scheduler::schedule(&cluster, &scheduler::Options { is_for_dc, ..Default::default() }).graph;
+        let actions = graph.synapses.iter().flat_map(|synapse| &synapse.actions);
+        let marked = actions.filter(|action| action.meta("systole_has_failed") == Some("true"));
+        assert_eq!(marked.map(|action| &*action.identity.operation_key).collect::<Vec<_>>(), expected);
+    }
 }

@@ -140,6 +140,8 @@ struct Resource {
     active: Option<OpNumber>,
     /// All recurring operations, whether running, queued or between runs.
     recurring: Vec<OpNumber>,
+    /// A recurring monitor has failed, and none has succeeded for a whole interval since (rule T9).
+    has_failed: bool,
     /// For class stonith: whether the device is registered, as a probe would find it.
     device: fencing::DeviceState,
 }
@@ -398,6 +400,7 @@ impl Executor {
                 queue: VecDeque::new(),
                 active: None,
                 recurring: Vec::new(),
+                has_failed: false,
                 device: fencing::DeviceState::default(),
             },
         );

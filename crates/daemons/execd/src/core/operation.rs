@@ -107,6 +107,8 @@ pub(super) struct Op {
     run_time: WallTime,
     rc_change_time: WallTime,
     last: Option<(OcfCode, ExecStatus)>,
+    /// The execution before the last has found the resource active too.
+    was_active_before: bool,
     last_notified: Option<(OcfCode, ExecStatus)>,
 }
 
@@ -130,6 +132,7 @@ impl Op {
             run_time: WallTime::default(),
             rc_change_time: WallTime::default(),
             last: None,
+            was_active_before: false,
             last_notified: None,
         }
     }
@@ -156,6 +159,11 @@ impl Op {
         const ACTIVE: [OcfCode; 4] =
             [OcfCode::OK, OcfCode::RUNNING_PROMOTED, OcfCode::DEGRADED, OcfCode::DEGRADED_PROMOTED];
         self.last.is_some_and(|(rc, status)| status == ExecStatus::Done && ACTIVE.contains(&rc))
+    }
+
+    /// Whether the last two executions have, so that the resource has lasted for an interval.
+    pub fn has_stayed_active(&self) -> bool {
+        self.was_active_before && self.has_found_active()
     }
 
     pub fn recurs(&self) -> bool {
@@ -193,6 +201,7 @@ impl Op {
             self.rc_change_time =
                 if is_tied { WallTime::from_secs(self.rc_change_time.secs + 1) } else { now.wall };
         }
+        self.was_active_before = self.has_found_active();
         self.last = Some(result);
         let trigger = self.trigger;
         self.trigger.take_if(|(at, _)| self.run_at.is_none_or(|run_at| run_at >= *at));

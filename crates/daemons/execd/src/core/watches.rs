@@ -4,6 +4,9 @@
 //! A resource is watched while its monitor succeeds and the controller's policy allows it. A subscription ends with its
 //! first event and is renewed after the next monitor, which coalesces bursts. An event only shortens the monitor's
 //! interval; the monitor then queues behind other operations as always (rule T4).
+//!
+//! After a failure, a resource is watched only once it has lasted for an interval. So a crash loop adds to the fail count
+//! no faster than with polling (rule T9).
 
 use super::operation::{Op, OpNumber, State};
 use super::{Effect, Executor};
@@ -22,6 +25,9 @@ const BACKOFF: [Duration; 4] =
 /// The time without an event or error after which a subscription counts as stable: the backoff starts over, and the
 /// next fallback is logged again.
 const STABLE_AFTER: Duration = Duration::from_secs(30);
+
+/// The parameter by which the scheduler tells of a failure on any node.
+const HAS_FAILED_META: &str = "CRM_meta_systole_has_failed";
 
 /// The end of a subscription.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -95,7 +101,8 @@ impl Executor {
         let ops = resource.recurring.iter().filter_map(|number| Some((*number, self.ops.get(number)?)));
         // Only one monitor runs, because each that fails adds to the fail count.
         let (number, op) = ops.filter(|(_, op)| is_candidate(op)).min_by_key(|(_, op)| op.exec.interval)?;
-        if !op.has_found_active() {
+        let has_failed = resource.has_failed || op.exec.parameters.contains_key(HAS_FAILED_META);
+        if !op.has_found_active() || has_failed && !op.has_stayed_active() {
             return None;
         }
         let target = match policy.overrides.get(WatchPolicy::key(id)) {
@@ -108,6 +115,12 @@ impl Executor {
 
     /// Starts, renews or ends a resource's watch. `finished` is the operation that has just had a result.
     pub(super) fn update_watch(&mut self, id: &str, finished: Option<OpNumber>, now: Instant) {
+        if let Some(monitor) = finished.and_then(|number| self.ops.get(&number)).filter(|op| is_candidate(op))
+            && let Some(resource) = self.resources.get_mut(id)
+        {
+            resource.has_failed =
+                !monitor.has_found_active() || resource.has_failed && !monitor.has_stayed_active();
+        }
         let wanted = self.wanted_watch(id);
         let current = self.watches.by_resource.get(id);
         if current.map(|watch| (watch.monitor, &watch.target))

@@ -75,6 +75,53 @@ fn a_triggered_failure_has_the_time_of_its_event() {
 }
 
 #[test]
+fn a_crash_loop_fails_no_more_often_than_polling_would() {
+    let mut world = watched();
+    world.trigger();
+    world.end(OcfCode::NOT_RUNNING, ExecStatus::Done);
+    for _ in 0..3 {
+        for (action, interval_ms) in [("stop", 0), ("start", 0), ("monitor", 10_000)] {
+            world.exec("web:1", action, interval_ms, 0);
+            world.succeed();
+        }
+        world.pass(9_999);
+        assert!(world.runs.is_empty() && world.watches.is_empty());
+        world.pass(1);
+        world.end(OcfCode::NOT_RUNNING, ExecStatus::Done);
+    }
+    // It recovers by itself, and is watched again once it has lasted an interval.
+    for watches in [0, 1] {
+        world.pass(10_000);
+        world.succeed();
+        assert_eq!(world.watches.len(), watches);
+    }
+}
+
+#[test]
+fn a_resource_that_has_failed_elsewhere_is_polled_for_one_interval() {
+    let mut world = watched();
+    world.ask(cancel("web:1", "monitor", 10_000));
+    let mut monitor = op("web:1", "monitor", 10_000);
+    monitor.parameters.insert("CRM_meta_systole_has_failed".into(), "true".into());
+    world.ask_as(ME, Command::new(Request::Exec(monitor)));
+    for watches in [0, 1] {
+        world.succeed();
+        assert_eq!(world.watches.len(), watches);
+        world.pass(10_000);
+    }
+}
+
+#[test]
+fn a_clean_up_makes_the_next_failure_a_first_one() {
+    let mut world = watched();
+    world.trigger();
+    world.end(OcfCode::NOT_RUNNING, ExecStatus::Done);
+    world.ask(Request::UnregisterResource { resource: "web:1".into() });
+    world.monitor_unit("web:1");
+    assert_eq!(world.watches.len(), 1);
+}
+
+#[test]
 fn an_event_during_a_monitor_causes_one_more_run() {
     let mut world = watched();
     world.pass(10_000);

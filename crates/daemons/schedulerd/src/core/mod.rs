@@ -207,7 +207,7 @@ impl Schedulerd {
         let asked_by = request.version.as_ref().and_then(|version| version.parse().ok());
         let options = scheduler::Options {
             transition_id: transition,
-            counts_fencings: true,
+            is_for_dc: true,
             ..scheduler::Options::for_controller(self.config.compat.level(), asked_by)
         };
         let schedule = scheduler::schedule(&cluster, &options);

@@ -6,6 +6,7 @@ mod actions;
 mod assign;
 mod changes;
 mod conflicts;
+mod failed;
 mod fencing;
 mod graph;
 mod implicit;
@@ -65,7 +66,10 @@ pub(crate) fn run(cluster: &Cluster, options: &Options, begins: &mut dyn FnMut(S
     RemoteOrderer::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report)
         .order_remote_actions();
     FencingPlanner::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report)
-        .schedule_fencing_and_shutdowns(options.counts_fencings);
+        .schedule_fencing_and_shutdowns(options.is_for_dc);
+    if options.is_for_dc {
+        failed::mark_monitors(cluster, &status, &mut actions);
+    }
 
     begins(Stage::Orderings);
     let mut orderer =

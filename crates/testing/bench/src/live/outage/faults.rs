@@ -31,6 +31,7 @@ const SLOW: &str = r#"<configuration><resources>
 /// Injects a row's fault `rounds` times.
 pub fn repeat(cluster: &mut WebCluster, row: Row, rounds: u32) -> Result<Vec<Split>> {
     let begin = trace::now();
+    clean_up(cluster)?;
     // This also restarts the monitors, whose phase drifts, and loads the agents into the caches.
     move_off_the_dc(cluster)?;
     if row == Row::Unrelated {
@@ -39,6 +40,7 @@ pub fn repeat(cluster: &mut WebCluster, row: Row, rounds: u32) -> Result<Vec<Spl
     }
     let round = |round: u32| {
         let phase = phase::of_round(round, rounds, MONITOR_INTERVAL);
+        clean_up(cluster)?;
         let split = match row {
             Row::Killed => break_resource(cluster, "web", KILL_NGINX, begin, phase),
             Row::Address => break_resource(cluster, "address", REMOVE_ADDRESS, begin, phase),
@@ -51,6 +53,16 @@ pub fn repeat(cluster: &mut WebCluster, row: Row, rounds: u32) -> Result<Vec<Spl
         Ok(split)
     };
     (0..rounds).map(round).collect()
+}
+
+/// Makes the next failure a first one. Events do not speed up the detection of another within the monitor's interval.
+fn clean_up(cluster: &mut WebCluster) -> Result<()> {
+    let dc = cluster.testbed.dc()?;
+    cluster.testbed.run(&dc, "crm_resource --cleanup")?;
+    cluster
+        .testbed
+        .until_run(&dc, "cibadmin --query --scope status", |status| !status.contains("fail-count-"))?;
+    cluster.settle()
 }
 
 fn move_off_the_dc(cluster: &mut WebCluster) -> Result<()> {
