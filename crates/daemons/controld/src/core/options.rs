@@ -16,6 +16,10 @@ pub(super) struct Options {
     pub shutdown_escalation: Duration,
     pub join_integration_timeout: Duration,
     pub join_finalization_timeout: Duration,
+    /// The wait after each abort before the scheduler runs; `None` for none.
+    pub transition_delay: Option<Duration>,
+    /// `concurrent-transitions`.
+    pub concurrent_transitions: bool,
     /// The number of failures after which fencing a node is no longer retried at once.
     pub fencing_max_attempts: u32,
     /// `fencing-retry-interval`; `None` if retries are turned off.
@@ -82,6 +86,8 @@ impl Options {
             shutdown_escalation: span(option::SHUTDOWN_ESCALATION),
             join_integration_timeout: span(option::JOIN_INTEGRATION_TIMEOUT),
             join_finalization_timeout: span(option::JOIN_FINALIZATION_TIMEOUT),
+            transition_delay: configured(option::TRANSITION_DELAY.name()).filter(|span| !span.is_zero()),
+            concurrent_transitions: option::CONCURRENT_TRANSITIONS.get(&cluster.options),
             fencing_max_attempts: attempts
                 .and_then(|text| text.parse().ok())
                 .unwrap_or_else(|| option::FENCING_MAX_ATTEMPTS.default_text().parse().unwrap_or_default()),

@@ -61,6 +61,12 @@ pub(super) const FENCER_TIMEOUT_MARGIN: Duration = Duration::from_secs(30);
 pub(super) const FENCING_RETRY_MIN: Duration = Duration::from_secs(5);
 /// The least pause after a failed attempt, even one that ran into a timeout: the DC is idle in it, and nodes can join.
 pub(super) const FENCING_RETRY_PAUSE_MIN: Duration = Duration::from_secs(5);
+/// The pause after a failed reboot that the device may have carried out. Servers often need ten minutes to boot, and Pacemaker
+/// leaves them this long by default.
+pub(super) const FENCING_BOOT_PAUSE: Duration = Duration::from_secs(900);
+/// The timeout of each request in the check of a target's devices: the default of `fencing-timeout`. A slow device must not count as
+/// unreachable.
+pub(super) const DEVICE_CHECK_TIMEOUT: Duration = Duration::from_secs(60);
 /// The least time between alerts about failed retries: the default of `cluster-recheck-interval`, at which Pacemaker retries.
 pub(super) const FENCING_ALERT_INTERVAL: Duration = Duration::from_secs(900);
 /// The time without a failure after which the next one belongs to another incident. Far longer than any attempt takes.
@@ -96,6 +102,8 @@ enum Timer {
     Grace,
     TransitionBackoff,
     FailCount,
+    /// `transition-delay`.
+    TransitionDelay,
     FencingRetry,
     QuorumGained,
     /// `join-integration-timeout`, `join-finalization-timeout`, the scheduler's timeout or `cluster-recheck-interval`.
@@ -105,7 +113,7 @@ enum Timer {
 }
 
 impl Timer {
-    const ALL: [Timer; 22] = [
+    const ALL: [Timer; 23] = [
         Timer::Election,
         Timer::SyncBackoff,
         Timer::CibCall,
@@ -123,6 +131,7 @@ impl Timer {
         Timer::Grace,
         Timer::TransitionBackoff,
         Timer::FailCount,
+        Timer::TransitionDelay,
         Timer::FencingRetry,
         Timer::QuorumGained,
         Timer::DcPhase,
@@ -159,7 +168,8 @@ impl Controld {
             Timer::Grace => dc.and(cx.view.peers.grace_deadline()),
             Timer::TransitionBackoff => dc?.backoff.deadline(),
             Timer::FailCount => dc?.fail_counts.deadline(),
-            Timer::FencingRetry => dc?.fencing_retry.deadline(),
+            Timer::TransitionDelay => dc?.delay_deadline(&cx.view.options),
+            Timer::FencingRetry => dc?.fencing_retry_deadline(),
             Timer::QuorumGained => dc?.quorum_recheck,
             Timer::DcPhase => dc?.phase.deadline(),
             Timer::TransitionDrain => dc?.transitions.drain_deadline(),
@@ -190,6 +200,7 @@ impl Controld {
             Timer::Grace => self.cx.view.peers.expire_grace(now.instant),
             Timer::TransitionBackoff => self.as_dc(|dc, _| dc.backoff.expire(now.instant)),
             Timer::FailCount => self.as_dc(|dc, _| dc.fail_counts.expire()),
+            Timer::TransitionDelay => self.as_dc(|dc, _| dc.end_delay()),
             Timer::FencingRetry => self.as_dc(Dc::retry_fencing),
             Timer::QuorumGained => self.as_dc(|dc, cx| dc.restart(&mut cx.io, "Quorum gained", None)),
             Timer::DcPhase => self.phase_timed_out(),

@@ -211,6 +211,45 @@ fn a_change_of_the_configuration_while_acting_leads_to_another_plan() {
     assert!(world.has_logged("Configuration change"));
 }
 
+fn set_option(world: &mut World, name: &str, value: &str) {
+    let pair = format!("<nvpair id='{name}' name='{name}' value='{value}'/>");
+    world.modify(
+        "crm_config",
+        &format!("<crm_config><cluster_property_set id='x'>{pair}</cluster_property_set></crm_config>"),
+    );
+}
+
+#[test]
+fn without_concurrent_transitions_the_next_plan_waits_for_the_actions_in_flight() {
+    let mut world = World::new(&["n1"], Box::new(for_one_resource));
+    world.silent.insert("n1".into());
+    world.boot_all();
+    world.run_for(Duration::from_secs(30));
+    set_option(&mut world, "concurrent-transitions", "false");
+    let plans = world.plans;
+    set_option(&mut world, "a", "b");
+    world.run_for(Duration::from_secs(10));
+    assert_eq!((world.states(), world.plans), (vec!["S_POLICY_ENGINE"], plans));
+    // The probe counts as lost after its timeout and cluster-delay.
+    world.run_for(Duration::from_secs(60));
+    assert!(world.plans > plans, "{:#?}", world.tail());
+}
+
+#[test]
+fn each_abort_postpones_the_scheduler_by_the_transition_delay() {
+    let mut world = idle_cluster();
+    set_option(&mut world, "transition-delay", "20s");
+    world.run_for(Duration::from_secs(25));
+    let plans = world.plans;
+    for (value, wait_s) in [("0", 4), ("1", 19)] {
+        world.write_attribute("n1", "link", value);
+        world.run_for(Duration::from_secs(wait_s));
+    }
+    assert_eq!(world.plans, plans, "{:#?}", world.tail());
+    world.run_for(Duration::from_secs(2));
+    assert_eq!((world.states()[0], world.plans), ("S_IDLE", plans + 1), "{:#?}", world.tail());
+}
+
 #[test]
 fn nothing_is_looked_at_again_if_nobody_wants_that() {
     for (interval, plans) in [("15min", 4), ("0", 0)] {
@@ -301,6 +340,73 @@ fn told_of_own_fencing(world: &mut World) {
         st_origin='n1'/></st_calldata></notify>";
     let message = xml::parse(&notice.replace("'st_origin", "' st_origin")).unwrap();
     world.input(1, Input::ServiceEvent { service: Service::Fenced, message });
+}
+
+#[test]
+fn a_fenced_node_panics_if_that_is_configured() {
+    let mut world = idle_cluster();
+    set_option(&mut world, "fencing-reaction", "panic");
+    told_of_own_fencing(&mut world);
+    assert_eq!(world.nodes[1].exit, Some(ExitCode::PANIC));
+}
+
+#[test]
+fn each_timeout_ends_its_wait() {
+    type Case = (&'static str, fn(&mut World), fn(&World) -> bool);
+    let has_dc = |world: &World| world.dc().is_some();
+    let gave_up = |world: &World| world.has_logged("Node n3 has not answered in time");
+    let cases: [Case; 5] = [
+        (
+            "dc-deadtime",
+            |world| {
+                world.lose(&[0, 1, 2]);
+                world.boot(0);
+            },
+            has_dc,
+        ),
+        (
+            "election-timeout",
+            |world| {
+                world.frozen.insert(2);
+                world.kill(0);
+            },
+            has_dc,
+        ),
+        (
+            "join-integration-timeout",
+            |world| {
+                world.freeze_at = Some(("Sending join-1 offer to n3", 2));
+                world.kill(0);
+            },
+            gave_up,
+        ),
+        (
+            "join-finalization-timeout",
+            |world| {
+                world.freeze_at = Some(("Confirming join-1: sending local operation history to n2", 2));
+                world.kill(0);
+            },
+            gave_up,
+        ),
+        (
+            "shutdown-escalation",
+            |world| {
+                world.frozen.insert(0);
+                world.input(2, Input::Shutdown);
+            },
+            |world| world.nodes[2].exit.is_some(),
+        ),
+    ];
+    for (name, begin, has_ended) in cases {
+        let ended = ["5s", "60s"].map(|value| {
+            let mut world = idle_cluster();
+            set_option(&mut world, name, value);
+            begin(&mut world);
+            world.run_for(Duration::from_secs(10));
+            has_ended(&world)
+        });
+        assert_eq!(ended, [true, false], "{name}");
+    }
 }
 
 #[test]

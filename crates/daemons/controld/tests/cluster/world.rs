@@ -627,6 +627,33 @@ impl World {
         if let fencer::Request::RemoteWatchdog { report, .. } = command.request {
             self.watchdog_reports.push(report);
         }
+        // A switch that is stuck answers no query either.
+        let reply = match &command.request {
+            fencer::Request::Query { target, .. } => {
+                let device = fencer::PeerDevice {
+                    id: "power".into(),
+                    agent: "fence_lab".into(),
+                    namespace: None,
+                    flags: fencer::SupportFlags::STATUS,
+                    limits: fencer::ActionLimits::default(),
+                    remap: None,
+                    parameters: None,
+                };
+                Some(
+                    fencer::QueryReply { remote_op: None, target: target.clone(), devices: vec![device] }
+                        .to_xml(&command),
+                )
+            }
+            fencer::Request::Rehearse { .. } => {
+                let result = ActionResult::not_done(ExecStatus::Error, "the switch is stuck");
+                Some(fencer::Reply::to(&command, result).to_xml(&command))
+            }
+            _ => None,
+        };
+        if let Some(reply) = reply {
+            self.event(index, Service::Fenced, reply);
+            return None;
+        }
         let fencer::Request::Fence(fence) = &command.request else {
             return Some(fencer::registered(&format!("client-{index}")));
         };

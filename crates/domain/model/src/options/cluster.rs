@@ -57,8 +57,12 @@ pub const CLUSTER_OPTIONS: &[OptionInfo] = &[
 ];
 
 /// The options that only Systole has. They are not listed, so that the listing equals Pacemaker's.
-pub const SYSTOLE_CLUSTER_OPTIONS: &[OptionInfo] =
-    &[FENCING_RETRY_INTERVAL.info, NODE_PARK_THRESHOLD.info, NODE_PARK_WINDOW.info];
+pub const SYSTOLE_CLUSTER_OPTIONS: &[OptionInfo] = &[
+    CONCURRENT_TRANSITIONS.info,
+    FENCING_RETRY_INTERVAL.info,
+    NODE_PARK_THRESHOLD.info,
+    NODE_PARK_WINDOW.info,
+];
 
 pub const DC_VERSION: Key<Text> = Key::new(
     Reader::Controller,
@@ -569,6 +573,14 @@ pub const PLACEMENT_STRATEGY: Key<Text> = Key::new(
     "How the cluster should allocate resources to nodes",
 )
 .default("default");
+
+pub const CONCURRENT_TRANSITIONS: Key<bool> = Key::new(
+    Reader::Controller,
+    "concurrent-transitions",
+    Kind::Boolean,
+    "Whether recovery and joins may go on while an unrelated action of an earlier transition is in progress",
+)
+.default("true");
 
 pub const FENCING_RETRY_INTERVAL: Key<Interval> = Key::new(
     Reader::Controller,

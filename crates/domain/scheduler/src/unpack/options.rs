@@ -60,6 +60,7 @@ const VALIDATED: &[OptionInfo] = &[
     option::PE_ERROR_SERIES_MAX.info,
     option::PE_WARN_SERIES_MAX.info,
     option::PE_INPUT_SERIES_MAX.info,
+    option::CONCURRENT_TRANSITIONS.info,
     option::FENCING_RETRY_INTERVAL.info,
     option::NODE_PARK_THRESHOLD.info,
     option::NODE_PARK_WINDOW.info,

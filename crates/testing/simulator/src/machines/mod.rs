@@ -178,7 +178,7 @@ pub struct Machines {
     /// Nodes without power.
     dead: BTreeSet<String>,
     switched_off: Vec<(String, Option<Duration>)>,
-    /// Remaining fencing failures, by target.
+    /// Remaining fencing failures, by target. Until then, its switch answers no query either.
     pub stuck: BTreeMap<String, u32>,
     /// Nodes whose switch has failed, and has not worked since.
     pub switch_failed: BTreeSet<String>,
@@ -186,6 +186,8 @@ pub struct Machines {
     pub slow_switch: BTreeMap<String, Duration>,
     /// Nodes whose switch reports success without cutting the power.
     pub lying_switch: BTreeSet<String>,
+    /// Nodes whose switch cuts the power, and reports a failure.
+    pub misreporting_switch: BTreeSet<String>,
     /// The duration of a reboot; `None` if the machine stays off.
     pub reboot_takes: Option<Duration>,
     /// The normal duration of an action that changes a role; `None` for 20 ms.
@@ -265,6 +267,7 @@ impl Machines {
         self.stuck.clear();
         self.slow_switch.clear();
         self.lying_switch.clear();
+        self.misreporting_switch.clear();
         self.slow_disks.clear();
         self.full_disks.clear();
         self.without_sbd_disk.clear();

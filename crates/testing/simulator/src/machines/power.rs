@@ -74,6 +74,9 @@ impl Machines {
                 let takes = self.slow_switch.get(target).copied().unwrap_or(SWITCH);
                 return (takes, self.cut_power(now, target, takes, run.action == "reboot"));
             }
+            (_, "status") if !is_strip && self.stuck.get(target).is_some_and(|left| *left > 0) => {
+                return (SWITCH, false);
+            }
             (_, "on") => {
                 self.outlets_off.remove(&(target.to_owned(), run.device.clone()));
                 let reboot = self.reboot_takes.filter(|_| !self.has_power(target));
@@ -137,6 +140,6 @@ impl Machines {
             self.later(now + takes / 2, Due::PowerCut { node: node.to_owned(), back_after });
             self.later(now + takes, Due::Confirm { node: node.to_owned() });
         }
-        true
+        !self.misreporting_switch.contains(node)
     }
 }

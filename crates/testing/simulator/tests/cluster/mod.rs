@@ -7,6 +7,7 @@ mod faults;
 mod overlap;
 mod page;
 mod parking;
+mod recovery;
 mod retries;
 mod rules;
 mod scenarios;

@@ -105,6 +105,8 @@ impl Controld {
             Some(Event::Reply(reply)) => {
                 if let Some(call) = self.cx.fencer.take_call(reply.call_id) {
                     self.fencing_answered(reply.call_id, &call, &reply.result);
+                } else if let Some(dc) = self.state.dc() {
+                    dc.device_checks.answered(&mut self.cx, &reply, message);
                 }
             }
             Some(Event::Timeout { call_id, timeout_s }) => {

@@ -35,6 +35,7 @@ impl Dc {
         }
         // With priority 0 the transitions finish first, and their end triggers the run.
         if next == Next::Restart && (priority > 0 || self.is_complete()) {
+            self.restarted_at = Some(io.now.instant);
             io.raise(Signal::PeCalc);
         }
         is_new

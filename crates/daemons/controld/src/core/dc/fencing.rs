@@ -4,7 +4,7 @@
 use super::{Dc, parking};
 use crate::core::Context;
 use crate::core::daemons::{Attribute, FenceCall, describe};
-use crate::core::liveness::{JoinPhase, NodeId};
+use crate::core::liveness::{JoinPhase, NodeId, Peer};
 use crate::core::timer::FENCER_TIMEOUT_MARGIN;
 use graph::Action;
 use graph::walk::Next;
@@ -89,14 +89,27 @@ impl Dc {
             Next::Wait
         } else {
             cx.io.log(Level::Notice, format!("{failure} (aborting transition)"));
-            self.next_after_failure(cx, Some(target), call.requested_at)
+            let next = self.next_after_failure(cx, Some(target), call.requested_at);
+            if next == Next::Wait && self.fencing_retry.deadline().is_some() && self.may_be_booting(cx, call)
+            {
+                self.device_checks.begin(cx, target);
+            }
+            next
         };
         self.abort_for_fencing_failure(cx, next);
         self.confirm(key, false);
     }
 
+    /// Whether a failed call was a reboot, and its target is not known to be up.
+    fn may_be_booting(&self, cx: &Context, call: &FenceCall) -> bool {
+        let action = self.transitions.walk(&call.key).and_then(|walk| walk.action(call.key.action));
+        action.is_some_and(|action| action.meta("stonith_action") == Some("reboot"))
+            && !cx.view.peers.by_name(&call.target).is_some_and(Peer::is_member)
+    }
+
     /// Fails the calls that were open when the fencer exited.
     pub fn fencer_lost(&mut self, cx: &mut Context, mut calls: Vec<FenceCall>) {
+        self.device_checks.fencer_lost();
         calls.retain(|call| self.transitions.walk(&call.key).is_some());
         for FenceCall { key, target, .. } in &calls {
             let text = format!("Failing action {} (fencing of {target}): fencer terminated", key.action);

@@ -67,6 +67,16 @@ pub(in crate::core) enum NextAttempt {
 }
 
 impl Dc {
+    /// Returns the time of the retry, which waits for the checks of devices and for targets that may be booting.
+    pub fn fencing_retry_deadline(&self) -> Option<Instant> {
+        let at = self.fencing_retry.deadline()?;
+        [self.device_checks.boot_deadline(), self.device_checks.answer_deadline()]
+            .into_iter()
+            .flatten()
+            .chain([at])
+            .max()
+    }
+
     /// Runs the scheduler, which asks for the fencing again if it is still needed.
     pub fn retry_fencing(&mut self, cx: &mut Context) {
         let is_idle = matches!(self.phase, Phase::Idle { .. });
@@ -82,7 +92,7 @@ impl Dc {
             let series = cx.fencer.failures.of(target)?;
             let next = match self.fencing_retry.deadline() {
                 _ if cx.fencer.has_call(target) => NextAttempt::InProgress,
-                Some(at) => NextAttempt::At(at),
+                Some(at) => NextAttempt::At(self.device_checks.boot_deadline().map_or(at, |end| end.max(at))),
                 None if matches!(self.phase, Phase::Idle { .. }) => NextAttempt::GivenUp,
                 None => NextAttempt::InProgress,
             };

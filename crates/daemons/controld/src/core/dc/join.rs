@@ -257,7 +257,7 @@ impl Dc {
             return cx.io.raise_first(Signal::ElectionWon);
         }
         self.join.have_cib = is_own;
-        if !self.transitions.allow_join(cx.io.now.instant) {
+        if !self.transitions.allow_join(cx.io.now.instant, &cx.view.options) {
             self.abort(&mut cx.io, Score::INFINITY.value(), Next::Wait, "Peer halt", None);
             cx.io
                 .log(Level::Warning, format!("Delaying join-{id} finalization while transition in progress"));

@@ -3,6 +3,7 @@
 
 mod abort;
 mod backoff;
+mod device_checks;
 mod fail_counts;
 mod fencing;
 mod fencing_retry;
@@ -28,6 +29,7 @@ use super::liveness::{Event, NodeId};
 use super::state::StateName;
 use super::timer::STARTUP_GRACE;
 use backoff::Backoff;
+use device_checks::DeviceChecks;
 use fail_counts::PendingFailCounts;
 use fencing_retry::FencingRetry;
 pub(super) use fencing_retry::{FailedFencing, NextAttempt};
@@ -103,6 +105,9 @@ pub(super) struct Dc {
     pub backoff: Backoff,
     pub fail_counts: PendingFailCounts,
     pub fencing_retry: FencingRetry,
+    pub device_checks: DeviceChecks,
+    /// The last abort, or end of an aborted transition, from which `transition-delay` counts; `None` once that has passed.
+    restarted_at: Option<Instant>,
     parking: Parking,
     starvation: Starvation,
     /// When to run the scheduler for newly gained quorum, unless a transition is aborted before.
@@ -123,6 +128,8 @@ impl Dc {
             backoff: Backoff::default(),
             fail_counts: PendingFailCounts::default(),
             fencing_retry: FencingRetry::None,
+            device_checks: DeviceChecks::default(),
+            restarted_at: None,
             parking: Parking::default(),
             starvation: Starvation::default(),
             quorum_recheck: None,

@@ -19,7 +19,8 @@ use xml::Element;
 /// The progress of a scheduler run.
 #[derive(Clone, Debug)]
 pub(in crate::core) enum Scheduling {
-    /// CIB updates and fail counts, the quick actions of an aborted transition, a grace period or the backoff have to end first.
+    /// CIB updates and fail counts, the quick actions of an aborted transition, a grace period, `transition-delay` or the
+    /// backoff have to end first.
     WaitingForUpdates,
     /// This call queries the CIB. The actions were unfinished when it was made, so the reply may lack their results.
     Querying { call: i32, unfinished: BTreeSet<UnfinishedAction> },
@@ -49,12 +50,22 @@ impl Dc {
         let must_wait = in_grace
             || self.backoff.deadline().is_some()
             || self.fail_counts.deadline().is_some()
-            || !self.transitions.allow_scheduling(cx.io.now.instant);
+            || self.delay_deadline(&cx.view.options).is_some()
+            || !self.transitions.allow_scheduling(cx.io.now.instant, &cx.view.options);
         if cx.cib.open_updates() == 0 && cx.candidacy.has_scheduler() && !must_wait {
             let call = cx.cib().query(Purpose::Schedule);
             let unfinished = self.transitions.list_unfinished();
             self.phase = Phase::PolicyEngine(Scheduling::Querying { call, unfinished });
         }
+    }
+
+    /// Returns the end of `transition-delay`; `None` if the scheduler does not wait for that.
+    pub fn delay_deadline(&self, options: &Options) -> Option<Instant> {
+        Some(self.restarted_at? + options.transition_delay?)
+    }
+
+    pub fn end_delay(&mut self) {
+        self.restarted_at = None;
     }
 
     /// Handles the reply to that query: sends the CIB to the scheduler.

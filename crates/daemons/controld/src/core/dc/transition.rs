@@ -46,6 +46,7 @@ impl Dc {
                 self.parking.follow_plan(cx, &graph);
                 let walk = Walk::new(graph, Limits::default()).without_held();
                 self.fencing_retry = FencingRetry::None;
+                self.device_checks.transition_began();
                 self.transitions.begin(walk, cx.transition_uuid.get(), source);
                 self.limit_transition(cx);
                 self.backoff.begin(cx.io.now.instant);
@@ -73,7 +74,7 @@ impl Dc {
             cx.io.raise(Signal::PeCalc);
         }
         if let Phase::FinalizeJoin { stalled: stalled @ true, .. } = &mut self.phase
-            && self.transitions.allow_join(now)
+            && self.transitions.allow_join(now, &cx.view.options)
         {
             *stalled = false;
             self.finalize(cx);
@@ -310,6 +311,9 @@ impl Dc {
         }
         // The scheduler has yet to plan what it held because of this transition.
         let next = if transition.is_overlapped() { next.max(Next::Restart) } else { next };
+        if next == Next::Restart {
+            self.restarted_at = Some(cx.io.now.instant);
+        }
         match (next, &self.phase) {
             (Next::Done | Next::Wait, Phase::TransitionEngine) if self.is_complete() => {
                 cx.io.raise(Signal::TeSuccess);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The transitions in progress, and the conditions for planning or joining beside them (rule T7).
 
+use crate::core::options::Options;
 use crate::core::timer::TRANSITION_DRAIN_TIMEOUT;
 use graph::walk::{ActionId, Next, Usage, Walk};
 use graph::{Action, ActionKind, UnfinishedAction};
@@ -151,20 +152,21 @@ impl Transitions {
 
     // --- overlapping --------------------------------------------------------------------------------------------
 
-    /// Whether the scheduler may run: no aborted transition is about to end, and the DC is not about to exit.
-    pub fn allow_scheduling(&self, now: Instant) -> bool {
+    /// Whether the scheduler may run: transitions may overlap, no aborted one is about to end, and the DC is not about to exit.
+    pub fn allow_scheduling(&self, now: Instant, options: &Options) -> bool {
         self.in_progress().all(|transition| {
-            transition.walk.next() != Next::Shutdown
+            options.concurrent_transitions
+                && transition.walk.next() != Next::Shutdown
                 && (!transition.walk.is_aborted() || transition.is_slow(now))
         })
     }
 
     /// Whether a join may be finalized. A node must not be given resources while its fencing is in progress.
-    pub fn allow_join(&self, now: Instant) -> bool {
+    pub fn allow_join(&self, now: Instant, options: &Options) -> bool {
         let is_clear = |Transition { walk, .. }: &Transition| {
             walk.is_aborted() && !walk.unfinished().iter().any(|action| action.is_fencing())
         };
-        self.allow_scheduling(now) && self.in_progress().all(is_clear)
+        self.allow_scheduling(now, options) && self.in_progress().all(is_clear)
     }
 
     /// Returns the unfinished actions for a scheduler input, and records that it lists them.
