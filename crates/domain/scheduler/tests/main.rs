@@ -7,6 +7,7 @@ mod conflicts;
 mod corpus;
 mod damage;
 mod many;
+mod options;
 mod peers;
 mod random;
 mod random_cib;

@@ -234,6 +234,31 @@ mod tests {
     }
 
     #[test]
+    fn each_action_has_its_own_command_timeout_and_tries() {
+        let actions = ["reboot", "off", "on", "list", "monitor", "status"];
+        for configured in actions {
+            let [command, timeout, retries] =
+                ["action", "timeout", "retries"].map(|what| format!("pcmk_{configured}_{what}"));
+            let mut device = device(&[(&command, "other"), (&timeout, "7s"), (&retries, "5")]);
+            device.flags.insert(SupportFlags::REBOOT);
+            for action in actions {
+                let call = agents::fence::Call {
+                    agent: &device.agent,
+                    action,
+                    target: None,
+                    alias: None,
+                    parameters: &device.parameters,
+                    host_argument: None,
+                    timeout_ms: 0,
+                };
+                let (_, sent) = agents::fence::options(&call).remove(0);
+                let expected = if action == configured { ("other", Some(7), 5) } else { (action, None, 2) };
+                assert_eq!((&*sent, device.timeout_s(action), device.tries(action)), expected);
+            }
+        }
+    }
+
+    #[test]
     fn plugs_may_have_blanks_in_their_names() {
         let map = host_map("n1:7; n2=8,9\tn3:old\\ rack\\;1 n4:DOMAIN\\vm n5: :6");
         let expected = [("n1", "7"), ("n2", "8,9"), ("n3", "old rack;1"), ("n4", "DOMAIN\\vm")];

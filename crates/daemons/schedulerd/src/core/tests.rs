@@ -121,6 +121,24 @@ fn every_series_counts_for_itself_and_wraps() {
 }
 
 #[test]
+fn each_series_has_its_own_limit() {
+    let pair = |name: &str, value: &str| format!("<nvpair id='{name}' name='{name}' value='{value}'/>");
+    for limited in ["pe-error", "pe-warn", "pe-input"] {
+        let limit = pair(&format!("{limited}-series-max"), "0");
+        // Fencing without a device is an error, and an option's legacy name a warning.
+        let inputs = [
+            ("pe-error", cib(&limit, 1)),
+            ("pe-warn", cib(&(pair("stonith-enabled", "false") + &limit), 1)),
+            ("pe-input", cib(&(pair("fencing-enabled", "false") + &limit), 1)),
+        ];
+        for (series, input) in inputs {
+            let file = saved(&ask(&mut daemon(), request("pe_calc", Some(input)))).map(|(file, _)| file);
+            assert_eq!(file, (series != limited).then(|| format!("{series}-0.bz2")), "{limited}");
+        }
+    }
+}
+
+#[test]
 fn a_node_that_must_be_fenced_is_a_warning() {
     let text = "<cib validate-with='pacemaker-4.0' have-quorum='1' epoch='1'><configuration><crm_config/>\
         <nodes><node id='1' uname='node1'/><node id='2' uname='node2'/></nodes><resources>\
