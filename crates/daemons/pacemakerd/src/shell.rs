@@ -9,14 +9,14 @@ use messages::controller::{Envelope, References};
 use messages::core::Service;
 use messages::pacemakerd::{QuitResponse, Request, SUBSYSTEM};
 use model::{CompatLevel, ExitCode};
-use nix::unistd::chown;
-use runtime::{Daemon, Environment};
+use runtime::{Daemon, Environment, Paths};
 use std::ffi::OsString;
-use std::fs::{self, OpenOptions, Permissions};
+use std::fs::{File, Permissions};
 use std::io::{self, Write};
-use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
+use std::os::unix::fs::{PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+use sys::files;
 
 const USAGE: &str = "\
 Usage: pacemakerd [OPTION]...
@@ -159,30 +159,39 @@ fn libexec() -> Option<PathBuf> {
 
 /// Creates the shared directories and the log file, with access for the non-root subdaemons.
 fn prepare(environment: &Environment) -> Result<(), (PathBuf, io::Error)> {
-    let user = cluster_user(environment);
-    let give = |path: &Path, mode: u32| -> io::Result<()> {
-        if let Some(user) = &user {
-            chown(path, Some(user.uid), Some(user.gid))?;
-            fs::set_permissions(path, Permissions::from_mode(mode))?;
-        }
-        Ok(())
+    let owner = cluster_user(environment).map(|user| (user.uid.as_raw(), user.gid.as_raw()));
+    prepare_paths(&environment.paths, environment.log.file.as_deref(), owner)
+}
+
+/// `owner` is the user and group to give them to.
+fn prepare_paths(
+    paths: &Paths,
+    log: Option<&Path>,
+    owner: Option<(u32, u32)>,
+) -> Result<(), (PathBuf, io::Error)> {
+    let give = |path: &Path, opened: io::Result<File>, mode: u32| {
+        let given = opened.and_then(|file| match owner {
+            Some((uid, gid)) => {
+                fchown(&file, Some(uid), Some(gid))?;
+                file.set_permissions(Permissions::from_mode(mode))
+            }
+            None => Ok(()),
+        });
+        given.or_else(|error| {
+            if !files::is_refusal(&error) {
+                return Err((path.to_owned(), error));
+            }
+            // Whoever can place a link must not be able to keep the node from starting.
+            eprintln!("pacemakerd: not setting the owner of {}: {error}", path.display());
+            Ok(())
+        })
     };
-    let failed = |path: &Path| {
-        let path = path.to_owned();
-        move |error| (path, error)
-    };
-    let paths = &environment.paths;
     for folder in [&paths.run, &paths.cib, &paths.pengine] {
-        fs::create_dir_all(folder).and_then(|()| give(folder, 0o750)).map_err(failed(folder))?;
+        give(folder, files::folder(folder), 0o750)?;
     }
     // The cluster runs without a history too, and the CIB manager reports that. Users' ACLs do not apply to the files.
-    let _ = fs::create_dir_all(&paths.history).and_then(|()| give(&paths.history, 0o700));
-    let Some(log) = &environment.log.file else { return Ok(()) };
-    if let Some(folder) = log.parent() {
-        fs::create_dir_all(folder).map_err(failed(folder))?;
-    }
-    let opened = OpenOptions::new().append(true).create(true).mode(0o660).open(log);
-    opened.and_then(|_| give(log, 0o660)).map_err(failed(log))
+    let _ = give(&paths.history, files::folder(&paths.history), 0o700);
+    log.map_or(Ok(()), |log| give(log, files::append(log, 0o660), 0o660))
 }
 
 /// Requests the shutdown of the running instance, and waits for its exit.
@@ -251,5 +260,28 @@ mod tests {
         assert!(standby.standby && standby.verbose);
         assert!(parsed("-p").is_err() && parsed("--dance").unwrap_err().contains("--dance"));
         assert!(features(CompatLevel::V2_1_5).starts_with("Pacemaker 2.1.5 (Build: systole-"));
+    }
+
+    #[test]
+    fn links_in_shared_folders_are_not_followed_and_do_not_stop_the_start() {
+        let root = tempfile::tempdir().unwrap();
+        let (paths, file, folder) =
+            (Paths::below(root.path()), root.path().join("file"), root.path().join("folder"));
+        let set_mode =
+            |path: &Path, mode| std::fs::set_permissions(path, Permissions::from_mode(mode)).unwrap();
+        std::fs::write(&file, "").unwrap();
+        std::fs::create_dir(&folder).unwrap();
+        for (link, target) in [(&paths.log, &file), (&paths.pengine, &folder)] {
+            let parent = link.parent().unwrap();
+            std::fs::create_dir_all(parent).unwrap();
+            set_mode(parent, 0o770);
+            set_mode(target, 0o700);
+            std::os::unix::fs::symlink(target, link).unwrap();
+        }
+        let owner = Some((nix::unistd::geteuid().as_raw(), nix::unistd::getegid().as_raw()));
+        prepare_paths(&paths, Some(&paths.log), owner).unwrap();
+        let modes =
+            [&file, &folder, &paths.cib].map(|path| path.metadata().unwrap().permissions().mode() & 0o777);
+        assert_eq!(modes, [0o700, 0o700, 0o750]);
     }
 }

@@ -8,10 +8,9 @@ use crate::syslog::Syslog;
 use crate::{LogOptions, Traced};
 use messages::core::Level;
 use std::fmt::Write as _;
-use std::fs::{self, File, OpenOptions};
+use std::fs::File;
 use std::io::{self, Write as _};
-use std::os::unix::fs::OpenOptionsExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -56,7 +55,7 @@ impl Log {
     /// Opens the log. If the file cannot be opened, warns and falls back to stderr.
     pub fn open(options: &LogOptions, node: &str, program: &'static str) -> Log {
         let mode = options.mode.unwrap_or(FILE_MODE);
-        let file = options.file.as_deref().map(|path| (path, open_file(path, mode)));
+        let file = options.file.as_deref().map(|path| (path, sys::files::append(path, mode)));
         let (file, problem) = match file {
             Some((_, Ok(file))) => (Some(Mutex::new(file)), None),
             Some((path, Err(error))) => {
@@ -95,7 +94,7 @@ impl Log {
     /// Reopens the log file after rotation.
     pub fn reopen(&self) {
         let (Some(path), Some(file)) = (&self.0.path, &self.0.file) else { return };
-        match open_file(path, self.0.mode) {
+        match sys::files::append(path, self.0.mode) {
             Ok(fresh) => *file.lock().unwrap_or_else(PoisonError::into_inner) = fresh,
             Err(error) => {
                 self.write("shell", Level::Warning, &format!("Cannot open {}: {error}", path.display()))
@@ -190,13 +189,6 @@ fn since_1970() -> Duration {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
 }
 
-fn open_file(path: &Path, mode: u32) -> io::Result<File> {
-    if let Some(folder) = path.parent() {
-        fs::create_dir_all(folder)?;
-    }
-    OpenOptions::new().append(true).create(true).mode(mode).open(path)
-}
-
 fn word(level: Level) -> &'static str {
     match level {
         Level::Critical => "crit",
@@ -241,6 +233,7 @@ impl Visit for Text {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::fs;
 
     #[test]
     fn lines_have_pacemakers_form() {
@@ -262,5 +255,19 @@ mod tests {
         assert_eq!(lines[0].find(" n1 "), Some("Nov 22 00:40:07.237".len()));
         assert!(lines[1].ends_with("debug: wanted") && lines[2].ends_with("debug: in two lines"));
         assert!(lines[3].len() <= LINE_BYTES_MAX && lines.len() == 4);
+    }
+
+    #[test]
+    fn a_link_in_a_shared_folder_is_not_followed_at_a_rotation() {
+        use std::os::unix::fs::{PermissionsExt, symlink};
+        let folder = tempfile::tempdir().unwrap();
+        fs::set_permissions(folder.path(), fs::Permissions::from_mode(0o770)).unwrap();
+        let [path, rotated, victim] = ["log", "log.1", "victim"].map(|name| folder.path().join(name));
+        let log = Log::open(&LogOptions { file: Some(path.clone()), ..LogOptions::default() }, "n1", "test");
+        fs::rename(&path, &rotated).unwrap();
+        symlink(&victim, &path).unwrap();
+        log.reopen();
+        assert!(!victim.exists());
+        assert!(fs::read_to_string(rotated).unwrap().contains("is a symbolic link"));
     }
 }

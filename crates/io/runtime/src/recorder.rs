@@ -8,9 +8,7 @@
 use crate::syslog::severity;
 use messages::core::Level;
 use std::collections::VecDeque;
-use std::fs::OpenOptions;
 use std::io::{self, Write as _};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -65,8 +63,7 @@ impl Recorder {
         path.push(format!(".{}", self.files));
         let path = PathBuf::from(path);
         // The messages may contain secrets.
-        let file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&path);
-        file.and_then(|mut file| file.write_all(&self.dump()))?;
+        sys::files::create(&path, 0o600)?.write_all(&self.dump())?;
         self.records.clear();
         self.bytes = 0;
         Ok(Some(path))

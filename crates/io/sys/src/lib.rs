@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Safe wrappers for all of the project's `unsafe` code: libqb's shared-memory rings ([`Ring`]), GnuTLS
 //! ([`TlsSession`]), PAM ([`authenticate`]), the global allocator ([`Allocator`]), ioctls ([`device`]), network
-//! namespaces and packet sockets ([`network`]), and process attributes ([`process`]).
+//! namespaces and packet sockets ([`network`]), and process attributes ([`process`]). [`files`] opens paths without
+//! following the links of other users.
 
 mod allocator;
 pub mod device;
+pub mod files;
 mod gnutls;
 pub mod network;
 mod pam;

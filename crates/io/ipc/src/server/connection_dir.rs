@@ -7,7 +7,7 @@ use crate::address::NAME_BYTES;
 use crate::trust::{Peer, Trust};
 use nix::unistd::{Gid, chown, geteuid, mkdtemp};
 use std::fs::{self, DirBuilder, OpenOptions, Permissions};
-use std::io;
+use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
@@ -74,16 +74,18 @@ impl ConnectionDir {
         if connection_dir.base.len() + "-event-tx".len() > NAME_BYTES {
             return Err(io::Error::new(io::ErrorKind::InvalidInput, "the name is too long for its sockets"));
         }
-        fs::set_permissions(&connection_dir.directory, Permissions::from_mode(0o770))?;
-        OpenOptions::new().write(true).create_new(true).mode(0o660).open(&connection_dir.control)?;
-        fs::set_permissions(&connection_dir.control, Permissions::from_mode(0o660))?;
-        fs::write(&connection_dir.control, CONTROL_BYTES)?;
+        // The directory is opened to its group last. From then on, its members can replace the file with a link.
+        let mut control =
+            OpenOptions::new().write(true).create_new(true).mode(0o660).open(&connection_dir.control)?;
+        control.set_permissions(Permissions::from_mode(0o660))?;
+        control.write_all(&CONTROL_BYTES)?;
         // Root and the server's user have access anyway. Group members cannot be served unless the chown succeeds.
         if let Some(gid) = trust.cluster_gid().filter(|_| client.uid != 0 && client.uid != trust.own_uid()) {
-            for path in [&connection_dir.directory, &connection_dir.control] {
+            for path in [&connection_dir.control, &connection_dir.directory] {
                 chown(path, None, Some(Gid::from_raw(gid)))?;
             }
         }
+        fs::set_permissions(&connection_dir.directory, Permissions::from_mode(0o770))?;
         Ok(connection_dir)
     }
 }
