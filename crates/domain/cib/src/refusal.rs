@@ -8,6 +8,9 @@ use crate::{Operation, Version};
 use model::{FeatureSet, LegacyRc};
 use xml::Element;
 
+/// The element that explains a refusal whose code says too little.
+const REASON: &str = "refusal";
+
 /// The reason why an operation failed. The CIB is unchanged.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
@@ -20,6 +23,18 @@ pub enum Refusal {
     /// The input or result exceeds the nesting limit.
     #[error("elements would be nested more than {limit} levels deep")]
     TooDeep { limit: usize },
+    /// The result exceeds the size limit. All values are bytes.
+    #[error(
+        "the CIB would grow from {} to {} with its status, beyond the limit of {}; remove resources, nodes or large values first",
+        mebibytes(*.current), mebibytes(*.wanted), mebibytes(*.limit)
+    )]
+    TooLarge { current: usize, wanted: usize, limit: usize },
+    /// The result has an element that the parser would refuse.
+    #[error(
+        "an element would have more than {} attributes, or a value of more than {} bytes as XML",
+        xml::Limits::default().attributes, xml::Limits::default().value_bytes
+    )]
+    Unreadable,
     /// The section name is unknown.
     #[error("'{0}' is not a section of the CIB")]
     UnknownSection(String),
@@ -121,6 +136,10 @@ pub enum Refusal {
     SchemaUnchanged(String),
 }
 
+fn mebibytes(bytes: usize) -> String {
+    format!("{:.1} MiB", bytes as f64 / f64::from(1 << 20))
+}
+
 fn because(notes: &[Note]) -> String {
     let denial = notes.iter().find(|note| note.kind == NoteKind::Check);
     denial.map(|note| format!(" ({note})")).unwrap_or_default()
@@ -147,6 +166,7 @@ impl Refusal {
             | Refusal::UnknownOperation(_)
             | Refusal::WholeCib(_)
             | Refusal::Unsupported(Operation::AbsDelete) => LegacyRc::EINVAL,
+            Refusal::TooLarge { .. } | Refusal::Unreadable => LegacyRc::EFBIG,
             Refusal::UnknownSection(_) => LegacyRc::EINVAL,
             // What cannot be read finds nothing, as Pacemaker tells it.
             Refusal::NotFound { .. } | Refusal::XPath(_) => LegacyRc::ENXIO,
@@ -172,11 +192,19 @@ impl Refusal {
         }
     }
 
+    /// Returns the reason in the XML of a reply, if it has one.
+    pub fn reason_in(output: &Element) -> Option<&str> {
+        output.attr("reason").filter(|_| output.name() == REASON)
+    }
+
     /// Returns the XML to send with the error code, if any.
     pub fn output(&self) -> Option<Element> {
         match self {
             Refusal::Exists { failed, .. } => Some(failed.clone()),
             Refusal::Invalid { cib, .. } => cib.as_deref().cloned(),
+            Refusal::TooLarge { .. } | Refusal::Unreadable => {
+                Some(Element::new(REASON).with_attr("reason", self))
+            }
             _ => None,
         }
     }

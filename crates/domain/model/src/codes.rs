@@ -310,6 +310,8 @@ impl LegacyRc {
     pub const EACCES: LegacyRc = LegacyRc(-13);
     /// The object already exists.
     pub const EEXIST: LegacyRc = LegacyRc(-17);
+    /// The result would be too large (EFBIG).
+    pub const EFBIG: LegacyRc = LegacyRc(-27);
     /// No such device (ENODEV).
     pub const ENODEV: LegacyRc = LegacyRc(-19);
     /// The request is wrong (EINVAL).

@@ -24,6 +24,7 @@ pub mod flaw;
 mod interval;
 pub mod lenient;
 mod level;
+pub mod limits;
 mod machine_state;
 mod node_compat;
 mod op;

@@ -22,6 +22,7 @@ mod digest;
 mod id;
 mod markup;
 mod parse;
+mod size;
 #[cfg(test)]
 mod tests;
 mod tree;
@@ -35,6 +36,7 @@ pub use parse::{
     ChunkError, ChunkParser, Limits, ParseError, ParseErrorKind, Position, TextPolicy, locate, locate_all,
     locate_attribute, parse, parse_bytes, parse_with, text_of,
 };
+pub use size::Size;
 pub use tree::{
     Attribute, Attributes, AttributesIter, Children, ChildrenIter, Descendants, Element, Elements, Ids, Name,
     Node,

@@ -1,15 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Compression by gzip, bzip2 and xz.
 
+use std::cell::Cell;
 use std::fs::File;
 use std::io::{self, BufReader, Cursor, Read, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
+use std::rc::Rc;
 
 /// The memory of the xz decoder, in KiB. `xz -9` needs 65 MiB.
 const XZ_MEMORY_MAX_KIB: u32 = 128 << 10;
 /// The xz preset for writing. The default of 6 needs 94 MiB, and gains little on a CIB.
 const XZ_PRESET: u32 = 2;
+/// The compression ratio that a real document stays below. A run of one byte exceeds 1,000 even with gzip.
+const EXPANSION_MAX: u64 = 500;
 /// The length of the longest magic number, that of xz.
 const MAGIC_BYTES: u64 = 6;
 /// The length of [`Stream::start`]: enough for a tar header, or for the first lines of a text.
@@ -60,6 +64,17 @@ pub struct Stream<'a> {
     compression: Option<Compression>,
     start: Cursor<Vec<u8>>,
     rest: Box<dyn Read + 'a>,
+    /// The bytes taken from the source.
+    consumed: Rc<Cell<u64>>,
+}
+
+/// A reader that counts its bytes.
+struct Counted<R>(R, Rc<Cell<u64>>);
+
+impl<R: Read> Read for Counted<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.0.read(buffer).inspect(|count| self.1.set(self.1.get() + *count as u64))
+    }
 }
 
 impl Stream<'_> {
@@ -71,6 +86,19 @@ impl Stream<'_> {
     /// Returns the first 4 KiB of the content, or all of a shorter one.
     pub fn start(&self) -> &[u8] {
         self.start.get_ref()
+    }
+
+    /// Reads to the end, or fails after `limit` bytes. Compressed content that has expanded no more than a real document
+    /// by then may go on to `plausible_limit`, so that only bombs are stopped early.
+    pub fn read_document(mut self, limit: u64, plausible_limit: u64) -> io::Result<Vec<u8>> {
+        let mut bytes = read_start(&mut self, limit)?;
+        if (bytes.len() as u64) < limit {
+            return Ok(bytes);
+        }
+        let is_plausible = self.compression.is_some() && self.consumed.get() >= limit / EXPANSION_MAX;
+        let more = if is_plausible { plausible_limit.saturating_sub(limit) } else { 0 };
+        self.by_ref().take(more).read_to_end(&mut bytes)?;
+        ensure_end(self, limit + more).map(|()| bytes)
     }
 
     /// Recognises a POSIX or GNU tar archive by its first header.
@@ -93,7 +121,8 @@ pub fn decompressed<'a>(mut source: impl Read + 'a) -> io::Result<Stream<'a>> {
     // A pipe may deliver the magic number in pieces.
     let magic = read_start(&mut source, MAGIC_BYTES)?;
     let compression = Compression::of(&magic);
-    let source = BufReader::new(Cursor::new(magic).chain(source));
+    let consumed = Rc::new(Cell::new(0));
+    let source = BufReader::new(Counted(Cursor::new(magic).chain(source), Rc::clone(&consumed)));
     let mut rest: Box<dyn Read + 'a> = match compression {
         Some(Compression::Gzip) => Box::new(flate2::bufread::MultiGzDecoder::new(source)),
         Some(Compression::Bzip2) => Box::new(bzip2::bufread::MultiBzDecoder::new(source)),
@@ -107,7 +136,7 @@ pub fn decompressed<'a>(mut source: impl Read + 'a) -> io::Result<Stream<'a>> {
         // A terminal would wait for a second end of file.
         rest = Box::new(io::empty());
     }
-    Ok(Stream { compression, start: Cursor::new(start), rest })
+    Ok(Stream { compression, start: Cursor::new(start), rest, consumed })
 }
 
 fn read_start(source: impl Read, length: u64) -> io::Result<Vec<u8>> {
@@ -125,9 +154,32 @@ pub fn open(path: &Path) -> io::Result<File> {
 /// Reads to the end, or fails after `limit` bytes.
 pub fn read_bounded(mut source: impl Read, limit: u64) -> io::Result<Vec<u8>> {
     let bytes = read_start(&mut source, limit)?;
-    // The byte beyond the limit is read apart, because it could double the buffer.
-    if bytes.len() as u64 == limit && !read_start(source, 1)?.is_empty() {
-        return Err(io::Error::other(format!("unpacks to more than the limit of {} MiB", limit >> 20)));
+    if bytes.len() as u64 == limit {
+        ensure_end(source, limit)?;
     }
     Ok(bytes)
+}
+
+/// Reads the byte beyond the limit apart, because it could double the buffer.
+fn ensure_end(source: impl Read, limit: u64) -> io::Result<()> {
+    if read_start(source, 1)?.is_empty() {
+        return Ok(());
+    }
+    Err(io::Error::other(format!("unpacks to more than the limit of {} MiB", limit >> 20)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_real_document_may_be_larger_than_a_bomb() {
+        let read = |text: &[u8], plausible_limit| {
+            let packed = Compression::Bzip2.compress(text).unwrap();
+            decompressed(packed.as_slice()).unwrap().read_document(1 << 16, plausible_limit).is_ok()
+        };
+        let real: String = (0..10_000).map(|number| format!("<a id='{number}'/>")).collect();
+        assert!(read(real.as_bytes(), 1 << 20) && !read(real.as_bytes(), 1 << 17));
+        assert!(read(&[b' '; 1 << 16], 1 << 20) && !read(&[b' '; 1 << 17], 1 << 20));
+    }
 }

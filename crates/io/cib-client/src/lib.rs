@@ -151,7 +151,7 @@ pub struct Answer {
     pub data: Option<Element>,
     /// The CIB that a rejected change would have produced, if known.
     pub refused: Option<Element>,
-    /// The reason for a rejection; available only for files.
+    /// The reason for a rejection; from a CIB manager, only for an exceeded limit.
     pub reason: Option<String>,
     /// Schema upgrade events; available only for files.
     pub events: Vec<Event>,
@@ -160,6 +160,10 @@ pub struct Answer {
 impl Answer {
     /// Converts a CIB manager's reply.
     fn of(reply: Reply) -> Answer {
+        if let Some(reason) = reply.data.as_ref().filter(|_| !reply.rc.is_ok()).and_then(Refusal::reason_in) {
+            let reason = Some(reason.to_owned());
+            return Answer { rc: reply.rc, data: None, refused: None, reason, events: Vec::new() };
+        }
         let refused = reply.data.clone().filter(|_| !reply.rc.is_ok());
         Answer { rc: reply.rc, data: reply.data, refused, reason: None, events: Vec::new() }
     }

@@ -11,8 +11,8 @@ use model::CompatLevel;
 use std::io::Read;
 use xml::Element;
 
-/// The largest payload that is sent or accepted, far above any known CIB.
-pub const MESSAGE_BYTES_MAX: usize = 256 << 20;
+/// The largest payload that is sent or accepted.
+pub const MESSAGE_BYTES_MAX: usize = model::limits::DOCUMENT_BYTES_MAX;
 
 /// The size of the header in either framing.
 pub(crate) const HEADER_BYTES: usize = 40;

@@ -230,3 +230,25 @@ async fn servers_are_found_by_files_where_sockets_are_files() {
     let _ = task.await;
     assert!(!file.exists());
 }
+
+#[tokio::test]
+async fn a_daemon_may_send_more_than_a_user() {
+    let place = Place::new();
+    let (_server, mut events) = place.serve(place.server_options());
+    let mut client = place.connect(Dialect::Multipart).await;
+    let piece = Element::new("primitive").with_attr("description", "x".repeat(1 << 20));
+    let pieces = (model::limits::UNPRIVILEGED_REQUEST_BYTES_MAX >> 20) + 1;
+    let cib = Element::new("cib").with_children(vec![piece; pieces]);
+    let received = async {
+        loop {
+            match events.recv().await.unwrap() {
+                ServerEvent::Connected { .. } => {}
+                ServerEvent::Message { message, .. } => return message.children().len(),
+                ServerEvent::Gone { .. } => panic!("the client was disconnected"),
+            }
+        }
+    };
+    let (sent, received) = tokio::join!(client.send(&cib), received);
+    sent.unwrap();
+    assert_eq!(received, pieces);
+}

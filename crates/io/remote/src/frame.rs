@@ -5,8 +5,9 @@
 
 use xml::Element;
 
-/// The largest message that we accept, in bytes of text.
-const MESSAGE_BYTES_MAX: usize = 64 << 20;
+/// The largest message that we accept, in bytes of text. [`ACCEPTS_LARGE`] promises this much, so a larger value needs a
+/// flag of its own.
+const MESSAGE_BYTES_MAX: usize = model::limits::UNPRIVILEGED_REQUEST_BYTES_MAX;
 /// The largest message that every peer accepts. Pacemaker after 3.0.2 drops the connection at a frame of more than
 /// 20 MiB (`PCMK__REMOTE_MSG_MAX_SIZE` in its `remote_internal.h`).
 const PACEMAKER_BYTES_MAX: usize = (20 << 20) - HEADER;

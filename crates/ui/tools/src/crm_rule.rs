@@ -18,7 +18,7 @@ use std::time::Duration;
 use xml::Element;
 
 /// Maximum size of standard input, in bytes.
-const INPUT_MAX: u64 = 1 << 30;
+const INPUT_MAX: u64 = model::limits::DOCUMENT_BYTES_MAX as u64;
 const REPLY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// evaluate rules from the Pacemaker configuration

@@ -14,9 +14,13 @@ use ::cib::{
 };
 use messages::cib::{Notification, Reply};
 use messages::core::{EffectId, Level};
+use model::limits::{CIB_BYTES_MAX, DOCUMENT_BYTES_MAX};
 use model::status::online_since;
 use model::{CompatLevel, FeatureSet, LegacyRc, Now};
-use xml::Element;
+use xml::{Element, Size};
+
+/// The largest input that a notification in the older format repeats.
+const REPEATED_BYTES_MAX: usize = (DOCUMENT_BYTES_MAX - CIB_BYTES_MAX) / 2;
 
 /// The result of a request.
 #[derive(Debug)]
@@ -172,6 +176,7 @@ impl Based {
         }
         let result = (self.config.perform)(&self.cib, request, &context).and_then(|outcome| {
             if rank.is_ge() {
+                self.size_limit.check(request, &self.cib, &outcome.cib)?;
                 return Ok(outcome);
             }
             let [current, offered] = [&self.cib, &outcome.cib].map(Version::of);
@@ -335,7 +340,10 @@ fn notification(
         generation.replace_attrs(cib);
         let result = notification.pop();
         notification.push(Element::new("cib_generation").with_child(generation));
-        if let Some(input) = &request.input {
+        // The patchset may repeat the input, and both would not fit into one message.
+        if let Some(input) =
+            request.input.as_ref().filter(|input| Size::of(input).bytes <= REPEATED_BYTES_MAX)
+        {
             notification.push(Element::new("cib_update").with_child(input.clone()));
         }
         notification.extend(result);

@@ -17,6 +17,7 @@ mod replication;
 mod requests;
 mod revisions;
 mod shutdown;
+mod size_limit;
 mod timer;
 
 #[cfg(test)]
@@ -147,6 +148,7 @@ pub struct Based {
     /// `None` unless the shell records the cluster's history.
     recording: Option<Recording>,
     shutdown: Shutdown,
+    size_limit: size_limit::SizeLimit,
     timers: Timers,
     out: Outbox,
 }
@@ -169,6 +171,7 @@ impl Based {
             groups: GroupLookups::new(config.groups.clone()),
             recording: None,
             shutdown: Shutdown::default(),
+            size_limit: size_limit::SizeLimit::new(&config.cib, model::limits::CIB_BYTES_MAX),
             timers: Timers::default(),
             out: Outbox::default(),
             config,

@@ -2,7 +2,8 @@
 //! Tests every lint rule with a configuration that violates it and a similar one that does not.
 //!
 //! Each case in `tests/lint/cases` has a rule ID, `bad` or `good`, and edits of `tests/lint/sound.xml`. An edit is a
-//! line `- TEXT`, which must match exactly once, and a line `+ TEXT` with the replacement.
+//! line `- TEXT`, which must match exactly once, and a line `+ TEXT` with the replacement. `* COUNT TEXT` adds that
+//! many copies to the replacement, with their numbers in place of `@`.
 
 use crate::lint::{self, Agent, Agents, Parameter, Recommendation, lint};
 use model::WallTime;
@@ -53,14 +54,20 @@ fn advice() -> Agents {
 
 /// The ids of the rules that a configuration breaks.
 fn broken(text: &str) -> BTreeSet<&'static str> {
+    broken_except(text, &BTreeSet::new())
+}
+
+fn broken_except(text: &str, ignored: &BTreeSet<String>) -> BTreeSet<&'static str> {
     let cib = xml::parse(text).unwrap();
-    lint(&cib, NOW, &advice(), &BTreeSet::new()).iter().map(|finding| finding.rule.id).collect()
+    lint(&cib, NOW, &advice(), ignored).iter().map(|finding| finding.rule.id).collect()
 }
 
 struct Case {
     rule: String,
     bad: bool,
     line: usize,
+    /// Only its own rule is checked, to save time.
+    is_large: bool,
     edits: Vec<(String, String)>,
 }
 
@@ -71,6 +78,12 @@ fn cases() -> Vec<Case> {
             cases.last_mut().unwrap().edits.push((text.to_owned(), String::new()));
         } else if let Some(text) = line.strip_prefix("+ ") {
             cases.last_mut().unwrap().edits.last_mut().unwrap().1 += text;
+        } else if let Some((count, text)) = line.strip_prefix("* ").and_then(|rest| rest.split_once(' ')) {
+            let copies =
+                (0..count.parse().unwrap()).map(|number: usize| text.replace('@', &number.to_string()));
+            let case = cases.last_mut().unwrap();
+            case.edits.last_mut().unwrap().1.extend(copies);
+            case.is_large = true;
         } else if line.starts_with("SL") {
             let (rule, kind) = line.split_once(' ').unwrap();
             let bad = match kind {
@@ -78,7 +91,13 @@ fn cases() -> Vec<Case> {
                 "good" => false,
                 _ => panic!("line {}: neither bad nor good", index + 1),
             };
-            cases.push(Case { rule: rule.to_owned(), bad, line: index + 1, edits: Vec::new() });
+            cases.push(Case {
+                rule: rule.to_owned(),
+                bad,
+                line: index + 1,
+                is_large: false,
+                edits: Vec::new(),
+            });
         }
     }
     cases
@@ -104,8 +123,16 @@ fn every_rule_flags_its_bad_cases_and_passes_its_good_ones() {
             );
             text = text.replace(old.as_str(), new);
         }
-        let found = broken(&text).contains(case.rule.as_str());
-        assert_eq!(found, case.bad, "cases:{}: {} (broken: {:?})", case.line, case.rule, broken(&text));
+        let others =
+            lint::rules().map(|rule| rule.id.to_owned()).filter(|id| case.is_large && *id != case.rule);
+        let found = broken_except(&text, &others.collect());
+        assert_eq!(
+            found.contains(case.rule.as_str()),
+            case.bad,
+            "cases:{}: {} (broken: {found:?})",
+            case.line,
+            case.rule
+        );
         *seen.entry((case.rule, case.bad)).or_default() += 1;
     }
     for rule in lint::rules() {

@@ -9,7 +9,7 @@ use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 /// The maximum number of bytes read from a file.
-const MAX_BYTES: u64 = 1 << 30;
+const MAX_BYTES: u64 = model::limits::DOCUMENT_BYTES_MAX as u64;
 
 /// The owner of newly created files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

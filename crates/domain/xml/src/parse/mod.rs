@@ -43,10 +43,10 @@ impl Limits {
 }
 
 impl Default for Limits {
-    /// Returns limits far above any real CIB: depth 256, 1 GiB, 4,000,000 nodes, 1,000 attributes per element
-    /// and 10 MB per value. A 30 MB CIB has about 150,000 nodes.
+    /// Returns limits that admit the largest CIB in a message or file. `cib::Extent` has the test that holds them to
+    /// `model::limits`.
     fn default() -> Limits {
-        Limits { depth: 256, bytes: 1 << 30, nodes: 4_000_000, attributes: 1_000, value_bytes: 10_000_000 }
+        Limits { depth: 256, bytes: 1 << 30, nodes: 1 << 22, attributes: 1_000, value_bytes: 10_000_000 }
     }
 }
 

@@ -15,16 +15,16 @@ pub use format::{Format, describe_root};
 pub use fragment::as_cib;
 pub(crate) use report::is_report;
 
-use archive::{Stream, decompressed, read_bounded};
+use archive::{Stream, decompressed};
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use xml::{Element, ParseError};
 
 /// The size of a document that is not compressed, in bytes. The parser has the same limit.
-const PLAIN_BYTES_MAX: u64 = 1 << 30;
-/// The size of a document after decompression, in bytes. A CIB of 100 nodes and 1,000 resources has 30 MB.
-const UNPACKED_BYTES_MAX: u64 = 256 << 20;
+const PLAIN_BYTES_MAX: u64 = model::limits::DOCUMENT_BYTES_MAX as u64;
+/// The size of a document after decompression, in bytes, if it expands more than a real one.
+const UNPACKED_BYTES_MAX: u64 = PLAIN_BYTES_MAX / 4;
 
 /// An error reading or parsing a document.
 #[derive(Debug, thiserror::Error)]
@@ -144,7 +144,8 @@ fn stream_bytes(path: &Path, source: &mut dyn Read) -> Result<Text, DocumentErro
         return Err(DocumentError::NotXml { path: path.to_owned(), format });
     }
     let limit = size_limit(&stream);
-    let bytes = read_bounded(stream, limit).and_then(encoding::to_utf8).map_err(unreadable)?;
+    let bytes =
+        stream.read_document(limit, PLAIN_BYTES_MAX).and_then(encoding::to_utf8).map_err(unreadable)?;
     Ok(Text { bytes, is_from_report: false })
 }
 

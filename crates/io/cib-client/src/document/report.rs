@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Picks the CIB from a `crm_report`, sosreport or `pcs config backup`.
 
-use super::{UNPACKED_BYTES_MAX, encoding};
+use super::{PLAIN_BYTES_MAX, UNPACKED_BYTES_MAX, encoding};
 use crate::masked_values;
 use ::cib::Version;
 use archive::{Content, Kind, Member, Walk, decompressed, read_bounded};
@@ -23,7 +23,8 @@ struct Candidate {
 
 impl Candidate {
     fn read(name: String, content: impl Read) -> io::Result<Candidate> {
-        let text = encoding::to_utf8(read_bounded(decompressed(content)?, UNPACKED_BYTES_MAX)?)?;
+        let text =
+            encoding::to_utf8(decompressed(content)?.read_document(UNPACKED_BYTES_MAX, PLAIN_BYTES_MAX)?)?;
         let cib = xml::parse_bytes(&text).map_err(io::Error::other)?;
         if cib.name() != "cib" {
             return Err(io::Error::other(format!("expected a <cib> element, found <{}>", cib.name())));

@@ -12,7 +12,7 @@ const HEADER: usize = 592;
 /// Payloads of at least this many bytes are compressed, as in Pacemaker.
 const COMPRESS_FROM: usize = 131_072;
 /// The largest payload that is sent or accepted, far above any known CIB.
-pub const TEXT_BYTES_MAX: usize = 256 << 20;
+pub const TEXT_BYTES_MAX: usize = model::limits::DOCUMENT_BYTES_MAX;
 
 // Field offsets in the header.
 const SIZE: usize = 8;

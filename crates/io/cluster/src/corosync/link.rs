@@ -12,7 +12,7 @@ use xml::Element;
 /// The events queued for a busy daemon before the engine stops reading from the group.
 const EVENTS_MAX: usize = 65_536;
 /// Limits the bytes queued for sending. Only a ring that fails to form should reach this.
-const WAITING_BYTES_MAX: usize = 512 << 20;
+const WAITING_BYTES_MAX: usize = 2 * TEXT_BYTES_MAX;
 
 /// Membership in a Corosync process group.
 #[derive(Debug)]

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use tokio::io::{AsyncRead, AsyncReadExt};
 
 /// The maximum payload size.
-pub const TEXT_BYTES_MAX: usize = 256 << 20;
+pub const TEXT_BYTES_MAX: usize = model::limits::DOCUMENT_BYTES_MAX;
 /// The maximum frame size, including the fields around the payload.
 const FRAME_BYTES_MAX: usize = TEXT_BYTES_MAX + 4096;
 /// The protocol version, which must match between hub and daemons.

@@ -23,7 +23,7 @@ use tokio::task::JoinSet;
 /// The time that a new connection has to send its hello.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
 /// The send backlog at which a daemon is treated as dead.
-const BACKLOG_BYTES_MAX: usize = 512 << 20;
+const BACKLOG_BYTES_MAX: usize = 2 * model::limits::DOCUMENT_BYTES_MAX;
 
 /// A hub's configuration.
 #[derive(Clone, Debug)]

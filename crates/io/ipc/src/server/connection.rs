@@ -5,27 +5,24 @@ use super::{ServerEvent, Shared};
 use crate::Dialect;
 use crate::address::address;
 use crate::datagram::{receive, receive_now};
-use crate::frame::{self, Assembler, EVENT, FrameError, Received, WANTS_RESPONSE};
+use crate::frame::{self, Assembler, EVENT, FrameError, MESSAGE_BYTES_MAX, Received, WANTS_RESPONSE};
 use crate::link::hang_up;
 use crate::options::MESSAGE_SIZE;
 use messages::controller::ack;
 use messages::core::ClientId;
 use model::ExitCode;
+use model::limits::UNPRIVILEGED_REQUEST_BYTES_MAX;
 use std::collections::VecDeque;
 use std::io;
 use std::os::fd::AsRawFd;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 use tokio::net::{UnixDatagram, UnixStream};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 use xml::Element;
 
-/// The maximum size of a request's payload.
-const REQUEST_BYTES_MAX: usize = 64 << 20;
-/// Limits the memory held by incomplete requests, across all clients.
-const ASSEMBLING_BYTES_MAX: usize = 256 << 20;
 /// The number of queued responses at which the server stops reading from a client.
 const RESPONSES_MAX: usize = 1000;
 /// A client over the event backlog limit is evicted if it has read no event for this long.
@@ -35,6 +32,34 @@ const EVICTION_FACTOR: usize = 20;
 
 /// The time that a client has to read its queued messages when the server closes the connection.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The limits on the requests of one class of clients. Each class has its own, so that users cannot use up the room that
+/// the daemons need.
+#[derive(Debug)]
+pub struct Allowance {
+    /// The maximum size of a request's payload.
+    request_bytes_max: usize,
+    /// Limits `assembling`.
+    assembling_bytes_max: usize,
+    /// The bytes held by the incomplete requests of all these clients.
+    assembling: AtomicUsize,
+}
+
+impl Allowance {
+    /// For root and the cluster's user, whose requests may hold a whole CIB.
+    pub fn privileged() -> Arc<Allowance> {
+        Allowance::of(MESSAGE_BYTES_MAX, 2)
+    }
+
+    pub fn unprivileged() -> Arc<Allowance> {
+        Allowance::of(UNPRIVILEGED_REQUEST_BYTES_MAX, 4)
+    }
+
+    fn of(request_bytes_max: usize, requests: usize) -> Arc<Allowance> {
+        let assembling_bytes_max = request_bytes_max * requests;
+        Arc::new(Allowance { request_bytes_max, assembling_bytes_max, assembling: AtomicUsize::new(0) })
+    }
+}
 
 /// A request from the daemon to a connection's task.
 #[derive(Debug)]
@@ -126,6 +151,7 @@ pub struct Connection {
     stream: UnixStream,
     channels: Channels,
     commands: mpsc::UnboundedReceiver<Command>,
+    allowance: Arc<Allowance>,
     assembler: Assembler,
     held_bytes: usize,
     /// The client's framing, known from its first request. Nothing can be sent earlier, because its sockets may not
@@ -149,6 +175,7 @@ impl Connection {
         stream: UnixStream,
         channels: Channels,
         commands: mpsc::UnboundedReceiver<Command>,
+        allowance: Arc<Allowance>,
     ) -> Connection {
         Connection {
             shared,
@@ -156,7 +183,8 @@ impl Connection {
             stream,
             channels,
             commands,
-            assembler: Assembler::new(REQUEST_BYTES_MAX),
+            assembler: Assembler::new(allowance.request_bytes_max),
+            allowance,
             held_bytes: 0,
             dialect: None,
             responses: Queue::default(),
@@ -305,10 +333,10 @@ impl Connection {
     fn take(&mut self, datagram: &[u8]) -> Result<Option<ServerEvent>, End> {
         let received = self.assembler.take(datagram).map_err(End::Protocol)?;
         self.hold(self.assembler.held_bytes());
-        if self.shared.assembling.load(Ordering::Relaxed) > ASSEMBLING_BYTES_MAX {
+        if self.allowance.assembling.load(Ordering::Relaxed) > self.allowance.assembling_bytes_max {
             return Err(End::Protocol(FrameError::TooLarge {
                 bytes: self.held_bytes,
-                max: ASSEMBLING_BYTES_MAX,
+                max: self.allowance.assembling_bytes_max,
             }));
         }
         let Some(Received { dialect, id, flags, message }) = received else { return Ok(None) };
@@ -346,8 +374,8 @@ impl Connection {
 
     /// Updates the shared count of bytes held by incomplete requests.
     fn hold(&mut self, bytes: usize) {
-        self.shared.assembling.fetch_add(bytes, Ordering::Relaxed);
-        self.shared.assembling.fetch_sub(self.held_bytes, Ordering::Relaxed);
+        self.allowance.assembling.fetch_add(bytes, Ordering::Relaxed);
+        self.allowance.assembling.fetch_sub(self.held_bytes, Ordering::Relaxed);
         self.held_bytes = bytes;
     }
 }

@@ -117,7 +117,9 @@ async fn start(
     let client = ClientId(shared.next_client.fetch_add(1, Ordering::Relaxed));
     let (commands, received) = mpsc::unbounded_channel();
     let (go, told) = oneshot::channel::<()>();
-    let connection = Connection::new(Arc::clone(&shared), client, stream, channels, received);
+    let allowance =
+        Arc::clone(if credentials.privileged { &shared.privileged } else { &shared.unprivileged });
+    let connection = Connection::new(Arc::clone(&shared), client, stream, channels, received, allowance);
     let task = tokio::spawn(async move {
         // Held as long as the connection lives.
         let (_slot, _connection_dir) = (slot, connection_dir);

@@ -11,7 +11,7 @@ mod socket_file;
 
 use crate::trust::Trust;
 use crate::{ListenError, ServerOptions};
-use connection::Command;
+use connection::{Allowance, Command};
 use messages::core::{ClientId, Credentials};
 use socket_file::SocketFile;
 use std::collections::BTreeMap;
@@ -77,8 +77,8 @@ struct Shared {
     refusing: AtomicUsize,
     /// Limits user lookups, so that untrusted clients cannot each cost a thread.
     look_ups: Semaphore,
-    /// The bytes held by incomplete requests, across all clients.
-    assembling: AtomicUsize,
+    privileged: Arc<Allowance>,
+    unprivileged: Arc<Allowance>,
 }
 
 #[derive(Debug)]
@@ -101,7 +101,8 @@ impl Server {
             connected: AtomicUsize::new(0),
             refusing: AtomicUsize::new(0),
             look_ups: Semaphore::new(LOOK_UPS_MAX),
-            assembling: AtomicUsize::new(0),
+            privileged: Allowance::privileged(),
+            unprivileged: Allowance::unprivileged(),
         };
         (Server { shared: Arc::new(shared), listeners: Vec::new() }, receiver)
     }

@@ -3,12 +3,13 @@
 
 use archive::{decompressed, read_bounded};
 use cib_client::{Format, as_cib, to_utf8};
+use model::limits::DOCUMENT_BYTES_MAX;
 use std::io::{self, Read};
 use tools::cli::os_error_text;
 use xml::Element;
 
-/// The size of a CIB or saved input after decompression, in bytes. A CIB of 100 nodes and 1,000 resources has 30 MB.
-pub const CIB_BYTES_MAX: u64 = 128 << 20;
+/// The size of a CIB or saved input as it is stored, or if it expands more than a real one, in bytes.
+pub const CIB_BYTES_MAX: u64 = DOCUMENT_BYTES_MAX as u64 / 8;
 /// The size of a settings file, agent or `sysinfo.txt`, in bytes.
 const TEXT_BYTES_MAX: u64 = 8 << 20;
 
@@ -18,7 +19,8 @@ pub fn read_text(source: impl Read) -> io::Result<String> {
 
 /// Reads a CIB, and returns its tree and its decompressed text.
 pub fn read_cib(source: impl Read) -> Result<(Element, Vec<u8>), String> {
-    let bytes = decompressed(source).and_then(|text| read_bounded(text, CIB_BYTES_MAX));
+    let bytes =
+        decompressed(source).and_then(|text| text.read_document(CIB_BYTES_MAX, DOCUMENT_BYTES_MAX as u64));
     let bytes = bytes.map_err(|error| describe(&error))?;
     if bytes.is_empty() {
         return Err("the file is empty".to_owned());

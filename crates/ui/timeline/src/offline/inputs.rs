@@ -5,7 +5,7 @@ use super::FILE_BYTES_MAX;
 use super::log_lines::LogLines;
 use super::logs::Log;
 use crate::Events;
-use archive::{decompressed, read_bounded};
+use archive::decompressed;
 use cib::Version;
 use history::observe::{self, Author, Partition};
 use history::{Fact, Loss, NodeChange, line};
@@ -27,7 +27,9 @@ pub struct SavedCib {
 
 impl SavedCib {
     fn parse(&self) -> Result<Element, String> {
-        let text = decompressed(&self.bytes[..]).and_then(|stream| read_bounded(stream, FILE_BYTES_MAX));
+        let text = decompressed(&self.bytes[..]).and_then(|stream| {
+            stream.read_document(FILE_BYTES_MAX, model::limits::DOCUMENT_BYTES_MAX as u64)
+        });
         let parsed = text
             .map_err(|error| error.to_string())
             .and_then(|text| xml::parse_bytes(&text).map_err(|error| error.to_string()));

@@ -20,8 +20,8 @@ use tools::cli::{Failure, os_error_text};
 
 /// The limit on the journals and compressed inputs of one report, which are held in memory, in bytes.
 const HELD_BYTES_MAX: usize = 1 << 30;
-/// The limit on one file after decompression, in bytes.
-const FILE_BYTES_MAX: u64 = 128 << 20;
+/// The limit on one file as it is stored, or if it expands more than a real one, in bytes.
+const FILE_BYTES_MAX: u64 = model::limits::DOCUMENT_BYTES_MAX as u64 / 8;
 /// The limit on the unreadable files that are named.
 const NOTES_MAX: usize = 10;
 

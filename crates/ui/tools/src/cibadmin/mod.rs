@@ -269,7 +269,7 @@ fn report(options: &Options, answer: &Answer, input: &str, out: &mut Output<'_>)
             let file = options.xml_file.as_deref();
             schema_errors(cib, input).iter().for_each(|issue| out.error(issue_line(file, issue)))
         }
-        (None, Some(reason)) if wants_details => out.error(reason),
+        (None, Some(reason)) if wants_details || answer.rc == LegacyRc::EFBIG => out.error(reason),
         _ => {}
     }
     Err(Failure::new(answer.rc.exit_code(), format!("CIB API call failed: {}", answer.rc.text())))

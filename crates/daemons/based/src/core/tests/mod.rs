@@ -12,6 +12,7 @@ mod quorum_record;
 mod recording;
 mod released_stores;
 mod shutdown;
+mod size_limit;
 mod sync;
 mod terms;
 

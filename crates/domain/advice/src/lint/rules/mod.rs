@@ -13,6 +13,7 @@ mod options;
 mod parameters;
 mod references;
 mod roles;
+mod size;
 mod temporary;
 mod verifier;
 
@@ -33,4 +34,5 @@ pub(super) const ALL: &[&[Rule]] = &[
     verifier::RULES,
     options::RULES,
     parameters::RULES,
+    size::RULES,
 ];
