@@ -18,6 +18,7 @@
 //!     cib_is_valid: false,
 //!     allows_older_version: false,
 //!     has_pacemaker_peers: false,
+//!     protects_order: true,
 //! };
 //! let old = cib::empty(context.compat);
 //! let node = xml::parse("<node id='1' uname='node1'/>")?;

@@ -29,6 +29,8 @@ pub struct Context {
     pub allows_older_version: bool,
     /// Pacemaker's nodes execute the request too, so the version must come out as theirs does.
     pub has_pacemaker_peers: bool,
+    /// ACLs also apply to an order that has a meaning. Pacemaker lets anyone change it, so this is off for its requests.
+    pub protects_order: bool,
 }
 
 impl Context {
@@ -102,7 +104,7 @@ fn change_and_finish(
     }
     if let Some(acl) = acl {
         let change = change::seen_by_acl(cib, request, context.compat)?;
-        let (allowed, decided) = acl::check(acl, cib, &new, &change);
+        let (allowed, decided) = acl::check(acl, cib, &new, &change, context);
         notes.extend(decided);
         if !allowed {
             return Err(denied(acl, request, notes));

@@ -6,11 +6,16 @@ use super::ids;
 use super::outbox::Outbox;
 use super::recording;
 use super::replication::sync;
+use ::cib::acl::is_restricted;
 use messages::cib::DIFF_NOTIFY;
 use messages::core::{ClientId, Credentials, Level, Output};
 use model::{CompatLevel, ExitCode, Now};
 use std::collections::BTreeMap;
 use xml::Element;
+
+/// Marks a request whose user needs write access to change an order that has a meaning. Pacemaker's requests lack it:
+/// its nodes execute them regardless, and ours must agree.
+pub(super) const PROTECTS_ORDER: &str = "acl_order";
 
 /// Limit on one client's unanswered calls. No well-behaved client reaches it.
 const MAX_PENDING: usize = 10_000;
@@ -95,6 +100,7 @@ impl Client {
             Some(requested) if self.credentials.privileged => requested.to_owned(),
             _ => self.credentials.user.to_string(),
         };
+        message.set_attr_opt(PROTECTS_ORDER, is_restricted(&user).then_some(true));
         message.set_attr("acl_target", &user);
         message.set_attr("cib_user", user);
         // Only CIB managers may set these.

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Executes requests on the local CIB, and notifies subscribers of changes.
 
+use super::clients::PROTECTS_ORDER;
 use super::groups::GROUPS;
 use super::outbox::Outbox;
 use super::replication::{Change, digest_check, sync};
 use super::timer::Timer;
 use super::{Based, HistoryUpdate, Validity};
-use ::cib::acl::{Facts, is_restricted};
+use ::cib::acl::{Facts, is_enabled, is_restricted};
 use ::cib::schema::SchemaVersion;
 use ::cib::upgrade::Event;
 use ::cib::{
@@ -158,7 +159,22 @@ impl Based {
             cib_is_valid: self.validity == Validity::Valid,
             allows_older_version: false,
             has_pacemaker_peers: false,
+            protects_order: message.attr(PROTECTS_ORDER).is_some(),
         }
+    }
+
+    /// Returns the answer to a change that ACLs deny. It must not be forwarded, because Pacemaker's nodes and those of
+    /// earlier releases would let anyone change an order.
+    pub(super) fn denial(&mut self, now: Now, request: &Request, message: &Element) -> Option<Answer> {
+        let context = self.context(now, message);
+        if !context.protects_order || !request.operation.modifies() || !is_enabled(&self.cib, &context.acl) {
+            return None;
+        }
+        let refusal = (self.config.perform)(&self.cib, request, &context).err();
+        let denial =
+            refusal.filter(|it| matches!(it, Refusal::Denied { .. } | Refusal::DeniedPatch { .. }))?;
+        log_result(&self.cib, request, message, Some(&denial), &mut self.out);
+        Some(Answer::refused(&denial))
     }
 
     /// Executes a change or a sync.

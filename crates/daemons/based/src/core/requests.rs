@@ -127,6 +127,8 @@ impl Based {
             if let Some(reply) = self.process(now, &parsed, &message) {
                 self.answer_client(&message, reply);
             }
+        } else if let Some(denial) = self.denial(now, &parsed, &message) {
+            self.answer_client(&message, denial);
         } else if self.local.is_some() {
             self.forward(now, message);
         } else if self.waiting.len() < MAX_WAITING {

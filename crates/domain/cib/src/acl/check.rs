@@ -2,10 +2,12 @@
 //! Checks a change against a user's ACLs by comparing the old and new trees. Shared subtrees are skipped.
 //!
 //! Setting, changing or removing an attribute requires write access to its element. Removing or creating an
-//! element or comment requires write access to it, except for creating scaffolding. Moves require no access.
+//! element or comment requires write access to it, except for creating scaffolding. Moves require no access,
+//! as in Pacemaker, unless [`Context::protects_order`] is set: see [`super::order`].
 
 use super::marks::{Mark, Marks, Rights, Verdict};
-use super::{Acl, Note, NoteKind};
+use super::{Acl, Note, NoteKind, order};
+use crate::Context;
 use crate::path::Path;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
@@ -34,7 +36,13 @@ impl Change {
 const MAX_NOTES: usize = 1_000;
 
 /// Returns whether the user may change `old` into `new`, and the individual decisions.
-pub(crate) fn check(acl: &Acl, old: &Element, new: &Element, change: &Change) -> (bool, Vec<Note>) {
+pub(crate) fn check(
+    acl: &Acl,
+    old: &Element,
+    new: &Element,
+    change: &Change,
+    context: &Context,
+) -> (bool, Vec<Note>) {
     let (removed, written, replaced) = match change {
         Change::InPlace { removed, written, .. } => (removed.as_slice(), written.as_slice(), None),
         Change::Replaced { at } => (&[][..], &[][..], Some(at.as_slice())),
@@ -46,6 +54,7 @@ pub(crate) fn check(acl: &Acl, old: &Element, new: &Element, change: &Change) ->
         removed: removed.iter().map(Path::as_slice).collect(),
         replaced,
         merged: matches!(change, Change::InPlace { merged: true, .. }),
+        protects_order: context.protects_order,
         allowed: true,
         finishing: false,
         notes: Vec::new(),
@@ -112,6 +121,7 @@ struct Checker<'a> {
     removed: BTreeSet<&'a [usize]>,
     replaced: Option<&'a [usize]>,
     merged: bool,
+    protects_order: bool,
     allowed: bool,
     /// Set in the final pass, which checks creations. For a replacement this is their second check, as in
     /// Pacemaker's logs.
@@ -177,6 +187,9 @@ impl<'a> Checker<'a> {
     fn children(&mut self, old_at: &At<'a>, new_at: &At<'a>, judged: ChangeRights) {
         let (Some(old), Some(new)) = (old_at.element(), new_at.element()) else { return };
         let pairs = self.pairs(old, new, &old_at.path);
+        if self.protects_order && order::is_changed(self.acl, old, &pairs.new_of_old) {
+            self.require_write(new_at, None, judged.present);
+        }
         // Skip the unchanged prefix and suffix.
         let (olds, news) = (pairs.begin..pairs.old_end, pairs.begin..pairs.new_end);
         for (index, node) in olds.clone().zip(old.children().range(olds)) {
@@ -251,7 +264,9 @@ impl<'a> Checker<'a> {
         }
         let described = || described(element.name(), element.id());
         let mut attributes = element.attributes().iter();
-        if attributes.all(|attribute| attribute.name().as_str() == "id") && !at.address().contains("/acls/") {
+        let is_scaffolding = attributes.all(|attribute| attribute.name().as_str() == "id")
+            && !(self.protects_order && order::is_member(element));
+        if is_scaffolding && !at.address().contains("/acls/") {
             self.note(NoteKind::Creation, || scaffolding(&described()));
         } else if rights.write == Verdict::Allowed && !self.acl.is_empty() {
             self.note(NoteKind::Creation, || format!("ACLs allow creation of {}", described()));

@@ -14,6 +14,8 @@ mod facts;
 mod filter;
 mod marks;
 mod note;
+mod order;
+mod past;
 mod pattern;
 mod permission;
 
@@ -23,11 +25,13 @@ mod tests;
 pub use annotate::{Annotated, Level, annotate};
 pub use facts::{Facts, Groups, group_names};
 pub use note::{Note, NoteKind};
+pub use past::view_of_past;
 
 pub(crate) use check::{Change, check};
 pub(crate) use filter::filter;
 
 use crate::find_section;
+use marks::{Mark, Marks};
 use permission::Permission;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -83,9 +87,26 @@ impl Acl {
         &self.user
     }
 
+    fn has(&self, mark: Mark) -> bool {
+        self.permissions.iter().any(|permission| permission.mark.has(mark))
+    }
+
+    fn may_write(&self) -> bool {
+        !self.is_empty() && self.has(Mark::WRITE)
+    }
+
     fn is_empty(&self) -> bool {
         self.permissions.is_empty() || self.unknown
     }
+}
+
+/// Whether a user may read whatever the CIB holds or has held. A denial counts even while it matches nothing.
+pub fn reads_everything(cib: &Element, user: &str, facts: &Facts) -> bool {
+    Acl::enforced(cib, Some(user), facts).is_none_or(|acl| {
+        !acl.is_empty()
+            && !acl.has(Mark::DENY)
+            && Marks::of(&acl, cib).on(&[cib], &[]).has(Mark::READ | Mark::WRITE)
+    })
 }
 
 /// Returns the `acls` section; `None` unless there is exactly one.

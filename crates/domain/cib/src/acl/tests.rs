@@ -281,3 +281,72 @@ fn two_sections_of_acls_are_none() {
         query(&xml::parse(&twice).unwrap(), &as_user(Request::new(Operation::Query), "mona"), &context());
     assert_eq!(seen.map_err(|refusal| refusal.rc()), Err(LegacyRc::EACCES));
 }
+
+/// Returns whether `user` may turn `old` into `new`, by replacement and by patchset, with and without protection.
+fn may_rearrange(user: &str, section: &'static str, old: &str, new: &str) -> bool {
+    let [old, new] = [old, new].map(|content| {
+        let mut cib = cib();
+        *cib.child_or_insert("configuration").child_or_insert(section) =
+            xml::parse(&format!("<{section}>{content}</{section}>")).unwrap();
+        cib
+    });
+    let input = new.descend(&["configuration", section]).unwrap().to_string();
+    let mut patch = Request::new(Operation::ApplyPatch);
+    patch.input = patch::make(&old, &new);
+    patch.input.as_mut().unwrap().child_or_insert("version").child_or_insert("target").set_attr("epoch", 2);
+    let [replaced, patched] = [request(Operation::Replace, section, &input), patch].map(|request| {
+        let request = as_user(request, user).with(CallOptions::NO_MTIME);
+        match perform(&old, &request, &Context { protects_order: true, ..context() }) {
+            Ok(_) => true,
+            Err(Refusal::Denied { .. } | Refusal::DeniedPatch { .. }) => false,
+            Err(other) => panic!("{other}"),
+        }
+    });
+    assert_eq!(replaced, patched, "{user}: {input}");
+    replaced
+}
+
+#[test]
+fn an_order_with_a_meaning_needs_write_access() {
+    let places = [
+        ("resources", "<group id='g'>@</group>", "primitive"),
+        ("resources", "<clone id='c'><group id='g'>@</group></clone>", "primitive"),
+        ("resources", "<primitive id='p'>@</primitive>", "instance_attributes"),
+        ("resources", "<primitive id='p'><meta_attributes id='m'>@</meta_attributes></primitive>", "nvpair"),
+        ("constraints", "<rsc_order id='o'>@</rsc_order>", "resource_set"),
+        (
+            "constraints",
+            "<rsc_order id='o'><resource_set id='s'>@</resource_set></rsc_order>",
+            "resource_ref",
+        ),
+        ("constraints", "<rsc_location id='l'>@</rsc_location>", "rule"),
+    ];
+    for (section, frame, name) in places {
+        let [old, new] = [["a", "b"], ["b", "a"]]
+            .map(|ids| frame.replace('@', &ids.map(|id| format!("<{name} id='{id}'/>")).concat()));
+        let verdicts = ["lone", "olaf", "mona"].map(|user| may_rearrange(user, section, &old, &new));
+        assert_eq!(verdicts, [false, false, true], "{new}");
+    }
+    let set =
+        |members| format!("<rsc_order id='o'><resource_set id='s'>{members}</resource_set></rsc_order>");
+    let (old, new) = (set("<resource_ref id='a'/>"), set("<resource_ref id='b'/><resource_ref id='a'/>"));
+    assert!(!may_rearrange("olaf", "constraints", &old, &new), "a member is no scaffolding");
+}
+
+#[test]
+fn other_moves_are_free_for_users_who_may_write_something() {
+    let (old, new) = ("<primitive id='a'/><primitive id='b'/>", "<primitive id='b'/><primitive id='a'/>");
+    assert!(may_rearrange("olaf", "resources", old, new) && !may_rearrange("lone", "resources", old, new));
+}
+
+#[test]
+fn reading_everything_needs_the_root_and_no_denial() {
+    let mut cib = cib();
+    let verdicts = |cib: &Element| {
+        ["root", "olaf", "ada", "stan", "lone"].map(|user| super::reads_everything(cib, user, &context().acl))
+    };
+    assert_eq!(verdicts(&cib), [true, true, true, false, false]);
+    let observer = cib.child_or_insert("configuration").child_or_insert("acls").child_or_insert("acl_role");
+    observer.push(xml::parse("<acl_permission id='d' kind='deny' reference='deleted'/>").unwrap());
+    assert_eq!(verdicts(&cib), [true, false, true, false, false]);
+}

@@ -7,7 +7,7 @@
 //! content. The request is never sent to a peer.
 
 use super::{LIVE, Store, files};
-use crate::acl::{self, Acl, Facts};
+use crate::acl::{self, Facts};
 use model::LegacyRc;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -31,17 +31,8 @@ pub struct RevisionQuery {
 }
 
 impl RevisionQuery {
-    /// Applies the ACLs of the revision's time, then the current ones: a rule that hid a password may have been deleted
-    /// with its resource. A user who had no access at all then is judged by the current ACLs alone.
     fn view(&self, revision: &Element) -> Option<Element> {
-        let enforced = |cib| Acl::enforced(cib, self.user.as_deref(), &self.facts);
-        let Some(current) = enforced(&self.cib) else { return Some(revision.clone()) };
-        let then = enforced(revision).and_then(|acl| acl::filter(&acl, revision));
-        let now = acl::filter(&current, revision)?;
-        Some(match then {
-            Some(then) => intersection(&now, &then),
-            None => now,
-        })
+        acl::view_of_past(revision, &self.cib, self.user.as_deref(), &self.facts)
     }
 }
 
@@ -71,26 +62,6 @@ impl Store {
         let (tag, _) = text.get(text.find("<cib ")?..)?.split_once('>')?;
         xml::parse(&format!("{tag}/>")).ok()
     }
-}
-
-/// Returns the parts that two views of one element have in common. Recursion is bounded by the parser's depth limit.
-fn intersection(one: &Element, other: &Element) -> Element {
-    if one.ptr_eq(other) {
-        return one.clone();
-    }
-    let mut common = one.without_children();
-    common.retain_attrs(|attribute| other.attr(attribute.name()).is_some());
-    let key = |element: &Element| {
-        (element.name().to_owned(), element.id().or(element.attr("id-ref")).map(str::to_owned))
-    };
-    let others: BTreeMap<_, &Element> = other.elements().map(|child| (key(child), child)).collect();
-    for node in one.children().iter() {
-        match node.element() {
-            Some(child) => common.extend(others.get(&key(child)).map(|other| intersection(child, other))),
-            None => common.push(node.clone()),
-        }
-    }
-    common
 }
 
 /// Iterates over the IDs of the elements of `view` that lack something of their original in `cib`.

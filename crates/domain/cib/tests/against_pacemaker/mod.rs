@@ -144,6 +144,7 @@ fn ours(file: &str, step: &Step, compat: CompatLevel) -> Ending {
         feature_set,
         acl: Facts::default(),
         has_pacemaker_peers: true,
+        protects_order: false,
         ..Context::default()
     };
     let as_it_was = |code: i32| Ending { code, output: String::new(), file: file.to_owned() };

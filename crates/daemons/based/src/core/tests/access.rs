@@ -200,3 +200,26 @@ fn only_a_joining_controller_receives_stored_history() {
     assert!(!is_told("crmd", false, "cib_query", option::NO_CHILDREN));
     assert!(!is_told("cibadmin", false, "ping", option::NONE));
 }
+
+#[test]
+fn a_reader_cannot_reorder_a_group_and_no_peer_hears_of_it() {
+    let replace = |members: [&str; 2], user: &str| {
+        let members = members.map(|id| create(id).data.unwrap());
+        let group = Element::new("group").with_attr("id", "g").with_children(members);
+        let command = Command::new("cib_replace", 0, option::NONE).section("resources");
+        Command { user: Some(user.to_owned()), ..command.data(Element::new("resources").with_child(group)) }
+    };
+    let mut cluster = cluster_with_acls("root", true);
+    assert_eq!(cluster.call(0, replace(["a", "b"], "root")).rc, LegacyRc::OK);
+    let before = cluster.digests();
+    for user in ["olaf", "stranger"] {
+        cluster.send(0, replace(["b", "a"], user).to_xml(), true);
+        assert!(cluster.order.is_empty(), "a Pacemaker node would execute it");
+        assert_eq!(cluster.call(0, replace(["b", "a"], user)).rc, LegacyRc::EACCES);
+    }
+    assert_eq!(cluster.digests(), before);
+    // Harmless when it is received, but an administrator's change is ahead of it.
+    cluster.send(1, replace(["b", "a"], "root").to_xml(), true);
+    assert_eq!(cluster.call(0, replace(["a", "b"], "olaf")).rc, LegacyRc::EACCES);
+    assert!(cluster.agree());
+}

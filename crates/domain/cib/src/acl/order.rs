@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The orders of elements that have a meaning. Changing one requires write access to the parent.
+//!
+//! Other moves stay free for users who may write something, because crmsh and pcs sort what they send.
+
+use super::Acl;
+use std::collections::BTreeMap;
+use xml::{Element, Node};
+
+/// Whether such an order has changed among the children of `parent`. `new_of_old` maps their positions.
+pub(super) fn is_changed(acl: &Acl, parent: &Element, new_of_old: &BTreeMap<usize, usize>) -> bool {
+    // Even the order of resources or nodes breaks ties in their placement.
+    let may_move_others = acl.may_write();
+    let mut last = BTreeMap::new();
+    new_of_old.iter().any(|(&old, &new)| {
+        let child = parent.children().get(old).and_then(Node::element);
+        let sequence = child
+            .and_then(|child| sequence(parent, child).or((!may_move_others).then_some((child.name(), None))));
+        sequence.and_then(|sequence| last.insert(sequence, new)).is_some_and(|previous| previous > new)
+    })
+}
+
+/// Whether an element adds a member to a set or tag, although it has only an `id` like scaffolding.
+pub(super) fn is_member(element: &Element) -> bool {
+    matches!(element.name(), "resource_ref" | "obj_ref")
+}
+
+/// Identifies the siblings among which the position of `child` matters.
+fn sequence<'a>(parent: &Element, child: &'a Element) -> Option<(&'a str, Option<&'a str>)> {
+    match child.name() {
+        "primitive" if parent.name() == "group" => Some(("primitive", None)),
+        name @ ("resource_set" | "resource_ref" | "obj_ref" | "rule" | "storage-mapping") => {
+            Some((name, None))
+        }
+        // Of blocks with the same score, the first wins.
+        name @ ("cluster_property_set" | "instance_attributes" | "meta_attributes" | "utilization") => {
+            Some((name, None))
+        }
+        // So does the first of two definitions.
+        name @ ("nvpair" | "op") => Some((name, child.attr("name"))),
+        _ => None,
+    }
+}
