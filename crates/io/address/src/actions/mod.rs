@@ -52,7 +52,8 @@ pub fn monitor(parameters: &Parameters) -> Result<OcfCode> {
     if assigned.is_duplicate {
         return Err(start::duplicate(ip, &link));
     }
-    if resource.options.check_link_status && !link.has_carrier {
+    // The kernel keeps the IPv4 addresses of an interface that is set down, but nobody can reach them.
+    if !link.is_up || resource.options.check_link_status && !link.has_carrier {
         return Err(Error::failed(format!("Interface {} of {ip} is down", link.name)));
     }
     if resource.options.arp_count_refresh > 0 {

@@ -54,8 +54,15 @@ network_test!(a_running_address_is_stopped_whatever_the_options, || {
 
 network_test!(an_address_is_found_without_its_route, || {
     expect(OURS, "start=0", "ip=192.0.2.9");
-    sh("ip link set eth0 down");
+    sh("ip route flush dev eth0");
     expect(OURS, "monitor=0 stop=0 monitor=7", "ip=192.0.2.9");
+    assert!(!state().contains("192.0.2.9"));
+});
+
+network_test!(an_address_on_a_downed_interface_has_failed, || {
+    expect(OURS, "start=0", "ip=192.0.2.9");
+    sh("ip link set eth0 down");
+    expect(OURS, "monitor=1 probe=1 stop=0 monitor=7", "ip=192.0.2.9");
     assert!(!state().contains("192.0.2.9"));
 });
 
