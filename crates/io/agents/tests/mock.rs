@@ -49,6 +49,10 @@ struct Faults {
     /// Every other call of a method or property is executed, but answered with `NoReply`.
     drops_replies: AtomicBool,
     unanswered: Mutex<BTreeSet<&'static str>>,
+    /// `generated.service` exists from then on.
+    has_reloaded: AtomicBool,
+    /// `limited.service` may be started once until it is reset.
+    is_at_start_limit: AtomicBool,
 }
 
 impl Faults {
@@ -207,6 +211,9 @@ impl State {
 }
 
 fn known(name: &str) -> Option<&'static str> {
+    if matches!(name, "generated.service" | "limited.service") {
+        return Some("notify");
+    }
     let template = name.split_once('@').map(|(stem, _)| format!("{stem}@.service"));
     let file = template.unwrap_or_else(|| name.to_owned());
     UNITS.iter().find(|(known, _)| *known == file).map(|(_, kind)| *kind)
@@ -236,7 +243,12 @@ impl Manager {
         self.faults.reply("Reload", ())?;
         self.log.lock().unwrap().push("reload".to_owned());
         self.states.keys().for_each(|unit| self.drop_ins.load(unit));
+        self.faults.has_reloaded.store(true, SeqCst);
         Ok(())
+    }
+
+    fn reset_failed_unit(&self, name: &str) {
+        self.faults.is_at_start_limit.fetch_and(name != "limited.service", SeqCst);
     }
 
     fn list_jobs(&self) -> fdo::Result<Vec<Job>> {
@@ -354,6 +366,8 @@ impl Manager {
         let job: OwnedObjectPath = format!("/org/freedesktop/systemd1/job/{id}").try_into().unwrap();
         let (path, faults) = (job.clone(), Arc::clone(&self.faults));
         let is_silent = faults.drops_signals.load(SeqCst);
+        let is_refused =
+            (action, &*name) == ("start", "limited.service") && faults.is_at_start_limit.swap(true, SeqCst);
         tokio::spawn(async move {
             let change = async |active, result, after_ms| {
                 tokio::time::sleep(Duration::from_millis(after_ms)).await;
@@ -365,6 +379,7 @@ impl Manager {
                 unit.get().await.active_state_changed(unit.signal_emitter()).await.unwrap();
             };
             let done = match (action, &*name) {
+                _ if is_refused => "failed",
                 ("start", "slow.service") => {
                     change("activating", "success", 0).await;
                     change("active", "success", 400).await;
@@ -453,6 +468,7 @@ impl Unit {
     #[zbus(property)]
     fn load_state(&self) -> String {
         match known(&self.name) {
+            _ if self.name == "generated.service" && !self.faults.has_reloaded.load(SeqCst) => "not-found",
             None => "not-found",
             Some("") => "masked",
             Some(_) => "loaded",

@@ -64,6 +64,14 @@ async fn a_unit_is_started_watched_and_stopped() {
     }
 }
 
+#[tokio::test]
+async fn neither_a_missing_reload_nor_a_start_limit_fails_a_start() {
+    let Some(lab) = unreliable().await else { return };
+    for name in ["generated", "limited", "limited"] {
+        assert_eq!(lab.unit(name, "start").await, ok(), "{name}");
+    }
+}
+
 /// A lab like the executor, with `good` started.
 async fn deferring() -> Option<Lab> {
     let mut lab = Lab::new().await?;

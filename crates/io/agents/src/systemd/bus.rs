@@ -128,6 +128,11 @@ impl Bus {
         Ok(jobs.into_iter().map(|(_, unit, ..)| unit).collect())
     }
 
+    /// Clears a unit's failed state and the counter of its start limit; see `reset-failed` in systemctl(1).
+    pub async fn reset_failed(&self, name: &str) -> Result<()> {
+        self.call(|bus| async move { manager(&bus).await?.call("ResetFailedUnit", &(name,)).await }).await
+    }
+
     /// Reloads systemd's configuration, and waits for completion.
     pub async fn reload(&self) -> Result<()> {
         self.call(|bus| async move { manager(&bus).await?.call("Reload", &()).await }).await

@@ -86,8 +86,10 @@ impl Units {
     }
 
     async fn start(&self, name: &str) -> zbus::Result<Verdict> {
-        let unit = self.bus.unit(name).await?;
-        match &*unit.get("LoadState").await? {
+        // The cluster decides how often a unit is restarted. This fails for a unit that is not loaded, which has no count.
+        let _ = self.bus.reset_failed(name).await;
+        let (unit, load_state) = self.load(name).await?;
+        match &*load_state {
             "not-found" => return Ok(not_installed(format!("systemd unit {name} not found"))),
             "masked" => return Ok(failed(format!("systemd unit {name} is masked"))),
             _ => {}

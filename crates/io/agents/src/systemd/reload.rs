@@ -19,6 +19,21 @@ impl Units {
         Units { defers_reloads: true, ..self }
     }
 
+    /// Returns a unit and its `LoadState`. One that systemd cannot load gets a second chance after a reload: its file may
+    /// have appeared on shared storage, or come from a generator, which runs only then (systemd.generator(7)).
+    pub(super) async fn load(&self, name: &str) -> zbus::Result<(Unit, String)> {
+        let unit = self.bus.unit(name).await?;
+        let state = unit.get("LoadState").await?;
+        if state == "loaded" {
+            return Ok((unit, state));
+        }
+        let _exclusive = self.reloading.lock().await;
+        self.reload().await;
+        let unit = self.bus.unit(name).await?;
+        let state = unit.get("LoadState").await?;
+        Ok((unit, state))
+    }
+
     /// Ensures that the drop-in is in effect before a start.
     pub(super) async fn apply_drop_in(&self, unit: &Unit) {
         let _exclusive = self.reloading.lock().await;
