@@ -22,6 +22,17 @@ pub const CLUSTER_USER: &str = "hacluster";
 /// The file by which a privileged process restarts a Linux machine at once.
 const SYSRQ: &str = "/proc/sysrq-trigger";
 
+/// Returns the variables that resource, fence and alert agents inherit through their daemons, as from Pacemaker 2.1.5
+/// (`pacemakerd.c`, `pcmkd_corosync.c` and `output.c`). Some agents take a missing `HA_debug` for "on".
+fn inherited_variables(has_sbd: bool, is_set: impl Fn(&str) -> bool) -> Vec<(String, &'static str)> {
+    let debug = (!is_set("PCMK_debug") && !is_set("HA_debug")).then_some(("debug", "0"));
+    let options = [("cluster_type", "corosync"), ("quorum_type", "corosync")].into_iter().chain(debug);
+    let options =
+        options.flat_map(|(name, value)| ["PCMK", "HA"].map(|prefix| (format!("{prefix}_{name}"), value)));
+    let others = [("PCMK_watchdog", if has_sbd { "true" } else { "false" }), ("OCF_OUTPUT_FORMAT", "text")];
+    options.chain(others.map(|(name, value)| (name.to_owned(), value))).collect()
+}
+
 /// Performs pacemakerd's effects.
 #[derive(Debug)]
 pub struct Processes {
@@ -65,6 +76,8 @@ impl Processes {
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
         // These show a daemon that pacemakerd has started it, so it begins its own session.
         command.env("PCMK_mcp", "true").env("HA_mcp", "true");
+        let has_sbd = runtime::sbd::locate(&self.paths).is_some();
+        command.envs(inherited_variables(has_sbd, |name| std::env::var_os(name).is_some()));
         if respawned {
             command.env("PCMK_respawned", "true").env("HA_respawned", "true");
         }
@@ -334,5 +347,19 @@ mod tests {
         };
         let output = processes.command(Service::Based, false).output().await.unwrap();
         assert_eq!(String::from_utf8_lossy(&output.stdout), format!("{} 4711\n", user.gid));
+    }
+
+    #[test]
+    fn agents_inherit_pacemakers_variables() {
+        let text = |has_sbd, set: &str| {
+            let all = inherited_variables(has_sbd, |name| name == set);
+            all.iter().map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(" ")
+        };
+        let stack = "PCMK_cluster_type=corosync HA_cluster_type=corosync PCMK_quorum_type=corosync HA_quorum_type=corosync";
+        assert_eq!(
+            text(false, ""),
+            format!("{stack} PCMK_debug=0 HA_debug=0 PCMK_watchdog=false OCF_OUTPUT_FORMAT=text")
+        );
+        assert_eq!(text(true, "HA_debug"), format!("{stack} PCMK_watchdog=true OCF_OUTPUT_FORMAT=text"));
     }
 }
