@@ -1,35 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Masks secrets before they reach a journal. The names are those that `crm_report` and the fencer mask.
 
+pub use model::is_secret;
 use std::cell::OnceCell;
 use xml::Element;
 
 /// The replacement for a secret.
 pub const MASK: &str = "****";
 
-/// The name of a secret contains one of these, ignoring case, `-` and `_`.
-const WORDS: [&str; 10] = [
-    "passw",
-    "passphrase",
-    "secret",
-    "token",
-    "credential",
-    "community",
-    "apikey",
-    "accesskey",
-    "privatekey",
-    "authkey",
-];
-
 /// Shorter values are not masked in other texts, where they would occur by chance.
 const VALUE_BYTES_MIN: usize = 3;
-
-/// Whether a parameter or attribute of this name holds a secret.
-pub fn is_secret(name: &str) -> bool {
-    let letters = name.chars().filter(|letter| !matches!(letter, '-' | '_'));
-    let name: String = letters.map(|letter| letter.to_ascii_lowercase()).collect();
-    WORDS.iter().any(|word| name.contains(word))
-}
 
 /// The secret values of some CIBs, collected on first use.
 pub struct Secrets<'a> {

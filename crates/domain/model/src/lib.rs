@@ -32,6 +32,7 @@ pub mod options;
 mod quorum_record;
 mod role;
 mod score;
+mod secret;
 pub mod status;
 mod table_order;
 mod time;
@@ -50,6 +51,7 @@ pub use op::{OpKey, ParseKeyError, TransitionKey, TransitionMagic, is_meta};
 pub use quorum_record::QuorumRecord;
 pub use role::{ParseRoleError, Role};
 pub use score::{ParseScoreError, Score};
+pub use secret::is_secret;
 pub use table_order::table_order;
 pub use time::{Instant, Now, WallTime};
 
