@@ -132,9 +132,9 @@ fn first_trouble(town: &Town, node: &str, words: &str) -> Result<serde_json::Val
     let mut sources = watch::Sources::local()?;
     let prefix = town.cluster.tool_stdout(node, "/usr/bin/printenv", &["SYSTOLE_IPC_PREFIX"])?;
     sources.places[0].ipc.name_prefix = prefix.trim().to_owned();
-    let watch = watch::Watch::start(sources)?;
+    let gate = watch::Gate::of_process(watch::Watch::start(sources)?);
     wait_for(&format!("'{words}' in the state"), PATIENCE, || {
-        let first = watch.snapshot().items().get(&("trouble".into(), "0".into())).cloned();
+        let first = gate.snapshot().items().get(&("trouble".into(), "0".into())).cloned();
         Ok(first
             .filter(|trouble| trouble.contains(words))
             .map(|trouble| serde_json::from_str(&trouble))

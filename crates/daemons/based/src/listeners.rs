@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The listeners for remote CIB clients, on the ports that the CIB configures (none by default).
 //!
-//! A client must log in through PAM within a timeout. It then becomes an unprivileged client of the core. Attributes
-//! that only local clients may set are removed from its messages.
+//! A client must log in through PAM within a timeout. It then is an unprivileged client of the core, while its
+//! account is valid. Attributes that only local clients may set are removed from its messages.
 
 use ipc::ServerEvent;
 use messages::cib;
 use messages::core::{ClientId, Credentials};
+use remote::login::{Accounts, Grant, HostAccounts, Prompt};
 use remote::{CIB_KEYS, ClientHandler, Connection, RemoteListener, Settings, TlsTrust, login};
 use runtime::FIRST_REMOTE_CLIENT;
 use std::ffi::CString;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpStream;
@@ -28,15 +30,13 @@ const PAM_CHECKS_MAX: usize = 4;
 /// The first client ID of unencrypted connections.
 const FIRST_IN_CLEAR: u64 = FIRST_REMOTE_CLIENT + (1 << 60);
 
-/// Authenticates a user name and password, or returns the reason for the refusal.
-type Authenticator = fn(&str, &str) -> Result<login::User, String>;
-
 /// The TLS listener and the clear-text listener.
 pub(crate) struct RemoteListeners {
     ports: [Option<u16>; 2],
     guests: [RemoteListener; 2],
     keys: PathBuf,
-    check_password: Authenticator,
+    accounts: Arc<dyn Accounts>,
+    recheck_interval: Duration,
     events: Option<mpsc::Sender<ServerEvent>>,
     pam_slots: Arc<Semaphore>,
 }
@@ -61,7 +61,8 @@ impl RemoteListeners {
             ports: ports(cib),
             guests: Default::default(),
             keys: root.join(CIB_KEYS),
-            check_password,
+            accounts: Arc::new(HostAccounts),
+            recheck_interval: login::RECHECK_INTERVAL,
             events: None,
             pam_slots: Arc::new(Semaphore::new(PAM_CHECKS_MAX)),
         }
@@ -105,7 +106,16 @@ impl RemoteListeners {
             None,
             port,
             first,
-            Listener { encrypted, settings, keys, check_password: self.check_password, events, pam_slots },
+            Listener {
+                encrypted,
+                settings,
+                keys,
+                accounts: Arc::clone(&self.accounts),
+                recheck_interval: self.recheck_interval,
+                events,
+                pam_slots,
+                recheck_slots: Arc::new(Semaphore::new(PAM_CHECKS_MAX)),
+            },
         );
     }
 
@@ -132,9 +142,12 @@ struct Listener {
     encrypted: bool,
     settings: Settings,
     keys: PathBuf,
-    check_password: Authenticator,
+    accounts: Arc<dyn Accounts>,
+    recheck_interval: Duration,
     events: mpsc::Sender<ServerEvent>,
     pam_slots: Arc<Semaphore>,
+    /// Apart from `pam_slots`, so that strangers' attempts cannot make the checks of accounts time out.
+    recheck_slots: Arc<Semaphore>,
 }
 
 impl Listener {
@@ -154,20 +167,21 @@ impl Listener {
         agreed.await.map_err(|error| error.to_string())
     }
 
-    async fn log_in(&self, said: &Element) -> Result<login::User, String> {
+    async fn log_in(&self, said: &Element, host: IpAddr) -> Result<Grant, String> {
         let is_login = said.attr("op").is_some_and(|op| op.eq_ignore_ascii_case("authenticate"));
         let (true, Some(name), Some(password)) = (is_login, said.attr("user"), said.attr("password")) else {
             return Err(format!("expected a login with 'user' and 'password', got <{}>", said.name()));
         };
-        let (check_password, name, password) = (self.check_password, name.to_owned(), password.to_owned());
+        let (accounts, name, password) = (Arc::clone(&self.accounts), name.to_owned(), password.to_owned());
         let _permit = self.pam_slots.acquire().await.map_err(|error| error.to_string())?;
-        let judged = tokio::task::spawn_blocking(move || check_password(&name, &password)).await;
+        let judged =
+            tokio::task::spawn_blocking(move || check_password(&*accounts, &name, &password, host)).await;
         judged.map_err(|error| error.to_string())?
     }
 }
 
 impl ClientHandler for Listener {
-    type Identity = login::User;
+    type Identity = Grant;
 
     fn listening(&self, outcome: Result<SocketAddr, String>) {
         match outcome {
@@ -188,27 +202,27 @@ impl ClientHandler for Listener {
         }
     }
 
-    async fn admit(&self, stream: TcpStream, from: SocketAddr) -> Result<(Connection, login::User), String> {
+    async fn admit(&self, stream: TcpStream, from: SocketAddr) -> Result<(Connection, Grant), String> {
         let mut connection = self.handshake(stream).await?;
         connection.limit(LOGIN_BYTES_MAX);
         let said = timeout(LOGIN_TIMEOUT, connection.next_message()).await;
         let said = said.map_err(|_| format!("no login within {} s", LOGIN_TIMEOUT.as_secs()))?;
-        let user = self.log_in(&said.map_err(|error| error.to_string())?).await?;
+        let grant = self.log_in(&said.map_err(|error| error.to_string())?, from.ip()).await?;
         connection.limit(usize::MAX);
-        tracing::info!("{} has logged in from {from}", user.name);
-        Ok((connection, user))
+        tracing::info!("{} has logged in from {from}", grant.account.name);
+        Ok((connection, grant))
     }
 
-    async fn connected(&self, link: u64, from: SocketAddr, user: login::User) {
+    fn revocation(&self, grant: &Grant) -> Pin<Box<dyn Future<Output = String> + Send>> {
+        let (accounts, slots) = (Arc::clone(&self.accounts), Arc::clone(&self.recheck_slots));
+        Box::pin(revocation(grant.clone(), accounts, slots, self.recheck_interval))
+    }
+
+    async fn connected(&self, link: u64, from: SocketAddr, Grant { account: user, .. }: Grant) {
         let name = format!("{}@{}", user.name, from.ip());
         // No remote client may act for another user.
-        let credentials = Credentials {
-            uid: user.uid.as_raw(),
-            gid: user.gid.as_raw(),
-            pid: 0,
-            user: user.name.into(),
-            privileged: false,
-        };
+        let credentials =
+            Credentials { uid: user.uid, gid: user.gid, pid: 0, user: user.name.into(), privileged: false };
         let client = ClientId(link);
         // The reply to this registration confirms the login to the client.
         let message = cib::register(&name, 0);
@@ -239,18 +253,48 @@ impl ClientHandler for Listener {
 }
 
 /// Authenticates through PAM. Users outside the administrators' group are refused without a password check.
-fn check_password(name: &str, password: &str) -> Result<login::User, String> {
+fn check_password(
+    accounts: &dyn Accounts,
+    name: &str,
+    password: &str,
+    host: IpAddr,
+) -> Result<Grant, String> {
     let refused = |why: &str| Err(format!("{} {why}", name.escape_debug()));
-    let user = match login::user(name) {
-        Some((user, true)) => user,
+    let account = match accounts.find(name) {
+        Some(account) if account.is_administrator => account,
         Some(_) => return refused(&format!("is not in group {}", login::ADMINISTRATORS)),
         None => return refused("is not a user on this host"),
     };
     let service = std::env::var("CIB_pam_service").ok().and_then(|name| CString::new(name).ok());
-    let service = service.unwrap_or_else(|| c"login".to_owned());
-    match login::authenticate(&service, name, password) {
-        Ok(()) => Ok(user),
+    let grant = Grant { account, service: service.unwrap_or_else(|| c"login".to_owned()), host };
+    // The protocol cannot pass a prompt on to the client.
+    let mut answer = |prompt: Prompt| Some(if prompt.is_secret { password } else { name }.to_owned());
+    match accounts.authenticate(grant.applicant(), &mut answer) {
+        Ok(()) => Ok(grant),
         Err(error) => refused(&format!("was refused: {error}")),
+    }
+}
+
+/// Returns, with the reason, when a login no longer holds.
+async fn revocation(
+    grant: Grant,
+    accounts: Arc<dyn Accounts>,
+    slots: Arc<Semaphore>,
+    interval: Duration,
+) -> String {
+    loop {
+        tokio::time::sleep(interval).await;
+        let (grant, accounts) = (grant.clone(), Arc::clone(&accounts));
+        let check = async {
+            // The thread holds the permit, because it may outlast the timeout.
+            let permit = Arc::clone(&slots).acquire_owned().await.ok()?;
+            tokio::task::spawn_blocking(move || (grant.check(&*accounts), permit).0).await.ok()
+        };
+        let checked = timeout(login::RECHECK_TIMEOUT, check).await.ok().flatten();
+        if let Err(reason) = checked.unwrap_or_else(|| Err("its account could not be checked".to_owned())) {
+            tracing::warn!("Disconnecting a remote client: {reason}");
+            return reason;
+        }
     }
 }
 

@@ -2,7 +2,9 @@
 //! Tests of the remote listeners over real connections, with a mock core.
 
 use super::*;
+use remote::login::{Account, Applicant, PamError};
 use remote::{LinkError, TlsSide};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -10,25 +12,52 @@ struct Home {
     listeners: RemoteListeners,
     events: mpsc::Receiver<ServerEvent>,
     port: u16,
+    accounts: Arc<OneAccount>,
+}
+
+/// Knows `nobody`, whose password is `right`, and who may log in from loopback.
+#[derive(Debug, Default)]
+struct OneAccount {
+    has_expired: AtomicBool,
+}
+
+impl Accounts for OneAccount {
+    fn find(&self, name: &str) -> Option<Account> {
+        let account = Account { name: name.into(), uid: 7, gid: 7, is_administrator: true, password: None };
+        (name == "nobody").then_some(account)
+    }
+
+    fn authenticate(
+        &self,
+        applicant: Applicant<'_>,
+        answer: &mut dyn FnMut(Prompt) -> Option<String>,
+    ) -> Result<(), PamError> {
+        let password = answer(Prompt { notes: Vec::new(), text: "Password: ".into(), is_secret: true });
+        if password.as_deref() == Some("right") { self.check(applicant) } else { Err(PamError::Refused(7)) }
+    }
+
+    fn check(&self, applicant: Applicant<'_>) -> Result<(), PamError> {
+        let is_valid = applicant.host.is_loopback() && !self.has_expired.load(Ordering::Relaxed);
+        if is_valid { Ok(()) } else { Err(PamError::Refused(13)) }
+    }
 }
 
 fn cib(name: &'static str, port: u16) -> Element {
     Element::new("cib").with_attr(name, port)
 }
 
-/// Starts a listener with mock authentication: one password for all users.
+/// Starts a listener with mock authentication.
 async fn open(endpoint: &'static str) -> Home {
     let free = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = free.local_addr().unwrap().port();
     drop(free);
     let mut listeners = RemoteListeners::new(&cib(endpoint, port), Path::new("/nonexistent"));
-    listeners.check_password = |name, password| {
-        let nobody = login::User::from_name("nobody").unwrap().unwrap();
-        if (name, password) == ("nobody", "right") { Ok(nobody) } else { Err("wrong".to_owned()) }
-    };
+    let accounts = Arc::new(OneAccount::default());
+    listeners.accounts = accounts.clone();
+    listeners.recheck_interval = Duration::from_millis(20);
     let (sender, events) = mpsc::channel(16);
     listeners.begin(sender);
-    Home { listeners, events, port }
+    Home { listeners, events, port, accounts }
 }
 
 async fn call(port: u16) -> TcpStream {
@@ -111,6 +140,18 @@ async fn a_login_creates_an_ordinary_client() {
         );
         assert!(TcpStream::connect(("127.0.0.1", home.port)).await.is_err());
     }
+}
+
+#[tokio::test]
+async fn a_connection_ends_with_its_account() {
+    let mut home = open("remote-clear-port").await;
+    let mut connection = Connection::in_clear_text(call(home.port).await).unwrap();
+    let client = let_in(&mut home, &mut connection).await;
+    home.accounts.has_expired.store(true, Ordering::Relaxed);
+    assert!(next(connection.next_message()).await.is_err());
+    assert!(
+        matches!(next(home.events.recv()).await, Some(ServerEvent::Gone { client: gone }) if gone == client)
+    );
 }
 
 #[tokio::test]

@@ -38,13 +38,16 @@ pub fn is_filtered(access: &mut CibAccess, view: &Element) -> bool {
     differs(view, pong.as_ref())
 }
 
-/// Compares a view with the digest of the whole CIB in a ping response.
+/// Compares a view with the digest of the whole CIB in a ping response; `None` if that is of another version.
+pub fn is_complete(view: &Element, pong: &Element) -> Option<bool> {
+    pong.descend(&["cib_calldata", "cib"]).filter(|root| Version::of(root) == Version::of(view))?;
+    let digest = pong.attr("digest")?;
+    Some([Escaping::Modern, Escaping::Legacy].iter().any(|&how| xml::digest_v2(view, how) == digest))
+}
+
 fn differs(view: &Element, pong: Option<&Element>) -> bool {
-    let is_same_version = |pong: &&Element| {
-        pong.descend(&["cib_calldata", "cib"]).is_some_and(|root| Version::of(root) == Version::of(view))
-    };
-    if let Some(digest) = pong.filter(is_same_version).and_then(|pong| pong.attr("digest")) {
-        return [Escaping::Modern, Escaping::Legacy].iter().all(|&how| xml::digest_v2(view, how) != digest);
+    if let Some(is_complete) = pong.and_then(|pong| is_complete(view, pong)) {
+        return !is_complete;
     }
     // The CIB has changed in between. It may be filtered if ACLs are enabled.
     let mut options =

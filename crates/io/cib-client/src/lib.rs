@@ -318,9 +318,14 @@ fn in_file(cib: &mut Element, changed: &mut bool, is_valid: &mut bool, command: 
 
 /// Collects the inputs of ACL evaluation: local time and group membership.
 pub fn acl_facts(cib: &Element) -> acl::Facts {
+    acl_facts_of(&[cib])
+}
+
+/// Like [`acl_facts`], for the ACLs of several CIBs.
+pub fn acl_facts_of(cibs: &[&Element]) -> acl::Facts {
     let (now, utc_offset_s) = local_now();
     let mut groups = acl::Groups::default();
-    for name in acl::group_names(cib) {
+    for name in cibs.iter().flat_map(|cib| acl::group_names(cib)) {
         let group = nix::unistd::Group::from_name(name).ok().flatten();
         groups.insert(name, group.map(|group| group.mem).unwrap_or_default());
     }

@@ -1,33 +1,113 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! User checks for remote logins, which are limited to local members of haclient.
+//! Logins over the network, which last as long as their accounts.
 //!
-//! PAM verifies the password, and the daemons enforce the CIB's ACLs.
+//! PAM authenticates the user, and the daemons enforce the CIB's ACLs.
 
-use nix::unistd::Group;
+use nix::unistd::{Group, User};
+use std::ffi::CString;
+use std::hash::{BuildHasher, RandomState};
+use std::net::IpAddr;
+use std::sync::LazyLock;
+use std::time::Duration;
 
-pub use nix::unistd::User;
-pub use sys::{PamError, authenticate};
+pub use sys::{Applicant, PamError, Prompt};
 
 /// The group of cluster administrators, to which the daemons restrict access.
 pub const ADMINISTRATORS: &str = "haclient";
 
-/// Returns a local user and whether they belong to [`ADMINISTRATORS`]; `None` if there is no such user. May block
-/// on a directory service.
-pub fn user(name: &str) -> Option<(User, bool)> {
-    let user = User::from_name(name).ok().flatten()?;
-    let group = Group::from_name(ADMINISTRATORS).ok().flatten();
-    let is_member = group.is_some_and(|group| group.gid == user.gid || group.mem.contains(&user.name));
-    Some((user, is_member))
+/// The age at which a [`Grant`] is checked again. With the check's own time, a login ends within a minute.
+pub const RECHECK_INTERVAL: Duration = Duration::from_secs(20);
+/// A check that takes longer counts as failed, for example if a directory service hangs.
+pub const RECHECK_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// What the user and group databases hold about a user.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Account {
+    pub name: String,
+    pub uid: u32,
+    pub gid: u32,
+    /// A member of [`ADMINISTRATORS`].
+    pub is_administrator: bool,
+    /// A keyed hash of the shadow entry's password field, which a lock changes too; `None` if there is none to read.
+    pub password: Option<u64>,
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+/// A source of accounts. All methods may block.
+pub trait Accounts: Send + Sync + std::fmt::Debug {
+    fn find(&self, name: &str) -> Option<Account>;
 
-    #[test]
-    fn who_is_not_in_the_group_does_not_administer() {
-        assert!(user("no-such-user-here").is_none());
-        let (nobody, administers) = user("nobody").unwrap();
-        assert_eq!((nobody.name.as_str(), administers), ("nobody", false));
+    /// Authenticates a user and checks the account. `answer` returns `None` to give up.
+    fn authenticate(
+        &self,
+        applicant: Applicant<'_>,
+        answer: &mut dyn FnMut(Prompt) -> Option<String>,
+    ) -> Result<(), PamError>;
+
+    /// Checks only the account: its expiry, and the rules for access.
+    fn check(&self, applicant: Applicant<'_>) -> Result<(), PamError>;
+}
+
+/// This host's databases and PAM.
+#[derive(Clone, Copy, Debug)]
+pub struct HostAccounts;
+
+impl Accounts for HostAccounts {
+    fn find(&self, name: &str) -> Option<Account> {
+        static KEY: LazyLock<RandomState> = LazyLock::new(RandomState::new);
+        let user = User::from_name(name).ok().flatten()?;
+        let group = Group::from_name(ADMINISTRATORS).ok().flatten();
+        Some(Account {
+            is_administrator: group
+                .is_some_and(|group| group.gid == user.gid || group.mem.contains(&user.name)),
+            password: sys::shadow_password(&user.name).map(|field| KEY.hash_one(field)),
+            uid: user.uid.as_raw(),
+            gid: user.gid.as_raw(),
+            name: user.name,
+        })
+    }
+
+    fn authenticate(
+        &self,
+        applicant: Applicant<'_>,
+        answer: &mut dyn FnMut(Prompt) -> Option<String>,
+    ) -> Result<(), PamError> {
+        sys::authenticate(applicant, answer)
+    }
+
+    fn check(&self, applicant: Applicant<'_>) -> Result<(), PamError> {
+        sys::check_account(applicant)
+    }
+}
+
+/// The terms on which a user has logged in.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Grant {
+    /// As it was before the authentication, so that a lock during it counts too.
+    pub account: Account,
+    /// The PAM service.
+    pub service: CString,
+    pub host: IpAddr,
+}
+
+impl Grant {
+    pub fn applicant(&self) -> Applicant<'_> {
+        Applicant { service: &self.service, user: &self.account.name, host: self.host }
+    }
+
+    /// Returns the reason why the login must end, if it must. May block.
+    pub fn check(&self, accounts: &dyn Accounts) -> Result<(), String> {
+        let Account { name, uid, is_administrator, password, .. } = &self.account;
+        match accounts.find(name) {
+            Some(now) if *is_administrator && !now.is_administrator => {
+                Err(format!("{name} is no longer in the group {ADMINISTRATORS}"))
+            }
+            Some(now) if now.password != *password => {
+                Err(format!("the password of {name} was locked or changed"))
+            }
+            Some(now) if now.uid == *uid => accounts
+                .check(self.applicant())
+                .map_err(|error| format!("the account of {name} is refused: {error}")),
+            Some(_) | None => Err(format!("the account of {name} no longer exists")),
+        }
     }
 }

@@ -6,6 +6,7 @@ use crate::Connection;
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::net::SocketAddr;
+use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::net::{TcpListener, TcpStream, lookup_host};
@@ -42,6 +43,11 @@ pub trait ClientHandler: Send + Sync + 'static {
         from: SocketAddr,
         guest: Self::Identity,
     ) -> impl Future<Output = ()> + Send;
+
+    /// Returns a future that ends, with the reason, when the client has lost its right to the connection.
+    fn revocation(&self, _guest: &Self::Identity) -> Pin<Box<dyn Future<Output = String> + Send>> {
+        Box::pin(std::future::pending())
+    }
 
     /// Handles a client's message. Nothing more is read from that client until this completes.
     fn on_message(&self, link: u64, message: Element) -> impl Future<Output = ()> + Send;
@@ -184,9 +190,11 @@ async fn serve<H: ClientHandler>(
 ) {
     let (sender, mut said) = mpsc::unbounded_channel();
     lock(senders).insert(link, sender);
+    let mut revoked = host.revocation(&guest);
     host.connected(link, from, guest).await;
     let reason = loop {
         tokio::select! {
+            reason = &mut revoked => break reason,
             message = connection.next_message() => match message {
                 Ok(message) => host.on_message(link, message).await,
                 Err(end) => break end.to_string(),

@@ -13,11 +13,13 @@ mod pam;
 pub mod process;
 mod ring;
 mod ring_header;
+mod shadow;
 mod tls;
 
 pub use allocator::Allocator;
-pub use pam::{PamError, authenticate};
+pub use pam::{Applicant, PamError, Prompt, authenticate, check_account};
 pub use ring::Ring;
+pub use shadow::shadow_password;
 pub use tls::{
     CertificateFiles, TlsCredentials, TlsError, TlsSession, TlsSide, TlsTrust, has_system_tls_policy,
 };

@@ -12,10 +12,9 @@ use ratatui::crossterm::event::{self, Event, KeyEventKind};
 use screen::{Request, Screen};
 use std::ffi::OsString;
 use std::io::{self, IsTerminal};
-use std::sync::Arc;
 use std::sync::mpsc::{Sender, channel};
 use std::time::Duration;
-use watch::{RunAs, Sources, Watch};
+use watch::{Action, Gate, Sources, Watch};
 
 /// Interval between checks for updates. Keys are handled immediately.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -49,7 +48,7 @@ pub fn main(arguments: Vec<OsString>) -> ExitCode {
         eprintln!("top: a terminal is required (use crm_mon -1 for redirected output)");
         return ExitCode::USAGE;
     }
-    match Sources::local().and_then(Watch::start).and_then(|watch| run(&watch)) {
+    match Sources::local().and_then(Watch::start).and_then(|watch| run(&Gate::of_process(watch))) {
         Ok(()) => ExitCode::OK,
         Err(error) => {
             eprintln!("top: {error}");
@@ -58,20 +57,20 @@ pub fn main(arguments: Vec<OsString>) -> ExitCode {
     }
 }
 
-fn run(watch: &Arc<Watch>) -> io::Result<()> {
+fn run(gate: &Gate) -> io::Result<()> {
     // `ratatui::try_init` also restores the terminal on a panic.
     let mut terminal = ratatui::try_init()?;
-    let ended = show(watch, &mut terminal);
+    let ended = show(gate, &mut terminal);
     ratatui::try_restore()?;
     ended
 }
 
-fn show(watch: &Arc<Watch>, terminal: &mut ratatui::DefaultTerminal) -> io::Result<()> {
+fn show(gate: &Gate, terminal: &mut ratatui::DefaultTerminal) -> io::Result<()> {
     let mut screen = Screen::default();
-    let mut snapshots = watch.subscribe();
+    let mut updates = gate.updates();
     let (answers, found) = channel();
     let mut is_old = true;
-    screen.update(&snapshots.borrow_and_update());
+    screen.update(&gate.snapshot());
     loop {
         if is_old {
             terminal.draw(|frame| draw::draw(&mut screen, frame))?;
@@ -84,13 +83,13 @@ fn show(watch: &Arc<Watch>, terminal: &mut ratatui::DefaultTerminal) -> io::Resu
             {
                 match screen.press(key) {
                     Some(Request::End) => return Ok(()),
-                    Some(request) => spawn_request(watch, request, answers.clone()),
+                    Some(request) => spawn_request(gate, request, answers.clone()),
                     None => {}
                 }
             }
         }
-        if snapshots.has_changed().unwrap_or(false) {
-            screen.update(&snapshots.borrow_and_update());
+        if updates.take_change() {
+            screen.update(&gate.snapshot());
             is_old = true;
         }
         while let Ok((number, text)) = found.try_recv() {
@@ -101,28 +100,20 @@ fn show(watch: &Arc<Watch>, terminal: &mut ratatui::DefaultTerminal) -> io::Resu
 }
 
 /// Handles a request on a background thread.
-fn spawn_request(watch: &Arc<Watch>, request: Request, answers: Sender<(u64, Result<String, String>)>) {
-    let watch = Arc::clone(watch);
+fn spawn_request(gate: &Gate, request: Request, answers: Sender<(u64, Result<String, String>)>) {
+    let gate = gate.clone();
     std::thread::spawn(move || {
-        let snapshot = watch.snapshot();
-        let cib = snapshot.cib.as_ref().ok_or_else(|| "The cluster is not reachable.".to_owned());
-        let site = watch.site();
+        let perform = |action: &Action| gate.perform(action).map_err(|error| error.to_string());
         let (number, text) = match request {
             Request::End => return,
-            Request::Why(number, resource) => {
-                let place = watch.place().ok_or_else(|| "The cluster is not reachable.".to_owned());
-                (number, place.and_then(|place| watch::explain_text(site, place, &resource)))
-            }
-            Request::Plan(number, action) => {
-                (number, cib.and_then(|cib| watch::plan_text(site, cib, &action)))
-            }
+            // It runs on the cluster, where it can ask the DC.
+            Request::Why(number, resource) => (
+                number,
+                perform(&Action::of_words(&["systole", "explain", "--", &resource])).map(|it| it.output),
+            ),
+            Request::Plan(number, action) => (number, gate.plan_text(&action)),
             Request::Do(number, action) => {
-                let place = watch.place().ok_or_else(|| "The cluster is not reachable.".to_owned());
-                let done = place.and_then(|place| {
-                    watch::perform(site, place, &action, &RunAs::CurrentUser)
-                        .map_err(|error| error.to_string())
-                });
-                let done = done.and_then(|outcome| match outcome.code {
+                let done = perform(&action).and_then(|outcome| match outcome.code {
                     Some(0) => Ok(format!("Done: {}\n{}", action.line(), outcome.output)),
                     _ => Err(outcome.output),
                 });

@@ -2,7 +2,8 @@
 //! A live model of the cluster for `systole web` and `systole top`.
 //!
 //! [`Watch`] follows the CIB, the fencing history and the DC, and publishes each state as a [`Snapshot`]. An [`Action`] is
-//! previewed or applied by running our tools as child processes, so the daemons enforce permissions.
+//! previewed or applied by running our tools as child processes, so the daemons enforce permissions. Both are
+//! reached only through a user's [`Gate`].
 
 mod action;
 mod annotated;
@@ -13,9 +14,11 @@ mod excerpt;
 mod fencing;
 mod findings;
 mod follow;
+mod gate;
 mod journal;
 mod measure;
 mod perform;
+mod replica;
 mod saved_inputs;
 mod snapshot;
 mod source;
@@ -26,13 +29,13 @@ mod watcher;
 pub use action::{Action, KINDS, Kind, Needs};
 pub use annotated::RESOURCE_SECTIONS;
 pub use changes::{ChangeLog, difference};
-pub use cib::acl::is_restricted;
 pub use durations::{Durations, durations};
-pub use journal::{Line, journal};
+pub use gate::{Gate, Updates, Withheld};
+pub use journal::Line;
 pub use measure::{planning_time, written};
-pub use perform::{Outcome, RunAs, apply_to_copy, explain_text, perform, plan_text, query};
-pub use saved_inputs::{INPUT_BYTES_MAX, SavedInput, SavedInputs};
-pub use snapshot::Snapshot;
+pub use perform::{Outcome, RunAs, current_user};
+pub use saved_inputs::SavedInput;
+pub use snapshot::{Scope, Snapshot};
 pub use source::{Source, Sources};
 pub use summary::{Tone, list, nodes_of, primitives};
 pub use watcher::Watch;

@@ -41,6 +41,12 @@ pub enum RunAs {
     User(String),
 }
 
+/// Returns the name of this process's user, or its ID if it has none.
+pub fn current_user() -> String {
+    let uid = nix::unistd::geteuid();
+    nix::unistd::User::from_uid(uid).ok().flatten().map_or_else(|| uid.to_string(), |user| user.name)
+}
+
 /// The result of a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outcome {
@@ -103,15 +109,6 @@ pub fn apply_to_copy(site: &Sources, action: &Action, cib: &Element) -> Result<E
     }
     let bytes = std::fs::read(&file).map_err(describe)?;
     xml::parse_bytes(&bytes).map_err(|error| format!("the command produced invalid XML: {error}"))
-}
-
-/// Returns the text of `systole explain` for a resource. It runs on the cluster, where it can ask the DC.
-pub fn explain_text(site: &Sources, place: &Source, resource: &str) -> Result<String, String> {
-    let action =
-        Action { argv: ["systole", "explain", "--", resource].map(str::to_owned).to_vec(), input: None };
-    perform(site, place, &action, &RunAs::CurrentUser)
-        .map(|outcome| outcome.output)
-        .map_err(|error| error.to_string())
 }
 
 /// Returns the text of `systole plan` for an action.

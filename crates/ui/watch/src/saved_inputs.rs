@@ -9,7 +9,7 @@ use std::time::UNIX_EPOCH;
 use xml::Element;
 
 /// Maximum decompressed size of an input.
-pub const INPUT_BYTES_MAX: u64 = model::limits::DOCUMENT_BYTES_MAX as u64;
+const INPUT_BYTES_MAX: u64 = model::limits::DOCUMENT_BYTES_MAX as u64;
 /// The scheduler's input directory, relative to the node's root.
 const FOLDER: &str = "var/lib/pacemaker/pengine";
 

@@ -6,11 +6,24 @@ use crate::annotated::{AnnotatedStatus, StatusItems};
 use crate::dc::DcState;
 use crate::excerpt::{ResourceIndex, excerpt};
 use crate::fencing::Fencing;
+use messages::fencer::HistoryEntry;
 use model::WallTime;
 use progress::{Answer, Evidence, Progress};
 use scheduler::Cluster;
+use std::collections::BTreeSet;
 use std::sync::Arc;
-use xml::Element;
+use xml::{Element, Escaping};
+
+/// The part of the CIB that a snapshot was computed from.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Scope {
+    #[default]
+    Whole,
+    /// A user's view, by its digest.
+    Part(String),
+    /// The user has no read access.
+    Nothing,
+}
 
 /// The cluster status at one point in time.
 #[derive(Clone, Debug, Default)]
@@ -28,6 +41,9 @@ pub struct Snapshot {
     pub schedulable: Option<Element>,
     /// The fencing history; `None` until the fencer has replied.
     pub fencing: Fencing,
+    pub(crate) scope: Scope,
+    /// The CIB manager has filtered `cib`, so the ACLs in it may be incomplete.
+    pub(crate) is_partial: bool,
     /// The CIB is a file without node states.
     pub(crate) lacks_status: bool,
     pub(crate) annotated: Arc<AnnotatedStatus>,
@@ -124,37 +140,53 @@ impl Snapshot {
         &self.annotated.items
     }
 
+    pub fn scope(&self) -> &Scope {
+        &self.scope
+    }
+
     /// Returns the snapshot filtered by `user`'s ACLs.
-    pub fn for_user(&self, user: &str) -> Snapshot {
+    pub(crate) fn for_user(&self, user: &str) -> Snapshot {
         let Some(cib) = &self.cib else { return self.clone() };
         match cib_client::filtered::view_for_user(cib, user) {
             Ok(seen) if seen == *cib => self.clone(),
-            Ok(seen) => {
-                let mut dc = self.dc.clone();
-                if let Answer::Report(activity) = &mut dc.answer {
-                    activity.restrict(&seen);
-                }
-                let seen = framed(seen, cib);
-                let schedulable = cib_client::filtered::schedulable(seen.clone(), self.taken);
-                let snapshot = Snapshot::of(schedulable.clone(), self.taken, None, self.fencing.clone());
-                let snapshot =
-                    Snapshot { lacks_status: self.lacks_status, ..snapshot }.with_dc(dc, self.taken);
-                Snapshot {
-                    cib: Some(seen),
-                    schedulable: Some(schedulable),
-                    number: self.number,
-                    place: self.place,
-                    is_pacemaker: self.is_pacemaker,
-                    ..snapshot
-                }
-            }
+            Ok(seen) => self.with_view(seen, cib),
             Err(why) => Snapshot {
                 number: self.number,
                 taken: self.taken,
                 place: self.place,
+                scope: Scope::Nothing,
                 trouble: Some(format!("{user} has no read access to the CIB: {why}")),
                 ..Snapshot::default()
             },
+        }
+    }
+
+    /// Evaluates again a CIB that the CIB manager has filtered, in which hidden resources would seem removed.
+    pub(crate) fn as_view(&self) -> Snapshot {
+        let Some(cib) = &self.cib else { return self.clone() };
+        let seen = cib_client::filtered::without_definition_changes(cib.clone(), self.taken);
+        Snapshot { dc: DcState { due: 0, ..self.dc.clone() }, ..self.clone() }.with_view(seen, cib)
+    }
+
+    /// Returns the snapshot for a user who may read only `seen` of the CIB `whole`.
+    pub(crate) fn with_view(&self, seen: Element, whole: &Element) -> Snapshot {
+        let mut dc = self.dc.clone();
+        if let Answer::Report(activity) = &mut dc.answer {
+            activity.restrict(&seen);
+        }
+        let fencing = self.fencing.as_deref().map(|history| readable_fencing(history, &seen));
+        let seen = framed(seen, whole);
+        let schedulable = cib_client::filtered::schedulable(seen.clone(), self.taken);
+        let snapshot = Snapshot::of(schedulable.clone(), self.taken, None, fencing);
+        let snapshot = Snapshot { lacks_status: self.lacks_status, ..snapshot }.with_dc(dc, self.taken);
+        Snapshot {
+            scope: Scope::Part(xml::digest_v2(&seen, Escaping::Modern)),
+            cib: Some(seen),
+            schedulable: Some(schedulable),
+            number: self.number,
+            place: self.place,
+            is_pacemaker: self.is_pacemaker,
+            ..snapshot
         }
     }
 
@@ -200,6 +232,27 @@ impl Snapshot {
         text.push_str(if open.is_some() { "}}}" } else { "}}" });
         text
     }
+}
+
+/// Returns the fencing of the nodes in `seen`, without other nodes' names, and without the texts: they name resources and
+/// devices.
+fn readable_fencing(history: &[HistoryEntry], seen: &Element) -> Vec<HistoryEntry> {
+    let sections = [seen.descend(&["configuration", "nodes"]), seen.child("status")];
+    let nodes: BTreeSet<&str> = sections
+        .into_iter()
+        .flatten()
+        .flat_map(Element::elements)
+        .filter_map(|node| node.attr("uname"))
+        .collect();
+    let readable = |mut entry: HistoryEntry| {
+        (entry.reason, entry.result.reason, entry.result.output) = (None, None, None);
+        entry.delegate.take_if(|node| !nodes.contains(node.as_str()));
+        if !nodes.contains(entry.origin.as_str()) {
+            entry.origin.clear();
+        }
+        entry
+    };
+    history.iter().filter(|entry| nodes.contains(entry.target.as_str())).cloned().map(readable).collect()
 }
 
 /// Adds the root attributes and empty sections that make an ACL-filtered view a valid CIB.
@@ -309,5 +362,33 @@ mod tests {
         assert_eq!(seen.trouble, None);
         let has_location = |cib: Option<Element>| cib.unwrap().descendants().any(|it| it.id() == Some("l"));
         assert!(has_location(seen.cib) && !has_location(seen.schedulable));
+    }
+
+    #[test]
+    fn the_fencing_history_of_a_view_names_nothing_hidden() {
+        let entry = |target: &str| HistoryEntry {
+            remote_op: None,
+            target: target.to_owned(),
+            action: "off".into(),
+            origin: "hidden-origin".into(),
+            delegate: Some("hidden-delegate".into()),
+            client_name: None,
+            reason: Some("hidden-resource failed there".into()),
+            completed: WallTime::from_secs(7),
+            state: messages::fencer::OpState::Failed,
+            result: messages::fencer::ActionResult {
+                reason: Some("hidden-device".into()),
+                ..messages::fencer::ActionResult::ok()
+            },
+        };
+        let whole = Snapshot::of(
+            cib("vip"),
+            WallTime::from_secs(9),
+            None,
+            Some(vec![entry("n1"), entry("hidden-node")]),
+        );
+        let view = whole.with_view(cib("vip"), &cib("vip"));
+        assert!(whole.to_json("").contains("hidden") && !view.to_json("").contains("hidden"));
+        assert_eq!(view.fencing.map(|history| history.len()), Some(1));
     }
 }

@@ -6,20 +6,21 @@ use crate::changes::{ChangeLog, difference};
 use crate::dc::{self, DcState};
 use crate::fencing;
 use crate::follow::Follower;
+use crate::replica::Replica;
 use crate::snapshot::Snapshot;
 use crate::source::{Source, Sources};
 use ipc::Client;
 use messages::activity::Activity;
-use messages::cib::{self, Notification, Reply};
+use messages::cib::{self, Notification};
 use model::WallTime;
 use progress::Answer;
+use std::cell::Cell;
 use std::path::Path;
 use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::sync::watch::{Receiver, Sender, channel};
 use tokio::time::{Instant, sleep, sleep_until};
-use xml::{Element, Escaping};
 
 /// Delay after the first change of a burst, to batch the rest.
 const BATCH_DELAY: Duration = Duration::from_millis(25);
@@ -29,10 +30,8 @@ const RETRY: Duration = Duration::from_millis(250);
 const INQUORATE_RETRY: Duration = Duration::from_secs(2);
 /// Interval at which the ages of pending actions are refreshed if the DC does not report them.
 const AGE_INTERVAL: Duration = Duration::from_secs(1);
-/// Timeout for a daemon's reply.
-const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A handle to the watcher thread.
+/// A handle to the watcher thread. Its content is available only through a [`crate::Gate`].
 #[derive(Debug)]
 pub struct Watch {
     site: Sources,
@@ -40,6 +39,8 @@ pub struct Watch {
     change_log: Mutex<ChangeLog>,
     /// The start time, which distinguishes this process's revisions from those of earlier runs.
     run_id: u64,
+    /// The CIB manager may apply ACLs to this process.
+    is_restricted: bool,
 }
 
 /// The reason for disconnecting from a node.
@@ -53,45 +54,64 @@ enum Disconnect {
 impl Watch {
     /// Starts the watcher thread, which runs until the process exits.
     pub fn start(site: Sources) -> std::io::Result<Arc<Watch>> {
+        let has_daemons = site.places.iter().any(|place| place.file.is_none());
+        Watch::start_as(site, has_daemons && ::cib::acl::is_restricted(&crate::current_user()))
+    }
+
+    pub(crate) fn start_as(site: Sources, is_restricted: bool) -> std::io::Result<Arc<Watch>> {
         let run_id = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
         let first =
             Snapshot { trouble: Some("Waiting for the cluster to respond".into()), ..Snapshot::default() };
         let (snapshots, _) = channel(Arc::new(first));
         let change_log = Mutex::default();
-        let watch =
-            Arc::new(Watch { site, snapshots, change_log, run_id: u64::try_from(run_id).unwrap_or(0) });
+        let watch = Arc::new(Watch {
+            site,
+            snapshots,
+            change_log,
+            run_id: u64::try_from(run_id).unwrap_or(0),
+            is_restricted,
+        });
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let watcher = Arc::clone(&watch);
         std::thread::Builder::new().name("watch".into()).spawn(move || runtime.block_on(watcher.run()))?;
         Ok(watch)
     }
 
+    /// Whether the watched node runs Pacemaker.
+    pub fn is_pacemaker(&self) -> bool {
+        self.snapshot().is_pacemaker
+    }
+
+    pub(crate) fn is_restricted(&self) -> bool {
+        self.is_restricted
+    }
+
     /// Returns the latest snapshot.
-    pub fn snapshot(&self) -> Arc<Snapshot> {
+    pub(crate) fn snapshot(&self) -> Arc<Snapshot> {
         Arc::clone(&self.snapshots.borrow())
     }
 
     /// Subscribes to new snapshots.
-    pub fn subscribe(&self) -> Receiver<Arc<Snapshot>> {
+    pub(crate) fn subscribe(&self) -> Receiver<Arc<Snapshot>> {
         self.snapshots.subscribe()
     }
 
-    pub fn site(&self) -> &Sources {
+    pub(crate) fn site(&self) -> &Sources {
         &self.site
     }
 
     /// Returns the source of the latest snapshot.
-    pub fn place(&self) -> Option<&Source> {
+    pub(crate) fn place(&self) -> Option<&Source> {
         self.site.places.get(self.snapshot().place)
     }
 
     /// Returns the API revision for a snapshot number.
-    pub fn revision(&self, number: u64) -> String {
+    pub(crate) fn revision(&self, number: u64) -> String {
         format!("{:x}-{number}", self.run_id)
     }
 
     /// Returns the changes after `revision`, or `None` if it is unknown or too old.
-    pub fn since(&self, revision: &str) -> Option<Vec<(u64, Arc<str>)>> {
+    pub(crate) fn since(&self, revision: &str) -> Option<Vec<(u64, Arc<str>)>> {
         let (run_id, number) = revision.split_once('-')?;
         let same_run = u64::from_str_radix(run_id, 16) == Ok(self.run_id);
         same_run.then(|| self.change_log().after(number.parse().ok()?))?
@@ -164,7 +184,7 @@ impl Watch {
             let node = place.node.as_deref().unwrap_or("this node");
             Disconnect::Lost(format!("The cluster is not reachable on {node}: {why}"))
         };
-        let (mut manager, mut cib, is_pacemaker) = match connected(place).await {
+        let (mut manager, mut replica, is_pacemaker) = match connected(place, self.is_restricted).await {
             Ok(connected) => connected,
             Err(why) => return lost(&why),
         };
@@ -176,13 +196,14 @@ impl Watch {
             _ = fencing.changed() => {}
             () = sleep(RETRY) => {}
         }
-        let (cib_sender, cib_receiver) = channel(cib.clone());
+        let (cib_sender, cib_receiver) = channel(replica.cib().clone());
         // Until the first answer, the DC counts as waiting for nothing.
         let (dc_sender, mut dc) = channel(DcState { answer: Answer::Report(Activity::default()), due: 0 });
         let mut asker = pin!(dc::follow(place, cib_receiver, &dc_sender, now));
         let mut has_published = false;
+        let is_partial = Cell::new(replica.is_partial());
         let publish = |snapshot: Snapshot| {
-            let snapshot = Snapshot { place: index, is_pacemaker, ..snapshot };
+            let snapshot = Snapshot { place: index, is_pacemaker, is_partial: is_partial.get(), ..snapshot };
             self.publish(snapshot.with_dc(dc_sender.borrow().clone(), now()));
         };
         let mut follower = Follower::new(place.node.clone());
@@ -192,12 +213,12 @@ impl Watch {
             tokio::select! {
                 biased;
                 () = sleep_until(publish_at) => {
-                    let is_inquorate = !model::parse_bool(cib.attr("have-quorum").unwrap_or("1")).unwrap_or(true);
+                    let is_inquorate = !model::parse_bool(replica.cib().attr("have-quorum").unwrap_or("1")).unwrap_or(true);
                     let others = self.site.places.len() > 1;
                     if is_inquorate && others && (!accept_inquorate || since.elapsed() > INQUORATE_RETRY) {
                         return Disconnect::Inquorate;
                     }
-                    if let Some(snapshot) = follower.update(&cib, &fencing.borrow(), now()) {
+                    if let Some(snapshot) = follower.update(replica.cib(), &fencing.borrow(), now()) {
                         publish(snapshot);
                         has_published = true;
                     }
@@ -209,8 +230,20 @@ impl Watch {
                         has_published = true;
                     }
                     // Something may have happened meanwhile.
-                    let is_over = follower.knows(&cib, &fencing.borrow());
+                    let is_over = follower.knows(replica.cib(), &fencing.borrow());
                     publish_at = Instant::now() + if is_over { follower.idle_interval() } else { Duration::ZERO };
+                }
+                () = sleep_until(replica.query_at().unwrap_or(since)), if replica.query_at().is_some() => {
+                    replica = match Replica::query(&mut manager, self.is_restricted).await {
+                        Ok(replica) => replica,
+                        Err(why) => return lost(&why),
+                    };
+                    if is_partial.replace(replica.is_partial()) != replica.is_partial() {
+                        // No snapshot of the earlier copy may be published as one of this.
+                        (follower, has_published) = (Follower::new(place.node.clone()), false);
+                    }
+                    cib_sender.send_replace(replica.cib().clone());
+                    publish_at = publish_at.min(Instant::now() + BATCH_DELAY);
                 }
                 event = manager.next_event() => {
                     let message = match event {
@@ -221,20 +254,10 @@ impl Watch {
                     if !notification.rc.is_ok() {
                         continue;
                     }
-                    // The patch is from the local CIB manager. Verifying a large CIB's digest would take longer than
-                    // the rest of the update.
-                    let mut patch = notification.patch;
-                    patch.remove_attr("digest");
-                    match ::cib::patch::apply(&cib, &patch, Escaping::Modern) {
-                        Ok(applied) => cib = applied.cib,
-                        // The queried CIB may already include patches that were in flight.
-                        Err(_) => match query(&mut manager).await {
-                            Ok(whole) => cib = whole,
-                            Err(why) => return lost(&why),
-                        },
+                    if replica.apply(notification.patch, now()) {
+                        cib_sender.send_replace(replica.cib().clone());
+                        publish_at = publish_at.min(Instant::now() + BATCH_DELAY);
                     }
-                    cib_sender.send_replace(cib.clone());
-                    publish_at = publish_at.min(Instant::now() + BATCH_DELAY);
                 }
                 () = &mut asker => {}
                 _ = dc.changed(), if has_published => publish(self.snapshot().retaken(now())),
@@ -256,23 +279,11 @@ fn now() -> WallTime {
 }
 
 /// Subscribes to CIB changes. Returns the connection, the CIB, and whether the CIB manager is Pacemaker's.
-async fn connected(place: &Source) -> Result<(Client, Element, bool), String> {
+async fn connected(place: &Source, is_restricted: bool) -> Result<(Client, Replica, bool), String> {
     let text = |error: ipc::RequestError| error.to_string();
     let mut client = Client::connect("cib_rw", &place.ipc).await.map_err(|error| error.to_string())?;
     let hello = client.request(&cib::register("systole", 1), None).await.map_err(text)?;
     client.request(&cib::subscribe(cib::DIFF_NOTIFY, true), None).await.map_err(text)?;
-    let found = query(&mut client).await?;
+    let found = Replica::query(&mut client, is_restricted).await?;
     Ok((client, found, !cib::is_systole_server(&hello)))
-}
-
-async fn query(client: &mut Client) -> Result<Element, String> {
-    let options = cib::option::SCOPE_LOCAL | cib::option::SYNC;
-    let question = cib::Command::new(::cib::Operation::Query.as_str(), 2, options);
-    let answer =
-        client.request(&question.to_xml(), Some(TIMEOUT)).await.map_err(|error| error.to_string())?;
-    let reply = Reply::from_xml(&answer).map_err(|error| error.to_string())?;
-    if !reply.rc.is_ok() {
-        return Err(format!("the CIB manager rejected the query: {}", reply.rc.text()));
-    }
-    reply.data.ok_or_else(|| "the CIB manager's reply is empty".to_owned())
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Cross-site request checks and per-address rate limits.
 
+use crate::proxy::{PublicUrl, host_name};
 use crate::reply::ApiError;
 use hyper::header::{HOST, HeaderMap, ORIGIN};
 use hyper::{Method, StatusCode};
@@ -12,12 +13,18 @@ use std::time::{Duration, Instant};
 ///
 /// Browsers identify the requesting page (`Sec-Fetch-Site`, `Origin`: <https://www.w3.org/TR/fetch-metadata/>,
 /// <https://fetch.spec.whatwg.org/#origin-header>). On loopback, `Host` must be a loopback name, to prevent DNS
-/// rebinding.
-pub fn check_origin(method: &Method, headers: &HeaderMap, only_loopback: bool) -> Result<(), ApiError> {
+/// rebinding. The name and origin of a proxy's `public` URL are accepted too.
+pub fn check_origin(
+    method: &Method,
+    headers: &HeaderMap,
+    only_loopback: bool,
+    public: Option<&PublicUrl>,
+) -> Result<(), ApiError> {
     let value = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
     let host = value(HOST.as_str()).unwrap_or_default();
-    if only_loopback && !is_loopback(host) {
-        let why = "this server accepts only loopback host names: use http://127.0.0.1 or http://localhost";
+    if only_loopback && !is_loopback(host) && !public.is_some_and(|url| url.is_host(host)) {
+        let why = "this server accepts only loopback host names: use http://127.0.0.1 or http://localhost, \
+                   or name a proxy with --public-url";
         return Err(ApiError::new(StatusCode::FORBIDDEN, why));
     }
     let elsewhere = ApiError::new(StatusCode::FORBIDDEN, "cross-site requests are not allowed");
@@ -31,17 +38,14 @@ pub fn check_origin(method: &Method, headers: &HeaderMap, only_loopback: bool) -
         Some(origin) => {
             let origin = origin.to_str().unwrap_or_default();
             let of_us = origin.split_once("://").is_some_and(|(_, named)| named.eq_ignore_ascii_case(host));
-            if of_us { Ok(()) } else { Err(elsewhere) }
+            if of_us || public.is_some_and(|url| url.is_origin(origin)) { Ok(()) } else { Err(elsewhere) }
         }
     }
 }
 
 /// Returns whether `Host` is `localhost` or a loopback address.
 fn is_loopback(host: &str) -> bool {
-    let name = match host.strip_prefix('[') {
-        Some(rest) => rest.split(']').next().unwrap_or_default(),
-        None => host.split(':').next().unwrap_or_default(),
-    };
+    let name = host_name(host);
     name.eq_ignore_ascii_case("localhost")
         || name.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }
@@ -107,7 +111,8 @@ mod tests {
 
     #[test]
     fn other_sites_pages_are_refused() {
-        let post = |all: &[(&'static str, &str)]| check_origin(&Method::POST, &headers(all), true).is_ok();
+        let post =
+            |all: &[(&'static str, &str)]| check_origin(&Method::POST, &headers(all), true, None).is_ok();
         assert!(post(&[("host", "127.0.0.1:8080"), ("origin", "http://127.0.0.1:8080")]));
         assert!(post(&[("host", "localhost"), ("sec-fetch-site", "same-origin")]));
         assert!(post(&[("host", "[::1]:80")]), "programs do not say where they come from");
@@ -118,15 +123,15 @@ mod tests {
         assert!(!post(&[("host", "127.0.0.1.evil.example")]));
         assert!(!post(&[]));
         let is_external = headers(&[("host", "node1.example"), ("origin", "https://node1.example")]);
-        assert!(check_origin(&Method::POST, &is_external, false).is_ok());
+        assert!(check_origin(&Method::POST, &is_external, false, None).is_ok());
         // A link on another site may open the page, and no more than that.
         let link = headers(&[
             ("host", "localhost"),
             ("sec-fetch-site", "cross-site"),
             ("sec-fetch-mode", "navigate"),
         ]);
-        assert!(check_origin(&Method::GET, &link, true).is_ok());
-        assert!(check_origin(&Method::POST, &link, true).is_err());
+        assert!(check_origin(&Method::GET, &link, true, None).is_ok());
+        assert!(check_origin(&Method::POST, &link, true, None).is_err());
     }
 
     #[test]

@@ -2,7 +2,7 @@
 //! `systole web`: the web interface, its HTTP API and Prometheus metrics.
 //!
 //! Status comes from `watch`, and explanations from `reports`. This crate handles sessions and request limits; PAM
-//! checks passwords, and the daemons enforce ACLs.
+//! checks passwords, and a handler sees the cluster only through its user's view.
 
 mod api;
 mod app;
@@ -12,6 +12,8 @@ mod guard;
 mod metrics;
 mod options;
 mod page;
+mod password;
+mod proxy;
 mod reply;
 mod routes;
 mod server;
@@ -19,6 +21,10 @@ mod session;
 mod shape;
 mod tls;
 mod tool;
+mod view;
+
+#[cfg(test)]
+mod tests;
 
 pub use bench::{Bench, Machine};
 pub use options::{as_user, command, main};
@@ -29,6 +35,7 @@ use session::{Login, secret};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use tokio::net::TcpListener;
+use view::Views;
 use watch::{Sources, Watch};
 
 /// Serves the demo cluster on a free loopback port until the process exits. Returns the URL, including the access key.
@@ -37,10 +44,10 @@ pub fn demonstrate(site: Sources, bench: Arc<dyn Bench>) -> std::io::Result<Stri
     let listener = runtime.block_on(TcpListener::bind(SocketAddr::from(([127, 0, 0, 1], 0))))?;
     let address = listener.local_addr()?;
     let key = secret();
-    let mut app = App::new(Watch::start(site)?, Login::Key(key.clone()));
+    let mut app = App::new(Login::Key(key.clone()));
     app.bench = Some(bench);
     app.port = address.port();
-    let server = Arc::new(Server::new(Arc::new(app)));
+    let server = Arc::new(Server::new(Arc::new(app), Views::new(Watch::start(site)?)));
     let serve = move || runtime.block_on(server.serve(listener, None));
     std::thread::Builder::new().name("web".into()).spawn(serve)?;
     Ok(link(&address, &key))

@@ -2,11 +2,15 @@
 //! Command line and startup of `systole web`.
 
 use crate::app::App;
+use crate::password::PasswordLogins;
+use crate::proxy::PublicUrl;
 use crate::server::Server;
 use crate::session::{Login, secret};
+use crate::view::Views;
 use crate::{link, tls};
 use clap::{CommandFactory, FromArgMatches, Parser, ValueEnum};
 use model::ExitCode;
+use remote::login::HostAccounts;
 use std::ffi::{CString, OsString};
 use std::net::SocketAddr;
 use std::os::unix::process::CommandExt;
@@ -14,7 +18,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpListener;
-use watch::{Sources, Watch};
+use watch::{Gate, Sources, Watch};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum LoginMethod {
@@ -40,6 +44,9 @@ struct Arguments {
     /// Serve only metrics on this address, without authentication or TLS
     #[arg(long, value_name = "ADDRESS:PORT")]
     metrics: Option<SocketAddr>,
+    /// Accept requests through a reverse proxy with this URL, and its X-Forwarded-For
+    #[arg(long, value_name = "URL")]
+    public_url: Option<PublicUrl>,
     /// TLS certificate (PEM)
     #[arg(long, value_name = "FILE", default_value = "/var/lib/systole/web.crt")]
     certificate: PathBuf,
@@ -107,31 +114,34 @@ fn run(arguments: &Arguments) -> Result<(), String> {
         }
         Some(LoginMethod::Key) => Login::Key(secret()),
         None if !is_root => Login::Key(secret()),
-        Some(LoginMethod::Password) | None => Login::Pam,
+        Some(LoginMethod::Password) | None => Login::Pam(PasswordLogins::new(Arc::new(HostAccounts))),
     };
     let watch = Watch::start(Sources::local().map_err(text)?).map_err(text)?;
     // Wait briefly for the first snapshot, so that the page does not open empty.
-    let mut snapshots = watch.subscribe();
-    let first = async { tokio::time::timeout(Duration::from_secs(1), snapshots.changed()).await };
+    let mut updates = Gate::of_process(Arc::clone(&watch)).updates();
+    let first = async { tokio::time::timeout(Duration::from_secs(1), updates.changed()).await };
     let _late = runtime.block_on(first);
     match (&login, is_external) {
         (Login::Key(key), false) => println!("{}", link(&address, key)),
         (Login::Key(key), true) => println!("{}", link(&address, key).replacen("http:", "https:", 1)),
-        (Login::Pam, false) => println!("http://{address}/"),
-        (Login::Pam, true) => println!("https://{address}/"),
+        (Login::Pam(_), false) => println!("http://{address}/"),
+        (Login::Pam(_), true) => println!("https://{address}/"),
     }
-    let mut app = App::new(watch, login);
+    let mut app = App::new(login);
+    app.public_url.clone_from(&arguments.public_url);
     app.read_only = arguments.read_only;
     app.changes_pacemaker = arguments.change_pacemaker;
     app.only_loopback = !is_external;
     app.is_secure = is_external;
     app.port = address.port();
-    let app = Arc::new(app);
+    let (app, views) = (Arc::new(app), Views::new(watch));
     runtime.block_on(async {
         if let Some(listener) = metrics {
-            tokio::spawn(Arc::new(Server::of_metrics(Arc::clone(&app))).serve(listener, None));
+            tokio::spawn(
+                Arc::new(Server::of_metrics(Arc::clone(&app), Arc::clone(&views))).serve(listener, None),
+            );
         }
-        let serve = Arc::new(Server::new(app)).serve(listener, tls);
+        let serve = Arc::new(Server::new(app, views)).serve(listener, tls);
         let mut terminate =
             tokio::signal::unix::signal(tokio::signal::unix::SignalKind::terminate()).map_err(text)?;
         tokio::select! {

@@ -40,6 +40,7 @@ const SCRIPTS: &[&str] = &[
     include_str!("page/typed/graph.js"),
     include_str!("page/typed/lanes.js"),
     include_str!("page/typed/history.js"),
+    include_str!("page/typed/prompt.js"),
     include_str!("page/start.js"),
 ];
 

@@ -70,11 +70,16 @@ impl Reply {
     }
 
     pub fn into_response(self) -> Response<Content> {
+        let is_stream = matches!(self.content, Content::Stream(_));
         let mut response = Response::new(self.content);
         *response.status_mut() = self.status;
         let headers = response.headers_mut();
         headers.insert(CONTENT_TYPE, HeaderValue::from_static(self.kind));
         headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+        if is_stream {
+            // nginx would hold events back; see `proxy_buffering` in its `ngx_http_proxy_module`.
+            headers.insert("x-accel-buffering", HeaderValue::from_static("no"));
+        }
         for (name, value) in SAFE {
             headers.insert(HeaderName::from_static(name), HeaderValue::from_static(value));
         }
@@ -109,6 +114,14 @@ impl ApiError {
     /// Creates a 400 response.
     pub fn bad_request(why: impl Into<String>) -> ApiError {
         ApiError::new(StatusCode::BAD_REQUEST, why)
+    }
+
+    pub fn no_session() -> ApiError {
+        ApiError::new(StatusCode::UNAUTHORIZED, "log in first")
+    }
+
+    pub fn busy() -> ApiError {
+        ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "the server is busy: try again shortly")
     }
 }
 

@@ -88,8 +88,9 @@ pub fn routes() -> Vec<Route> {
     vec![
         route!(GET "/api/v1/session" "The logged-in user and the server's capabilities", &[], None,
             "{user: text, read-only: flag, bench: flag, version: text}", true, api::account::whoami),
-        route!(POST "/api/v1/session" "Log in, with a name and password or with a key; the response sets a cookie", &[],
-            Some("{user?: text, password?: text, key?: text}"), "{user: text}", false, api::account::log_in),
+        route!(POST "/api/v1/session" "Log in, with a name and password or with a key; the response sets a cookie. If PAM has \
+         a further question, the status is 401 with 'login', 'prompt', 'secret' and 'notes': send 'login' back with the 'answer'", &[],
+            Some("{user?: text, password?: text, key?: text, login?: text, answer?: text}"), "{user: text}", false, api::account::log_in),
         route!(DELETE "/api/v1/session" "Log out", &[], None, DONE, true, api::account::log_out),
         route!(GET "/api/v1/state" "Cluster status: the elements of 'crm_mon --output-as=json', by section and name",
             &[AT], None, STATE, true, api::state::state),
@@ -192,7 +193,7 @@ pub fn description() -> Result<Value, String> {
             "securitySchemes": { "session": { "type": "apiKey", "in": "cookie", "name": "systole-PORT" } },
             "responses": { "Refusal": {
                 "description": "Error",
-                "content": { "application/json": { "schema": schema("{error: text}")? } },
+                "content": { "application/json": { "schema": schema("{error: text, login?: text, prompt?: text, secret?: flag, notes?: [text]}")? } },
             } },
         },
     }))

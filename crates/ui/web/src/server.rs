@@ -5,9 +5,10 @@ use crate::api::ApiRequest;
 use crate::api::account::cookie_name;
 use crate::app::{App, lock};
 use crate::guard::{REQUESTS, check_origin};
-use crate::page;
 use crate::reply::{ApiError, Content, Reply};
 use crate::routes::{Route, routes};
+use crate::view::Views;
+use crate::{page, proxy};
 use hyper::body::{Body, Incoming};
 use hyper::header::COOKIE;
 use hyper::service::service_fn;
@@ -41,15 +42,17 @@ const ANONYMOUS_BODY_BYTES_MAX: usize = 4 << 10;
 /// State shared by all connections.
 pub struct Server {
     app: Arc<App>,
+    views: Arc<Views>,
     routes: Vec<Route>,
     permits: Arc<Semaphore>,
     only_metrics: bool,
 }
 
 impl Server {
-    pub fn new(app: Arc<App>) -> Server {
+    pub fn new(app: Arc<App>, views: Arc<Views>) -> Server {
         Server {
             app,
+            views,
             routes: routes(),
             permits: Arc::new(Semaphore::new(CONNECTIONS_MAX)),
             only_metrics: false,
@@ -57,8 +60,8 @@ impl Server {
     }
 
     /// Creates a server with only `/metrics`, without authentication.
-    pub fn of_metrics(app: Arc<App>) -> Server {
-        let mut server = Server::new(app);
+    pub fn of_metrics(app: Arc<App>, views: Arc<Views>) -> Server {
+        let mut server = Server::new(app, views);
         server.routes.retain(|route| route.path == "/metrics");
         server.routes.iter_mut().for_each(|route| route.login = false);
         Server { only_metrics: true, ..server }
@@ -112,8 +115,13 @@ impl Server {
         peer: SocketAddr,
     ) -> Result<Response<Content>, ApiError> {
         let app = &self.app;
-        lock(&app.requests).take(peer.ip(), REQUESTS, Instant::now())?;
-        check_origin(request.method(), request.headers(), app.only_loopback && !self.only_metrics)?;
+        let public = app.public_url.as_ref().filter(|_| !self.only_metrics);
+        let peer = peer.ip().to_canonical();
+        let forwarded = public.and_then(|_| proxy::forwarded_for(peer, request.headers()));
+        let address = forwarded.unwrap_or(peer);
+        let is_secure = app.is_secure || forwarded.and(public).is_some_and(proxy::PublicUrl::is_secure);
+        lock(&app.requests).take(address, REQUESTS, Instant::now())?;
+        check_origin(request.method(), request.headers(), app.only_loopback && !self.only_metrics, public)?;
         let (head, body) = request.into_parts();
         let path = head.uri.path();
         if head.method == Method::GET && path == "/" && !self.only_metrics {
@@ -134,15 +142,17 @@ impl Server {
                 let mut all = cookies.split(';').filter_map(|cookie| cookie.trim().split_once('='));
                 all.find(|(name, _)| *name == cookie_name(app)).map(|(_, token)| token.to_owned())
             });
-        let visitor = token.as_ref().and_then(|token| lock(&app.sessions).visitor(token, Instant::now()));
-        if route.login && visitor.is_none() {
-            return Err(ApiError::new(StatusCode::UNAUTHORIZED, "log in first"));
-        }
+        let visitor =
+            if route.login { Some(app.visitor(token.as_deref().unwrap_or_default()).await?) } else { None };
+        let view = match &visitor {
+            Some(visitor) => Some(self.views.of_visitor(app, visitor)),
+            None => self.only_metrics.then(|| self.views.of_server(app)),
+        };
         let most = if visitor.is_some() { BODY_BYTES_MAX } else { ANONYMOUS_BODY_BYTES_MAX };
         let body = if route.body.is_some() { read(body, most).await? } else { Vec::new() };
         let last_event = head.headers.get("last-event-id").and_then(|id| id.to_str().ok()).map(str::to_owned);
         let query = parameters(head.uri.query().unwrap_or_default())?;
-        let api_request = ApiRequest { address: peer.ip(), visitor, token, query, last_event, body };
+        let api_request = ApiRequest { address, is_secure, visitor, view, token, query, last_event, body };
         Ok((route.handler)(Arc::clone(app), api_request).await?.into_response())
     }
 }

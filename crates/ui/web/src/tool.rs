@@ -1,31 +1,24 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Runs our read-only commands as the logged-in user, and maps their exit codes to HTTP statuses.
 
-use crate::app::App;
 use crate::reply::ApiError;
-use crate::session::Visitor;
+use crate::view::View;
 use hyper::StatusCode;
 use serde_json::Value;
 use std::fmt::Display;
-use std::sync::Arc;
 use watch::{Action, Outcome};
 
 /// Returns a command's standard output, and its exit code with its standard error.
-pub async fn run(app: &App, visitor: &Visitor, command: Action) -> Result<(String, Outcome), ApiError> {
+pub async fn run(view: &View, command: Action) -> Result<(String, Outcome), ApiError> {
     if command.argv.iter().any(|word| word.contains('\0')) {
         return Err(ApiError::bad_request("names must not contain NUL characters"));
     }
-    let (watch, user) = (Arc::clone(&app.watch), visitor.acts_as.clone());
-    let job = move || {
-        let place = watch.place().ok_or_else(|| std::io::Error::other("no node is reachable"))?;
-        watch::query(watch.site(), place, &command, &user)
-    };
-    app.run_blocking(job).await?.map_err(not_run)
+    view.read(move |gate| gate.query(&command)).await?.map_err(not_run)
 }
 
 /// Returns the report of a command that has `--output-as=json`. If it fails, the error has its messages.
-pub async fn report(app: &App, visitor: &Visitor, command: Action) -> Result<Value, ApiError> {
-    let (text, outcome) = run(app, visitor, command).await?;
+pub async fn report(view: &View, command: Action) -> Result<Value, ApiError> {
+    let (text, outcome) = run(view, command).await?;
     let report: Value = serde_json::from_str(&text).unwrap_or_default();
     if outcome.code == Some(0) && report.is_object() {
         return Ok(report);

@@ -6,8 +6,8 @@
 use super::ApiRequest;
 use crate::app::App;
 use crate::reply::{ApiError, Reply};
-use crate::session::Visitor;
 use crate::tool;
+use crate::view::View;
 use agents::{Description, Standard};
 use hyper::StatusCode;
 use model::options::{Audience, FENCING_PARAMETERS, OptionInfo, PRIMITIVE_META_ATTRIBUTES, meta};
@@ -31,27 +31,27 @@ pub const AGENT: &str = concat!(
 /// The response of [`meta_attributes`], by the name of the resource's element.
 pub const META_ATTRIBUTES: &str = concat!("{*: ", parameters!(), "}");
 
-pub async fn list(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
-    let visitor = request.visitor()?;
-    let providers = listing(&app, visitor, "--list-ocf-providers").await?;
+pub async fn list(_: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
+    let view = request.view()?;
+    let providers = listing(view, "--list-ocf-providers").await?;
     // `service` only repeats `systemd` and `lsb`.
     let others = [Standard::Systemd, Standard::Lsb, Standard::Stonith].map(|class| class.as_str().to_owned());
     let mut agents = Vec::new();
     for prefix in providers.iter().map(|provider| format!("ocf:{provider}")).chain(others) {
-        let names = listing(&app, visitor, &format!("--list-agents={prefix}")).await?;
+        let names = listing(view, &format!("--list-agents={prefix}")).await?;
         agents.extend(names.iter().map(|name| format!("{prefix}:{name}")));
     }
     Ok(Reply::json(json!({ "agents": agents }).to_string()))
 }
 
 /// Returns the names that `crm_resource` lists. It fails if there are none.
-async fn listing(app: &App, visitor: &Visitor, option: &str) -> Result<Vec<String>, ApiError> {
-    let (names, outcome) = tool::run(app, visitor, Action::of_words(&["crm_resource", option])).await?;
+async fn listing(view: &View, option: &str) -> Result<Vec<String>, ApiError> {
+    let (names, outcome) = tool::run(view, Action::of_words(&["crm_resource", option])).await?;
     Ok(if outcome.code == Some(0) { names.lines().map(str::to_owned).collect() } else { Vec::new() })
 }
 
-pub async fn describe(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
-    let (visitor, name) = (request.visitor()?, request.parameter("name").unwrap_or_default());
+pub async fn describe(_: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
+    let (view, name) = (request.view()?, request.parameter("name").unwrap_or_default());
     let class = name.split_once(':').and_then(|(class, _)| Standard::named(class));
     let (Some(class), Some((prefix, agent))) = (class, name.rsplit_once(':')) else {
         let why = format!(
@@ -61,7 +61,7 @@ pub async fn describe(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiEr
     };
     // These classes are executed for their meta-data, and any program in /usr/sbin would pass as a fence agent.
     if class.has_parameters() {
-        let installed = listing(&app, visitor, &format!("--list-agents={prefix}")).await?;
+        let installed = listing(view, &format!("--list-agents={prefix}")).await?;
         if !installed.iter().any(|known| known == agent) {
             let near = installed.iter().find(|known| known.eq_ignore_ascii_case(agent));
             let hint = near.map(|near| format!("; did you mean {prefix}:{near}?")).unwrap_or_default();
@@ -72,7 +72,7 @@ pub async fn describe(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiEr
         }
     }
     let command = Action::of_words(&["crm_resource", &format!("--show-metadata={name}")]);
-    let (text, outcome) = tool::run(&app, visitor, command).await?;
+    let (text, outcome) = tool::run(view, command).await?;
     let description = match outcome.code {
         Some(0) => Description::parse(&text).map_err(|error| format!("{name}: {error}")),
         _ => Err(outcome.output.trim().to_owned()),

@@ -11,20 +11,20 @@ use crate::tool;
 use hyper::StatusCode;
 use serde_json::{Value, json};
 use std::sync::Arc;
+use watch::Scope;
 
 pub async fn plan(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
-    let visitor = request.visitor()?;
-    let change = Change::parse(&request.object()?, visitor, |line| app.has_offered(line))?;
+    let view = request.view()?;
+    let change = Change::parse(&request.object()?, request.visitor()?, |line| view.has_offered(line))?;
     let at = request.parameter("at");
-    let snapshot = app.snapshot(visitor, at).await?;
+    let snapshot = view.snapshot(at).await?;
     let (old, is_filtered) = (schedulable(&snapshot)?.clone(), snapshot.schedulable.is_some());
     let command = change.line();
     let (report, notes) = match change {
         Change::Simulated { stand_in, .. } => {
-            let (site, old) = (app.watch.site().clone(), old.clone());
-            let planned = app.run_blocking(move || {
-                watch::apply_to_copy(&site, &stand_in, &old)
-                    .map(|new| reports::json::plan(&old, new, is_filtered))
+            let old = old.clone();
+            let planned = view.read(move |gate| {
+                gate.apply_to_copy(&stand_in, &old).map(|new| reports::json::plan(&old, new, is_filtered))
             });
             let refused = |why: String| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, why);
             (planned.await?.map_err(refused)?, Vec::new())
@@ -34,7 +34,7 @@ pub async fn plan(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError>
                 "this action can be previewed only on the live cluster: omit 'at'",
             ));
         }
-        Change::Planned(command) => split_notes(tool::report(&app, visitor, command.dry_run()).await?)?,
+        Change::Planned(command) => split_notes(tool::report(view, command.dry_run()).await?)?,
     };
     let took: serde_json::Map<String, Value> = app
         .run_blocking(move || watch::durations(&old))
@@ -67,26 +67,26 @@ fn split_notes(mut report: Value) -> Result<(String, Vec<String>), ApiError> {
     Ok((report.to_string(), notes))
 }
 
-pub async fn apply(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
-    if let Some(why) = app.read_only_reason() {
+pub async fn apply(_: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
+    let view = request.view()?;
+    if let Some(why) = view.read_only_reason() {
         return Err(ApiError::new(StatusCode::FORBIDDEN, why));
     }
     let given = request.object()?;
-    let visitor = request.visitor()?.clone();
-    let change = Change::parse(&given, &visitor, |line| app.has_offered(line))?;
-    let snapshot = app.watch.snapshot();
-    cib(&snapshot)?;
+    let change = Change::parse(&given, request.visitor()?, |line| view.has_offered(line))?;
+    let snapshot = view.snapshot(None).await?;
+    // The daemons refuse a user without access, in their own words.
+    if *snapshot.scope() != Scope::Nothing {
+        cib(&snapshot)?;
+    }
     let planned_for = given["configuration"].as_str().unwrap_or_default();
     if !planned_for.is_empty() && planned_for != snapshot.version() {
         let why = "the configuration has changed since this was planned: preview the change again";
         return Err(ApiError::new(StatusCode::CONFLICT, why));
     }
     let command = change.line();
-    let watch = Arc::clone(&app.watch);
-    let done = tokio::task::spawn_blocking(move || {
-        let place = watch.place().ok_or_else(|| std::io::Error::other("no node is reachable"))?;
-        watch::perform(watch.site(), place, &change.action(), &visitor.acts_as)
-    });
+    let gate = view.gate().clone();
+    let done = tokio::task::spawn_blocking(move || gate.perform(&change.action()));
     let outcome = done.await.map_err(tool::not_run)?.map_err(tool::not_run)?;
     let ok = outcome.code == Some(0);
     let answer = json!({ "command": command, "ok": ok, "code": outcome.code, "said": outcome.output });

@@ -16,7 +16,7 @@ pub const ERRORS: &str = "{errors: [{line: number|null, column: number|null, tex
 pub async fn validate(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
     let missing = || ApiError::bad_request("the configuration is missing: send it as 'text'");
     let text = request.object()?["text"].as_str().ok_or_else(missing)?.to_owned();
-    let snapshot = app.snapshot(request.visitor()?, None).await?;
+    let snapshot = request.view()?.snapshot(None).await?;
     let current = cib(&snapshot)?.clone();
     let errors = app.run_blocking(move || errors(&current, &text)).await?;
     Ok(Reply::json(json!({ "errors": errors }).to_string()))

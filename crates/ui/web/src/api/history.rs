@@ -5,10 +5,9 @@ use super::ApiRequest;
 use crate::app::App;
 use crate::reply::{ApiError, Reply};
 use crate::tool;
-use hyper::StatusCode;
 use serde_json::json;
 use std::sync::Arc;
-use watch::{Action, SavedInputs};
+use watch::Action;
 
 /// The report of `systole history`; docs/history.md explains the fields.
 pub const HISTORY: &str = "{history: {since_ms: number, until_ms: number, incidents: number, note?: [text], \
@@ -21,7 +20,7 @@ pub const HISTORY: &str = "{history: {since_ms: number, until_ms: number, incide
 pub const REVISIONS: &str = "{log: {undo?: text, revision?: [{id: text, time?: text, user?: text, client?: text, \
     undone?: flag, undoes?: text, difference?: [{text: text, *: any}], *: any}], *: any}, *: any}";
 
-pub async fn history(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
+pub async fn history(_: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
     let limit = format!("--limit={}", request.number("limit", 50, (1, 1000))?);
     let mut command = Action::of_words(&["systole", "history", "--output-as=json", &limit]);
     for option in ["since", "until", "incident"] {
@@ -30,21 +29,19 @@ pub async fn history(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiErr
     command
         .argv
         .extend(request.parameter("name").into_iter().flat_map(|name| ["--", name]).map(str::to_owned));
-    Ok(Reply::json(tool::report(&app, request.visitor()?, command).await?.to_string()))
+    Ok(Reply::json(tool::report(request.view()?, command).await?.to_string()))
 }
 
-pub async fn revisions(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
+pub async fn revisions(_: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
     let limit = format!("--limit={}", request.number("limit", 20, (1, 200))?);
     let command = Action::of_words(&["systole", "config", "log", "--output-as=json", &limit]);
-    Ok(Reply::json(tool::report(&app, request.visitor()?, command).await?.to_string()))
+    Ok(Reply::json(tool::report(request.view()?, command).await?.to_string()))
 }
 
-pub async fn saved_inputs(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
-    request.visitor()?;
+pub async fn saved_inputs(_: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
     let before = request.number("before", u64::MAX, (0, u64::MAX))?;
     let count = usize::try_from(request.number("count", 50, (1, 200))?).unwrap_or(50);
-    let site = app.watch.site().clone();
-    let all = app.run_blocking(move || SavedInputs(&site).before(before, count)).await?;
+    let all = request.view()?.read(move |gate| gate.saved_inputs(before, count)).await??;
     let all: Vec<serde_json::Value> = all
         .into_iter()
         .map(|input| json!({ "name": input.name, "at": input.at_ms, "kind": input.kind }))
@@ -52,17 +49,9 @@ pub async fn saved_inputs(app: Arc<App>, request: ApiRequest) -> Result<Reply, A
     Ok(Reply::json(json!({ "moments": all }).to_string()))
 }
 
-pub async fn journal(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
-    let visitor = request.visitor()?;
-    // The log cannot be filtered by ACLs.
-    let whole = app.watch.snapshot();
-    if watch::is_restricted(&visitor.name) && whole.for_user(&visitor.name).cib != whole.cib {
-        let why = "reading the log requires read access to the whole CIB";
-        return Err(ApiError::new(StatusCode::FORBIDDEN, why));
-    }
+pub async fn journal(_: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
     let count = usize::try_from(request.number("count", 200, (1, 1000))?).unwrap_or(200);
-    let site = app.watch.site().clone();
-    let lines = app.run_blocking(move || watch::journal(&site, count)).await?;
+    let lines = request.view()?.read(move |gate| gate.journal(count)).await??;
     let lines: Vec<serde_json::Value> = lines
         .into_iter()
         .map(|line| {

@@ -14,6 +14,7 @@ pub mod stream;
 use crate::app::App;
 use crate::reply::{ApiError, Reply};
 use crate::session::Visitor;
+use crate::view::View;
 use hyper::StatusCode;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -21,12 +22,16 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 /// A parsed request.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct ApiRequest {
     /// The client's address.
     pub address: IpAddr,
-    /// `None` without a valid session.
+    /// The client's connection uses TLS, to us or to the proxy.
+    pub is_secure: bool,
+    /// `None` on a route that needs no login.
     pub visitor: Option<Visitor>,
+    /// A handler's only access to the cluster.
+    pub view: Option<View>,
     /// The session token.
     pub token: Option<String>,
     pub query: BTreeMap<String, String>,
@@ -38,7 +43,12 @@ pub struct ApiRequest {
 impl ApiRequest {
     /// Returns the logged-in user, or 401.
     pub fn visitor(&self) -> Result<&Visitor, ApiError> {
-        self.visitor.as_ref().ok_or_else(|| ApiError::new(StatusCode::UNAUTHORIZED, "log in first"))
+        self.visitor.as_ref().ok_or_else(ApiError::no_session)
+    }
+
+    /// Returns that user's view of the cluster, or 401.
+    pub fn view(&self) -> Result<&View, ApiError> {
+        self.view.as_ref().ok_or_else(ApiError::no_session)
     }
 
     /// A parameter that is not empty.

@@ -12,37 +12,38 @@ use xml::Element;
 /// The default of `systole explain --tries`.
 const TRIES: u64 = 80;
 
-pub async fn state(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
-    let snapshot = app.snapshot(request.visitor()?, request.parameter("at")).await?;
-    Ok(Reply::json(snapshot.to_json(&app.watch.revision(snapshot.number))))
+pub async fn state(_: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
+    let snapshot = request.view()?.snapshot(request.parameter("at")).await?;
+    Ok(Reply::json(snapshot.to_json(&request.view()?.gate().revision(snapshot.number))))
 }
 
-pub async fn explain(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
+pub async fn explain(_: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
     let tries = request.number("tries", TRIES, (0, 200))?;
     let owned = |name| request.parameter(name).map(str::to_owned);
     let (resource, node) = (owned("resource"), owned("node"));
-    let (cib, key) = seen(&app, &request).await?;
+    let (snapshot, cib, key) = seen(&request).await?;
     let prospect = match request.parameter("at") {
-        None => app.watch.snapshot().progress().prospect,
+        None => snapshot.progress().prospect,
         Some(_) => Default::default(),
     };
     let key = format!("explain {key} {prospect:?} {tries} {resource:?} {node:?}");
     let tries = usize::try_from(tries).unwrap_or(0);
     let job =
         move || reports::json::explain_with(&cib, resource.as_deref(), node.as_deref(), tries, prospect);
-    let text = app.cached(key, job).await?;
-    app.offer(&text);
+    let text = request.view()?.cached(key, &snapshot, job).await?;
+    request.view()?.offer(&text);
     Ok(Reply::json(text.to_string()))
 }
 
-pub async fn lint(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
-    let (cib, key) = seen(&app, &request).await?;
-    let text = app.cached(format!("lint {key}"), move || reports::json::lint(&cib)).await?;
+pub async fn lint(_: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
+    let (snapshot, cib, key) = seen(&request).await?;
+    let text =
+        request.view()?.cached(format!("lint {key}"), &snapshot, move || reports::json::lint(&cib)).await?;
     Ok(Reply::json(text.to_string()))
 }
 
-pub async fn configuration(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
-    let snapshot = app.snapshot(request.visitor()?, request.parameter("at")).await?;
+pub async fn configuration(_: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
+    let snapshot = request.view()?.snapshot(request.parameter("at")).await?;
     let configuration = cib(&snapshot)?.child("configuration").map(xml::write_indented).unwrap_or_default();
     let answer = serde_json::json!({ "configuration": snapshot.version(), "text": configuration });
     Ok(Reply::json(answer.to_string()))
@@ -61,14 +62,12 @@ pub fn schedulable(snapshot: &Snapshot) -> Result<&Element, ApiError> {
     snapshot.schedulable.as_ref().map_or_else(|| cib(snapshot), Ok)
 }
 
-/// Returns the requested CIB and its cache key.
-async fn seen(app: &App, request: &ApiRequest) -> Result<(Element, String), ApiError> {
-    let (visitor, at) = (request.visitor()?, request.parameter("at"));
-    let snapshot = app.snapshot(visitor, at).await?;
+/// Returns the requested snapshot, its CIB, and the name of that in cache keys.
+async fn seen(request: &ApiRequest) -> Result<(Arc<Snapshot>, Element, String), ApiError> {
+    let at = request.parameter("at");
+    let snapshot = request.view()?.snapshot(at).await?;
     let cib = schedulable(&snapshot)?.clone();
     let updates = cib.attr("num_updates").unwrap_or("0");
-    // Users who are subject to ACLs each have their own view.
-    let user = if watch::is_restricted(&visitor.name) { &visitor.name } else { "" };
-    let key = format!("{:?} {}.{updates} {user:?}", at.unwrap_or_default(), snapshot.version());
-    Ok((cib, key))
+    let key = format!("{:?} {}.{updates}", at.unwrap_or_default(), snapshot.version());
+    Ok((snapshot, cib, key))
 }

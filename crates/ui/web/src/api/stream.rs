@@ -4,14 +4,14 @@
 //! last event ID.
 
 use super::ApiRequest;
-use crate::app::{App, lock};
+use crate::app::App;
 use crate::reply::{ApiError, Content, Reply};
-use crate::session::Visitor;
+use crate::view::View;
 use hyper::StatusCode;
 use hyper::body::Bytes;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::sync::mpsc::{Sender, channel};
 use watch::{Snapshot, difference};
 
@@ -42,7 +42,7 @@ impl Drop for Listener {
 }
 
 pub async fn watch(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
-    let visitor = request.visitor()?.clone();
+    let view = request.view()?.clone();
     let listener = Listener::new().ok_or_else(|| {
         let why = format!("the limit of {LISTENERS_MAX} event streams is reached: try again later");
         ApiError::new(StatusCode::SERVICE_UNAVAILABLE, why)
@@ -51,9 +51,9 @@ pub async fn watch(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError
     let (sender, items) = channel(4);
     let token = request.token.unwrap_or_default();
     tokio::spawn(async move {
-        // The stream ends on disconnect or logout.
+        // The stream ends on disconnect, and with its session.
         let _listener = listener;
-        let _gone = send_events(&app, &visitor, &token, since, &sender).await;
+        let _gone = send_events(&app, &view, &token, since, &sender).await;
     });
     Ok(Reply { content: Content::Stream(items), ..Reply::whole("text/event-stream", "") })
 }
@@ -61,74 +61,55 @@ pub async fn watch(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError
 /// Sends the full state, or the changes after `since`, and then each further change.
 async fn send_events(
     app: &App,
-    visitor: &Visitor,
+    view: &View,
     token: &str,
     since: Option<String>,
     to: &Sender<Bytes>,
 ) -> Option<()> {
-    let mut snapshots = app.watch.subscribe();
-    let restricted = watch::is_restricted(&visitor.name);
+    let gate = view.gate();
+    let mut updates = gate.updates();
     // Unrestricted users share the change log; others need a diff of their own view.
-    let mut seen = None;
-    let mut last = since.filter(|_| !restricted);
+    let (mut last, mut seen) = (since, None::<Arc<Snapshot>>);
     loop {
-        let snapshot = Arc::clone(&snapshots.borrow_and_update());
-        let now = app.watch.revision(snapshot.number);
-        if restricted {
-            let own = app.snapshot(visitor, None).await.ok()?;
-            send_filtered(&now, seen.as_deref(), &own, to).await?;
-            seen = Some(own);
+        let snapshot = view.snapshot(None).await.ok()?;
+        let now = gate.revision(snapshot.number);
+        if let Some(changes) = last.as_deref().and_then(|revision| gate.changes_since(revision)) {
+            for (number, change) in changes {
+                send(to, event("change", &gate.revision(number), &change)).await?;
+                last = Some(gate.revision(number));
+            }
         } else {
-            match last.as_deref().and_then(|revision| app.watch.since(revision)) {
-                Some(changes) => {
-                    for (number, change) in changes {
-                        send(to, event("change", &app.watch.revision(number), &change)).await?;
-                        last = Some(app.watch.revision(number));
-                    }
-                }
+            match &seen {
+                Some(before) => send_difference(&now, before, &snapshot, to).await?,
                 None => {
-                    send(to, whole(app, &now, &snapshot)).await?;
-                    last = Some(now);
+                    send(to, view.state_event(&now, || event("state", &now, &snapshot.to_json(&now)))).await?
                 }
             }
+            (last, seen) = (Some(now), (!gate.is_open()).then_some(snapshot));
         }
-        while tokio::time::timeout(KEEPALIVE_INTERVAL, snapshots.changed())
-            .await
-            .map(Result::ok)
-            .unwrap_or(None)
-            .is_none()
-        {
+        loop {
+            let pause = KEEPALIVE_INTERVAL.min(app.rechecks.interval());
+            let has_changed = tokio::time::timeout(pause, updates.changed()).await.is_ok();
+            app.visitor(token).await.ok()?;
+            if has_changed {
+                break;
+            }
             send(to, Bytes::from_static(b": still here\n\n")).await?;
         }
-        lock(&app.sessions).visitor(token, Instant::now())?;
     }
 }
 
-/// Returns the full state event. It can be large, so new streams share one copy.
-fn whole(app: &App, revision: &str, snapshot: &Snapshot) -> Bytes {
-    let mut last = lock(&app.whole);
-    if last.0 != revision {
-        *last = (revision.to_owned(), event("state", revision, &snapshot.to_json(revision)));
-    }
-    last.1.clone()
-}
-
-async fn send_filtered(
+async fn send_difference(
     revision: &str,
-    before: Option<&Snapshot>,
+    before: &Snapshot,
     now: &Snapshot,
     to: &Sender<Bytes>,
 ) -> Option<()> {
-    match before {
-        None => send(to, event("state", revision, &now.to_json(revision))).await,
-        Some(before) if before.items() == now.items() && before.trouble == now.trouble => Some(()),
-        Some(before) => {
-            let changes =
-                difference(before.items(), now.items()).unwrap_or_else(|| "\"set\":{},\"gone\":{}".into());
-            let change = now.change(revision, &changes);
-            send(to, event("change", revision, &change)).await
-        }
-    }
+    let changes = match difference(before.items(), now.items()) {
+        None if before.trouble == now.trouble && before.version() == now.version() => return Some(()),
+        changes => changes.unwrap_or_else(|| "\"set\":{},\"gone\":{}".into()),
+    };
+    send(to, event("change", revision, &now.change(revision, &changes))).await
 }
 
 /// An event. JSON has no line ends outside of strings and writes those within as `\n`, so it is one line.

@@ -40,7 +40,7 @@ fn score(text: &str) -> f64 {
 pub fn families(snapshot: &Snapshot) -> Vec<Family> {
     let up = Family::gauge("systole_cluster_up", "Whether the cluster is reachable")
         .with(&[], flag(snapshot.cib.is_some()));
-    let Some(cib) = &snapshot.cib else { return vec![up] };
+    let Some(cib) = snapshot.schedulable.as_ref().or(snapshot.cib.as_ref()) else { return vec![up] };
     let items = |section: &'static str| {
         let of_section = snapshot.items().iter().filter(move |((known, _), _)| known == section);
         of_section.filter_map(|(_, piece)| serde_json::from_str::<Value>(piece).ok())
@@ -60,19 +60,26 @@ pub fn families(snapshot: &Snapshot) -> Vec<Family> {
         "The status of each resource: one line for each status",
     );
     for section in ["resource", "group", "clone", "bundle"] {
-        items(section).for_each(|piece| add_resources(&mut resources, &piece));
+        items(section).for_each(|piece| add_resources(&mut resources, section, &piece, Parents::default()));
     }
     let summary = |name: &str| {
         let piece = snapshot.items().get(&("summary".to_owned(), name.to_owned()));
         piece.and_then(|piece| serde_json::from_str::<Value>(piece).ok()).unwrap_or_default()
     };
     let fencing = summary("cluster_options")["stonith-enabled"] == true;
+    let maintenance = summary("cluster_options")["maintenance-mode"] == true;
     let mut all = vec![
         up,
         nodes,
         resources,
         Family::gauge("ha_cluster_pacemaker_stonith_enabled", "Whether fencing is enabled")
             .with(&[], flag(fencing)),
+        Family::gauge(
+            "ha_cluster_pacemaker_maintenance_mode_enabled",
+            "Whether the whole cluster is in maintenance",
+        )
+        .with(&[], flag(maintenance)),
+        node_attributes(items("attributes")),
         constraints(cib),
     ];
     if let Some(at) = cib.attr("cib-last-written").and_then(written) {
@@ -83,11 +90,45 @@ pub fn families(snapshot: &Snapshot) -> Vec<Family> {
     all
 }
 
+/// Leaves out secrets, because the metrics port has no login.
+fn node_attributes(nodes: impl Iterator<Item = Value>) -> Family {
+    let mut family =
+        Family::gauge("ha_cluster_pacemaker_node_attributes", "Node attributes, one series each");
+    let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+    for node in nodes {
+        for attribute in node["attribute"].as_array().into_iter().flatten() {
+            let [node, name, value] = [&node["name"], &attribute["name"], &attribute["value"]].map(text);
+            if !model::is_secret(&name) {
+                family.add(&[("name", &name), ("node", &node), ("value", &value)], 1.0);
+            }
+        }
+    }
+    family
+}
+
+/// The IDs of the group and the clone that contain a resource; empty if there is none.
+#[derive(Clone, Copy, Default)]
+struct Parents<'a> {
+    group: &'a str,
+    clone: &'a str,
+}
+
 /// Adds the series of a primitive, or of all members of a group, clone or bundle.
-fn add_resources(family: &mut Family, piece: &Value) {
+fn add_resources<'a>(family: &mut Family, kind: &str, piece: &'a Value, mut parents: Parents<'a>) {
+    // An instance of a cloned group has its number appended.
+    let name = piece["id"].as_str().and_then(|id| id.split(':').next()).unwrap_or_default();
+    match kind {
+        "group" => parents.group = name,
+        "clone" => parents.clone = name,
+        _ => {}
+    }
     // Children are under `resource`, `group` (cloned groups) or `replica` (bundles).
     for inner in ["resource", "group", "replica"] {
-        piece[inner].as_array().into_iter().flatten().for_each(|piece| add_resources(family, piece));
+        piece[inner]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .for_each(|piece| add_resources(family, inner, piece, parents));
     }
     let Some(agent) = piece["resource_agent"].as_str() else { return };
     let role = piece["pending"].as_str().or(piece["role"].as_str()).unwrap_or("stopped").to_lowercase();
@@ -99,6 +140,8 @@ fn add_resources(family: &mut Family, piece: &Value) {
             let id = piece["id"].as_str().unwrap_or_default();
             let labels = [
                 ("agent", agent),
+                ("clone", parents.clone),
+                ("group", parents.group),
                 ("managed", managed),
                 ("node", node),
                 ("resource", id),

@@ -10,6 +10,7 @@ mod outside;
 pub use outside::Outside;
 
 use std::fmt::Write as _;
+use std::time::{Duration, Instant};
 use watch::Snapshot;
 
 /// A metric with its values.
@@ -39,10 +40,41 @@ impl Family {
     }
 }
 
-/// Renders all metrics.
-pub fn text(snapshot: &Snapshot, outside: &Outside, listeners: usize) -> String {
-    let mut families = cluster::families(snapshot);
-    families.extend(outside.families());
+/// The result of one of the exporter's collectors.
+#[derive(Clone, Debug)]
+pub struct Scrape {
+    collector: &'static str,
+    has_succeeded: bool,
+    duration: Duration,
+}
+
+impl Scrape {
+    /// `collect` returns whether it has succeeded.
+    fn of(collector: &'static str, collect: impl FnOnce() -> bool) -> Scrape {
+        let since = Instant::now();
+        Scrape { collector, has_succeeded: collect(), duration: since.elapsed() }
+    }
+}
+
+fn scrapes<'a>(all: impl Iterator<Item = &'a Scrape>) -> [Family; 2] {
+    let mut success = Family::gauge("ha_cluster_scrape_success", "Whether a collector has succeeded");
+    let mut duration = Family::gauge("ha_cluster_scrape_duration_seconds", "The time that a collector took");
+    for scrape in all {
+        success.add(&[("collector", scrape.collector)], f64::from(u8::from(scrape.has_succeeded)));
+        duration.add(&[("collector", scrape.collector)], scrape.duration.as_secs_f64());
+    }
+    [success, duration]
+}
+
+/// Renders the metrics; without `outside`, only those of the CIB.
+pub fn text(snapshot: &Snapshot, outside: Option<&Outside>, listeners: usize) -> String {
+    let mut families = Vec::new();
+    let pacemaker = Scrape::of("pacemaker", || {
+        families = cluster::families(snapshot);
+        snapshot.cib.is_some() && snapshot.trouble.is_none()
+    });
+    families.extend(scrapes(outside.into_iter().flat_map(|outside| &outside.scrapes).chain([&pacemaker])));
+    families.extend(outside.into_iter().flat_map(Outside::families));
     families
         .push(Family::gauge("systole_watchers", "Number of open event streams").with(&[], listeners as f64));
     write(&families)
@@ -94,9 +126,38 @@ mod tests {
         assert_eq!(write(&[family]), "# HELP a b\n# TYPE a gauge\na{x=\"\\\"\\\\\\n} 1\"} +Inf\n");
     }
 
+    /// The manual's CIB with node attributes and a cloned group.
+    fn example() -> xml::Element {
+        let attributes = "<node id='1' uname='node1'><instance_attributes id='a'><nvpair id='b' name='site' value='7'/>\
+                          <nvpair id='c' name='ipmi-passwd' value='sesame'/></instance_attributes></node>";
+        let clone = "<resources><clone id='all'><group id='base'><primitive id='dlm' class='lsb' type='dlm'/></group></clone>";
+        let text = include_str!("../../../../../docs/example.xml");
+        xml::parse(
+            &text.replace("<node id=\"1\" uname=\"node1\"/>", attributes).replace("<resources>", clone),
+        )
+        .unwrap()
+    }
+
+    #[test]
+    fn the_exporters_alerts_find_their_series() {
+        let text = text(&Snapshot::of(example(), model::WallTime::from_secs(1), None, None), None, 0);
+        let expected = [
+            "ha_cluster_pacemaker_node_attributes{name=\"site\",node=\"node1\",value=\"7\"} 1",
+            "ha_cluster_pacemaker_maintenance_mode_enabled 0",
+            "ha_cluster_scrape_success{collector=\"pacemaker\"} 1",
+        ];
+        assert!(
+            expected.iter().all(|line| text.lines().any(|known| known == *line)) && !text.contains("sesame"),
+            "{text}"
+        );
+        // Three stopped instances remain one series for each status.
+        assert_eq!(text.matches("{agent=\"lsb:dlm\",clone=\"all\",group=\"base\",").count(), 5, "{text}");
+        assert!(super::text(&Snapshot::default(), None, 0).contains("success{collector=\"pacemaker\"} 0"));
+    }
+
     #[test]
     fn promtool_finds_nothing_wrong() {
-        let mut cib = xml::parse(include_str!("../../../../../docs/example.xml")).unwrap();
+        let mut cib = example();
         cib.set_attr("cib-last-written", "Tue Nov 14 22:13:20 2023");
         let snapshot = Snapshot::of(cib, model::WallTime::from_secs(1_700_000_000), None, Some(Vec::new()));
         let dump = "Header version     : 2.1\nTimeout (watchdog) : 5\nTimeout (msgwait)  : 10\n";
@@ -106,8 +167,9 @@ mod tests {
             devices: vec![("/dev/a".into(), Some(dump.into())), ("/dev/b".into(), None)],
             drbd: drbd::tests::STATUS.into(),
             split_brains: vec!["drbd-split-brain-detected-data-0".into()],
+            scrapes: Vec::new(),
         };
-        let text = text(&snapshot, &outside, 3);
+        let text = text(&snapshot, Some(&outside), 3);
         // All that the manual names are there.
         let manual = include_str!("../../../../../docs/metrics.md").split('`');
         for name in manual.filter(|word| word.starts_with("ha_cluster_") && !word.ends_with("exporter")) {

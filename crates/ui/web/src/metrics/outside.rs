@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Collects the status of Corosync, SBD and DRBD by running their tools, if installed.
 
-use super::{Family, corosync, drbd};
+use super::{Family, Scrape, corosync, drbd};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
@@ -20,6 +20,7 @@ pub struct Outside {
     pub drbd: String,
     /// Names of split-brain marker files.
     pub split_brains: Vec<String>,
+    pub scrapes: Vec<Scrape>,
 }
 
 impl Outside {
@@ -32,13 +33,26 @@ impl Outside {
         // Corosync's tools exit nonzero on a degraded cluster, which is when their output matters.
         let words = |program, arguments| run(program, arguments).map(|(_, text)| text).unwrap_or_default();
         let notes = std::fs::read_dir(SPLIT_BRAINS).into_iter().flatten().flatten();
-        Outside {
-            quorum: words("corosync-quorumtool", &["-p"]),
-            links: words("corosync-cfgtool", &["-s"]),
-            devices: sbd::configured_disks().into_iter().map(on_it).collect(),
-            drbd: words("drbdsetup", &["status", "--json", "--statistics"]),
-            split_brains: notes.map(|note| note.file_name().to_string_lossy().into_owned()).collect(),
-        }
+        let split_brains = notes.map(|note| note.file_name().to_string_lossy().into_owned()).collect();
+        let mut all = Outside { split_brains, ..Outside::default() };
+        let corosync = Scrape::of("corosync", || {
+            all.quorum = words("corosync-quorumtool", &["-p"]);
+            all.links = words("corosync-cfgtool", &["-s"]);
+            !all.quorum.is_empty() && !all.links.is_empty()
+        });
+        let sbd = Scrape::of("sbd", || {
+            all.devices = sbd::configured_disks().into_iter().map(on_it).collect();
+            true
+        });
+        let drbd = Scrape::of("drbd", || {
+            all.drbd = words("drbdsetup", &["status", "--json", "--statistics"]);
+            serde_json::from_str::<serde_json::Value>(&all.drbd).is_ok()
+        });
+        // Like the exporter, report no failure for what is not installed.
+        let scrapes = [("corosync-quorumtool", corosync), ("sbd", sbd), ("drbdsetup", drbd)];
+        all.scrapes =
+            scrapes.into_iter().filter(|(tool, _)| is_installed(tool)).map(|(_, scrape)| scrape).collect();
+        all
     }
 
     pub fn families(&self) -> Vec<Family> {
@@ -65,6 +79,11 @@ impl Outside {
         }
         [devices, timeouts]
     }
+}
+
+fn is_installed(program: &str) -> bool {
+    std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default())
+        .any(|folder| folder.join(program).is_file())
 }
 
 /// Returns whether a program succeeded, and its output; `None` if it is missing or times out.

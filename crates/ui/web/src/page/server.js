@@ -22,6 +22,7 @@ async function ask(path, body, method) {
   if (response.status === 401 && !path.endsWith("/session")) logIn();
   const error = new Error(answer.error);
   error.status = response.status;
+  error.answer = answer;
   throw error;
 }
 

@@ -71,7 +71,7 @@ function logIn(error) {
     const submit = async (event) => {
       event.preventDefault();
       go.disabled = true;
-      await enter({ user: user.value, password: password.value, key: password.value }).catch((refused) => logIn(refused.message));
+      await enter({ user: user.value, password: password.value, key: password.value }).catch(continueLogin);
     };
     return [h("form", { onsubmit: submit }, h("h2", {}, "Log in"),
       h("p.soft", {}, "Use your user name and password on this node. If the server printed a URL with a key, open that URL instead."),

@@ -54,3 +54,5 @@ declare function drawPast(): void;
 declare function openMoment(name: string): Promise<void>;
 declare function backToNow(): void;
 declare function draw(): void;
+declare function enter(credentials: object): Promise<void>;
+declare function logIn(error?: string): void;
