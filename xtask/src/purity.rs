@@ -13,7 +13,7 @@ const PURE: &[(&str, &[&str])] = &[
     ("crates/domain/cib/src", &["store"]),
     ("crates/domain/merge/src", &[]),
     ("crates/domain/rules/src", &[]),
-    ("crates/domain/shell-quoting/src", &[]),
+    ("crates/domain/shell-quoting/src", &["tests"]),
     ("crates/domain/graph/src", &[]),
     ("crates/domain/scheduler/src", &[]),
     ("crates/domain/advice/src", &["tests"]),
