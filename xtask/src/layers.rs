@@ -66,7 +66,10 @@ const ALLOWED: &[(&str, &str)] = &[
     ("admin", "model xml cib merge messages advice diagnostics cib-client output reports operations tools"),
     ("tune", "model xml messages sys compat ipc cluster diagnostics cib-client output tools"),
     ("timeline", "model xml cib history archive cib-client tools"),
-    ("watch", "model xml cib messages scheduler advice shell-quoting ipc cib-client output status progress"),
+    (
+        "watch",
+        "model xml cib messages scheduler advice shell-quoting sys ipc cib-client output status progress",
+    ),
     ("web", "model xml messages agents remote cib-client sbd status reports watch"),
     ("top", "model watch"),
     ("demo", "model xml shell-quoting ipc watch web"),

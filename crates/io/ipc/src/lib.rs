@@ -42,7 +42,6 @@ pub use link::{Incoming, Link};
 pub use options::{ClientOptions, ServerOptions};
 pub use server::{Server, ServerEvent};
 pub use sockets::Sockets;
-pub use sys::files;
 
 #[cfg(test)]
 #[path = "../../sys/tests/abi/mod.rs"]

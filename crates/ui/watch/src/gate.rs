@@ -152,7 +152,7 @@ impl Gate {
         }
         let place = self.watch.place().filter(|place| place.file.is_none())?;
         let mut bytes = Vec::new();
-        let file = ipc::files::read(&place.path(STORED_CIB)).ok()?;
+        let file = sys::files::read(&place.path(STORED_CIB)).ok()?;
         file.take(model::limits::DOCUMENT_BYTES_MAX as u64).read_to_end(&mut bytes).ok()?;
         xml::parse_bytes(&bytes).ok().filter(|cib| cib.child("configuration").is_some())
     }

@@ -37,7 +37,7 @@ pub fn journal(site: &Sources, count: usize) -> Vec<Line> {
 }
 
 fn tail(path: &Path) -> std::io::Result<String> {
-    let mut file = ipc::files::read(path)?;
+    let mut file = sys::files::read(path)?;
     let length = file.metadata()?.len();
     file.seek(SeekFrom::Start(length.saturating_sub(TAIL_BYTES)))?;
     let mut bytes = Vec::new();

@@ -56,7 +56,7 @@ impl SavedInputs<'_> {
             format!("'{name}' is not a saved scheduler input; expected a name such as 0.pe-input-7")
         })?;
         let gone = |error: std::io::Error| format!("could not open scheduler input '{name}': {error}");
-        let file = ipc::files::read(&path).map_err(gone)?;
+        let file = sys::files::read(&path).map_err(gone)?;
         let mut bytes = Vec::new();
         BzDecoder::new(file).take(INPUT_BYTES_MAX + 1).read_to_end(&mut bytes).map_err(gone)?;
         if bytes.len() as u64 > INPUT_BYTES_MAX {
