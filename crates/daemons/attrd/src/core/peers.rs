@@ -179,7 +179,10 @@ impl Attrd {
     }
 
     fn update_value(&mut self, now: Now, peer: &str, name: &str, host: &str, update: &Update, filter: bool) {
-        self.removed.remove(&key(host));
+        // During an election there may have been no writer to erase the old values.
+        if !self.is_electing() {
+            self.removed.remove(&key(host));
+        }
         let is_local = self.is_local(host);
         let Some(attribute) = self.attributes.get_mut(name) else { return };
         // During recovery, a value that the journal lacks was set while no manager ran.
@@ -291,6 +294,13 @@ impl Attrd {
         for node in std::mem::take(&mut self.removed).values() {
             self.erase(now, node);
         }
+    }
+
+    /// Leaves to the winner of an election the removed nodes that have values again. A later erasure would hide those for a moment.
+    pub(super) fn forget_returned(&mut self) {
+        let attributes = &self.attributes;
+        self.removed
+            .retain(|node, _| attributes.values().all(|attribute| !attribute.values.contains_key(node)));
     }
 
     /// Removes the values of lost members that had no attribute manager, such as a shutdown request.

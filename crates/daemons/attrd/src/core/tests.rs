@@ -519,6 +519,21 @@ fn a_lost_writer_is_replaced_and_its_attributes_are_erased() {
 }
 
 #[test]
+fn a_lost_writer_is_erased_although_it_is_back_before_the_election_ends() {
+    let mut world = World::new(3);
+    world.update(0, Update::set("fail-count", "1"));
+    world.pass(Duration::from_secs(3));
+    // The writer reboots within Corosync's token timeout, so its return follows its loss at once.
+    world.up[0] = false;
+    world.membership();
+    let votes = std::mem::take(&mut world.in_flight);
+    world.update(1, Update::set("ping", "1").on("node1"));
+    world.in_flight.extend(votes);
+    world.pass(Duration::from_secs(10));
+    assert_eq!(world.written("node1"), pairs(&[("ping", "1")]), "{:#?}", world.logs);
+}
+
+#[test]
 fn a_missing_vote_delays_writes_only_briefly() {
     let mut world = World::new(3);
     world.pass(Duration::from_secs(3));

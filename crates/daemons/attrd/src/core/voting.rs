@@ -25,6 +25,10 @@ impl Attrd {
         self.election.as_ref().is_some_and(|election| election.state() == ElectionState::Won)
     }
 
+    pub(super) fn is_electing(&self) -> bool {
+        self.election.as_ref().is_some_and(|election| election.state() == ElectionState::InProgress)
+    }
+
     pub(super) fn writer_state(&self) -> i32 {
         match self.election.as_ref().map(election::Election::state) {
             None | Some(ElectionState::Idle | ElectionState::Challenged) => 0,
@@ -102,6 +106,7 @@ impl Attrd {
     fn presume_writer(&mut self, now: Now, candidate: &str) {
         self.log(Level::Debug, format!("Election lost, presuming {candidate} is writer for now"));
         self.writer = Some(candidate.to_owned());
+        self.forget_returned();
         self.presumed_until.get_or_insert(now.instant + ANNOUNCEMENT_TIMEOUT);
     }
 
