@@ -6,7 +6,7 @@ use model::flaw::put_back;
 use simulator::{generate, run};
 
 /// Each check, a mutant that it must catch, and the seed at which the search starts.
-const SEES: [(&str, Flaw, u64); 15] = [
+const SEES: [(&str, Flaw, u64); 14] = [
     ("active twice", Flaw::StopBesideStart, 6),
     ("recovered before fencing", Flaw::FencingNotAwaited, 2),
     ("started without quorum", Flaw::AlwaysQuorate, 2),
@@ -20,7 +20,6 @@ const SEES: [(&str, Flaw, u64); 15] = [
     ("everything runs", Flaw::NoRespawn, 13),
     ("goes on without some", Flaw::SilentHoldsJoin, 2),
     ("attributes are written", Flaw::WriterStays, 13),
-    ("no storm", Flaw::NoPauses, 15),
     ("ends only when told", Flaw::ErrorExitsWell, 1),
 ];
 
@@ -32,7 +31,8 @@ const SEES_IN: [(&str, Flaw, u64, &str); 3] = [
 ];
 
 /// The same for checks that only a scenario reaches.
-const SEES_WITH: [(&str, Flaw, &str); 3] = [
+const SEES_WITH: [(&str, Flaw, &str); 4] = [
+    ("no storm", Flaw::NoPauses, include_str!("../scenarios/every-start-fails-at-once.scenario")),
     ("fencing is retried", Flaw::FencingGivesUp, include_str!("../scenarios/switch-returns-late.scenario")),
     ("no reboot loop", Flaw::NeverParks, include_str!("../scenarios/probe-fails-at-every-boot.scenario")),
     (
