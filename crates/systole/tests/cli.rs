@@ -13,9 +13,8 @@
 //! ```
 //!
 //! All commands of a case run in one folder of its own that is empty at first and their `HOME`, without any of the
-//! caller's Pacemaker settings or the host's agents, in UTC.
-//! What changes from run to run is masked in what they print: that folder as
-//! `FOLDER`, times of writing as `TIME`. Fixtures are in `$FIXTURES` (`tests/cli/fixtures`).
+//! caller's Pacemaker settings or the host's agents, in UTC. Values that change from run to run are masked in their output:
+//! that folder as `FOLDER`, times of writing as `TIME`. Fixtures are in `$FIXTURES` (`tests/cli/fixtures`).
 //!
 //! `SYSTOLE_BLESS=1 cargo test -p systole cli::` writes what the commands say now into the cases: look at the
 //! difference before you believe it. `SYSTOLE_CASE=NAME` runs only cases whose name contains NAME.

@@ -17,7 +17,7 @@ pub enum Suite {
     Long,
 }
 
-/// What runs as one process.
+/// The unit that runs as one process.
 pub enum Test {
     /// A function in a test program, which runs in its package's `folder`.
     Function { suite: Suite, folder: PathBuf, program: PathBuf, name: String },

@@ -6,7 +6,7 @@
 /// bytes on each node, so 100 nodes with 10,000 resources need about 500 MiB.
 pub const CIB_BYTES_MAX: usize = 768 << 20;
 
-/// What an element or comment counts as at least, because a tree's memory follows their number.
+/// The least size counted for an element or comment, because a tree's memory follows their number.
 pub const NODE_BYTES_MIN: usize = 256;
 
 /// The size of a message between daemons, and of a file. The margin is for the envelope, indentation, and the results

@@ -20,7 +20,7 @@ pub const RECHECK_INTERVAL: Duration = Duration::from_secs(20);
 /// A check that takes longer counts as failed, for example if a directory service hangs.
 pub const RECHECK_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// What the user and group databases hold about a user.
+/// A user's entries in the user and group databases.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Account {
     pub name: String,

@@ -66,7 +66,7 @@ fn untrusted(name: &OsStr, kind: &'static str) -> io::Error {
     io::Error::other(Untrusted { name: name.to_owned(), kind })
 }
 
-/// What to do about a component that does not exist.
+/// The handling of a path component that does not exist.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Missing {
     Fail,

@@ -10,7 +10,7 @@ use std::process::Command;
 
 const MARK: &str = "SKIPPED: ";
 
-/// What a skipped test lacks.
+/// A prerequisite that a skipped test lacks.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Need {
     /// A Debian package.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a request may see of the cluster.
+//! The part of the cluster that a request may see.
 //!
 //! Only the server holds the [`Views`], and it gives a handler the [`View`] of the request's user and nothing else that
 //! knows the cluster. So no route can get past the ACLs, neither directly nor through a result cached for another user.
