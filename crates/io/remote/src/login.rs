@@ -111,3 +111,15 @@ impl Grant {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_user_outside_the_group_is_no_administrator() {
+        assert!(HostAccounts.find("no-such-user-here").is_none());
+        let nobody = HostAccounts.find("nobody").unwrap();
+        assert_eq!((nobody.name.as_str(), nobody.is_administrator), ("nobody", false));
+    }
+}
