@@ -36,5 +36,5 @@ pub use dot::Dot;
 pub use transition::{
     Action, ActionKind, GraphOptions, GraphResource, Input, NodeRef, Synapse, TransitionGraph,
 };
-pub use unfinished::UnfinishedAction;
+pub use unfinished::{QUEUED_META, UnfinishedAction};
 pub use xml_form::GraphError;

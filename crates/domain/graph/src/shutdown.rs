@@ -4,20 +4,15 @@
 //! The scheduler orders a shutdown only after the node's stops. A node that is shutting down runs no probes,
 //! so a resource that one would have found could stay active and also be started elsewhere.
 
-use crate::{ActionKind, Input, TransitionGraph};
+use crate::{Input, TransitionGraph};
 use std::sync::Arc;
-
-fn is_probe(action: &Input) -> bool {
-    let is_once = || action.operation_key.ends_with("_monitor_0");
-    action.kind == ActionKind::Resource && action.operation == "monitor" && is_once()
-}
 
 impl TransitionGraph {
     /// Makes every shutdown wait for the probes on its node.
     pub fn order_probes_before_shutdown(&mut self) {
         let actions = self.synapses.iter().flat_map(|synapse| &synapse.actions);
         let probes: Vec<Arc<Input>> =
-            actions.map(|action| &action.identity).filter(|action| is_probe(action)).cloned().collect();
+            actions.map(|action| &action.identity).filter(|action| action.is_probe()).cloned().collect();
         for synapse in &mut self.synapses {
             let Some(leaver) =
                 synapse.actions.iter().find(|action| action.identity.operation == "do_shutdown")

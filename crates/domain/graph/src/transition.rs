@@ -162,6 +162,14 @@ pub struct Action {
     pub maintenance: Option<Vec<(String, bool)>>,
 }
 
+impl Input {
+    pub fn is_probe(&self) -> bool {
+        self.kind == ActionKind::Resource
+            && self.operation == "monitor"
+            && self.operation_key.ends_with("_monitor_0")
+    }
+}
+
 impl Action {
     /// Whether the action fences a node.
     pub fn is_fencing(&self) -> bool {

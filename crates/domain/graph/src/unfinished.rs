@@ -5,6 +5,9 @@ use crate::Action;
 use std::collections::BTreeSet;
 use xml::Element;
 
+/// The meta-attribute with the milliseconds for which an action may be queued behind a pending operation.
+pub const QUEUED_META: &str = "systole_queued_ms";
+
 const LIST: &str = "systole_unfinished";
 
 /// An action that is in flight, or that an earlier transition can still initiate.

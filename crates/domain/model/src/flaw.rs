@@ -70,6 +70,12 @@ flaws! {
     FencesBeforeHeldRecovery, "fences-before-held-recovery", "a node is fenced while the recovery of its resources is held";
     OverlapStarvesShutdown, "overlap-starves-shutdown", "new transitions keep overlapping while a shutdown waits for all of them";
     RetryResetsBootingNode, "retry-resets-booting-node", "a reboot that the device may have carried out is retried within a minute";
+    HoldsOnlyNeighbours, "holds-only-neighbours", "an unfinished action holds only its resource and those ordered directly before or after it";
+    LinkDownIsEvent, "link-down-is-event", "a link that goes down triggers the monitors of its addresses";
+    EventsAfterFailure, "events-after-failure", "a resource that has failed is watched again at once";
+    ParkedLacksAttribute, "parked-lacks-attribute", "a node stays parked for lack of an attribute that its agents would set";
+    MigrationForgotten, "migration-forgotten", "only the history of its source shows a live migration";
+    ActsBeforeProbes, "acts-before-probes", "resources whose history was erased count as stopped until they are probed";
     FencingGivesUp, "fencing-gives-up", "failed fencing is not retried after fencing-max-attempts";
     NeverParks, "never-parks", "a node is probed again however often that gets it fenced";
     ParksNeededNode, "parks-needed-node", "a node stays parked although a service has no other";

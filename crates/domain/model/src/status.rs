@@ -6,9 +6,14 @@ use crate::{Interval, OcfCode, lenient};
 /// The attribute of a `<node_state>` in which the DC gives its reason to fence the node. No decision depends on it.
 pub const FENCE_REASON: &str = "systole-fence-reason";
 
-/// The attribute of a remote node's `<lrm_resource>` whose operations were erased while the resource may have been
-/// active.
+/// The attribute of an `<lrm_resource>` whose operations were erased while the resource may have been active.
 pub const UNPROBED: &str = "systole-unprobed";
+
+/// The meta-attribute of such an entry's probe, whose result makes the DC run the scheduler again.
+pub const UNPROBED_META: &str = "systole_unprobed";
+
+/// The meta-attribute of a recurring monitor whose resource, or another in its group, clone or bundle, has failed.
+pub const HAS_FAILED_META: &str = "systole_has_failed";
 
 /// The attribute of a `<node_state>` that counts the node's fencings for the failure of one resource.
 pub const FENCE_SERIES: &str = "systole-fence-series";

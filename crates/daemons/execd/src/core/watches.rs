@@ -12,7 +12,8 @@ use super::operation::{Op, OpNumber, State};
 use super::{Effect, Executor};
 use messages::core::{ClientId, EffectId, Level, Output};
 use messages::execd::{WatchOverride, WatchPolicy};
-use model::Instant;
+use model::status::HAS_FAILED_META;
+use model::{Flaw, Instant, flaw};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use triggers::{PidFile, Target};
@@ -25,9 +26,6 @@ const BACKOFF: [Duration; 4] =
 /// The time without an event or error after which a subscription counts as stable: the backoff starts over, and the
 /// next fallback is logged again.
 const STABLE_AFTER: Duration = Duration::from_secs(30);
-
-/// The parameter by which the scheduler tells of a failure on any node.
-const HAS_FAILED_META: &str = "CRM_meta_systole_has_failed";
 
 /// The end of a subscription.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -101,8 +99,11 @@ impl Executor {
         let ops = resource.recurring.iter().filter_map(|number| Some((*number, self.ops.get(number)?)));
         // Only one monitor runs, because each that fails adds to the fail count.
         let (number, op) = ops.filter(|(_, op)| is_candidate(op)).min_by_key(|(_, op)| op.exec.interval)?;
-        let has_failed = resource.has_failed || op.exec.parameters.contains_key(HAS_FAILED_META);
-        if !op.has_found_active() || has_failed && !op.has_stayed_active() {
+        let has_failed =
+            resource.has_failed || op.exec.parameters.contains_key(&format!("CRM_meta_{HAS_FAILED_META}"));
+        if !op.has_found_active()
+            || has_failed && !op.has_stayed_active() && !flaw::has(Flaw::EventsAfterFailure)
+        {
             return None;
         }
         let target = match policy.overrides.get(WatchPolicy::key(id)) {

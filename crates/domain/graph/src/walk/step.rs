@@ -97,7 +97,9 @@ pub(super) fn handling(action: &Action) -> Handling {
         passes,
         waits,
         counts: waits && kind == ActionKind::Resource,
-        timeout: (waits && !fencing).then(|| span_ms(action, "timeout") + span_ms(action, "start_delay")),
+        timeout: (waits && !fencing).then(|| {
+            ["timeout", "start_delay", crate::QUEUED_META].map(|name| span_ms(action, name)).into_iter().sum()
+        }),
     }
 }
 

@@ -76,7 +76,7 @@ impl Cluster {
     }
 
     /// The `lrm_resource`s of a node.
-    pub(crate) fn node_history(&self, node_name: &str) -> impl Iterator<Item = &Element> {
+    pub fn node_history(&self, node_name: &str) -> impl Iterator<Item = &Element> {
         let states = self.cib.child("status").into_iter().flat_map(|s| s.elements_named("node_state"));
         let states = states.filter(move |state| state.attr("uname") == Some(node_name));
         let lists = states.filter_map(|state| state.descend(&["lrm", "lrm_resources"]));

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Finds the actions that must not run beside the unfinished actions of earlier transitions (rule T7).
+//! Finds the actions that must not run beside the unfinished actions of earlier transitions (rule T7), or before
+//! the probes of resources whose history was erased (rule L9).
 //!
 //! The graph's own orderings are not enough. A pending stop can read as a completed one, and the graph then has nothing
 //! that the next stop, or a start elsewhere, would wait for. So the plan is divided into parts by the configuration, and each
@@ -10,6 +11,7 @@ use crate::parse::base_name;
 use crate::plan::actions::ActionGraph;
 use crate::{Action, Cluster, NodeId, ResourceId, Task};
 use graph::{TransitionGraph, UnfinishedAction};
+use model::status::UNPROBED_META;
 use model::{Flaw, flaw};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,23 +21,32 @@ struct Busy {
     node: Option<NodeId>,
 }
 
-/// Returns the IDs of the held actions; `None` if the input lists no unfinished action.
+/// Returns the IDs of the held actions; `None` if nothing is unfinished or unprobed.
 pub(super) fn held_actions(
     cluster: &Cluster,
     actions: &ActionGraph,
     graph: &TransitionGraph,
 ) -> Option<Vec<i32>> {
-    let unfinished = UnfinishedAction::read_all(&cluster.cib);
-    if unfinished.is_empty() {
-        return None;
+    let mut unfinished = UnfinishedAction::read_all(&cluster.cib);
+    let held_for = |unfinished: &[UnfinishedAction]| {
+        if unfinished.is_empty() || flaw::has(Flaw::NoConflicts) {
+            return BTreeSet::new();
+        }
+        let planned: Vec<&Action> = actions.all.iter().filter(|action| action.in_graph).collect();
+        let held = held_with_busy_parts(cluster, unfinished, &planned, graph);
+        held.unwrap_or_else(|| planned.iter().map(|action| action.id).collect())
+    };
+    let mut held = held_for(&unfinished);
+    let has_marks = cluster.node_ids().any(|node| !cluster.node(node).state.unprobed.is_empty());
+    if has_marks && !flaw::has(Flaw::ActsBeforeProbes) {
+        // The plan takes unprobed resources for stopped, so their parts run nothing but probes (rule L9).
+        let ready = graph.synapses.iter().filter(|it| it.inputs.is_empty()).flat_map(|it| &it.actions);
+        let probes = ready.filter(|it| it.identity.is_probe());
+        let marked = probes.clone().filter(|probe| probe.meta(UNPROBED_META).is_some());
+        unfinished.extend(marked.map(UnfinishedAction::from));
+        held.extend(&held_for(&unfinished) - &probes.map(|probe| probe.identity.id).collect());
     }
-    if flaw::has(Flaw::NoConflicts) {
-        return Some(Vec::new());
-    }
-    let planned: Vec<&Action> = actions.all.iter().filter(|action| action.in_graph).collect();
-    let held = held_with_busy_parts(cluster, &unfinished, &planned, graph);
-    let held = held.unwrap_or_else(|| planned.iter().map(|action| action.id).collect());
-    Some(held.into_iter().collect())
+    (!unfinished.is_empty()).then(|| held.into_iter().collect())
 }
 
 /// Whether the input lists an unfinished action of a primitive, whose history then shows an intermediate state.
@@ -59,6 +70,10 @@ fn held_with_busy_parts(
     if !open.is_empty() && !flaw::has(Flaw::OverlapStarvesShutdown) {
         return None;
     }
+    if flaw::has(Flaw::HoldsOnlyNeighbours) {
+        open.extend(neighbours(cluster, &busy, planned));
+        return Some(with_waiting(graph, open));
+    }
     let parts = divide(cluster, &busy, planned);
     let busy_parts: BTreeSet<Part> = busy.iter().map(|busy| parts.part_of_resource(busy.resource)).collect();
     let mut free = BTreeSet::new();
@@ -71,6 +86,21 @@ fn held_with_busy_parts(
     }
     let held = with_waiting(graph, open);
     held.is_disjoint(&free).then_some(held)
+}
+
+/// For a mutant: returns the actions of the busy resources, and of those that are ordered with them.
+fn neighbours(cluster: &Cluster, busy: &[Busy], planned: &[&Action]) -> Vec<i32> {
+    let mut roots: Vec<ResourceId> = busy.iter().map(|busy| cluster.root_of(busy.resource)).collect();
+    let pairs = cluster
+        .initial
+        .actions
+        .orderings
+        .iter()
+        .filter_map(|it| Some([it.first.resource?, it.then.resource?]));
+    let pairs = pairs.map(|pair| pair.map(|id| cluster.root_of(id)));
+    roots.extend(pairs.filter(|pair| pair.iter().any(|id| roots.contains(id))).flatten().collect::<Vec<_>>());
+    let is_near = |action: &&&Action| action.resource.is_some_and(|id| roots.contains(&cluster.root_of(id)));
+    planned.iter().filter(is_near).map(|action| action.id).collect()
 }
 
 /// Returns the resources of the unfinished actions; `None` if one of those may affect any resource.

@@ -3,10 +3,8 @@
 
 use crate::plan::{ActionGraph, Status};
 use crate::{Cluster, NodeId, ResourceId, Task};
+use model::status::HAS_FAILED_META;
 use std::collections::BTreeSet;
-
-/// The meta-attribute of a recurring monitor whose resource, or another in its group, clone or bundle, has failed.
-const HAS_FAILED_META: &str = "systole_has_failed";
 
 pub(super) fn mark_monitors(cluster: &Cluster, status: &Status, actions: &mut ActionGraph) {
     let nodes: Vec<NodeId> = cluster.node_ids().filter(|&node| cluster.has_failures(node)).collect();

@@ -15,10 +15,12 @@ mod order;
 mod parking;
 mod parts;
 mod probes;
+mod queued;
 mod remote;
 pub(crate) mod scores;
 
 use crate::plan::Plan;
+use crate::resolve::Resolver;
 use crate::unpack::validate::Validator;
 use crate::{Cluster, NodeId, Options, Schedule};
 use actions::ActionPlanner;
@@ -69,6 +71,11 @@ pub(crate) fn run(cluster: &Cluster, options: &Options, begins: &mut dyn FnMut(S
         .schedule_fencing_and_shutdowns(options.is_for_dc);
     if options.is_for_dc {
         failed::mark_monitors(cluster, &status, &mut actions);
+        queued::mark_actions(
+            cluster,
+            Resolver::new(cluster, &status, &placement, &mut cache, &mut report),
+            &mut actions,
+        );
     }
 
     begins(Stage::Orderings);

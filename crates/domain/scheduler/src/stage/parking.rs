@@ -85,7 +85,9 @@ fn undecided_nodes(
     let parts = Parts::of(cluster);
     let has = |node: NodeId, name: &str| cluster.node(node).attributes.contains_key(name);
     let is_undecided = |&node: &NodeId| {
-        if !depends_on(cluster, &parts, down, node, |name| !has(node, name)) {
+        if !depends_on(cluster, &parts, down, node, |name| !has(node, name))
+            || flaw::has(Flaw::ParkedLacksAttribute)
+        {
             return false;
         }
         // Probably no agent sets an attribute that no node has, so that is not worth a reboot in quick succession.

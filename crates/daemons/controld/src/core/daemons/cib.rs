@@ -41,6 +41,8 @@ pub(in crate::core) enum Purpose {
     Fenced { target: String },
     /// The record of repeated fencing. A failure only leaves the node to be probed.
     Parking,
+    /// The record of the live migration that this action begins.
+    Migration(model::TransitionKey),
     /// An operation's result.
     History { operation: String },
     /// A deletion, described for the log.

@@ -85,6 +85,7 @@ impl Controld {
             (Purpose::Generation { join_id }, _) => cx.follower().send_request(&join_id, &reply),
             (Purpose::History { operation }, _) => self.history_recorded(&operation, &reply),
             (Purpose::Schedule, Some(dc)) => dc.invoke_scheduler(cx, reply),
+            (Purpose::Migration(key), Some(dc)) => dc.migration_recorded(cx, &key, rc.is_ok()),
             (Purpose::Sync { from }, Some(dc)) => dc.synced(cx, &from, rc),
             (Purpose::Expectations, Some(dc)) => dc.read_expectations(cx, &reply),
             (Purpose::JoinHistory { node }, Some(dc)) => dc.history_written(cx, &node, &reply),
@@ -110,6 +111,7 @@ impl Controld {
                 Purpose::Schedule
                 | Purpose::Sync { .. }
                 | Purpose::Expectations
+                | Purpose::Migration(_)
                 | Purpose::JoinHistory { .. },
                 None,
             )

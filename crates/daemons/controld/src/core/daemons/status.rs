@@ -4,6 +4,7 @@
 use super::Purpose;
 use crate::core::context::CibClient;
 use crate::core::executor::quotable;
+use crate::core::executor::with_entries;
 use crate::core::liveness::{Fields, NodeId, Peer, cluster_node};
 use messages::core::{ClusterNode, Level};
 use model::options::cluster as option;
@@ -86,7 +87,7 @@ impl CibClient<'_> {
         self.delete_first(&xpath, format!("resource history for {id} on {node}"));
     }
 
-    /// Erases the operations of a resource on a remote node. Its `entry` stays, marked as unprobed (rule L9).
+    /// Erases the operations of a resource. Its `entry` stays, marked as unprobed (rule L9).
     pub fn erase_resource_operations(&mut self, entry: Element, node: &str) {
         let (Some(id), Some(entries)) = (entry.id().and_then(quotable), history_entries(node)) else {
             return;
@@ -97,7 +98,7 @@ impl CibClient<'_> {
         self.delete_all(&xpath, what);
     }
 
-    /// Erases a node's history. The entries in `unprobed`, which only a remote node has, stay without their operations (rule L9).
+    /// Erases a node's history. The entries in `unprobed` stay without their operations (rule L9).
     pub fn erase_history_except(
         &mut self,
         node: &str,
@@ -112,15 +113,13 @@ impl CibClient<'_> {
         self.delete_all(&xpath, what);
     }
 
-    /// Marks entries of a remote node, and returns the mark: the time, which tells it from those of earlier clean-ups.
+    /// Marks entries, and returns the mark: the time, which tells it from those of earlier clean-ups.
     fn mark_unprobed(&mut self, node: &str, entries: Vec<Element>) -> i64 {
         let mark = self.io.now.wall.secs;
         let entries = entries.into_iter().map(|entry| entry.with_attr(UNPROBED, mark));
-        let lrm = Element::new("lrm").with_attr("id", node);
-        let lrm = lrm.with_child(Element::new("lrm_resources").with_children(entries));
-        let state = Element::new("node_state").with_attr("id", node).with_attr("uname", node);
-        let status = Element::new("status").with_child(state.with_attr("remote_node", true).with_child(lrm));
-        self.modify("status", status, Purpose::NodeUpdate);
+        let id = if self.view.is_local(node) { self.view.local_id().to_string() } else { node.to_owned() };
+        let status = Element::new("status").with_child(with_entries(&id, node, entries.collect()));
+        self.modify("status", status, Purpose::History { operation: "the clean-up".to_owned() });
         mark
     }
 

@@ -4,6 +4,7 @@
 //! That happens when the connection's host restarts in maintenance. The scheduler would take the guest's resources for failed,
 //! and stop them through a connection that does not exist, or restart the container.
 
+use super::scheduler_input::entries;
 use crate::core::executor::PossiblyActive;
 use model::status::UNPROBED;
 use model::{OcfCode, WallTime};
@@ -34,10 +35,6 @@ pub(super) fn mark_unconnected(cib: &mut Element, now: WallTime) -> Vec<(String,
     });
     guests.iter().for_each(|(name, active)| mark(cib, name, active, now));
     guests
-}
-
-fn entries(state: &Element) -> impl Iterator<Item = &Element> {
-    state.descend(&["lrm", "lrm_resources"]).into_iter().flat_map(Element::elements)
 }
 
 /// Whether any node has recorded more of a connection than a probe that is pending or has found it stopped.

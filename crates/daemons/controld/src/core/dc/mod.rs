@@ -11,6 +11,7 @@ mod guest_fencing;
 mod guest_history;
 mod handover;
 mod join;
+mod migrations;
 mod nodes;
 mod parking;
 mod record;
@@ -36,6 +37,7 @@ pub(super) use fencing_retry::{FailedFencing, NextAttempt};
 pub(super) use handover::{Absence, Candidacy};
 use join::Join;
 use messages::core::Level;
+use migrations::Migrations;
 use model::Instant;
 use model::options::cluster as option;
 use parking::Parking;
@@ -108,6 +110,7 @@ pub(super) struct Dc {
     pub device_checks: DeviceChecks,
     /// The last abort, or end of an aborted transition, from which `transition-delay` counts; `None` once that has passed.
     restarted_at: Option<Instant>,
+    migrations: Migrations,
     parking: Parking,
     starvation: Starvation,
     /// When to run the scheduler for newly gained quorum, unless a transition is aborted before.
@@ -130,6 +133,7 @@ impl Dc {
             fencing_retry: FencingRetry::None,
             device_checks: DeviceChecks::default(),
             restarted_at: None,
+            migrations: Migrations::default(),
             parking: Parking::default(),
             starvation: Starvation::default(),
             quorum_recheck: None,

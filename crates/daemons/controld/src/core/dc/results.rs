@@ -11,6 +11,7 @@ use crate::core::executor::is_lock_cleared;
 use graph::walk::Next;
 use messages::controller::Envelope;
 use messages::core::Level;
+use model::status::UNPROBED_META;
 use model::{ExecStatus, Flaw, OcfCode, TransitionKey, flaw};
 use xml::Element;
 
@@ -284,9 +285,14 @@ impl Dc {
         let ignored = action.meta("on_fail").is_some_and(|value| value.eq_ignore_ascii_case("ignore"));
         let is_expected = seen.rc == seen.key.target_rc;
         let failed = !is_expected && !ignored;
+        let was_unprobed = action.meta(UNPROBED_META).is_some();
+        if !seen.is_direct {
+            self.migrations.supersede(&mut cx.cib(), action);
+        }
         self.confirm(seen.key, !failed);
-        if failed {
-            self.abort(&mut cx.io, priority.saturating_add(1), Next::Restart, "Event failed", Some(by));
+        if failed || was_unprobed {
+            let reason = if failed { "Event failed" } else { "Resource probed again" };
+            self.abort(&mut cx.io, priority.saturating_add(1), Next::Restart, reason, Some(by));
         }
         if seen.status == ExecStatus::Invalid {
             seen.log_not_attempted(&mut cx.io);

@@ -89,6 +89,7 @@ impl Dc {
         }
         self.parking.read(cx, &cib);
         scheduler_input::prepare(&cx.view, &reasons, &unfinished, cx.io.now.wall, &mut cib);
+        self.migrations.review(&mut cx.cib(), &unfinished, &mut cib);
         // Otherwise the input may lack a connection that another partition has, or that is being started.
         if cx.view.peers.is_quorate() && unfinished.is_empty() {
             for node in remote_shutdown::stale_requests(&cib, cx.io.now.wall) {

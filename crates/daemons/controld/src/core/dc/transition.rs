@@ -125,6 +125,10 @@ impl Dc {
         let operation = action.identity.operation.as_str();
         let sent = match action.identity.kind {
             ActionKind::Pseudo => true,
+            ActionKind::Resource if self.migrations.defers(action) => {
+                return self.withdraw(cx, key, "Interrupted migration");
+            }
+            ActionKind::Resource if self.migrations.record(&mut cx.cib(), key, action) => true,
             ActionKind::Resource => self.run_resource_action(cx, key, action),
             ActionKind::Cluster if operation == "stonith" => {
                 let is_asked = self.run_fencing(cx, key, action);
@@ -142,6 +146,25 @@ impl Dc {
                 walk.refuse(id);
             }
         }
+    }
+
+    /// Initiates a migration that has waited for its record in the CIB.
+    pub fn migration_recorded(&mut self, cx: &mut Context, key: &TransitionKey, is_written: bool) {
+        let Some(walk) = self.transitions.walk(key).filter(|walk| walk.is_in_flight(key.action)) else {
+            return;
+        };
+        // After a loss of quorum, the majority may lack the record.
+        let is_shared = is_written && (cx.view.peers.is_quorate() || !walk.is_aborted());
+        let action = walk.action(key.action).cloned().filter(|_| is_shared);
+        if !action.is_some_and(|action| self.run_resource_action(cx, key, &action)) {
+            self.withdraw(cx, key, "Migration not recorded");
+        }
+    }
+
+    /// Leaves an action that has not been sent to the next transition.
+    fn withdraw(&mut self, cx: &mut Context, key: &TransitionKey, reason: &str) {
+        self.restart(&mut cx.io, reason, None);
+        self.confirm(key, false);
     }
 
     fn run_resource_action(&mut self, cx: &mut Context, key: &TransitionKey, action: &Action) -> bool {
@@ -309,8 +332,12 @@ impl Dc {
             let text = "Actions keep failing: backing off between transitions";
             cx.io.log(Level::Warning, text);
         }
-        // The scheduler has yet to plan what it held because of this transition.
-        let next = if transition.is_overlapped() { next.max(Next::Restart) } else { next };
+        // The scheduler has yet to plan what it held because of this transition, or the probe of a migration's target.
+        let ends_migration = next == Next::Done
+            && walk
+                .actions()
+                .any(|(action, is_confirmed)| is_confirmed && self.migrations.is_ended_by(action));
+        let next = if transition.is_overlapped() || ends_migration { next.max(Next::Restart) } else { next };
         if next == Next::Restart {
             self.restarted_at = Some(cx.io.now.instant);
         }

@@ -43,9 +43,8 @@ impl Operations<'_> {
     }
 
     pub(super) fn forget_history(&mut self, id: &str) {
-        self.set_aside(id);
         let node = self.executor.site.name.clone();
-        match self.executor.possibly_active.entries(Some(id)).pop() {
+        match self.erase_cached(Some(id)).pop() {
             Some(entry) => self.cib().erase_resource_operations(entry, &node),
             None => self.cib().erase_resource_history(id, &node),
         }
@@ -156,11 +155,8 @@ impl Operations<'_> {
                 self.unregister(&id, None);
             }
         }
-        for id in self.executor.history.keys().cloned().collect::<Vec<_>>() {
-            self.set_aside(&id);
-        }
         let node = self.executor.site.name.clone();
-        let kept = self.executor.possibly_active.entries(None);
+        let kept = self.erase_cached(None);
         self.cib().erase_history_except(&node, kept, Locks::Erase, ParkMark::Erase);
         self.restore_unprobed();
     }
@@ -219,7 +215,7 @@ impl Operations<'_> {
         if result.action == "notify" {
             return;
         }
-        self.probed_again(result);
+        self.executor.possibly_active.supersede(result);
         self.track_activity(agent, result);
         let known = self.executor.history.entry(result.resource.clone());
         known.or_insert_with(|| ResourceHistory::new(agent.clone())).record(result);

@@ -91,11 +91,6 @@ impl ResourceHistory {
         self.last.as_ref().is_some_and(|last| may_run_after(&last.action, last.interval, last.rc))
     }
 
-    /// Returns the entry `..._last_0`, if the resource may be active.
-    pub fn latest_if_active(&self) -> Option<&OpResult> {
-        self.latest.as_ref().filter(|latest| may_run_after(&latest.action, latest.interval, latest.rc))
-    }
-
     /// Whether the last failure is of this operation.
     pub fn failed_as(&self, action: &str, interval: model::Interval) -> bool {
         self.failed.as_ref().is_some_and(|failed| failed.action == action && failed.interval == interval)
@@ -172,15 +167,20 @@ pub(in crate::core) fn status_update(
     resource.set_attr_opt("shutdown-lock", lock);
     resource.set_attr_opt("container", container_of(result));
     add_operation(&mut resource, result, node, origin, version);
+    Element::new("status")
+        .with_child(with_entries(node_id, node, vec![resource]).with_attr("crm-debug-origin", origin))
+}
+
+/// Returns a `<node_state>` that adds these entries to a node's history.
+pub(in crate::core) fn with_entries(node_id: &str, node: &str, entries: Vec<Element>) -> Element {
     let lrm = Element::new("lrm")
         .with_attr("id", node_id)
-        .with_child(Element::new("lrm_resources").with_child(resource));
+        .with_child(Element::new("lrm_resources").with_children(entries));
     let mut state = Element::new("node_state").with_attr("id", node_id).with_attr("uname", node);
     if matches!(NodeId::from(node_id), NodeId::Named(_)) {
         state.set_attr("remote_node", true);
     }
-    state.set_attr("crm-debug-origin", origin);
-    Element::new("status").with_child(state.with_child(lrm))
+    state.with_child(lrm)
 }
 
 /// The resource that a guest's connection depends on. The scheduler needs it to stop both in order once they are no longer configured.

@@ -12,7 +12,6 @@ mod outcome;
 mod possibly_active;
 mod reassert;
 mod run;
-mod unprobed;
 mod watch_config;
 mod watch_policy;
 
@@ -20,16 +19,15 @@ use crate::core::context::Operations;
 use crate::core::liveness::Fields;
 use crate::core::{Io, NodeId, View};
 use history::NodeHistory;
-pub(super) use history::{status_update, target_rc};
+pub(super) use history::{status_update, target_rc, with_entries};
 pub(super) use locks::is_cleared as is_lock_cleared;
 use messages::controller::Envelope;
 use messages::core::{EffectId, Level, Service};
 use messages::execd::{self, Agent, Command, OpResult, Request};
 use model::{ExecStatus, Flaw, OcfCode, OpKey, flaw};
-pub(super) use possibly_active::PossiblyActive;
+pub(super) use possibly_active::{PossiblyActive, may_be_active};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use unprobed::Unprobed;
 pub(super) use watch_policy::WatchPolicies;
 use watch_policy::WatchSupport;
 use xml::Element;
@@ -146,9 +144,7 @@ pub(super) struct Executor {
     deletions: Vec<Deletion>,
     /// Results since this node sent its history to the DC, which may yet overwrite them; `None` once that is written.
     since_history: Option<Vec<OpResult>>,
-    unprobed: BTreeMap<String, Unprobed>,
     watch_support: WatchSupport,
-    /// Empty for the local executor.
     pub possibly_active: PossiblyActive,
 }
 
@@ -182,13 +178,9 @@ impl Executor {
         let pending = self.ops.iter().filter(|op| !op.recurs() && is_recordable(&op.result.action));
         let pending = pending.filter(|_| !flaw::has(Flaw::PendingForgotten));
         let pending: Vec<_> = pending.map(|op| (&op.agent, op.pending())).collect();
-        Some(state.with_child(history::to_lrm(
-            &self.history,
-            &pending,
-            &id.to_string(),
-            name,
-            view.feature_set(),
-        )))
+        let mut lrm = history::to_lrm(&self.history, &pending, &id.to_string(), name, view.feature_set());
+        self.possibly_active.mark(&mut lrm);
+        Some(state.with_child(lrm))
     }
 
     pub fn active_resources(&self) -> usize {
@@ -199,8 +191,8 @@ impl Executor {
 impl Operations<'_> {
     /// Registers with a local executor that has come up.
     pub fn connect(&mut self) {
-        let Executor { site, history, unprobed, .. } = std::mem::take(self.executor);
-        *self.executor = Executor { site, history, unprobed, ..Executor::default() };
+        let Executor { site, history, possibly_active, .. } = std::mem::take(self.executor);
+        *self.executor = Executor { site, history, possibly_active, ..Executor::default() };
         let register = Request::Register {
             client_name: "crmd".into(),
             protocol_version: execd::PROTOCOL_VERSION.into(),

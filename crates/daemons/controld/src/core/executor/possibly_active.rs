@@ -1,39 +1,97 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The resources that may be active on a remote node (rule L9).
+//! The resources that may be active on a node, whatever is erased of their history (rule L9).
 //!
-//! A remote node does not join, so the CIB has the only record of them that outlives the connection's host. When their history is
-//! erased, their entries stay, marked as unprobed.
+//! Their entries stay in the CIB, marked as unprobed, until a result supersedes the mark. A node that shuts down may get no further
+//! probe, and is judged by its history alone (rule L2), so it writes their last results back.
 
+use super::{Site, history};
 use crate::core::context::Operations;
+use crate::core::daemons::Purpose;
+use messages::core::Level;
 use messages::execd::{Agent, OpResult};
 use model::status::{UNPROBED, brings_up, may_run_after};
-use model::{ExecStatus, Flaw, Interval, OcfCode, flaw};
+use model::{ExecStatus, Flaw, Instant, Interval, Now, OcfCode, flaw};
 use std::collections::BTreeMap;
+use std::time::Duration;
 use xml::Element;
 
-/// The agents of those resources, by history ID. Unlike the history cache, this is not cleared by a clean-up.
+/// A resource that the DC has not probed on a member within this time is no longer configured, or not to be probed.
+const REPROBE_TIMEOUT: Duration = Duration::from_secs(600);
+
+#[derive(Clone, Debug)]
+struct Record {
+    agent: Agent,
+    /// The last result of a one-shot operation; `None` if this controller has seen none.
+    last: Option<OpResult>,
+    /// The time of the clean-up; `None` once there is a later result.
+    erased_at: Option<Now>,
+}
+
 #[derive(Clone, Debug, Default)]
-pub(in crate::core) struct PossiblyActive(BTreeMap<String, Agent>);
+pub(in crate::core) struct PossiblyActive {
+    /// By history ID.
+    records: BTreeMap<String, Record>,
+    /// Some history was erased, and has not been written back for a shutdown.
+    is_erased: bool,
+}
 
 impl PossiblyActive {
-    /// Reads a `<node_state>` that earlier connections have written.
+    /// Reads a remote node's `<node_state>`, which earlier connections have written.
     pub fn read(state: Option<&Element>) -> PossiblyActive {
         let entries = state.and_then(|state| state.descend(&["lrm", "lrm_resources"]));
         let entries = entries.into_iter().flat_map(Element::elements).filter(|entry| may_be_active(entry));
-        let resource = |entry: &Element| Some((entry.id()?.to_owned(), super::agent_of(entry)?));
-        PossiblyActive(entries.filter_map(resource).collect())
+        let record = |entry: &Element| {
+            Some((
+                entry.id()?.to_owned(),
+                Record { agent: super::agent_of(entry)?, last: None, erased_at: None },
+            ))
+        };
+        PossiblyActive { records: entries.filter_map(record).collect(), is_erased: false }
     }
 
     /// Returns the `<lrm_resource>` entries to keep: of one resource, or of all.
     pub fn entries(&self, only: Option<&str>) -> Vec<Element> {
-        let kept = self.0.iter().filter(|(id, _)| only.is_none_or(|only| only == *id));
+        let kept = self.records.iter().filter(|(id, _)| only.is_none_or(|only| only == *id));
         let kept = kept.filter(|_| !flaw::has(Flaw::RefreshForgetsRemote));
-        kept.map(|(id, agent)| super::history::resource_entry(id, agent)).collect()
+        kept.map(|(id, record)| history::resource_entry(id, &record.agent)).collect()
+    }
+
+    /// Adds the marks to the `<lrm>` of a join, which replaces the one in the CIB.
+    pub(super) fn mark(&self, lrm: &mut Element) {
+        let resources = lrm.child_or_insert("lrm_resources");
+        for (id, record) in &self.records {
+            let Some(mark) = record.erased_at.map(|at| at.wall.secs) else { continue };
+            match resources.child_with_id_mut("lrm_resource", id) {
+                Some(entry) => entry.set_attr(UNPROBED, mark),
+                None => resources.push(history::resource_entry(id, &record.agent).with_attr(UNPROBED, mark)),
+            }
+        }
+    }
+
+    /// Notes a result that is in the history.
+    pub(super) fn supersede(&mut self, result: &OpResult) {
+        if let Some(record) =
+            self.records.get_mut(&result.resource).filter(|_| result.status != ExecStatus::Cancelled)
+        {
+            record.erased_at = None;
+        }
+    }
+
+    fn erase(&mut self, only: Option<&str>, now: Now) {
+        self.is_erased = true;
+        for (_, record) in self.records.iter_mut().filter(|(id, _)| only.is_none_or(|only| only == *id)) {
+            record.erased_at.get_or_insert(now);
+        }
+    }
+
+    fn expire(&mut self, now: Instant) {
+        self.records
+            .retain(|_, record| record.erased_at.is_none_or(|at| now.since(at.instant) < REPROBE_TIMEOUT));
     }
 }
 
 /// Whether a history entry shows a resource that may be active, or is still waiting for its probe.
-fn may_be_active(entry: &Element) -> bool {
+pub(in crate::core) fn may_be_active(entry: &Element) -> bool {
     let number = |op: &Element, name| op.attr(name).and_then(|text| text.parse::<i32>().ok());
     let action = |op: &Element| op.attr("operation").unwrap_or_default().to_owned();
     let one_shots = entry.elements().filter(|op| number(op, "interval").unwrap_or(0) == 0);
@@ -53,7 +111,7 @@ fn may_be_active(entry: &Element) -> bool {
 impl Operations<'_> {
     /// Notes the beginning or the result of an operation.
     pub(super) fn track_activity(&mut self, agent: &Agent, op: &OpResult) {
-        if !self.executor.site.is_remote() || !op.interval.is_zero() || !super::is_recordable(&op.action) {
+        if !op.interval.is_zero() || !super::is_recordable(&op.action) {
             return;
         }
         let may_be_active = match op.status {
@@ -65,10 +123,71 @@ impl Operations<'_> {
         let is_queued =
             |next: &super::ActiveOp| next.result.resource == op.resource && brings_up(&next.result.action);
         if may_be_active {
-            self.executor.possibly_active.0.insert(op.resource.clone(), agent.clone());
+            let record = self.executor.possibly_active.records.entry(op.resource.clone());
+            let record =
+                record.or_insert_with(|| Record { agent: agent.clone(), last: None, erased_at: None });
+            record.agent.clone_from(agent);
+            if op.status != ExecStatus::Pending {
+                record.last = Some(op.clone());
+            }
         } else if !self.executor.ops.iter().any(is_queued) {
-            self.executor.possibly_active.0.remove(&op.resource);
+            self.executor.possibly_active.records.remove(&op.resource);
         }
+    }
+
+    /// Drops the cached history of one resource, or of all. Returns the entries that have to stay in the CIB.
+    pub(super) fn erase_cached(&mut self, only: Option<&str>) -> Vec<Element> {
+        match only {
+            Some(id) => drop(self.executor.history.remove(id)),
+            None => self.executor.history.clear(),
+        }
+        self.expire_marks();
+        self.executor.possibly_active.erase(only, self.io.now);
+        self.executor.possibly_active.entries(only)
+    }
+
+    /// Adds the result of an operation that was pending during the clean-up.
+    pub(super) fn ended_unprobed(&mut self, agent: &Agent, result: &OpResult) {
+        self.track_activity(agent, result);
+        self.executor.possibly_active.erase(Some(&result.resource), self.io.now);
+        self.restore_unprobed();
+    }
+
+    /// Writes the last results of the unprobed resources back, if this node is shutting down.
+    pub fn restore_unprobed(&mut self) {
+        if !self.view.shutting_down || !std::mem::take(&mut self.executor.possibly_active.is_erased) {
+            return;
+        }
+        self.expire_marks();
+        if !self.executor.site.is_remote() {
+            self.restore_history_section();
+        }
+        for (id, record) in self.executor.possibly_active.records.clone() {
+            let Record { agent, last: Some(last), erased_at: Some(_) } = record else { continue };
+            let text = format!("{id} may still be active here: it has not been probed since its clean-up");
+            self.io.log(Level::Warning, text);
+            let call = self.record(&agent, &last, None);
+            self.cib.delay_shutdown_for(call);
+            // The next join overwrites the CIB's history with the cache.
+            self.remember(&agent, &last);
+        }
+    }
+
+    /// A remote node may be out of reach for any time, so its marks do not expire.
+    fn expire_marks(&mut self) {
+        if !self.executor.site.is_remote() {
+            self.executor.possibly_active.expire(self.io.now.instant);
+        }
+    }
+
+    /// Writes the `<lrm>` that a refresh has deleted. Without it the history reads as lost, not as empty, and the node is fenced.
+    fn restore_history_section(&mut self) {
+        let Site { id, name } = &self.executor.site;
+        let status =
+            Element::new("status").with_child(history::with_entries(&id.to_string(), name, Vec::new()));
+        let call =
+            self.cib().modify("status", status, Purpose::History { operation: "the refresh".to_owned() });
+        self.cib.delay_shutdown_for(call);
     }
 }
 

@@ -14,6 +14,7 @@ use crate::{
     ActionId, Cluster, Discovery, FenceReason, MetaKey, NodeId, NodeKind, ResourceId, Task, Variant,
 };
 use model::Role;
+use model::status::UNPROBED_META;
 
 pub(crate) struct Prober<'a> {
     cluster: &'a Cluster,
@@ -105,6 +106,9 @@ impl<'a> Prober<'a> {
             return false;
         }
         let probe = self.probe_action(id, node);
+        if is_unprobed {
+            self.actions[probe].meta.insert(UNPROBED_META, "true");
+        }
         // Any instance's probe may show that starting another would exceed the limit.
         let top = self.cluster.top_of(id);
         let gated = if self.cluster.resource(top).variant == Variant::Clone { top } else { id };

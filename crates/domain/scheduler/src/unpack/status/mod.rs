@@ -118,11 +118,11 @@ impl<'a> StatusReader<'a> {
         };
         let Some(node) = self.cluster.find_node(id, state.attr("uname")) else { return };
         self.unpack_parking(node, state);
+        self.status.node_mut(node).unprobed = unprobed_resources(state);
         if self.cluster.node(node).kind != NodeKind::Cluster {
             // The node's state depends on its connection's history, which comes later.
             let fenced = number(state, "node_fenced").unwrap_or(0) > 0;
             self.status.node_mut(node).remote_fenced = fenced;
-            self.status.node_mut(node).unprobed = unprobed_resources(state);
             return;
         }
         self.node_reader().add_node_attributes(node, state.child("transient_attributes"), true);

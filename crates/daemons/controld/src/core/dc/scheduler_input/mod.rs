@@ -4,6 +4,7 @@
 //! Every adjustment but the list of unfinished actions (rule T7) uses only attributes that Pacemaker's scheduler reads in the same
 //! way, so both compute the same transition from a saved input.
 
+mod migrated;
 mod uncounted;
 mod unresolved;
 
@@ -72,6 +73,7 @@ pub(super) fn prepare(
     unresolved::keep_failures_current(cib, now);
     unresolved::show_unfinished_as_active(cib);
     uncounted::keep_failures_current(cib, now);
+    migrated::hide_completed(cib);
     UnfinishedAction::write_all(cib, unfinished);
     cib.set_attr("dc-uuid", view.local_id());
     cib.set_attr("have-quorum", peers.is_quorate());
@@ -119,16 +121,21 @@ fn force_have_watchdog(cib: &mut Element, have_watchdog: bool) {
     }
 }
 
-fn state_mut<'a>(cib: &'a mut Element, node: &str) -> Option<&'a mut Element> {
+/// Returns the `<lrm_resource>` entries of a `<node_state>`.
+pub(super) fn entries(state: &Element) -> impl Iterator<Item = &Element> {
+    state.descend(&["lrm", "lrm_resources"]).into_iter().flat_map(Element::elements)
+}
+
+pub(super) fn state_mut<'a>(cib: &'a mut Element, node: &str) -> Option<&'a mut Element> {
     cib.child_mut("status")?.child_with_id_mut("node_state", node)
 }
 
-fn history_mut<'a>(state: &'a mut Element, resource: &str) -> Option<&'a mut Element> {
+pub(super) fn history_mut<'a>(state: &'a mut Element, resource: &str) -> Option<&'a mut Element> {
     state.child_mut("lrm")?.child_mut("lrm_resources")?.child_with_id_mut("lrm_resource", resource)
 }
 
 /// Reads a numeric attribute of a history entry; -1 if it is missing.
-fn number(operation: &Element, name: &str) -> i64 {
+pub(super) fn number(operation: &Element, name: &str) -> i64 {
     operation.attr(name).and_then(|text| text.parse().ok()).unwrap_or(-1)
 }
 

@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Live migrations whose target has reported nothing yet (rule L9).
+//!
+//! Until then, only the source's history shows that the resource may run on the target, and a fencing, a clean-up or a restart of the
+//! source erases that. So the DC records each migration in the target's `<node_state>` before it initiates it.
+
+use super::scheduler_input::{history_mut, number, state_mut};
+use crate::core::context::CibClient;
+use crate::core::daemons::Purpose;
+use crate::core::executor::may_be_active;
+use graph::{Action, UnfinishedAction};
+use model::status::UNPROBED;
+use model::{Flaw, TransitionKey, WallTime, flaw};
+use scheduler::Cluster;
+use std::collections::{BTreeMap, BTreeSet};
+use xml::Element;
+
+/// The attribute of a `<node_state>` that lists its open migrations, each as `RESOURCE@SOURCE`.
+const INCOMING: &str = "systole-incoming";
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stage {
+    /// A transition in progress has the migration.
+    Initiated,
+    /// The source's agent may still be running, so no result on the target is final.
+    Interrupted,
+    /// The next result on the target is final.
+    Ended,
+}
+
+#[derive(Clone, Debug)]
+struct Migration {
+    /// The name of the source.
+    source: String,
+    stage: Stage,
+}
+
+/// By the target's node ID and the resource's history ID.
+#[derive(Debug, Default)]
+pub(super) struct Migrations(BTreeMap<(String, String), Migration>);
+
+impl Migrations {
+    /// Records an action if it is a migration. Returns whether it has to wait for the CIB's reply.
+    pub fn record(&mut self, cib: &mut CibClient<'_>, key: &TransitionKey, action: &Action) -> bool {
+        let (Some(resource), Some(source), Some(target)) =
+            (&action.resource, action.meta("migrate_source"), action.meta("migrate_target"))
+        else {
+            return false;
+        };
+        // A remote connection exists on its target only from `migrate_from` on.
+        let is_connection = cib.view.remote_nodes.is_known(&resource.id);
+        if action.identity.operation != "migrate_to" || is_connection || flaw::has(Flaw::MigrationForgotten) {
+            return false;
+        }
+        let target = cib.view.peers.id_of(target).map_or(target.to_owned(), |id| id.to_string());
+        let migration = Migration { source: source.to_owned(), stage: Stage::Initiated };
+        self.0.insert((target.clone(), resource.id.clone()), migration);
+        self.write(cib, &target, Purpose::Migration(key.clone()));
+        true
+    }
+
+    /// Closes the migration whose outcome the result of this action shows.
+    pub fn supersede(&mut self, cib: &mut CibClient<'_>, action: &Action) {
+        let Some((node, resource)) = action.identity.node.as_ref().zip(action.resource.as_ref()) else {
+            return;
+        };
+        let (key, operation) = ((node.id.clone(), resource.id.clone()), action.identity.operation.as_str());
+        let is_final = |it: &Migration| {
+            operation == "migrate_from"
+                || it.stage == Stage::Ended && (operation == "stop" || action.identity.is_probe())
+        };
+        if self.0.get(&key).is_some_and(is_final) {
+            self.0.remove(&key);
+            self.write(cib, &node.id, Purpose::Unimportant);
+        }
+    }
+
+    /// Whether an action that is ready needs a probe of a migration's target first. Its inputs have ended the source's part.
+    pub fn defers(&mut self, action: &Action) -> bool {
+        let starts = matches!(action.identity.operation.as_str(), "start" | "migrate_to");
+        let mut any = false;
+        for ((_, id), migration) in
+            self.0.iter_mut().filter(|(_, it)| starts && it.stage == Stage::Interrupted)
+        {
+            if action.resource.as_ref().is_some_and(|resource| resource.id == *id) {
+                (migration.stage, any) = (Stage::Ended, true);
+            }
+        }
+        any
+    }
+
+    /// Whether a completed action may have ended the source's part of a migration, so that its target is due for a probe.
+    pub fn is_ended_by(&self, action: &Action) -> bool {
+        self.0.iter().filter(|(_, it)| it.stage == Stage::Interrupted).any(|((_, id), migration)| {
+            let is_own = action.resource.as_ref().is_some_and(|resource| resource.id == *id);
+            action.identity.node.as_ref().is_some_and(|node| node.name == migration.source)
+                && (action.is_fencing()
+                    || is_own && (action.identity.operation == "stop" || action.identity.is_probe()))
+        })
+    }
+
+    /// Adopts the migrations of earlier DCs from a scheduler input, and marks in it the targets that have to be probed.
+    pub fn review(
+        &mut self,
+        cib: &mut CibClient<'_>,
+        unfinished: &BTreeSet<UnfinishedAction>,
+        input: &mut Element,
+    ) {
+        let states = input.child("status").into_iter().flat_map(|status| status.elements_named("node_state"));
+        let listed = |state: &Element| {
+            Some((state.id()?.to_owned(), state.attr(INCOMING).unwrap_or_default().to_owned()))
+        };
+        let recorded: Vec<(String, String)> = states.filter_map(listed).collect();
+        for (target, list) in &recorded {
+            for (resource, source) in list.split(' ').filter_map(|word| word.split_once('@')) {
+                let migration = Migration { source: source.to_owned(), stage: Stage::Interrupted };
+                self.0.entry((target.clone(), resource.to_owned())).or_insert(migration);
+            }
+        }
+        let (now, mut cluster) = (cib.io.now.wall, None);
+        self.0.retain(|(target, resource), migration| {
+            if unfinished.iter().any(|action| action.resource.as_ref() == Some(resource)) {
+                return true;
+            }
+            let cluster = cluster.get_or_insert_with(|| scheduler::unpack(input, now).0);
+            if migration.stage != Stage::Ended && may_be_migrating(cluster, resource, &migration.source) {
+                migration.stage = Stage::Interrupted;
+                return true;
+            }
+            migration.stage = Stage::Ended;
+            mark_target(cluster, resource, target, now, input)
+        });
+        for (target, _) in recorded.iter().filter(|(target, list)| self.list(target) != *list) {
+            self.write(cib, target, Purpose::Unimportant);
+        }
+    }
+
+    fn list(&self, target: &str) -> String {
+        let own = self.0.iter().filter(|((node, _), _)| node == target);
+        own.map(|((_, resource), migration)| format!("{resource}@{}", migration.source))
+            .collect::<Vec<_>>()
+            .join(" ")
+    }
+
+    /// An update cannot remove an attribute at every compatibility level, so the list becomes empty.
+    fn write(&self, cib: &mut CibClient<'_>, target: &str, purpose: Purpose) {
+        let state = Element::new("node_state").with_attr("id", target).with_attr(INCOMING, self.list(target));
+        cib.modify("status", state, purpose);
+    }
+}
+
+fn instances<'a>(cluster: &'a Cluster, id: &'a str) -> impl Iterator<Item = &'a scheduler::Resource> {
+    cluster.resources.iter().filter(move |it| !it.state.removed && (*it.id == *id || it.xml.id() == Some(id)))
+}
+
+/// Whether the agent may still be running on the source.
+fn may_be_migrating(cluster: &Cluster, resource: &str, source: &str) -> bool {
+    let Some(state) = cluster.node_named(source).map(|node| &cluster.node(node).state) else { return false };
+    let entries = cluster.node_history(source).filter(|entry| entry.id() == Some(resource));
+    let statuses: Vec<i64> = entries.flat_map(Element::elements).map(|op| number(op, "op-status")).collect();
+    let is_unprobed = statuses.is_empty() && state.online && state.parked.is_none();
+    (state.unclean || is_unprobed || statuses.contains(&-1)) && instances(cluster, resource).next().is_some()
+}
+
+/// Marks the target's entry as unprobed, if the scheduler would take the resource for stopped there. Returns false if the target's
+/// own history rules that mistake out.
+fn mark_target(cluster: &Cluster, resource: &str, target: &str, now: WallTime, input: &mut Element) -> bool {
+    let entry = state_mut(input, target).and_then(|state| history_mut(state, resource));
+    let is_configured = instances(cluster, resource).next().is_some();
+    let Some(entry) = entry.filter(|entry| is_configured && !may_be_active(entry)) else { return false };
+    let mut active_on = instances(cluster, resource).flat_map(|it| &it.state.active_on);
+    if !active_on.any(|&node| *cluster.node(node).id == *target) {
+        entry.remove_elements(|_| true);
+        entry.set_attr(UNPROBED, now.secs);
+    }
+    true
+}
