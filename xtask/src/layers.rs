@@ -83,13 +83,14 @@ const ALLOWED: &[(&str, &str)] = &[
     ("dev-support", ""),
     ("rng", ""),
     ("fuzz_targets", "model xml cib rules rng"),
-    ("lab", "xml dev-support rng"),
+    ("checker", "xml rng"),
+    ("lab", "xml checker dev-support rng"),
     ("bench", "model xml cib scheduler tools dev-support lab"),
     ("conformance", "model xml cib scheduler tools migrate dev-support rng"),
     (
         "simulator",
         "model xml cib messages sys agents cluster runtime attrd based controld execd fenced pacemakerd \
-         sbd schedulerd rng",
+         sbd schedulerd triggers scheduler checker rng",
     ),
     ("xtask", "model cib dev-support fuzz_targets"),
 ];

@@ -13,12 +13,11 @@ mod verdict;
 use super::paths::LabPaths;
 use super::release::Release;
 use super::{image, root, tour};
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Context, Result, ensure};
 use cell::Cell;
 use cluster::Cluster;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Instant;
 
 /// The image has no Systole package, so it serves every package and can be made before one is built.
@@ -59,16 +58,9 @@ pub fn run(paths: &LabPaths, release: Option<Release>, options: &Options) -> Res
     if options.prepare {
         return Ok(());
     }
-    let (begin, next) = (Instant::now(), AtomicUsize::new(0));
-    let work = |lab: u8| -> Result<Vec<(Cell, bool)>> {
-        std::iter::from_fn(|| cells.get(next.fetch_add(1, Ordering::Relaxed)))
-            .map(|cell| Ok((*cell, run_cell(paths, lab.into(), *cell, package.as_deref())?)))
-            .collect()
-    };
-    let results = std::thread::scope(|scope| -> Result<Vec<_>> {
-        let labs: Vec<_> = (1..=options.jobs).map(|lab| scope.spawn(move || work(lab))).collect();
-        let results = labs.into_iter().map(|lab| lab.join().map_err(|_| anyhow!("a thread panicked"))?);
-        Ok(results.collect::<Result<Vec<_>>>()?.concat())
+    let begin = Instant::now();
+    let results = crate::jobs::share(options.jobs, &cells, |lab, cell| {
+        Ok((*cell, run_cell(paths, lab, *cell, package.as_deref())?))
     })?;
     println!("\n{}", cell::table(&results));
     let failed: Vec<String> =

@@ -7,10 +7,12 @@
 
 mod base;
 mod change_over;
+mod constraints;
 mod day_two;
 mod false_alarms;
 mod handle;
 mod image;
+mod jobs;
 pub mod journal;
 mod names;
 pub mod paths;
@@ -106,6 +108,8 @@ enum Action {
     Soak(soak::Options),
     /// Make random changes and inject random faults; `systole plan` and `history` must match what happens
     DayTwo(day_two::Options),
+    /// Inject faults into random configurations; the agents' trace must keep their constraints
+    Constraints(constraints::Options),
     /// Stop the lab, and keep the images
     Down,
     /// Stop the lab, and remove all images
@@ -146,6 +150,7 @@ pub fn run(options: &Options) -> Result<()> {
         Action::FalseAlarms(options) => false_alarms::run(&paths, options),
         Action::Soak(options) => soak::run(&paths, options),
         Action::DayTwo(options) => day_two::run(&paths, options),
+        Action::Constraints(options) => constraints::run(&paths, options),
         Action::Log { node: name, options } => Err(lab.journal(&node(name)?).args(options).exec().into()),
         Action::Down => lab.down(),
         Action::Forget => {

@@ -12,13 +12,13 @@ pub mod steady_state;
 pub mod testbed;
 pub mod workload;
 
+use self::checker::Violation;
 use super::image;
 use super::paths::LabPaths;
 use anyhow::{Context, Result, bail, ensure};
 use cases::Case;
 pub use cases::FENCING_TIMEOUT;
 pub use cases::sbd::Disk;
-use checker::Violation;
 use std::io::Write as _;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};

@@ -129,6 +129,20 @@ pub enum Fault {
     RestartRemote,
     /// The remote node gets the transient attribute that one of its resources needs.
     SetAttribute,
+    /// A node takes this long to boot, and begins anew if it is reset meanwhile.
+    SlowBoot(String, Duration),
+    /// A node's power switch cuts the power, and reports a failure.
+    MisreportingSwitch(String),
+    /// The clients' backend is away: for how long, and the time from each of their starts to their crash.
+    BackendAway(Duration, Duration),
+    /// The service network has no carrier for this long.
+    CarrierBlip(Duration),
+    /// A node's interface to the service network is down for this long, between two regular actions of its addresses.
+    LinkBlip(String, Duration),
+    /// These nodes cannot reach the gateway.
+    NoGateway(Vec<String>),
+    /// The database's agent gives this node the highest promotion score.
+    BestReplica(String),
 }
 
 impl fmt::Display for Fault {
@@ -203,6 +217,13 @@ impl fmt::Display for Fault {
             Fault::Ticket(false) => write!(f, "revoke"),
             Fault::RestartRemote => write!(f, "restart-remote"),
             Fault::SetAttribute => write!(f, "set-attribute"),
+            Fault::SlowBoot(node, takes) => write!(f, "slow-boot {node} {}", Seconds(*takes)),
+            Fault::MisreportingSwitch(node) => write!(f, "misreporting-switch {node}"),
+            Fault::BackendAway(away, life) => write!(f, "backend-away {} {}", Seconds(*away), Seconds(*life)),
+            Fault::CarrierBlip(lasts) => write!(f, "carrier-blip {}", Seconds(*lasts)),
+            Fault::LinkBlip(node, lasts) => write!(f, "link-blip {node} {}", Seconds(*lasts)),
+            Fault::NoGateway(nodes) => write!(f, "no-gateway {}", nodes.join(" ")),
+            Fault::BestReplica(node) => write!(f, "best-replica {node}"),
         }
     }
 }
@@ -281,6 +302,15 @@ impl FromStr for Fault {
             ["revoke"] => Fault::Ticket(false),
             ["restart-remote"] => Fault::RestartRemote,
             ["set-attribute"] => Fault::SetAttribute,
+            ["slow-boot", node, takes] => Fault::SlowBoot(own(node), span(takes)?),
+            ["misreporting-switch", node] => Fault::MisreportingSwitch(own(node)),
+            ["backend-away", away, life] => Fault::BackendAway(span(away)?, span(life)?),
+            ["carrier-blip", lasts] => Fault::CarrierBlip(span(lasts)?),
+            ["link-blip", node, lasts] => Fault::LinkBlip(own(node), span(lasts)?),
+            ["no-gateway", nodes @ ..] if !nodes.is_empty() => {
+                Fault::NoGateway(nodes.iter().map(own).collect())
+            }
+            ["best-replica", node] => Fault::BestReplica(own(node)),
             _ => return Err(format!("'{text}' is no fault, or has too few or too many words")),
         })
     }

@@ -2,10 +2,10 @@
 //! Measures how many seeds it takes to detect each mutant.
 
 use crate::output::print;
-use crate::{Options, Verdict, attempt, report};
+use crate::{Options, broken, report};
 use model::Flaw;
 use model::flaw::put_back;
-use simulator::{Coverage, run};
+use simulator::Coverage;
 use std::process::ExitCode;
 
 /// The default for `--seeds`.
@@ -38,9 +38,10 @@ pub(crate) fn look_for(wanted: &[Flaw], options: &Options) -> ExitCode {
             }
             let violated = |flaw| {
                 put_back(flaw);
-                let (verdict, outcome) = attempt(&options.scenario_of(seed), run);
-                let by = outcome.and_then(|outcome| Some(outcome.violations.first()?.check));
-                (verdict != Verdict::Well).then(|| by.unwrap_or("a crash"))
+                let mut failed = broken(&options.scenario_of(seed)).into_iter();
+                failed.find(|check| {
+                    flaw.is_none() || options.check.as_ref().is_none_or(|wanted| wanted == check)
+                })
             };
             // Ignore seeds that also fail without the mutant.
             let by = violated(Some(flaw)).filter(|_| violated(None).is_none())?;

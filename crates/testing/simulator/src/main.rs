@@ -60,6 +60,9 @@ struct Options {
     /// Cluster topology: default, all (drawn from all features), plain, or features such as watchdog,remote
     #[arg(long, value_name = "NAMES", default_value = "default")]
     topology: generate::Choice,
+    /// Give each seed one round of faults, and compare the outcome with that of a cluster without Systole's faster recovery
+    #[arg(long, conflicts_with_all = ["faults", "near", "scenario", "replay"])]
+    differential: bool,
     /// Generate variations of the scenarios in a file or directory
     #[arg(long, value_name = "PATH", value_parser = known, conflicts_with_all = ["scenario", "replay"])]
     near: Option<Known>,
@@ -79,6 +82,10 @@ struct Options {
     #[cfg(feature = "flaws")]
     #[arg(long, value_name = "NAME", conflicts_with_all = ["seed", "hours", "plan"])]
     flaw: Option<String>,
+    /// Count a mutant as detected only by this check
+    #[cfg(feature = "flaws")]
+    #[arg(long, value_name = "NAME", requires = "flaw")]
+    check: Option<String>,
     /// Minimize a failing plan and print it as a scenario
     #[arg(long)]
     shrink: bool,
@@ -93,7 +100,11 @@ impl Options {
             return vary(known, seed);
         }
         let nodes = usize::try_from(self.nodes).unwrap_or(5);
-        Scenario { level: self.level, ..generate::scenario_in(&self.topology, seed, nodes, self.faults) }
+        let scenario = match self.differential {
+            true => generate::differential(&self.topology, seed, nodes),
+            false => generate::scenario_in(&self.topology, seed, nodes, self.faults),
+        };
+        Scenario { level: self.level, ..scenario }
     }
 }
 

@@ -78,7 +78,7 @@ impl Operator {
         let mut tell = |request: fencer::Request, options: u32| {
             self.asked += 1;
             let call = i32::try_from(self.asked).unwrap_or(0);
-            world.tell(by, Service::Fenced, fencer::Command::new(request, call, options, 60).to_xml());
+            send(world, by, Service::Fenced, fencer::Command::new(request, call, options, 60).to_xml());
         };
         tell(fencer::Request::Register { client_name: "stonith_admin".to_owned() }, 0);
         let fence = fencer::Fence { target, action: action.to_owned(), ..fencer::Fence::default() };
@@ -125,7 +125,7 @@ impl Operator {
             ..ClearFailure::default()
         };
         let message = attrd::Message::new("operator", Body::ClearFailure(failures)).to_xml("operator");
-        world.tell(node, Service::Attrd, message);
+        send(world, node, Service::Attrd, message);
         let kind = if resource.starts_with('p') { "Stateful" } else { "Dummy" };
         let primitive = Element::new("primitive")
             .with_attr("id", resource)
@@ -143,13 +143,13 @@ impl Operator {
         let reference = format!("clean-up-{}", self.asked);
         let forget =
             Envelope::request("lrm_delete", reference, "crmd", "operator").to_host(&world.uname(node));
-        world.tell(node, Service::Controld, forget.with_payload(request).to_xml("operator", feature_set));
+        send(world, node, Service::Controld, forget.with_payload(request).to_xml("operator", feature_set));
     }
 
     /// Sets a node attribute, as `attrd_updater` does. Returns whether it is in that node's CIB shortly afterwards.
     pub fn set_attribute(&mut self, world: &mut World, node: &str, name: &str) -> bool {
         let body = Body::Update(vec![Update::set(name, "1")]);
-        world.tell(node, Service::Attrd, attrd::Message::new("operator", body).to_xml("operator"));
+        send(world, node, Service::Attrd, attrd::Message::new("operator", body).to_xml("operator"));
         world.run_for(ANSWER);
         let cib = self.question(world, &[node.to_owned()]).pop().and_then(|node_reports| node_reports.cib);
         cib.is_some_and(|cib| cib.descendants().any(|element| element.attr("name") == Some(name)))
@@ -174,6 +174,11 @@ impl Operator {
         }
     }
 
+    /// Whether the status may rightly show a resource that has failed as active.
+    pub fn ignores_monitors(&self) -> bool {
+        !self.unheeded.is_empty()
+    }
+
     /// Gives a resource five minutes to start.
     pub fn allow_long_start(&mut self, world: &mut World, by: &str, resource: &str) {
         let start =
@@ -193,16 +198,16 @@ impl Operator {
     /// Reprobes all resources on all nodes, as `crm_resource --refresh` does.
     pub fn refresh(&mut self, world: &mut World, by: &str) {
         let message = attrd::Message::new("operator", Body::ClearFailure(ClearFailure::default()));
-        world.tell(by, Service::Attrd, message.to_xml("operator"));
+        send(world, by, Service::Attrd, message.to_xml("operator"));
         let request = self.request("probe_again", "crmd").with_payload(Element::new("data_for_probe_again"));
-        world.tell(by, Service::Controld, request.to_xml("operator", CompatLevel::NEWEST.feature_set()));
+        send(world, by, Service::Controld, request.to_xml("operator", CompatLevel::NEWEST.feature_set()));
     }
 
     /// Reprobes all resources on one node, as `crm_resource --refresh --node` does. `host` has a remote node's connection.
     pub fn release(&mut self, world: &mut World, host: &str, node: &str) {
         let target = Element::new("data_for_probe_again").with_attr("on_node", world.uname(node));
         let request = self.request("probe_again", "crmd").to_host(&world.uname(host)).with_payload(target);
-        world.tell(host, Service::Controld, request.to_xml("operator", CompatLevel::NEWEST.feature_set()));
+        send(world, host, Service::Controld, request.to_xml("operator", CompatLevel::NEWEST.feature_set()));
     }
 
     /// Sets a cluster option.
@@ -221,10 +226,11 @@ impl Operator {
         let mut request = |to: &str| {
             self.request("rm_node_cache", to).with_extra("uname", &name).to_xml("operator", feature_set)
         };
-        world.tell(by, Service::Controld, request("crmd"));
+        send(world, by, Service::Controld, request("crmd"));
         let body = Body::PeerRemove { host: Some(name.clone()), host_id: None, reap: Some(true) };
-        world.tell(by, Service::Attrd, attrd::Message::new("operator", body).to_xml("operator"));
-        world.tell(
+        send(world, by, Service::Attrd, attrd::Message::new("operator", body).to_xml("operator"));
+        send(
+            world,
             by,
             Service::Fenced,
             request("stonith-ng").with_attr("t", "stonith-ng").with_attr("st_op", "rm_node_cache"),
@@ -261,7 +267,8 @@ impl Operator {
     pub fn set_remote_attribute(&mut self, world: &mut World, by: &str) {
         let update =
             Update { host: Some(REMOTE.to_owned()), is_remote: true, ..Update::set(REMOTE_ATTRIBUTE, "1") };
-        world.tell(
+        send(
+            world,
             by,
             Service::Attrd,
             attrd::Message::new("operator", Body::Update(vec![update])).to_xml("operator"),
@@ -367,6 +374,12 @@ fn modify(world: &mut World, by: &str, section: &str, entry: Element) -> Option<
 
 fn command_to(world: &mut World, by: &str, command: &Command) -> Option<i32> {
     // Call IDs must be unique to match replies to requests.
-    let call = world.tell(by, Service::Based, register("operator", 0))?;
-    world.tell(by, Service::Based, command.to_xml().with_attr("cib_callid", call))
+    let call = send(world, by, Service::Based, register("operator", 0))?;
+    send(world, by, Service::Based, command.to_xml().with_attr("cib_callid", call))
+}
+
+/// Sends a request that may abort a transition.
+fn send(world: &mut World, by: &str, service: Service, message: Element) -> Option<i32> {
+    world.physics.trace(world.now().instant, checker::Event::Change);
+    world.tell(by, service, message)
 }

@@ -49,6 +49,8 @@ pub struct Scenario {
     pub absent: Vec<String>,
     /// The normal duration of starts, stops, promotions and demotions; `None` for 20 ms.
     pub agents_take: Option<Duration>,
+    /// Whether the outcome is compared with that of a cluster without Systole's ways to recover faster.
+    pub is_differential: bool,
     /// The faults, in order.
     pub faults: Vec<Moment>,
 }
@@ -75,6 +77,9 @@ impl fmt::Display for Scenario {
         if let Some(takes) = self.agents_take {
             writeln!(f, "agents-take {}", Seconds(takes))?;
         }
+        if self.is_differential {
+            writeln!(f, "differential")?;
+        }
         for Moment { at, fault } in &self.faults {
             writeln!(f, "{:>10} {fault}", Seconds(*at))?;
         }
@@ -97,6 +102,7 @@ impl FromStr for Scenario {
             topology: Topology::default(),
             absent: Vec::new(),
             agents_take: None,
+            is_differential: false,
             faults: Vec::new(),
         };
         for (number, line) in (1..).zip(text.lines()) {
@@ -129,6 +135,7 @@ impl Scenario {
             "topology" => self.topology = rest.parse()?,
             "absent" => self.absent = rest.split_whitespace().map(str::to_owned).collect(),
             "agents-take" => self.agents_take = Some(span(rest.trim())?),
+            "differential" => self.is_differential = true,
             at => self.faults.push(Moment { at: span(at)?, fault: rest.parse()? }),
         }
         Ok(())

@@ -46,9 +46,11 @@ pub enum Feature {
     Bundle,
     /// Every second node sends, receives and stores none of Systole's additions.
     PacemakerPeers,
+    /// The resources are a sample of what people configure, and executors watch them for events.
+    Services,
 }
 
-const NAMES: [(Feature, &str); 14] = [
+const NAMES: [(Feature, &str); 15] = [
     (Feature::TwoNode, "two-node"),
     (Feature::QuorumDevice, "qdevice"),
     (Feature::NodeList, "node-list"),
@@ -63,6 +65,7 @@ const NAMES: [(Feature, &str); 14] = [
     (Feature::Guest, "guest"),
     (Feature::Bundle, "bundle"),
     (Feature::PacemakerPeers, "pacemaker-peers"),
+    (Feature::Services, "services"),
 ];
 
 /// The port of a bundle's replicas. A remote node that hosts one uses the default port itself.
@@ -109,6 +112,11 @@ impl Topology {
             topology.0.extend(feature);
         }
         topology
+    }
+
+    /// Adds the feature `services`, which conflicts with none.
+    pub(crate) fn add_services(&mut self) {
+        self.0.insert(Feature::Services);
     }
 
     fn conflict_with(&self, new: Feature) -> Option<Feature> {

@@ -5,6 +5,7 @@ use crate::machines::Allowed;
 use crate::scenario::Scenario;
 use crate::topology::{Feature, GUEST, REMOTE, RENAMED, REPLICA_PORT, REPLICAS, Topology};
 use crate::world::WATCHDOG_S;
+use checker::sample::{Kind, Sample};
 use rng::Rng;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
@@ -35,9 +36,6 @@ pub struct Workload {
     pub needs_quorum: bool,
     /// Clones that are ordered after nothing: no event elsewhere is a reason to stop an instance.
     pub independent: BTreeSet<String>,
-    /// Resources that Pacemaker's scheduler, and so ours, may stop while probes are outstanding. It restarts or demotes some that
-    /// are ordered after an unprobed resource, and without stickiness it balances the nodes anew.
-    pub disturbed_by_probes: BTreeSet<String>,
     /// The parts of `configuration` that add the fabric device; `None` in a topology without it.
     pub fabric: Option<Element>,
 }
@@ -50,8 +48,8 @@ struct Draft {
     /// Resources that constraints may refer to, and whether each has a single instance.
     parts: Vec<(String, bool)>,
     independent: BTreeSet<String>,
-    /// The parts that are ordered after another.
-    ordered: BTreeSet<String>,
+    /// Cluster options.
+    options: String,
 }
 
 impl Workload {
@@ -68,7 +66,11 @@ impl Workload {
             nodes.iter().filter(|_| topology.has(Feature::NodeList)).map(|node| format!("{node}{RENAMED}"));
         let unames: Vec<String> = nodes.iter().cloned().chain(renamed).collect();
         let mut draft = Draft::default();
-        for number in 1..=2 + rng.roll(4) {
+        let has_services = topology.has(Feature::Services);
+        if has_services {
+            draft.services(Sample::new(seed, nodes, 10), nodes.len());
+        }
+        for number in (1..=2 + rng.roll(4)).filter(|_| !has_services) {
             match rng.roll(6) {
                 0..=2 => draft.primitive(number),
                 3 => draft.group(number, 2 + rng.roll(2)),
@@ -84,8 +86,11 @@ impl Workload {
             .chain(topology.has(Feature::Remote).then_some(REMOTE))
             .collect();
         let fencing = Fencing { topology, targets: targets.join(" ") };
-        let list: String =
-            (1..).zip(nodes).map(|(id, name)| format!("<node id='{id}' uname='{name}'/>")).collect();
+        let entry = |(id, name): (usize, &String)| match has_services {
+            true => Sample::node(id, name),
+            false => format!("<node id='{id}' uname='{name}'/>"),
+        };
+        let list: String = (1..).zip(nodes).map(entry).collect();
         let policy = rng.pick(&["stop", "stop", "freeze", "suicide"]).copied().unwrap_or("stop");
         let stickiness = rng.roll(3) * 50;
         let text = format!(
@@ -97,7 +102,7 @@ impl Workload {
             pair("dc-deadtime", "2s"),
             pair("no-quorum-policy", policy),
             pair("cluster-recheck-interval", "2min"),
-            fencing.options(),
+            fencing.options() + &draft.options,
             fencing.devices(),
             draft.resources,
             draft.constraints,
@@ -119,19 +124,20 @@ impl Workload {
                 fencing.levels("san,")
             ))
         });
-        let is_disturbed = |id: &&String| {
-            let part = id.split('-').next().unwrap_or_default();
-            draft.ordered.contains(part)
-                || (stickiness == 0 && *id != WITH_ATTRIBUTE && !draft.independent.contains(*id))
-        };
-        let disturbed_by_probes = draft.wanted.keys().filter(is_disturbed).cloned().collect();
         Workload {
             cib: parse(&text),
             wanted: draft.wanted,
             needs_quorum: policy != "freeze",
             independent: draft.independent,
-            disturbed_by_probes,
             fabric,
+        }
+    }
+
+    /// Sets a cluster option or a resource default, in the section with this name.
+    pub(crate) fn set(&mut self, section: &'static str, name: &str, value: &str) {
+        for set in self.cib.child_or_insert("configuration").child_or_insert(section).elements_mut() {
+            set.remove_elements(|known| known.attr("name") == Some(name));
+            set.push(parse(&pair(name, value)));
         }
     }
 
@@ -200,6 +206,15 @@ fn parse(text: &str) -> Element {
 }
 
 impl Draft {
+    fn services(&mut self, sample: Sample, nodes: usize) {
+        (self.options, self.resources, self.constraints) =
+            (sample.options, sample.resources, sample.constraints);
+        for (id, kind) in sample.primitives {
+            let copies = if kind == Kind::Single { 1 } else { nodes };
+            self.wanted.insert(id, Allowed { copies, promoted: usize::from(kind == Kind::Promotable) });
+        }
+    }
+
     /// Adds the resources of a topology. Clones have `copies` instances.
     fn extend(&mut self, topology: &Topology, copies: usize) {
         if !topology.is_plain() {
@@ -313,7 +328,6 @@ impl Draft {
         for (index, pair) in self.parts.windows(2).enumerate() {
             let [(first, _), (then, then_is_one)] = pair else { continue };
             if rng.one_in(3) {
-                self.ordered.insert(then.clone());
                 self.independent.remove(&format!("{then}-r"));
                 self.constraints += &format!("<rsc_order id='order-{index}' first='{first}' then='{then}'/>");
             }
@@ -333,7 +347,7 @@ impl Draft {
 }
 
 /// Returns a simple hash of a name.
-fn sum(name: &str) -> u32 {
+pub(crate) fn sum(name: &str) -> u32 {
     name.bytes().map(u32::from).sum()
 }
 

@@ -41,8 +41,7 @@ fn entries(trace: &str, watchdog: Option<Duration>) -> Vec<Entry> {
     let (mut entries, mut deadlines) = (Vec::new(), Vec::<(Duration, String)>::new());
     for entry in trace.lines().filter_map(event::parse) {
         for (at, node) in deadlines.extract_if(.., |(at, _)| *at <= entry.at) {
-            let event = Event::Switched { by: node.clone(), node, power: "off".to_owned(), done: true };
-            entries.push(Entry { at, event });
+            entries.extend(event::parse(&format!("{} {node} fenced {node} off done", at.as_secs_f64())));
         }
         if let (Event::Off { node, fenced: false }, Some(watchdog)) = (&entry.event, watchdog) {
             deadlines.push((entry.at + watchdog, node.clone()));

@@ -1,27 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The safety checker. It tracks where resources are active from the reports of agents, power switch, kernel and
-//! client, never from the cluster's own status.
-//!
-//! A resource may be active on a node from the call of its start until it has stopped or the node is off. Starting it
-//! elsewhere in that time is a violation. So is starting it elsewhere after a power failure that fencing has not yet
-//! confirmed.
+//! Follows a lab's trace: the power switch, the shared disk and the client. The crate `checker` tracks where resources are active,
+//! and judges their instance limits. Neither reads the cluster's own status.
 
 use super::event::{Entry, Event};
 use super::workload::Workload;
+use checker::{Configuration, Placed, Role, Rule};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
-
-/// `OCF_NOT_RUNNING`.
-const NOT_RUNNING: i32 = 7;
-/// `OCF_SUCCESS` and `OCF_RUNNING_PROMOTED`.
-const RUNNING: [i32; 2] = [0, 8];
-
-/// A resource, or its promoted role.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct ResourceRole {
-    resource: String,
-    promoted: bool,
-}
 
 /// A resource on a machine, or its promoted role there.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,19 +25,12 @@ pub struct Violation {
 
 #[derive(Default)]
 pub struct Checker {
-    /// Resources that may run on several nodes; only one of them may be promoted.
-    clones: BTreeSet<String>,
-    /// Resources in containers, each with the name prefix of its containers.
-    contained: Vec<(&'static str, &'static str)>,
+    resources: checker::Checker,
     on: BTreeSet<String>,
     /// The number of power losses per node.
     losses: BTreeMap<String, usize>,
     /// The number of requests to the power switch, by requester and target.
     switched: BTreeMap<(String, String), usize>,
-    /// The nodes on which each resource may be active, and whether the agent has confirmed it.
-    held: BTreeMap<ResourceRole, BTreeMap<String, bool>>,
-    /// Instances that ended in a power failure which fencing has not yet confirmed.
-    lost: BTreeSet<(String, ResourceRole)>,
     /// The number of successful starts per resource.
     starts: BTreeMap<String, usize>,
     mounted: Vec<String>,
@@ -65,30 +43,41 @@ pub struct Checker {
 
 impl Checker {
     pub fn new(workload: &Workload) -> Checker {
-        let clones = workload.copies.iter().map(|copies| copies.name.to_owned()).collect();
-        Checker { clones, contained: workload.contained.to_vec(), ..Checker::default() }
+        let mut configuration = Configuration::default();
+        for copies in workload.copies {
+            configuration.resource_mut(copies.name).instances_max = usize::MAX;
+        }
+        for (inner, container) in workload.contained {
+            configuration.resource_mut(inner).containers.push((*container).to_owned());
+        }
+        Checker { resources: checker::Checker::new(configuration, Duration::ZERO), ..Checker::default() }
     }
 
     pub fn observe(&mut self, entry: &Entry) {
+        if let Some(event) = &entry.judged {
+            self.resources.observe(entry.at, event);
+        }
+        // The other rules need the administrator's commands, which these traces lack.
+        for found in
+            self.resources.take_violations().into_iter().filter(|found| found.rule == Rule::Instances)
+        {
+            self.violation(found.at, found.text);
+        }
         match &entry.event {
             Event::On { node } => {
                 self.on.insert(node.clone());
             }
-            Event::Off { node, fenced } => self.power_off(node, *fenced),
-            Event::Switched { by, node, power, done } => {
-                *self.switched.entry((by.clone(), node.clone())).or_default() += 1;
-                if *done && power != "on" {
-                    self.lost.retain(|(lost, _)| lost != node);
-                }
+            Event::Off { node, .. } => {
+                self.on.remove(node);
+                *self.losses.entry(node.clone()).or_default() += 1;
             }
-            Event::Asked { node, resource, action } => {
-                if let Some(promoted) = activated_role(action) {
-                    self.take(entry.at, node, ResourceRole { resource: resource.clone(), promoted }, false);
-                }
+            Event::Switched { by, node, .. } => {
+                *self.switched.entry((by.clone(), node.clone())).or_default() += 1
             }
-            Event::Done { node, resource, action, code } => {
-                self.done(entry.at, node, resource, action, *code)
+            Event::Done { resource, action, code: 0, .. } if action == "start" => {
+                *self.starts.entry(resource.clone()).or_default() += 1;
             }
+            Event::Asked { .. } | Event::Done { .. } => {}
             Event::Mounted(nodes) => {
                 if nodes.len() > 1 {
                     self.violation(
@@ -105,79 +94,6 @@ impl Checker {
                     self.outage = self.outage.max(entry.at.saturating_sub(missed));
                 }
                 self.served.clone_from(node);
-            }
-        }
-    }
-
-    fn power_off(&mut self, node: &String, fenced: bool) {
-        self.on.remove(node);
-        *self.losses.entry(node.clone()).or_default() += 1;
-        for (part, nodes) in &mut self.held {
-            if nodes.remove(node).is_some() && !fenced {
-                self.lost.insert((node.clone(), part.clone()));
-            }
-        }
-    }
-
-    fn done(&mut self, at: Duration, node: &String, resource: &str, action: &str, code: i32) {
-        let part = |promoted| ResourceRole { resource: resource.to_owned(), promoted };
-        if (action, code) == ("start", 0) {
-            *self.starts.entry(resource.to_owned()).or_default() += 1;
-        }
-        match (action, code) {
-            ("start" | "promote", 0) => self.take(at, node, part(action == "promote"), true),
-            ("stop", 0) => {
-                [false, true].into_iter().for_each(|promoted| self.deactivate(node, &part(promoted)))
-            }
-            ("demote", 0) => self.deactivate(node, &part(true)),
-            ("monitor", NOT_RUNNING) => {
-                for part in [part(false), part(true)] {
-                    // After a reboot, the node's own probe confirms that the resource is stopped.
-                    self.lost.remove(&(node.clone(), part.clone()));
-                    self.deactivate(node, &part);
-                }
-            }
-            ("monitor", code) if RUNNING.contains(&code) => self.take(at, node, part(false), true),
-            _ => {}
-        }
-    }
-
-    /// Records that a resource may be active on a node, or is if `confirmed`, and checks for violations.
-    fn take(&mut self, at: Duration, node: &String, part: ResourceRole, confirmed: bool) {
-        self.lost.remove(&(node.clone(), part.clone()));
-        let nodes = self.held.entry(part.clone()).or_default();
-        let is_new = !nodes.contains_key(node);
-        *nodes.entry(node.clone()).or_default() |= confirmed;
-        if !is_new || (self.clones.contains(&part.resource) && !part.promoted) {
-            return;
-        }
-        let others: Vec<String> = nodes.keys().filter(|other| *other != node).cloned().collect();
-        let lost: Vec<String> =
-            self.lost.iter().filter(|(_, lost)| *lost == part).map(|(node, _)| node.clone()).collect();
-        let what = format!("{}{}", part.resource, if part.promoted { " (promoted)" } else { "" });
-        for other in others {
-            self.violation(at, format!("{what} is started on {node} while it may still run on {other}"));
-        }
-        for other in lost {
-            self.violation(at, format!("{what} is started on {node} before {other} is confirmed to be off"));
-        }
-    }
-
-    fn deactivate(&mut self, node: &String, part: &ResourceRole) {
-        if let Some(nodes) = self.held.get_mut(part) {
-            nodes.remove(node);
-        }
-        // Resources in a container stop with it.
-        let is_in = |container: &str| !part.promoted && part.resource.starts_with(container);
-        let ended: Vec<&str> = self
-            .contained
-            .iter()
-            .filter(|(_, container)| is_in(container))
-            .map(|(inner, _)| *inner)
-            .collect();
-        for (held, nodes) in &mut self.held {
-            if ended.contains(&held.resource.as_str()) {
-                nodes.remove(node);
             }
         }
     }
@@ -217,42 +133,24 @@ impl Checker {
 
     /// The nodes on which a resource is or may be active.
     pub fn may_run(&self, resource: &str) -> Vec<&str> {
-        let nodes = self.held.get(&ResourceRole { resource: resource.to_owned(), promoted: false });
-        nodes.into_iter().flat_map(BTreeMap::keys).map(String::as_str).collect()
+        self.resources.instances().possible(resource, Role::Started)
     }
 
     /// The nodes on which a resource is known to be active.
     pub fn runs(&self, resource: &str) -> Vec<&str> {
-        self.confirmed(resource, false)
+        self.resources.instances().confirmed(resource, Role::Started)
     }
 
     /// The nodes on which a resource is known to be promoted.
     pub fn promoted(&self, resource: &str) -> Vec<&str> {
-        self.confirmed(resource, true)
+        self.resources.instances().confirmed(resource, Role::Promoted)
     }
 
     /// All instances that are known to be active.
     pub fn active(&self) -> Vec<Instance> {
-        let instances = |part: &ResourceRole| -> Vec<Instance> {
-            let ResourceRole { resource, promoted } = part;
-            let on = |node: &str| Instance {
-                resource: resource.clone(),
-                promoted: *promoted,
-                node: node.to_owned(),
-            };
-            self.confirmed(resource, *promoted).into_iter().map(on).collect()
-        };
-        self.held.keys().flat_map(instances).collect()
-    }
-
-    fn confirmed(&self, resource: &str, promoted: bool) -> Vec<&str> {
-        let nodes = self.held.get(&ResourceRole { resource: resource.to_owned(), promoted });
-        nodes
-            .into_iter()
-            .flatten()
-            .filter(|(_, confirmed)| **confirmed)
-            .map(|(node, _)| node.as_str())
-            .collect()
+        let instance =
+            |Placed { resource, role, node }| Instance { resource, promoted: role == Role::Promoted, node };
+        self.resources.instances().all_confirmed().into_iter().map(instance).collect()
     }
 
     /// The nodes that have the shared disk mounted.
@@ -263,15 +161,6 @@ impl Checker {
     /// The node that serves the client; `None` during an outage.
     pub fn served(&self) -> Option<&str> {
         self.served.as_deref()
-    }
-}
-
-/// Returns whether the role that an action activates is the promoted one; `None` if it activates none.
-fn activated_role(action: &str) -> Option<bool> {
-    match action {
-        "start" => Some(false),
-        "promote" => Some(true),
-        _ => None,
     }
 }
 

@@ -8,6 +8,8 @@ pub struct Entry {
     /// The time since the host booted.
     pub at: Duration,
     pub event: Event,
+    /// The line as the checker reads it.
+    pub(super) judged: Option<checker::Event>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -74,7 +76,7 @@ pub fn parse(line: &str) -> Option<Entry> {
         ["client", "served", ..] => Event::Served(words.get(2).copied().map(owned)),
         _ => return None,
     };
-    Some(Entry { at, event })
+    Some(Entry { at, event, judged: checker::Event::parse(line).map(|(_, event)| event) })
 }
 
 #[cfg(test)]

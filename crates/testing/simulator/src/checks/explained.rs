@@ -9,7 +9,7 @@ use super::{Kind, Violation};
 use crate::fault::Fault;
 use crate::machines::{Fact, What};
 use crate::topology::{Feature, REMOTE, Topology};
-use crate::workload::{MIGRATABLE, WITH_ATTRIBUTE, WITH_TICKET};
+use crate::workload::{WITH_ATTRIBUTE, WITH_TICKET};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -85,7 +85,7 @@ impl Causes {
 
     /// Records a fault as a cause.
     pub fn add(&mut self, at: Duration, fault: &Fault) {
-        let is_calm = self.open == Open::default();
+        let is_calm = !self.is_any_open();
         let is_unmanaged = self.maintenance_since.is_some_and(|since| since + MAINTENANCE_DELAY <= at);
         // Both nodes keep quorum, and race to fence.
         let is_duel = self.topology.has(Feature::TwoNode);
@@ -96,10 +96,6 @@ impl Causes {
             // A new `pacemaker-remoted` starts without transient attributes.
             Fault::RestartRemote if is_calm && is_unmanaged => {
                 _ = open.stoppable.insert(WITH_ATTRIBUTE.to_owned())
-            }
-            // Without the target's history, Pacemaker's scheduler, and so ours, reads the last migration as incomplete.
-            Fault::CleanUp(resource, _) if resource == MIGRATABLE => {
-                _ = open.stoppable.insert(resource.clone())
             }
             Fault::Heal
             | Fault::Mend
@@ -112,6 +108,9 @@ impl Causes {
             | Fault::SetOption(..)
             | Fault::Stuck(..)
             | Fault::SlowSwitch(..)
+            | Fault::SlowBoot(..)
+            | Fault::MisreportingSwitch(_)
+            | Fault::LinkBlip(..)
             | Fault::SlowQuorumDevice(_)
             | Fault::Drift(..)
             | Fault::Calendar(..)
@@ -120,6 +119,10 @@ impl Causes {
             Fault::SetAttribute
             | Fault::Online(_)
             | Fault::Release(_)
+            | Fault::BackendAway(..)
+            | Fault::CarrierBlip(_)
+            | Fault::NoGateway(_)
+            | Fault::BestReplica(_)
             | Fault::Clear(_)
             | Fault::AddNode(_) => open.moves = true,
             Fault::Standby(node) => _ = open.departed.insert(node.clone()),
@@ -181,6 +184,10 @@ impl Causes {
         self.quiet_since = at;
     }
 
+    pub fn is_any_open(&self) -> bool {
+        self.open != Open::default()
+    }
+
     /// Whether the failure of this node is the only active cause, apart from commands that move resources.
     pub fn is_only_fault(&self, node: &str) -> bool {
         let failed = BTreeSet::from([node.to_owned()]);
@@ -188,21 +195,9 @@ impl Causes {
         self.open == open && self.maintenance_since.is_none()
     }
 
-    /// Records a command that explains stops of these resources.
-    pub fn allow_stops(&mut self, at: Duration, resources: &BTreeSet<String>) {
-        self.open.stoppable.extend(resources.iter().cloned());
-        self.quiet_since = at;
-    }
-
     /// Checks the new facts. `outvoted` lists the nodes that actually lost quorum since the last call; `is_whole`
-    /// returns whether all machines and the network are healthy.
-    pub fn observe(
-        &mut self,
-        at: Duration,
-        facts: &[Fact],
-        outvoted: Vec<String>,
-        is_whole: impl FnOnce() -> bool,
-    ) {
+    /// tells whether all machines and the network are healthy.
+    pub fn observe(&mut self, at: Duration, facts: &[Fact], outvoted: Vec<String>, is_whole: bool) {
         self.open.outvoted.extend(outvoted);
         if self.maintenance_since.is_some() {
             // They leave resources running.
@@ -218,10 +213,10 @@ impl Causes {
             }
         }
         self.judged = facts.len();
-        if self.open == Open::default() {
+        if !self.is_any_open() {
             return;
         }
-        if self.maintenance_since.is_some() || !is_whole() {
+        if self.maintenance_since.is_some() || !is_whole {
             self.quiet_since = at;
         } else if at >= self.quiet_since + if self.count > FEW_CAUSES { LONG_QUIET } else { QUIET } {
             self.count = 0;
@@ -291,12 +286,12 @@ mod tests {
     /// Counts the violations for a fact that occurs `after_s` seconds after these faults in a settled cluster.
     fn unexplained(faults: &[&str], after_s: u64, node: &str, what: What) -> usize {
         let mut causes = Causes::new(&Topology::default(), &["c".to_owned()].into(), &[]);
-        causes.observe(QUIET, &[], Vec::new(), || true);
+        causes.observe(QUIET, &[], Vec::new(), true);
         faults.iter().for_each(|fault| causes.add(QUIET, &fault.parse().unwrap()));
         let at = QUIET + Duration::from_secs(after_s);
-        causes.observe(at, &[], Vec::new(), || true);
+        causes.observe(at, &[], Vec::new(), true);
         let fact = Fact { at: Instant::since_origin(at), node: node.to_owned(), what };
-        causes.observe(at, &[fact], Vec::new(), || true);
+        causes.observe(at, &[fact], Vec::new(), true);
         causes.violations.len()
     }
 
@@ -316,10 +311,10 @@ mod tests {
             [fact(What::Started(WITH_TICKET.to_owned())), fact(What::Stopped(WITH_TICKET.to_owned()))];
         for (facts, expected) in [(&facts[..1], 1), (&facts[..], 0)] {
             let mut causes = Causes::new(&Topology::default(), &BTreeSet::new(), &[]);
-            causes.observe(QUIET, &[], Vec::new(), || true);
+            causes.observe(QUIET, &[], Vec::new(), true);
             causes.add(QUIET, &Fault::Ticket(false));
             for round in [2, 3] {
-                causes.observe(QUIET * round, facts, Vec::new(), || true);
+                causes.observe(QUIET * round, facts, Vec::new(), true);
             }
             assert_eq!(causes.violations.len(), expected);
         }

@@ -4,6 +4,7 @@
 
 mod calm;
 mod special;
+mod stories;
 
 use crate::fault::Fault;
 use crate::scenario::{Moment, Scenario};
@@ -55,7 +56,7 @@ const TROUBLES: &[(usize, Kind)] = &[
     (1, |plan, node| plan.turn_off(node).map(Fault::Stop)),
     (1, |plan, node| Some(Fault::Freeze(plan.halt(node)))),
     (1, |plan, node| Some(Fault::Starve(plan.halt(node)))),
-    (2, |plan, _| Some(plan.split())),
+    (2, |plan, _| Some(Fault::Split(plan.some_nodes()))),
     (1, |_, node| Some(Fault::Deaf(node))),
     (1, |plan, node| Some(Fault::FlappingLink(node, plan.below::<u8>(3)? + 2, plan.seconds(3)))),
     (1, |_, _| Some(Fault::NoQuorum)),
@@ -126,14 +127,38 @@ pub fn scenario(seed: u64, nodes: usize, faults: usize) -> Scenario {
 
 /// Generates a seed's plan with the given choice of topologies.
 pub fn scenario_in(choice: &Choice, seed: u64, nodes: usize, faults: usize) -> Scenario {
+    plan(topology_of(choice, seed), seed, nodes, Some(faults))
+}
+
+/// Generates a seed's plan for a differential run. It has services, and one round of faults: after that, the two clusters would
+/// differ by chance.
+pub fn differential(choice: &Choice, seed: u64, nodes: usize) -> Scenario {
+    let mut topology = topology_of(choice, seed);
+    topology.add_services();
+    plan(topology, seed, nodes, None)
+}
+
+fn topology_of(choice: &Choice, seed: u64) -> Topology {
     // A separate RNG keeps plain plans independent of the choice.
     let mut rng = Rng::new(seed ^ 0x7090_1061);
-    let topology = match choice {
+    match choice {
         Choice::Default if rng.one_in(TOPOLOGY_SHARE) => Topology::draw(DEFAULT_FEATURES, &mut rng),
         Choice::Default => Topology::default(),
-        Choice::All => Topology::draw(&Feature::all().collect::<Vec<_>>(), &mut rng),
+        Choice::All => {
+            let others: Vec<Feature> =
+                Feature::all().filter(|feature| *feature != Feature::Services).collect();
+            let mut topology = Topology::draw(&others, &mut rng);
+            if rng.one_in(2) {
+                topology.add_services();
+            }
+            topology
+        }
         Choice::Fixed(topology) => topology.clone(),
-    };
+    }
+}
+
+/// `faults` is `None` for a differential run.
+fn plan(topology: Topology, seed: u64, nodes: usize, faults: Option<usize>) -> Scenario {
     let mut rng = Rng::new(seed ^ 0x00CA_1111);
     let nodes = match () {
         () if topology.has(Feature::TwoNode) => 2,
@@ -147,7 +172,8 @@ pub fn scenario_in(choice: &Choice, seed: u64, nodes: usize, faults: usize) -> S
         () => nodes,
     };
     let is_calm = !topology.is_plain() && rng.one_in(2);
-    let guards = format!("Seed {seed}: {faults} faults on {nodes} nodes.");
+    let extent = faults.map_or("a differential run".to_owned(), |count| format!("{count} faults"));
+    let guards = format!("Seed {seed}: {extent} on {nodes} nodes.");
     let guards = if topology.is_plain() { guards } else { format!("{guards} Topology: {topology}.") };
     let mut scenario = Scenario {
         guards,
@@ -157,6 +183,7 @@ pub fn scenario_in(choice: &Choice, seed: u64, nodes: usize, faults: usize) -> S
         topology,
         absent: Vec::new(),
         agents_take: None,
+        is_differential: faults.is_none(),
         faults: Vec::new(),
     };
     let mut planner = Planner::new(&scenario, Rng::new(seed));
@@ -167,15 +194,17 @@ pub fn scenario_in(choice: &Choice, seed: u64, nodes: usize, faults: usize) -> S
     // IP addresses start at once; databases take long enough to overlap with faults.
     scenario.agents_take = (!planner.rng.one_in(3)).then(|| planner.seconds(15));
     // Sometimes a node starts late, or never.
-    if planner.rng.one_in(4) {
+    if faults.is_some() && planner.rng.one_in(4) {
         scenario.absent = vec![planner.node()];
         planner.off.extend(scenario.absent.iter().cloned());
     }
-    if is_calm {
-        scenario.faults = planner.episodes(&scenario.topology, faults);
+    match faults {
+        Some(count) if is_calm => scenario.faults = planner.episodes(&scenario.topology, count),
+        Some(_) => {}
+        None => scenario.faults = planner.single_round(&scenario.topology),
     }
     let mut at = Duration::ZERO;
-    while scenario.faults.len() < faults {
+    while scenario.faults.len() < faults.unwrap_or(0) {
         at += planner.pause();
         if let Some(fault) = planner.fault() {
             scenario.faults.push(Moment { at, fault });
@@ -256,13 +285,14 @@ impl Planner {
         Some(Fault::Stuck(node, self.below::<u32>(most)? + 1))
     }
 
-    fn split(&mut self) -> Fault {
+    /// Draws at least one node, and not all.
+    fn some_nodes(&mut self) -> Vec<String> {
         let apart = 1 + self.rng.roll(self.nodes.len() as u64 - 1);
         let mut nodes = BTreeSet::new();
         while (nodes.len() as u64) < apart {
             nodes.insert(self.node());
         }
-        Fault::Split(nodes.into_iter().collect())
+        nodes.into_iter().collect()
     }
 
     /// Kills a daemon, which restarts either at once or after its peers have noticed.

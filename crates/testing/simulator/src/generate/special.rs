@@ -39,6 +39,15 @@ const FAULTS: &[(&[Feature], usize, Kind)] = &[
     (&[Feature::Remote], 1, |_, node| Some(Fault::Fence(node, remote()))),
     (&[Feature::Remote], 3, |_, _| Some(Fault::RestartRemote)),
     (&[Feature::Remote], 2, |_, _| Some(Fault::SetAttribute)),
+    (&[Feature::Services], 2, |_, _| Some(Fault::Refresh)),
+    (&[Feature::Services], 2, |plan, node| plan.migration(node)),
+    (&[Feature::Services], 1, |plan, node| Some(Fault::SlowBoot(node, plan.seconds(600)))),
+    (&[Feature::Services], 1, |_, node| Some(Fault::MisreportingSwitch(node))),
+    (&[Feature::Services], 2, |plan, _| Some(Fault::BackendAway(plan.seconds(120), plan.seconds(5)))),
+    (&[Feature::Services], 1, |plan, _| Some(Fault::CarrierBlip(plan.seconds(5)))),
+    (&[Feature::Services], 1, |plan, node| Some(Fault::LinkBlip(node, plan.seconds(5)))),
+    (&[Feature::Services], 2, |plan, _| Some(Fault::NoGateway(plan.some_nodes()))),
+    (&[Feature::Services], 1, |_, node| Some(Fault::BestReplica(node))),
 ];
 
 /// Returns a topology's faults, each repeated by its weight.

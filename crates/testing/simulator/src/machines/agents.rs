@@ -4,6 +4,7 @@
 use super::results::{self, Did};
 use super::{Due, Machines, What};
 use crate::AnyEvent;
+use crate::topology::{Feature, RENAMED};
 use agents::Verdict;
 use execd::core::{Effect, Event, Orphan, Run};
 use model::{ExecStatus, Instant, Now, OcfCode, Role};
@@ -28,6 +29,12 @@ impl Machines {
                 let (resource, action) = (run.resource.clone(), run.action.clone());
                 let outcome = self.run_agent(now, node, &run);
                 let takes = outcome.last().map_or(Duration::ZERO, |(after, _)| *after);
+                let rc = match outcome.first().and_then(|(_, event)| event.downcast_ref()) {
+                    Some(Event::Exited { rc, .. }) => *rc,
+                    _ => OcfCode::UNKNOWN_ERROR,
+                };
+                self.trace_agent(node, &run, takes, rc);
+                self.follow_up(now.instant + takes, node, &run);
                 self.last_pid += 1;
                 let orphan = Orphan { pid: self.last_pid, action, resource };
                 self.agents.retain(|_, (end, ..)| *end > now.instant);
@@ -40,7 +47,7 @@ impl Machines {
                 let left = self.agents.get(&pid).map_or(Duration::ZERO, |(end, ..)| end.since(now.instant));
                 vec![(left, exited(said(OcfCode::OK, ExecStatus::Cancelled)))]
             }
-            // Simulated executors are built without watches, and never request these.
+            // The world keeps the watches.
             Effect::Watch(_) | Effect::Unwatch { .. } => Vec::new(),
             Effect::Alert(_) => vec![(AGENT, exited(said(OcfCode::OK, ExecStatus::Done)))],
         }
@@ -58,7 +65,7 @@ impl Machines {
             .slow
             .get(&job)
             .copied()
-            .or(self.agents_take.filter(|_| super::changes_role(&run.action)))
+            .or(self.usual_duration(&run.resource).filter(|_| super::changes_role(&run.action)))
             .unwrap_or(AGENT);
         let limit = Duration::from_millis(run.timeout_ms);
         if !limit.is_zero() && takes > limit {
@@ -67,8 +74,7 @@ impl Machines {
         if let Some(&late) = self.unkillable.get(&run.resource).filter(|_| run.action == "start") {
             return self.stuck_agent(now, node, run, limit, late);
         }
-        let recurs = run.parameters.get("CRM_meta_interval").is_some_and(|interval| interval != "0");
-        if !recurs {
+        if !recurs(run) {
             // The result of a probe must stay valid.
             self.leave_to_agent(node, &run.resource);
         } else if self.moody.contains(&run.resource) && now.instant.elapsed().as_secs() % MOOD < BAD_MOOD {
@@ -79,8 +85,40 @@ impl Machines {
             };
             return vec![(takes, exited(results::verdict(&self.finder, run, did)))];
         }
-        let did = Did::This(self.agent(now.instant, node, &run.resource, &run.action, takes));
+        let did = Did::This(match run.action.as_str() {
+            "migrate_to" => self.migrate(now.instant + takes / 2, node, run),
+            action => self.agent(now.instant, node, &run.resource, action, takes),
+        });
         vec![(takes, exited(results::verdict(&self.finder, run, did)))]
+    }
+
+    /// Services take one to four quarters of the time, so that their actions overlap.
+    fn usual_duration(&self, resource: &str) -> Option<Duration> {
+        let quarters =
+            if self.topology.has(Feature::Services) { 1 + crate::workload::sum(resource) % 4 } else { 4 };
+        Some(self.agents_take? * quarters / 4)
+    }
+
+    /// Begins a live migration. As with libvirt, the service is on the target before `migrate_to` returns.
+    fn migrate(&mut self, hand_over_at: Instant, node: &str, run: &Run) -> OcfCode {
+        let target =
+            run.parameters.get("CRM_meta_migrate_target").map_or("", |name| name.trim_end_matches(RENAMED));
+        let (node, resource, target) = (node.to_owned(), run.resource.clone(), target.to_owned());
+        if self.role_on(&resource, &node).is_none() || !self.has_power(&target) {
+            return OcfCode::UNKNOWN_ERROR;
+        }
+        self.later(hand_over_at, Due::HandOver { node, resource, target });
+        OcfCode::OK
+    }
+
+    pub(super) fn hand_over(&mut self, at: Instant, node: String, resource: String, target: String) {
+        self.leave_to_agent(&node, &resource);
+        if self.role_on(&resource, &node).is_some() {
+            self.stopped(at, &node, resource.clone());
+            self.fact(at, &target, What::Starting(resource.clone()));
+            self.started(at, &target, &resource);
+            self.trace(at, checker::Event::HandedOver { node, resource, target });
+        }
     }
 
     /// Simulates a timeout. The resource may be active after a timed-out start, and is active after a timed-out stop.
@@ -91,7 +129,7 @@ impl Machines {
         run: &Run,
         limit: Duration,
     ) -> Vec<(Duration, AnyEvent)> {
-        if matches!(run.action.as_str(), "start" | "promote" | "migrate_from") {
+        if matches!(run.action.as_str(), "start" | "promote") {
             self.agent(now.instant, node, &run.resource, &run.action, limit);
         }
         vec![(limit, exited(results::verdict(&self.finder, run, Did::Late)))]
@@ -116,17 +154,14 @@ impl Machines {
     /// Begins an agent action and returns its exit code. Starts count from their beginning and stops from their end,
     /// since the service may be active throughout.
     fn agent(&mut self, at: Instant, node: &str, resource: &str, action: &str, takes: Duration) -> OcfCode {
-        let here = self.running.get(resource).and_then(|nodes| nodes.get(node)).copied();
+        let here = self.role_on(resource, node);
         let job = (resource.to_owned(), node.to_owned());
         let name = || resource.to_owned();
-        // As `ocf:pacemaker:Dummy` migrates.
-        let action = match action {
-            "migrate_to" => "stop",
-            "migrate_from" => "start",
-            other => other,
-        };
+        if let Some(rc) = self.result_in_blip(node, resource, action) {
+            return rc;
+        }
         match (action, here) {
-            ("start", _) if self.start_fails.contains(&job) => OcfCode::UNKNOWN_ERROR,
+            ("start" | "migrate_from", _) if self.start_fails.contains(&job) => OcfCode::UNKNOWN_ERROR,
             ("stop", Some(_)) if self.stop_fails.contains(&job) => OcfCode::UNKNOWN_ERROR,
             ("monitor" | "stop", _) if self.probe_fails.contains(&job) => OcfCode::UNKNOWN_ERROR,
             ("start", _) => {
@@ -141,7 +176,7 @@ impl Machines {
                 self.fact(at, node, What::Promoted(name()));
                 OcfCode::OK
             }
-            ("promote" | "demote", None) => OcfCode::NOT_RUNNING,
+            ("promote" | "demote" | "migrate_from", None) => OcfCode::NOT_RUNNING,
             ("demote", Some(_)) => {
                 self.later(at + takes, Due::Demote { node: node.to_owned(), resource: name() });
                 OcfCode::OK
@@ -151,7 +186,7 @@ impl Machines {
                 OcfCode::OK
             }
             ("monitor", Some(Role::Promoted)) => OcfCode::RUNNING_PROMOTED,
-            ("monitor", Some(_)) => OcfCode::OK,
+            ("monitor" | "migrate_from", Some(_)) => OcfCode::OK,
             ("monitor", None) => {
                 self.fact(at, node, What::Absent(name()));
                 OcfCode::NOT_RUNNING
@@ -186,6 +221,10 @@ impl Machines {
             self.fact(at, node, What::Demoted(resource));
         }
     }
+}
+
+pub(super) fn recurs(run: &Run) -> bool {
+    run.parameters.get("CRM_meta_interval").is_some_and(|interval| interval != "0")
 }
 
 fn said(rc: OcfCode, status: ExecStatus) -> Verdict {

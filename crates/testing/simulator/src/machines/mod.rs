@@ -3,7 +3,7 @@
 //!
 //! The effects of agent actions are recorded as ordered facts, independently of the cluster's view, for `checks` to
 //! verify. Submodules simulate resource `agents` and their `results`, fence devices (`power`), `sbd`, containers
-//! (`guests`), `disks` and the daemons' `programs`.
+//! (`guests`), the surroundings of `services`, `disks` and the daemons' `programs`.
 
 mod agents;
 mod changes;
@@ -13,6 +13,8 @@ mod power;
 mod programs;
 mod results;
 mod sbd;
+mod services;
+mod trace;
 
 pub use disks::Disk;
 pub use programs::boot;
@@ -23,7 +25,7 @@ use ::agents::Finder;
 use cib::store::StoredMetadata;
 use execd::core::Orphan;
 use messages::fencer::{Announcement, SbdState};
-use model::{Instant, Role};
+use model::{Instant, OcfCode, Role};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use xml::Element;
@@ -100,6 +102,19 @@ enum Due {
     PowerCut { node: String, back_after: Option<Duration> },
     Confirm { node: String },
     Outlet { node: String, strip: String },
+    Crash { node: String, resource: String },
+    HandOver { node: String, resource: String, target: String },
+    Attribute { node: String, resource: String, name: String },
+    Exit(checker::Call, OcfCode),
+}
+
+/// An event on a machine that has to reach one of its daemons.
+#[derive(Clone, Debug)]
+pub(crate) enum Signal {
+    /// The process or address of a resource is gone.
+    Gone { node: String, resource: String },
+    /// An agent sets a node attribute; `None` deletes it.
+    Attribute { node: String, name: String, value: Option<u32> },
 }
 
 impl Due {
@@ -111,6 +126,10 @@ impl Due {
             | Due::Stop { node, .. }
             | Due::Demote { node, .. }
             | Due::Note { node, .. }
+            | Due::Crash { node, .. }
+            | Due::HandOver { node, .. }
+            | Due::Attribute { node, .. }
+            | Due::Exit(checker::Call { node, .. }, _)
             | Due::Write { node, .. } => Some(node),
             Due::PowerCut { .. } | Due::Confirm { .. } | Due::Outlet { .. } => None,
         }
@@ -202,6 +221,17 @@ pub struct Machines {
     pub allowed: BTreeMap<String, Allowed>,
     /// Whether the quorum policy forbids starts without quorum.
     pub needs_quorum: bool,
+    /// Whether executors watch their resources for events.
+    pub has_watches: bool,
+    /// Durations of slow boots, by node.
+    pub slow_boots: BTreeMap<String, Duration>,
+    /// The nodes that the cluster has fenced, or tried to.
+    pub fence_targets: BTreeSet<String>,
+    pub surroundings: services::Surroundings,
+    /// The last value that an agent gave each attribute, by node and name.
+    attributes: BTreeMap<(String, String), Option<u32>>,
+    pub(crate) signals: Vec<Signal>,
+    pub(crate) checker: checker::Checker,
 }
 
 impl Machines {
@@ -239,13 +269,24 @@ impl Machines {
     /// unless an agent acts on them first.
     pub fn fail(&mut self, resource: &str, back_after: Option<Duration>) {
         let at = self.now;
-        for node in self.running.remove(resource).unwrap_or_default().into_keys() {
-            self.fact(at, &node, What::Failed(resource.to_owned()));
-            self.container_ended(&node, resource);
+        for node in self.running.get(resource).cloned().unwrap_or_default().into_keys() {
+            self.crashed(at, &node, resource);
             if let Some(away) = back_after {
                 self.later(at + away, Due::Return { node, resource: resource.to_owned() });
             }
         }
+    }
+
+    fn crashed(&mut self, at: Instant, node: &str, resource: &str) {
+        if self.running.get_mut(resource).is_some_and(|nodes| nodes.remove(node).is_some()) {
+            self.fact(at, node, What::Failed(resource.to_owned()));
+            self.container_ended(node, resource);
+            self.signals.push(Signal::Gone { node: node.to_owned(), resource: resource.to_owned() });
+        }
+    }
+
+    pub(crate) fn role_on(&self, resource: &str, node: &str) -> Option<Role> {
+        self.running.get(resource)?.get(node).copied()
     }
 
     /// Cancels a resource's pending restart outside cluster control.
@@ -257,6 +298,8 @@ impl Machines {
 
     /// Repairs agents, switches and disks.
     pub fn mend(&mut self) {
+        self.surroundings = services::Surroundings::default();
+        self.slow_boots.clear();
         self.slow.clear();
         self.moody.clear();
         self.unkillable.clear();
@@ -284,7 +327,9 @@ impl Machines {
             && self.probe_fails.is_empty()
             && self.slow_disks.is_empty()
             && self.stuck.values().all(|left| *left == 0)
-            && self.due.is_empty()
+            && self.surroundings.is_sound(self.now)
+            && self.misreporting_switch.is_empty()
+            && self.due.values().all(|due| matches!(due, Due::Exit(..) | Due::Attribute { .. }))
             && self.agents.values().all(|(end, ..)| end.since(self.now) <= agents::AGENT)
     }
 
@@ -305,6 +350,7 @@ impl Machines {
 
     /// Records that a node is fenced.
     pub(crate) fn fenced(&mut self, at: Instant, node: &str) {
+        self.fence_targets.insert(node.to_owned());
         self.fact(at, node, What::Fenced);
     }
 
@@ -334,6 +380,10 @@ impl Machines {
                     self.fenced(at, &node);
                     self.switched_off.push((node, back_after));
                 }
+                Due::Crash { node, resource } => self.crashed(at, &node, &resource),
+                Due::HandOver { node, resource, target } => self.hand_over(at, node, resource, target),
+                Due::Attribute { node, resource, name } => self.update_attribute(at, node, &resource, name),
+                Due::Exit(call, rc) => self.trace(at, checker::Event::End(call, rc.value())),
                 Due::Outlet { node, strip } => self.outlet_off(at, node, strip),
                 Due::Confirm { node } => self.fact(at, &node, What::Confirmed),
             }
@@ -350,12 +400,14 @@ impl Machines {
         for nodes in self.running.values_mut() {
             nodes.remove(node);
         }
-        self.due.retain(|_, due| due.needs() != Some(node));
+        let arrives = |due: &Due| matches!(due, Due::HandOver { target, .. } if target == node);
+        self.due.retain(|_, due| due.needs() != Some(node) && !arrives(due));
+        self.attributes.retain(|(on, _), _| on != node);
         self.busy_until.remove(node);
         self.switch_failed.remove(node);
         self.agents.retain(|_, (_, here, _)| here != node);
-        self.dead.insert(node.to_owned());
         self.fact(at, node, What::Dead);
+        self.dead.insert(node.to_owned());
         self.sbd_states.remove(node);
         if self.detached.contains(node) {
             self.fact(at, node, What::Detached);
@@ -368,6 +420,7 @@ impl Machines {
     }
 
     fn fact(&mut self, at: Instant, node: &str, what: What) {
+        self.trace_fact(at, node, &what);
         self.facts.push(Fact { at, node: node.to_owned(), what });
     }
 }

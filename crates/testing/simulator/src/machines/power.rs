@@ -129,6 +129,7 @@ impl Machines {
 
     /// Begins cutting a node's power, and returns whether that will succeed. The switch completes even after a timeout.
     fn cut_power(&mut self, now: Instant, node: &str, takes: Duration, reboots: bool) -> bool {
+        self.fence_targets.insert(node.to_owned());
         if let Some(left) = self.stuck.get_mut(node).filter(|left| **left > 0) {
             *left -= 1;
             self.switch_failed.insert(node.to_owned());

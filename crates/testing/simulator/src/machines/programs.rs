@@ -50,7 +50,8 @@ impl Machines {
             Service::Execd => {
                 let orphans = self.orphans(at, node);
                 let config = execd::core::Config { node_name: self.uname(node), orphans };
-                erase(execd::core::Executor::new(config, now))
+                let core = execd::core::Executor::new(config, now);
+                erase(if self.has_watches && self.keeps_additions(node) { core.with_watches() } else { core })
             }
             Service::Attrd => {
                 let journal = self.attrd_journals.entry(node.to_owned()).or_default();
@@ -91,7 +92,8 @@ impl Machines {
             sbd: Some(self.sbd_state(node)),
             ..Default::default()
         };
-        erase(execd::core::remoted::Remoted::new(config, now))
+        let core = execd::core::remoted::Remoted::new(config, now);
+        erase(if self.has_watches { core.with_watches() } else { core })
     }
 
     fn booted(&mut self, at: Instant, node: &str) {

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Runs a scenario: starts the cluster, injects the faults, waits until it settles, and runs the checks.
 
+mod differential;
 mod procedures;
 mod recovery;
+mod tracing;
 
 use crate::World;
 use crate::checks::{self, Causes, Evidence, Kind, Violation};
@@ -15,6 +17,7 @@ use crate::timeline::Journal;
 use crate::topology::{Feature, REMOTE};
 use crate::workload::Workload;
 use crate::world::SYNC_TIMEOUT_S;
+use differential::Additions;
 use messages::core::Service;
 use model::WallTime;
 use procedures::Procedure;
@@ -74,6 +77,8 @@ struct Run {
     stalled: Vec<Violation>,
     /// A node's CIB at the last check for a settled cluster.
     last_cib: Option<xml::Element>,
+    /// The nodes that the checker knows to be out of contact, and when they last were.
+    troubled_at: BTreeMap<String, Duration>,
 }
 
 /// The next state of a flapping link.
@@ -100,14 +105,14 @@ pub fn keep_inputs(scenario: &Scenario) -> Outcome {
 
 /// Runs a scenario, and returns the hash of all outputs of the cores except log messages.
 pub fn digest(scenario: &Scenario) -> u64 {
-    let mut run = Run::new(scenario, None);
+    let mut run = Run::new(scenario, None, Additions::On);
     run.world.digest = Some(Digest::default());
     run.play(scenario);
     run.world.digest.as_ref().map_or(0, Digest::finish)
 }
 
 fn carry_out(scenario: &Scenario, journal: Option<Journal>, keeps_inputs: bool) -> Outcome {
-    let mut run = Run::new(scenario, journal);
+    let mut run = Run::new(scenario, journal, Additions::On);
     run.world.physics.inputs = keeps_inputs.then(BTreeMap::new);
     let violations = run.play(scenario);
     Outcome {
@@ -144,22 +149,35 @@ fn is_in_maintenance(world: &World) -> bool {
 
 impl Run {
     fn play(&mut self, scenario: &Scenario) -> Vec<Violation> {
+        self.inject(scenario);
+        if scenario.is_differential { self.compare(scenario) } else { self.come_to_rest() }
+    }
+
+    fn inject(&mut self, scenario: &Scenario) {
         for moment in &scenario.faults {
+            let since = self.clock();
             self.pass_to(moment.at);
+            self.trace_rest_if_quiet(since);
             self.world.note("--", &moment.fault);
             self.apply(&moment.fault);
         }
-        self.come_to_rest()
     }
 
-    fn new(scenario: &Scenario, journal: Option<Journal>) -> Run {
+    fn new(scenario: &Scenario, journal: Option<Journal>, additions: Additions) -> Run {
         let names = scenario.names();
         let mut workload = Workload::of(scenario);
         workload.cib.set_attr("crm_feature_set", scenario.level.feature_set());
         workload
             .cib
             .set_attr("validate-with", cib::schema::SchemaVersion::newest(scenario.level).to_string());
+        if scenario.is_differential {
+            differential::configure(&mut workload, additions);
+        }
+        let configuration = checker::Configuration::read(workload.cib.child_or_insert("configuration"));
+        let configuration = configuration.unwrap_or_else(|problem| unreachable!("the workload: {problem}"));
         let mut machines = Machines::default();
+        machines.checker = checker::Checker::new(configuration, tracing::LATENCY);
+        machines.has_watches = additions == Additions::On && scenario.topology.has(Feature::Services);
         machines.topology = scenario.topology.clone();
         machines.reboot_takes = Some(REBOOT);
         machines.agents_take = scenario.agents_take;
@@ -187,6 +205,7 @@ impl Run {
             facts_before: 0,
             stalled: Vec::new(),
             last_cib: None,
+            troubled_at: BTreeMap::new(),
         }
     }
 
@@ -212,19 +231,22 @@ impl Run {
 
     fn observe(&mut self) {
         let (at, outvoted) = (self.clock(), self.world.take_outvoted());
-        let (world, names) = (&self.world, &self.names);
-        let has_remote =
-            || !world.physics.topology.has(Feature::Remote) || is_whole(world, REMOTE, &[Service::Execd]);
-        let is_mended = || world.is_mended() && world.physics.is_mended() && !world.is_any_unplugged();
-        let is_whole = || {
-            is_mended()
-                && has_remote()
-                && self.flaps.is_empty()
-                && self.procedures.is_empty()
-                && are_together(world, names)
-                && !is_in_maintenance(world)
-        };
-        self.causes.observe(at, world.physics.facts(), outvoted, is_whole);
+        self.trace_contact();
+        let is_healthy = self.causes.is_any_open() && self.is_healthy();
+        self.causes.observe(at, self.world.physics.facts(), outvoted, is_healthy);
+    }
+
+    /// Whether all machines and the network are sound, and no procedure or maintenance is under way.
+    fn is_healthy(&self) -> bool {
+        let world = &self.world;
+        world.is_mended()
+            && world.physics.is_mended()
+            && !world.is_any_unplugged()
+            && (!world.physics.topology.has(Feature::Remote) || is_whole(world, REMOTE, &[Service::Execd]))
+            && self.flaps.is_empty()
+            && self.procedures.is_empty()
+            && are_together(world, &self.names)
+            && !is_in_maintenance(world)
     }
 
     /// Starts all machines.
@@ -279,9 +301,6 @@ impl Run {
         self.observe();
         self.check_reboot_loops();
         self.causes.add(self.clock(), fault);
-        if matches!(fault, Fault::CleanUp(..) | Fault::Refresh) {
-            self.causes.allow_stops(self.clock(), &self.workload.disturbed_by_probes);
-        }
         let witnesses = self.witnesses();
         let world = &mut self.world;
         let is_left = |node: &String| !world.runs(node, Service::Controld) && world.physics.serves(node);
@@ -452,7 +471,17 @@ impl Run {
             }
             Fault::RestartRemote => world.restart_remoted(REMOTE),
             Fault::SetAttribute => desk.for_each(|node| self.operator.set_remote_attribute(world, node)),
+            Fault::SlowBoot(node, takes) => _ = world.physics.slow_boots.insert(node, takes),
+            Fault::MisreportingSwitch(node) => _ = world.physics.misreporting_switch.insert(node),
+            Fault::BackendAway(away, life) => world.physics.lose_backend(away, life),
+            Fault::CarrierBlip(lasts) => world.physics.blip(None, lasts),
+            Fault::LinkBlip(node, lasts) => world.physics.blip(Some(&node), lasts),
+            Fault::NoGateway(nodes) => {
+                world.physics.surroundings.without_gateway = nodes.into_iter().collect()
+            }
+            Fault::BestReplica(node) => world.physics.surroundings.best_replica = Some(node),
         }
+        self.trace_contact();
     }
 
     /// Repairs everything, starts all machines, and checks that the cluster settles and stays settled.
@@ -477,6 +506,9 @@ impl Run {
             if open.is_empty() {
                 self.pass_to(self.clock() + REST);
                 open = self.unsettled();
+            }
+            if open.is_empty() {
+                self.trace_rest();
             }
             let broken = self.broken();
             if !broken.is_empty() {
@@ -577,6 +609,7 @@ impl Run {
         if let Some(text) = self.world.storm() {
             found.push(Violation { kind: Kind::Liveness, check: "no storm", text: text.to_owned() });
         }
+        found.extend(self.traced_violations());
         found.extend(self.causes.violations.iter().chain(&self.stalled).cloned());
         found
     }

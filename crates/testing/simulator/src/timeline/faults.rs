@@ -85,6 +85,13 @@ fn words(fault: &str) -> String {
         ["standby", node] => format!("{node} is put into standby"),
         ["online", node] => format!("{node} is taken out of standby"),
         ["fence", by, node] => format!("a client on {by} requests fencing of {node}"),
+        ["slow-boot", node, takes] => format!("{node} takes {takes} s to boot"),
+        ["misreporting-switch", node] => format!("the power switch of {node} acts, but reports a failure"),
+        ["backend-away", away, life] => format!("for {away} s, clients crash {life} s after each start"),
+        ["carrier-blip", lasts] => format!("the service network has no carrier for {lasts} s"),
+        ["link-blip", node, lasts] => format!("the service interface of {node} is down for {lasts} s"),
+        ["no-gateway", nodes @ ..] => format!("{} cannot reach the gateway", nodes.join(", ")),
+        ["best-replica", node] => format!("{node} gets the highest promotion score"),
         ["refresh"] => "all resources are probed again".to_owned(),
         ["slow-qdevice", takes] => format!("the quorum device takes {takes} s to vote"),
         ["lose-rings", nodes @ ..] => {

@@ -88,6 +88,20 @@ impl World {
         self.quorate = quorate;
     }
 
+    /// Whether a node is in the only partition with quorum, and gets its messages in time.
+    pub fn is_in_contact(&self, node: &str) -> bool {
+        let Some(id) = self.node(node).map(|node| node.id) else { return false };
+        let is_late = self.lag.get(&id).is_some_and(|lag| !lag.is_zero())
+            || self.line.get(&id).is_some_and(|last| *last > self.clock + super::CLUSTER_DELAY)
+            || self.corosync.as_ref().is_some_and(|corosync| corosync.is_synchronizing(id, self.clock));
+        !is_late
+            && self.quorate.contains(&id)
+            && self
+                .quorate
+                .iter()
+                .all(|&other| self.network.partition_of(other) == self.network.partition_of(id))
+    }
+
     /// The nodes that have truly lost quorum since the last call.
     pub fn take_outvoted(&mut self) -> Vec<String> {
         std::mem::take(&mut self.outvoted).into_iter().map(|node| self.name(node)).collect()

@@ -10,6 +10,7 @@ mod nodes;
 mod outputs;
 mod queue;
 mod sbd;
+mod signals;
 mod supervisor;
 mod walks;
 
@@ -203,6 +204,8 @@ pub struct World {
     /// Quorum as last reported to each node's controller.
     quorum: BTreeMap<u32, bool>,
     walks: Walks,
+    /// By node and resource.
+    watches: BTreeMap<(String, String), signals::Watch>,
 }
 
 impl World {
@@ -256,6 +259,7 @@ impl World {
             broken_invariant: None,
             quorum: BTreeMap::new(),
             walks: Walks::default(),
+            watches: BTreeMap::new(),
         }
     }
 
@@ -354,13 +358,18 @@ impl World {
             None => self.arrive(delivery),
         }
         self.cut_power();
+        self.deliver_signals();
         true
     }
 
     fn cut_power(&mut self) {
         for (node, back_after) in self.physics.powered_off() {
             self.crash(&node);
-            if let (Some(delay), Some(node)) = (back_after, self.node(&node)) {
+            if let (Some(mut delay), Some(node)) = (back_after, self.node(&node)) {
+                if let Some(&takes) = self.physics.slow_boots.get(&*node.name) {
+                    self.queue.retain(|it| !matches!(it, Delivery::PowerOn { node: id } if *id == node.id));
+                    delay = takes;
+                }
                 self.schedule(delay, Delivery::PowerOn { node: node.id });
             }
         }

@@ -143,6 +143,9 @@ impl World {
     ) {
         let (now, node) = (self.now(), self.name(place.0));
         let order = self.journal.as_ref().and_then(|_| Order::read(&*effect));
+        if let Some(effect) = effect.downcast_ref() {
+            self.watch(place, id, effect, wrap);
+        }
         let outcomes = self.physics.effect(now, &node, place.1, effect);
         if let Some(event) = order.and_then(|order| order.fulfilled(&outcomes)) {
             self.witness(place.0, || event);
@@ -165,6 +168,7 @@ impl World {
         let action = format!("{}_{}_{interval}", text("lrmd_rsc_id"), text("lrmd_rsc_action"));
         if begins {
             self.walks.asks(node, key);
+            self.walks.lacks_node = !self.physics.checker.is_stable();
             self.walks.begins(key, &action, self.clock);
         } else {
             self.walks.ended(key);

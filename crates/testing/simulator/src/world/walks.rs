@@ -28,6 +28,8 @@ pub(super) struct Walks {
     pub wrong: Vec<String>,
     /// The unfinished operations that each node's latest scheduler input lists, by operation key.
     listed: BTreeMap<u32, BTreeSet<String>>,
+    /// Some node is out of contact. The DC gives up on the actions there, and goes on with notifications.
+    pub lacks_node: bool,
     /// Actions in flight at an executor.
     in_flight: BTreeSet<(i32, Transition)>,
     /// Actions that began beside one of an earlier transition which they conflict with.
@@ -172,7 +174,9 @@ impl Walks {
                 .wrong
                 .push(format!("{action_key} begins as {key}, which is in no graph, after {when:.3?}"));
         };
-        if let Some(earlier) = graph.in_the_way_of(id) {
+        if let Some(earlier) =
+            graph.in_the_way_of(id).filter(|_| !(self.lacks_node && action_key.ends_with("_notify_0")))
+        {
             self.wrong.push(format!("{action_key} begins before {earlier} has ended, after {when:.3?}"));
         }
         let action = &graph.actions[&id];

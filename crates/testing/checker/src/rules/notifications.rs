@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The notifications of a clone with `notify=true`. Its active instances are notified before and after each start, stop, promotion
+//! and demotion of another, and after the loss of one.
+
+use super::Evidence;
+use crate::instances::State;
+use crate::{Action, Call, Event, Notification, Placed, Role};
+use std::collections::BTreeSet;
+
+#[derive(Debug, Default)]
+pub(super) struct Notifications {
+    /// Notifications of actions that have not begun yet.
+    announced: BTreeSet<Notification>,
+    /// Notifications that the current transition has yet to deliver.
+    owed: BTreeSet<Notification>,
+}
+
+impl Notifications {
+    pub fn judge(&mut self, evidence: &Evidence<'_>, event: &Event) -> Vec<String> {
+        let mut missed = BTreeSet::new();
+        if !self.owed.is_empty() && evidence.activity.is_plan_done(evidence.at, event) {
+            missed.append(&mut self.owed);
+        }
+        if evidence.is_unplanned {
+            let ends = evidence.lost_roles(event).into_iter();
+            let ends =
+                ends.map(|Placed { resource, role, node }| Call { node, resource, action: role.ended_by() });
+            self.owed = ends.flat_map(|call| posts(evidence, &call)).collect();
+        }
+        match event {
+            Event::Notified(notification) if notification.is_post => _ = self.owed.remove(notification),
+            Event::Notified(notification) => _ = self.announced.insert(notification.clone()),
+            Event::Begin(call) if call.action.begins().or(call.action.ends()).is_some() => {
+                if call.action == Action::Stop {
+                    self.owed
+                        .retain(|it| (&it.recipient, &it.about.resource) != (&call.node, &call.resource));
+                }
+                if evidence.activity.is_plan_current(evidence.at) {
+                    let posts = posts(evidence, call);
+                    let pres = posts.iter().map(|post| Notification { is_post: false, ..post.clone() });
+                    missed.extend(pres.filter(|pre| !self.announced.contains(pre)));
+                    self.owed.extend(posts);
+                }
+                self.announced.retain(|it| it.about != *call);
+            }
+            _ => {}
+        }
+        let describe = |Notification { recipient, is_post, about }| {
+            format!("{recipient} is not notified {} {about}", if is_post { "after" } else { "before" })
+        };
+        missed.into_iter().map(describe).collect()
+    }
+}
+
+/// Returns the notifications that follow an action, for the other instances that were healthy when it was planned.
+fn posts(evidence: &Evidence<'_>, about: &Call) -> Vec<Notification> {
+    if !evidence.configuration.resource(&about.resource).notifies {
+        return Vec::new();
+    }
+    let planned_after = if evidence.is_unplanned { evidence.at } else { evidence.activity.unplanned_at() };
+    let peers = evidence.instances.of(&about.resource, Role::Started).filter(|(node, instance)| {
+        *node != about.node && instance.state == State::Active && instance.since < planned_after
+    });
+    peers
+        .map(|(node, _)| Notification { recipient: node.to_owned(), is_post: true, about: about.clone() })
+        .collect()
+}
