@@ -4,10 +4,12 @@
 //! namespaces and packet sockets ([`network`]), and process attributes ([`process`]). [`files`] opens paths without
 //! following the links of other users.
 
+mod access_list;
 mod allocator;
 pub mod device;
 pub mod files;
 mod gnutls;
+mod mapping;
 pub mod network;
 mod pam;
 pub mod process;
@@ -16,9 +18,10 @@ mod ring_header;
 mod shadow;
 mod tls;
 
+pub use access_list::share_with_user;
 pub use allocator::Allocator;
 pub use pam::{Applicant, PamError, Prompt, authenticate, check_account};
-pub use ring::Ring;
+pub use ring::{Ring, RingPaths};
 pub use shadow::shadow_password;
 pub use tls::{
     CertificateFiles, TlsCredentials, TlsError, TlsSession, TlsSide, TlsTrust, has_system_tls_policy,

@@ -107,11 +107,10 @@ pub fn run_as(command: &mut Command, uid: Uid, gid: Gid, groups: Vec<Gid>) {
 /// Makes `SIGSEGV` and `SIGBUS` end this process with a core dump. Rust's handler for stack overflows ignores the
 /// first such signal if it comes from kill(2).
 pub fn dump_core_on_fault_signals() {
-    for fault in [Signal::SIGSEGV, Signal::SIGBUS] {
-        // SAFETY: the default disposition runs no code in this process; a stack overflow still hits the guard page
-        // and ends it. The call fails only for an invalid signal.
-        let _ = unsafe { signal(fault, SigHandler::SigDfl) };
-    }
+    // SAFETY: the default disposition runs no code in this process; a stack overflow still hits the guard page
+    // and ends it. Both calls fail only for an invalid signal.
+    let _ = unsafe { signal(Signal::SIGSEGV, SigHandler::SigDfl) };
+    let _ = crate::mapping::handle_bus_errors();
 }
 
 #[cfg(test)]

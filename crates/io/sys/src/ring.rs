@@ -1,13 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The client end of libqb's shared-memory ring buffers, the default transport of Corosync and Pacemaker's daemons.
+//! libqb's shared-memory ring buffers, the default transport of Corosync and Pacemaker's daemons.
 //! The caller handles the handshake and the wake-up bytes.
 //!
 //! A ring is two files: a header (positions, paths, a semaphore and a flow control word) and the data. Only the
 //! header is mapped (`ring_header`), because both ends access it concurrently. The data goes through file I/O on
 //! the same pages, so that the peer cannot crash this process by changing that file. The layout follows libqb's
 //! `lib/ringbuffer.c` and `lib/ringbuffer_int.h`, unchanged since 1.0.
+//!
+//! The peer is not trusted. The capacity is fixed at the start, and every other value is read once and then checked.
 
 use crate::ring_header::Header;
+use nix::errno::Errno;
+use nix::fcntl::posix_fallocate;
+use nix::unistd::{SysconfVar, sysconf};
 use std::fs::{File, OpenOptions};
 use std::io;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
@@ -26,7 +31,26 @@ const MARGIN: usize = 3;
 /// The largest ring that is accepted, in words. Real ones have a few MiB at most.
 const WORDS_MAX: usize = (64 << 20) / WORD;
 
-/// A ring created by a server. Use it only for reading or only for writing, from one thread at a time: concurrent
+/// The two files of a ring.
+#[derive(Clone, Debug)]
+pub struct RingPaths {
+    pub header: PathBuf,
+    pub data: PathBuf,
+}
+
+impl RingPaths {
+    /// The folder of rings whose name has no slash.
+    pub const DEFAULT_FOLDER: &str = "/dev/shm";
+
+    /// Resolves the name in a handshake, as libqb does (`qb_sys_mmap_file_open` in `lib/unix.c`).
+    pub fn of(name: &str) -> RingPaths {
+        let base =
+            if name.contains('/') { name.to_owned() } else { format!("{}/qb-{name}", Self::DEFAULT_FOLDER) };
+        RingPaths { header: format!("{base}-header").into(), data: format!("{base}-data").into() }
+    }
+}
+
+/// One end of a ring. Use it only for reading or only for writing, from one thread at a time: concurrent
 /// use is memory-safe, but corrupts messages.
 #[derive(Debug)]
 pub struct Ring {
@@ -36,29 +60,56 @@ pub struct Ring {
 }
 
 impl Ring {
-    /// Opens a ring. `name` is absolute or relative to `/dev/shm`, without the `-header` and `-data` suffixes.
+    /// Creates a ring for messages of up to `message_size` bytes. `create` makes each file, empty and open for reading
+    /// and writing; the caller removes them. All space is reserved now, so that a full file system cannot fail a write.
+    pub fn create(
+        paths: &RingPaths,
+        message_size: u32,
+        mut create: impl FnMut(&Path) -> io::Result<File>,
+    ) -> io::Result<Ring> {
+        let words = data_bytes(message_size)? / WORD;
+        if words > WORDS_MAX {
+            return Err(invalid("invalid ring buffer size"));
+        }
+        let (header, data) = (create(&paths.header)?, create(&paths.data)?);
+        Header::write_new(&header, words as u32, &paths.header, &paths.data)?;
+        while let Err(errno) = posix_fallocate(&data, 0, (words * WORD) as i64) {
+            if errno != Errno::EINTR {
+                return Err(errno.into());
+            }
+        }
+        let header = Header::map(&header)?;
+        header.add_user()?;
+        Ok(Ring { header, data, words })
+    }
+
+    /// Opens the ring that a server has named.
     pub fn open(name: &str) -> io::Result<Ring> {
-        let base = Path::new("/dev/shm").join(name);
-        let file = |ending: &str| open(&with_ending(&base, ending));
-        let header = Header::map(&file("-header")?)?;
-        let data = file("-data")?;
-        let words = header.words();
+        let paths = RingPaths::of(name);
+        let header = Header::map(&open(&paths.header)?)?;
+        let data = open(&paths.data)?;
+        let words = header.words()? as usize;
         let bytes = usize::try_from(data.metadata()?.len()).unwrap_or(usize::MAX);
         if words <= CHUNK_HEADER + MARGIN || words > WORDS_MAX || bytes < words * WORD {
             return Err(invalid("invalid ring buffer size"));
         }
-        header.add_user();
+        header.add_user()?;
         Ok(Ring { header, data, words })
     }
 
-    /// Whether the server still has the ring open.
+    /// Whether both ends have the ring open.
     pub fn is_shared(&self) -> bool {
-        self.header.users() >= 2
+        self.header.users().is_ok_and(|users| users >= 2)
+    }
+
+    /// Whether the reader has yet to claim a message.
+    pub fn has_unread(&self) -> bool {
+        self.header.unread().is_ok_and(|unread| unread > 0)
     }
 
     /// The reader's flow control level: 0 for none, higher for more backpressure. Only request rings have one.
     pub fn flow_control(&self) -> i32 {
-        self.header.flow_control()
+        self.header.flow_control().unwrap_or(0)
     }
 
     /// Appends a message. Fails with [`io::ErrorKind::WouldBlock`] if the ring is too full.
@@ -68,10 +119,10 @@ impl Ring {
         if needed > self.words {
             return Err(invalid("the message is larger than the ring buffer"));
         }
-        let (write, read) = (self.position(self.header.written())?, self.position(self.header.read())?);
+        let (write, read) = (self.position(self.header.written()?)?, self.position(self.header.read()?)?);
         let free = match (read + self.words - write) % self.words {
             // Equal positions mean that the ring is either empty or full.
-            0 if self.header.waiting() == 0 => self.words,
+            0 if self.header.unread()? == 0 => self.words,
             0 => 0,
             between => between - 1,
         };
@@ -84,7 +135,7 @@ impl Ring {
         chunk.extend_from_slice(&COMPLETE.to_ne_bytes());
         chunk.extend_from_slice(message);
         self.put(write, &chunk)?;
-        self.header.set_written(self.after(write, message.len()));
+        self.header.set_written(self.after(write, message.len()))?;
         self.header.post()
     }
 
@@ -93,7 +144,7 @@ impl Ring {
         if !self.header.take()? {
             return Ok(None);
         }
-        let read = self.position(self.header.read())?;
+        let read = self.position(self.header.read()?)?;
         let mut start = [0; CHUNK_HEADER * WORD];
         self.get(read, &mut start)?;
         let [length, mark] = [0, WORD].map(|at| {
@@ -111,7 +162,7 @@ impl Ring {
         }
         // Mark the chunk before advancing the position, which lets the writer reuse the space.
         self.put(read, &end)?;
-        self.header.set_read(self.after(read, length));
+        self.header.set_read(self.after(read, length))?;
         Ok(Some(message))
     }
 
@@ -141,14 +192,19 @@ impl Ring {
 
 impl Drop for Ring {
     fn drop(&mut self) {
-        self.header.remove_user();
+        // A truncated header has no count.
+        let _ = self.header.remove_user();
     }
 }
 
-fn with_ending(base: &Path, ending: &str) -> PathBuf {
-    let mut path = base.as_os_str().to_owned();
-    path.push(ending);
-    PathBuf::from(path)
+/// The size of the data file. libqb's clients derive it from the message size too, and resize the file to their result
+/// (`qb_rb_open_2`; `configure.ac` has the processors with a larger unit).
+fn data_bytes(message_size: u32) -> io::Result<usize> {
+    let page = sysconf(SysconfVar::PAGE_SIZE)?.ok_or(io::ErrorKind::Unsupported)? as usize;
+    let has_larger_unit =
+        cfg!(any(target_arch = "powerpc64", target_arch = "sparc64", target_arch = "mips64"));
+    let unit = if has_larger_unit { page.max(16 << 10) } else { page };
+    Ok((message_size as usize + MARGIN * WORD + 1).next_multiple_of(unit))
 }
 
 fn open(path: &Path) -> io::Result<File> {

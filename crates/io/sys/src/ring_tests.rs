@@ -72,3 +72,27 @@ fn damage_is_an_error() {
     header.set_len(100).unwrap();
     assert!(Ring::open(&name).unwrap_err().to_string().contains("too short"));
 }
+
+#[test]
+fn a_truncated_file_is_an_error() {
+    for ending in ["header", "data"] {
+        let folder = tempfile::tempdir().unwrap();
+        let name = ring(folder.path(), 1024);
+        let (near, far) = (Ring::open(&name).unwrap(), Ring::open(&name).unwrap());
+        near.write(b"text").unwrap();
+        File::create(format!("{name}-{ending}")).unwrap();
+        assert!(far.read().is_err(), "{ending}");
+        assert_eq!(near.write(b"text").is_err(), ending == "header");
+    }
+}
+
+#[test]
+fn a_damaged_semaphore_neither_blocks_nor_aborts_the_writer() {
+    let folder = tempfile::tempdir().unwrap();
+    let name = ring(folder.path(), 1024);
+    let near = Ring::open(&name).unwrap();
+    near.write(b"text").unwrap();
+    // It claims waiters, and has an invalid futex flag.
+    open(&RingPaths::of(&name).header).unwrap().write_all_at(&[0x33; 32], 8208).unwrap();
+    near.write(b"text").unwrap();
+}
