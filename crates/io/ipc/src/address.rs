@@ -25,8 +25,12 @@ pub fn address(name: &str) -> io::Result<SocketAddr> {
 pub fn datagram_socket(name: &str, message_size: u32) -> io::Result<UnixDatagram> {
     let socket = UnixDatagram::bind_addr(&address(name)?)?;
     socket.set_nonblocking(true)?;
-    // Best effort: the default buffer holds one datagram of the negotiated size; a larger one only avoids waiting.
-    let wish = (message_size as usize).saturating_mul(8);
-    let _ = nix::sys::socket::setsockopt(&socket, nix::sys::socket::sockopt::SndBuf, &wish);
+    enlarge_send_buffer(&socket, message_size);
     Ok(socket)
+}
+
+/// Best effort: the default buffer holds one message of the negotiated size; a larger one only avoids waiting.
+pub fn enlarge_send_buffer(socket: &impl std::os::fd::AsFd, message_size: u32) {
+    let wish = (message_size as usize).saturating_mul(8);
+    let _ = nix::sys::socket::setsockopt(socket, nix::sys::socket::sockopt::SndBuf, &wish);
 }

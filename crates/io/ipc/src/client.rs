@@ -5,6 +5,7 @@ use crate::dialect;
 use crate::frame::{self, Assembler, MESSAGE_BYTES_MAX, Received, WANTS_RESPONSE};
 use crate::link::{Incoming, Link};
 use crate::options::REQUESTED_MESSAGE_SIZE;
+use crate::wire::SetupRequest;
 use crate::{ClientOptions, ConnectError, Dialect, RequestError};
 use messages::core::Credentials;
 use std::collections::VecDeque;
@@ -49,7 +50,7 @@ impl Client {
         let mut link = Link::connect_in(
             options.sockets.folders(&options.name_prefix),
             &name,
-            REQUESTED_MESSAGE_SIZE,
+            SetupRequest { message_size: REQUESTED_MESSAGE_SIZE, transport: Some(options.transport) },
             options.connect_timeout,
         )
         .await?;
@@ -165,7 +166,7 @@ impl Client {
             match timeout_at(deadline, self.link.send(datagram)).await {
                 Ok(sent) => sent?,
                 Err(_elapsed) => {
-                    if index > 0 {
+                    if index > 0 || !self.link.is_flushed() {
                         // After a partial send, the server would treat the next message as the remainder.
                         self.link.mark_broken();
                     }

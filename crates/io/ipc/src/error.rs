@@ -17,6 +17,9 @@ pub enum ConnectError {
         "IPC server '{name}' refused the connection: {reason} (run as root, hacluster or a member of haclient)"
     )]
     Refused { name: String, reason: io::Error },
+    /// The server could not create the connection's files.
+    #[error("IPC server '{name}' has no room for the connection's buffers: free some space in /dev/shm")]
+    NoSpace { name: String },
     /// The server runs as an untrusted user.
     #[error(
         "IPC server '{name}' is untrusted: process {pid} runs as user {uid} and group {gid} (expected root, \

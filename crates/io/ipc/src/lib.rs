@@ -2,8 +2,8 @@
 //! Local IPC between daemons and tools: libqb's transports and both of Pacemaker's framings, as server and client.
 //! This crate also authenticates peers, and limits the memory that a client can tie up.
 //!
-//! Servers use the socket transport. Clients use the one that the server chooses, which is shared memory
-//! (`sys::Ring`) for Pacemaker's daemons and Corosync. The socket transport's control file is read and written
+//! The server chooses the [`Transport`]. Ours give shared memory (`sys::Ring`) to libqb's clients, the stream to our own,
+//! and sockets to those of our earlier releases. The socket transport's control file is read and written
 //! rather than mapped, so that a peer cannot crash the process by truncating it. Its message counters are not
 //! updated: they are optional hints for libqb servers.
 //!
@@ -32,7 +32,9 @@ mod link;
 mod options;
 mod server;
 mod sockets;
+mod stream;
 mod trust;
+mod wake_ups;
 mod wire;
 
 pub use client::{Client, ClientEvent, probe};
@@ -42,6 +44,7 @@ pub use link::{Incoming, Link};
 pub use options::{ClientOptions, ServerOptions};
 pub use server::{Server, ServerEvent};
 pub use sockets::Sockets;
+pub use wire::Transport;
 
 #[cfg(test)]
 #[path = "../../sys/tests/abi/mod.rs"]

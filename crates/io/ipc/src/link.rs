@@ -2,13 +2,15 @@
 //! The client side of a libqb connection, which carries opaque messages.
 //!
 //! Any process can bind a name, so the server's credentials are checked before anything is sent. The server chooses
-//! the transport: datagram sockets (Systole's daemons) or shared-memory rings (libqb's default).
+//! the transport.
 
 use crate::address::{address, datagram_socket};
 use crate::datagram::{receive, receive_now};
 use crate::sockets::{Sockets, called};
+use crate::stream::{Framing, Lane};
 use crate::trust::{Peer, Trust};
-use crate::wire::{self, SETUP_ANSWER_BYTES, SetupAnswer, TRANSPORT_SHARED_MEMORY, TRANSPORT_SOCKET, i32_at};
+use crate::wake_ups::{WakeUps, hang_up, woken};
+use crate::wire::{SETUP_ANSWER_BYTES, SetupAnswer, SetupRequest, Transport, i32_at};
 use crate::{ConnectError, RequestError};
 use messages::core::Credentials;
 use std::collections::VecDeque;
@@ -18,7 +20,6 @@ use std::os::fd::AsRawFd;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 use sys::Ring;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -68,6 +69,7 @@ pub struct Link {
 
 #[derive(Debug)]
 enum Channels {
+    Stream(Framing),
     Sockets {
         /// Requests out, responses in.
         requests: UnixDatagram,
@@ -79,8 +81,7 @@ enum Channels {
         requests: Ring,
         responses: Ring,
         events: Ring,
-        /// The number of requests whose wake-up byte has not fit into the stream yet.
-        unannounced: AtomicUsize,
+        wake_ups: WakeUps,
     },
 }
 
@@ -88,17 +89,18 @@ impl Link {
     /// Connects to a server, checks its credentials, and performs the handshake. `message_size` is the requested
     /// maximum, in bytes.
     pub async fn connect(name: &str, message_size: u32, timeout: Duration) -> Result<Link, ConnectError> {
-        Link::connect_in(Sockets::AsLibqb.folders(""), name, message_size, timeout).await
+        let request = SetupRequest { message_size, transport: None };
+        Link::connect_in(Sockets::AsLibqb.folders(""), name, request, timeout).await
     }
 
     /// Like [`Link::connect`], but looks for socket files in `folders`, or for an abstract socket if that is empty.
     pub(crate) async fn connect_in(
         folders: &[PathBuf],
         name: &str,
-        message_size: u32,
+        request: SetupRequest,
         timeout: Duration,
     ) -> Result<Link, ConnectError> {
-        match tokio::time::timeout(timeout, connect(folders, name, message_size)).await {
+        match tokio::time::timeout(timeout, connect(folders, name, request)).await {
             Ok(result) => result,
             Err(_elapsed) => Err(ConnectError::Timeout { name: name.to_owned(), timeout }),
         }
@@ -114,7 +116,7 @@ impl Link {
         self.message_size
     }
 
-    /// The handshake field that the socket transport leaves unused, in which Systole's daemons announce their
+    /// The handshake field that only rings need, in which Systole's daemons announce their
     /// framing.
     pub(crate) fn framing_marker(&self) -> &str {
         &self.answer.event
@@ -150,21 +152,37 @@ impl Link {
     }
 
     /// Sends a message once the server can accept it. Keeps receiving meanwhile, because the server may be blocked
-    /// on its own sends. Nothing is sent if the future is dropped early.
+    /// on its own sends. If the future is dropped early, a message that was begun is completed by the next send.
     pub async fn send(&mut self, message: &[u8]) -> Result<(), RequestError> {
-        loop {
-            if self.try_send(message)? {
-                return Ok(());
+        while !self.try_send(message)? {
+            self.wait_for_room().await?;
+        }
+        while !self.is_flushed() {
+            self.wait_for_room().await?;
+        }
+        Ok(())
+    }
+
+    /// Whether no message is partly sent. Only [`Transport::Stream`] divides one.
+    pub(crate) fn is_flushed(&self) -> bool {
+        !matches!(&self.channels, Channels::Stream(framing) if !framing.is_flushed())
+    }
+
+    async fn wait_for_room(&mut self) -> Result<(), RequestError> {
+        let is_due = self.is_due();
+        tokio::select! {
+            ready = wait_writable(&self.stream, &self.channels, self.lacks_buffers) => {
+                ready.map_err(|error| self.failed(error))?;
             }
-            let is_due = self.is_due();
-            tokio::select! {
-                ready = wait_writable(&self.channels, self.lacks_buffers) => ready.map_err(|error| self.failed(error))?,
-                incoming = receive_any(&self.stream, &self.channels, is_due) => {
-                    let incoming = self.take(incoming)?;
-                    self.waiting.push_back(incoming);
-                }
+            incoming = receive_any(&self.stream, &self.channels, is_due) => {
+                let incoming = self.take(incoming)?;
+                self.waiting.push_back(incoming);
             }
         }
+        if let Channels::Stream(framing) = &mut self.channels {
+            framing.flush(&self.stream).map_err(|error| self.failed(error))?;
+        }
+        Ok(())
     }
 
     /// Sends a message without blocking. Returns false if the server cannot accept it yet.
@@ -172,10 +190,15 @@ impl Link {
         if self.broken {
             return Err(self.disconnected());
         }
-        let sent = match &self.channels {
+        let sent = match &mut self.channels {
+            Channels::Stream(framing) => {
+                return framing
+                    .try_send(&self.stream, Lane::Calls, message)
+                    .map_err(|error| self.failed(error));
+            }
             Channels::Sockets { control, .. } if is_held_off(control) => return Ok(false),
             Channels::Sockets { requests, .. } => requests.try_send(message).map(drop),
-            Channels::Rings { requests, unannounced, .. } => {
+            Channels::Rings { requests, wake_ups, .. } => {
                 let load = requests.flow_control();
                 if load > 0 && load <= self.flow_control_max {
                     return Ok(false);
@@ -183,10 +206,7 @@ impl Link {
                 if !requests.is_shared() {
                     return Err(self.failed(io::ErrorKind::BrokenPipe.into()));
                 }
-                requests.write(message).and_then(|()| {
-                    unannounced.fetch_add(1, Ordering::Relaxed);
-                    announce(&self.stream, unannounced)
-                })
+                requests.write(message).and_then(|()| wake_ups.add(&self.stream))
             }
         };
         self.lacks_buffers =
@@ -255,7 +275,9 @@ pub async fn probe(folders: &[PathBuf], name: &str, timeout: Duration) -> Result
     let look = async {
         let mut stream = dial(folders, name).await?;
         let server = check_server(name, &stream).await?;
-        let answer = perform_handshake(name, &mut stream, crate::options::MESSAGE_SIZE).await?;
+        let request =
+            SetupRequest { message_size: crate::options::MESSAGE_SIZE, transport: Some(Transport::Stream) };
+        let answer = perform_handshake(name, &mut stream, request).await?;
         match answer.error {
             0 => Ok(server),
             error if error == -nix::libc::EAGAIN => Ok(server),
@@ -273,23 +295,10 @@ fn is_held_off(control: &File) -> bool {
     control.read_exact_at(&mut word, 4).is_ok() && i32_at(&word, 0) == Some(1)
 }
 
-/// Wakes the server with a byte for each request, as far as the stream has room.
-fn announce(stream: &UnixStream, unannounced: &AtomicUsize) -> io::Result<()> {
-    while unannounced.load(Ordering::Relaxed) > 0 {
-        match stream.try_write(&[1]) {
-            Ok(_) => {
-                unannounced.fetch_sub(1, Ordering::Relaxed);
-            }
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(()),
-            Err(error) => return Err(error),
-        }
-    }
-    Ok(())
-}
-
 /// Waits until it is worth trying again to send.
-async fn wait_writable(channels: &Channels, lacks_buffers: bool) -> io::Result<()> {
+async fn wait_writable(stream: &UnixStream, channels: &Channels, lacks_buffers: bool) -> io::Result<()> {
     match channels {
+        Channels::Stream(_) => stream.writable().await?,
         Channels::Sockets { control, .. } if is_held_off(control) => sleep(RETRY_PAUSE).await,
         Channels::Sockets { .. } if lacks_buffers => sleep(RING_PAUSE).await,
         // A send that would block clears Tokio's readiness, so this waits until the server has read.
@@ -302,6 +311,10 @@ async fn wait_writable(channels: &Channels, lacks_buffers: bool) -> io::Result<(
 /// Waits for a response or event; `None` if the server has disconnected. Cancel-safe.
 async fn receive_any(stream: &UnixStream, channels: &Channels, is_due: bool) -> io::Result<Option<Incoming>> {
     match channels {
+        Channels::Stream(framing) => Ok(Some(match framing.receive(stream).await? {
+            (Lane::Calls, bytes) => Incoming::Response(bytes),
+            (Lane::Events, bytes) => Incoming::Event(bytes),
+        })),
         Channels::Sockets { requests, events, .. } => {
             tokio::select! {
                 biased;
@@ -316,7 +329,7 @@ async fn receive_any(stream: &UnixStream, channels: &Channels, is_due: bool) -> 
                 }
             }
         }
-        Channels::Rings { responses, events, unannounced, .. } => {
+        Channels::Rings { responses, events, wake_ups, .. } => {
             let mut is_over = false;
             loop {
                 if let Some(bytes) = responses.read()? {
@@ -328,48 +341,22 @@ async fn receive_any(stream: &UnixStream, channels: &Channels, is_due: bool) -> 
                 if is_over {
                     return Ok(None);
                 }
-                announce(stream, unannounced)?;
-                // Each byte announces an event. The count is irrelevant, because all rings are checked before the
-                // next wait.
-                let mut announced = [0; 64];
-                match stream.try_read(&mut announced) {
-                    Ok(0) => is_over = true,
-                    Ok(_) => {}
-                    Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-                        tokio::select! {
-                            ready = stream.readable() => ready?,
-                            ready = stream.writable(), if unannounced.load(Ordering::Relaxed) > 0 => ready?,
-                            () = sleep(RING_PAUSE), if is_due => {}
-                        }
-                    }
-                    Err(_) => is_over = true,
+                wake_ups.flush(stream)?;
+                tokio::select! {
+                    woken = woken(stream) => is_over = woken.is_err(),
+                    ready = stream.writable(), if !wake_ups.is_flushed() => ready?,
+                    () = sleep(RING_PAUSE), if is_due => {}
                 }
             }
         }
     }
 }
 
-/// Waits until the peer closes the stream, discarding its data.
-pub(crate) async fn hang_up(stream: &UnixStream) {
-    let mut ignored = [0; 64];
-    loop {
-        if stream.readable().await.is_err() {
-            return;
-        }
-        match stream.try_read(&mut ignored) {
-            Ok(0) => return,
-            Ok(_) => {}
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
-            Err(_) => return,
-        }
-    }
-}
-
-async fn connect(folders: &[PathBuf], name: &str, message_size: u32) -> Result<Link, ConnectError> {
+async fn connect(folders: &[PathBuf], name: &str, request: SetupRequest) -> Result<Link, ConnectError> {
     loop {
         let mut stream = dial(folders, name).await?;
         let server = check_server(name, &stream).await?;
-        let answer = perform_handshake(name, &mut stream, message_size).await?;
+        let answer = perform_handshake(name, &mut stream, request).await?;
         if answer.error == -nix::libc::EAGAIN {
             sleep(RETRY_PAUSE).await;
             continue;
@@ -385,7 +372,7 @@ async fn connect(folders: &[PathBuf], name: &str, message_size: u32) -> Result<L
             name: name.to_owned(),
             server,
             message_size: answer.message_size as usize,
-            channels: open(name, &answer)?,
+            channels: open(name, &stream, &answer)?,
             answer,
             stream,
             due: 0,
@@ -400,6 +387,9 @@ async fn connect(folders: &[PathBuf], name: &str, message_size: u32) -> Result<L
 
 fn refused(name: &str, error: i32) -> ConnectError {
     let reason = io::Error::from_raw_os_error(error.saturating_neg());
+    if reason.kind() == io::ErrorKind::StorageFull {
+        return ConnectError::NoSpace { name: name.to_owned() };
+    }
     ConnectError::Refused { name: name.to_owned(), reason }
 }
 
@@ -448,10 +438,10 @@ async fn check_server(name: &str, stream: &UnixStream) -> Result<Credentials, Co
 async fn perform_handshake(
     name: &str,
     stream: &mut UnixStream,
-    message_size: u32,
+    request: SetupRequest,
 ) -> Result<SetupAnswer, ConnectError> {
     let io = |source| ConnectError::Io { name: name.to_owned(), source };
-    stream.write_all(&wire::setup_request(message_size)).await.map_err(io)?;
+    stream.write_all(&request.to_bytes()).await.map_err(io)?;
     let mut bytes = Vec::with_capacity(SETUP_ANSWER_BYTES);
     let mut limited = (&mut *stream).take(SETUP_ANSWER_BYTES as u64);
     while bytes.len() < SETUP_ANSWER_BYTES {
@@ -466,23 +456,24 @@ async fn perform_handshake(
 }
 
 /// Opens the channels named in the handshake.
-fn open(name: &str, answer: &SetupAnswer) -> Result<Channels, ConnectError> {
+fn open(name: &str, stream: &UnixStream, answer: &SetupAnswer) -> Result<Channels, ConnectError> {
     let io = |source: io::Error| match source.kind() {
         io::ErrorKind::PermissionDenied => ConnectError::Refused { name: name.to_owned(), reason: source },
         _ => ConnectError::Io { name: name.to_owned(), source },
     };
-    match answer.transport {
-        TRANSPORT_SOCKET => open_sockets(name, answer, io),
-        TRANSPORT_SHARED_MEMORY => {
+    match Transport::from_number(answer.transport) {
+        Some(Transport::Stream) => Ok(Channels::Stream(Framing::new(stream))),
+        Some(Transport::Sockets) => open_sockets(name, answer, io),
+        Some(Transport::SharedMemory) => {
             let ring = |name: &str| Ring::open(name).map_err(io);
             Ok(Channels::Rings {
                 requests: ring(&answer.request)?,
                 responses: ring(&answer.response)?,
                 events: ring(&answer.event)?,
-                unannounced: AtomicUsize::new(0),
+                wake_ups: WakeUps::default(),
             })
         }
-        transport => Err(ConnectError::Transport { name: name.to_owned(), transport }),
+        None => Err(ConnectError::Transport { name: name.to_owned(), transport: answer.transport }),
     }
 }
 

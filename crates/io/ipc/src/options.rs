@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Client and server options.
 
-use crate::{Dialect, Sockets};
+use crate::{Dialect, Sockets, Transport};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -20,6 +20,8 @@ pub struct ClientOptions {
     pub sockets: Sockets,
     /// The server's framing; `None` to detect it.
     pub dialect: Option<Dialect>,
+    /// The transport to ask for. Pacemaker and our earlier releases choose by themselves.
+    pub transport: Transport,
     pub connect_timeout: Duration,
     /// The default timeout for a response.
     pub request_timeout: Duration,
@@ -32,6 +34,7 @@ impl Default for ClientOptions {
             name_prefix: String::new(),
             sockets: Sockets::AsLibqb,
             dialect: None,
+            transport: Transport::Stream,
             connect_timeout: Duration::from_secs(5),
             request_timeout: Duration::from_secs(5),
         }
@@ -56,8 +59,10 @@ pub struct ServerOptions {
     /// See [`ClientOptions::name_prefix`].
     pub name_prefix: String,
     pub sockets: Sockets,
-    /// The parent of the per-connection directories.
+    /// The folder for rings and control files.
     pub directory: PathBuf,
+    /// The message size that rings allow even if the client asks for less, in bytes.
+    pub ring_message_size: Option<u32>,
     /// The maximum number of concurrent connections, across all names.
     pub clients_max: usize,
     /// The number of queued events above which a stalled client is evicted.
@@ -72,7 +77,8 @@ impl Default for ServerOptions {
         ServerOptions {
             name_prefix: String::new(),
             sockets: Sockets::AsLibqb,
-            directory: PathBuf::from("/dev/shm"),
+            directory: PathBuf::from(sys::RingPaths::DEFAULT_FOLDER),
+            ring_message_size: None,
             clients_max: 1024,
             backlog_max: 500,
             handshake_timeout: Duration::from_secs(5),

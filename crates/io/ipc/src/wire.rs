@@ -7,10 +7,28 @@ pub const SETUP_REQUEST_BYTES: usize = 24;
 pub const SETUP_ANSWER_BYTES: usize = 12_328;
 /// The size of each of the three names in the response.
 const NAME_BYTES: usize = 4096;
-/// `QB_IPC_SOCKET`.
-pub const TRANSPORT_SOCKET: i32 = 0;
-/// `QB_IPC_SHM`.
-pub const TRANSPORT_SHARED_MEMORY: i32 = 1;
+/// Marks a request that names a transport. Both are in padding, which libqb's clients zero and its servers ignore
+/// (`qb_ipcc_us_setup_connect` in `lib/ipc_setup.c`).
+const WISH_MARK: &[u8] = b"syst";
+
+/// The way in which messages travel after the handshake, with its number there.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Transport {
+    /// `QB_IPC_SOCKET`: datagram sockets.
+    Sockets = 0,
+    /// `QB_IPC_SHM`: rings.
+    SharedMemory = 1,
+    /// The handshake's stream. Only Systole has it.
+    Stream = 100,
+}
+
+impl Transport {
+    pub const ALL: [Transport; 3] = [Transport::Sockets, Transport::SharedMemory, Transport::Stream];
+
+    pub(crate) fn from_number(number: i32) -> Option<Transport> {
+        Transport::ALL.into_iter().find(|transport| *transport as i32 == number)
+    }
+}
 
 /// Reads a number at an offset; `None` past the end.
 pub fn i32_at(bytes: &[u8], offset: usize) -> Option<i32> {
@@ -29,18 +47,34 @@ pub fn put(bytes: &mut [u8], offset: usize, value: &[u8]) {
     }
 }
 
-/// Builds the handshake request, with the requested maximum message size.
-pub fn setup_request(message_size: u32) -> [u8; SETUP_REQUEST_BYTES] {
-    let mut bytes = [0; SETUP_REQUEST_BYTES];
-    put(&mut bytes, 0, &AUTHENTICATE.to_ne_bytes());
-    put(&mut bytes, 8, &24i32.to_ne_bytes());
-    put(&mut bytes, 16, &message_size.to_ne_bytes());
-    bytes
+/// The client's handshake request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SetupRequest {
+    /// The wish for the largest message, in bytes.
+    pub message_size: u32,
+    /// `None` from libqb and from our earlier releases.
+    pub transport: Option<Transport>,
 }
 
-/// Whether the bytes have the ID and size of a handshake request.
-pub fn is_setup_request(bytes: &[u8; SETUP_REQUEST_BYTES]) -> bool {
-    i32_at(bytes, 0) == Some(AUTHENTICATE) && i32_at(bytes, 8) == Some(24)
+impl SetupRequest {
+    pub fn to_bytes(self) -> [u8; SETUP_REQUEST_BYTES] {
+        let mut bytes = [0; SETUP_REQUEST_BYTES];
+        put(&mut bytes, 0, &AUTHENTICATE.to_ne_bytes());
+        put(&mut bytes, 8, &24i32.to_ne_bytes());
+        put(&mut bytes, 16, &self.message_size.to_ne_bytes());
+        if let Some(transport) = self.transport {
+            put(&mut bytes, 12, WISH_MARK);
+            put(&mut bytes, 20, &(transport as i32).to_ne_bytes());
+        }
+        bytes
+    }
+
+    /// `None` unless the bytes have the ID and size of a handshake request.
+    pub fn from_bytes(bytes: &[u8; SETUP_REQUEST_BYTES]) -> Option<SetupRequest> {
+        let transport = Transport::from_number(i32_at(bytes, 20)?).filter(|_| &bytes[12..16] == WISH_MARK);
+        let request = SetupRequest { message_size: u32_at(bytes, 16)?, transport };
+        (i32_at(bytes, 0)? == AUTHENTICATE && i32_at(bytes, 8)? == 24).then_some(request)
+    }
 }
 
 /// The server's handshake response.
@@ -62,10 +96,15 @@ pub struct SetupAnswer {
 
 impl SetupAnswer {
     pub fn refusal(errno: i32) -> SetupAnswer {
+        SetupAnswer { error: -errno, ..SetupAnswer::of(Transport::Sockets, 0) }
+    }
+
+    /// An acceptance without names.
+    pub fn of(transport: Transport, message_size: u32) -> SetupAnswer {
         SetupAnswer {
-            error: -errno,
-            transport: TRANSPORT_SOCKET,
-            message_size: 0,
+            error: 0,
+            transport: transport as i32,
+            message_size,
             request: String::new(),
             response: String::new(),
             event: String::new(),
@@ -126,15 +165,16 @@ mod tests {
 
     #[test]
     fn the_handshake_is_laid_out_as_c_does() {
-        let request = setup_request(131_072);
-        assert!(is_setup_request(&request));
+        let plain = SetupRequest { message_size: 131_072, transport: None };
+        let request = plain.to_bytes();
+        assert_eq!(SetupRequest::from_bytes(&request), Some(plain));
         let header = |name| {
             CStruct::new(name).int("hdr.id", AUTHENTICATE.cast_unsigned().into()).total_size("hdr.size")
         };
         assert_eq!(request[..], header("qb_ipc_connection_request").int("max_msg_size", 131_072).build());
         let answer = SetupAnswer {
             error: 0,
-            transport: TRANSPORT_SHARED_MEMORY,
+            transport: Transport::SharedMemory as i32,
             message_size: 131_072,
             request: "/dev/shm/x/qb-control-cib_rw".into(),
             response: "/x/qb-cib_rw".into(),
@@ -162,8 +202,8 @@ mod tests {
             ("offsetof(struct qb_ipc_response_header, error)", 16),
             ("sizeof(struct qb_ipc_response_header)", 24),
             ("QB_IPC_MSG_AUTHENTICATE", AUTHENTICATE.into()),
-            ("QB_IPC_SOCKET", TRANSPORT_SOCKET.into()),
-            ("QB_IPC_SHM", TRANSPORT_SHARED_MEMORY.into()),
+            ("QB_IPC_SOCKET", Transport::Sockets as i64),
+            ("QB_IPC_SHM", Transport::SharedMemory as i64),
             ("PATH_MAX", NAME_BYTES as i64),
             ("sizeof(((struct sockaddr_un *) 0)->sun_path) - 1", crate::address::NAME_BYTES as i64),
         ];

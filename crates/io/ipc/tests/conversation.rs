@@ -4,7 +4,7 @@
 use crate::common::{Place, echo, large};
 use ipc::{
     Client, ClientEvent, ClientOptions, ConnectError, Dialect, ListenError, RequestError, Server,
-    ServerEvent, ServerOptions, Sockets,
+    ServerEvent, ServerOptions, Sockets, Transport,
 };
 use std::time::Duration;
 use xml::Element;
@@ -13,43 +13,47 @@ const BOTH: [Dialect; 2] = [Dialect::Compressed, Dialect::Multipart];
 
 #[tokio::test]
 async fn requests_are_answered_and_events_come() {
-    for dialect in BOTH {
-        let place = Place::new();
-        let (server, happenings) = place.serve(place.server_options());
-        let task = tokio::spawn(echo(server, happenings));
-        let mut client = place.connect(dialect).await;
-        assert_eq!(client.server().pid, std::process::id());
-        for n in 0..100 {
-            let message = Element::new("ping").with_attr("n", n);
-            client.send(&message).await.unwrap();
-            assert_eq!(client.request(&message, None).await.unwrap().first_element(), Some(&message));
+    for transport in Transport::ALL {
+        for dialect in BOTH {
+            let place = Place::by(transport);
+            let (server, happenings) = place.serve(place.server_options());
+            let task = tokio::spawn(echo(server, happenings));
+            let mut client = place.connect(dialect).await;
+            assert_eq!(client.server().pid, std::process::id());
+            for n in 0..100 {
+                let message = Element::new("ping").with_attr("n", n);
+                client.send(&message).await.unwrap();
+                assert_eq!(client.request(&message, None).await.unwrap().first_element(), Some(&message));
+            }
+            for n in 0..100 {
+                let event = client.next_event().await.unwrap();
+                assert_eq!(event.first_element().unwrap().attr("n"), Some(n.to_string().as_str()));
+            }
+            drop(client);
+            task.abort();
+            let _ = task.await;
+            assert_eq!(place.left(), 0);
         }
-        for n in 0..100 {
-            let event = client.next_event().await.unwrap();
-            assert_eq!(event.first_element().unwrap().attr("n"), Some(n.to_string().as_str()));
-        }
-        drop(client);
-        task.abort();
-        let _ = task.await;
-        assert_eq!(place.left(), 0);
     }
 }
 
 #[tokio::test]
 async fn megabytes_pass_in_both_dialects() {
-    for (dialect, noise) in
-        [(Dialect::Compressed, false), (Dialect::Multipart, false), (Dialect::Multipart, true)]
-    {
-        let place = Place::new();
-        let (server, happenings) = place.serve(place.server_options());
-        let task = tokio::spawn(echo(server, happenings));
-        let mut client = place.connect(dialect).await;
-        let message = large(2_500_000, noise);
-        let answer = client.request(&message, None).await.unwrap();
-        assert_eq!(answer.first_element(), Some(&message));
-        client.send(&message).await.unwrap();
-        assert_eq!(client.next_event().await.unwrap().first_element(), Some(&message));
-        task.abort();
+    for transport in Transport::ALL {
+        for (dialect, noise) in
+            [(Dialect::Compressed, false), (Dialect::Multipart, false), (Dialect::Multipart, true)]
+        {
+            let place = Place::by(transport);
+            let (server, happenings) = place.serve(place.server_options());
+            let task = tokio::spawn(echo(server, happenings));
+            let mut client = place.connect(dialect).await;
+            let message = large(2_500_000, noise);
+            let answer = client.request(&message, None).await.unwrap();
+            assert_eq!(answer.first_element(), Some(&message));
+            client.send(&message).await.unwrap();
+            assert_eq!(client.next_event().await.unwrap().first_element(), Some(&message));
+            task.abort();
+        }
     }
 }
 
@@ -87,47 +91,52 @@ async fn several_requests_on_the_way_are_answered_by_number() {
 
 #[tokio::test]
 async fn what_was_said_before_a_hang_up_is_heard() {
-    let place = Place::new();
-    let (server, mut happenings) = place.serve(place.server_options());
-    let mut client = place.connect(Dialect::Multipart).await;
-    let Some(ServerEvent::Connected { client: id, channel, credentials }) = happenings.recv().await else {
-        panic!()
-    };
-    assert_eq!((channel, credentials.pid, credentials.privileged), ("cib_rw", std::process::id(), true));
-    client.send(&Element::new("hello")).await.unwrap();
-    assert!(matches!(happenings.recv().await, Some(ServerEvent::Message { .. })));
-    let message = large(1_000_000, false);
-    server.event(id, message.clone());
-    server.event(id, Element::new("last"));
-    let reader = tokio::spawn(async move {
-        let first = client.next_event().await.unwrap();
-        let second = client.next_event().await.unwrap();
-        (first, second, client.next_event().await)
-    });
-    server.close(Duration::from_secs(10)).await;
-    let (first, second, end) = reader.await.unwrap();
-    assert_eq!((first, second.name()), (message, "last"));
-    assert!(matches!(end, Err(RequestError::Disconnected(_))));
-    assert!(matches!(happenings.recv().await, Some(ServerEvent::Gone { .. })));
-    assert_eq!(place.left(), 0);
+    for transport in Transport::ALL {
+        let place = Place::by(transport);
+        let (server, mut happenings) = place.serve(place.server_options());
+        let mut client = place.connect(Dialect::Multipart).await;
+        let Some(ServerEvent::Connected { client: id, channel, credentials }) = happenings.recv().await
+        else {
+            panic!()
+        };
+        assert_eq!((channel, credentials.pid, credentials.privileged), ("cib_rw", std::process::id(), true));
+        client.send(&Element::new("hello")).await.unwrap();
+        assert!(matches!(happenings.recv().await, Some(ServerEvent::Message { .. })));
+        let message = large(1_000_000, false);
+        server.event(id, message.clone());
+        server.event(id, Element::new("last"));
+        let reader = tokio::spawn(async move {
+            let first = client.next_event().await.unwrap();
+            let second = client.next_event().await.unwrap();
+            (first, second, client.next_event().await)
+        });
+        server.close(Duration::from_secs(10)).await;
+        let (first, second, end) = reader.await.unwrap();
+        assert_eq!((first, second.name()), (message, "last"));
+        assert!(matches!(end, Err(RequestError::Disconnected(_))));
+        assert!(matches!(happenings.recv().await, Some(ServerEvent::Gone { .. })));
+        assert_eq!(place.left(), 0);
+    }
 }
 
 #[tokio::test]
 async fn last_words_are_heard() {
-    let place = Place::new();
-    let (_server, mut happenings) = place.serve(place.server_options());
-    for _ in 0..20 {
-        let mut client = place.connect(Dialect::Multipart).await;
-        for n in 0..5 {
-            client.send(&Element::new("word").with_attr("n", n)).await.unwrap();
+    for transport in Transport::ALL {
+        let place = Place::by(transport);
+        let (_server, mut happenings) = place.serve(place.server_options());
+        for _ in 0..20 {
+            let mut client = place.connect(Dialect::Multipart).await;
+            for n in 0..5 {
+                client.send(&Element::new("word").with_attr("n", n)).await.unwrap();
+            }
+            drop(client);
+            assert!(matches!(happenings.recv().await, Some(ServerEvent::Connected { .. })));
+            for n in 0..5 {
+                let Some(ServerEvent::Message { message, .. }) = happenings.recv().await else { panic!() };
+                assert_eq!(message.attr("n"), Some(n.to_string().as_str()));
+            }
+            assert!(matches!(happenings.recv().await, Some(ServerEvent::Gone { .. })));
         }
-        drop(client);
-        assert!(matches!(happenings.recv().await, Some(ServerEvent::Connected { .. })));
-        for n in 0..5 {
-            let Some(ServerEvent::Message { message, .. }) = happenings.recv().await else { panic!() };
-            assert_eq!(message.attr("n"), Some(n.to_string().as_str()));
-        }
-        assert!(matches!(happenings.recv().await, Some(ServerEvent::Gone { .. })));
     }
 }
 

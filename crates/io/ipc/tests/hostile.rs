@@ -2,8 +2,8 @@
 //! Tests protocol violations: the server must not crash or grow without bound, and must keep serving other clients.
 
 use crate::common::{Place, echo, large};
-use ipc::{ConnectError, Dialect, ServerEvent, ServerOptions};
-use std::io::{Read, Write};
+use ipc::{ConnectError, Dialect, ServerEvent, ServerOptions, Transport};
+use std::io::{ErrorKind, Read, Write};
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram, UnixStream};
 use std::time::Duration;
@@ -31,32 +31,45 @@ impl Raw {
     }
 
     fn connect(place: &Place) -> Raw {
+        let Handshake { stream, names: [control, base, _], .. } =
+            Handshake::perform(place, 0, Some(Transport::Sockets));
+        let requests = UnixDatagram::bind_addr(&address(&format!("{base}-response"))).unwrap();
+        requests.connect_addr(&address(&format!("{base}-request"))).unwrap();
+        let events = UnixDatagram::bind_addr(&address(&format!("{base}-event"))).unwrap();
+        Raw { stream, requests, control, _events: events }
+    }
+}
+
+/// A handshake made by hand, and its answer.
+pub struct Handshake {
+    pub stream: UnixStream,
+    pub transport: i32,
+    pub names: [String; 3],
+}
+
+impl Handshake {
+    pub fn perform(place: &Place, message_size: i32, wish: Option<Transport>) -> Handshake {
         let mut stream = Raw::dial(place);
-        let mut request = [0u8; 24];
-        request[..4].copy_from_slice(&(-1i32).to_ne_bytes());
-        request[8..12].copy_from_slice(&24i32.to_ne_bytes());
-        stream.write_all(&request).unwrap();
+        let (mark, wish) = wish.map_or((0, 0), |wish| (i32::from_ne_bytes(*b"syst"), wish as i32));
+        stream.write_all([-1, 0, 24, mark, message_size, wish].map(i32::to_ne_bytes).as_flattened()).unwrap();
         let mut answer = vec![0; 12_328];
         stream.read_exact(&mut answer).unwrap();
         let name = |offset: usize| {
             String::from_utf8(answer[offset..].iter().copied().take_while(|byte| *byte != 0).collect())
                 .unwrap()
         };
-        let base = name(40 + 4096);
-        let requests = UnixDatagram::bind_addr(&address(&format!("{base}-response"))).unwrap();
-        requests.connect_addr(&address(&format!("{base}-request"))).unwrap();
-        let events = UnixDatagram::bind_addr(&address(&format!("{base}-event"))).unwrap();
-        Raw { stream, requests, control: name(40), _events: events }
-    }
-
-    /// Whether the server has closed the connection.
-    fn is_cut(&mut self) -> bool {
-        matches!(self.stream.read(&mut [0; 8]), Ok(0))
+        let transport = i32::from_ne_bytes(answer[24..28].try_into().unwrap());
+        Handshake { stream, transport, names: [40, 4136, 8232].map(name) }
     }
 }
 
+/// Whether the server has closed the connection. That is a reset if it has left bytes unread.
+pub fn is_cut(stream: &mut UnixStream) -> bool {
+    matches!(stream.read(&mut [0; 8]).map_err(|error| error.kind()), Ok(0) | Err(ErrorKind::ConnectionReset))
+}
+
 /// A message in the newer dialect.
-fn message(text: &[u8], wants_response: bool) -> Vec<u8> {
+pub fn message(text: &[u8], wants_response: bool) -> Vec<u8> {
     let mut datagram = vec![0; 40];
     datagram[0] = 1;
     datagram[8..12].copy_from_slice(&(40 + text.len() as u32).to_ne_bytes());
@@ -68,7 +81,7 @@ fn message(text: &[u8], wants_response: bool) -> Vec<u8> {
 }
 
 /// The server echoes on another thread, as blocking clients need.
-fn serve(place: &Place, options: ServerOptions) {
+pub fn serve(place: &Place, options: ServerOptions) {
     let (ready, is_ready) = std::sync::mpsc::channel();
     let _ = place;
     std::thread::spawn(move || {
@@ -83,7 +96,7 @@ fn serve(place: &Place, options: ServerOptions) {
     is_ready.recv().unwrap();
 }
 
-fn is_served(place: &Place) -> bool {
+pub fn is_served(place: &Place) -> bool {
     let options = place.client_options(Dialect::Multipart);
     let mut client = ipc::blocking::Client::connect("cib_rw", &options).unwrap();
     client.request(&Element::new("ping"), None).is_ok_and(|answer| answer.name() == "echo")
@@ -126,7 +139,7 @@ fn bytes_that_are_no_messages_end_the_connection() {
     {
         let mut raw = Raw::connect(&place);
         raw.requests.send(&bytes).unwrap();
-        assert!(raw.is_cut(), "{bytes:?}");
+        assert!(is_cut(&mut raw.stream), "{bytes:?}");
     }
     assert!(is_served(&place));
 }
@@ -178,38 +191,41 @@ fn only_so_many_are_served_at_a_time() {
 
 #[tokio::test]
 async fn a_client_that_takes_no_events_is_hung_up_on() {
-    let place = Place::new();
-    let (server, mut happenings) = place.serve(ServerOptions { backlog_max: 20, ..place.server_options() });
-    let mut deaf = place.connect(Dialect::Multipart).await;
-    let mut good = place.connect(Dialect::Multipart).await;
-    for client in [&mut deaf, &mut good] {
-        client.send(&Element::new("hello")).await.unwrap();
+    for transport in Transport::ALL {
+        let place = Place::by(transport);
+        let (server, mut happenings) =
+            place.serve(ServerOptions { backlog_max: 20, ..place.server_options() });
+        let mut deaf = place.connect(Dialect::Multipart).await;
+        let mut good = place.connect(Dialect::Multipart).await;
+        for client in [&mut deaf, &mut good] {
+            client.send(&Element::new("hello")).await.unwrap();
+        }
+        let (mut names, mut ids) = (0, Vec::new());
+        while names < 2 {
+            match happenings.recv().await.unwrap() {
+                ServerEvent::Connected { client, .. } => ids.push(client),
+                ServerEvent::Message { .. } => names += 1,
+                ServerEvent::Gone { .. } => panic!(),
+            }
+        }
+        let reader = tokio::spawn(async move {
+            for _ in 0..2000 {
+                good.next_event().await.unwrap();
+            }
+        });
+        let event = large(20_000, false);
+        for n in 0..2000 {
+            for id in &ids {
+                server.event(*id, event.clone());
+            }
+            if n % 10 == 0 {
+                tokio::time::sleep(Duration::from_millis(1)).await;
+            }
+        }
+        let Some(ServerEvent::Gone { client }) = happenings.recv().await else { panic!() };
+        assert_eq!(client, ids[0]);
+        reader.await.unwrap();
     }
-    let (mut names, mut ids) = (0, Vec::new());
-    while names < 2 {
-        match happenings.recv().await.unwrap() {
-            ServerEvent::Connected { client, .. } => ids.push(client),
-            ServerEvent::Message { .. } => names += 1,
-            ServerEvent::Gone { .. } => panic!(),
-        }
-    }
-    let reader = tokio::spawn(async move {
-        for _ in 0..2000 {
-            good.next_event().await.unwrap();
-        }
-    });
-    let event = large(20_000, false);
-    for n in 0..2000 {
-        for id in &ids {
-            server.event(*id, event.clone());
-        }
-        if n % 10 == 0 {
-            tokio::time::sleep(Duration::from_millis(1)).await;
-        }
-    }
-    let Some(ServerEvent::Gone { client }) = happenings.recv().await else { panic!() };
-    assert_eq!(client, ids[0]);
-    reader.await.unwrap();
 }
 
 #[tokio::test]

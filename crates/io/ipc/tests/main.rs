@@ -5,4 +5,6 @@
 mod common;
 mod conversation;
 mod hostile;
+mod libqb;
 mod peers;
+mod transports;

@@ -3,7 +3,7 @@
 //!
 //! Their abstract socket names are fixed, so they run in a separate network namespace.
 
-use ipc::{ClientOptions, ConnectError, Server, ServerEvent, ServerOptions};
+use ipc::{ClientOptions, ConnectError, Server, ServerEvent, ServerOptions, Transport};
 use std::io::{BufRead as _, BufReader};
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::fs::PermissionsExt;
@@ -64,9 +64,14 @@ fn options(prefix: &str) -> ClientOptions {
     ClientOptions { name_prefix: prefix.to_owned(), ..ClientOptions::default() }
 }
 
-/// Connects as another user, and prints the result for the parent process.
+/// Connects as another user, who has to open the rings, and prints the result for the parent process.
 fn connect(prefix: &str) {
-    match ipc::blocking::Client::connect("cib_rw", &options(prefix)) {
+    let by_rings = ClientOptions {
+        transport: Transport::SharedMemory,
+        dialect: Some(ipc::Dialect::Multipart),
+        ..options(prefix)
+    };
+    match ipc::blocking::Client::connect("cib_rw", &by_rings) {
         Ok(mut client) => {
             println!("\n{ANSWER}{}", client.request(&Element::new("whoami"), None).unwrap().name())
         }
@@ -160,10 +165,11 @@ fn strangers_are_kept_out() {
         }
 
         // A message injected into another user's connection is ignored.
-        let mut client = ipc::Client::connect("cib_rw", &options(&prefix)).await.unwrap();
+        let by_sockets = ClientOptions { transport: Transport::Sockets, ..options(&prefix) };
+        let mut client = ipc::Client::connect("cib_rw", &by_sockets).await.unwrap();
         assert!(matches!(happenings.recv().await, Some(ServerEvent::Connected { .. })));
         let entry = std::fs::read_dir(folder.path().join("qb")).unwrap().next().unwrap().unwrap();
-        let base = format!("/{}/qb-cib_rw", entry.file_name().to_string_lossy());
+        let base = format!("/{}", entry.file_name().to_string_lossy());
         said(as_user(NOBODY, &["spoof", &base])).await;
         client.send(&Element::new("genuine")).await.unwrap();
         let Some(ServerEvent::Message { message, .. }) = happenings.recv().await else { panic!() };
@@ -211,7 +217,7 @@ fn serve_cibadmin() {
         }
         std::thread::sleep(std::time::Duration::from_millis(10));
     }
-    panic!("{} folders of connections are left", left());
+    panic!("{} files of connections are left", left());
 }
 
 /// Sets libqb's switch, for the programs of this namespace.
@@ -234,7 +240,7 @@ fn is_socket(path: &str) -> bool {
 }
 
 /// Enough that no message carries them uncompressed.
-const PAIRS: usize = 5000;
+const PAIRS: usize = 10_000;
 
 fn cib() -> Element {
     let pair = |n: usize| {

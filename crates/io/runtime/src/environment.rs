@@ -128,6 +128,8 @@ pub struct Environment {
     pub node_name: Option<String>,
     /// The prefix of IPC names (`SYSTOLE_IPC_PREFIX`).
     pub ipc_prefix: String,
+    /// The least message size of libqb's clients, in bytes (`PCMK_ipc_buffer`).
+    pub ipc_buffer: Option<u32>,
     /// The cluster's address (`SYSTOLE_CLUSTER`), such as `local:/path/to/socket`.
     pub cluster: Option<String>,
     /// The root directory of OCF agents (`OCF_ROOT`).
@@ -179,6 +181,7 @@ impl Environment {
             host,
             node_name: lookup("SYSTOLE_NODE"),
             ipc_prefix: lookup("SYSTOLE_IPC_PREFIX").unwrap_or_default(),
+            ipc_buffer: pcmk("ipc_buffer").and_then(|bytes| bytes.parse().ok()),
             cluster: lookup("SYSTOLE_CLUSTER"),
             ocf_root: lookup("OCF_ROOT").map_or_else(|| PathBuf::from("/usr/lib/ocf"), PathBuf::from),
             fence_path,
@@ -227,6 +230,7 @@ impl Environment {
         ServerOptions {
             name_prefix: self.ipc_prefix.clone(),
             directory: self.paths.ipc.clone(),
+            ring_message_size: self.ipc_buffer,
             ..ServerOptions::default()
         }
     }

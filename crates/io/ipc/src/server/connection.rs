@@ -1,25 +1,23 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The task that serves one client, with bounded queues for its requests, responses and events.
 
+use super::channels::{Channels, Wanted};
 use super::{ServerEvent, Shared};
 use crate::Dialect;
-use crate::address::address;
-use crate::datagram::{receive, receive_now};
 use crate::frame::{self, Assembler, EVENT, FrameError, MESSAGE_BYTES_MAX, Received, WANTS_RESPONSE};
-use crate::link::hang_up;
 use crate::options::MESSAGE_SIZE;
+use crate::stream::Lane;
 use messages::controller::ack;
 use messages::core::ClientId;
 use model::ExitCode;
 use model::limits::UNPRIVILEGED_REQUEST_BYTES_MAX;
 use std::collections::VecDeque;
 use std::io;
-use std::os::fd::AsRawFd;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
-use tokio::net::{UnixDatagram, UnixStream};
 use tokio::sync::mpsc;
+use tokio::task::coop::consume_budget;
 use tokio::time::{Instant, sleep_until};
 use xml::Element;
 
@@ -72,22 +70,7 @@ pub enum Command {
     Finish,
 }
 
-/// The sockets of a connection.
-#[derive(Debug)]
-pub struct Channels {
-    /// Requests in, responses out.
-    pub requests: UnixDatagram,
-    /// Events out.
-    pub events: UnixDatagram,
-    /// The name of the socket that responses go to.
-    pub client_responses: String,
-    /// The name of the socket that events go to.
-    pub client_events: String,
-    /// The only user whose datagrams are accepted.
-    pub client_uid: u32,
-}
-
-/// The send queue of one socket. Only the first message is serialized; the others stay shared trees.
+/// The send queue of one lane. Only the first message is serialized; the others stay shared trees.
 #[derive(Debug, Default)]
 struct Queue {
     messages: VecDeque<(i32, Element)>,
@@ -103,26 +86,32 @@ impl Queue {
         self.messages.len()
     }
 
-    /// Sends until the socket would block. Returns whether anything was sent.
-    fn flush(&mut self, socket: &UnixDatagram, dialect: Dialect, flags: u32) -> io::Result<bool> {
+    /// Sends until the lane is full. Returns whether anything was sent.
+    fn flush(&mut self, channels: &mut Channels, lane: Lane, dialect: Dialect) -> io::Result<bool> {
+        let flags = if lane == Lane::Events { EVENT } else { 0 };
+        let size = match dialect {
+            Dialect::Compressed => channels.message_size(),
+            // These clients have a fixed buffer, whatever was negotiated (`crm_ipc_read` in Pacemaker 3.0.2).
+            Dialect::Multipart => MESSAGE_SIZE,
+        } as usize;
         let mut any = false;
         loop {
             while let Some(datagram) = self.datagrams.front() {
-                match socket.try_send(datagram) {
-                    Ok(_sent) => any = true,
-                    Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(any),
-                    Err(error) => return Err(error),
+                if !channels.try_send(lane, datagram)? {
+                    return Ok(any);
                 }
+                any = true;
                 self.datagrams.pop_front();
             }
             let Some((number, message)) = self.messages.pop_front() else { return Ok(any) };
-            match frame::encode(dialect, number, flags, &message, MESSAGE_SIZE as usize) {
+            match frame::encode(dialect, number, flags, &message, size) {
                 Ok(datagrams) => self.datagrams = datagrams.into(),
                 Err(error) => {
-                    tracing::error!("Could not send a message to a client: {error}");
+                    let remedy = if dialect == Dialect::Compressed { "; raise PCMK_ipc_buffer" } else { "" };
+                    tracing::error!("Could not send a message to a client: {error}{remedy}");
                     // The client is waiting, so send an error instead of nothing.
                     let ack = ack("ipc", ExitCode::PROTOCOL);
-                    let refusal = frame::encode(dialect, number, flags, &ack, MESSAGE_SIZE as usize);
+                    let refusal = frame::encode(dialect, number, flags, &ack, size);
                     self.datagrams = refusal.unwrap_or_default().into();
                 }
             }
@@ -140,7 +129,8 @@ enum End {
     Evicted,
     /// The client violated the protocol.
     Protocol(FrameError),
-    Io(io::Error),
+    /// The client damaged its rings or its stream.
+    Damaged(io::Error),
 }
 
 /// The server side of a client connection.
@@ -148,14 +138,12 @@ enum End {
 pub struct Connection {
     shared: Arc<Shared>,
     client: ClientId,
-    stream: UnixStream,
     channels: Channels,
     commands: mpsc::UnboundedReceiver<Command>,
     allowance: Arc<Allowance>,
     assembler: Assembler,
     held_bytes: usize,
-    /// The client's framing, known from its first request. Nothing can be sent earlier, because its sockets may not
-    /// exist yet.
+    /// The client's framing, known from its first request. Nothing can be sent earlier.
     dialect: Option<Dialect>,
     responses: Queue,
     events: Queue,
@@ -163,8 +151,6 @@ pub struct Connection {
     events_moved: Instant,
     finishing: bool,
     finish_at: Instant,
-    /// Whether the client has disconnected. Its pending requests must still be delivered.
-    hung_up: bool,
 }
 
 impl Connection {
@@ -172,7 +158,6 @@ impl Connection {
     pub fn new(
         shared: Arc<Shared>,
         client: ClientId,
-        stream: UnixStream,
         channels: Channels,
         commands: mpsc::UnboundedReceiver<Command>,
         allowance: Arc<Allowance>,
@@ -180,7 +165,6 @@ impl Connection {
         Connection {
             shared,
             client,
-            stream,
             channels,
             commands,
             assembler: Assembler::new(allowance.request_bytes_max),
@@ -193,7 +177,6 @@ impl Connection {
             events_moved: Instant::now(),
             finishing: false,
             finish_at: Instant::now(),
-            hung_up: false,
         }
     }
 
@@ -206,7 +189,7 @@ impl Connection {
                 tracing::warn!("Evicting client {}: backlog of {} unread events", client.0, self.events.len())
             }
             End::Protocol(error) => tracing::warn!("Disconnecting client {}: {error}", client.0),
-            End::Io(error) => tracing::debug!("Lost connection to client {}: {error}", client.0),
+            End::Damaged(error) => tracing::warn!("Disconnecting client {}: {error}", client.0),
         }
         let shared = Arc::clone(&self.shared);
         drop(self);
@@ -218,54 +201,53 @@ impl Connection {
     async fn serve(&mut self) -> End {
         let server_events = self.shared.server_events.clone();
         let mut pending: Option<ServerEvent> = None;
-        loop {
-            if self.hung_up {
-                return self.drain_requests(&server_events, pending).await;
-            }
+        let error = loop {
+            // A ring can be ready without end, and other tasks must get their turn.
+            consume_budget().await;
             if let Err(error) = self.flush() {
-                tracing::debug!("Cannot send to client {}: {error}", self.client.0);
-                self.hung_up = true;
-                continue;
+                break error;
             }
+            let may_send = self.dialect.is_some();
+            let wanted = Wanted {
+                request: pending.is_none() && self.responses.len() < RESPONSES_MAX && !self.finishing,
+                room_for_response: may_send && !self.responses.is_empty(),
+                room_for_event: may_send && !self.events.is_empty(),
+                delivery: self.finishing,
+            };
             if self.finishing
-                && self.responses.is_empty()
-                && (self.events.is_empty() || self.dialect.is_none())
+                && !wanted.room_for_response
+                && !wanted.room_for_event
+                && self.channels.is_delivered()
             {
                 return End::Finished;
             }
-            let may_read = pending.is_none() && self.responses.len() < RESPONSES_MAX && !self.finishing;
-            let may_send = self.dialect.is_some();
             tokio::select! {
                 biased;
-                () = hang_up(&self.stream) => self.hung_up = true,
                 command = self.commands.recv() => match command {
                     Some(command) => if let Some(end) = self.execute(command) { return end },
                     None => self.finish(),
                 },
                 () = sleep_until(self.finish_at), if self.finishing => return End::Finished,
-                ready = self.channels.requests.writable(), if may_send && !self.responses.is_empty() => {
-                    if let Err(error) = ready { return End::Io(error) }
-                }
-                ready = self.channels.events.writable(), if may_send && !self.events.is_empty() => {
-                    if let Err(error) = ready { return End::Io(error) }
-                }
                 permit = server_events.reserve(), if pending.is_some() => match (permit, pending.take()) {
                     (Ok(permit), Some(event)) => permit.send(event),
                     // The daemon is exiting, but its queued messages are still sent.
                     _ => self.finish(),
                 },
-                datagram = receive(&self.channels.requests), if may_read => match datagram {
-                    Ok(datagram) if datagram.uid != Some(self.channels.client_uid) => {
-                        tracing::warn!("Ignoring a message from another user on client {}'s socket", self.client.0);
-                    }
-                    Ok(datagram) => match self.take(&datagram.bytes) {
+                request = self.channels.wait(wanted) => match request {
+                    Ok(None) => {}
+                    Ok(Some(request)) => match self.take(&request) {
                         Ok(event) => pending = event,
                         Err(end) => return end,
                     },
-                    Err(error) => return End::Io(error),
+                    Err(error) => break error,
                 },
             }
+        };
+        if matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof) {
+            return End::Damaged(error);
         }
+        tracing::debug!("The connection to client {} has ended: {error}", self.client.0);
+        self.drain_requests(&server_events, pending).await
     }
 
     /// Delivers the requests that the client sent before it disconnected.
@@ -274,21 +256,18 @@ impl Connection {
         server_events: &mpsc::Sender<ServerEvent>,
         mut pending: Option<ServerEvent>,
     ) -> End {
+        self.commands.close();
         loop {
+            consume_budget().await;
             if let Some(event) = pending.take()
                 && server_events.send(event).await.is_err()
             {
                 return End::HungUp;
             }
-            match receive_now(self.channels.requests.as_raw_fd()) {
-                Ok(datagram) if datagram.uid == Some(self.channels.client_uid) => {
-                    match self.take(&datagram.bytes) {
-                        Ok(event) => pending = event,
-                        Err(end) => return end,
-                    }
-                }
-                Ok(_) => {}
-                Err(_) => return End::HungUp,
+            let Some(request) = self.channels.leftover() else { return End::HungUp };
+            match self.take(&request) {
+                Ok(event) => pending = event,
+                Err(end) => return end,
             }
         }
     }
@@ -323,8 +302,8 @@ impl Connection {
 
     fn flush(&mut self) -> io::Result<()> {
         let Some(dialect) = self.dialect else { return Ok(()) };
-        self.responses.flush(&self.channels.requests, dialect, 0)?;
-        if self.events.flush(&self.channels.events, dialect, EVENT)? {
+        self.responses.flush(&mut self.channels, Lane::Calls, dialect)?;
+        if self.events.flush(&mut self.channels, Lane::Events, dialect)? {
             self.events_moved = Instant::now();
         }
         Ok(())
@@ -340,10 +319,6 @@ impl Connection {
             }));
         }
         let Some(Received { dialect, id, flags, message }) = received else { return Ok(None) };
-        if self.dialect.is_none() && !self.hung_up {
-            // The client's sockets may be gone already, in which case it is disconnecting.
-            self.hung_up |= self.connect_to_client().is_err();
-        }
         self.dialect = Some(dialect);
         let wants_response = flags & WANTS_RESPONSE != 0;
         match message {
@@ -358,18 +333,6 @@ impl Connection {
                 Ok(None)
             }
         }
-    }
-
-    /// Connects the server's sockets to the client's. The client bound them before its first request, so no other
-    /// user can hold the names.
-    fn connect_to_client(&self) -> io::Result<()> {
-        use std::os::fd::AsFd;
-        let connect = |socket: &UnixDatagram, name: &str| {
-            let socket = std::os::unix::net::UnixDatagram::from(socket.as_fd().try_clone_to_owned()?);
-            socket.connect_addr(&address(name)?)
-        };
-        connect(&self.channels.requests, &self.channels.client_responses)?;
-        connect(&self.channels.events, &self.channels.client_events)
     }
 
     /// Updates the shared count of bytes held by incomplete requests.

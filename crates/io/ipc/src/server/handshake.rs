@@ -1,21 +1,24 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The server side of the libqb handshake: checks credentials and limits, then sets up the channels.
 
-use super::connection::{Channels, Connection};
-use super::connection_dir::ConnectionDir;
-use super::{Handle, ServerEvent, Shared, Slot};
-use crate::address::datagram_socket;
+use super::channels::{Carrier, Channels};
+use super::connection::Connection;
+use super::datagrams::Datagrams;
+use super::files::ConnectionFiles;
+use super::rings::Rings;
+use super::{Handle, ServerEvent, Shared, Slot, negotiation};
 use crate::dialect::UNDERSTANDS_BOTH;
 use crate::options::MESSAGE_SIZE;
+use crate::stream::Framing;
 use crate::trust::Peer;
-use crate::wire::{SETUP_REQUEST_BYTES, SetupAnswer, TRANSPORT_SOCKET, is_setup_request};
+use crate::wire::{SETUP_REQUEST_BYTES, SetupAnswer, SetupRequest, Transport};
 use messages::core::{ClientId, Credentials};
 use nix::libc::{EACCES, EAGAIN, EIO};
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{UnixDatagram, UnixStream};
+use tokio::net::UnixStream;
 use tokio::sync::{mpsc, oneshot};
 
 /// Performs the handshake on an accepted stream, and starts the connection's task on success.
@@ -28,28 +31,26 @@ pub async fn admit(shared: Arc<Shared>, mut stream: UnixStream, name: &'static s
         return refuse(&shared, stream, EAGAIN).await;
     };
     let time_limit = shared.options.handshake_timeout;
-    let Ok(Ok(true)) = tokio::time::timeout(time_limit, read_setup_request(&mut stream)).await else {
+    let Ok(Some(request)) = tokio::time::timeout(time_limit, read_setup_request(&mut stream)).await else {
         return;
     };
-    let (connection_dir, channels) = match open(&shared, name, peer) {
+    let (carrier, answer) = match open(&shared, &stream, request, peer, credentials.privileged).await {
         Ok(opened) => opened,
         Err(error) => {
-            tracing::warn!("Could not set up a connection to {name} for process {}: {error}", peer.pid);
+            let folder = shared.options.directory.display();
+            let remedy =
+                if error.kind() == io::ErrorKind::StorageFull { "; free some space there" } else { "" };
+            tracing::error!(
+                "Refused a connection to {name} from process {}: cannot create its buffers in {folder}: {error}{remedy}",
+                peer.pid
+            );
             return refuse_greeted(&shared, stream, error.raw_os_error().unwrap_or(EIO)).await;
         }
-    };
-    let answer = SetupAnswer {
-        error: 0,
-        transport: TRANSPORT_SOCKET,
-        message_size: MESSAGE_SIZE,
-        request: connection_dir.control.to_string_lossy().into_owned(),
-        response: connection_dir.base.clone(),
-        event: UNDERSTANDS_BOTH.to_owned(),
     };
     let Ok(Ok(())) = tokio::time::timeout(time_limit, stream.write_all(&answer.to_bytes())).await else {
         return;
     };
-    start(shared, slot, stream, connection_dir, channels, name, credentials).await;
+    start(shared, slot, Channels::new(stream, carrier, answer.message_size), name, credentials).await;
 }
 
 async fn identify(shared: &Arc<Shared>, stream: &UnixStream) -> Option<(Peer, Credentials)> {
@@ -57,8 +58,7 @@ async fn identify(shared: &Arc<Shared>, stream: &UnixStream) -> Option<(Peer, Cr
     let pid = kernel.pid().and_then(|pid| u32::try_from(pid).ok()).unwrap_or(0);
     let peer = Peer { uid: kernel.uid(), gid: kernel.gid(), pid };
     let trust = shared.trust;
-    let _turn = shared.look_ups.acquire().await.ok()?;
-    let credentials = tokio::task::spawn_blocking(move || trust.admit(peer)).await.ok().flatten();
+    let credentials = off_loop(shared, move || trust.admit(peer)).await.ok().flatten();
     if credentials.is_none() {
         tracing::warn!(
             "Refused process {pid} of user {} and group {}: not privileged and not in group haclient",
@@ -69,16 +69,16 @@ async fn identify(shared: &Arc<Shared>, stream: &UnixStream) -> Option<(Peer, Cr
     Some((peer, credentials?))
 }
 
-async fn read_setup_request(stream: &mut UnixStream) -> io::Result<bool> {
+async fn read_setup_request(stream: &mut UnixStream) -> Option<SetupRequest> {
     let mut request = [0; SETUP_REQUEST_BYTES];
-    stream.read_exact(&mut request).await?;
-    Ok(is_setup_request(&request))
+    stream.read_exact(&mut request).await.ok()?;
+    SetupRequest::from_bytes(&request)
 }
 
 async fn refuse(shared: &Arc<Shared>, mut stream: UnixStream, errno: i32) {
     let Some(_slot) = Slot::to_be_refused(shared) else { return };
     let time_limit = shared.options.handshake_timeout;
-    if let Ok(Ok(true)) = tokio::time::timeout(time_limit, read_setup_request(&mut stream)).await {
+    if let Ok(Some(_)) = tokio::time::timeout(time_limit, read_setup_request(&mut stream)).await {
         refuse_greeted(shared, stream, errno).await;
     }
 }
@@ -88,28 +88,51 @@ async fn refuse_greeted(shared: &Arc<Shared>, mut stream: UnixStream, errno: i32
     let _ = tokio::time::timeout(shared.options.handshake_timeout, stream.write_all(&answer)).await;
 }
 
-fn open(shared: &Arc<Shared>, name: &str, peer: Peer) -> io::Result<(ConnectionDir, Channels)> {
-    let connection_dir = ConnectionDir::make(&shared.options.directory, name, peer, shared.trust)?;
-    let base = &connection_dir.base;
-    let requests = datagram_socket(&format!("{base}-request"), MESSAGE_SIZE)?;
-    // Any user can see the socket's name, so each datagram's sender must be checked.
-    nix::sys::socket::setsockopt(&requests, nix::sys::socket::sockopt::PassCred, &true)?;
-    let events = datagram_socket(&format!("{base}-event-tx"), MESSAGE_SIZE)?;
-    let channels = Channels {
-        requests: UnixDatagram::from_std(requests)?,
-        events: UnixDatagram::from_std(events)?,
-        client_responses: format!("{base}-response"),
-        client_events: format!("{base}-event"),
-        client_uid: peer.uid,
+async fn open(
+    shared: &Shared,
+    stream: &UnixStream,
+    request: SetupRequest,
+    peer: Peer,
+    is_privileged: bool,
+) -> io::Result<(Carrier, SetupAnswer)> {
+    let transport = match request.transport {
+        Some(transport) => transport,
+        None => off_loop(shared, move || negotiation::transport(request.message_size, peer.pid)).await?,
     };
-    Ok((connection_dir, channels))
+    let files = ConnectionFiles::new(&shared.options.directory, peer, shared.trust);
+    match transport {
+        Transport::Stream => {
+            let answer = SetupAnswer {
+                event: UNDERSTANDS_BOTH.to_owned(),
+                ..SetupAnswer::of(transport, MESSAGE_SIZE)
+            };
+            Ok((Carrier::Stream(Framing::new(stream)), answer))
+        }
+        Transport::SharedMemory => {
+            let configured = shared.options.ring_message_size;
+            let size = negotiation::ring_message_size(request.message_size, configured, is_privileged);
+            let (rings, answer) = off_loop(shared, move || Rings::create(files, size)).await??;
+            Ok((Carrier::Rings(rings), answer))
+        }
+        Transport::Sockets => {
+            let (datagrams, answer) = Datagrams::create(files, peer.uid)?;
+            Ok((Carrier::Datagrams(datagrams), answer))
+        }
+    }
+}
+
+/// Runs work that may block on another thread.
+async fn off_loop<T: Send + 'static>(
+    shared: &Shared,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> io::Result<T> {
+    let _turn = shared.look_ups.acquire().await.map_err(io::Error::other)?;
+    Ok(tokio::task::spawn_blocking(work).await?)
 }
 
 async fn start(
     shared: Arc<Shared>,
     slot: Slot,
-    stream: UnixStream,
-    connection_dir: ConnectionDir,
     channels: Channels,
     name: &'static str,
     credentials: Credentials,
@@ -119,10 +142,10 @@ async fn start(
     let (go, told) = oneshot::channel::<()>();
     let allowance =
         Arc::clone(if credentials.privileged { &shared.privileged } else { &shared.unprivileged });
-    let connection = Connection::new(Arc::clone(&shared), client, stream, channels, received, allowance);
+    let connection = Connection::new(Arc::clone(&shared), client, channels, received, allowance);
     let task = tokio::spawn(async move {
         // Held as long as the connection lives.
-        let (_slot, _connection_dir) = (slot, connection_dir);
+        let _slot = slot;
         if told.await.is_ok() {
             connection.run().await;
         }

@@ -4,9 +4,13 @@
 //! Each connection is a task with its own queues ([`connection`]). All requests pass through one bounded channel,
 //! so a busy daemon applies backpressure instead of buffering.
 
+mod channels;
 mod connection;
-mod connection_dir;
+mod datagrams;
+mod files;
 mod handshake;
+mod negotiation;
+mod rings;
 mod socket_file;
 
 use crate::trust::Trust;
@@ -75,7 +79,7 @@ struct Shared {
     connected: AtomicUsize,
     /// Connections that are being refused.
     refusing: AtomicUsize,
-    /// Limits user lookups, so that untrusted clients cannot each cost a thread.
+    /// Limits user lookups and the creation of files, so that untrusted clients cannot each cost a thread.
     look_ups: Semaphore,
     privileged: Arc<Allowance>,
     unprivileged: Arc<Allowance>,
@@ -115,7 +119,7 @@ impl Server {
             io::ErrorKind::InvalidInput => ListenError::NameTooLong(full.clone()),
             _ => ListenError::Io { name: full.clone(), source },
         };
-        connection_dir::prepare(&self.shared.options.directory).map_err(io)?;
+        files::prepare(&self.shared.options.directory).map_err(io)?;
         let folders = self.shared.options.sockets.folders(&self.shared.options.name_prefix);
         let socket_files = socket_file::open(&full, folders).map_err(|source| match source.kind() {
             io::ErrorKind::PermissionDenied if !folders.is_empty() => {

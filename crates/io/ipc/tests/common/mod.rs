@@ -2,7 +2,7 @@
 //! An echo server with a unique IPC name.
 #![allow(dead_code, clippy::unwrap_used)]
 
-use ipc::{Client, ClientOptions, Dialect, Server, ServerEvent, ServerOptions, Sockets};
+use ipc::{Client, ClientOptions, Dialect, Server, ServerEvent, ServerOptions, Sockets, Transport};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 use tempfile::TempDir;
@@ -15,12 +15,22 @@ static COUNTER: AtomicU32 = AtomicU32::new(0);
 pub struct Place {
     pub folder: TempDir,
     pub prefix: String,
+    transport: Transport,
 }
 
 impl Place {
     pub fn new() -> Place {
+        Place::by(Transport::Stream)
+    }
+
+    /// Its clients ask for this transport.
+    pub fn by(transport: Transport) -> Place {
         let number = COUNTER.fetch_add(1, Ordering::Relaxed);
-        Place { folder: TempDir::new().unwrap(), prefix: format!("test-{}-{number}-", std::process::id()) }
+        Place {
+            transport,
+            folder: TempDir::new().unwrap(),
+            prefix: format!("test-{}-{number}-", std::process::id()),
+        }
     }
 
     pub fn server_options(&self) -> ServerOptions {
@@ -36,6 +46,7 @@ impl Place {
             name_prefix: self.prefix.clone(),
             sockets: Sockets::default(),
             dialect: Some(dialect),
+            transport: self.transport,
             connect_timeout: Duration::from_secs(5),
             request_timeout: Duration::from_secs(20),
         }
@@ -51,7 +62,7 @@ impl Place {
         Client::connect("cib_rw", &self.client_options(dialect)).await.unwrap()
     }
 
-    /// Counts the remaining connection directories.
+    /// Counts the remaining files of connections.
     pub fn left(&self) -> usize {
         std::fs::read_dir(self.folder.path().join("qb")).unwrap().count()
     }

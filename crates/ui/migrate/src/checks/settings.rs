@@ -6,7 +6,7 @@ use crate::finding::Severity::{Note, Warning};
 use crate::source::node::LocalNode;
 
 /// The variables that our daemons read, without `PCMK_` (docs/settings.md).
-const READ: [&str; 25] = [
+const READ: [&str; 26] = [
     "authkey_location",
     "blackbox",
     "ca_file",
@@ -15,6 +15,7 @@ const READ: [&str; 25] = [
     "debug",
     "dh_min_bits",
     "fail_fast",
+    "ipc_buffer",
     "key_file",
     "logfacility",
     "logfile",
@@ -35,15 +36,8 @@ const READ: [&str; 25] = [
 ];
 
 /// Variables that only tune or debug Pacemaker's implementation, so that nothing is lost without them.
-const HARMLESS: [&str; 7] = [
-    "callgrind_enabled",
-    "cluster_type",
-    "dh_max_bits",
-    "ipc_buffer",
-    "ipc_type",
-    "trace_blackbox",
-    "valgrind_enabled",
-];
+const HARMLESS: [&str; 6] =
+    ["callgrind_enabled", "cluster_type", "dh_max_bits", "ipc_type", "trace_blackbox", "valgrind_enabled"];
 
 pub fn check(node: &LocalNode, findings: &mut Vec<Finding>) {
     for settings in &node.pacemaker_settings {

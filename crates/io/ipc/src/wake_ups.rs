@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The bytes on the handshake's stream that announce requests and events in rings.
+//!
+//! libqb reads exactly one for each message (`qb_ipcc_event_recv` in `lib/ipcc.c`), so none may be lost. Our readers
+//! ignore the count, and check the ring before each wait.
+
+use crate::stream::{receive_some, send_some};
+use std::io;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use tokio::io::Interest;
+use tokio::net::UnixStream;
+
+/// The bytes that one system call sends or discards.
+const BATCH: usize = 256;
+
+/// The number of messages whose byte has not been sent.
+#[derive(Debug, Default)]
+pub struct WakeUps(AtomicUsize);
+
+impl WakeUps {
+    /// Announces one more message.
+    pub fn add(&self, stream: &UnixStream) -> io::Result<()> {
+        self.0.fetch_add(1, Ordering::Relaxed);
+        self.flush(stream)
+    }
+
+    /// Sends as many as fit.
+    pub fn flush(&self, stream: &UnixStream) -> io::Result<()> {
+        loop {
+            match send_some(stream, &[1; BATCH][..self.0.load(Ordering::Relaxed).min(BATCH)])? {
+                0 => return Ok(()),
+                sent => self.0.fetch_sub(sent, Ordering::Relaxed),
+            };
+        }
+    }
+
+    pub fn is_flushed(&self) -> bool {
+        self.0.load(Ordering::Relaxed) == 0
+    }
+}
+
+/// Waits for bytes, and discards some. Fails if the peer has disconnected.
+pub async fn woken(stream: &UnixStream) -> io::Result<()> {
+    stream.async_io(Interest::READABLE, || receive_some(stream, &mut [0; BATCH])).await.map(drop)
+}
+
+/// Waits until the peer closes the stream, discarding its data.
+pub async fn hang_up(stream: &UnixStream) {
+    while woken(stream).await.is_ok() {}
+}
