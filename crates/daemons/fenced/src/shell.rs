@@ -67,7 +67,7 @@ impl Effects<Fencer> for Machine {
         tokio::spawn(async move {
             let event = match effect {
                 Effect::Run(wanted) => agents.perform(&wanted).await,
-                Effect::Describe { agent } => Event::Described(describe(agents.finder, &agent).await),
+                Effect::Describe { agent } => Event::Described(describe(agents, &agent).await),
                 Effect::InspectSbd => Event::SbdInspected(runtime::sbd::state(&paths)),
                 Effect::SaveWatchdogs(list) => {
                     let saved =
@@ -99,8 +99,8 @@ impl Agents {
 }
 
 /// Fetches an agent's metadata. The core caches the result.
-async fn describe(finder: Finder, agent: &str) -> Result<Capabilities, String> {
-    let description = Catalogue::new(finder)
+async fn describe(agents: Agents, agent: &str) -> Result<Capabilities, String> {
+    let description = Catalogue::in_environment(agents.finder, agents.surroundings)
         .agent(Standard::Stonith, "", agent)
         .await
         .map_err(|error| error.to_string())?;
@@ -111,18 +111,35 @@ async fn describe(finder: Finder, agent: &str) -> Result<Capabilities, String> {
 mod tests {
     use super::*;
     use std::os::unix::fs::PermissionsExt;
+    use std::path::Path;
+
+    /// Installs a script as the agent `fence_echo`.
+    fn with_agent(folder: &Path, script: &str) -> Agents {
+        let agent = folder.join("fence_echo");
+        std::fs::write(&agent, format!("#!/bin/sh\n{script}\n")).unwrap();
+        std::fs::set_permissions(&agent, std::fs::Permissions::from_mode(0o755)).unwrap();
+        Agents {
+            finder: Finder { fence_path: vec![folder.to_owned()], ..Finder::default() },
+            surroundings: AgentEnvironment::of_daemon("pacemaker-fenced", Some(Path::new("/log")), false),
+            secrets: Secrets::in_folder(&folder.join("secrets")),
+        }
+    }
+
+    #[tokio::test]
+    async fn the_metadata_call_gets_the_logging_variables() {
+        let folder = tempfile::tempdir().unwrap();
+        let script = r#"echo "$LC_ALL $PCMK_service $PCMK_logfile $HA_LOGFILE ${HA_logfacility:+set}" > "$0.seen"
+                        echo '<resource-agent name="fence_echo"/>'"#;
+        describe(with_agent(folder.path(), script), "fence_echo").await.unwrap();
+        let seen = std::fs::read_to_string(folder.path().join("fence_echo.seen")).unwrap();
+        assert_eq!(seen, "C pacemaker-fenced /log /log set\n");
+    }
 
     #[tokio::test]
     async fn fence_agents_are_told_secrets_or_not_run() {
         let folder = tempfile::tempdir().unwrap();
         let agent = folder.path().join("fence_echo");
-        std::fs::write(&agent, "#!/bin/sh\ncat\n").unwrap();
-        std::fs::set_permissions(&agent, std::fs::Permissions::from_mode(0o755)).unwrap();
-        let agents = Agents {
-            finder: Finder { fence_path: vec![folder.path().to_owned()], ..Finder::default() },
-            surroundings: AgentEnvironment::of_daemon("pacemaker-fenced", None, false),
-            secrets: Secrets::in_folder(&folder.path().join("secrets")),
-        };
+        let agents = with_agent(folder.path(), "cat");
         let wanted = Run {
             device: "ipmi".into(),
             agent: "fence_echo".into(),

@@ -2,7 +2,7 @@
 //! Caches agent metadata until the agent's file changes, because fetching it means running the agent.
 
 use crate::find::BadName;
-use crate::{Description, Finder, MetadataError, Standard};
+use crate::{AgentEnvironment, Description, Finder, MetadataError, Standard};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -18,6 +18,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(300);
 #[derive(Debug)]
 pub struct Catalogue {
     finder: Finder,
+    surroundings: AgentEnvironment,
     known: Mutex<BTreeMap<PathBuf, (SystemTime, Arc<CacheEntry>)>>,
 }
 
@@ -48,8 +49,13 @@ pub enum DescribeError {
 
 impl Catalogue {
     /// Creates an empty cache.
-    pub const fn new(finder: Finder) -> Catalogue {
-        Catalogue { finder, known: Mutex::new(BTreeMap::new()) }
+    pub fn new(finder: Finder) -> Catalogue {
+        Catalogue::in_environment(finder, AgentEnvironment::with(Vec::new()))
+    }
+
+    /// Creates an empty cache whose agents run with a daemon's variables.
+    pub fn in_environment(finder: Finder, surroundings: AgentEnvironment) -> Catalogue {
+        Catalogue { finder, surroundings, known: Mutex::new(BTreeMap::new()) }
     }
 
     /// Returns an agent's metadata. Concurrent calls for the same agent share one execution.
@@ -81,7 +87,7 @@ impl Catalogue {
         agent: &str,
         file: String,
     ) -> Result<Arc<Description>, DescribeError> {
-        let text = standard.metadata(&self.finder, provider, agent).await?;
+        let text = standard.metadata(&self.finder, provider, agent, &self.surroundings).await?;
         let parsed = Description::parse(&text);
         parsed.map(Arc::new).map_err(|error| DescribeError::Metadata { file, error })
     }

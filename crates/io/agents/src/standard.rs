@@ -199,11 +199,15 @@ impl Standard {
         finder: &Finder,
         provider: &str,
         agent: &str,
+        surroundings: &AgentEnvironment,
     ) -> Result<String, DescribeError> {
         match self.resolved(finder, agent).await {
-            Standard::Ocf => printed(&ocf::describe(finder, provider, agent)?, "Resource agent").await,
+            Standard::Ocf => {
+                printed(&surroundings.apply(ocf::describe(finder, provider, agent)?), "Resource agent").await
+            }
             Standard::Stonith => {
-                let invocation = fence::describe(finder, agent, fence::DESCRIBE_TIMEOUT_MS)?;
+                let invocation =
+                    surroundings.apply(fence::describe(finder, agent, fence::DESCRIBE_TIMEOUT_MS)?);
                 let text = printed(&invocation, "Fence agent").await?;
                 let unclear =
                     |error| DescribeError::Metadata { file: invocation.program.display().to_string(), error };

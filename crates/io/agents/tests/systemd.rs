@@ -207,11 +207,17 @@ async fn units_are_listed_and_described() {
     for (name, is_there) in [("good", true), ("many@", true), ("masked", true), ("none", false)] {
         assert_eq!(Standard::Systemd.has(&lab.finder, "", name).await, is_there, "{name}");
     }
-    let text = Standard::Systemd.metadata(&lab.finder, "", "many@").await.unwrap();
+    let text = Standard::Systemd
+        .metadata(&lab.finder, "", "many@", &AgentEnvironment::with(Vec::new()))
+        .await
+        .unwrap();
     assert!(text.contains("<resource-agent name=\"many@\" version=\"0.1\">"), "{text}");
     let description = agents::Description::parse(&text).unwrap();
     assert_eq!(description.long.as_deref(), Some("The <many@pacemaker.service>"));
-    let missing = Standard::Systemd.metadata(&lab.finder, "", "none").await.unwrap_err();
+    let missing = Standard::Systemd
+        .metadata(&lab.finder, "", "none", &AgentEnvironment::with(Vec::new()))
+        .await
+        .unwrap_err();
     assert_eq!(missing.to_string(), "systemd unit none not found");
 }
 

@@ -125,7 +125,10 @@ fn metadata(finder: &Finder, spec: &str, out: &mut Output<'_>) -> Result<ExitCod
         || Failure::new(NOTHING.exit_code(), format_args!("'{spec}' is not a valid agent specification"));
     let (standard, provider, agent) = split(spec).ok_or_else(invalid)?;
     let described = match Standard::named(standard) {
-        Some(standard) => wait(standard.metadata(finder, provider, agent))?.ok(),
+        Some(standard) => {
+            wait(standard.metadata(finder, provider, agent, &agents::AgentEnvironment::with(Vec::new())))?
+                .ok()
+        }
         None => None,
     };
     match described.filter(|text| !text.is_empty()) {
