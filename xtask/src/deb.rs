@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `deb`: one package for Debian 12 and 13 that replaces Pacemaker's. Its control files are in `packaging/deb`.
+//! `deb`: one package for Debian and Ubuntu that replaces Pacemaker's. Its control files are in `packaging/deb`.
 
 use crate::install::{Program, copy_tree};
 use crate::linkage::Linkage;

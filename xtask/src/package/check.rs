@@ -5,6 +5,7 @@
 //! program once for each of its names, which takes minutes. The lab runs the package with the real program.
 
 use crate::install::Program;
+use crate::linkage::Linkage;
 use crate::rpm::Distribution;
 use crate::{deb, rpm};
 use anyhow::{Result, ensure};
@@ -37,6 +38,7 @@ pub fn run(options: &Options) -> Result<()> {
     let package = deb::make(&program, Build::Development, folder.path())?;
     check(Command::new("lintian").args(["--allow-root", "--fail-on", "error,warning"]).arg(&package))?;
     check(script("deb.sh").arg(&package))?;
+    check(script("ubuntu.sh").arg(&package).arg(Linkage::read(&program.built)?.glibc.to_string()))?;
     // One of each family; together they have both directories for daemons.
     for distribution in [Distribution::El9, Distribution::Sles15] {
         check(script("rpm.sh").arg(rpm::make(&program, distribution, Build::Development, folder.path())?))?;
