@@ -2,7 +2,7 @@
 //! `cargo xtask lab procedures`: administrative procedures in every topology, compared with their effects under
 //! Pacemaker.
 //!
-//! This file has the command line, the image and the report. A cell (`catalog`) is a procedure (`admin`, `nodes`) in a
+//! This file has the command line, the image and the report. A cell (`catalog`) is a procedure (`admin`, `nodes`, `neighbours`) in a
 //! topology. Its `outcome` under Systole is compared with the `baseline` by the rule in `comparison`.
 
 mod admin;
@@ -11,6 +11,7 @@ mod catalog;
 mod cluster;
 mod comparison;
 pub mod configuration;
+mod neighbours;
 mod nodes;
 mod outcome;
 mod runner;

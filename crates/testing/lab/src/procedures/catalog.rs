@@ -3,7 +3,7 @@
 
 use super::cluster::{Cluster, Extra};
 use super::topology::{HOST, Topology};
-use super::{admin, nodes};
+use super::{admin, neighbours, nodes};
 use admin::Scope;
 use anyhow::{Result, ensure};
 
@@ -25,6 +25,8 @@ pub struct Procedure {
     pub is_simultaneous: bool,
     /// A node is lost, and has to be fenced.
     pub loses_node: bool,
+    /// The machines run Debian's sbd, `crm_mon` and booth, whatever their stack.
+    pub has_neighbours: bool,
     /// The only topology in which the procedure makes sense; `None` for all.
     only: Option<Topology>,
     pub run: fn(&mut Cluster) -> Result<()>,
@@ -38,6 +40,7 @@ impl Procedure {
             needs: Needs::Shared,
             is_simultaneous: false,
             loses_node: false,
+            has_neighbours: false,
             only: None,
             run,
         }
@@ -62,6 +65,12 @@ impl Procedure {
 
 pub fn procedures() -> Vec<Procedure> {
     let new = Procedure::new;
+    let kill = |name, run| Procedure {
+        has_neighbours: true,
+        only: Some(Topology::SbdDiskless),
+        ..new(name, "kill the daemon under Debian's sbd, crm_mon and booth, then cut its node off", run)
+            .losing_node()
+    };
     vec![
         // First on its cluster: after a refresh or a clean-up, Pacemaker 2.1 restarts the resource instead of reloading
         // it.
@@ -146,6 +155,13 @@ pub fn procedures() -> Vec<Procedure> {
         )
         .losing_node()
         .remote_only(),
+        kill("kill-pacemakerd", |cluster| neighbours::kill(cluster, "pacemakerd")),
+        kill("kill-based", |cluster| neighbours::kill(cluster, "pacemaker-based")),
+        kill("kill-fenced", |cluster| neighbours::kill(cluster, "pacemaker-fenced")),
+        kill("kill-execd", |cluster| neighbours::kill(cluster, "pacemaker-execd")),
+        kill("kill-attrd", |cluster| neighbours::kill(cluster, "pacemaker-attrd")),
+        kill("kill-schedulerd", |cluster| neighbours::kill(cluster, "pacemaker-schedulerd")),
+        kill("kill-controld", |cluster| neighbours::kill(cluster, "pacemaker-controld")),
     ]
 }
 

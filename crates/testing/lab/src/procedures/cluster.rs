@@ -38,6 +38,7 @@ pub struct Cluster {
     pub remotes: Vec<(usize, String)>,
     /// The numbers of the machines on which a procedure has stopped Pacemaker.
     stopped: Vec<usize>,
+    has_neighbours: bool,
 }
 
 impl Cluster {
@@ -61,7 +62,17 @@ impl Cluster {
             Topology::Remote => remotes.extend([node(AUXILIARY)].into_iter().chain(joined)),
             _ => members.extend(joined),
         }
-        Ok(Cluster { testbed, topology, members, remotes, stopped: Vec::new() })
+        Ok(Cluster { testbed, topology, members, remotes, stopped: Vec::new(), has_neighbours: false })
+    }
+
+    /// Installs Debian's sbd, `crm_mon` and booth. [`Cluster::set_up`] then uses that sbd.
+    pub fn install_neighbours(&mut self) -> Result<()> {
+        self.has_neighbours = true;
+        self.testbed.run_all(&self.machines(), |_| include_str!("neighbours.sh").to_owned())
+    }
+
+    pub fn has_neighbours(&self) -> bool {
+        self.has_neighbours
     }
 
     /// Configures and starts the cluster.
@@ -97,8 +108,11 @@ impl Cluster {
         let mut script = format!("systemctl --quiet enable {} pacemaker\n", self.corosync_units());
         if self.topology.has_sbd() {
             let disks = if self.topology == Topology::SbdDisk { "/dev/shared" } else { "" };
-            // No delay at start-up: a node that is reset stays cut off until its fencing is complete.
-            script += &format!("nodes= disks={disks} own=1 watchdog={WATCHDOG_S} debian_delay=no\n");
+            // No delay at start-up: a node that is reset stays cut off until its fencing is complete. That does not hold
+            // for a reset after a daemon was killed.
+            let (own, delay) =
+                if self.has_neighbours { (0, (3 * WATCHDOG_S).to_string()) } else { (1, "no".to_owned()) };
+            script += &format!("nodes= disks={disks} own={own} watchdog={WATCHDOG_S} debian_delay={delay}\n");
             script += include_str!("../tour/cases/sbd/arm.sh");
             script += "ln -s \"$program\" /usr/local/sbin/sbd\n";
         }

@@ -23,3 +23,13 @@ if [ ! -d /srv/packages ]; then
     cd /srv/packages || exit
     apt-get download pacemaker pacemaker-cli-utils pacemaker-common pacemaker-resource-agents
 fi
+
+# For neighbours.sh. They are not installed here, because the presence of Debian's sbd limits the compatibility level.
+mkdir -p /srv/neighbours/partial
+cd /srv/neighbours || exit
+apt-get download pacemaker-cli-utils
+dpkg --fsys-tarfile pacemaker-cli-utils_*.deb | tar --extract --strip-components=3 ./usr/sbin/crm_mon
+libraries=$(dpkg --field pacemaker-cli-utils_*.deb Depends | grep -oE '\blib[^ ,]+')
+rm pacemaker-cli-utils_*.deb
+# shellcheck disable=SC2086 # a list of names
+apt-get install --yes --download-only --no-install-recommends -o Dir::Cache::archives=/srv/neighbours sbd booth $libraries

@@ -48,6 +48,7 @@ impl<'a> Runner<'a> {
         // Dropping a cluster ends its lab, which has to be gone before the next one boots.
         if let Some(mut cluster) = self.cluster.take()
             && cell.procedure.needs == Needs::Shared
+            && !cluster.has_neighbours()
             && cluster.topology == cell.topology
             && cluster.reset().is_ok()
         {
@@ -58,6 +59,9 @@ impl<'a> Runner<'a> {
             Needs::Own(extra) => extra,
         };
         let cluster = self.cluster.insert(Cluster::boot(&self.paths, self.image, cell.topology, extra)?);
+        if cell.procedure.has_neighbours {
+            cluster.install_neighbours()?;
+        }
         cluster.set_up().and_then(|()| cluster.reset()).context("the cluster could not be set up")?;
         Ok(cluster)
     }
