@@ -12,7 +12,7 @@ use fuzz_targets::{TARGETS, Target};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Coverage instrumentation for libFuzzer. Sanitizers need nightly Rust, and the fuzzed crates have no unsafe code.
+/// Coverage instrumentation for libFuzzer. Sanitizers need nightly Rust. The only unsafe code under test accesses fixed offsets.
 const INSTRUMENTATION: &str = "-Cpasses=sancov-module -Cllvm-args=-sanitizer-coverage-level=4 \
     -Cllvm-args=-sanitizer-coverage-inline-8bit-counters -Cllvm-args=-sanitizer-coverage-pc-table \
     -Cllvm-args=-sanitizer-coverage-trace-compares --cfg fuzzing";
@@ -27,7 +27,7 @@ const fn longest_input(target: &Target) -> usize {
 
 #[derive(Args)]
 pub struct Options {
-    /// The fuzz target: xml, xpath, patch, schema, rules or dates
+    /// The fuzz target: xml, xpath, patch, schema, rules, dates or ring
     target: String,
     /// The duration of the campaign
     #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..))]

@@ -82,7 +82,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("workspace-hack", ""),
     ("dev-support", ""),
     ("rng", ""),
-    ("fuzz_targets", "model xml cib rules rng"),
+    ("fuzz_targets", "model xml cib rules rng sys"),
     ("lab", "xml dev-support rng"),
     ("bench", "model xml cib scheduler tools dev-support lab"),
     ("conformance", "model xml cib scheduler tools migrate dev-support rng"),

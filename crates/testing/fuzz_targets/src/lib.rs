@@ -8,6 +8,7 @@ mod dates;
 mod dictionaries;
 mod mutate;
 mod patch;
+mod ring;
 mod rule;
 mod schema;
 #[cfg(test)]
@@ -28,13 +29,14 @@ pub struct Target {
     pub is_xml: bool,
 }
 
-pub const TARGETS: [Target; 6] = [
+pub const TARGETS: [Target; 7] = [
     Target { name: "xml", run: tree::run, dictionary: dictionaries::xml, is_xml: true },
     Target { name: "xpath", run: xpath::run, dictionary: dictionaries::xpath, is_xml: false },
     Target { name: "patch", run: patch::run, dictionary: dictionaries::cib, is_xml: true },
     Target { name: "schema", run: schema::run, dictionary: dictionaries::cib, is_xml: true },
     Target { name: "rules", run: rule::run, dictionary: dictionaries::rules, is_xml: true },
     Target { name: "dates", run: dates::run, dictionary: dictionaries::dates, is_xml: false },
+    Target { name: "ring", run: ring::run, dictionary: || vec!["\0\0\0\0"], is_xml: false },
 ];
 
 /// Checks one input. Does nothing if the target is unknown.
