@@ -162,11 +162,11 @@ mod tests {
         Header::write_new(&file, 1024, Path::new("header"), Path::new("data")).unwrap();
         let (ours, theirs) = (Header::map(&file).unwrap(), Header::map(&file).unwrap());
         let call = |function: unsafe extern "C" fn(*mut sem_t) -> i32| {
-            // SAFETY: `write_new` has initialized the semaphore, and nobody damages it.
-            assert_eq!(
-                theirs.0.with_word(SEMAPHORE, |at| unsafe { function(at.as_ptr().cast()) }).unwrap(),
-                0
-            );
+            let result = theirs.0.with_word(SEMAPHORE, |semaphore| {
+                // SAFETY: `write_new` has initialized the semaphore, and nobody damages it.
+                unsafe { function(semaphore.as_ptr().cast()) }
+            });
+            assert_eq!(result.unwrap(), 0);
         };
         call(libc::sem_post);
         assert_eq!([ours.take().unwrap(), ours.take().unwrap()], [true, false]);
