@@ -30,7 +30,8 @@ fn play(input: &[u8]) -> io::Result<()> {
         let put = |file: &File, offset: u64| file.write_all_at(word, offset & !3);
         match operation % 8 {
             0 | 1 => {
-                let message: Vec<u8> = word.iter().copied().cycle().take(number.into()).collect();
+                let mut message = word.repeat(usize::from(number).div_ceil(word.len()));
+                message.truncate(number.into());
                 match (ring.write(&message), &mut expected) {
                     (Ok(()), Some(queue)) => queue.push_back(message),
                     (Err(_), Some(queue)) => assert!(!queue.is_empty() || u32::from(number) > MESSAGE_SIZE),
