@@ -82,7 +82,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("workspace-hack", ""),
     ("dev-support", ""),
     ("rng", ""),
-    ("fuzz_targets", "model xml cib rules rng"),
+    ("fuzz_targets", "model xml cib rules rng sys"),
     ("checker", "xml rng"),
     ("lab", "xml checker dev-support rng"),
     ("bench", "model xml cib scheduler tools dev-support lab"),
