@@ -5,9 +5,11 @@
 mod axis;
 mod cib;
 mod generate;
+mod growth;
 mod libxml2;
 mod live;
 mod measure;
+mod process;
 mod scheduler;
 mod table;
 
@@ -47,15 +49,18 @@ enum Benchmark {
     Cib(cib::Options),
     /// Compare the scheduler with Pacemaker's `crm_simulate`, for several cluster sizes and states
     Scheduler(scheduler::Options),
+    /// Measure how the CPU time of each command grows with ten times the input
+    Growth(growth::Options),
     /// Compare live clusters of Systole and Debian's Pacemaker in the lab (as root; all parts take two hours)
     Live(Box<live::Options>),
     /// For `cib`: print the memory that copies of a CIB use
     #[command(hide = true)]
     Memory { file: PathBuf, copies: usize },
-    /// For `scheduler`: run a program, and print its CPU time and peak memory
+    /// For `scheduler` and `growth`: run a program, and print its CPU time and peak memory
     #[command(hide = true)]
     Cost {
         limit_s: u64,
+        exit_code_max: i32,
         #[arg(last = true)]
         command: Vec<String>,
     },
@@ -66,11 +71,9 @@ enum Benchmark {
 
 /// Runs a benchmark. A debug build delegates to a release build, as its own timings would be meaningless.
 fn run(options: &Options) -> Result<()> {
-    if let Benchmark::Live(options) = &options.what {
-        // This measures the installed package, so the profile of this program does not matter.
-        return live::run(options);
-    }
-    if cfg!(debug_assertions) {
+    let measures_other_program =
+        matches!(options.what, Benchmark::Live(_) | Benchmark::Growth(_) | Benchmark::Cost { .. });
+    if cfg!(debug_assertions) && !measures_other_program {
         let arguments = std::env::args_os().skip(1);
         let release = ["run", "--quiet", "--release", "--package", "bench", "--"];
         return dev_support::check(dev_support::cargo().args(release).args(arguments));
@@ -79,7 +82,10 @@ fn run(options: &Options) -> Result<()> {
         Benchmark::Cib(options) => cib::run(options),
         Benchmark::Scheduler(options) => scheduler::run(options),
         Benchmark::Live(options) => live::run(options),
-        Benchmark::Cost { limit_s, command } => scheduler::cost(*limit_s, command),
+        Benchmark::Growth(options) => growth::run(options),
+        Benchmark::Cost { limit_s, exit_code_max, command } => {
+            process::cost(*limit_s, *exit_code_max, command)
+        }
         Benchmark::Stages { file } => scheduler::stages(file),
         Benchmark::Memory { file, copies } => cib::memory(file, *copies),
     }

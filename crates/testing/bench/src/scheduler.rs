@@ -4,13 +4,12 @@
 
 mod generate;
 mod plot;
-mod process;
 mod report;
 mod stages;
 
+use crate::process::{self, Measurement, Outcome};
 use anyhow::{Context, Result};
 use generate::Size;
-use process::Outcome;
 use report::{Report, Row};
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
@@ -76,19 +75,8 @@ pub fn run(options: &Options) -> Result<()> {
     if !theirs && !options.ours {
         eprintln!("*** {THEIRS} is not installed (package pacemaker-cli-utils): no comparison with it ***");
     }
-    dev_support::check(dev_support::cargo().args([
-        "build",
-        "--quiet",
-        "--release",
-        "--locked",
-        "--package",
-        "systole",
-    ]))?;
-    let target = std::env::var_os("CARGO_TARGET_DIR")
-        .map_or_else(|| dev_support::root().join("target"), PathBuf::from);
-    let folder = target.join("bench");
-    std::fs::create_dir_all(&folder).with_context(|| format!("cannot create {}", folder.display()))?;
-    let bench = Bench { ours: target.join("release/systole"), folder, options, theirs };
+    let bench =
+        Bench { ours: process::release_program()?, folder: process::input_folder("bench")?, options, theirs };
     let mut report = Report::new();
     for size in sizes {
         let files = bench.write_clusters(size)?;
@@ -103,7 +91,6 @@ pub fn run(options: &Options) -> Result<()> {
     report.finish()
 }
 
-pub use process::cost;
 pub use stages::measure as stages;
 
 impl Options {
@@ -177,11 +164,11 @@ impl Bench<'_> {
         let graph = |who: &str| self.folder.join(format!("{size}-{}.{who}.graph", state.as_str()));
         let (our_graph, their_graph) = (graph("systole"), graph("c"));
         let program = [self.ours.as_path(), Path::new("crm_simulate")];
-        let ours = process::simulate(&program, file, &our_graph, OUR_LIMIT_S)?;
+        let ours = simulate(&program, file, &our_graph, OUR_LIMIT_S)?;
         let ours =
             ours.cost().with_context(|| format!("{size} {}: more than {OUR_LIMIT_S} s", state.as_str()))?;
         let theirs = match self.options.limit_s(size, state).filter(|_| self.theirs) {
-            Some(limit_s) => process::simulate(&[Path::new(THEIRS)], file, &their_graph, limit_s)?,
+            Some(limit_s) => simulate(&[Path::new(THEIRS)], file, &their_graph, limit_s)?,
             None => Outcome::NotRun,
         };
         let same_plan = match theirs {
@@ -190,6 +177,18 @@ impl Bench<'_> {
         };
         Ok(Row { size, state, ours, theirs, same_plan, stages: stages::of(file)? })
     }
+}
+
+/// Measures a `crm_simulate` on a file.
+fn simulate(program: &[&Path], file: &Path, graph: &Path, limit_s: u64) -> Result<Outcome> {
+    Measurement { limit_s, enough_s: 1.5, exit_code_max: 0 }.fastest(|command| {
+        // Exclude the cost of overwriting a file.
+        if graph.exists() {
+            std::fs::remove_file(graph)?;
+        }
+        command.args(program).args(["-R", "-Q", "-x"]).arg(file).arg("-G").arg(graph);
+        Ok(())
+    })
 }
 
 /// Whether a graph has no synapses. Reads only the start of the file, which may hold a million probes.

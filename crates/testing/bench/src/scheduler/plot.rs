@@ -106,8 +106,8 @@ fn line(out: &mut String, points: &[(f64, f64)], color: &str, dashes: &str) {
 #[cfg(test)]
 mod tests {
     use super::super::generate::Size;
-    use super::super::process::{Cost, Outcome};
     use super::*;
+    use crate::process::{Cost, Outcome};
 
     #[test]
     fn a_drawing_is_xml_with_a_point_for_each_cost() {

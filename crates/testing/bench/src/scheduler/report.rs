@@ -3,8 +3,8 @@
 
 use super::State;
 use super::generate::Size;
-use super::process::{Cost, Outcome};
 use super::stages::{self, Times};
+use crate::process::{Cost, Outcome};
 
 /// The measurements for one size and state.
 pub struct Row {
