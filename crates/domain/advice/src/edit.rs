@@ -2,10 +2,34 @@
 //! Small CIB edits for what-if scheduling. Each returns a copy that shares unchanged subtrees with the original, or
 //! `None` if the element to edit is missing.
 
+use std::cell::LazyCell;
 use xml::{Element, Node};
 
 /// Search depth limit, far above the depth of any valid CIB.
 const DEPTH_MAX: usize = 64;
+
+type Edit = Box<dyn FnOnce() -> Option<Element>>;
+
+/// The result of an edit. An edit searches the CIB, and of thousands that are proposed only a few are tried.
+pub(crate) struct Edited(LazyCell<Option<Element>, Edit>);
+
+impl Edited {
+    /// Makes the edit when its result is first needed.
+    pub fn lazy(cib: &Element, edit: impl FnOnce(&Element) -> Option<Element> + 'static) -> Edited {
+        let cib = cib.clone();
+        Edited(LazyCell::new(Box::new(move || edit(&cib))))
+    }
+
+    pub fn get(&self) -> Option<&Element> {
+        self.0.as_ref()
+    }
+}
+
+impl From<Option<Element>> for Edited {
+    fn from(cib: Option<Element>) -> Edited {
+        Edited(LazyCell::new(Box::new(|| cib)))
+    }
+}
 
 /// Returns the child indices that lead from `root` to the first matching element.
 fn path_to(root: &Element, wanted: &dyn Fn(&Element) -> bool) -> Option<Vec<usize>> {
@@ -29,13 +53,6 @@ fn path_to(root: &Element, wanted: &dyn Fn(&Element) -> bool) -> Option<Vec<usiz
     }
     let mut path = Vec::new();
     search(root, wanted, &mut path).then_some(path)
-}
-
-/// Finds the first configuration element with this ID.
-pub(crate) fn find<'a>(cib: &'a Element, id: &str) -> Option<&'a Element> {
-    let configuration = cib.child("configuration")?;
-    let is_it = |element: &&Element| element.id() == Some(id);
-    if is_it(&configuration) { Some(configuration) } else { configuration.descendants().find(is_it) }
 }
 
 /// Applies `change` to the configuration element with this ID.

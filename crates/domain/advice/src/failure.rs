@@ -65,11 +65,8 @@ pub fn failures(cluster: &Cluster, id: ResourceId) -> Vec<&FailedOperation> {
     if cluster.failed.is_empty() {
         return Vec::new();
     }
-    let mut names: Vec<&str> =
-        primitives(cluster, id).into_iter().map(|id| base_name(&cluster.resource(id).id)).collect();
-    names.dedup();
-    let mut all: Vec<&FailedOperation> =
-        cluster.failed.iter().filter(|failed| names.contains(&base_name(&failed.resource))).collect();
+    let mut all =
+        cluster.failures_of(primitives(cluster, id).into_iter().map(|id| &*cluster.resource(id).id));
     let time = |failed: &FailedOperation| failed.operation.attr("last-rc-change")?.parse::<i64>().ok();
     all.sort_by_key(|failed| std::cmp::Reverse(time(failed)));
     all

@@ -105,12 +105,20 @@ impl Cluster {
     ///
     /// For tools that see only part of the configuration, and so cannot compare digests.
     pub fn with_current_digests(self, cib: Element) -> Element {
-        self.with_resolver(|resolver| resolver.with_current_digests(cib))
+        let Plan { status, placement, mut cache, mut report, .. } = Plan::new(&self);
+        Resolver::new(&self, &status, &placement, &mut cache, &mut report).with_current_digests(cib)
     }
 
     fn with_resolver<T>(&self, query: impl FnOnce(&mut Resolver<'_>) -> T) -> T {
-        let Plan { status, placement, mut cache, mut report, .. } = Plan::new(self);
-        query(&mut Resolver::new(self, &status, &placement, &mut cache, &mut report))
+        // Tools ask about each resource in turn, so this must not copy the plan.
+        let (mut cache, mut report) = Default::default();
+        query(&mut Resolver::new(
+            self,
+            &self.initial.status,
+            &self.initial.placement,
+            &mut cache,
+            &mut report,
+        ))
     }
 
     /// Returns the outermost enclosing group or clone, or the resource itself. Does not ascend into a bundle.

@@ -30,6 +30,14 @@ fn plan(constraint: impl Fn(&str, usize, usize) -> Element) -> (Vec<ConfigIssue>
         let (a, b) = (next(), next());
         constraint(&format!("c{n}"), a, if a == b { (b + 1) % RESOURCES } else { b })
     });
+    plan_of(resources, constraints, LONG)
+}
+
+fn plan_of(
+    resources: impl IntoIterator<Item = Element>,
+    constraints: impl IntoIterator<Item = Element>,
+    limit: Duration,
+) -> (Vec<ConfigIssue>, Schedule) {
     let option = element("nvpair", &[("id", "o1"), ("name", "fencing-enabled"), ("value", "false")]);
     let options = element("cluster_property_set", &[("id", "o")]).with_child(option);
     let configuration = Element::new("configuration").with_children([
@@ -47,7 +55,7 @@ fn plan(constraint: impl Fn(&str, usize, usize) -> Element) -> (Vec<ConfigIssue>
         .with_children([configuration, Element::new("status").with_children(states)]);
     let (cluster, mut issues) = scheduler::unpack(&cib, model::WallTime::from_secs(1_000_000));
     let mut schedule =
-        dev_support::within_cpu_time(LONG, || scheduler::schedule(&cluster, &Options::default()));
+        dev_support::within_cpu_time(limit, || scheduler::schedule(&cluster, &Options::default()));
     issues.append(&mut schedule.issues);
     // The warning about disabled fencing is independent of the constraints.
     issues.retain(|issue| !issue.to_string().starts_with("Blind faith"));
@@ -109,4 +117,20 @@ fn orderings_in_loops() {
         plan(|id, a, b| element("rsc_order", &[("id", id), ("first", &name(a)), ("then", &name(b))]));
     assert_eq!(starts(&schedule), RESOURCES);
     assert!(issues.iter().any(|issue| issue.to_string().contains("orderings form a loop")));
+}
+
+/// Any step whose work is quadratic in the members would take minutes.
+#[test]
+fn a_long_group() {
+    const MEMBERS: usize = 10_000;
+    let members =
+        (0..MEMBERS).map(|n| element("primitive", &[("id", &name(n)), ("class", "lsb"), ("type", "t")]));
+    let group = element("group", &[("id", "g")]).with_children(members);
+    let last =
+        element("rsc_location", &[("id", "l"), ("rsc", &name(MEMBERS - 1)), ("node", "2"), ("score", "5")]);
+    let (issues, schedule) = plan_of([group], [last], Duration::from_secs(40));
+    assert_eq!((issues.len(), starts(&schedule)), (0, MEMBERS));
+    assert!(
+        schedule.placements.iter().filter_map(|placement| placement.assigned).all(|node| node.index() == 1)
+    );
 }

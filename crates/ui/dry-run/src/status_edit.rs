@@ -411,12 +411,11 @@ fn parameter_digest(result: &OperationResult<'_>) -> String {
     const NOT_PARAMETERS: [&str; 6] =
         ["crm_feature_set", "id", "op-digest", "on_node", "on_node_uuid", "pcmk_external_ip"];
     let mut parameters = Element::new("parameters");
-    for (name, value) in result.attributes {
+    let covered = result.attributes.iter().filter(|(name, _)| {
         let timeout = **name == *"CRM_meta_timeout" && !result.interval.is_zero();
-        if timeout || !(model::is_meta(name) || NOT_PARAMETERS.contains(&&**name)) {
-            parameters.set_attr(xml::Name::Shared(Arc::clone(name)), value);
-        }
-    }
+        timeout || !(model::is_meta(name) || NOT_PARAMETERS.contains(&&**name))
+    });
+    parameters.set_attrs(covered.map(|(name, value)| (xml::Name::Shared(Arc::clone(name)), value)));
     xml::digest_v1_sorted(&parameters, xml::Escaping::Modern)
 }
 

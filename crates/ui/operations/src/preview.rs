@@ -87,10 +87,10 @@ impl Stage {
             let start = self.simulate(&held, &pinned);
             plan.steps.extend(start.steps);
             // The start of a clone's instance can restart resources that its stop has left running.
-            for outcome in start.outcomes.into_iter().filter(Outcome::is_interrupted_by_change) {
-                plan.outcomes.retain(|it| it.effect != Effect::Untouched || it.resource != outcome.resource);
-                plan.outcomes.push(outcome);
-            }
+            add_outcomes(
+                &mut plan,
+                start.outcomes.into_iter().filter(Outcome::is_interrupted_by_change).collect(),
+            );
         }
         for outcome in plan.outcomes.iter_mut().filter(|it| !it.in_baseline && it.effect != Effect::Untouched)
         {
@@ -167,10 +167,14 @@ fn concatenated(mut plan: Plan, later: Plan) -> Plan {
     plan.steps.extend(later.steps);
     plan.complete &= later.complete;
     plan.fenced.extend(later.fenced.into_iter().filter(|fenced| !fenced.in_baseline));
-    for outcome in later.outcomes.into_iter().filter(|it| it.effect != Effect::Untouched && !it.in_baseline) {
-        plan.outcomes
-            .retain(|earlier| earlier.effect != Effect::Untouched || earlier.resource != outcome.resource);
-        plan.outcomes.push(outcome);
-    }
+    let effects = later.outcomes.into_iter().filter(|it| it.effect != Effect::Untouched && !it.in_baseline);
+    add_outcomes(&mut plan, effects.collect());
     plan
+}
+
+/// Appends effects on resources, which then no longer count as untouched.
+fn add_outcomes(plan: &mut Plan, outcomes: Vec<Outcome>) {
+    let touched: BTreeSet<&String> = outcomes.iter().map(|it| &it.resource).collect();
+    plan.outcomes.retain(|it| it.effect != Effect::Untouched || !touched.contains(&it.resource));
+    plan.outcomes.extend(outcomes);
 }

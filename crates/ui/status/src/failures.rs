@@ -51,7 +51,7 @@ pub(super) fn failed_probe(cluster: &Cluster, id: ResourceId, node: Option<NodeI
         let of_it = || key(operation)?.parse::<OpKey>().ok().map(|key| key.resource == wanted);
         here && is_masked_probe(operation) && of_it() == Some(true)
     };
-    cluster.failed.iter().find(matches).map(|failed| code(&failed.operation))
+    cluster.failures_of([wanted]).into_iter().find(matches).map(|failed| code(&failed.operation))
 }
 
 /// Returns the failed operations to display.

@@ -216,7 +216,9 @@ impl View<'_> {
 
     /// The constraint that orders two actions, if one does.
     fn constraint_between(&self, first: ActionId, then: ActionId) -> Option<String> {
-        let orderings = &self.schedule.reasons.as_ref()?.orderings;
+        let reasons = self.schedule.reasons.as_ref()?;
+        let holders =
+            |id| Vec::from_iter(self.schedule.action(id).resource.into_iter().flat_map(|id| self.chain(id)));
         let fits = |side: &ConfiguredSide, id: ActionId| {
             if let Some(action) = side.action {
                 return action == id;
@@ -226,7 +228,8 @@ impl View<'_> {
             let ours = action.resource.is_some_and(|id| self.chain(id).any(|id| id == resource));
             ours && same_task(task, &action.task)
         };
-        let found = orderings.iter().find(|o| fits(&o.first, first) && fits(&o.then, then));
+        let found = reasons
+            .find_ordering(&holders(first), &holders(then), |o| fits(&o.first, first) && fits(&o.then, then));
         found.map(|ordering| ordering.id.to_string())
     }
 

@@ -117,15 +117,10 @@ impl View<'_> {
 
     /// Describes the failure that blocked the resource.
     fn describe_block(&self, id: ResourceId) -> String {
-        let name = self.resource_id(id);
-        let base = name.split(':').next().unwrap_or(&name);
-        let of_it = |failed: &&scheduler::FailedOperation| {
-            failed.resource == name || failed.resource.split(':').next() == Some(base)
-        };
         let task = |failed: &scheduler::FailedOperation| {
             failed.operation.attr("operation").unwrap_or_default().to_owned()
         };
-        let failed: Vec<_> = self.cluster.failed.iter().filter(of_it).collect();
+        let failed = self.cluster.failures_of([&*self.cluster.resource(id).id]);
         let worst = failed.iter().find(|failed| task(failed) == "stop").or(failed.first());
         let active = &self.cluster.resource(id).state.active_on;
         match worst {

@@ -46,17 +46,11 @@ impl Searcher<'_> {
         let runs_max = self.search.runs + (self.budget.runs / 2).max(1);
         let wanted = to.map(|node| self.goal.view.node_name(node));
         let mut proven: Vec<Proven> = Vec::new();
-        for mut suspect in self.scope().suspects() {
+        for suspect in self.scope().suspects() {
             if self.search.runs >= runs_max {
                 break;
             }
-            let Some(after) = suspect.remedy.cib.take().and_then(|cib| {
-                let after = self.run(&cib);
-                suspect.remedy.cib = Some(cib);
-                after
-            }) else {
-                continue;
-            };
+            let Some(after) = self.run_candidate(&suspect.remedy) else { continue };
             let rating = rating(&after);
             let is_it = match &wanted {
                 Some(node) => {

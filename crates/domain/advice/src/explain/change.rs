@@ -8,7 +8,7 @@ use super::View;
 use super::describe::{is_cli_constraint, shell_word};
 use super::destinations::{Destinations, final_places};
 use super::suspect;
-use crate::edit;
+use crate::edit::{self, Edited};
 use model::{Role, WallTime};
 use scheduler::{Cluster, NodeId, ResourceId, Schedule, Term, Variant};
 use std::collections::BTreeSet;
@@ -75,7 +75,7 @@ pub(super) struct Candidate {
     /// Alternative commands that may make the change, simplest first.
     pub commands: Vec<String>,
     /// The CIB with the change applied.
-    pub cib: Option<Element>,
+    pub cib: Edited,
     /// Whether the daemons execute the command, so that it has no effect on a CIB copy.
     pub is_done_by_nodes: bool,
 }
@@ -199,7 +199,7 @@ impl Searcher<'_> {
                         format!("crm_standby --node {word} --delete"),
                         format!("crm_standby --node {word} --lifetime reboot --delete"),
                     ],
-                    cib: edit::without_node_attribute(self.goal.cib, &name, "standby"),
+                    cib: edit::without_node_attribute(self.goal.cib, &name, "standby").into(),
                     is_done_by_nodes: false,
                 };
                 self.try_fixed(&candidate, node);
@@ -209,12 +209,11 @@ impl Searcher<'_> {
                 self.try_tunable(&parameter, node);
             }
         }
-        let mut tried = Vec::new();
+        let mut tried = BTreeSet::new();
         for term in &obstacles {
             if let Some(candidate) = self.goal.removal(term, node)
-                && !tried.contains(&candidate.text)
+                && tried.insert(candidate.text.clone())
             {
-                tried.push(candidate.text.clone());
                 self.try_fixed(&candidate, node);
             }
         }
@@ -222,9 +221,10 @@ impl Searcher<'_> {
         let is_reached = self.search.changes.iter().any(|change| change.to.as_ref() == Some(&name));
         if self.search.changes.len() == found && !is_reached {
             let mut reasons: Vec<String> = unavailable.into_iter().collect();
+            let mut known = BTreeSet::from_iter(reasons.clone());
             for term in &obstacles {
                 let text = self.goal.view.term(self.goal.leaf, node, term).text;
-                if term.cause != scheduler::Cause::Node && !reasons.contains(&text) {
+                if term.cause != scheduler::Cause::Node && known.insert(text.clone()) {
                     reasons.push(text);
                 }
             }
@@ -249,8 +249,8 @@ impl Searcher<'_> {
             final_places.get(&leaf).and_then(Option::as_ref).map(|dest| dest.node.clone())
         };
         for id in constraints {
-            let candidate = suspect::removal(self.goal.cib, &id);
-            let Some(after) = candidate.cib.as_ref().and_then(|cib| self.run(cib)) else { continue };
+            let candidate = suspect::removal(self.goal.view.cluster, &id);
+            let Some(after) = self.run_candidate(&candidate) else { continue };
             if place(&after) != place(&self.before) {
                 self.keep(&candidate, &after, None);
             }

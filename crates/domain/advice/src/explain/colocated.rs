@@ -4,14 +4,13 @@
 
 use super::View;
 use super::describe::score;
-use crate::edit;
 use model::Role;
 use model::options::meta;
 use scheduler::{Cause, ResourceId};
 
 impl View<'_> {
     pub(super) fn describe_colocation(&self, id: &str, with: ResourceId) -> String {
-        let role = edit::find(&self.cluster.cib, id).and_then(|constraint| constraint.attr("with-rsc-role"));
+        let role = self.cluster.configured(id).and_then(|constraint| constraint.attr("with-rsc-role"));
         let promoted = role.is_some_and(|role| role.parse() == Ok(Role::Promoted));
         let mut nodes: Vec<String> = Vec::new();
         for part in self.primitives(with) {

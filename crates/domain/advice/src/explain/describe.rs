@@ -2,7 +2,7 @@
 //! Maps the scheduler's causes to a machine-readable kind and a human-readable description.
 
 use super::{Term, View};
-use crate::{edit, failure};
+use crate::failure;
 use model::options::{cluster as option, meta};
 use model::{OcfCode, Score};
 use scheduler::{Cause, Cluster, FailedOperation, FailureKind, NodeId, QuorumPolicy, ResourceId};
@@ -23,7 +23,7 @@ pub(crate) use shell_quoting::quote as shell_word;
 const DRBD_PREFIX: &str = "drbd-fence-by-handler-";
 
 /// Whether DRBD created the constraint, and will remove it.
-pub(super) fn is_drbd_constraint(id: &str) -> bool {
+pub fn is_drbd_constraint(id: &str) -> bool {
     id.starts_with(DRBD_PREFIX)
 }
 
@@ -213,7 +213,7 @@ impl View<'_> {
     /// Describes a rule and the values of the attributes it tests, on those nodes that agree with the first. Returns an
     /// empty string if `id` is not a rule.
     pub(super) fn describe_rule(&self, id: &str, nodes: &[NodeId]) -> String {
-        let rule = edit::find(&self.cluster.cib, id).filter(|element| element.name() == "rule");
+        let rule = self.cluster.configured(id).filter(|element| element.name() == "rule");
         let Some(rule) = rule else { return String::new() };
         let asked = rule.descendants().filter(|element| element.name() == "expression");
         let names: BTreeSet<&str> = asked

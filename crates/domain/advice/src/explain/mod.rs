@@ -26,6 +26,7 @@ pub(crate) use describe::{blockers, is_cli_constraint};
 use model::options::{cluster as option, meta};
 
 pub use change::{Budget, Change, Perform, Search, SearchRequest, smallest_changes};
+pub use describe::is_drbd_constraint;
 pub use overview::{Item, Outlook, Overview, overview};
 
 use crate::{failure, health};

@@ -137,9 +137,10 @@ impl View<'_> {
         if view.verdict == Verdict::Chosen {
             return Vec::new();
         }
+        let mut known = std::collections::BTreeSet::from_iter(reasons.clone());
         for term in counting(&view.terms).filter(|term| term.value <= Score::MINUS_INFINITY.value()) {
             // An unavailable node's state is already listed.
-            if (term.kind != "node" || reasons.is_empty()) && !reasons.contains(&term.text) {
+            if (term.kind != "node" || reasons.is_empty()) && known.insert(term.text.clone()) {
                 reasons.push(term.text.clone());
             }
         }

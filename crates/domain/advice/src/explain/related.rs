@@ -24,14 +24,14 @@ pub(super) fn related(cib: &Element, id: &str) -> Vec<(String, usize)> {
     let Some(&start) = index.tops.get(id) else { return Vec::new() };
     let mut found: Vec<(String, usize)> = Vec::new();
     let mut seen = BTreeSet::from([start]);
-    let mut open = vec![start];
+    let mut open = BTreeSet::from([start]);
     let mut distance = 0;
     while !open.is_empty() && found.len() < RESOURCES_MAX {
         for top in &open {
             found.extend(index.parts(top).map(|part| (part.to_owned(), distance)));
         }
-        let mut next = Vec::new();
-        for constraint in constraints.iter().filter(|all| open.iter().any(|top| all.contains(top))) {
+        let mut next = BTreeSet::new();
+        for constraint in constraints.iter().filter(|all| !all.is_disjoint(&open)) {
             next.extend(constraint.iter().copied().filter(|top| seen.insert(top)));
         }
         open = next;

@@ -32,8 +32,8 @@ impl<'a> Goal<'a> {
     pub(super) fn removal(&self, term: &Term, node: NodeId) -> Option<Candidate> {
         let name = self.view.node_name(node);
         Some(match &term.cause {
-            Cause::Location { id, .. } => suspect::removal(self.cib, id),
-            Cause::Colocation { id, .. } if !id.starts_with('#') => suspect::removal(self.cib, id),
+            Cause::Location { id, .. } => suspect::removal(self.view.cluster, id),
+            Cause::Colocation { id, .. } if !id.starts_with('#') => suspect::removal(self.view.cluster, id),
             Cause::FailCount { of, .. } | Cause::Failure { of, .. } | Cause::FailedThere { of }
                 if missing_agent(self.view.cluster, *of).is_none() =>
             {
@@ -88,7 +88,7 @@ impl<'a> Goal<'a> {
     }
 
     fn tunable_score(self, id: &str, guess: i32, limit: i32, word: &'static str) -> Option<Tunable<'a>> {
-        let element = edit::find(self.cib, id)?;
+        let element = self.view.cluster.configured(id)?;
         let from = element.attr("score")?.parse::<Score>().ok()?.value();
         let kind = if element.name() == "rsc_location" { "location" } else { "colocation" };
         let tag = element.name().to_owned();
@@ -183,7 +183,7 @@ impl<'a> Goal<'a> {
         let plain = |c: char| if c.is_alphanumeric() || "_.-".contains(c) { c } else { '-' };
         let id: String = text.chars().map(plain).collect();
         let numbered = (2..).map(|number| format!("{id}-{number}"));
-        let free = |id: &String| edit::find(self.cib, id).is_none();
+        let free = |id: &String| self.view.cluster.configured(id).is_none();
         std::iter::once(id.clone()).chain(numbered).find(free).unwrap_or_default()
     }
 }

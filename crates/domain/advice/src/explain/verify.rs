@@ -11,13 +11,17 @@ use xml::Element;
 
 impl Searcher<'_> {
     /// Schedules a modified CIB. Returns `None` if the budget of scheduler runs is exhausted.
-    pub(super) fn run(&mut self, cib: &Element) -> Option<Destinations> {
+    fn run(&mut self, cib: &Element) -> Option<Destinations> {
         if self.search.runs >= self.budget.runs {
             self.search.budget_exhausted = true;
             return None;
         }
         self.search.runs += 1;
         Some(self.plan(cib))
+    }
+
+    pub(super) fn run_candidate(&mut self, candidate: &Candidate) -> Option<Destinations> {
+        if self.search.budget_exhausted { None } else { self.run(candidate.cib.get()?) }
     }
 
     fn plan(&self, cib: &Element) -> Destinations {
@@ -32,7 +36,7 @@ impl Searcher<'_> {
         let constraints =
             |cib: &Element| cib.descend(&["configuration", "constraints"]).map(Element::to_string);
         let section = |cib: &Element, name: &str| cib.child(name).map(Element::to_string);
-        let intended = candidate.cib.as_ref().and_then(constraints);
+        let intended = candidate.cib.get().and_then(constraints);
         for command in &candidate.commands {
             let Some(done) = (self.perform)(command, before) else { continue };
             let is_same = |name| section(&done, name) == section(before, name);
@@ -89,7 +93,7 @@ impl Searcher<'_> {
         if self.search.changes.iter().any(|known| known.text == candidate.text) {
             return;
         }
-        let own = self.own_ids();
+        let own = BTreeSet::from_iter(self.own_ids());
         let words =
             |dest: Option<&Destination>| dest.map_or_else(|| "nowhere".to_owned(), Destination::to_string);
         let side_effects = after.iter().filter_map(|(id, to)| {
@@ -106,7 +110,7 @@ impl Searcher<'_> {
     }
 
     pub(super) fn try_fixed(&mut self, candidate: &Candidate, node: NodeId) {
-        let Some(after) = candidate.cib.as_ref().and_then(|cib| self.run(cib)) else { return };
+        let Some(after) = self.run_candidate(candidate) else { return };
         if self.goes_to(&after, &self.goal.view.node_name(node)) {
             self.keep(candidate, &after, None);
         }
@@ -114,6 +118,9 @@ impl Searcher<'_> {
 
     /// Finds the smallest score change that moves the resource: tries the estimate first, then bisects.
     pub(super) fn try_tunable(&mut self, parameter: &Tunable<'_>, node: NodeId) {
+        if self.search.budget_exhausted {
+            return;
+        }
         let name = self.goal.view.node_name(node);
         let step = if parameter.limit >= parameter.from { 1 } else { -1 };
         let guess = if step > 0 {
@@ -172,7 +179,7 @@ impl Searcher<'_> {
             let candidate = Candidate {
                 text: (parameter.text)(yes),
                 commands: vec![(parameter.command)(yes)],
-                cib: (parameter.cib)(yes),
+                cib: (parameter.cib)(yes).into(),
                 is_done_by_nodes: false,
             };
             self.keep(&candidate, &after, Some(yes.saturating_sub(parameter.from)));

@@ -3,6 +3,7 @@
 
 use super::Outcome;
 use super::outcome::Effect;
+use std::collections::BTreeMap;
 
 /// The source and destination nodes of one instance.
 type Move = (Option<String>, Option<String>);
@@ -12,12 +13,19 @@ fn moves(outcome: &Outcome) -> Vec<Move> {
     (0..count).map(|at| (outcome.from.get(at).cloned(), outcome.to.get(at).cloned())).collect()
 }
 
+fn by_resource(outcomes: &[Outcome]) -> BTreeMap<&str, Vec<&Outcome>> {
+    let mut all: BTreeMap<&str, Vec<&Outcome>> = BTreeMap::new();
+    outcomes.iter().for_each(|outcome| all.entry(&outcome.resource).or_default().push(outcome));
+    all
+}
+
 /// Splits each outcome into the part that the baseline shares and the part that the change causes.
 pub(super) fn split_by_baseline(with: Vec<Outcome>, without: &[Outcome]) -> Vec<Outcome> {
-    let mut all = Vec::new();
+    let (mut all, without) = (Vec::new(), by_resource(without));
     for outcome in with {
-        let same = |known: &&Outcome| known.resource == outcome.resource && known.effect == outcome.effect;
-        let known: Vec<Move> = without.iter().filter(same).flat_map(moves).collect();
+        let without = without.get(&*outcome.resource).map_or(&[][..], Vec::as_slice);
+        let same = |known: &&Outcome| known.effect == outcome.effect;
+        let known: Vec<Move> = without.iter().copied().filter(same).flat_map(moves).collect();
         let (due, new): (Vec<Move>, Vec<Move>) =
             moves(&outcome).into_iter().partition(|movement| known.contains(movement));
         let part = |moves: Vec<Move>, in_baseline: bool| Outcome {
@@ -43,11 +51,10 @@ pub(super) fn split_by_baseline(with: Vec<Outcome>, without: &[Outcome]) -> Vec<
     all
 }
 
-/// Finds the baseline outcome that interrupts the same instance.
-fn interrupted<'o>(without: &'o [Outcome], outcome: &Outcome) -> Option<&'o Outcome> {
-    without.iter().find(|known| {
-        known.resource == outcome.resource
-            && known.effect.interrupts()
+/// Finds the one of a resource's baseline outcomes that interrupts the same instance.
+fn interrupted<'o>(without: &[&'o Outcome], outcome: &Outcome) -> Option<&'o Outcome> {
+    without.iter().copied().find(|known| {
+        known.effect.interrupts()
             && !outcome.from.is_empty()
             && outcome.from.iter().all(|node| known.from.contains(node))
     })
@@ -55,10 +62,11 @@ fn interrupted<'o>(without: &'o [Outcome], outcome: &Outcome) -> Option<&'o Outc
 
 /// Returns the baseline interruptions that the change avoids.
 pub(super) fn avoided(with: &[Outcome], without: Vec<Outcome>) -> Vec<Outcome> {
+    let with = by_resource(with);
     let is_spared = |outcome: &Outcome| {
         outcome.interrupts()
             && outcome.from.iter().any(|node| {
-                let mut same = with.iter().filter(|known| known.resource == outcome.resource);
+                let mut same = with.get(&*outcome.resource).into_iter().flatten();
                 !same.any(|known| known.effect.interrupts() && known.from.contains(node))
             })
     };

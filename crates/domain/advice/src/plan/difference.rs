@@ -5,7 +5,7 @@
 //! subtree.
 
 use crate::edit;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
 /// Comparison depth limit, far above the depth of any valid CIB.
@@ -53,6 +53,15 @@ fn key(element: &Element) -> (&str, Option<&str>) {
     (element.name(), element.id())
 }
 
+/// Returns the first child with each key, and its position.
+fn by_key(parent: &Element) -> BTreeMap<(&str, Option<&str>), (usize, &Element)> {
+    let mut children = BTreeMap::new();
+    for (place, child) in parent.elements().enumerate() {
+        children.entry(key(child)).or_insert((place, child));
+    }
+    children
+}
+
 fn label(element: &Element) -> String {
     match (element.name(), element.attr("name")) {
         ("node", _) => format!("node {}", element.attr("uname").or(element.id()).unwrap_or_default()),
@@ -96,13 +105,13 @@ fn compare(old: &Element, new: &Element, owners: &mut Vec<String>, found: &mut V
     if is_owner {
         owners.push(label(new));
     }
-    let known: BTreeSet<_> = new.elements().map(key).collect();
-    for (place, gone) in old.elements().enumerate().filter(|(_, child)| !known.contains(&key(child))) {
+    let (previous, known) = (by_key(old), by_key(new));
+    for (place, gone) in old.elements().enumerate().filter(|(_, child)| !known.contains_key(&key(child))) {
         let text = format!("{} removed{}", described(gone), within(owners));
         found.push(difference(Kind::Removed, gone, Some(gone), place, text));
     }
     for (place, child) in new.elements().enumerate() {
-        let Some(was) = old.elements().find(|other| key(other) == key(child)) else {
+        let Some(&(_, was)) = previous.get(&key(child)) else {
             // For a new wrapper element (`rsc_defaults`, `operations`), report its contents.
             if child.id().is_none()
                 && child.attributes().iter().next().is_none()
@@ -205,7 +214,8 @@ fn reordering(old: &Element, new: &Element) -> Option<String> {
     let common = |parent: &Element, other: &Element| {
         let members =
             parent.elements().filter(|it| matches!(it.name(), "primitive" | "resource_ref" | "resource_set"));
-        let ids = members.filter_map(|it| it.id().filter(|id| other.child_with_id(it.name(), id).is_some()));
+        let others = by_key(other);
+        let ids = members.filter(|it| others.contains_key(&key(it))).filter_map(Element::id);
         ids.collect::<Vec<_>>().join(" ")
     };
     let (was, is) = (common(old, new), common(new, old));
@@ -224,8 +234,9 @@ impl Difference {
                 }
                 if reordering(old, element).is_some() {
                     let mut children: Vec<Element> = element.elements().cloned().collect();
+                    let previous = by_key(old);
                     children.sort_by_key(|child| {
-                        old.elements().position(|was| key(was) == key(child)).unwrap_or(usize::MAX)
+                        previous.get(&key(child)).map_or(usize::MAX, |(place, _)| *place)
                     });
                     element.set_children(children);
                 }

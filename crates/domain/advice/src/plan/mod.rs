@@ -89,14 +89,12 @@ impl Plan {
 /// Plans the change from one CIB to another.
 pub fn plan(old: &Element, new: &Element, now: WallTime, execute: &mut Execute<'_>) -> Plan {
     let mut plan = Plan { differences: differences(old, new), ..Plan::default() };
-    let first = {
-        let (cluster, schedule) = scheduled(new, now);
-        plan.blockers = blockers(&cluster);
-        action_keys(View { cluster: &cluster, schedule: &schedule })
-    };
+    let (cluster, schedule) = scheduled(new, now);
+    plan.blockers = blockers(&cluster);
+    let first = action_keys(View { cluster: &cluster, schedule: &schedule });
     let causes = causes(new, now, &mut plan, &first);
-    let with = simulation(new, now, &causes, execute);
-    let without = simulation(old, now, &Causes::new(), execute);
+    let with = simulation(new, (cluster, schedule), &causes, execute);
+    let without = simulation(old, scheduled(old, now), &Causes::new(), execute);
     plan.rounds = with.rounds;
     // The change is not to blame if the cluster does not settle without it either.
     plan.complete = with.complete;
@@ -122,8 +120,9 @@ fn name_consequences(plan: &mut Plan, first: &ActionKeys) {
     let unnamed = |outcome: &&mut Outcome| {
         outcome.causes.is_empty() && !outcome.in_baseline && outcome.effect != Effect::Untouched
     };
+    let acting: BTreeSet<&String> = first.iter().map(|(resource, ..)| resource).collect();
     for outcome in plan.outcomes.iter_mut().filter(unnamed) {
-        let is_later = !first.iter().any(|(resource, ..)| *resource == outcome.resource);
+        let is_later = !acting.contains(&outcome.resource);
         let later = is_later.then(|| "the preceding actions".to_owned());
         outcome.causes.extend(only.cloned().or(later));
     }
@@ -139,20 +138,27 @@ struct Simulation {
     complete: bool,
 }
 
-fn simulation(cib: &Element, now: WallTime, causes: &Causes, execute: &mut Execute<'_>) -> Simulation {
-    let mut simulation = Simulation::default();
-    let (cluster, schedule) = scheduled(cib, now);
-    let begin = node_roles(&cluster);
-    let mut done = Vec::new();
-    let end = run(cib, now, &mut simulation, execute, &mut done);
-    simulation.fenced = fenced(View { cluster: &cluster, schedule: &schedule }, causes);
-    simulation.outcomes = outcomes(&begin, &end, &done, causes);
-    let is_device = |name: &str| {
+/// `first` is the result of [`scheduled`] for the CIB.
+fn simulation(
+    cib: &Element,
+    first: (Cluster, Schedule),
+    causes: &Causes,
+    execute: &mut Execute<'_>,
+) -> Simulation {
+    let (cluster, schedule) = &first;
+    let mut simulation =
+        Simulation { fenced: fenced(View { cluster, schedule }, causes), ..Simulation::default() };
+    let begin = node_roles(cluster);
+    let is_device = |name: &&String| {
         let resource = cluster.resource_named(name).map(|id| cluster.resource(id));
         resource.and_then(|resource| resource.agent.as_ref()).is_some_and(|agent| *agent.class == *"stonith")
     };
+    let devices: BTreeSet<&String> = begin.keys().filter(is_device).collect();
+    let mut done = Vec::new();
+    let end = run(cib, first, &mut simulation, execute, &mut done);
+    simulation.outcomes = outcomes(&begin, &end, &done, causes);
     for outcome in &mut simulation.outcomes {
-        outcome.is_device = is_device(&outcome.resource);
+        outcome.is_device = devices.contains(&outcome.resource);
     }
     simulation
 }
@@ -166,14 +172,13 @@ fn scheduled(cib: &Element, now: WallTime) -> (Cluster, Schedule) {
 /// Simulates transitions until the cluster settles, and returns the final roles.
 fn run(
     cib: &Element,
-    now: WallTime,
+    (mut cluster, mut schedule): (Cluster, Schedule),
     simulation: &mut Simulation,
     execute: &mut Execute<'_>,
     done: &mut Vec<ActionKey>,
 ) -> BTreeMap<String, NodeRoles> {
     let mut cib = cib.clone();
     loop {
-        let (cluster, schedule) = scheduled(&cib, now);
         let view = View { cluster: &cluster, schedule: &schedule };
         let todo = action_keys(view);
         let end = node_roles(&cluster);
@@ -201,6 +206,7 @@ fn run(
             None => return end,
         }
         record_changed_agents(view, &mut cib);
+        (cluster, schedule) = scheduled(&cib, cluster.now);
     }
 }
 

@@ -1,13 +1,28 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Lookups of operations, parameters, node attributes and history in the snapshot.
 
-use crate::parse::{RuleEffects, flag, interval_ms, op_key, rule_input, unpack_blocks};
-use crate::{Cluster, NodeId, Parameters, PlacementStrategy, ResourceId, Task};
+use crate::parse::{RuleEffects, base_name, flag, interval_ms, op_key, rule_input, unpack_blocks};
+use crate::{Cluster, FailedOperation, NodeId, Parameters, PlacementStrategy, ResourceId, Task};
 use model::options::meta;
 use rules::{Input, Values};
+use std::collections::{BTreeSet, HashMap};
 use xml::Element;
 
 impl Cluster {
+    /// Returns the first configuration element with this ID.
+    pub fn configured(&self, id: &str) -> Option<&Element> {
+        let index = || {
+            let mut all = HashMap::new();
+            for element in self.cib.child("configuration").into_iter().flat_map(Element::descendants) {
+                if let Some(id) = element.id() {
+                    all.entry(id.into()).or_insert_with(|| element.clone());
+                }
+            }
+            all
+        };
+        self.configured.get_or_init(index).get(id)
+    }
+
     /// Returns the key of a non-recurring operation.
     pub(crate) fn key(&self, resource: ResourceId, task: &Task) -> String {
         op_key(&self.resource(resource).id, task, 0)
@@ -54,7 +69,7 @@ impl Cluster {
         let mut holder = Some(resource);
         while let Some(id) = holder {
             let holding = self.resource(id);
-            unpack_blocks(&holding.xml, "instance_attributes", &input, effects, &mut parameters);
+            unpack_blocks(&holding.settings, "instance_attributes", &input, effects, &mut parameters);
             holder = holding.parent;
         }
         parameters
@@ -62,11 +77,34 @@ impl Cluster {
 
     /// Returns whether a node has any fail count or last-failure attribute. Most have none.
     pub(crate) fn has_failures(&self, node: NodeId) -> bool {
-        let attributes = &self.node(node).attributes;
-        ["fail-count-", "last-failure-"].iter().any(|&prefix| {
-            let from = (std::ops::Bound::Included(prefix), std::ops::Bound::Unbounded);
-            attributes.range::<str, _>(from).next().is_some_and(|(name, _)| name.starts_with(prefix))
-        })
+        ["fail-count-", "last-failure-"]
+            .iter()
+            .any(|prefix| self.attributes_starting_with(node, prefix).next().is_some())
+    }
+
+    pub(crate) fn attributes_starting_with(
+        &self,
+        node: NodeId,
+        prefix: impl AsRef<str>,
+    ) -> impl Iterator<Item = (&str, &str)> {
+        let from = (std::ops::Bound::Included(prefix.as_ref()), std::ops::Bound::Unbounded);
+        let following =
+            self.node(node).attributes.range::<str, _>(from).map(|(name, value)| (&**name, &**value));
+        following.take_while(move |(name, _)| name.starts_with(prefix.as_ref()))
+    }
+
+    /// Returns the failed actions of these primitives, in the order of [`Cluster::failed`]. The instances of a clone are
+    /// not told apart.
+    pub fn failures_of<'n>(&self, ids: impl IntoIterator<Item = &'n str>) -> Vec<&FailedOperation> {
+        let names: BTreeSet<&str> = ids.into_iter().map(base_name).collect();
+        let places: BTreeSet<&usize> =
+            names.into_iter().filter_map(|name| self.failed_by_name.get(name)).flatten().collect();
+        places.into_iter().filter_map(|&place| self.failed.get(place)).collect()
+    }
+
+    pub(crate) fn add_failure(&mut self, failed: FailedOperation) {
+        self.failed_by_name.entry(base_name(&failed.resource).into()).or_default().push(self.failed.len());
+        self.failed.push(failed);
     }
 
     /// Returns whether a failure is dated more than its timeout into the future. A clock was wrong then, and the

@@ -19,7 +19,7 @@ use crate::plan::Plan;
 use model::options::cluster as option;
 use model::{Role, Score, WallTime};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use xml::Element;
 
 /// An immutable snapshot of a cluster's configuration and status, as returned by [`crate::unpack()`].
@@ -58,8 +58,12 @@ pub struct Cluster {
     pub(crate) tags: BTreeMap<Arc<str>, Vec<Arc<str>>>,
     pub(crate) defaults: Defaults,
     pub(crate) by_id: HashMap<Arc<str>, ResourceId>,
+    /// The elements of the configuration by ID. Only explanations need it.
+    pub(crate) configured: OnceLock<HashMap<Box<str>, Element>>,
     /// Resources by history ID, where that differs from the ID.
     pub(crate) by_history: HashMap<Arc<str>, ResourceId>,
+    /// The positions in `failed`, by the resource's ID without an instance number.
+    pub(crate) failed_by_name: HashMap<Arc<str>, Vec<usize>>,
     /// Expired failures of recurring operations, by node and history entry ID.
     pub(crate) expired_recurring: BTreeSet<(NodeId, Arc<str>)>,
     /// A fence device or watchdog fencing is configured.
@@ -156,6 +160,10 @@ impl Cluster {
         }
         for (resource, state) in self.resources.iter_mut().zip(&initial.status.resources) {
             resource.state.clone_from(state);
+        }
+        self.failed_by_name.clear();
+        for failed in std::mem::take(&mut self.failed) {
+            self.add_failure(failed);
         }
         Cluster { recheck_by: initial.report.recheck_by, initial, ..self }
     }

@@ -73,6 +73,8 @@ pub struct Resource {
     pub children: Vec<ResourceId>,
     /// The configuration element, with its template expanded.
     pub xml: Element,
+    /// The same without a group's members, each of which searches it for the sets that it inherits.
+    pub(crate) settings: Element,
     /// The configured `<op>` elements, including the template's.
     pub operations: Vec<Element>,
     /// `None` except for primitives.

@@ -10,7 +10,7 @@ use xml::Element;
 /// Evaluated configuration, filled on demand by the `Resolver`.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ConfigCache {
-    /// Indexed by [`ResourceId`].
+    /// Indexed by [`ResourceId`]; grows on demand.
     pub resources: Vec<ResourceCache>,
     /// Digests by node and operation key.
     pub definitions: BTreeMap<(NodeId, Arc<str>), Definition>,
@@ -20,10 +20,14 @@ pub(crate) struct ConfigCache {
 
 impl ConfigCache {
     pub(crate) fn resource(&self, id: ResourceId) -> &ResourceCache {
-        &self.resources[id.index()]
+        static EMPTY: ResourceCache = ResourceCache { operations: Vec::new(), parameters: None };
+        self.resources.get(id.index()).unwrap_or(&EMPTY)
     }
 
     pub(crate) fn resource_mut(&mut self, id: ResourceId) -> &mut ResourceCache {
+        if self.resources.len() <= id.index() {
+            self.resources.resize_with(id.index() + 1, ResourceCache::default);
+        }
         &mut self.resources[id.index()]
     }
 }

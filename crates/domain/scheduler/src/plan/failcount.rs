@@ -88,14 +88,15 @@ impl Status {
         let unique = self.resource(resource).unique;
         let name = what.history_id.as_ref().unwrap_or(&what.id);
         let name = if unique { name } else { base_name(name) };
-        let (mut count, mut last) = (Score::ZERO, 0);
-        for (attribute, value) in &cluster.node(node).attributes {
-            if is_failure_of(attribute, "fail-count-", name, unique) {
-                count += parse_score(value).unwrap_or_default();
-            } else if is_failure_of(attribute, "last-failure-", name, unique) {
-                last = last.max(integer(value).unwrap_or(0));
-            }
-        }
+        let values = |prefix: &'static str| {
+            let starts = ['#', ':'].into_iter().map(move |mark| format!("{prefix}{name}{mark}"));
+            let candidates = starts.flat_map(|start| cluster.attributes_starting_with(node, start));
+            candidates
+                .filter(move |(attribute, _)| is_failure_of(attribute, prefix, name, unique))
+                .map(|(_, value)| value)
+        };
+        let count = values("fail-count-").filter_map(parse_score).fold(Score::ZERO, |sum, count| sum + count);
+        let last = values("last-failure-").filter_map(integer).fold(0, i64::max);
         (count.value(), last)
     }
 

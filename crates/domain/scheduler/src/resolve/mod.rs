@@ -80,7 +80,7 @@ impl<'a> Resolver<'a> {
         let holders = std::iter::successors(Some(resource), |&id| self.cluster.resource(id).parent);
         if holders
             .into_iter()
-            .all(|id| is_unconditional(&self.cluster.resource(id).xml, "instance_attributes"))
+            .all(|id| is_unconditional(&self.cluster.resource(id).settings, "instance_attributes"))
         {
             self.cache.resource_mut(resource).parameters = Some(Arc::clone(&read));
         }

@@ -200,9 +200,14 @@ impl Element {
         let mut names: Vec<Name> = Vec::new();
         let mut packer = Packer::default();
         let mut again = Vec::new();
+        // The parameters of a resource can be thousands. Any other element is faster without a set.
+        const SEARCHED_MAX: usize = 32;
+        let mut further = std::collections::BTreeSet::new();
         for (name, value) in attributes {
             let name = name.into();
-            if names.contains(&name) {
+            if names.iter().take(SEARCHED_MAX).any(|known| *known == name)
+                || names.len() >= SEARCHED_MAX && !further.insert(name.clone())
+            {
                 again.push((name, value));
                 continue;
             }

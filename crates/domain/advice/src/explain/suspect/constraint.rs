@@ -2,16 +2,17 @@
 //! Location, ticket, colocation and ordering constraints as suspected causes.
 
 use super::{Class, Scope, Suspect};
-use crate::edit;
+use crate::edit::{self, Edited};
 use crate::explain::change::Candidate;
 use crate::explain::describe::{is_cli_constraint, is_drbd_constraint, origin, score, shell_word};
-use scheduler::NodeId;
+use scheduler::{Cluster, NodeId};
 use std::collections::BTreeSet;
 use xml::Element;
 
 /// Proposes removing a constraint.
-pub(in crate::explain) fn removal(cib: &Element, id: &str) -> Candidate {
-    let element = edit::find(cib, id);
+pub(in crate::explain) fn removal(cluster: &Cluster, id: &str) -> Candidate {
+    let (element, removed) = (cluster.configured(id), id.to_owned());
+    let cib = Edited::lazy(&cluster.cib, move |cib| edit::without(cib, &removed));
     let name = element.map_or("constraint", Element::name);
     let kind = match name {
         "rsc_location" => "location constraint",
@@ -23,12 +24,7 @@ pub(in crate::explain) fn removal(cib: &Element, id: &str) -> Candidate {
     if is_drbd_constraint(id) {
         // Removing it manually risks promoting stale data.
         let text = format!("let DRBD resynchronize the other nodes; it then removes {id} itself");
-        return Candidate {
-            text,
-            commands: Vec::new(),
-            cib: edit::without(cib, id),
-            is_done_by_nodes: false,
-        };
+        return Candidate { text, commands: Vec::new(), cib, is_done_by_nodes: false };
     }
     let mut commands = Vec::new();
     let mut text = format!("remove {kind} {id}");
@@ -43,7 +39,7 @@ pub(in crate::explain) fn removal(cib: &Element, id: &str) -> Candidate {
         }
     }
     commands.push(format!("cibadmin --delete --xpath \"//{name}[@id='{id}']\""));
-    Candidate { text, commands, cib: edit::without(cib, id), is_done_by_nodes: false }
+    Candidate { text, commands, cib, is_done_by_nodes: false }
 }
 
 impl Scope<'_> {
@@ -71,7 +67,7 @@ impl Scope<'_> {
                 class: if is_apart { Class::Location } else { Class::Relation },
                 distance: *distance,
                 why,
-                remedy: removal(self.cib, id),
+                remedy: removal(self.view.cluster, id),
             });
         }
         found
@@ -105,7 +101,7 @@ impl Scope<'_> {
                 false => Class::Location,
             };
             let why = format!("location constraint {id}{attributes}{place}{}", origin(id));
-            found.push(Suspect { class, distance, why, remedy: removal(self.cib, id) });
+            found.push(Suspect { class, distance, why, remedy: removal(self.view.cluster, id) });
         }
         found
     }
@@ -143,7 +139,7 @@ impl Scope<'_> {
                         format!("crm_ticket --ticket {word} {option}"),
                         format!("crm_ticket --ticket {word} {option} --force"),
                     ],
-                    cib: edit::with_ticket(self.cib, name),
+                    cib: edit::with_ticket(self.cib, name).into(),
                     is_done_by_nodes: false,
                 },
             });

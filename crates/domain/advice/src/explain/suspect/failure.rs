@@ -2,7 +2,7 @@
 //! Failed operations as suspected causes.
 
 use super::{Class, Scope, Suspect};
-use crate::edit;
+use crate::edit::{self, Edited};
 use crate::explain::change::Candidate;
 use crate::explain::describe::{shell_word, times};
 use crate::failure::{self, MissingAgent, base_name};
@@ -12,6 +12,7 @@ use xml::Element;
 
 /// Proposes cleaning up a resource's failures on a node.
 pub(in crate::explain) fn cleanup(cib: &Element, resource: &str, node: &str) -> Candidate {
+    let (failed, on) = (resource.to_owned(), node.to_owned());
     Candidate {
         text: format!("clear the failures of {resource} on {node}"),
         commands: vec![format!(
@@ -19,7 +20,7 @@ pub(in crate::explain) fn cleanup(cib: &Element, resource: &str, node: &str) -> 
             shell_word(resource),
             shell_word(node)
         )],
-        cib: edit::without_failures(cib, resource, node),
+        cib: Edited::lazy(cib, move |cib| edit::without_failures(cib, &failed, &on)),
         is_done_by_nodes: true,
     }
 }
@@ -73,7 +74,7 @@ impl Scope<'_> {
             let remedy = Candidate {
                 text: format!("correct the agent of {}, or install it", missing.resource),
                 commands: Vec::new(),
-                cib,
+                cib: cib.into(),
                 is_done_by_nodes: false,
             };
             all.push(Suspect { class: Class::Failure, distance, why: missing.to_string(), remedy });

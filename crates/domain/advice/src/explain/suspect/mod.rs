@@ -67,7 +67,7 @@ pub(super) fn release(cib: &Element, node: &str) -> Candidate {
     Candidate {
         text: format!("release the parked node {node}"),
         commands: vec![scheduler::release_command(node)],
-        cib: edit::without_parking(cib, node),
+        cib: edit::without_parking(cib, node).into(),
         is_done_by_nodes: true,
     }
 }
@@ -104,7 +104,7 @@ impl Scope<'_> {
             let remedy = Candidate {
                 text: format!("remove the cluster option {option}=true"),
                 commands: vec![format!("crm_attribute --name {option} --delete")],
-                cib: edit::without_option(self.cib, option),
+                cib: edit::without_option(self.cib, option).into(),
                 is_done_by_nodes: false,
             };
             found.push(suspect(format!("{option} is set: {what}"), remedy));
@@ -114,13 +114,13 @@ impl Scope<'_> {
             let device = Candidate {
                 text: "configure a fence device for every node".to_owned(),
                 commands: Vec::new(),
-                cib: edit::with_device(self.cib),
+                cib: edit::with_device(self.cib).into(),
                 is_done_by_nodes: false,
             };
             let off = Candidate {
                 text: format!("set {name}=false (test clusters only)"),
                 commands: vec![format!("crm_attribute --name {name} --update false")],
-                cib: edit::with_option(self.cib, name, "false"),
+                cib: edit::with_option(self.cib, name, "false").into(),
                 is_done_by_nodes: false,
             };
             found.push(suspect(super::describe::NO_DEVICE.to_owned(), device));
@@ -131,7 +131,8 @@ impl Scope<'_> {
             let mut cib = self.cib.clone();
             cib.set_attr("have-quorum", "1");
             let text = "restore quorum: start more nodes, or repair the network between them".to_owned();
-            let remedy = Candidate { text, commands: Vec::new(), cib: Some(cib), is_done_by_nodes: false };
+            let remedy =
+                Candidate { text, commands: Vec::new(), cib: Some(cib).into(), is_done_by_nodes: false };
             found.push(suspect(format!("the partition has no quorum (no-quorum-policy={policy})"), remedy));
         }
         found
@@ -149,11 +150,11 @@ impl Scope<'_> {
         let node = self.view.cluster.node(id);
         let name = &*node.name;
         let word = shell_word(name);
-        let suspect = |why: String, text: String, commands: Vec<String>, cib| Suspect {
+        let suspect = |why: String, text: String, commands: Vec<String>, cib: Option<Element>| Suspect {
             class: Class::Node,
             distance: 0,
             why,
-            remedy: Candidate { text, commands, cib, is_done_by_nodes: false },
+            remedy: Candidate { text, commands, cib: cib.into(), is_done_by_nodes: false },
         };
         let mut found = Vec::new();
         let state = &node.state;

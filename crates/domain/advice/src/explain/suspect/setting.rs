@@ -2,7 +2,7 @@
 //! Resource meta-attributes and their defaults as suspected causes.
 
 use super::{Class, Scope, Suspect};
-use crate::edit;
+use crate::edit::{self, Edited};
 use crate::explain::change::Candidate;
 use crate::explain::describe::shell_word;
 use model::options::meta;
@@ -69,7 +69,7 @@ impl Scope<'_> {
                     commands: vec![format!(
                         "crm_resource --resource {word} --meta --set-parameter interleave --parameter-value true"
                     )],
-                    cib: edit::with_meta(self.cib, &name, "interleave", Some("true")),
+                    cib: edit::with_meta(self.cib, &name, "interleave", Some("true")).into(),
                     is_done_by_nodes: false,
                 },
             }
@@ -82,10 +82,10 @@ impl Scope<'_> {
         id: ResourceId,
         name: &str,
         distance: usize,
-        (meta, holds, free): (&str, &[&str], &str),
+        (meta, holds, free): (&'static str, &[&str], &'static str),
     ) -> Option<Suspect> {
         let resource = self.view.cluster.resource(id);
-        let own = edit::find(self.cib, name).and_then(|element| own_value(element, meta));
+        let own = self.view.cluster.configured(name).and_then(|element| own_value(element, meta));
         let inherited = resource.meta.get(meta).map(|value| &**value);
         let value = own.or(inherited).filter(|value| holds_up(meta, value, holds))?;
         // A value inherited from the parent is reported for the parent.
@@ -101,17 +101,13 @@ impl Scope<'_> {
         let delete = format!("crm_resource --resource {word} --meta --delete-parameter {meta}");
         let set =
             format!("crm_resource --resource {word} --meta --set-parameter {meta} --parameter-value {free}");
-        let (text, commands, cib) = match is_inherited {
-            false => (
-                format!("remove {meta}={value} from {name}"),
-                vec![delete, set],
-                edit::with_meta(self.cib, name, meta, None),
-            ),
-            true => (
-                format!("set {meta}={free} on {name}"),
-                vec![set],
-                edit::with_meta(self.cib, name, meta, Some(free)),
-            ),
+        let owner = name.to_owned();
+        let cib = Edited::lazy(self.cib, move |cib| {
+            edit::with_meta(cib, &owner, meta, is_inherited.then_some(free))
+        });
+        let (text, commands) = match is_inherited {
+            false => (format!("remove {meta}={value} from {name}"), vec![delete, set]),
+            true => (format!("set {meta}={free} on {name}"), vec![set]),
         };
         let why = match meta {
             "target-role" => format!("target-role of {name} is {value}"),
@@ -140,7 +136,7 @@ impl Scope<'_> {
                     remedy: Candidate {
                         text: format!("remove {name}={value} from rsc_defaults"),
                         commands: vec![format!("crm_attribute --type rsc_defaults --name {name} --delete")],
-                        cib: pair.id().and_then(|id| edit::without(self.cib, id)),
+                        cib: pair.id().and_then(|id| edit::without(self.cib, id)).into(),
                         is_done_by_nodes: false,
                     },
                 }

@@ -7,6 +7,7 @@ use crate::lint::facts::{Facts, agent, at, name};
 use crate::lint::settings::{Scope, Setting};
 use crate::lint::spelling::{misspelt, suggestion};
 use crate::lint::{Agent, AgentName, Found, Rule, Severity, agent_label};
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use xml::Element;
 
@@ -137,6 +138,14 @@ fn is_declared(facts: &Facts<'_>, definition: &Element, agent: &Agent, name: &st
 
 fn undeclared<'a>(facts: &Facts<'a>, definition: &'a Element) -> Vec<Undeclared<'a>> {
     let (agent, is_device) = (facts.meta_data(definition), facts.class(definition) == "stonith");
+    let candidates = LazyCell::new(|| {
+        let declared =
+            agent.into_iter().flat_map(|agent| &agent.parameters).map(|parameter| parameter.name.as_str());
+        let mut candidates: Vec<&'a str> = declared.collect();
+        candidates.extend(Scope::Device.names().filter(|_| is_device).map(|name| -> &'a str { name }));
+        candidates.retain(|name| facts.parameter(definition, name).is_none());
+        candidates
+    });
     let judge = |setting: Setting<'a>| {
         let is_known = match agent {
             Some(agent) => is_declared(facts, definition, agent, setting.name),
@@ -148,12 +157,7 @@ fn undeclared<'a>(facts: &Facts<'a>, definition: &'a Element) -> Vec<Undeclared<
         if is_known || is_meta_as_parameter(facts, definition, setting.name) {
             return None;
         }
-        let declared =
-            agent.into_iter().flat_map(|agent| &agent.parameters).map(|parameter| parameter.name.as_str());
-        let mut candidates: Vec<&'a str> = declared.collect();
-        candidates.extend(Scope::Device.names().filter(|_| is_device).map(|name| -> &'a str { name }));
-        candidates.retain(|name| facts.parameter(definition, name).is_none());
-        Some(Undeclared { definition, meant: misspelt(setting.name, candidates), setting })
+        Some(Undeclared { definition, meant: misspelt(setting.name, candidates.iter().copied()), setting })
     };
     facts.own_settings(definition, "instance_attributes").filter_map(judge).collect()
 }

@@ -49,6 +49,36 @@ impl ActionGraph {
         }
     }
 
+    /// Touches the action only if that is a change.
+    fn require(&mut self, id: ActionId) {
+        if self[id].optional {
+            self[id].optional = false;
+        }
+    }
+
+    /// Touches the action only if that is a change.
+    fn block(&mut self, id: ActionId) {
+        if self[id].runnable {
+            self[id].runnable = false;
+        }
+    }
+
+    /// Whether a change of `other` has outdated the flags that were derived for a group's action. A member's action
+    /// only ever becomes required or unrunnable.
+    pub(crate) fn outdates_group_flags(
+        &self,
+        cluster: &Cluster,
+        other: ActionId,
+        id: ActionId,
+        flags: Flags,
+    ) -> bool {
+        let (other, action) = (&self[other], &self[id]);
+        other.resource.is_some_and(|member| cluster.resource(member).parent == action.resource)
+            && other.task == *member_task(&action.task)
+            && (flags.optional && !other.optional
+                || other.task != action.task && flags.runnable && !other.runnable)
+    }
+
     fn group_action_flags(
         &mut self,
         cluster: &Cluster,
@@ -71,11 +101,11 @@ impl ActionGraph {
             let member_flags = self.action_flags(cluster, placement, action, node);
             if flags.optional && !member_flags.optional {
                 flags.optional = false;
-                self[id].optional = false;
+                self.require(id);
             }
             if *wanted != task && flags.runnable && !member_flags.runnable {
                 flags.runnable = false;
-                self[id].runnable = false;
+                self.block(id);
             }
         }
         flags
@@ -100,14 +130,14 @@ impl ActionGraph {
             let of_instance = self.action_flags(cluster, placement, action, node);
             if flags.optional && !of_instance.optional {
                 flags.optional = false;
-                self[id].optional = false;
+                self.require(id);
             }
             any_runnable |= of_instance.runnable;
         }
         if !any_runnable {
             flags.runnable = false;
             if node.is_none() {
-                self[id].runnable = false;
+                self.block(id);
             }
         }
         flags

@@ -26,6 +26,8 @@ pub(crate) struct ActionGraph {
     pub orderings: Vec<Ordering>,
     /// Digest comparisons that may add actions once resources are assigned.
     pub deferred: Vec<DeferredCheck>,
+    /// `None` while changes are not tracked.
+    touched: Option<Vec<ActionId>>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -45,6 +47,9 @@ impl Index<ActionId> for ActionGraph {
 
 impl IndexMut<ActionId> for ActionGraph {
     fn index_mut(&mut self, id: ActionId) -> &mut Action {
+        if let Some(touched) = &mut self.touched {
+            touched.push(id);
+        }
         &mut self.all[id.index()]
     }
 }
@@ -68,6 +73,16 @@ pub(crate) struct DeferredCheck {
 }
 
 impl ActionGraph {
+    /// Starts to list the actions that are accessed mutably, or stops.
+    pub(crate) fn track_changes(&mut self, is_on: bool) {
+        self.touched = is_on.then(Vec::new);
+    }
+
+    /// Returns the actions that may have changed since tracking began, once for each access.
+    pub(crate) fn touched(&self) -> &[ActionId] {
+        self.touched.as_deref().unwrap_or_default()
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.all.len()
     }

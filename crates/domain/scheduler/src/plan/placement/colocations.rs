@@ -196,8 +196,10 @@ impl Placement {
             return;
         }
         // A member after an unmanaged one must apply the group's mandatory colocations itself.
-        let before = resource.children.iter().take_while(|&&member| member != origin);
-        if before.clone().any(|&member| !status.resource(member).managed) {
+        let mut before = resource.children.iter().take_while(|&&member| member != origin);
+        if !self.resource(group).this_with.is_empty()
+            && before.any(|&member| !status.resource(member).managed)
+        {
             for &colocation in &self.resource(group).this_with {
                 if self.colocation(colocation).score == Score::INFINITY {
                     self.insert_this_with(cluster, status, list, colocation);

@@ -534,7 +534,13 @@ impl Placement {
                 });
             }
         }
-        Some(Reasons { records: *records, orderings: configured })
+        let mut by_sides: BTreeMap<_, Vec<usize>> = BTreeMap::new();
+        for (place, ordering) in configured.iter().enumerate() {
+            let sides =
+                [&ordering.first, &ordering.then].map(|side| side.resource.filter(|_| side.action.is_none()));
+            by_sides.entry(sides).or_default().push(place);
+        }
+        Some(Reasons { records: *records, orderings: configured, by_sides })
     }
 }
 
@@ -561,10 +567,27 @@ pub struct ConfiguredOrdering {
 #[derive(Clone, Debug)]
 pub struct Reasons {
     records: Records,
-    pub orderings: Vec<ConfiguredOrdering>,
+    orderings: Vec<ConfiguredOrdering>,
+    /// The positions in `orderings`, by the resources of both sides; `None` for a gate.
+    by_sides: BTreeMap<[Option<ResourceId>; 2], Vec<usize>>,
 }
 
 impl Reasons {
+    /// Returns the earliest ordering that `fits`, among those from one of `firsts` or a gate to one of `thens` or a gate.
+    pub fn find_ordering(
+        &self,
+        firsts: &[ResourceId],
+        thens: &[ResourceId],
+        fits: impl Fn(&ConfiguredOrdering) -> bool,
+    ) -> Option<&ConfiguredOrdering> {
+        let [firsts, thens] = [firsts, thens].map(|ids| ids.iter().copied().map(Some).chain([None]));
+        let lists =
+            firsts.flat_map(|first| thens.clone().filter_map(move |then| self.by_sides.get(&[first, then])));
+        let place =
+            lists.filter_map(|places| places.iter().find(|&&place| fits(&self.orderings[place]))).min()?;
+        self.orderings.get(*place)
+    }
+
     /// Returns the terms of a resource's final score on a node; `None` if it has no score there.
     pub fn terms(&self, resource: ResourceId, node: NodeId) -> Option<Vec<Term>> {
         let head = self.records.heads.get(resource.index())?.get(node.index())?;

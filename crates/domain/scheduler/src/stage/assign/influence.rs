@@ -12,7 +12,7 @@ const WENT_NEGATIVE: i32 = -100_000_000;
 
 /// The budget per schedule for following colocations, in node visits; each step also has a fixed cost. Every path
 /// contributes to the scores, and 1,000 resources with ten colocations each have too many paths to follow. A chain of
-/// 1,500 resources on 32 nodes uses the whole budget.
+/// 1,500 resources on 32 nodes uses the whole budget, unless `chains` can add it up.
 pub(super) const COLOCATION_BUDGET: usize = 100_000_000;
 
 const STEP_COST: usize = 50;
@@ -73,10 +73,14 @@ impl Assigner<'_> {
             nonnegative: self.cluster.resource(primary).variant == Variant::Clone,
             active: true,
         };
-        let mut nodes = Some(self.placement.resource(primary).allowed.clone());
-        self.add_colocated_scores(dependent, primary, &mut nodes, &merge);
+        let mut nodes = self.with_chain_scores(colocation, primary);
+        if nodes.is_none() {
+            nodes = Some(self.placement.resource(primary).allowed.clone());
+            self.add_colocated_scores(dependent, primary, &mut nodes, &merge);
+        }
         if let Some(nodes) = nodes {
             self.placement.resource_mut(primary).allowed = nodes;
+            self.chains.forget(primary);
             self.placement.record_dependent(primary, colocation);
         }
     }
@@ -283,7 +287,11 @@ impl Assigner<'_> {
 
     /// Returns the resource whose scores represent `id`, and the group if it is one. `None` if the group is already
     /// being merged.
-    fn representative(&self, id: ResourceId, from_itself: bool) -> Option<(ResourceId, Option<ResourceId>)> {
+    pub(super) fn representative(
+        &self,
+        id: ResourceId,
+        from_itself: bool,
+    ) -> Option<(ResourceId, Option<ResourceId>)> {
         if !self.cluster.is_group(id) {
             return Some((id, None));
         }

@@ -4,6 +4,7 @@
 //! This stage creates no actions, but updates the existing ones of a resource that gets no node.
 
 mod bundle;
+mod chains;
 mod clone;
 mod colocation;
 mod group;
@@ -16,6 +17,7 @@ mod utilization;
 use crate::plan::colocate::ColocationBuilder;
 use crate::plan::{ActionGraph, Placement, Report, Status};
 use crate::{Cluster, NodeId, ResourceId, ScoreLine, Variant};
+use chains::Chains;
 use influence::COLOCATION_BUDGET;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -31,6 +33,7 @@ pub(crate) struct Assigner<'a> {
     report: &'a mut Report,
     /// Remaining budget for following colocation chains.
     colocation_budget: usize,
+    chains: Chains,
 }
 
 impl<'a> Assigner<'a> {
@@ -41,7 +44,15 @@ impl<'a> Assigner<'a> {
         actions: &'a mut ActionGraph,
         report: &'a mut Report,
     ) -> Self {
-        Self { cluster, status, placement, actions, report, colocation_budget: COLOCATION_BUDGET }
+        Self {
+            cluster,
+            status,
+            placement,
+            actions,
+            report,
+            colocation_budget: COLOCATION_BUDGET,
+            chains: Chains::default(),
+        }
     }
 
     pub(super) fn assign_resources(&mut self) {

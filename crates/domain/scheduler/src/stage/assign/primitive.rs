@@ -44,6 +44,7 @@ impl Assigner<'_> {
         } else {
             self.assign_best_node(id, prefer, stop_if_fail);
         }
+        self.chains.forget(id);
         self.placement.resource_mut(id).assigning = false;
         if let Some(node) = self.cluster.remote_node_of(id) {
             self.update_remote_node(id, node);
@@ -59,6 +60,7 @@ impl Assigner<'_> {
             for &colocation in &this_with {
                 if self.placement.colocation(colocation).score.is_infinite() == mandatory {
                     self.apply_this_with(colocation, id);
+                    self.chains.forget(id);
                 }
             }
             for &colocation in &with_this {

@@ -114,12 +114,13 @@ impl ImplicitConstraints<'_> {
 
     /// Returns the member to start before `member`: `previous` or, if that is left running, a new member ahead of it.
     fn last_to_be_started(&self, group: ResourceId, previous: ResourceId, member: ResourceId) -> ResourceId {
-        let before =
-            self.cluster.resource(group).children.iter().copied().take_while(|&member| member != previous);
-        let before: Vec<ResourceId> = before.collect();
-        let earlier = before.into_iter().rev().find(|&other| !self.is_left_running(other, member));
-        let new = earlier.filter(|&member| self.status.resource(member).active_on.is_empty());
-        new.filter(|_| self.is_left_running(previous, member)).unwrap_or(previous)
+        if !self.is_left_running(previous, member) {
+            return previous;
+        }
+        let members = self.cluster.resource(group).children.iter().copied();
+        let mut before = members.rev().skip_while(|&other| other != previous);
+        let earlier = before.find(|&other| !self.is_left_running(other, member));
+        earlier.filter(|&new| self.status.resource(new).active_on.is_empty()).unwrap_or(previous)
     }
 
     fn colocate_members(&mut self, member: ResourceId, previous: ResourceId) {

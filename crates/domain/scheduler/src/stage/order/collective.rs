@@ -19,12 +19,8 @@ impl Orderer<'_> {
         filter: &Filter,
     ) -> Change {
         let mut change = Change::default();
-        let task = self.actions[then].task.clone();
-        for index in 0..self.cluster.resource(group).children.len() {
-            let member = self.cluster.resource(group).children[index];
-            if let Some(action) = self.actions.find_first_action(member, &task, node) {
-                change |= self.update_by_variant(member, first, action, node, filter);
-            }
+        for &(member, action) in &*self.member_actions(group, then, node) {
+            change |= self.update_by_variant(member, first, action, node, filter);
         }
         change
     }
@@ -45,7 +41,7 @@ impl Orderer<'_> {
         let task = self.actions[then].task.clone();
         for instance in self.placement.instances(self.cluster, collective) {
             let Some(action) = self.actions.find_first_action(instance, &task, node) else { continue };
-            if !self.actions.action_flags(self.cluster, self.placement, action, node).runnable {
+            if !self.action_flags(action, node).runnable {
                 continue;
             }
             let updated = self.update_by_variant(instance, first, action, node, filter);
@@ -97,7 +93,7 @@ impl Orderer<'_> {
                 let needs = relation::UNRUNNABLE_FIRST_BLOCKS | relation::FIRST_IMPLIES_THEN;
                 if !current && filter.kind.intersects(needs) {
                     // The instance has no partner on its node, so it cannot be active.
-                    change.then |= self.assigner().force_assign(instance, None);
+                    change.then |= self.unassign(instance);
                 }
                 continue;
             };
@@ -110,7 +106,7 @@ impl Orderer<'_> {
             if self.actions.order_actions(first_action, then_action, filter.kind) {
                 change |= Change { first: true, then: true };
             }
-            let flags = self.actions.action_flags(self.cluster, self.placement, first_action, node);
+            let flags = self.action_flags(first_action, node);
             let filter = Filter { flags, ..*filter };
             change |= self.update_by_variant(instance, first_action, then_action, node, &filter);
         }

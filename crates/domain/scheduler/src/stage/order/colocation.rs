@@ -6,6 +6,14 @@ use super::propagate::DeferredUpdate;
 use crate::{ActionId, Reason, ResourceId, Task};
 use model::{Role, Score};
 
+/// The work that need not be repeated for the next child, since a resource's action never becomes runnable again.
+pub(super) enum Blocked {
+    /// This many of the first children cannot act.
+    Children(usize),
+    /// No child can, and the dependents have been blocked.
+    Dependents,
+}
+
 impl Orderer<'_> {
     /// Blocks the mandatory colocation dependents of an unrunnable start or promotion.
     pub(super) fn block_colocation_dependents(&mut self, id: ActionId) {
@@ -29,10 +37,13 @@ impl Orderer<'_> {
         }
         let inner = self.cluster.top_of(resource);
         let top = self.cluster.resource(inner).parent.unwrap_or(inner);
-        for index in 0..self.placement.resource(top).children.len() {
-            let child = self.placement.resource(top).children[index];
+        let Blocked::Children(count) = self.blocked.entry((top, is_start)).or_insert(Blocked::Children(0))
+        else {
+            return;
+        };
+        while let Some(&child) = self.placement.resource(top).children.get(*count) {
             match self.actions.find_first_action(child, &task, None) {
-                Some(action) if !self.actions[action].runnable => {}
+                Some(action) if !self.actions[action].runnable => *count += 1,
                 _ => return,
             }
         }
@@ -46,6 +57,7 @@ impl Orderer<'_> {
                 if constraint.dependent_role == Role::Promoted { &Task::Promote } else { &Task::Start };
             self.block_action(constraint.dependent, blocked, &reason);
         }
+        self.blocked.insert((top, is_start), Blocked::Dependents);
     }
 
     fn block_action(&mut self, id: ResourceId, task: &Task, reason: &Reason) {

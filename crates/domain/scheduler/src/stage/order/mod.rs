@@ -5,8 +5,10 @@
 
 mod collective;
 mod colocation;
+mod derived;
 mod probes;
 mod propagate;
+mod restarts;
 
 use super::assign::Assigner;
 use crate::action::factory::ActionFactory;
@@ -15,9 +17,11 @@ use crate::parse::{op_key, parse_op_key};
 use crate::plan::actions::orderings::Ordering;
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::{ActionId, Cluster, ConfigIssue, ResourceId, Task, Variant};
+use colocation::Blocked;
+use derived::Derived;
 use model::Role;
 use propagate::DeferredUpdate;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) struct Orderer<'a> {
     cluster: &'a Cluster,
@@ -30,6 +34,9 @@ pub(crate) struct Orderer<'a> {
     update_depth: usize,
     /// Updates deferred because the depth limit was reached.
     deferred: Vec<DeferredUpdate>,
+    derived: Derived,
+    /// How far each top-level resource's start (true) or promotion is known to be blocked.
+    blocked: BTreeMap<(ResourceId, bool), Blocked>,
 }
 
 impl<'a> Orderer<'a> {
@@ -41,7 +48,18 @@ impl<'a> Orderer<'a> {
         cache: &'a mut ConfigCache,
         report: &'a mut Report,
     ) -> Self {
-        Self { cluster, status, placement, actions, cache, report, update_depth: 0, deferred: Vec::new() }
+        Self {
+            cluster,
+            status,
+            placement,
+            actions,
+            cache,
+            report,
+            update_depth: 0,
+            deferred: Vec::new(),
+            derived: Derived::default(),
+            blocked: BTreeMap::new(),
+        }
     }
 
     pub(super) fn apply_orderings(&mut self) {
@@ -57,6 +75,7 @@ impl<'a> Orderer<'a> {
                 }
             }
         }
+        self.actions.track_changes(true);
         for index in (0..self.actions.len()).rev() {
             self.block_colocation_dependents(ActionId::new(index));
         }
@@ -64,6 +83,7 @@ impl<'a> Orderer<'a> {
         for index in (0..self.actions.len()).rev() {
             self.update_for_orderings(ActionId::new(index));
         }
+        self.actions.track_changes(false);
         self.disable_invalid_orderings();
     }
 

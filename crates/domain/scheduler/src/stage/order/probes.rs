@@ -16,8 +16,9 @@ impl Orderer<'_> {
     /// Orders actions after the probes whose results could change them.
     pub(super) fn order_probes(&mut self) {
         if self.actions.orderings.len() < PROBE_ORDERING_LIMIT || self.may_restart_anything() {
+            let leads = self.actions_leading_to_restarts();
             for resource in self.placement.top.clone() {
-                self.order_restarts_after_probes(resource);
+                self.order_restarts_after_probes(resource, &leads);
             }
         }
         self.order_probes_before_stops_followers();
@@ -73,10 +74,10 @@ impl Orderer<'_> {
             .any(|action| action.node.is_some() && matches!(action.task, Task::Stop | Task::Demote))
     }
 
-    fn order_restarts_after_probes(&mut self, id: ResourceId) {
+    fn order_restarts_after_probes(&mut self, id: ResourceId, leads: &[bool]) {
         if self.cluster.resource(id).variant != Variant::Primitive {
             for child in self.placement.resource(id).children.clone() {
-                self.order_restarts_after_probes(child);
+                self.order_restarts_after_probes(child, leads);
             }
             return;
         }
@@ -85,7 +86,9 @@ impl Orderer<'_> {
             for index in (0..self.actions[probe].after.len()).rev() {
                 let after = self.actions[probe].after[index];
                 self.order_starts_after_failed_probe(probe, after);
-                self.order_restarts_after_probe(id, probe, after.action);
+                if leads[after.action.index()] {
+                    self.order_restarts_after_probe(id, probe, after.action);
+                }
             }
         }
     }
@@ -115,19 +118,8 @@ impl Orderer<'_> {
 
     /// Another resource's stop before this start (or demotion before this promotion) waits for the probe.
     fn order_reverse_after_probe(&mut self, probed: ResourceId, probe: ActionId, after: ActionId) {
-        let action = &self.actions[after];
-        let Some(resource) = action.resource.filter(|&resource| resource != probed) else { return };
-        if self.cluster.resource(resource).variant != Variant::Primitive {
-            return;
-        }
-        let reverse = match &action.task {
-            Task::Start => &Task::Stop,
-            Task::Promote => &Task::Demote,
-            _ => return,
-        };
-        let key = self.cluster.key(resource, reverse);
-        for then in self.actions.find_actions(resource, &key, None) {
-            if !self.actions[then].pseudo {
+        if self.actions[after].resource != Some(probed) {
+            for then in self.reverse_actions(after) {
                 self.actions.order_actions(probe, then, relation::ORDERED);
             }
         }

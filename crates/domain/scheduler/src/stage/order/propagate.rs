@@ -88,7 +88,15 @@ impl Orderer<'_> {
             action.runnable_before = 0;
             action.runnable = false;
         }
-        for index in (0..self.actions[then].before.len()).rev() {
+        let (revision, mut unsettled) = (self.revision(), self.unsettled_relations(then));
+        let mut previous = self.actions[then].before.len();
+        // After the first change, all remaining relations count.
+        while let Some(index) = unsettled
+            .as_mut()
+            .filter(|_| self.revision() == revision)
+            .map_or(previous.checked_sub(1), Vec::pop)
+        {
+            previous = index;
             change.first = false;
             let Some(first) = self.update_relation(then, index, &mut change) else { continue };
             if change.first {
@@ -98,6 +106,9 @@ impl Orderer<'_> {
                 }
                 self.update_for_orderings(first);
             }
+        }
+        if self.revision() == revision {
+            self.settle(then);
         }
         if counts {
             change.then = self.actions[then].flags() != before;
@@ -157,14 +168,14 @@ impl Orderer<'_> {
     }
 
     /// Returns an action's node; for a group's start, the group's assigned node.
-    fn effective_node(&self, id: ActionId) -> Option<NodeId> {
+    fn effective_node(&mut self, id: ActionId) -> Option<NodeId> {
         let action = &self.actions[id];
         match action.resource {
             Some(resource)
                 if action.task == Task::Start
                     && self.cluster.resource(resource).variant == Variant::Group =>
             {
-                self.placement.assigned_node(self.cluster, resource)
+                self.group_node(resource)
             }
             _ => action.node,
         }
@@ -173,13 +184,13 @@ impl Orderer<'_> {
     /// Returns an action's flags relative to the other side's node. A clone's action is required only if it is on
     /// that node, but runnable if it is on any.
     fn flags_for_ordering(&mut self, id: ActionId, node: Option<NodeId>) -> Flags {
-        let flags = self.actions.action_flags(self.cluster, self.placement, id, None);
+        let flags = self.action_flags(id, None);
         let clone =
             self.actions[id].resource.is_some_and(|id| self.cluster.resource(id).variant == Variant::Clone);
         if node.is_none() || !clone {
             return flags;
         }
-        let there = self.actions.action_flags(self.cluster, self.placement, id, node);
+        let there = self.action_flags(id, node);
         Flags { runnable: there.runnable || flags.runnable, ..there }
     }
 
@@ -215,8 +226,8 @@ impl Orderer<'_> {
     ) -> Change {
         let mut change = Change::default();
         let mut node = self.actions[then].node;
-        let entry = &mut self.actions[then].before[index];
-        if entry.flags.intersects(relation::FIRST_IMPLIES_SAME_NODE_THEN) {
+        if self.actions[then].before[index].flags.intersects(relation::FIRST_IMPLIES_SAME_NODE_THEN) {
+            let entry = &mut self.actions[then].before[index];
             entry.flags.remove(relation::FIRST_IMPLIES_SAME_NODE_THEN);
             entry.flags |= relation::FIRST_IMPLIES_THEN;
             node = self.actions[first].node;
@@ -332,10 +343,14 @@ impl Orderer<'_> {
         if kinds.intersects(relation::FIRST_IMPLIES_THEN_GRAPHED)
             && self.actions[first].runnable
             && !first_flags.optional
+            && !self.actions[then].always_in_graph
         {
             self.actions[then].always_in_graph = true;
         }
-        if kinds.intersects(relation::THEN_IMPLIES_FIRST_GRAPHED) && !then_flags.optional {
+        if kinds.intersects(relation::THEN_IMPLIES_FIRST_GRAPHED)
+            && !then_flags.optional
+            && !self.actions[first].always_in_graph
+        {
             self.actions[first].always_in_graph = true;
         }
     }
@@ -362,14 +377,12 @@ impl Orderer<'_> {
 
     /// Clears a flag of an action, and records `because` as the reason.
     fn clear_flag(&mut self, id: ActionId, loss: Loss, because: ActionId) {
-        let action = &mut self.actions[id];
-        let has = match loss {
-            Loss::Optional => &mut action.optional,
-            Loss::Runnable => &mut action.runnable,
-            Loss::Migratable => &mut action.migratable,
-        };
-        if !std::mem::replace(has, false) {
-            return;
+        let flags = self.actions[id].flags();
+        match loss {
+            Loss::Optional if flags.optional => self.actions[id].optional = false,
+            Loss::Runnable if flags.runnable => self.actions[id].runnable = false,
+            Loss::Migratable if flags.migratable => self.actions[id].migratable = false,
+            _ => return,
         }
         let cause = &self.actions[because];
         if cause.resource == self.actions[id].resource {

@@ -8,7 +8,6 @@ pub(crate) mod connections;
 use crate::cluster::MultiplyActive;
 use crate::parse::{RuleEffects, interval_ms, is_true, parse_score, resolve, rule_input, unpack_blocks};
 use crate::plan::actions::ResourceActions;
-use crate::plan::cache::ResourceCache;
 use crate::plan::placement::{Allowed, NodeTable, ResourcePlacement};
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::resolve::Resolver;
@@ -190,7 +189,8 @@ impl<'a> ResourceReader<'a> {
         {
             let derived = self.cluster.tags.entry(Arc::from(template)).or_default();
             let base = Arc::from(original.id().unwrap_or_default());
-            if !derived.contains(&base) {
+            // Only the instances of a clone repeat an ID.
+            if original.attr("clone").is_none() || !derived.iter().rev().any(|known| *known == base) {
                 derived.push(base);
             }
         }
@@ -211,6 +211,10 @@ impl<'a> ResourceReader<'a> {
             provider: xml.attr("provider").map(Arc::from),
             name: Arc::from(xml.attr("type").unwrap_or_default()),
         });
+        let mut settings = xml.clone();
+        if variant == Variant::Group {
+            settings.remove_elements(|child| child.name() == "primitive");
+        }
         let index = ResourceId::new(self.cluster.resources.len());
         self.cluster.resources.push(Resource {
             id,
@@ -219,6 +223,7 @@ impl<'a> ResourceReader<'a> {
             parent,
             children: Vec::new(),
             xml: xml.clone(),
+            settings,
             operations,
             agent,
             meta: Parameters::new(),
@@ -244,7 +249,6 @@ impl<'a> ResourceReader<'a> {
         self.status.resources.push(ResourceState { role: Role::Stopped, ..ResourceState::default() });
         self.placement.resources.push(ResourcePlacement { unassigned: true, ..ResourcePlacement::default() });
         self.actions.resources.push(ResourceActions::default());
-        self.cache.resources.push(ResourceCache::default());
         index
     }
 
@@ -343,7 +347,7 @@ impl<'a> ResourceReader<'a> {
         let mut inherited = Parameters::new();
         while let Some(parent) = ancestor {
             unpack_blocks(
-                &self.cluster.resource(parent).xml,
+                &self.cluster.resource(parent).settings,
                 "meta_attributes",
                 &input,
                 &mut effects,
