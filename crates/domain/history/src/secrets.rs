@@ -2,11 +2,9 @@
 //! Masks secrets before they reach a journal. The names are those that `crm_report` and the fencer mask.
 
 pub use model::is_secret;
+use model::secret::{MASK, mask_by_form};
 use std::cell::OnceCell;
 use xml::Element;
-
-/// The replacement for a secret.
-pub const MASK: &str = "****";
 
 /// Shorter values are not masked in other texts, where they would occur by chance.
 const VALUE_BYTES_MIN: usize = 3;
@@ -34,7 +32,7 @@ impl<'a> Secrets<'a> {
         }
         let values = self.values.get_or_init(|| self.collect()).iter().filter(|value| text.contains(**value));
         let text = values.fold(text.to_owned(), |text, value| text.replace(value, MASK));
-        mask_assignment(mask_urls(&text))
+        mask_by_form(&text, &['=', ':'])
     }
 
     fn collect(&self) -> Vec<&'a str> {
@@ -48,37 +46,6 @@ impl<'a> Secrets<'a> {
         values.dedup();
         values
     }
-}
-
-fn mask_urls(text: &str) -> String {
-    let mut parts = text.split("://");
-    let mut masked = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let url = part.split(' ').next().unwrap_or_default();
-        match (url.find(':'), url.rfind('@')) {
-            (Some(colon), Some(at)) if colon < at => {
-                masked += &format!("://{}:{MASK}{}", &part[..colon], &part[at..])
-            }
-            _ => masked += &format!("://{part}"),
-        }
-    }
-    masked
-}
-
-/// Cuts a text after the first `NAME=`, `NAME:` or `--NAME ` of a secret. The value's end depends on its consumer's quoting.
-fn mask_assignment(mut text: String) -> String {
-    let is_name = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '-' | '_');
-    let mut start = 0;
-    let end = text.char_indices().filter(|(_, letter)| !is_name(*letter)).find_map(|(at, letter)| {
-        let name = &text[std::mem::replace(&mut start, at + letter.len_utf8())..at];
-        let value = text[at..].trim_start_matches(['"', '\'', ' ']).strip_prefix(['=', ':']);
-        let value = value.or_else(|| text[at..].strip_prefix(' ').filter(|_| name.starts_with('-')));
-        value.filter(|value| !value.is_empty() && is_secret(name)).map(|value| text.len() - value.len())
-    });
-    if let Some(end) = end {
-        text.replace_range(end.., MASK);
-    }
-    text
 }
 
 #[cfg(test)]

@@ -7,6 +7,8 @@ use crate::recorder::Recorder;
 use crate::syslog::Syslog;
 use crate::{LogOptions, Traced};
 use messages::core::Level;
+use model::printable::printable;
+use model::secret::mask_by_form;
 use std::fmt::Write as _;
 use std::fs::File;
 use std::io::{self, Write as _};
@@ -146,13 +148,19 @@ impl Log {
 
     /// Logs each line of `text`. `origin` takes the place of Pacemaker's function name.
     pub fn write(&self, origin: &str, level: Level, text: &str) {
-        if let Some((_, recorder)) = &self.0.blackbox
-            && self.0.records.load(Ordering::Relaxed)
-        {
+        let blackbox = self.0.blackbox.as_ref().filter(|_| self.0.records.load(Ordering::Relaxed));
+        let is_wanted =
+            level != Level::Debug || self.0.debug.load(Ordering::Relaxed) || self.0.traced.has(origin, text);
+        if !is_wanted && blackbox.is_none() {
+            return;
+        }
+        // All of `haclient` can read the log. A colon is no separator here: it follows the names of resources and nodes.
+        let masked = mask_by_form(text, &['=']);
+        let text = &*printable(&masked);
+        if let Some((_, recorder)) = blackbox {
             recorder.lock().unwrap_or_else(PoisonError::into_inner).keep(since_1970(), origin, level, text);
         }
-        if level == Level::Debug && !self.0.debug.load(Ordering::Relaxed) && !self.0.traced.has(origin, text)
-        {
+        if !is_wanted {
             return;
         }
         let now = jiff::Zoned::now().strftime("%b %d %H:%M:%S%.3f").to_string();
@@ -269,5 +277,24 @@ mod tests {
         log.reopen();
         assert!(!victim.exists());
         assert!(fs::read_to_string(rotated).unwrap().contains("is a symbolic link"));
+    }
+
+    #[test]
+    fn secrets_and_control_characters_do_not_reach_the_log() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("log");
+        let log = Log::open(&LogOptions { file: Some(path.clone()), ..LogOptions::default() }, "n1", "test");
+        for (text, logged) in [
+            ("aborted by p doing modify passwd=open\nsesame", "aborted by p doing modify passwd=****"),
+            ("output [ psql pg://ann:sesame@db ]", "output [ psql pg://ann:****@db ]"),
+            ("a\rb\x1b[2J\u{9b}", "a\\rb\\u001b[2J\\u009b"),
+            ("Result of start on token-server: ok", "Result of start on token-server: ok"),
+        ] {
+            log.write("core", Level::Notice, text);
+            assert_eq!(
+                fs::read_to_string(&path).unwrap().rsplit("notice: ").next().unwrap().trim_end(),
+                logged
+            );
+        }
     }
 }

@@ -4,8 +4,9 @@
 //! Text for people is always escaped, since it also reaches terminals through pipes and ssh. Values that scripts read,
 //! such as an attribute or a CIB, are escaped only if standard output is a terminal.
 
+use model::printable::escaped;
+pub use model::printable::printable;
 use std::borrow::Cow;
-use std::fmt::Write as _;
 use std::io::{self, Write};
 
 /// The sequence that clears the screen.
@@ -13,38 +14,9 @@ pub const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
 /// The parameters of the SGR sequences that our tools write. None can hide text or move the cursor.
 const COLOURS: [&str; 9] = ["0", "1", "2", "4", "31", "32", "33", "34", "1;31"];
 
-/// Escapes all control characters but line feed and tab, in JSON's notation. CR LF becomes a line feed.
-pub fn printable(text: &str) -> Cow<'_, str> {
-    escaped(text, &[])
-}
-
 /// Like [`printable`], but keeps our colours.
 pub(crate) fn printable_in_colour(text: &str) -> Cow<'_, str> {
     escaped(text, &COLOURS)
-}
-
-fn escaped<'t>(text: &'t str, colours: &[&str]) -> Cow<'t, str> {
-    let is_unsafe = |c: char| c.is_control() && !matches!(c, '\n' | '\t');
-    if !text.contains(is_unsafe) {
-        return Cow::Borrowed(text);
-    }
-    let starts_with_colour = |rest: &str| {
-        let is_next =
-            |code: &&str| rest.strip_prefix("\x1b[")?.strip_prefix(*code)?.strip_prefix('m').map(drop);
-        colours.iter().find_map(is_next).is_some()
-    };
-    let mut shown = String::with_capacity(text.len());
-    for (at, c) in text.char_indices() {
-        match c {
-            '\r' if text[at..].starts_with("\r\n") => {}
-            '\r' => shown.push_str("\\r"),
-            c if is_unsafe(c) && !starts_with_colour(&text[at..]) => {
-                let _ = write!(shown, "\\u{:04x}", u32::from(c));
-            }
-            c => shown.push(c),
-        }
-    }
-    Cow::Owned(shown)
 }
 
 /// A writer that escapes what goes to a terminal. Each write must hold whole characters and sequences.
