@@ -139,8 +139,7 @@ impl Gate {
             return if self.reads_everything() { Ok(None) } else { Err(denied()) };
         };
         let current = self.rules().ok_or_else(denied)?;
-        acl::view_of_past(&current, &current, Some(user), &cib_client::acl_facts(&current))
-            .ok_or_else(denied)?;
+        acl::view(&current, user, &cib_client::acl_facts(&current)).ok_or_else(denied)?;
         Ok(Some((user, current)))
     }
 

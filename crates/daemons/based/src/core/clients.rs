@@ -37,7 +37,8 @@ pub(super) struct Client {
     credentials: Credentials,
     /// Whether it connected to the read-only channel.
     is_read_only: bool,
-    wants_diffs: bool,
+    /// The user whose ACLs apply to notifications; `None` without a subscription.
+    subscribed_as: Option<String>,
     /// The IPC request numbers of unanswered calls, by call ID; `None` where the client expects an event.
     pending: BTreeMap<i32, Option<i32>>,
 }
@@ -80,7 +81,7 @@ impl Client {
         };
         match message.attr("cib_notify_type") {
             Some(DIFF_NOTIFY) => {
-                self.wants_diffs = activate;
+                self.subscribed_as = activate.then(|| self.user_of(message));
                 ExitCode::OK
             }
             Some(kind) if level.accepts_retired_notifications() && RETIRED_NOTIFICATIONS.contains(&kind) => {
@@ -90,16 +91,17 @@ impl Client {
         }
     }
 
-    /// Overwrites the identity in a request with the authenticated one. Only a privileged client may act for another
-    /// user.
+    /// Returns the user whose ACLs apply to a request. Only a privileged client may act for another user.
+    fn user_of(&self, message: &Element) -> String {
+        let requested = message.attr("acl_target").or_else(|| message.attr("cib_user"));
+        requested.filter(|_| self.credentials.privileged).unwrap_or(&self.credentials.user).to_owned()
+    }
+
+    /// Overwrites the identity in a request with the authenticated one.
     pub fn stamp(&self, message: &mut Element) {
         message.set_attr("cib_clientid", &self.id);
         message.set_attr_opt("cib_clientname", self.name.as_ref());
-        let requested = message.attr("acl_target").or_else(|| message.attr("cib_user"));
-        let user = match requested {
-            Some(requested) if self.credentials.privileged => requested.to_owned(),
-            _ => self.credentials.user.to_string(),
-        };
+        let user = self.user_of(message);
         message.set_attr_opt(PROTECTS_ORDER, is_restricted(&user).then_some(true));
         message.set_attr("acl_target", &user);
         message.set_attr("cib_user", user);
@@ -143,7 +145,7 @@ impl Clients {
             name: None,
             credentials,
             is_read_only,
-            wants_diffs: false,
+            subscribed_as: None,
             pending: BTreeMap::new(),
         };
         self.connected.insert(client, new);
@@ -162,12 +164,11 @@ impl Clients {
         self.connected.iter_mut().find(|(_, known)| known.id == id).map(|(client, known)| (*client, known))
     }
 
-    /// Sends a diff notification to all subscribers, except for a history update to those that would ignore it.
-    pub fn notify(&self, notification: &Element, is_history_update: bool, out: &mut Outbox) {
-        let wants = |known: &Client| known.wants_diffs && !(is_history_update && known.ignores_history());
-        for (&client, _) in self.connected.iter().filter(|(_, known)| wants(known)) {
-            out.push(Output::Event { client, message: notification.clone() });
-        }
+    /// Returns the subscribers to diffs with their users, except for a history update those that would ignore it.
+    pub fn subscribers(&self, is_history_update: bool) -> impl Iterator<Item = (ClientId, &str)> {
+        let interested =
+            self.connected.iter().filter(move |(_, known)| !(is_history_update && known.ignores_history()));
+        interested.filter_map(|(&client, known)| Some((client, known.subscribed_as.as_deref()?)))
     }
 
     pub fn disconnect_all(&mut self, out: &mut Outbox) {

@@ -1,27 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Executes requests on the local CIB, and notifies subscribers of changes.
+//! Executes requests on the local CIB.
 
 use super::clients::PROTECTS_ORDER;
 use super::groups::GROUPS;
 use super::outbox::Outbox;
 use super::replication::{Change, digest_check, sync};
 use super::timer::Timer;
-use super::{Based, HistoryUpdate, Validity};
+use super::{Based, Validity};
 use ::cib::acl::{Facts, is_enabled, is_restricted};
 use ::cib::schema::SchemaVersion;
 use ::cib::upgrade::Event;
-use ::cib::{
-    CallOptions, Context, Operation, Origin, Outcome, Refusal, Request, Version, last_written, query,
-};
-use messages::cib::{Notification, Reply};
+use ::cib::{CallOptions, Context, Operation, Outcome, Refusal, Request, Version, last_written, query};
+use messages::cib::Reply;
 use messages::core::{EffectId, Level};
-use model::limits::{CIB_BYTES_MAX, DOCUMENT_BYTES_MAX};
 use model::status::online_since;
 use model::{CompatLevel, FeatureSet, LegacyRc, Now};
-use xml::{Element, Size};
-
-/// The largest input that a notification in the older format repeats.
-const REPEATED_BYTES_MAX: usize = (DOCUMENT_BYTES_MAX - CIB_BYTES_MAX) / 2;
+use xml::Element;
 
 /// The result of a request.
 #[derive(Debug)]
@@ -280,8 +274,7 @@ impl Based {
         if let Some(patch) = &outcome.patch
             && !request.options.has(CallOptions::INHIBIT_NOTIFY)
         {
-            let notification = notification(&self.cib, request, message, patch, self.config.compat.level());
-            self.clients.notify(&notification, HistoryUpdate::of(message).is_some(), &mut self.out);
+            self.notify(now, request, message, &old, patch);
         }
         // Nodes that do not support transactions are sent the result.
         if request.operation == Operation::CommitTransaction
@@ -330,41 +323,6 @@ fn predates_transactions(cib: &Element) -> bool {
     let feature_set = cib.attr("crm_feature_set").and_then(|text| text.parse::<FeatureSet>().ok());
     feature_set
         .is_some_and(|set| !CompatLevel::of_feature_set(set).is_some_and(CompatLevel::has_cib_transactions))
-}
-
-fn notification(
-    cib: &Element,
-    request: &Request,
-    message: &Element,
-    patch: &Element,
-    level: CompatLevel,
-) -> Element {
-    let Origin { node, client, .. } = request.origin.clone();
-    let notification = Notification {
-        op: request.operation.to_string(),
-        rc: LegacyRc::OK,
-        client_id: message.attr("cib_clientid").map(str::to_owned),
-        client_name: client,
-        call_id: message.attr("cib_callid").map(str::to_owned),
-        origin: node,
-        patch: patch.clone(),
-    };
-    let mut notification = notification.to_xml();
-    if level.has_legacy_notifications() {
-        notification.set_attr_opt("cib_object_type", request.input.as_ref().map(Element::name));
-        let mut generation = Element::new("generation_tuple");
-        generation.replace_attrs(cib);
-        let result = notification.pop();
-        notification.push(Element::new("cib_generation").with_child(generation));
-        // The patchset may repeat the input, and both would not fit into one message.
-        if let Some(input) =
-            request.input.as_ref().filter(|input| Size::of(input).bytes <= REPEATED_BYTES_MAX)
-        {
-            notification.push(Element::new("cib_update").with_child(input.clone()));
-        }
-        notification.extend(result);
-    }
-    notification
 }
 
 /// Logs the events of a schema upgrade.

@@ -122,10 +122,15 @@ impl GroupLookups {
         Admission::Held
     }
 
+    /// The group membership of the last lookups.
+    pub fn known(&self) -> Arc<Groups> {
+        Arc::clone(&self.known)
+    }
+
     /// The group membership by which a request is judged.
     pub fn for_request(&self, message: &Element) -> Arc<Groups> {
         let (Some(names), Some(user)) = (message.attr(GROUPS), message.attr("cib_user")) else {
-            return Arc::clone(&self.known);
+            return self.known();
         };
         let mut groups = Groups::default();
         for name in names.split(SEPARATOR) {

@@ -10,6 +10,7 @@ mod execute;
 mod groups;
 mod history_update;
 mod ids;
+mod notify;
 mod outbox;
 mod peers;
 mod recording;

@@ -18,6 +18,11 @@ impl SizeLimit {
         SizeLimit { bytes_max, last: Extent::of(cib) }
     }
 
+    /// Returns the size of the last result.
+    pub fn bytes(&self) -> usize {
+        self.last.bytes()
+    }
+
     /// Judges a request that changes `old` into `new`.
     pub fn check(&mut self, request: &Request, old: &Element, new: &Element) -> Result<(), Refusal> {
         self.last = self.last.after(old);

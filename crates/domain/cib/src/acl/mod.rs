@@ -100,6 +100,11 @@ impl Acl {
     }
 }
 
+/// Returns what a user may read of a CIB; `None` if that is nothing.
+pub fn view(cib: &Element, user: &str, facts: &Facts) -> Option<Element> {
+    Acl::enforced(cib, Some(user), facts).map_or_else(|| Some(cib.clone()), |acl| filter(&acl, cib))
+}
+
 /// Whether a user may read whatever the CIB holds or has held. A denial counts even while it matches nothing.
 pub fn reads_everything(cib: &Element, user: &str, facts: &Facts) -> bool {
     Acl::enforced(cib, Some(user), facts).is_none_or(|acl| {

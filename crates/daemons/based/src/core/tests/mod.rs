@@ -6,6 +6,7 @@ mod bad_input;
 mod clients;
 mod disk;
 mod history_updates;
+mod notifications;
 mod pacemaker;
 mod partitions;
 mod quorum_record;
