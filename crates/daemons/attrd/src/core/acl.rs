@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! ACLs for requests that change attributes.
+//! ACLs for requests that read or change attributes.
 //!
 //! A user who is subject to ACLs needs the right to write the `nvpair` of every value that the request would change,
 //! private ones included. The CIB manager decides, by a dry run of those writes as that user, before any peer sees the
 //! request. Pacemaker checks only the eventual write, and as the user who first set the attribute.
+//!
+//! A query returns the values whose `nvpair` the user can read in the CIB. A private or unwritten value has none there,
+//! so it needs the right to write one.
 
 use super::cib::Purpose;
 use super::clients::Request;
@@ -11,12 +14,12 @@ use super::ids::ValueIds;
 use super::table::{Attribute, key};
 use super::write::node_state;
 use super::{Attrd, HELD_MAX};
-use messages::attrd::{Body, INSTANCE_ATTRIBUTES, PROTOCOL_ATTRIBUTE, UTILIZATION, Update};
+use messages::attrd::{Body, INSTANCE_ATTRIBUTES, PROTOCOL_ATTRIBUTE, QueryReply, UTILIZATION, Update};
 use messages::cib::{Command, option};
 use messages::core::{ClientId, Level};
 use messages::failures::is_failure;
 use model::{ExitCode, LegacyRc, Now};
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use xml::Element;
 
 /// The value of the dry run. Writing a value that the CIB already has would need no permission.
@@ -26,15 +29,29 @@ const PROBE_VALUE: &str = "#acl-check";
 #[derive(Debug, Default)]
 pub(super) struct AclChecks {
     queue: VecDeque<(String, Request)>,
-    /// The status section of the dry run in progress.
-    in_progress: Option<Element>,
+    in_progress: Option<Check>,
+}
+
+/// A question to the CIB manager.
+#[derive(Debug)]
+enum Check {
+    /// May the user write this status section?
+    Change(Element),
+    /// Which values of this reply can the user read?
+    Read(QueryReply),
+    /// May the user write the values of a reply that are not `readable`?
+    Unread { reply: QueryReply, readable: Vec<(String, Option<String>)> },
 }
 
 impl AclChecks {
-    /// Forgets the dry run in progress, whose result will never arrive.
+    /// Forgets the check in progress, whose result will never arrive.
     pub fn cib_lost(&mut self) {
         self.in_progress = None;
     }
+}
+
+fn dry_run(status: Element) -> Command {
+    Command::new("cib_modify", 0, option::CAN_CREATE | option::DRY_RUN).section("status").data(status)
 }
 
 impl Attrd {
@@ -64,27 +81,78 @@ impl Attrd {
 
     pub(super) fn check_next(&mut self, now: Now) {
         while self.acl.in_progress.is_none() && self.cib.is_up() {
-            let Some((user, request)) = self.acl.queue.front() else { return };
-            let (user, status) = (user.clone(), self.writes_of(&request.body));
+            let Some((_, request)) = self.acl.queue.front() else { return };
+            if let Body::Query { name: Some(name), host } = &request.body {
+                let options = option::XPATH | option::SCOPE_LOCAL;
+                let query = Command::new("cib_query", 0, options)
+                    .section("/cib/status/node_state/transient_attributes");
+                return self.ask(now, query, Check::Read(self.query(name.clone(), host.clone())));
+            }
+            let status = self.writes_of(&request.body);
             if status.first_element().is_none() {
                 self.execute_first(now);
-                continue;
+            } else {
+                self.ask(now, dry_run(status.clone()), Check::Change(status));
             }
-            let call = self.cib.next_call();
-            let options = option::CAN_CREATE | option::DRY_RUN;
-            let mut command =
-                Command::new("cib_modify", call, options).section("status").data(status.clone());
-            command.user = Some(user);
-            self.acl.in_progress = Some(status);
-            self.cib_call(now, call, Purpose::AclCheck, command.to_xml());
         }
     }
 
-    pub(super) fn acl_checked(&mut self, now: Now, rc: LegacyRc) {
-        let checked = self.acl.in_progress.take();
+    /// Sends a command as the user of the first request.
+    fn ask(&mut self, now: Now, command: Command, check: Check) {
+        let (call_id, user) = (self.cib.next_call(), self.acl.queue.front().map(|(user, _)| user.clone()));
+        self.acl.in_progress = Some(check);
+        self.cib_call(now, call_id, Purpose::AclCheck, Command { call_id, user, ..command }.to_xml());
+    }
+
+    pub(super) fn acl_checked(&mut self, now: Now, rc: LegacyRc, data: Option<&Element>) {
+        match self.acl.in_progress.take() {
+            Some(Check::Change(status)) => self.change_checked(now, rc, &status),
+            Some(Check::Read(reply)) => self.read_checked(now, reply, data.filter(|_| rc.is_ok())),
+            Some(Check::Unread { reply, .. }) if rc.is_ok() => self.answer_first(&reply),
+            Some(Check::Unread { reply, readable }) => {
+                // As in the CIB, what is hidden seems not to exist.
+                self.answer_first(&QueryReply {
+                    name: reply.name.filter(|_| !readable.is_empty()),
+                    values: readable,
+                });
+            }
+            None => {}
+        }
+        self.check_next(now);
+    }
+
+    /// `view` has the `transient_attributes` as the user sees them.
+    fn read_checked(&mut self, now: Now, reply: QueryReply, view: Option<&Element>) {
+        let name = reply.name.as_deref().unwrap_or_default();
+        let sections = view.into_iter().flat_map(|view| [view].into_iter().chain(view.elements()));
+        let node_ids: BTreeSet<&str> = sections
+            .filter(|section| section.name() == "transient_attributes")
+            .filter(|section| section.descendants().any(|pair| pair.attr("name") == Some(name)))
+            .filter_map(Element::id)
+            .collect();
+        let (readable, unread): (Vec<_>, Vec<_>) = reply
+            .values
+            .iter()
+            .cloned()
+            .partition(|(node, _)| node_ids.contains(&**self.ids.of(node).unwrap_or(node)));
+        if unread.is_empty() {
+            return self.answer_first(&reply);
+        }
+        let writes = unread.iter().filter_map(|(node, _)| self.write_of(&Update::unset(name).on(node)));
+        let status = Element::new("status").with_children(writes);
+        self.ask(now, dry_run(status), Check::Unread { reply, readable });
+    }
+
+    fn answer_first(&mut self, reply: &QueryReply) {
+        if let Some((_, request)) = self.acl.queue.pop_front() {
+            self.answer_query(request.client, request.answer, reply);
+        }
+    }
+
+    fn change_checked(&mut self, now: Now, rc: LegacyRc, checked: &Element) {
         if rc.is_ok() {
             // A pattern may match more by now; then it is checked again.
-            if self.acl.queue.front().map(|(_, request)| self.writes_of(&request.body)) == checked {
+            if self.acl.queue.front().is_some_and(|(_, request)| self.writes_of(&request.body) == *checked) {
                 self.execute_first(now);
             }
         } else if let Some((user, request)) = self.acl.queue.pop_front() {
@@ -92,7 +160,6 @@ impl Attrd {
             self.log(Level::Warning, format!("Rejecting {task} request from user {user}: {}", rc.text()));
             self.acknowledge(request.answer, rc.exit_code());
         }
-        self.check_next(now);
     }
 
     fn execute_first(&mut self, now: Now) {

@@ -24,7 +24,7 @@ pub(super) enum Purpose {
     Erase(String),
     /// Reads the alert configuration.
     Alerts,
-    /// Asks whether a user may make a change.
+    /// Asks whether a user may read or change values.
     AclCheck,
 }
 

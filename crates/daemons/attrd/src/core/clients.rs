@@ -40,8 +40,7 @@ impl UpdateError {
 /// A client's request, parsed.
 #[derive(Debug)]
 pub(super) struct Request {
-    client: ClientId,
-    number: i32,
+    pub client: ClientId,
     /// `None` if the client does not wait for a response.
     pub answer: Option<Answer>,
     src: Option<String>,
@@ -79,22 +78,26 @@ impl Attrd {
                 return;
             }
         };
-        let request = Request { client, number: request, answer, src: message.src, body: message.body };
+        let request = Request { client, answer, src: message.src, body: message.body };
         match user {
-            Some(user) if !matches!(request.body, Body::Query { .. }) => self.authorize(now, user, request),
-            _ => self.execute(now, request),
+            Some(user) => self.authorize(now, user, request),
+            None => self.execute(now, request),
         }
     }
 
     /// Executes a request that is authorized.
     pub(super) fn execute(&mut self, now: Now, request: Request) {
-        let Request { client, number, answer, src, body } = request;
+        let Request { client, answer, src, body } = request;
         let name = self.client_name(client, src.as_deref());
         match body {
             Body::Update(updates) => self.client_update(now, answer, &name, src, updates),
             Body::ClearFailure(clear) => self.broadcast(now, answer, src, Body::ClearFailure(clear)),
-            Body::Query { name: attribute, host } => {
-                self.client_query(client, number, answer, attribute, host)
+            Body::Query { name: Some(attribute), host } => {
+                self.answer_query(client, answer, &self.query(attribute, host));
+            }
+            Body::Query { name: None, .. } => {
+                self.log(Level::Warning, "Ignoring malformed query (no attribute name given)".into());
+                self.acknowledge(answer, ExitCode::DATAERR);
             }
             Body::Refresh => {
                 self.log(Level::Info, "Updating all attributes".into());
@@ -240,24 +243,13 @@ impl Attrd {
         able.map(|(key, _)| key.clone()).chain(own).collect()
     }
 
-    fn client_query(
-        &mut self,
-        client: ClientId,
-        request: i32,
-        answer: Option<Answer>,
-        name: Option<String>,
-        host: Option<String>,
-    ) {
-        let Some(name) = name else {
-            self.log(Level::Warning, "Ignoring malformed query (no attribute name given)".into());
-            self.acknowledge(answer, ExitCode::DATAERR);
-            return;
-        };
+    /// Returns an attribute's value on one node, or on all.
+    pub(super) fn query(&self, name: String, host: Option<String>) -> QueryReply {
         let host = host.map(|host| match &self.local {
             Some(local) if host.eq_ignore_ascii_case("localhost") => local.name.to_string(),
             _ => host,
         });
-        let reply = match (self.attributes.get(&name), host) {
+        match (self.attributes.get(&name), host) {
             (None, _) => QueryReply { name: None, values: Vec::new() },
             (Some(attribute), Some(host)) => {
                 let value = attribute.value(&host).map(str::to_owned);
@@ -268,10 +260,13 @@ impl Attrd {
                     attribute.values.values().map(|value| (value.node.clone(), value.current.clone()));
                 QueryReply { name: Some(name), values: values.collect() }
             }
-        };
+        }
+    }
+
+    pub(super) fn answer_query(&mut self, client: ClientId, answer: Option<Answer>, reply: &QueryReply) {
         let message = reply.to_xml();
         self.outputs.push_back(match answer {
-            Some(_) => Output::Respond { client, request, message },
+            Some(Answer { client, request }) => Output::Respond { client, request, message },
             None => Output::Event { client, message },
         });
     }

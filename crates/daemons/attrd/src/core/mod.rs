@@ -32,7 +32,7 @@ use ids::NodeIds;
 use messages::attrd::{Body, Message};
 use messages::core::{ClientId, ClusterNode, Core, Credentials, Input, Level, Output, Service};
 use model::{ExitCode, Instant, MachineState, NodeCompat, Now};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 use table::Attribute;
@@ -107,6 +107,8 @@ pub struct Attrd {
     presumed_until: Option<Instant>,
     /// Nodes whose attributes were dropped here, and which the next writer must erase from the CIB.
     removed: BTreeMap<String, String>,
+    /// The peers, by [`table::key`], that have joined during this node's candidacy, and so do not know `removed`.
+    newcomers: BTreeSet<String>,
     sessions: session::Sessions,
     journal: journal::Journal,
     acl: acl::AclChecks,
@@ -135,6 +137,7 @@ impl Attrd {
             writer: None,
             presumed_until: None,
             removed: BTreeMap::new(),
+            newcomers: BTreeSet::new(),
             sessions: session::Sessions::new(""),
             journal: journal::Journal::default(),
             acl: acl::AclChecks::default(),

@@ -2,7 +2,7 @@
 //! Messages from peers, and membership changes.
 
 use super::session::SESSION_ATTRIBUTE;
-use super::table::{Attribute, Value, key, readable};
+use super::table::{Attribute, Value, key, logged_value, readable};
 use super::write::Scope;
 use super::{Attrd, Peer};
 use messages::attrd::{Body, Message, PROTOCOL_ATTRIBUTE, SyncPoint, Update, UpdateKind};
@@ -22,10 +22,6 @@ pub(super) enum Removal<'a> {
     Restart,
     /// A client of this peer has asked for it.
     Request { peer: &'a str },
-}
-
-fn readable_value(value: Option<&str>) -> &str {
-    value.unwrap_or("(unset)")
 }
 
 impl Attrd {
@@ -209,8 +205,8 @@ impl Attrd {
         } else if filter && is_local && !is_provisional {
             let text = format!(
                 "{name}[{host}]: local value '{}' takes priority over '{}' from {peer}",
-                readable_value(value.current.as_deref()),
-                readable_value(update.value.as_deref()),
+                logged_value(name, value.current.as_deref()),
+                logged_value(name, update.value.as_deref()),
             );
             let own = value.clone();
             let own = attribute.update(&own, id.as_ref());
@@ -221,8 +217,8 @@ impl Attrd {
             let text = format!(
                 "Setting {name}[{host}] in {}: {} -> {} | from {peer} with {} write delay and node XML ID {}",
                 attribute.set_type,
-                readable_value(value.current.as_deref()),
-                readable_value(update.value.as_deref()),
+                logged_value(name, value.current.as_deref()),
+                logged_value(name, update.value.as_deref()),
                 readable(attribute.delay),
                 id.as_deref().unwrap_or("unknown"),
             );
@@ -296,8 +292,14 @@ impl Attrd {
         }
     }
 
-    /// Leaves to the winner of an election the removed nodes that have values again. A later erasure would hide those for a moment.
-    pub(super) fn forget_returned(&mut self) {
+    /// Settles who erases the removed nodes, when this node concedes an election (rule A2).
+    pub(super) fn hand_over_removed(&mut self, now: Now, candidate: &str) {
+        let is_newcomer = std::mem::take(&mut self.newcomers).contains(&key(candidate));
+        // Unlike ours, Pacemaker's writer would not restore new values that the erasure overtakes.
+        if is_newcomer && self.value(SESSION_ATTRIBUTE, candidate).is_some() {
+            return self.erase_removed(now);
+        }
+        // The candidate erases the nodes that have values again. A later erasure would hide those for a moment.
         let attributes = &self.attributes;
         self.removed
             .retain(|node, _| attributes.values().all(|attribute| !attribute.values.contains_key(node)));
@@ -341,6 +343,9 @@ impl Attrd {
         self.forget_lost_machines(now, membership);
         self.voters_changed(now, &lost);
         for node in joined.iter().filter(|node| !self.is_local(node)).cloned().collect::<Vec<_>>() {
+            if self.is_electing() {
+                self.newcomers.insert(key(&node));
+            }
             let is_back = self.sessions.end_absence(&node);
             if !self.is_started {
                 continue;

@@ -175,6 +175,11 @@ pub(super) fn readable(delay: Interval) -> String {
     text
 }
 
+/// Returns an attribute's value for the log, which all of `haclient` can read.
+pub(super) fn logged_value<'a>(name: &str, value: Option<&'a str>) -> &'a str {
+    value.map_or("(unset)", |value| if model::is_secret(name) { model::secret::MASK } else { value })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -165,10 +165,11 @@ impl World {
         let is_command = message.attr("cib_op").is_some_and(|op| op != "register");
         let Some(call) = message.attr("cib_callid").map(str::to_owned).filter(|_| is_command) else { return };
         let is_query = message.attr("cib_op") == Some("cib_query");
-        let alerts = self.real.descend(&["configuration", "alerts"]).cloned();
+        let query =
+            || ::cib::query(&self.real, &::cib::Request::from_message(&message)?, &Default::default());
+        let found = is_query.then(query).transpose();
         let rc = match is_query {
-            true if alerts.is_none() => LegacyRc::ENXIO,
-            true => LegacyRc::OK,
+            true => found.as_ref().map_or_else(::cib::Refusal::rc, |_| LegacyRc::OK),
             false if self.rc.is_ok() => self.perform(&message),
             false => self.rc,
         };
@@ -176,7 +177,7 @@ impl World {
             self.cib.push((index, message));
         }
         if self.answers || is_query {
-            let data = Element::new("cib_calldata").with_children(alerts.filter(|_| is_query));
+            let data = Element::new("cib_calldata").with_children(found.ok().flatten());
             let reply = Element::new("cib-reply")
                 .with_attr("t", "cib")
                 .with_attr("cib_callid", call)
@@ -531,6 +532,36 @@ fn a_lost_writer_is_erased_although_it_is_back_before_the_election_ends() {
     world.in_flight.extend(votes);
     world.pass(Duration::from_secs(10));
     assert_eq!(world.written("node1"), pairs(&[("ping", "1")]), "{:#?}", world.logs);
+}
+
+#[test]
+fn a_lost_writer_is_erased_although_it_wins_the_election_after_its_reboot() {
+    let mut world = World::new(3);
+    world.update(0, Update::set("fail-count", "1"));
+    world.pass(Duration::from_secs(3));
+    world.up[0] = false;
+    world.nodes[0] = Attrd::new(Config::default());
+    world.membership();
+    // Its own erasure reaches only its own CIB, which the join then replaces.
+    let survivors_cib = world.real.clone();
+    world.up[0] = true;
+    world.feed(0, Input::ServiceUp { service: Service::Based });
+    world.feed(0, Input::ClusterJoined { local: node(0) });
+    world.real = survivors_cib;
+    world.membership();
+    world.update(1, Update::set("ping", "1").on("node1"));
+    world.pass(Duration::from_secs(10));
+    assert_eq!(world.nodes[1].writer(), Some("node1"));
+    assert_eq!(world.written("node1"), pairs(&[("ping", "1")]), "{:#?}", world.logs);
+}
+
+#[test]
+fn the_values_of_secrets_are_not_logged() {
+    let mut world = World::new(2);
+    for (value, node) in [("sesame", "node1"), ("sesame2", "node1"), ("sesame3", "unknown")] {
+        world.update(1, Update::set("db-password", value).on(node));
+    }
+    assert!(world.logged("db-password[node1]") && !world.logged("sesame"), "{:#?}", world.logs);
 }
 
 #[test]

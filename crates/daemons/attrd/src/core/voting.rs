@@ -40,10 +40,10 @@ impl Attrd {
 
     /// Calls an election unless there is a writer or an election in progress.
     pub(super) fn elect_if_needed(&mut self, now: Now) {
-        let Some(election) = &mut self.election else { return };
-        if self.writer.is_some() || self.is_shutting_down || election.state() == ElectionState::InProgress {
+        if self.writer.is_some() || self.is_shutting_down || self.is_electing() {
             return;
         }
+        let Some(election) = &mut self.election else { return };
         election.start(now);
         self.log(Level::Info, "Starting an election to determine the writer".into());
         self.drain_election(now);
@@ -106,7 +106,7 @@ impl Attrd {
     fn presume_writer(&mut self, now: Now, candidate: &str) {
         self.log(Level::Debug, format!("Election lost, presuming {candidate} is writer for now"));
         self.writer = Some(candidate.to_owned());
-        self.forget_returned();
+        self.hand_over_removed(now, candidate);
         self.presumed_until.get_or_insert(now.instant + ANNOUNCEMENT_TIMEOUT);
     }
 
@@ -116,6 +116,7 @@ impl Attrd {
         let before = self.writer.replace(name);
         let before = before.as_deref().unwrap_or("unset");
         self.log(Level::Notice, format!("Recorded local node as attribute writer (was {before})"));
+        self.newcomers.clear();
         self.end_recovery();
         self.sync_peers(None);
         self.erase_removed(now);

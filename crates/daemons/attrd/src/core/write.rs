@@ -7,7 +7,7 @@
 use super::Attrd;
 use super::cib::{Purpose, xpath_string};
 use super::ids::ValueIds;
-use super::table::{Attribute, Value};
+use super::table::{Attribute, Value, logged_value};
 use messages::cib::{Command, option, transaction};
 use messages::core::Level;
 use model::{CompatLevel, LegacyRc, Now};
@@ -166,7 +166,7 @@ impl Attrd {
                 None => unknown.push(format!(
                     "Cannot write {name}[{}]='{}' to CIB because node's XML ID is unknown (will retry if learned)",
                     value.node,
-                    value.current.as_deref().unwrap_or_default(),
+                    logged_value(name, value.current.as_deref()),
                 )),
             }
         }
@@ -243,7 +243,7 @@ impl Attrd {
     ) {
         match purpose {
             Purpose::Alerts => self.alerts_read(now, rc, data),
-            Purpose::AclCheck => self.acl_checked(now, rc),
+            Purpose::AclCheck => self.acl_checked(now, rc, data),
             Purpose::Erase(node) if rc.is_ok() => {
                 self.log(Level::Info, format!("Cleared transient node attributes for {node} from CIB"));
             }
@@ -279,7 +279,7 @@ impl Attrd {
         let mut lines =
             vec![format!("CIB update {call} result for {name}: {} | rc={}", rc.text(), rc.value())];
         for value in attribute.values.values_mut() {
-            let requested = value.requested.as_deref().unwrap_or("(unset)");
+            let requested = logged_value(name, value.requested.as_deref());
             lines.push(format!("* {result} {name}[{}]={requested}", value.node));
             if rc.is_ok() {
                 value.requested = None;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Requests of a user who may read everything and write only the attribute `mine`.
+//! Requests of a user who may read everything but the attribute `hidden` of node2, and write only the attribute `mine`.
 
 use super::*;
 use messages::attrd::ClearFailure;
@@ -12,6 +12,7 @@ const FAIL_COUNT: &str = "fail-count-db#start_0";
 fn world(enable_acl: bool) -> World {
     let mut world = World::new(2);
     let acls = "<acls><acl_role id='r'><acl_permission id='w' kind='write' xpath=\"//nvpair[@name='mine']\"/>\
+                <acl_permission id='d' kind='deny' xpath=\"//node_state[@id='2']//nvpair[@name='hidden']\"/>\
                 <acl_permission id='p' kind='read' xpath='/cib'/></acl_role>\
                 <acl_target id='alice'><role id='r'/></acl_target></acls>";
     let options = format!(
@@ -100,4 +101,30 @@ fn a_permitted_change_waits_for_the_cib_manager_and_outlives_its_client() {
     world.feed(1, Input::ServiceUp { service: Service::Based });
     world.run();
     assert!(world.written("node2").contains(&("mine".into(), "1".into())), "{:#?}", world.logs);
+}
+
+#[test]
+fn a_query_returns_only_what_its_user_may_read() {
+    for enable_acl in [true, false] {
+        let mut world = world(enable_acl);
+        (0..2).for_each(|index| world.update(index, Update::set("hidden", "1")));
+        world.update(1, Update { is_private: true, ..Update::set("mine", "1") });
+        // The number of values with ACLs, and without.
+        for (name, host, with, without) in [
+            ("standby", Some("localhost"), 1, 1),
+            ("hidden", None, 1, 2),
+            ("hidden", Some("NODE2"), 0, 1),
+            ("private", None, 0, 1),
+            ("mine", None, 1, 1),
+            ("absent", None, 0, 0),
+        ] {
+            send(
+                &mut world,
+                ALICE,
+                message(Body::Query { name: Some(name.into()), host: host.map(Into::into) }),
+            );
+            let reply = &world.responses[0].2;
+            assert_eq!(reply.elements().count(), if enable_acl { with } else { without }, "{name}: {reply}");
+        }
+    }
 }
