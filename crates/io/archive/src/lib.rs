@@ -4,6 +4,7 @@
 //! Formats are recognised by content. Archives are streamed and never extracted: a member's path is only a label, so
 //! `..`, absolute paths and links lead nowhere.
 
+mod budget;
 mod folder;
 mod layout;
 mod stream;
@@ -13,6 +14,7 @@ mod walk;
 #[cfg(test)]
 mod tests;
 
+pub use budget::Budget;
 pub use layout::{Kind, is_report_folder};
 pub use stream::{Compression, Stream, decompressed, open, read_bounded};
 pub use walk::{Content, Member, Walk, walk};

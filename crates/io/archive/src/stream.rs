@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Compression by gzip, bzip2 and xz.
 
+use crate::Budget;
 use std::cell::Cell;
 use std::fs::File;
 use std::io::{self, BufReader, Cursor, Read, Write};
@@ -13,11 +14,12 @@ const XZ_MEMORY_MAX_KIB: u32 = 128 << 10;
 /// The xz preset for writing. The default of 6 needs 94 MiB, and gains little on a CIB.
 const XZ_PRESET: u32 = 2;
 /// The compression ratio that a real document stays below. A run of one byte exceeds 1,000 even with gzip.
-const EXPANSION_MAX: u64 = 500;
+pub(crate) const EXPANSION_MAX: u64 = 500;
 /// The length of the longest magic number, that of xz.
 const MAGIC_BYTES: u64 = 6;
 /// The length of [`Stream::start`]: enough for a tar header, or for the first lines of a text.
 const START_BYTES: u64 = 4096;
+const PIECE_BYTES: usize = 1 << 20;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Compression {
@@ -66,6 +68,9 @@ pub struct Stream<'a> {
     rest: Box<dyn Read + 'a>,
     /// The bytes taken from the source.
     consumed: Rc<Cell<u64>>,
+    /// The bytes given to the reader.
+    produced: u64,
+    budget: Option<&'a Budget>,
 }
 
 /// A reader that counts its bytes.
@@ -77,7 +82,26 @@ impl<R: Read> Read for Counted<R> {
     }
 }
 
-impl Stream<'_> {
+/// The xz decoder, with its refusal of a large dictionary in a user's terms.
+struct Xz<R>(R);
+
+impl<R: Read> Read for Xz<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.0.read(buffer).map_err(|error| match error.kind() {
+            io::ErrorKind::OutOfMemory => io::Error::other(format!(
+                "needs more than the limit of {} MiB of memory to unpack; unpack it with 'xz -d'",
+                XZ_MEMORY_MAX_KIB >> 10
+            )),
+            _ => error,
+        })
+    }
+}
+
+impl<'a> Stream<'a> {
+    pub(crate) fn charged_to(self, budget: &'a Budget) -> Stream<'a> {
+        Stream { budget: self.compression.map(|_| budget), ..self }
+    }
+
     /// Returns `None` if the source is not compressed.
     pub fn compression(&self) -> Option<Compression> {
         self.compression
@@ -91,14 +115,14 @@ impl Stream<'_> {
     /// Reads to the end, or fails after `limit` bytes. Compressed content that has expanded no more than a real document
     /// by then may go on to `plausible_limit`, so that only bombs are stopped early.
     pub fn read_document(mut self, limit: u64, plausible_limit: u64) -> io::Result<Vec<u8>> {
-        let mut bytes = read_start(&mut self, limit)?;
-        if (bytes.len() as u64) < limit {
-            return Ok(bytes);
+        let mut pieces = read_pieces(&mut self, limit)?;
+        if self.produced < limit {
+            return Ok(pieces.concat());
         }
         let is_plausible = self.compression.is_some() && self.consumed.get() >= limit / EXPANSION_MAX;
         let more = if is_plausible { plausible_limit.saturating_sub(limit) } else { 0 };
-        self.by_ref().take(more).read_to_end(&mut bytes)?;
-        ensure_end(self, limit + more).map(|()| bytes)
+        pieces.extend(read_pieces(&mut self, more)?);
+        ensure_end(self, limit + more).map(|()| pieces.concat())
     }
 
     /// Recognises a POSIX or GNU tar archive by its first header.
@@ -109,10 +133,16 @@ impl Stream<'_> {
 
 impl Read for Stream<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        match self.start.read(buffer)? {
-            0 => self.rest.read(buffer),
-            count => Ok(count),
+        let count = match self.start.read(buffer)? {
+            0 => self.rest.read(buffer)?,
+            count => count,
+        };
+        self.produced += count as u64;
+        if let Some(budget) = self.budget {
+            let excess = self.produced.saturating_sub(self.consumed.get().saturating_mul(EXPANSION_MAX));
+            budget.charge(count as u64, excess.min(count as u64))?;
         }
+        Ok(count)
     }
 }
 
@@ -127,7 +157,7 @@ pub fn decompressed<'a>(mut source: impl Read + 'a) -> io::Result<Stream<'a>> {
         Some(Compression::Gzip) => Box::new(flate2::bufread::MultiGzDecoder::new(source)),
         Some(Compression::Bzip2) => Box::new(bzip2::bufread::MultiBzDecoder::new(source)),
         Some(Compression::Xz) => {
-            Box::new(lzma_rust2::XzReader::new_mem_limit(source, true, XZ_MEMORY_MAX_KIB))
+            Box::new(Xz(lzma_rust2::XzReader::new_mem_limit(source, true, XZ_MEMORY_MAX_KIB)))
         }
         None => Box::new(source),
     };
@@ -136,13 +166,26 @@ pub fn decompressed<'a>(mut source: impl Read + 'a) -> io::Result<Stream<'a>> {
         // A terminal would wait for a second end of file.
         rest = Box::new(io::empty());
     }
-    Ok(Stream { compression, start: Cursor::new(start), rest, consumed })
+    Ok(Stream { compression, start: Cursor::new(start), rest, consumed, produced: 0, budget: None })
 }
 
 fn read_start(source: impl Read, length: u64) -> io::Result<Vec<u8>> {
     let mut start = Vec::new();
     source.take(length).read_to_end(&mut start)?;
     Ok(start)
+}
+
+/// Reads up to `length` bytes. A single growing buffer would need twice as much memory before its content is refused.
+fn read_pieces(source: impl Read, length: u64) -> io::Result<Vec<Vec<u8>>> {
+    let (mut source, mut pieces) = (source.take(length), Vec::new());
+    loop {
+        let mut piece = Vec::with_capacity(PIECE_BYTES);
+        let count = source.by_ref().take(PIECE_BYTES as u64).read_to_end(&mut piece)?;
+        pieces.push(piece);
+        if count < PIECE_BYTES {
+            return Ok(pieces);
+        }
+    }
 }
 
 /// Opens a regular file. A FIFO or device is refused, since reading one could block or never end.

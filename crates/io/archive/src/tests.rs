@@ -87,3 +87,15 @@ fn a_folder_is_walked_in_order_without_following_links() {
     std::fs::write(top.path().join("n1/STOPPED"), "n1").unwrap();
     assert!(is_report_folder(top.path()));
 }
+
+#[test]
+fn an_xz_dictionary_beyond_the_limit_is_refused_with_the_remedy() {
+    let mut packed = Compression::Xz.compress(b"<cib/>").unwrap();
+    // The first block's header has the size of the dictionary, here 1 GiB, and ends with its checksum.
+    packed[16] = 36;
+    let mut checksum = flate2::Crc::new();
+    checksum.update(&packed[12..20]);
+    packed[20..24].copy_from_slice(&checksum.sum().to_le_bytes());
+    let error = decompressed(&packed[..]).err().unwrap().to_string();
+    assert!(error.contains("128 MiB") && error.contains("xz -d"), "{error}");
+}

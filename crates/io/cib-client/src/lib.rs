@@ -52,6 +52,7 @@ use ::cib::{CallOptions, Context, Operation, Refusal, Request, perform, query, s
 use diagnostics::Failure;
 use diagnostics::log::{Level, Log, Source};
 use messages::cib::{self, CibMessageError, Command, Reply, option};
+use model::limits::UNPRIVILEGED_REQUEST_BYTES_MAX;
 use model::{ExitCode, LegacyRc, WallTime};
 use std::io::Write;
 use std::path::PathBuf;
@@ -69,6 +70,13 @@ pub enum AccessError {
     /// The CIB manager disconnected or timed out.
     #[error("CIB API call failed: {0}")]
     Request(#[from] ipc::RequestError),
+    /// The CIB manager disconnected at a request of this many bytes.
+    #[error(
+        "CIB API call failed: the request has {} MiB, and only root and hacluster may send more than {} MiB; \
+         leave out the status section, or split the change",
+        .0.div_ceil(1 << 20), UNPRIVILEGED_REQUEST_BYTES_MAX >> 20
+    )]
+    TooLarge(usize),
     /// The reply is malformed.
     #[error("CIB API call failed: {0}")]
     Message(#[from] CibMessageError),
@@ -93,11 +101,24 @@ pub enum AccessError {
 }
 
 impl AccessError {
+    /// The protocol has no reply for a request that is too large: the server hangs up.
+    fn of_request(error: ipc::RequestError, request: &Element, user: &str) -> AccessError {
+        let bytes = xml::Size::of(request).bytes;
+        match error {
+            ipc::RequestError::Disconnected(_) | ipc::RequestError::Io { .. }
+                if bytes > UNPRIVILEGED_REQUEST_BYTES_MAX && acl::is_restricted(user) =>
+            {
+                AccessError::TooLarge(bytes)
+            }
+            error => AccessError::Request(error),
+        }
+    }
+
     pub fn exit_code(&self) -> ExitCode {
         match self {
             AccessError::Connect(_) => ExitCode::DISCONNECT,
             AccessError::Request(ipc::RequestError::Timeout { .. }) => ExitCode::TIMEOUT,
-            AccessError::Request(_) => ExitCode::DISCONNECT,
+            AccessError::Request(_) | AccessError::TooLarge(_) => ExitCode::DISCONNECT,
             AccessError::Message(_) => ExitCode::PROTOCOL,
             AccessError::Remote(error) => error.exit_code(),
             AccessError::ShadowName(_) => ExitCode::USAGE,
@@ -120,6 +141,7 @@ impl AccessError {
             }
             AccessError::Request(_)
             | AccessError::Message(_)
+            | AccessError::TooLarge(_)
             | AccessError::Stream
             | AccessError::Write(_) => self.to_string(),
         }
@@ -132,6 +154,7 @@ impl AccessError {
         match self {
             AccessError::Request(_)
             | AccessError::Message(_)
+            | AccessError::TooLarge(_)
             | AccessError::Stream
             | AccessError::Write(_) => Failure::new(self.exit_code(), self),
             AccessError::Connect(error) => failure.with_detail(format_args!(
@@ -245,7 +268,12 @@ impl CibAccess {
                 *last_call += 1;
                 let options = command.options | option::SYNC;
                 let command = Command { call_id: *last_call, options, ..command };
-                Ok(Answer::of(Reply::from_xml(&client.request(&command.to_xml(), Some(timeout))?)?))
+                let request = command.to_xml();
+                let reply = client.request(&request, Some(timeout)).map_err(|error| {
+                    let user = nix::unistd::User::from_uid(nix::unistd::geteuid()).ok().flatten();
+                    AccessError::of_request(error, &request, &user.map(|user| user.name).unwrap_or_default())
+                })?;
+                Ok(Answer::of(Reply::from_xml(&reply)?))
             }
             CibAccess::Remote { manager, last_call } => {
                 *last_call += 1;
@@ -349,4 +377,20 @@ fn local_now() -> (WallTime, i32) {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let now = WallTime::from_secs(i64::try_from(now.as_secs()).unwrap_or(0));
     (now, jiff::Zoned::now().offset().seconds())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_hang_up_at_an_oversized_request_names_the_limit() {
+        let piece = Element::new("a").with_attr("b", "x".repeat(1 << 20));
+        let names_limit = |mebibytes, user| {
+            let request = Element::new("cib_command").with_children(vec![piece.clone(); mebibytes]);
+            let error = ipc::RequestError::Disconnected("cib_rw".into());
+            AccessError::of_request(error, &request, user).to_string().contains("more than 64 MiB")
+        };
+        assert!(names_limit(70, "ann") && !names_limit(70, "root") && !names_limit(1, "ann"));
+    }
 }

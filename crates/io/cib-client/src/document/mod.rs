@@ -99,7 +99,7 @@ impl Text {
 /// Reads a document from a file, or the newest CIB from a report.
 pub fn read_file(path: &Path) -> Result<Element, DocumentError> {
     // Only a regular file can be read twice.
-    if path.is_file()
+    if file_length(path).is_some_and(|length| length <= PLAIN_BYTES_MAX)
         && let Ok(stream) = File::open(path).and_then(decompressed)
         && !stream.is_tar()
         && let limit = size_limit(&stream)
@@ -111,12 +111,25 @@ pub fn read_file(path: &Path) -> Result<Element, DocumentError> {
     parse(path, &read_bytes(path)?.bytes)
 }
 
+/// Returns `None` unless the path is that of a regular file.
+fn file_length(path: &Path) -> Option<u64> {
+    path.metadata().ok().filter(std::fs::Metadata::is_file).map(|data| data.len())
+}
+
 fn size_limit(stream: &Stream<'_>) -> u64 {
     if stream.compression().is_some() { UNPACKED_BYTES_MAX } else { PLAIN_BYTES_MAX }
 }
 
 fn read_bytes(path: &Path) -> Result<Text, DocumentError> {
     let unreadable = |source| DocumentError::Read { path: path.to_owned(), source };
+    if let Some(length) = file_length(path).filter(|&length| length > PLAIN_BYTES_MAX && !is_report(path)) {
+        let text = format!(
+            "has {} MiB, more than the limit of {} MiB",
+            length.div_ceil(1 << 20),
+            PLAIN_BYTES_MAX >> 20
+        );
+        return Err(unreadable(io::Error::other(text)));
+    }
     if !path.is_dir() {
         return stream_bytes(path, &mut File::open(path).map_err(unreadable)?);
     }

@@ -4,7 +4,7 @@
 use super::{PLAIN_BYTES_MAX, UNPACKED_BYTES_MAX, encoding};
 use crate::masked_values;
 use ::cib::Version;
-use archive::{Content, Kind, Member, Walk, decompressed, read_bounded};
+use archive::{Budget, Content, Kind, Member, Walk, decompressed, read_bounded};
 use diagnostics::os_error_text;
 use std::io::{self, Read, Write};
 use std::path::Path;
@@ -22,9 +22,10 @@ struct Candidate {
 }
 
 impl Candidate {
-    fn read(name: String, content: impl Read) -> io::Result<Candidate> {
-        let text =
-            encoding::to_utf8(decompressed(content)?.read_document(UNPACKED_BYTES_MAX, PLAIN_BYTES_MAX)?)?;
+    fn read(name: String, content: impl Read, budget: &Budget) -> io::Result<Candidate> {
+        let text = encoding::to_utf8(
+            budget.decompressed(content)?.read_document(UNPACKED_BYTES_MAX, PLAIN_BYTES_MAX)?,
+        )?;
         let cib = xml::parse_bytes(&text).map_err(io::Error::other)?;
         if cib.name() != "cib" {
             return Err(io::Error::other(format!("expected a <cib> element, found <{}>", cib.name())));
@@ -61,7 +62,7 @@ struct Search {
 }
 
 impl Search {
-    fn visit(&mut self, member: Member<'_>) -> io::Result<()> {
+    fn visit(&mut self, member: Member<'_>, budget: &Budget) -> io::Result<()> {
         // The name goes to a terminal.
         let name = member.path.to_string_lossy().escape_debug().to_string();
         match (member.kind, member.content) {
@@ -71,7 +72,7 @@ impl Search {
                 if self.cibs > CIBS_MAX {
                     return Err(io::Error::other(format!("holds more than the limit of {CIBS_MAX} CIBs")));
                 }
-                match Candidate::read(name.clone(), content) {
+                match Candidate::read(name.clone(), content, budget) {
                     Ok(candidate) => self.offer(candidate)?,
                     Err(error) => self.skip(&name, &error),
                 }
@@ -94,7 +95,7 @@ impl Search {
             }
             _ => {}
         }
-        Ok(())
+        budget.check()
     }
 
     fn skip(&mut self, name: &str, error: &io::Error) {
@@ -129,10 +130,11 @@ pub fn is_report(path: &Path) -> bool {
 
 /// Returns the text of the newest CIB among the members that `run` visits, and names that member on standard error.
 pub(super) fn newest_cib(path: &Path, run: impl FnOnce(Walk<'_>) -> io::Result<()>) -> io::Result<Vec<u8>> {
-    let mut search = Search::default();
-    run(Walk::new(&mut |member| search.visit(member)))?;
+    // No tool compresses the CIBs in its reports, so room for one is enough.
+    let (mut search, budget) = (Search::default(), Budget::new(PLAIN_BYTES_MAX));
+    run(Walk::new(&mut |member| search.visit(member, &budget)))?;
     if let (None, Some(input)) = (&search.newest, search.newest_input.take()) {
-        match Candidate::read(input.name.clone(), input.bytes.as_slice()) {
+        match Candidate::read(input.name.clone(), input.bytes.as_slice(), &budget) {
             Ok(candidate) => search.newest = Some(candidate),
             Err(error) => search.skip(&input.name, &error),
         }

@@ -82,3 +82,25 @@ fn a_fragment_gets_a_schema_that_it_fits() {
     assert_eq!(schema("<primitive id='a' class='upstart' type='x'/>"), ("pacemaker-3.10".to_owned(), 0));
     assert_eq!(schema("<zoo/>"), ("pacemaker-4.0".to_owned(), 1));
 }
+
+#[test]
+fn an_oversized_file_is_refused_by_its_length() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, format!("<cib>{}", " ".repeat(9000))).unwrap();
+    file.as_file().set_len(3 << 30).unwrap();
+    let error = read_file(file.path()).unwrap_err().to_string();
+    assert!(error.ends_with("has 3072 MiB, more than the limit of 1024 MiB"), "{error}");
+}
+
+#[test]
+fn the_compressed_cibs_of_a_report_share_one_limit() {
+    let report = tempfile::tempdir().unwrap();
+    let bomb = Compression::Bzip2.compress(&[b'x'; 8 << 20]).unwrap().repeat(20);
+    for node in ["n1", "n2", "n3"].map(|node| report.path().join(node)) {
+        std::fs::create_dir(&node).unwrap();
+        std::fs::write(node.join("STOPPED"), "").unwrap();
+        std::fs::write(node.join("cib.xml"), &bomb).unwrap();
+    }
+    let error = read_file(report.path()).unwrap_err().to_string();
+    assert!(error.contains("its compressed files unpack to more than"), "{error}");
+}

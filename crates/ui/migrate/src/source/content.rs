@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Reads files that may be compressed, within size limits.
 
-use archive::{decompressed, read_bounded};
+use archive::{Budget, read_bounded};
 use cib_client::{Format, as_cib, to_utf8};
 use model::limits::DOCUMENT_BYTES_MAX;
 use std::io::{self, Read};
@@ -19,8 +19,19 @@ pub fn read_text(source: impl Read) -> io::Result<String> {
 
 /// Reads a CIB, and returns its tree and its decompressed text.
 pub fn read_cib(source: impl Read) -> Result<(Element, Vec<u8>), String> {
-    let bytes =
-        decompressed(source).and_then(|text| text.read_document(CIB_BYTES_MAX, DOCUMENT_BYTES_MAX as u64));
+    read_cib_within(source, &cib_budget())
+}
+
+/// Has room for one CIB. No tool compresses the CIBs in its reports.
+pub const fn cib_budget() -> Budget {
+    Budget::new(DOCUMENT_BYTES_MAX as u64)
+}
+
+/// Like [`read_cib`], for one of many in a report.
+pub fn read_cib_within(source: impl Read, budget: &Budget) -> Result<(Element, Vec<u8>), String> {
+    let bytes = budget
+        .decompressed(source)
+        .and_then(|text| text.read_document(CIB_BYTES_MAX, DOCUMENT_BYTES_MAX as u64));
     let bytes = bytes.map_err(|error| describe(&error))?;
     if bytes.is_empty() {
         return Err("the file is empty".to_owned());

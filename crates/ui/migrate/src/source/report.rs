@@ -6,7 +6,7 @@
 use super::content::{self, CIB_BYTES_MAX, describe};
 use super::{Cib, Facts, SavedInput, Software};
 use crate::workspace::Workspace;
-use archive::{Content, Kind, Member, Walk};
+use archive::{Budget, Content, Kind, Member, Walk};
 use std::fs::File;
 use std::io::{self, Read};
 use std::os::unix::fs::MetadataExt;
@@ -23,6 +23,7 @@ struct Collector<'a> {
     facts: Facts,
     node_files: usize,
     copied_bytes: u64,
+    budget: Budget,
     /// A node's `sysinfo.txt` is a link to a common one.
     shares_sysinfo: bool,
 }
@@ -33,6 +34,7 @@ pub fn collect(paths: &[PathBuf], workspace: &Workspace) -> Facts {
         facts: Facts::default(),
         node_files: 0,
         copied_bytes: 0,
+        budget: content::cib_budget(),
         shares_sysinfo: false,
     };
     for path in paths {
@@ -48,7 +50,8 @@ pub fn collect(paths: &[PathBuf], workspace: &Workspace) -> Facts {
     facts.sort_inputs();
     if facts.cib.is_none() {
         facts.cib = facts.inputs.iter().rev().find_map(|input| {
-            let (tree, _) = content::read_cib(archive::open(&input.file).ok()?).ok()?;
+            let (tree, _) =
+                content::read_cib_within(archive::open(&input.file).ok()?, &collector.budget).ok()?;
             Some(Cib { tree, origin: input.name.clone() })
         });
     }
@@ -100,7 +103,7 @@ impl Collector<'_> {
             (Kind::Cib | Kind::Sysinfo, Content::File(content)) => self.node_file(kind, path, content),
             (Kind::Log | Kind::Other, Content::File(_)) => {}
         }
-        Ok(())
+        self.budget.check()
     }
 
     fn copy_input(&mut self, path: &Path, content: &mut dyn Read, modified: i64) -> io::Result<()> {
@@ -126,7 +129,7 @@ impl Collector<'_> {
 
     fn node_file(&mut self, kind: Kind, path: &Path, content: &mut dyn Read) {
         let read = if kind == Kind::Cib {
-            content::read_cib(content).map(|(tree, _)| self.offer_cib(tree, path))
+            content::read_cib_within(content, &self.budget).map(|(tree, _)| self.offer_cib(tree, path))
         } else {
             let node = path.parent().and_then(Path::file_name).unwrap_or_default().to_string_lossy();
             let text = content::read_text(content).map_err(|error| describe(&error));

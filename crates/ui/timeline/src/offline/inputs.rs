@@ -5,7 +5,7 @@ use super::FILE_BYTES_MAX;
 use super::log_lines::LogLines;
 use super::logs::Log;
 use crate::Events;
-use archive::decompressed;
+use archive::Budget;
 use cib::Version;
 use history::observe::{self, Author, Partition};
 use history::{Fact, Loss, NodeChange, line};
@@ -26,8 +26,8 @@ pub struct SavedCib {
 }
 
 impl SavedCib {
-    fn parse(&self) -> Result<Element, String> {
-        let text = decompressed(&self.bytes[..]).and_then(|stream| {
+    fn parse(&self, budget: &Budget) -> Result<Element, String> {
+        let text = budget.decompressed(&self.bytes[..]).and_then(|stream| {
             stream.read_document(FILE_BYTES_MAX, model::limits::DOCUMENT_BYTES_MAX as u64)
         });
         let parsed = text
@@ -50,9 +50,9 @@ struct Input {
 }
 
 /// Lists the CIBs that have a status, oldest first. Their trees would not fit into memory together, so each is parsed again later.
-fn in_order(files: Vec<SavedCib>, unreadable: &mut Vec<String>) -> Vec<Input> {
+fn in_order(files: Vec<SavedCib>, budget: &Budget, unreadable: &mut Vec<String>) -> Vec<Input> {
     let input = |file: SavedCib| {
-        let cib = file.parse().map_err(|problem| unreadable.push(problem)).ok()?;
+        let cib = file.parse(budget).map_err(|problem| unreadable.push(problem)).ok()?;
         cib.child("status")?.first_element()?;
         let date_s = cib.attr("execution-date").and_then(|date| date.parse().ok()).unwrap_or(file.modified_s);
         let date_s = jiff::Timestamp::from_second(date_s).ok()?.as_second();
@@ -73,17 +73,24 @@ fn in_order(files: Vec<SavedCib>, unreadable: &mut Vec<String>) -> Vec<Input> {
     inputs
 }
 
-pub fn reconstruct(files: Vec<SavedCib>, lines: LogLines, unreadable: &mut Vec<String>) -> Events {
+pub fn reconstruct(
+    files: Vec<SavedCib>,
+    lines: LogLines,
+    budget: &Budget,
+    unreadable: &mut Vec<String>,
+) -> std::io::Result<Events> {
     let mut events = Events { is_reconstructed: true, ..Events::default() };
-    let inputs = in_order(files, unreadable);
+    let inputs = in_order(files, budget, unreadable);
+    budget.check()?;
     if inputs.is_empty() {
-        return events;
+        return Ok(events);
     }
     let dates: Vec<(&str, i64)> = inputs.iter().map(|input| (input.file.name(), input.date_s)).collect();
     let log = Log::new(lines.dated(&dates));
     let mut previous: Option<(i64, Element)> = None;
     for input in &inputs {
-        let Ok(cib) = input.file.parse() else { continue };
+        // The first pass has charged it.
+        let Ok(cib) = input.file.parse(&Budget::new(u64::MAX)) else { continue };
         let previous_ms = previous.as_ref().map_or(0, |(at_ms, _)| *at_ms);
         let at_ms =
             log.saved_ms(input.file.name(), input.date_s).unwrap_or(input.date_s * 1000).max(previous_ms);
@@ -139,5 +146,5 @@ pub fn reconstruct(files: Vec<SavedCib>, lines: LogLines, unreadable: &mut Vec<S
                  lacks the time to detect it",
         false => "Reconstructed from scheduler inputs and logs: times may be off by a second",
     }.to_owned());
-    events
+    Ok(events)
 }

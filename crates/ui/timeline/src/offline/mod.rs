@@ -9,7 +9,7 @@ mod logs;
 mod tests;
 
 use crate::Events;
-use archive::{Content, Kind, Member, decompressed, read_bounded};
+use archive::{Budget, Content, Kind, Member, read_bounded};
 use history::line::hour_of_file;
 use inputs::SavedCib;
 use log_lines::LogLines;
@@ -22,6 +22,8 @@ use tools::cli::{Failure, os_error_text};
 const HELD_BYTES_MAX: usize = 1 << 30;
 /// The limit on one file as it is stored, or if it expands more than a real one, in bytes.
 const FILE_BYTES_MAX: u64 = model::limits::DOCUMENT_BYTES_MAX as u64 / 8;
+/// The limit on the compressed logs and inputs of one report when unpacked, in bytes: 4,000 inputs of 4 MiB.
+const UNPACKED_BYTES_MAX: u64 = 16 << 30;
 /// The limit on the unreadable files that are named.
 const NOTES_MAX: usize = 10;
 
@@ -35,10 +37,10 @@ struct Report {
 }
 
 pub fn read(path: &Path) -> Result<Events, Failure> {
-    let mut report = Report::default();
+    let (mut report, budget) = (Report::default(), Budget::new(UNPACKED_BYTES_MAX));
     let walked = archive::walk(path, |member| {
         let label = member.path.display().to_string();
-        if let Err(error) = report.add(member) {
+        if let Err(error) = report.add(member, &budget) {
             report.unreadable.push(format!("Could not read {label}: {}", os_error_text(&error)));
         }
         match report.events.text.len() + report.cib_bytes > HELD_BYTES_MAX {
@@ -46,15 +48,16 @@ pub fn read(path: &Path) -> Result<Events, Failure> {
                 "its journals and inputs exceed the limit of {} GiB",
                 HELD_BYTES_MAX >> 30
             ))),
-            false => Ok(()),
+            false => budget.check(),
         }
     });
     let failure =
         |code, text: &str| Failure::new(code, format_args!("Could not read {}: {text}", path.display()));
-    walked.map_err(|error| failure(ExitCode::NOINPUT, &os_error_text(&error)))?;
+    let refusal = |error| failure(ExitCode::NOINPUT, &os_error_text(&error));
+    walked.map_err(refusal)?;
     let Report { mut events, cibs, logs, mut unreadable, .. } = report;
     if events.text.is_empty() {
-        events = inputs::reconstruct(cibs, logs, &mut unreadable);
+        events = inputs::reconstruct(cibs, logs, &budget, &mut unreadable).map_err(refusal)?;
     }
     if unreadable.len() > NOTES_MAX {
         let more = unreadable.drain(NOTES_MAX..).count();
@@ -69,7 +72,7 @@ pub fn read(path: &Path) -> Result<Events, Failure> {
 }
 
 impl Report {
-    fn add(&mut self, member: Member<'_>) -> io::Result<()> {
+    fn add(&mut self, member: Member<'_>, budget: &Budget) -> io::Result<()> {
         let name = member.path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
         let content = match member.content {
             Content::File(content) => content,
@@ -86,7 +89,7 @@ impl Report {
                     bytes,
                 });
             }
-            Kind::Log => self.logs.read(decompressed(content)?)?,
+            Kind::Log => self.logs.read(budget.decompressed(content)?)?,
             _ if hour_of_file(name).is_some() => {
                 let bytes = read_bounded(content, FILE_BYTES_MAX)?;
                 // The last line may be unfinished.

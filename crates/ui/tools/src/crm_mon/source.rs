@@ -62,7 +62,7 @@ pub(super) struct Wants {
     pub verbose: u8,
 }
 
-/// Queries the CIB and the daemons, passing log lines to `tell`. Fails if the cluster is unreachable.
+/// Queries the CIB and the daemons, passing log lines to `tell`. Fails if the cluster is unreachable or refuses the query.
 pub(super) fn ask(
     place: CibLocation,
     now: WallTime,
@@ -82,7 +82,8 @@ pub(super) fn ask(
         }
     }
     let cib = match query(place) {
-        Ok(cib) => cib,
+        Ok(Ok(cib)) => cib,
+        Ok(Err(refusal)) => return Err(Failure::new(refusal.exit_code(), refusal)),
         Err(AccessError::Connect(error)) if daemons.pacemakerd_state.is_none() => {
             let failure =
                 Failure::new(ExitCode::DISCONNECT, "Connection to cluster failed: Connection refused");
@@ -111,12 +112,16 @@ pub(super) fn ask(
     Ok(Answer::Status(Box::new(Snapshot { cluster, daemons, fencing })))
 }
 
-fn query(place: CibLocation) -> Result<Element, AccessError> {
+fn query(place: CibLocation) -> Result<Result<Element, live::LiveError>, AccessError> {
     let mut cib = CibAccess::open_at(place, "crm_mon")?;
     let answer = cib.call(Command::new(Operation::Query.as_str(), 0, option::SCOPE_LOCAL), TIMEOUT)?;
-    let Some(view) = answer.data else { return Ok(Element::new("cib")) };
+    let view = match answer.data {
+        Some(view) => view,
+        None if answer.rc.is_ok() => return Ok(Err(live::LiveError::Empty)),
+        None => return Ok(Err(live::LiveError::Refused(answer.rc))),
+    };
     // A view that violates the schema could not be upgraded.
-    Ok(if is_filtered(&mut cib, &view) { valid_part(view) } else { view })
+    Ok(Ok(if is_filtered(&mut cib, &view) { valid_part(view) } else { view }))
 }
 
 /// Queries the fencing history.
