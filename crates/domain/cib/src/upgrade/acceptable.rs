@@ -4,7 +4,7 @@
 //! The scheduler and status tools understand only that version. If the upgrade fails they must stop, because
 //! they would misread older syntax.
 
-use super::{Event, UpgradeError, upgrade};
+use super::{Event, UpgradeError, steps, upgrade, walk};
 use crate::schema::SchemaVersion;
 use model::CompatLevel;
 use std::fmt;
@@ -61,7 +61,8 @@ pub fn acceptable(cib: &Element, compat: CompatLevel) -> Result<Acceptable, Unac
     let new = upgrade_if_older(cib, needed, compat);
     match (new.from, new.to) {
         (None, _) if new.error.is_none() => {
-            Ok(Acceptable { cib: new.cib, upgraded: None, unchecked: true, events: new.events })
+            let cib = without_masters(cib, needed).unwrap_or(new.cib);
+            Ok(Acceptable { cib, upgraded: None, unchecked: true, events: new.events })
         }
         (Some(from), Some(to)) if to >= needed && new.error.is_none() => {
             let upgraded = (to > from).then_some((from, to));
@@ -79,6 +80,15 @@ pub fn acceptable(cib: &Element, compat: CompatLevel) -> Result<Acceptable, Unac
             })
         }
     }
+}
+
+/// Transforms a CIB without validation that has a `<master>`, which would otherwise be ignored; `None` for any other.
+/// Pacemaker 2.1 reads it, and agents turn validation off in their copies of the CIB.
+fn without_masters(cib: &Element, needed: SchemaVersion) -> Option<Element> {
+    cib.descend(&["configuration", "resources", "master"])
+        .filter(|_| !walk::deeper_than(cib, walk::MAX_DEPTH))?;
+    let last_with_masters = SchemaVersion::new(3, 10).filter(|version| *version < needed)?;
+    steps(last_with_masters).iter().try_fold(cib.clone(), |cib, step| step.run(&cib, &mut Vec::new()).ok())
 }
 
 fn upgrade_if_older(cib: &Element, needed: SchemaVersion, compat: CompatLevel) -> super::Upgraded {

@@ -158,3 +158,13 @@ fn programs_do_not_get_what_is_stuck_on_the_way() {
     };
     assert!(stuck.to_string().ends_with("because it would not upgrade past pacemaker-2.5"));
 }
+
+/// The agents of Redis and Galera run `crm_mon` on such a copy of the CIB.
+#[test]
+fn a_master_becomes_a_promotable_clone_although_validation_is_off() {
+    let master = "<master id='m'><primitive id='p' class='lsb' type='t'/></master>";
+    let accepted = |claim| acceptable(&cib(claim, master, ""), CompatLevel::NEWEST).unwrap();
+    let (unchecked, checked) = (accepted("none"), accepted("pacemaker-3.9"));
+    assert!(unchecked.unchecked);
+    assert_eq!(unchecked.cib, checked.cib.with_attr("validate-with", "none"));
+}
