@@ -5,6 +5,7 @@ use super::base;
 use super::document::Document;
 use super::log::{self, UNDO_CLIENT};
 use super::revisions::{RevisionId, Revisions, unknown};
+use super::state::{Keep, set_aside};
 use cib_client::masked_values;
 use diagnostics::Failure;
 use model::ExitCode;
@@ -56,7 +57,13 @@ impl Change {
             Failure::usage(format_args!("'{}' is no revision; expected one such as 0.42", name.display()))
         };
         let wanted = name.map(|name| revisions.parse(name).ok_or_else(|| invalid(name))).transpose()?;
-        let step = log::find(revisions, |step| wanted.map_or(step.is_undoable, |id| step.revision.id == id))?;
+        let mut kept = BTreeSet::new();
+        let step = log::find(revisions, |step| {
+            if wanted.is_none() && !step.is_undone {
+                kept.extend(step.reversal().2);
+            }
+            wanted.map_or(step.is_undoable, |id| step.revision.id == id)
+        })?;
         let Some(step) = step else {
             let list = revisions.list()?;
             return Err(match wanted {
@@ -72,7 +79,14 @@ impl Change {
         let doubt = (step.changes > 1).then(|| {
             format!("this node stores {} changes as revision {id}, and all are undone", step.changes)
         });
-        let change = Change::new(revisions, format!("{UNDO_CLIENT}{id}"), step.after, step.before)?;
+        // The user may have meant one of the changes that were passed over.
+        let doubt = doubt
+            .into_iter()
+            .chain(kept_note(&kept, "undo REVISION"))
+            .reduce(|one, other| format!("{one}; {other}"));
+        let (base, goal, _) =
+            if wanted.is_some() { (step.after, step.before, kept) } else { step.reversal() };
+        let change = Change::new(revisions, format!("{UNDO_CLIENT}{id}"), base, goal)?;
         Ok(Change { undoes: Some(id), doubt, ..change })
     }
 
@@ -104,10 +118,24 @@ impl Change {
     }
 
     pub fn restore(revisions: &mut Revisions, name: &Path) -> Result<Change, Failure> {
-        let (base, proposed) = (revisions.current_document(), revisions.document(name)?);
+        let (mut base, mut proposed) = (revisions.current_document(), revisions.document(name)?);
+        // A rebuilt cluster has no state yet, and needs the node attributes.
+        let is_empty = base.configuration.child("resources").is_none_or(|all| all.first_element().is_none());
+        let kept =
+            if is_empty { BTreeSet::new() } else { set_aside(&mut base, &mut proposed, Keep::StateAndModes) };
         Ok(Change {
             sets_ports: true,
+            notes: kept_note(&kept, "apply --base current FILE").into_iter().collect(),
             ..Change::new(revisions, "systole-restore".to_owned(), base, proposed)?
         })
     }
+}
+
+fn kept_note(kept: &BTreeSet<String>, remedy: &str) -> Option<String> {
+    (!kept.is_empty()).then(|| {
+        format!(
+            "left as it is, since it may be the cluster's state: {} ('systole config {remedy}' changes it)",
+            listed(kept)
+        )
+    })
 }

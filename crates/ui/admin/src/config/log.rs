@@ -4,12 +4,14 @@
 use super::commit::merged;
 use super::document::Document;
 use super::revisions::{Revision, RevisionId, Revisions};
+use super::state::{Keep, set_aside};
 use advice::plan::Difference;
 use diagnostics::Failure;
 use model::ExitCode;
-use output::{Entry, Output};
+use output::{Entry, Output, printable};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use xml::Element;
 
 /// The start of the client name of an undo. The undone revision follows, so that every node's store records it.
 pub(super) const UNDO_CLIENT: &str = "systole-undo-";
@@ -22,9 +24,26 @@ pub(super) struct Step {
     /// The number of versions since the previous stored revision.
     pub changes: i32,
     undoes: Option<RevisionId>,
-    is_undone: bool,
+    pub is_undone: bool,
     /// A plain `undo` would revert it, if no newer step qualifies.
     pub is_undoable: bool,
+}
+
+impl Step {
+    /// Returns the base and the goal of a plain `undo`, and the settings that it leaves out because they may be state.
+    pub fn reversal(&self) -> (Document, Document, BTreeSet<String>) {
+        let (mut base, mut goal) = (self.after.clone(), self.before.clone());
+        let client = self.revision.root.attr("update-client").unwrap_or_default();
+        let is_administrators = self.changes == 1 && client.starts_with("systole-");
+        let kept =
+            if is_administrators { BTreeSet::new() } else { set_aside(&mut base, &mut goal, Keep::State) };
+        (base, goal, kept)
+    }
+
+    fn is_in_effect(&self, current: &Element) -> bool {
+        let (base, goal, _) = self.reversal();
+        merged(current, &base, &goal).map_or(true, |(new, _)| new != *current)
+    }
 }
 
 /// Calls `visit` with each step, newest first, until it returns false.
@@ -43,13 +62,19 @@ pub(super) fn walk(revisions: &mut Revisions, mut visit: impl FnMut(Step) -> boo
         let undoes = client.strip_prefix(UNDO_CLIENT).and_then(|name| revisions.parse(Path::new(name)));
         let is_undone = undone.contains(&revision.id);
         undone.extend(undoes.filter(|_| !is_undone));
-        let current = &revisions.current;
-        let has_effect = || merged(current, &after, &before).map_or(true, |(new, _)| new != *current);
-        let is_undoable = undoes.is_none() && !is_undone && has_effect();
         let is_same_series = revision.id.admin_epoch == previous.id.admin_epoch;
         let changes = if is_same_series { revision.id.epoch.saturating_sub(previous.id.epoch) } else { 1 };
-        if !visit(Step { revision: revision.clone(), before, after, changes, undoes, is_undone, is_undoable })
-        {
+        let mut step = Step {
+            revision: revision.clone(),
+            before,
+            after,
+            changes,
+            undoes,
+            is_undone,
+            is_undoable: false,
+        };
+        step.is_undoable = undoes.is_none() && !is_undone && step.is_in_effect(&revisions.current);
+        if !visit(step) {
             break;
         }
     }
@@ -59,11 +84,11 @@ pub(super) fn walk(revisions: &mut Revisions, mut visit: impl FnMut(Step) -> boo
 /// Returns the newest step that passes `filter`.
 pub(super) fn find(
     revisions: &mut Revisions,
-    filter: impl Fn(&Step) -> bool,
+    mut filter: impl FnMut(&Step) -> bool,
 ) -> Result<Option<Step>, Failure> {
     let mut found = None;
     walk(revisions, |step| {
-        found = Some(step).filter(&filter);
+        found = Some(step).filter(&mut filter);
         found.is_none()
     })?;
     Ok(found)
@@ -90,7 +115,7 @@ pub(super) fn show(
         lines.push("No changes are stored".to_owned());
     }
     out.add_once(Entry::new("log").attr_opt("undo", undo.map(|id| id.to_string())).items(entries));
-    lines.iter().try_for_each(|line| out.info(line)).map(|()| ExitCode::OK)
+    lines.iter().try_for_each(|line| out.info(printable(line))).map(|()| ExitCode::OK)
 }
 
 fn heading(step: &Step) -> String {
@@ -154,7 +179,7 @@ pub(super) fn diff(
     );
     match from.is_same(&to) {
         true => out.info("No differences")?,
-        false => described(&differences).try_for_each(|text| out.info(text))?,
+        false => described(&differences).try_for_each(|text| out.info(printable(text)))?,
     }
     Ok(ExitCode::OK)
 }

@@ -8,6 +8,7 @@ mod commit;
 mod document;
 mod log;
 mod revisions;
+mod state;
 
 use crate::confirm::Consent;
 use change::Change;
