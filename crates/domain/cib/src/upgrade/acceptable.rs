@@ -88,7 +88,11 @@ fn without_masters(cib: &Element, needed: SchemaVersion) -> Option<Element> {
     cib.descend(&["configuration", "resources", "master"])
         .filter(|_| !walk::deeper_than(cib, walk::MAX_DEPTH))?;
     let last_with_masters = SchemaVersion::new(3, 10).filter(|version| *version < needed)?;
-    steps(last_with_masters).iter().try_fold(cib.clone(), |cib, step| step.run(&cib, &mut Vec::new()).ok())
+    let new = steps(last_with_masters)
+        .iter()
+        .try_fold(cib.clone(), |cib, step| step.run(&cib, &mut Vec::new()).ok())?;
+    // The steps declare their schema, which nothing has checked.
+    Some(new.with_attr("validate-with", "none"))
 }
 
 fn upgrade_if_older(cib: &Element, needed: SchemaVersion, compat: CompatLevel) -> super::Upgraded {
