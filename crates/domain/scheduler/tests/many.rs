@@ -129,7 +129,7 @@ fn a_long_group() {
     let last =
         element("rsc_location", &[("id", "l"), ("rsc", &name(MEMBERS - 1)), ("node", "2"), ("score", "5")]);
     let (issues, schedule) = plan_of([group], [last], Duration::from_secs(40));
-    assert_eq!((issues.len(), starts(&schedule)), (0, MEMBERS));
+    assert_eq!((issues.len(), starts(&schedule)), (0, MEMBERS + 1), "the group has a start of its own");
     assert!(
         schedule.placements.iter().filter_map(|placement| placement.assigned).all(|node| node.index() == 1)
     );
