@@ -145,7 +145,8 @@ impl Assigner<'_> {
         if !any && merge.active {
             return nodes;
         }
-        let mut colocations = match (any, merge.this_with) {
+        // Along a chain of finite scores the factor soon underflows, and then the rest of the chain adds nothing.
+        let mut colocations = match (any && merge.factor != 0.0, merge.this_with) {
             (false, _) => Vec::new(),
             (true, true) => self.placement.this_with_colocations(self.cluster, self.status, source),
             (true, false) => self.placement.with_this_colocations(self.cluster, self.status, source),
