@@ -161,10 +161,6 @@ impl Cluster {
         for (resource, state) in self.resources.iter_mut().zip(&initial.status.resources) {
             resource.state.clone_from(state);
         }
-        self.failed_by_name.clear();
-        for failed in std::mem::take(&mut self.failed) {
-            self.add_failure(failed);
-        }
         Cluster { recheck_by: initial.report.recheck_by, initial, ..self }
     }
 

@@ -625,12 +625,12 @@ impl StatusReader<'_> {
         let known = |failed: &FailedOperation| {
             history_key(&failed.operation) == key && failed.node.eq_ignore_ascii_case(&node)
         };
-        if self.cluster.failed.iter().any(known) {
+        let resource = self.cluster.resource(outcome.resource).id.to_string();
+        if self.cluster.failures_of([&*resource]).into_iter().any(known) {
             return;
         }
-        let resource = self.cluster.resource(outcome.resource).id.to_string();
         let operation = outcome.xml.clone().with_attr("uname", &node).with_attr("rsc-id", &resource);
-        self.cluster.failed.push(FailedOperation { node, resource, operation });
+        self.cluster.add_failure(FailedOperation { node, resource, operation });
     }
 
     fn unpack_pending(&mut self, outcome: &Outcome<'_>, last_failure: Option<&Element>) {
