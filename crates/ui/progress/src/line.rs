@@ -46,6 +46,7 @@ impl Line {
             Line::Wait(Wait::Join { .. } | Wait::Grace { .. }) => "join",
             Line::Wait(Wait::Action(_)) => "action",
             Line::Wait(Wait::Scheduler { .. }) => "scheduler",
+            Line::Wait(Wait::Unanswered { .. }) => "scheduler-unanswered",
             Line::More(_) => "hidden",
             Line::Idle { .. } => "idle",
             Line::NoAnswer => "controller",
@@ -56,7 +57,9 @@ impl Line {
     pub const fn is_fault(&self) -> bool {
         match self {
             Line::Wait(Wait::Fencing(fencing)) => fencing.failures > 0,
-            Line::Wait(Wait::Quorum | Wait::Daemon { .. }) | Line::Idle { .. } | Line::NoAnswer => true,
+            Line::Wait(Wait::Quorum | Wait::Daemon { .. } | Wait::Unanswered { .. })
+            | Line::Idle { .. }
+            | Line::NoAnswer => true,
             Line::Wait(_) | Line::More(_) => false,
         }
     }
@@ -83,6 +86,9 @@ impl Line {
                 format!("{task} on {node}")
             }
             Line::Wait(Wait::Scheduler { .. }) => "the scheduler".to_owned(),
+            Line::Wait(Wait::Unanswered { .. }) => {
+                return "The DC gets no plan from its scheduler".to_owned();
+            }
             Line::More(count) => format!("{} not shown", counted(*count, "item")),
             Line::Idle { due: 1, .. } => return "The DC is idle although 1 action is due".to_owned(),
             Line::Idle { due, .. } => return format!("The DC is idle although {due} actions are due"),
@@ -100,6 +106,15 @@ impl Line {
                 parts.push("a quorum device can delay this by 30s or more".into())
             }
             Line::Wait(Wait::Daemon { .. }) => parts.push("the controller has no connection to it".into()),
+            Line::Wait(Wait::Unanswered { age, lost }) => {
+                parts.push(format!("no answer for {}, and nothing is recovered meanwhile", span(*age)));
+                parts.extend(
+                    (*lost > 0).then(|| {
+                        format!("the connection broke during {}", counted(*lost as usize, "request"))
+                    }),
+                );
+                parts.push("the CIB or the plan may be too large, see the DC's log".into());
+            }
             Line::Wait(Wait::Fencing(fencing)) => parts = fencing_details(fencing),
             Line::Wait(Wait::Grace { left, .. }) => {
                 parts.push(format!("it has {} left to appear", span(*left)))

@@ -6,7 +6,7 @@ use crate::plan::for_one_resource;
 use crate::world::World;
 use messages::activity::{self, Action, Activity, Attempt, Fencing, Wait};
 use messages::controller::Envelope;
-use messages::core::Input;
+use messages::core::{Input, Service};
 use std::time::Duration;
 
 /// Asks on a node. That must change and log nothing.
@@ -111,4 +111,29 @@ fn acls_decide_whether_a_resource_is_named() {
         assert!(all > 0 && report.is_restricted, "{report:?}");
         assert_eq!((actions(&report), report.omitted), (all * shown, all * (1 - shown)));
     }
+}
+
+#[test]
+fn lost_and_unanswered_requests_to_the_scheduler_are_reported_until_it_answers() {
+    let lost = |world: &mut World| match ask(world, 1, true).waits.first() {
+        Some(&Wait::Unanswered { lost, .. }) => Some(lost),
+        _ => None,
+    };
+    let reconnect = |world: &mut World| {
+        world.input(0, Input::ServiceDown { service: Service::Schedulerd });
+        world.input(0, Input::ServiceUp { service: Service::Schedulerd });
+        world.run_for(Duration::from_secs(1));
+    };
+    let mut world = idle_cluster();
+    world.held_answers = Some(Vec::new());
+    world.kill(2);
+    world.run_for(Duration::from_secs(10));
+    assert_eq!(lost(&mut world), None);
+    world.run_for(Duration::from_secs(30));
+    assert_eq!(lost(&mut world), Some(0));
+    reconnect(&mut world);
+    assert_eq!(lost(&mut world), Some(1));
+    world.held_answers = None;
+    reconnect(&mut world);
+    assert_eq!(lost(&mut world), None);
 }

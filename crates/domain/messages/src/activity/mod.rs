@@ -57,6 +57,11 @@ pub enum Wait {
     Daemon {
         name: String,
     },
+    /// The scheduler has answered no request for this long, and its connection has broken during `lost` of them.
+    Unanswered {
+        age: Duration,
+        lost: u32,
+    },
     Fencing(Fencing),
     /// A node has not completed its join.
     Join {
@@ -126,6 +131,7 @@ impl Wait {
             | Wait::Quorum
             | Wait::QuorumReport
             | Wait::Daemon { .. }
+            | Wait::Unanswered { .. }
             | Wait::Scheduler { .. } => None,
         }
     }

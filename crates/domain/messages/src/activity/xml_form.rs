@@ -49,6 +49,9 @@ impl Wait {
             Wait::Quorum => Element::new("quorum"),
             Wait::QuorumReport => Element::new("quorum-report"),
             Wait::Daemon { name } => Element::new("daemon").with_attr("name", name),
+            Wait::Unanswered { age, lost } => {
+                with_ms(Element::new("unanswered").with_attr("lost", lost), "age-ms", Some(*age))
+            }
             Wait::Fencing(fencing) => fencing.to_xml(),
             Wait::Join { .. } => Element::new("join"),
             Wait::Grace { left, .. } => with_ms(Element::new("grace"), "left-ms", Some(*left)),
@@ -70,6 +73,9 @@ impl Wait {
             "quorum" => Wait::Quorum,
             "quorum-report" => Wait::QuorumReport,
             "daemon" => Wait::Daemon { name: text("name")? },
+            "unanswered" => {
+                Wait::Unanswered { age: ms(element, "age-ms")?, lost: element.attr("lost")?.parse().ok()? }
+            }
             "fencing" => Wait::Fencing(Fencing::from_xml(element)?),
             "join" => Wait::Join { node: text("node")? },
             "grace" => Wait::Grace { node: text("node")?, left: ms(element, "left-ms")? },
@@ -136,6 +142,7 @@ mod tests {
             Wait::Quorum,
             Wait::QuorumReport,
             Wait::Daemon { name: "fencer".into() },
+            Wait::Unanswered { age: span, lost: 2 },
             Wait::Join { node: node() },
             Wait::Grace { node: node(), left: span },
             Wait::Action(Action { resource, task, node: node(), age: Some(span), timeout: Some(span * 2) }),

@@ -102,6 +102,8 @@ pub(super) struct Dc {
     recheck_by: Option<i64>,
     /// The verdicts against nodes in the last scheduler input, by node ID.
     fence_reasons: FenceReasons,
+    /// `None` unless the scheduler owes an answer.
+    unanswered: Option<scheduling::Unanswered>,
     pub backoff: Backoff,
     pub fail_counts: PendingFailCounts,
     pub fencing_retry: FencingRetry,
@@ -125,6 +127,7 @@ impl Dc {
             transitions: Transitions::default(),
             recheck_by: None,
             fence_reasons: FenceReasons::new(),
+            unanswered: None,
             backoff: Backoff::default(),
             fail_counts: PendingFailCounts::default(),
             fencing_retry: FencingRetry::None,

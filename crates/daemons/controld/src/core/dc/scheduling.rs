@@ -9,6 +9,7 @@ use crate::core::state::{Signal, State};
 use crate::core::timer::SCHEDULER_TIMEOUT;
 use crate::core::{Context, Controld, Io};
 use graph::UnfinishedAction;
+use messages::activity::Wait;
 use messages::controller::{Direction, Envelope};
 use messages::core::{Level, Service};
 use model::{CompatLevel, Instant};
@@ -26,6 +27,17 @@ pub(in crate::core) enum Scheduling {
     Querying { call: i32, unfinished: BTreeSet<UnfinishedAction> },
     /// The request with this reference is at the scheduler.
     Asked { reference: String, deadline: Instant },
+}
+
+/// A silence of the scheduler that counts as a fault. It shows well before the DC resigns over it.
+const SILENCE_REPORTED: Duration = Duration::from_secs(SCHEDULER_TIMEOUT.as_secs() / 4);
+
+/// The requests since the scheduler's last answer.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Unanswered {
+    since: Instant,
+    /// How often the connection has broken, as it does at a message that cannot be delivered.
+    lost: u32,
 }
 
 impl Dc {
@@ -111,6 +123,7 @@ impl Dc {
             cx.view.peers.is_quorate()
         );
         cx.io.log(Level::Debug, text);
+        self.unanswered.get_or_insert(Unanswered { since: cx.io.now.instant, lost: 0 });
         let deadline = cx.io.now.instant + SCHEDULER_TIMEOUT;
         self.phase = Phase::PolicyEngine(Scheduling::Asked { reference: request.reference, deadline });
     }
@@ -125,9 +138,19 @@ impl Dc {
     /// Handles the loss of the scheduler. An open request is repeated when it is back.
     pub fn scheduler_lost(&mut self, io: &mut Io) {
         io.log(Level::Critical, "Lost connection to the scheduler");
+        if let Some(unanswered) = &mut self.unanswered {
+            unanswered.lost = unanswered.lost.saturating_add(1);
+        }
         if matches!(self.phase, Phase::PolicyEngine(Scheduling::Asked { .. })) {
             self.phase = Phase::PolicyEngine(Scheduling::WaitingForUpdates);
         }
+    }
+
+    /// Returns the wait for requests that get lost, or have long been open.
+    pub fn scheduler_fault(&self, now: Instant) -> Option<Wait> {
+        let Unanswered { since, lost } = self.unanswered?;
+        let age = now.since(since);
+        (lost > 0 || age >= SILENCE_REPORTED).then_some(Wait::Unanswered { age, lost })
     }
 
     /// Whether this reference is that of the open request to the scheduler.
@@ -171,6 +194,9 @@ impl Controld {
         let Ok(answer) = Envelope::from_xml(message) else { return };
         if answer.task != "pe_calc" || answer.direction != Direction::Response {
             return;
+        }
+        if let Some(dc) = self.state.dc() {
+            dc.unanswered = None;
         }
         if self.state.dc().is_some_and(|dc| dc.awaits(&answer.reference)) {
             self.cx.io.raise(Signal::PeSuccess(Box::new(answer)));

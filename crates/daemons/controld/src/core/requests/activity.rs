@@ -68,6 +68,7 @@ fn waits(dc: &Dc, cx: &Context) -> Vec<Wait> {
     if is_scheduling && !cx.candidacy.has_scheduler() {
         waits.push(Wait::Daemon { name: "scheduler".into() });
     }
+    waits.extend(dc.scheduler_fault(now));
     if !fencings.is_empty() && !cx.fencer.is_connected() {
         waits.push(Wait::Daemon { name: "fencer".into() });
     }
