@@ -12,7 +12,7 @@ const WENT_NEGATIVE: i32 = -100_000_000;
 
 /// The budget per schedule for following colocations, in node visits; each step also has a fixed cost. Every path
 /// contributes to the scores, and 1,000 resources with ten colocations each have too many paths to follow. A chain of
-/// 1,500 resources on 32 nodes uses the whole budget.
+/// 1,500 resources on 32 nodes uses the whole budget, unless `chains` can add it up.
 pub(super) const COLOCATION_BUDGET: usize = 100_000_000;
 
 const STEP_COST: usize = 50;
@@ -73,10 +73,14 @@ impl Assigner<'_> {
             nonnegative: self.cluster.resource(primary).variant == Variant::Clone,
             active: true,
         };
-        let mut nodes = Some(self.placement.resource(primary).allowed.clone());
-        self.add_colocated_scores(dependent, primary, &mut nodes, &merge);
+        let mut nodes = self.with_chain_scores(colocation, primary);
+        if nodes.is_none() {
+            nodes = Some(self.placement.resource(primary).allowed.clone());
+            self.add_colocated_scores(dependent, primary, &mut nodes, &merge);
+        }
         if let Some(nodes) = nodes {
             self.placement.resource_mut(primary).allowed = nodes;
+            self.chains.forget(primary);
             self.placement.record_dependent(primary, colocation);
         }
     }
@@ -141,7 +145,8 @@ impl Assigner<'_> {
         if !any && merge.active {
             return nodes;
         }
-        let mut colocations = match (any, merge.this_with) {
+        // Along a chain of finite scores the factor soon underflows, and then the rest of the chain adds nothing.
+        let mut colocations = match (any && merge.factor != 0.0, merge.this_with) {
             (false, _) => Vec::new(),
             (true, true) => self.placement.this_with_colocations(self.cluster, self.status, source),
             (true, false) => self.placement.with_this_colocations(self.cluster, self.status, source),
@@ -283,7 +288,11 @@ impl Assigner<'_> {
 
     /// Returns the resource whose scores represent `id`, and the group if it is one. `None` if the group is already
     /// being merged.
-    fn representative(&self, id: ResourceId, from_itself: bool) -> Option<(ResourceId, Option<ResourceId>)> {
+    pub(super) fn representative(
+        &self,
+        id: ResourceId,
+        from_itself: bool,
+    ) -> Option<(ResourceId, Option<ResourceId>)> {
         if !self.cluster.is_group(id) {
             return Some((id, None));
         }
