@@ -28,7 +28,7 @@ pub(crate) struct Machine {
 
 impl Machine {
     pub fn new(finder: Finder, surroundings: AgentEnvironment, is_real: bool) -> Machine {
-        let catalogue = Arc::new(Catalogue::new(finder.clone()));
+        let catalogue = Arc::new(Catalogue::in_environment(finder.clone(), surroundings.clone()));
         let metadata_errors = Arc::default();
         Machine {
             finder,

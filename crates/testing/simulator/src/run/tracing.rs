@@ -30,6 +30,7 @@ impl Run {
             let is_up = is_whole(&self.world, node, &[Service::Execd]) && !self.world.is_any_unplugged();
             self.set_contact(node, is_up && is_stable);
         }
+        self.world.note_troubles();
     }
 
     /// Returns whether the node counts as in contact.

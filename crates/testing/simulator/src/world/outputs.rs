@@ -155,6 +155,11 @@ impl World {
         }
     }
 
+    /// Tells the check of graphs if some node is out of contact.
+    pub(crate) fn note_troubles(&mut self) {
+        self.walks.troubles += u64::from(!self.physics.checker.is_stable());
+    }
+
     /// Records an executor's requests and results.
     pub(super) fn overhear(&mut self, node: u32, message: &Element, service: Service) {
         if service != Service::Execd {
@@ -168,7 +173,7 @@ impl World {
         let action = format!("{}_{}_{interval}", text("lrmd_rsc_id"), text("lrmd_rsc_action"));
         if begins {
             self.walks.asks(node, key);
-            self.walks.lacks_node = !self.physics.checker.is_stable();
+            self.note_troubles();
             self.walks.begins(key, &action, self.clock);
         } else {
             self.walks.ended(key);

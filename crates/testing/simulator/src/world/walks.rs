@@ -28,8 +28,8 @@ pub(super) struct Walks {
     pub wrong: Vec<String>,
     /// The unfinished operations that each node's latest scheduler input lists, by operation key.
     listed: BTreeMap<u32, BTreeSet<String>>,
-    /// Some node is out of contact. The DC gives up on the actions there, and goes on with notifications.
-    pub lacks_node: bool,
+    /// Increases while some node is out of contact.
+    pub troubles: u64,
     /// Actions in flight at an executor.
     in_flight: BTreeSet<(i32, Transition)>,
     /// Actions that began beside one of an earlier transition which they conflict with.
@@ -42,6 +42,8 @@ struct Graph {
     ended: BTreeSet<i32>,
     /// The unfinished operations that the input listed.
     beside: BTreeSet<String>,
+    /// [`Walks::troubles`] when it was planned.
+    troubles: u64,
 }
 
 #[derive(Debug, Default)]
@@ -139,7 +141,10 @@ impl Walks {
             })
         });
         let beside = self.listed.remove(&node).unwrap_or_default();
-        self.planned.insert((node, id), Graph { actions: actions.collect(), beside, ..Graph::default() });
+        self.planned.insert(
+            (node, id),
+            Graph { actions: actions.collect(), beside, troubles: self.troubles, ..Graph::default() },
+        );
     }
 
     /// Records the unfinished actions in a request to the scheduler. The DC has given up on all others, for example
@@ -174,9 +179,9 @@ impl Walks {
                 .wrong
                 .push(format!("{action_key} begins as {key}, which is in no graph, after {when:.3?}"));
         };
-        if let Some(earlier) =
-            graph.in_the_way_of(id).filter(|_| !(self.lacks_node && action_key.ends_with("_notify_0")))
-        {
+        // The DC gives up on actions that a node has lost or refused, and an abort does not cancel notifications.
+        let may_overtake = graph.troubles != self.troubles && action_key.ends_with("_notify_0");
+        if let Some(earlier) = graph.in_the_way_of(id).filter(|_| !may_overtake) {
             self.wrong.push(format!("{action_key} begins before {earlier} has ended, after {when:.3?}"));
         }
         let action = &graph.actions[&id];
