@@ -14,8 +14,8 @@ mod loops;
 mod order;
 mod parking;
 mod parts;
+mod pending;
 mod probes;
-mod queued;
 mod remote;
 pub(crate) mod scores;
 
@@ -71,7 +71,8 @@ pub(crate) fn run(cluster: &Cluster, options: &Options, begins: &mut dyn FnMut(S
         .schedule_fencing_and_shutdowns(options.is_for_dc);
     if options.is_for_dc {
         failed::mark_monitors(cluster, &status, &mut actions);
-        queued::mark_actions(
+        pending::keep_in_graph(cluster, &mut actions);
+        pending::mark_queued(
             cluster,
             Resolver::new(cluster, &status, &placement, &mut cache, &mut report),
             &mut actions,

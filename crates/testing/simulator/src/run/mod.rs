@@ -265,6 +265,7 @@ impl Run {
                 ((_, node), Link::Down) => self.world.isolate(&node),
                 ((_, node), Link::Up) => self.world.cut(&node, 0),
             }
+            self.trace_contact();
         }
     }
 

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Makes the DC wait for the operations that an earlier DC has initiated (rule J2).
+
+use crate::plan::ActionGraph;
+use crate::resolve::Resolver;
+use crate::{Cluster, MetaKey, ResourceId, Task};
+use graph::QUEUED_META;
+
+/// Keeps each pending start or promotion in the graph, with the pseudo-actions that complete it. The history reads as if it had
+/// succeeded, so whatever is ordered after it would begin at once. The repeated order joins the operation in progress (rule T4).
+pub(super) fn keep_in_graph(cluster: &Cluster, actions: &mut ActionGraph) {
+    for id in (0..cluster.resources.len()).map(ResourceId::new) {
+        let resource = cluster.resource(id);
+        let (task, completion) = match resource.state.pending_action.as_deref().map(Task::from) {
+            Some(Task::Start) => (Task::Start, Task::Running),
+            Some(Task::Promote) => (Task::Promote, Task::Promoted),
+            _ => continue,
+        };
+        let mut kept = actions.find_actions(id, &cluster.key(id, &task), resource.state.pending_node);
+        for parent in std::iter::successors(resource.parent, |&parent| cluster.resource(parent).parent) {
+            kept.extend(actions.find_actions(parent, &cluster.key(parent, &completion), None));
+        }
+        kept.into_iter().for_each(|action| actions[action].always_in_graph = true);
+    }
+}
+
+/// Tells the DC how long an action may be queued. A stop behind a slow start would otherwise count as lost, and get a healthy node
+/// fenced.
+pub(super) fn mark_queued(cluster: &Cluster, mut resolver: Resolver<'_>, actions: &mut ActionGraph) {
+    for action in &mut actions.all {
+        let Some(id) = action.resource else { continue };
+        let state = &cluster.resource(id).state;
+        // A repeated order joins the operation in progress.
+        let is_ahead = |task: &Task| *task != action.task && state.pending_node == action.node;
+        let Some(task) = state.pending_action.as_deref().map(Task::from).filter(is_ahead) else { continue };
+        let pending = resolver.resolve_operation(id, action.node, &task, 0, false);
+        if let Some(timeout_ms) = pending.meta.get(MetaKey::Timeout.name()) {
+            action.meta.insert(QUEUED_META, timeout_ms.clone());
+        }
+    }
+}
