@@ -31,7 +31,9 @@ const PURE: &[(&str, &[&str])] = &[
     ("crates/daemons/controld/src/core", &[]),
     ("crates/daemons/sbd/src/core", &[]),
     ("crates/testing/rng/src", &[]),
-    ("crates/testing/fuzz_targets/src", &["tests"]),
+    ("crates/testing/checker/src", &[]),
+    // A ring is a pair of files, which that target has to damage.
+    ("crates/testing/fuzz_targets/src", &["tests", "ring.rs"]),
     ("crates/testing/simulator/src", &["main.rs", "flaws.rs", "many.rs", "output.rs"]),
 ];
 

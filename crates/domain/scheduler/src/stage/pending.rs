@@ -18,7 +18,11 @@ pub(super) fn keep_in_graph(cluster: &Cluster, actions: &mut ActionGraph) {
         };
         let mut kept = actions.find_actions(id, &cluster.key(id, &task), resource.state.pending_node);
         for parent in std::iter::successors(resource.parent, |&parent| cluster.resource(parent).parent) {
-            kept.extend(actions.find_actions(parent, &cluster.key(parent, &completion), None));
+            // With `notify=true`, orderings follow the notifications, whose keys end alike.
+            let suffix = format!("_{}_0", completion.as_str());
+            kept.extend(
+                actions.resource(parent).actions.iter().filter(|&&it| actions[it].key.ends_with(&suffix)),
+            );
         }
         kept.into_iter().for_each(|action| actions[action].always_in_graph = true);
     }

@@ -75,9 +75,9 @@ impl Migrations {
         }
     }
 
-    /// Whether an action that is ready needs a probe of a migration's target first. Its inputs have ended the source's part.
+    /// Whether a start that is ready needs a probe of a migration's target first. Its inputs have ended the source's part.
     pub fn defers(&mut self, action: &Action) -> bool {
-        let starts = matches!(action.identity.operation.as_str(), "start" | "migrate_to");
+        let starts = action.identity.operation == "start";
         let mut any = false;
         for ((_, id), migration) in
             self.0.iter_mut().filter(|(_, it)| starts && it.stage == Stage::Interrupted)
