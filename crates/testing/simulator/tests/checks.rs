@@ -79,3 +79,22 @@ fn every_check_catches_a_mutant() {
         assert_eq!(all.filter(is_blind).collect::<Vec<_>>(), []);
     });
 }
+
+#[test]
+fn differential_runs_catch_their_mutants() {
+    let mutants = [
+        (Flaw::EventsAfterFailure, 11),
+        (Flaw::RetryResetsBootingNode, 14),
+        (Flaw::ParkedLacksAttribute, 30),
+    ];
+    crate::with_mutants(|| {
+        for (flaw, first_seed) in mutants {
+            let fails = |seed, flaw| {
+                put_back(flaw);
+                let outcome = run(&generate::differential(&"services".parse().unwrap(), seed, 3));
+                outcome.violations.iter().any(|found| found.check == "no further outage")
+            };
+            assert!((first_seed..500).any(|seed| fails(seed, Some(flaw)) && !fails(seed, None)), "{flaw:?}");
+        }
+    });
+}
