@@ -152,7 +152,8 @@ impl Instances {
                     self.set(at, resource, Role::Promoted, node, State::Missing);
                 }
             }
-            (Action::Promote, OCF_SUCCESS) | (Action::Probe | Action::Monitor, OCF_RUNNING_PROMOTED) => {
+            (Action::Promote, OCF_SUCCESS) => self.set(at, resource, Role::Promoted, node, State::Active),
+            (Action::Probe | Action::Monitor, OCF_RUNNING_PROMOTED) => {
                 Role::ALL.into_iter().for_each(|role| self.set(at, resource, role, node, State::Active));
             }
             (Action::Demote, OCF_SUCCESS) => self.remove(resource, Role::Promoted, node),
