@@ -11,10 +11,10 @@ use std::time::Duration;
 /// The state of a node that is not a sound member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Trouble {
-    /// It has booted, and has run no agent yet.
+    /// The node has booted, and has run no agent yet.
     Joining,
     OutOfContact,
-    /// It has lost its power, and the cluster may still be waiting for its fencing.
+    /// The node has lost its power, and the cluster may still be waiting for its fencing.
     Lost,
     Off,
 }

@@ -37,7 +37,7 @@ pub(super) struct AclChecks {
 enum Check {
     /// May the user write this status section?
     Change(Element),
-    /// Which values of this reply can the user read?
+    /// A query for the values of this reply that the user can read.
     Read(QueryReply),
     /// May the user write the values of a reply that are not `readable`?
     Unread { reply: QueryReply, readable: Vec<(String, Option<String>)> },

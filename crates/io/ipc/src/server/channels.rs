@@ -9,7 +9,7 @@ use std::io;
 use std::os::fd::AsRawFd;
 use tokio::net::UnixStream;
 
-/// What a connection waits for.
+/// The conditions that a connection waits for.
 #[derive(Clone, Copy, Debug)]
 pub struct Wanted {
     pub request: bool,

@@ -116,7 +116,7 @@ impl ConnectionFiles {
         Ok(())
     }
 
-    /// Whoever can open a ring acts with the client's rights. So access for all of haclient, which Pacemaker grants, is
+    /// A process that opens a ring acts with the client's rights. So access for all of haclient, which Pacemaker grants, is
     /// only the last resort.
     fn share(&self, file: &File) -> io::Result<()> {
         match (sys::share_with_user(file, self.client.uid), self.trust.cluster_gid()) {

@@ -23,7 +23,7 @@ impl Place {
         Place::by(Transport::Stream)
     }
 
-    /// Its clients ask for this transport.
+    /// Returns a place whose clients ask for this transport.
     pub fn by(transport: Transport) -> Place {
         let number = COUNTER.fetch_add(1, Ordering::Relaxed);
         Place {

@@ -11,7 +11,7 @@ use xml::Element;
 /// The settings by which an administrator keeps the cluster off a node or its resources.
 const MODES: [&str; 3] = ["standby", "maintenance", "maintenance-mode"];
 
-/// What a change leaves as it is.
+/// The settings that a change must not touch.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Keep {
     State,
