@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Rules T7 and F6: what speeds recovery up does no harm. No generated seed has these configurations, so each case is its own
-//! check, and has to fail with its mutant.
+//! Rules T7, F6 and L9: what speeds recovery up, or makes it safer, does no harm. A case with a mutant has to fail with it.
 
 use super::stage::{self, assert_lawful, dc, dummy, logged, started, tail, watched};
+use messages::cib::{Command, option};
 use model::Flaw;
 use simulator::World;
 use simulator::machines::{What, boot};
@@ -107,4 +107,29 @@ fn a_node_that_may_have_been_reset_gets_ten_minutes_to_boot() {
         let is_served = world.run_until(MINUTE, |world| !world.physics.runs_on("web").is_empty());
         (world, is_served && attempts == [0, 1])
     });
+}
+
+#[test]
+fn a_machine_that_has_left_a_fenced_source_starts_in_the_same_transition() {
+    let meta = checker::sample::pairs("meta_attributes", "vm", &[("allow-migrate", "true")]);
+    let resources = watched("app") + &watched("vm").replace("<operations>", &(meta + "<operations>"));
+    let together = "<rsc_colocation id='near' rsc='vm' with-rsc='app' score='100'/>";
+    let mut world = cluster(&resources, &(place("app", false) + together));
+    world.run_for(MINUTE / 2);
+    let source = world.physics.runs_on("vm")[0].to_owned();
+    world.physics.slow.insert(("vm".into(), "migrate_to".into()), MINUTE / 4);
+    world.physics.stop_fails.insert(("app".into(), source.clone()));
+    let ban =
+        xml::parse(&format!("<rsc_location id='ban' rsc='vm' node='{source}' score='-INFINITY'/>")).unwrap();
+    stage::ask(
+        &mut world,
+        &source,
+        &Command::new("cib_create", 1, option::SYNC).section("constraints").data(ban),
+    );
+    world.physics.fail("app", None);
+    world.run_for(MINUTE);
+    let steps = ["Result of migrate_to", "Requesting fencing", "Interrupted migration"];
+    assert_eq!(steps.map(|text| logged(&world, text) > 0), [true, true, false], "{}", tail(&world));
+    assert_eq!(world.physics.runs_on("vm").len(), 1);
+    assert_lawful(&world);
 }

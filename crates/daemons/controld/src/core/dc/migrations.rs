@@ -52,11 +52,22 @@ impl Migrations {
         if action.identity.operation != "migrate_to" || is_connection || flaw::has(Flaw::MigrationForgotten) {
             return false;
         }
-        let target = cib.view.peers.id_of(target).map_or(target.to_owned(), |id| id.to_string());
+        let target = node_id(cib, target);
         let migration = Migration { source: source.to_owned(), stage: Stage::Initiated };
         self.0.insert((target.clone(), resource.id.clone()), migration);
         self.write(cib, &target, Purpose::Migration(key.clone()));
         true
+    }
+
+    /// Notes a successful action. After `migrate_to`, the source's fencing changes nothing on the target, so no start has to be
+    /// planned again: by then the source may be a pending node, whose probe would block it.
+    pub fn succeeded(&mut self, cib: &CibClient<'_>, action: &Action) {
+        if action.identity.operation == "migrate_to"
+            && let Some((target, resource)) = action.meta("migrate_target").zip(action.resource.as_ref())
+            && let Some(migration) = self.0.get_mut(&(node_id(cib, target), resource.id.clone()))
+        {
+            migration.stage = Stage::Ended;
+        }
     }
 
     /// Closes the migration whose outcome the result of this action shows.
@@ -147,6 +158,11 @@ impl Migrations {
         let state = Element::new("node_state").with_attr("id", target).with_attr(INCOMING, self.list(target));
         cib.modify("status", state, purpose);
     }
+}
+
+/// A remote node's ID is its name.
+fn node_id(cib: &CibClient<'_>, name: &str) -> String {
+    cib.view.peers.id_of(name).map_or(name.to_owned(), |id| id.to_string())
 }
 
 fn instances<'a>(cluster: &'a Cluster, id: &'a str) -> impl Iterator<Item = &'a scheduler::Resource> {

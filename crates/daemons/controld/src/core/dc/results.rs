@@ -288,6 +288,9 @@ impl Dc {
         let was_unprobed = action.meta(UNPROBED_META).is_some();
         if !seen.is_direct {
             self.migrations.supersede(&mut cx.cib(), action);
+            if is_expected {
+                self.migrations.succeeded(&cx.cib(), action);
+            }
         }
         self.confirm(seen.key, !failed);
         if failed || was_unprobed {
