@@ -12,6 +12,7 @@ use messages::execd::{Agent, OpResult};
 use model::status::{UNPROBED, brings_up, may_run_after};
 use model::{ExecStatus, Flaw, Instant, Interval, Now, OcfCode, flaw};
 use std::collections::BTreeMap;
+use std::ops::Bound;
 use std::time::Duration;
 use xml::Element;
 
@@ -33,6 +34,7 @@ pub(in crate::core) struct PossiblyActive {
     records: BTreeMap<String, Record>,
     /// Some history was erased, and has not been written back for a shutdown.
     is_erased: bool,
+    expired_at: Option<Instant>,
 }
 
 impl PossiblyActive {
@@ -46,12 +48,12 @@ impl PossiblyActive {
                 Record { agent: super::agent_of(entry)?, last: None, erased_at: None },
             ))
         };
-        PossiblyActive { records: entries.filter_map(record).collect(), is_erased: false }
+        PossiblyActive { records: entries.filter_map(record).collect(), ..PossiblyActive::default() }
     }
 
     /// Returns the `<lrm_resource>` entries to keep: of one resource, or of all.
     pub fn entries(&self, only: Option<&str>) -> Vec<Element> {
-        let kept = self.records.iter().filter(|(id, _)| only.is_none_or(|only| only == *id));
+        let kept = self.records.range::<str, _>(selection(only));
         let kept = kept.filter(|_| !flaw::has(Flaw::RefreshForgetsRemote));
         kept.map(|(id, record)| history::resource_entry(id, &record.agent)).collect()
     }
@@ -79,15 +81,25 @@ impl PossiblyActive {
 
     fn erase(&mut self, only: Option<&str>, now: Now) {
         self.is_erased = true;
-        for (_, record) in self.records.iter_mut().filter(|(id, _)| only.is_none_or(|only| only == *id)) {
+        for (_, record) in self.records.range_mut::<str, _>(selection(only)) {
             record.erased_at.get_or_insert(now);
         }
     }
 
     fn expire(&mut self, now: Instant) {
+        // A refresh erases many resources at one instant.
+        if self.expired_at.replace(now) == Some(now) {
+            return;
+        }
         self.records
             .retain(|_, record| record.erased_at.is_none_or(|at| now.since(at.instant) < REPROBE_TIMEOUT));
     }
+}
+
+/// Returns the range of one history ID, or of all.
+fn selection(only: Option<&str>) -> (Bound<&str>, Bound<&str>) {
+    let bound = only.map_or(Bound::Unbounded, Bound::Included);
+    (bound, bound)
 }
 
 /// Whether a history entry shows a resource that may be active, or is still waiting for its probe.
