@@ -40,7 +40,8 @@ impl Activity {
     }
 
     pub fn apply(&mut self, at: Duration, event: &Event, is_unplanned: bool) {
-        if is_unplanned {
+        // The events of one instant abort one transition.
+        if is_unplanned && at > self.unplanned_at {
             self.is_race = at < self.busy_at + self.latency;
             (self.unplanned_at, self.busy_at) = (at, at);
         }

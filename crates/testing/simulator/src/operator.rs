@@ -92,7 +92,10 @@ impl Operator {
         let id = format!("nodes-{number}");
         let set = Element::new("instance_attributes").with_attr("id", id).with_child(entry);
         let node_entry = Element::new("node").with_attr("id", number).with_attr("uname", world.uname(node));
-        if modify(world, by, "nodes", node_entry.with_child(set)).is_some() && on {
+        // Any other client's change of a node causes an election, after which no transitions overlap.
+        let has_services = world.physics.topology.has(crate::topology::Feature::Services);
+        let client = if has_services { "crm_attribute" } else { "operator" };
+        if command_as(client, world, by, &modification("nodes", node_entry.with_child(set))).is_some() && on {
             self.standby.insert(node.to_owned());
         }
     }
@@ -366,15 +369,21 @@ fn set_options<const N: usize>(world: &mut World, by: &str, entries: [Element; N
 }
 
 fn modify(world: &mut World, by: &str, section: &str, entry: Element) -> Option<i32> {
+    command_to(world, by, &modification(section, entry))
+}
+
+fn modification(section: &str, entry: Element) -> Command {
     let data = Element::new(section.to_owned()).with_child(entry);
-    let command =
-        Command::new("cib_modify", 1, option::SYNC | option::CAN_CREATE).section(section).data(data);
-    command_to(world, by, &command)
+    Command::new("cib_modify", 1, option::SYNC | option::CAN_CREATE).section(section).data(data)
 }
 
 fn command_to(world: &mut World, by: &str, command: &Command) -> Option<i32> {
+    command_as("operator", world, by, command)
+}
+
+fn command_as(client: &str, world: &mut World, by: &str, command: &Command) -> Option<i32> {
     // Call IDs must be unique to match replies to requests.
-    let call = send(world, by, Service::Based, register("operator", 0))?;
+    let call = send(world, by, Service::Based, register(client, 0))?;
     send(world, by, Service::Based, command.to_xml().with_attr("cib_callid", call))
 }
 

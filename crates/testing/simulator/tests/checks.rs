@@ -3,7 +3,7 @@
 
 use model::Flaw;
 use model::flaw::put_back;
-use simulator::{generate, run};
+use simulator::{Scenario, generate, run};
 
 /// Each check, a mutant that it must catch, and the seed at which the search starts.
 const SEES: [(&str, Flaw, u64); 14] = [
@@ -62,17 +62,7 @@ fn every_check_catches_a_mutant() {
     crate::with_mutants(|| {
         let is_blind = |&(check, flaw, first_seed, topology): &(&str, Flaw, u64, &str)| {
             let choice = topology.parse().unwrap();
-            let fails = |seed, flaw| {
-                put_back(flaw);
-                run(&generate::scenario_in(&choice, seed, 5, 60))
-                    .violations
-                    .iter()
-                    .any(|found| found.check == check)
-            };
-            let found = (first_seed..500).find(|&seed| fails(seed, Some(flaw)) && !fails(seed, None));
-            // With `--nocapture`, this gives the seeds at which the search should start.
-            println!("{check}, {flaw:?}: {found:?}");
-            found.is_none()
+            !catches((check, flaw, first_seed), |seed| generate::scenario_in(&choice, seed, 5, 60))
         };
         let all = SEES.into_iter().map(|(check, flaw, seed)| (check, flaw, seed, "plain"));
         let all = all.chain(SEES_IN);
@@ -83,18 +73,37 @@ fn every_check_catches_a_mutant() {
 #[test]
 fn differential_runs_catch_their_mutants() {
     let mutants = [
-        (Flaw::EventsAfterFailure, 11),
-        (Flaw::RetryResetsBootingNode, 14),
-        (Flaw::ParkedLacksAttribute, 30),
+        ("notifications", Flaw::FencesBeforeHeldRecovery, 169),
+        ("bounded recovery", Flaw::HoldsOnlyNeighbours, 273),
+        ("colocation", Flaw::HoldsOnlyNeighbours, 256),
+        ("active twice", Flaw::LinkDownIsEvent, 8),
+        ("no further outage", Flaw::LinkDownIsEvent, 24),
+        ("no further outage", Flaw::EventsAfterFailure, 8),
+        ("no further outage", Flaw::RetryResetsBootingNode, 2),
+        ("no further outage", Flaw::ParkedLacksAttribute, 393),
     ];
+    let services = "services".parse().unwrap();
     crate::with_mutants(|| {
-        for (flaw, first_seed) in mutants {
-            let fails = |seed, flaw| {
-                put_back(flaw);
-                let outcome = run(&generate::differential(&"services".parse().unwrap(), seed, 3));
-                outcome.violations.iter().any(|found| found.check == "no further outage")
-            };
-            assert!((first_seed..500).any(|seed| fails(seed, Some(flaw)) && !fails(seed, None)), "{flaw:?}");
+        for mutant in mutants {
+            assert!(catches(mutant, |seed| generate::differential(&services, seed, 3)), "{mutant:?}");
         }
     });
+}
+
+#[test]
+fn seeds_catch_a_forgotten_migration() {
+    let plan = |seed| generate::scenario_in(&"migration".parse().unwrap(), seed, 3, 60);
+    crate::with_mutants(|| assert!(catches(("active twice", Flaw::MigrationForgotten, 81), plan)));
+}
+
+/// Whether some seed fails a check with a mutant, and passes it without.
+fn catches((check, flaw, first_seed): (&str, Flaw, u64), plan: impl Fn(u64) -> Scenario) -> bool {
+    let fails = |seed, flaw| {
+        put_back(flaw);
+        run(&plan(seed)).violations.iter().any(|found| found.check == check)
+    };
+    let found = (first_seed..500).find(|&seed| fails(seed, Some(flaw)) && !fails(seed, None));
+    // With `--nocapture`, this gives the seeds at which the search should start.
+    println!("{check}, {flaw:?}: {found:?}");
+    found.is_some()
 }

@@ -180,6 +180,7 @@ impl Walks {
                 .push(format!("{action_key} begins as {key}, which is in no graph, after {when:.3?}"));
         };
         // The DC gives up on actions that a node has lost or refused, and an abort does not cancel notifications.
+        // Pacemaker 2.1.5 also sends `post-start` while the start is still running on a node that was cut off.
         let may_overtake = graph.troubles != self.troubles && action_key.ends_with("_notify_0");
         if let Some(earlier) = graph.in_the_way_of(id).filter(|_| !may_overtake) {
             self.wrong.push(format!("{action_key} begins before {earlier} has ended, after {when:.3?}"));
