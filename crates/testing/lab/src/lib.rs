@@ -16,11 +16,13 @@ mod jobs;
 pub mod journal;
 mod names;
 pub mod paths;
+mod plan;
 mod procedures;
 mod race;
 mod release;
 pub mod request;
 mod root;
+mod services;
 mod setup;
 mod soak;
 mod subprocess;
@@ -110,6 +112,8 @@ enum Action {
     DayTwo(day_two::Options),
     /// Inject faults into random configurations; the agents' trace must keep their constraints
     Constraints(constraints::Options),
+    /// Cross PostgreSQL, Galera and Redis with faults and commands; a writing client judges Systole's answers
+    Services(services::Options),
     /// Stop the lab, and keep the images
     Down,
     /// Stop the lab, and remove all images
@@ -150,6 +154,7 @@ pub fn run(options: &Options) -> Result<()> {
         Action::FalseAlarms(options) => false_alarms::run(&paths, options),
         Action::Soak(options) => soak::run(&paths, options),
         Action::DayTwo(options) => day_two::run(&paths, options),
+        Action::Services(options) => services::run(&paths, options),
         Action::Constraints(options) => constraints::run(&paths, options),
         Action::Log { node: name, options } => Err(lab.journal(&node(name)?).args(options).exec().into()),
         Action::Down => lab.down(),

@@ -6,9 +6,9 @@ use crate::setup::Setup;
 use crate::tour::testbed::Testbed;
 use crate::tour::workload::UNTRACED;
 use crate::trace::Trace;
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 use checker::sample::{Kind, Sample, pairs};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use xml::Element;
 
 const NODES: usize = 3;
@@ -79,22 +79,9 @@ impl Cluster {
 
     /// Waits until the cluster is at rest, and writes the status that a node shows into the trace.
     pub fn rest(&mut self, node: &str) -> Result<()> {
-        let end = Instant::now() + REST_TIMEOUT;
-        let (mut steps, mut since) = (self.steps()?, Instant::now());
-        while Instant::now() < end {
-            std::thread::sleep(Duration::from_secs(1));
-            let is_idle =
-                since.elapsed() >= QUIET && self.testbed.dc().is_ok_and(|dc| self.testbed.is_idle(&dc));
-            let shown = is_idle.then(|| self.status(node)).transpose()?;
-            let latest = self.steps()?;
-            if latest != steps {
-                (steps, since) = (latest, Instant::now());
-            } else if let Some(shown) = shown {
-                self.trace.line(&["status", &shown]);
-                return Ok(());
-            }
-        }
-        bail!("the cluster has not come to rest within {} s", REST_TIMEOUT.as_secs())
+        let shown = self.testbed.until_quiet(QUIET, REST_TIMEOUT, |testbed| status(testbed, node))?;
+        self.trace.line(&["status", &shown]);
+        Ok(())
     }
 
     /// Like [`Cluster::rest`], and fails unless everything runs.
@@ -112,25 +99,18 @@ impl Cluster {
         }
         Ok(())
     }
+}
 
-    /// Counts the lines of the trace, apart from successful monitors.
-    fn steps(&mut self) -> Result<usize> {
-        self.testbed.read_trace()?;
-        let is_routine = |line: &&str| line.ends_with(" monitor 0") || line.ends_with(" monitor 8");
-        Ok(self.testbed.history()?.lines().filter(|line| !is_routine(line)).count())
-    }
-
-    /// Returns the ID, role and node of each instance that `crm_mon` shows as active.
-    fn status(&self, node: &str) -> Result<String> {
-        let status = xml::parse(&self.testbed.run(node, "crm_mon --output-as=xml")?)?;
-        let resources = status.child("resources").context("crm_mon shows no resources")?.descendants();
-        let services =
-            resources.filter(|it| it.attr("resource_agent").is_some_and(|agent| agent.ends_with(":Service")));
-        let describe = |resource: &Element, node: &Element| {
-            Some([resource.id()?, resource.attr("role")?, node.attr("name")?].join(" "))
-        };
-        let instances =
-            services.flat_map(|it| it.elements_named("node").filter_map(move |node| describe(it, node)));
-        Ok(instances.collect::<Vec<_>>().join(" "))
-    }
+/// Returns the ID, role and node of each instance that `crm_mon` shows as active.
+fn status(testbed: &Testbed, node: &str) -> Result<String> {
+    let status = xml::parse(&testbed.run(node, "crm_mon --output-as=xml")?)?;
+    let resources = status.child("resources").context("crm_mon shows no resources")?.descendants();
+    let services =
+        resources.filter(|it| it.attr("resource_agent").is_some_and(|agent| agent.ends_with(":Service")));
+    let describe = |resource: &Element, node: &Element| {
+        Some([resource.id()?, resource.attr("role")?, node.attr("name")?].join(" "))
+    };
+    let instances =
+        services.flat_map(|it| it.elements_named("node").filter_map(move |node| describe(it, node)));
+    Ok(instances.collect::<Vec<_>>().join(" "))
 }

@@ -2,7 +2,8 @@
 //! Random configuration changes. The agents must run the stops and starts of the plan, and no others.
 
 use super::Round;
-use crate::tour::event::{Event, parse};
+use crate::plan::{self, Step};
+use crate::tour::event::parse;
 use crate::tour::testbed::{SETTLE_TIMEOUT, Testbed};
 use crate::web_cluster::until_idle;
 use anyhow::{Context, Result};
@@ -69,31 +70,19 @@ fn compare(testbed: &mut Testbed, node: &str, command: &str) -> Result<Round> {
     Ok(Round { summary: format!("{} stops and starts", traced.len()), errors: error.into_iter().collect() })
 }
 
-/// Returns an operation in the form that is compared; `None` unless it is a stop or start of a traced agent.
-fn operation(action: &str, resource: &str, node: &str) -> Option<String> {
-    let resource = resource.split(':').next()?;
-    (matches!(action, "stop" | "start") && resource != "power").then(|| format!("{action} {resource} {node}"))
-}
-
 fn planned(output: &Value) -> Vec<String> {
-    let steps = output["plan"]["step"].as_array().into_iter().flatten().filter_map(Value::as_str);
-    sorted(steps.filter_map(|step| match step.split(' ').collect::<Vec<_>>()[..] {
-        [action, "of", resource, "on", node] => operation(action, resource, node),
-        _ => None,
-    }))
+    stops_and_starts(plan::planned(output))
 }
 
 fn traced(trace: &str) -> Vec<String> {
-    sorted(trace.lines().filter_map(parse).filter_map(|entry| match entry.event {
-        Event::Asked { node, resource, action } => operation(&action, &resource, &node),
-        _ => None,
-    }))
+    stops_and_starts(plan::traced(&trace.lines().filter_map(parse).collect::<Vec<_>>()))
 }
 
-fn sorted(operations: impl Iterator<Item = String>) -> Vec<String> {
-    let mut operations: Vec<String> = operations.collect();
-    operations.sort();
-    operations
+/// Returns those of the traced agents, sorted.
+fn stops_and_starts(mut steps: Vec<Step>) -> Vec<String> {
+    steps.retain(|step| matches!(step.action.as_str(), "stop" | "start") && step.resource != "power");
+    steps.sort();
+    steps.iter().map(Step::to_string).collect()
 }
 
 #[cfg(test)]
@@ -105,6 +94,6 @@ mod tests {
         let steps = ["stop of store:1 on node2", "monitor of web on node1", "start of web on node1"];
         let trace = "1 node1 agent web start\n2 node1 agent web start 0\n3 node2 agent store stop";
         assert_eq!(planned(&serde_json::json!({"plan": {"step": steps}})), traced(trace));
-        assert_eq!(traced(trace), ["start web node1", "stop store node2"]);
+        assert_eq!(traced(trace), ["start of web on node1", "stop of store on node2"]);
     }
 }

@@ -9,7 +9,7 @@ pub struct Entry {
     pub at: Duration,
     pub event: Event,
     /// The line as the checker reads it.
-    pub(super) judged: Option<checker::Event>,
+    pub(crate) judged: Option<checker::Event>,
 }
 
 #[derive(Clone, Debug, PartialEq)]

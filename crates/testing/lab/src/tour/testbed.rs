@@ -155,6 +155,11 @@ impl Testbed {
         Ok(String::from_utf8_lossy(&output.stdout).into_owned())
     }
 
+    /// Returns a command that runs its arguments on a machine.
+    pub fn inside(&self, node: &str) -> Result<std::process::Command> {
+        self.lab.inside(node)
+    }
+
     /// Runs a script on several machines at once.
     pub fn run_all(&self, machines: &[usize], script: impl Fn(usize) -> String) -> Result<()> {
         std::thread::scope(|scope| {

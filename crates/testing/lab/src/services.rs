@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! `cargo xtask lab services`: real databases under faults and under Systole's own commands, judged by a writing client.
+
+mod cell;
+mod client;
+mod cluster;
+mod command;
+mod course;
+mod database;
+mod verdict;
+
+use crate::paths::LabPaths;
+use crate::{image, jobs, tour};
+use anyhow::{Result, anyhow, ensure};
+use cell::Cell;
+use cluster::Cluster;
+use course::Method;
+use std::sync::OnceLock;
+use std::time::Instant;
+
+const PACKAGES: [&str; 11] = [
+    "crmsh",
+    "postgresql",
+    "resource-agents-paf",
+    "redis-server",
+    "mariadb-server",
+    "galera-4",
+    "rsync",
+    "bc",
+    "gawk",
+    "sudo",
+    "iputils-arping",
+];
+
+#[derive(clap::Args)]
+pub struct Options {
+    /// Run only these cells: DATABASE/CONDITION/EVENT, of which any part may be left out
+    #[arg(value_name = "CELLS")]
+    patterns: Vec<String>,
+    /// Interrupt each command with every fault, not with one for each database
+    #[arg(long)]
+    full: bool,
+    /// The package to test, instead of the newest in target/deb
+    #[arg(long, value_name = "FILE.deb")]
+    stack: Option<String>,
+    /// The number of labs that run side by side
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=16))]
+    jobs: u8,
+    /// List the cells, and run nothing
+    #[arg(long)]
+    list: bool,
+}
+
+struct Suite<'a> {
+    paths: &'a LabPaths,
+    image: String,
+    /// The image with Debian's Pacemaker, which only a cell that loses rows needs.
+    control_image: OnceLock<Result<String>>,
+}
+
+pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
+    let cells = cell::select(&options.patterns, options.full)?;
+    if options.list {
+        cells.iter().for_each(|cell| println!("{cell}"));
+        return Ok(());
+    }
+    let suite =
+        Suite { paths, image: make_image(paths, options.stack.as_deref())?, control_image: OnceLock::new() };
+    let begin = Instant::now();
+    let results = jobs::share(options.jobs, &cells, |lab, &cell| {
+        let result = suite.run_cell(&paths.sibling(lab)?, cell);
+        match &result {
+            Ok(summary) => println!("{cell}: {summary}"),
+            Err(error) => println!("{cell}: FAILED: {error:#}"),
+        }
+        Ok((cell, result.ok()))
+    })?;
+    println!("\n{}", cell::table(&results));
+    let failed: Vec<String> =
+        results.iter().filter(|(_, summary)| summary.is_none()).map(|(cell, _)| cell.to_string()).collect();
+    ensure!(failed.is_empty(), "{} of {} cells failed: {}", failed.len(), cells.len(), failed.join(" "));
+    println!("{} cells passed in {} min", cells.len(), begin.elapsed().as_secs().div_ceil(60));
+    Ok(())
+}
+
+fn make_image(paths: &LabPaths, stack: Option<&str>) -> Result<String> {
+    let (name, package) = tour::image_and_package(paths, "databases", stack)?;
+    let script = [include_str!("tour/agents.sh"), include_str!("services/image.sh")].concat();
+    let items = [&[package.as_str()], &PACKAGES[..]].concat();
+    image::ensure_made(paths, &image::Options::new(&name, &items, &script))?;
+    Ok(name)
+}
+
+impl Suite<'_> {
+    /// Returns the cell's entry in the table, or what is wrong.
+    fn run_cell(&self, lab: &LabPaths, cell: Cell) -> Result<String> {
+        let folder = self.paths.evidence(&format!("services/{cell}"));
+        let mut cluster = Cluster::up(lab, &self.image, cell.database)?;
+        let judged = course::run(&mut cluster, cell, Method::Systole).and_then(|course| {
+            let problems = verdict::problems(&course, &cluster.answers()?);
+            ensure!(problems.is_empty(), "{}\n    {}", course.summary(), problems.join("\n    "));
+            Ok(course)
+        });
+        if !judged.as_ref().is_ok_and(|course| course.lost == 0) {
+            cluster.keep_evidence(&folder)?;
+        }
+        let course = judged.map_err(|error| anyhow!("{error:#}\n    see {}", folder.display()))?;
+        if course.lost == 0 {
+            return Ok(course.summary());
+        }
+        drop(cluster);
+        let image = self.control_image.get_or_init(|| make_image(self.paths, Some(tour::DEBIAN)));
+        let image = image.as_ref().map_err(|error| anyhow!("{error:#}"))?;
+        let by_hand = course::run(&mut Cluster::up(lab, image, cell.database)?, cell, Method::ByHand)?.lost;
+        let summary = format!("{} (by hand {by_hand})", course.summary());
+        ensure!(verdict::is_same_loss(course.lost, by_hand), "{summary}\n    see {}", folder.display());
+        Ok(summary)
+    }
+}

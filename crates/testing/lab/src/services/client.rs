@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! A client on a machine outside the cluster, which inserts rows through the database's own console and records each acknowledgement.
+
+use super::database::{ADDRESS, Database};
+use crate::trace;
+use anyhow::{Context, Result};
+use nix::sys::signal::{Signal, killpg};
+use nix::unistd::Pid;
+use std::io::{BufRead, BufReader, Write};
+use std::os::unix::process::CommandExt;
+use std::process::{Child, Command, Stdio};
+use std::sync::mpsc::{Receiver, channel};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::time::Duration;
+
+pub(super) const WRITE_INTERVAL: Duration = Duration::from_millis(200);
+
+/// The time after which the client gives up on a write, and connects again.
+pub(super) const WRITE_TIMEOUT: Duration = Duration::from_secs(3);
+
+const RECONNECT_DELAY: Duration = Duration::from_millis(500);
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Acknowledged {
+    pub row: u64,
+    /// On the trace's clock.
+    pub at: Duration,
+}
+
+/// It writes until it is dropped.
+pub(super) struct Client(Arc<Mutex<Vec<Acknowledged>>>);
+
+impl Client {
+    /// `inside` runs its arguments on the client's machine.
+    pub fn start(mut inside: Command, database: Database) -> Client {
+        inside.args(database.console(ADDRESS).split(' ')).process_group(0);
+        inside.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
+        let client = Client(Arc::default());
+        let log = Arc::downgrade(&client.0);
+        std::thread::spawn(move || write(inside, database, &log));
+        client
+    }
+
+    pub fn acknowledged(&self) -> Vec<Acknowledged> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    pub fn has_written_since(&self, since: Duration) -> bool {
+        self.acknowledged().last().is_some_and(|last| last.at > since)
+    }
+}
+
+fn write(mut console: Command, database: Database, log: &Weak<Mutex<Vec<Acknowledged>>>) {
+    let mut session = None;
+    for row in 1.. {
+        let Some(log) = log.upgrade() else { return };
+        session = session.or_else(|| Session::open(&mut console).ok());
+        if session.as_mut().is_some_and(|session| session.commit(&database.insert(row))) {
+            log.lock().unwrap_or_else(PoisonError::into_inner).push(Acknowledged { row, at: trace::now() });
+            std::thread::sleep(WRITE_INTERVAL);
+        } else {
+            session = None;
+            std::thread::sleep(RECONNECT_DELAY);
+        }
+    }
+}
+
+struct Session {
+    console: Child,
+    replies: Receiver<String>,
+}
+
+impl Session {
+    fn open(console: &mut Command) -> Result<Session> {
+        let (mut console, (sender, replies)) = (console.spawn()?, channel());
+        let output = BufReader::new(console.stdout.take().context("the console has no output")?);
+        std::thread::spawn(move || {
+            output.lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
+        });
+        Ok(Session { console, replies })
+    }
+
+    fn commit(&mut self, statements: &str) -> bool {
+        self.console.stdin.as_mut().is_some_and(|input| writeln!(input, "{statements}").is_ok())
+            && self.replies.recv_timeout(WRITE_TIMEOUT).is_ok_and(|reply| reply == "1")
+    }
+}
+
+impl Drop for Session {
+    fn drop(&mut self) {
+        // `nsenter` runs the console as its child.
+        let _ = killpg(Pid::from_raw(self.console.id().cast_signed()), Signal::SIGKILL);
+        let _ = self.console.wait();
+    }
+}

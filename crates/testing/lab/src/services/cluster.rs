@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Three members with a database, and a fourth machine with the client.
+
+use super::cell::{Condition, Fault};
+use super::client::{Client, WRITE_TIMEOUT};
+use super::database::{ADDRESS, Database, MONITOR_INTERVAL_S};
+use crate::paths::{INSIDE, LabPaths};
+use crate::request::Request;
+use crate::setup::Setup;
+use crate::tour::testbed::Testbed;
+use crate::tour::workload::UNTRACED;
+use crate::trace::{self, Trace};
+use anyhow::{Context, Result, ensure};
+use serde_json::Value;
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::time::{Duration, Instant, SystemTime};
+
+const CLIENT: &str = "node4";
+
+/// The time without an action in which each monitor has run twice.
+const QUIET: Duration = Duration::from_secs(2 * MONITOR_INTERVAL_S + 2);
+
+pub(super) const STEP_TIMEOUT: Duration = Duration::from_secs(420);
+
+/// The members, by what they were before the cell's event.
+#[derive(Clone, Debug)]
+pub(super) struct Roles {
+    /// It has the address.
+    pub primary: String,
+    /// The replica with the better promotion score. Commands run there.
+    pub successor: String,
+    /// The other replica, which does not replicate in a degraded cluster.
+    pub spare: String,
+    /// The destination of a move: the successor, or in a degraded cluster the spare.
+    pub target: String,
+}
+
+/// What Systole says at the end of a cell.
+#[derive(Default)]
+pub(super) struct Answers {
+    pub explanation: String,
+    /// The exit code of `systole status`.
+    pub status: i32,
+    pub history: Value,
+    /// The time since the epoch at which the trace's clock began.
+    pub booted_at: Duration,
+}
+
+pub(super) struct Cluster {
+    pub client: Client,
+    pub testbed: Testbed,
+    pub trace: Trace,
+    database: Database,
+}
+
+impl Cluster {
+    pub fn up(paths: &LabPaths, image: &str, database: Database) -> Result<Cluster> {
+        let images = vec![image.to_owned(); 4];
+        let setup = Setup { images, members: Some(3), token: 3000, corosync: None, disk: None, watchdog: 5 };
+        let testbed = Testbed::boot(paths, &setup, &UNTRACED)?;
+        testbed.run_all(&[1, 2, 3], |number| database.preparation(number))?;
+        testbed.until_online()?;
+        let client = Client::start(testbed.inside(CLIENT)?, database);
+        Ok(Cluster { client, testbed, trace: Trace::open(&paths.trace())?, database })
+    }
+
+    /// Starts the database, and waits until it replicates to all members.
+    pub fn configure(&mut self, condition: Condition) -> Result<Roles> {
+        std::fs::write(self.testbed.shared.join("db.crm"), self.database.configuration())?;
+        self.testbed.run("node1", &format!("crm --force configure load update {INSIDE}/db.crm"))?;
+        let end = Instant::now() + STEP_TIMEOUT;
+        while !self.is_serving() || !self.is_replicating() {
+            ensure!(Instant::now() < end, "the database does not start and replicate");
+        }
+        self.rest()?;
+        let primary = self.testbed.read_trace()?.runs("vip").first().map(|node| (*node).to_owned());
+        let primary = primary.context("the address does not run")?;
+        let mut replicas = [self.testbed.other(&[&primary])?, String::new()];
+        replicas[1] = self.testbed.other(&[&primary, &replicas[0]])?;
+        replicas.sort_by_cached_key(|node| self.promotion_score(node));
+        let [spare, successor] = replicas;
+        let target = if condition == Condition::Healthy { &successor } else { &spare }.clone();
+        Ok(Roles { primary, successor, spare, target })
+    }
+
+    /// `None` stands for no score, and for `-INFINITY`.
+    fn promotion_score(&self, node: &str) -> Option<i64> {
+        let query = format!("crm_attribute --quiet --node {node} --name master-db --lifetime");
+        self.testbed.run(node, &format!("{query} reboot || {query} forever")).ok()?.trim().parse().ok()
+    }
+
+    pub fn inject(&self, fault: Fault, roles: &Roles) -> Result<()> {
+        let primary = roles.primary.clone();
+        match fault {
+            Fault::Kill => {
+                self.trace.line(&[&primary, "died", "db"]);
+                // A command may have stopped it by now.
+                self.testbed.run(&primary, &format!("pkill -KILL -x {} || :", self.database.server()))
+            }
+            Fault::PowerCut => self.testbed.ask(&Request::Crash(primary)),
+            Fault::CableCut => self.testbed.ask(&Request::Cut(primary)),
+            Fault::BrokenReplication => return self.break_replication(&roles.successor),
+        }
+        .map(drop)
+    }
+
+    /// Resets the replication connections between a node and the other members, at both ends. The client still reaches it.
+    pub fn break_replication(&self, node: &str) -> Result<()> {
+        let (peers, port) =
+            (format!("{{ 10.99.0.1-10.99.0.3, {ADDRESS} }}"), self.database.replication_port());
+        let chain = |hook: &str, filter: &str| {
+            let rule = |end| {
+                format!("{filter} {peers} tcp {end} {port} tcp flags & rst == 0 reject with tcp reset;")
+            };
+            format!(
+                "chain {hook} {{ type filter hook {hook} priority 0; {} {} }};",
+                rule("sport"),
+                rule("dport")
+            )
+        };
+        let chains = chain("input", "iif != lo ip saddr") + &chain("output", "oif != lo ip daddr");
+        self.testbed.run(node, &format!("nft 'table ip replication {{ {chains} }}'")).map(drop)
+    }
+
+    pub fn rest(&mut self) -> Result<()> {
+        self.testbed.until_quiet(QUIET, STEP_TIMEOUT, |_| Ok(()))
+    }
+
+    /// Whether a write is acknowledged from now on, given the time to connect again.
+    pub fn is_serving(&mut self) -> bool {
+        let now = trace::now();
+        self.testbed.until("a write", 2 * WRITE_TIMEOUT, |_| self.client.has_written_since(now)).is_ok()
+    }
+
+    /// Whether the last acknowledged row arrives on all members.
+    pub fn is_replicating(&self) -> bool {
+        let Some(last) = self.client.acknowledged().pop() else { return false };
+        std::thread::sleep(Duration::from_secs(1));
+        self.testbed.members().iter().all(|node| self.rows(node).is_ok_and(|rows| rows.contains(&last.row)))
+    }
+
+    /// Counts the acknowledged rows that the promoted instance lacks. Without one, the cluster has not discarded any yet.
+    pub fn lost_rows(&mut self) -> Result<usize> {
+        let acknowledged = self.client.acknowledged();
+        if self.testbed.read_trace()?.runs("vip").is_empty() {
+            return Ok(0);
+        }
+        let rows = self.rows(ADDRESS)?;
+        Ok(acknowledged.iter().filter(|it| !rows.contains(&it.row)).count())
+    }
+
+    fn rows(&self, host: &str) -> Result<BTreeSet<u64>> {
+        let script = format!("echo '{}' | {}", self.database.select_all(), self.database.console(host));
+        let output = self.testbed.run_within(2 * WRITE_TIMEOUT, CLIENT, &script)?;
+        output
+            .split_whitespace()
+            .map(|row| row.parse().with_context(|| format!("{host}: {output}")))
+            .collect()
+    }
+
+    /// Runs a script that may fail, and keeps its output as evidence. Returns its exit code and its standard output.
+    pub fn attempt(&self, node: &str, script: &str) -> Result<(i32, String)> {
+        let script = format!(
+            "set +e; ({script}) > /tmp/output 2>> {INSIDE}/output; echo $?; tee -a {INSIDE}/output < /tmp/output"
+        );
+        let output = self.testbed.run_within(STEP_TIMEOUT, node, &script)?;
+        let (code, output) = output.split_once('\n').context("no exit code")?;
+        Ok((code.parse()?, output.to_owned()))
+    }
+
+    pub fn answers(&self) -> Result<Answers> {
+        let node = self.testbed.dc()?;
+        let history =
+            self.attempt(&node, "systole history >&2; systole history --limit 0 --output-as=json")?.1;
+        Ok(Answers {
+            explanation: self.attempt(&node, "systole explain")?.1,
+            status: self.attempt(&node, "systole status")?.0,
+            history: serde_json::from_str(&history).with_context(|| format!("systole history: {history}"))?,
+            booted_at: SystemTime::now().duration_since(SystemTime::UNIX_EPOCH)? - trace::now(),
+        })
+    }
+
+    pub fn keep_evidence(&self, folder: &Path) -> Result<()> {
+        self.testbed.keep_evidence(folder)?;
+        let output = std::fs::read(self.testbed.shared.join("output")).unwrap_or_default();
+        Ok(std::fs::write(folder.join("output"), output)?)
+    }
+}

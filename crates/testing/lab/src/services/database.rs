@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! What differs between the databases: their configuration, their client and their replication link.
+
+/// The cluster's address, through which the client writes.
+pub(super) const ADDRESS: &str = "10.99.0.100";
+
+/// The longer of the database's two monitor intervals.
+pub(super) const MONITOR_INTERVAL_S: u64 = 6;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Database {
+    /// PostgreSQL under `pgsqlms`. A commit waits for either standby.
+    Paf,
+    /// PostgreSQL under `pgsql`, which chooses one synchronous standby.
+    Pgsql,
+    Galera,
+    Redis,
+}
+
+impl Database {
+    pub const ALL: [Database; 4] = [Database::Paf, Database::Pgsql, Database::Galera, Database::Redis];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Database::Paf => "paf",
+            Database::Pgsql => "pgsql",
+            Database::Galera => "galera",
+            Database::Redis => "redis",
+        }
+    }
+
+    /// Returns input for `crm configure`, with the resources `db`, `db-clone` and `vip`. The paths are those of `image.sh`.
+    pub fn configuration(self) -> String {
+        let (agent, meta) = match self {
+            Database::Paf => (
+                "pgsqlms params bindir=/opt/pg pgdata=/srv/pg pghost=/run/postgresql".to_owned(),
+                "notify=true",
+            ),
+            Database::Pgsql => (
+                format!(
+                    "pgsql params pgctl=/opt/pg/pg_ctl psql=/opt/pg/psql pgdata=/srv/pg socketdir=/run/postgresql \
+                     tmpdir=/var/lib/postgresql/tmp rep_mode=sync node_list=\"node1 node2 node3\" master_ip={ADDRESS} \
+                     restore_command=false xlog_check_count=1"
+                ),
+                "notify=true migration-threshold=1",
+            ),
+            Database::Galera => (
+                "galera params wsrep_cluster_address=\"gcomm://node1,node2,node3\" datadir=/srv/galera \
+                 log=/var/log/mysql/galera.log socket=/run/mysqld/mysqld.sock"
+                    .to_owned(),
+                "promoted-max=3 migration-threshold=1",
+            ),
+            // A primary that restarts in place is empty, and then empties its replicas.
+            Database::Redis => {
+                ("redis params config=/etc/redis/redis.conf".to_owned(), "notify=true migration-threshold=1")
+            }
+        };
+        // The standbys fetch the old primary's last records through the address, so it stays until the demotion has ended.
+        let orderings = match self {
+            Database::Galera => "",
+            _ => {
+                "order vip-starts Mandatory: db-clone:promote vip:start symmetrical=false
+                 order vip-stops Mandatory: db-clone:demote vip:stop symmetrical=false"
+            }
+        };
+        // A fenced node stays off, so that a cell has one recovery. The host's load must not throttle the machines.
+        let text = format!(
+            "property stonith-action=off load-threshold=10000% node-action-limit=8
+             rsc_defaults resource-stickiness=10 migration-threshold=3
+             op_defaults timeout=120s
+             primitive power stonith:fence_lab params pcmk_host_list=\"node1 node2 node3\"
+             primitive db ocf:heartbeat:{agent} op monitor role=Promoted interval={}s \
+                 op monitor role=Unpromoted interval={MONITOR_INTERVAL_S}s
+             clone db-clone db meta promotable=true {meta}
+             primitive vip ocf:heartbeat:IPaddr2 params ip={ADDRESS} cidr_netmask=24 arp_count=5 op monitor interval=10s
+             colocation vip-with-db inf: vip db-clone:Promoted
+             {orderings}",
+            MONITOR_INTERVAL_S - 1
+        );
+        text.lines().map(|line| format!("{}\n", line.trim())).collect()
+    }
+
+    /// Returns the script that adapts a member's copy of the image's database.
+    pub fn preparation(self, number: usize) -> String {
+        match self {
+            Database::Paf => format!(
+                "cd /srv/pg
+                 echo \"primary_conninfo = 'host={ADDRESS} application_name=node{number}'\" >> postgresql.conf
+                 echo \"synchronous_standby_names = 'ANY 1 (*)'\" >> postgresql.conf
+                 [ {number} = 1 ] || install -o postgres /dev/null standby.signal"
+            ),
+            Database::Galera => format!("echo wsrep_node_address=10.99.0.{number} >> /etc/mysql/my.cnf"),
+            Database::Pgsql | Database::Redis => String::new(),
+        }
+    }
+
+    /// Returns the command that reads statements from its input, and prints each value of their results as a line.
+    pub fn console(self, host: &str) -> String {
+        match self {
+            Database::Paf | Database::Pgsql => {
+                format!("/opt/pg/psql -qAtX -v ON_ERROR_STOP=1 -U postgres -h {host}")
+            }
+            Database::Galera => format!("mariadb -BNn --skip-reconnect --skip-ssl -u writer -h {host} lab"),
+            Database::Redis => format!("redis-cli --raw -h {host}"),
+        }
+    }
+
+    /// Returns statements that store a row, and print `1` once it is committed.
+    pub fn insert(self, row: u64) -> String {
+        match self {
+            Database::Redis => format!("SADD written {row}"),
+            _ => format!("INSERT INTO written VALUES ({row}); SELECT 1;"),
+        }
+    }
+
+    pub fn select_all(self) -> &'static str {
+        if self == Database::Redis { "SMEMBERS written" } else { "SELECT id FROM written;" }
+    }
+
+    pub fn server(self) -> &'static str {
+        match self {
+            Database::Paf | Database::Pgsql => "postgres",
+            Database::Galera => "mariadbd",
+            Database::Redis => "redis-server",
+        }
+    }
+
+    pub fn replication_port(self) -> u16 {
+        match self {
+            Database::Paf | Database::Pgsql => 5432,
+            Database::Galera => 4567,
+            Database::Redis => 6379,
+        }
+    }
+}
