@@ -38,7 +38,7 @@ const ALLOWED: &[(&str, &str)] = &[
     // daemons: none depends on another
     ("attrd", "model xml cib rules messages election alerts runtime"),
     ("based", "model xml cib messages history agents ipc remote runtime"),
-    ("controld", "model xml graph messages scheduler election alerts agents ipc remote runtime"),
+    ("controld", "model xml rules merge graph messages scheduler election alerts agents ipc remote runtime"),
     ("execd", "model xml messages agents triggers remote runtime"),
     ("fenced", "model xml rules messages scheduler fencing-topology history agents runtime"),
     ("pacemakerd", "model xml messages sys compat ipc cluster runtime"),
@@ -90,7 +90,7 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "simulator",
         "model xml cib messages sys agents cluster runtime attrd based controld execd fenced pacemakerd \
-         sbd schedulerd triggers scheduler checker rng",
+         sbd schedulerd triggers scheduler diagnostics operations checker rng",
     ),
     ("xtask", "model cib dev-support fuzz_targets"),
 ];

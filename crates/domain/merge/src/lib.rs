@@ -16,6 +16,7 @@
 //! ```
 
 mod consistency;
+pub mod hold;
 mod managed;
 mod order;
 mod tree;

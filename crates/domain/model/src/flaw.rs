@@ -65,6 +65,10 @@ flaws! {
     RemoteRestartIsFailure, "remote-restart-is-failure", "a restart of pacemaker_remote in maintenance mode is treated as a failure";
     RefreshDropsConnections, "refresh-drops-connections", "a refresh unregisters remote connections and purges their nodes' attributes";
     RefreshForgetsRemote, "refresh-forgets-remote", "a refresh erases the only record of what may run on a remote node";
+    HoldsEndByDate, "holds-end-by-date", "the DC leaves the end of holds to their date rules";
+    PlanEndsWithHolds, "plan-ends-with-holds", "the plan of an operation covers only its first change";
+    DoneUnobserved, "done-unobserved", "an operation ends without waiting for the state that it has promised";
+    FailedUpdateUndrains, "failed-update-undrains", "a node returns to service although its update has failed";
     CyclicRank, "cyclic-rank", "CIBs without a quorum record are compared by another rule, so that the order has a cycle";
     NoConflicts, "no-conflicts", "a transition ignores the unfinished actions of earlier ones";
     FencesBeforeHeldRecovery, "fences-before-held-recovery", "a node is fenced while the recovery of its resources is held";

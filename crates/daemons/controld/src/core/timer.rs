@@ -67,6 +67,9 @@ pub(super) const FENCING_BOOT_PAUSE: Duration = Duration::from_secs(900);
 /// The timeout of each request in the check of a target's devices: the default of `fencing-timeout`. A slow device must not count as
 /// unreachable.
 pub(super) const DEVICE_CHECK_TIMEOUT: Duration = Duration::from_secs(60);
+/// The lease of a hold that has only a date, which may be far ahead: the longest lifetime that earlier releases gave one.
+pub(super) const DATED_HOLD_LEASE: Duration = Duration::from_secs(300);
+
 /// The least time between alerts about failed retries: the default of `cluster-recheck-interval`, at which Pacemaker retries.
 pub(super) const FENCING_ALERT_INTERVAL: Duration = Duration::from_secs(900);
 /// The time without a failure after which the next one belongs to another incident. Far longer than any attempt takes.
@@ -106,6 +109,7 @@ enum Timer {
     TransitionDelay,
     FencingRetry,
     QuorumGained,
+    HoldLease,
     /// `join-integration-timeout`, `join-finalization-timeout`, the scheduler's timeout or `cluster-recheck-interval`.
     DcPhase,
     TransitionDrain,
@@ -113,7 +117,7 @@ enum Timer {
 }
 
 impl Timer {
-    const ALL: [Timer; 23] = [
+    const ALL: [Timer; 24] = [
         Timer::Election,
         Timer::SyncBackoff,
         Timer::CibCall,
@@ -134,6 +138,7 @@ impl Timer {
         Timer::TransitionDelay,
         Timer::FencingRetry,
         Timer::QuorumGained,
+        Timer::HoldLease,
         Timer::DcPhase,
         Timer::TransitionDrain,
         Timer::Action,
@@ -171,6 +176,7 @@ impl Controld {
             Timer::TransitionDelay => dc?.delay_deadline(&cx.view.options),
             Timer::FencingRetry => dc?.fencing_retry_deadline(),
             Timer::QuorumGained => dc?.quorum_recheck,
+            Timer::HoldLease => dc?.holds.deadline(),
             Timer::DcPhase => dc?.phase.deadline(),
             Timer::TransitionDrain => dc?.transitions.drain_deadline(),
             Timer::Action => dc?.transitions.action_deadline(),
@@ -203,6 +209,10 @@ impl Controld {
             Timer::TransitionDelay => self.as_dc(|dc, _| dc.end_delay()),
             Timer::FencingRetry => self.as_dc(Dc::retry_fencing),
             Timer::QuorumGained => self.as_dc(|dc, cx| dc.restart(&mut cx.io, "Quorum gained", None)),
+            Timer::HoldLease => self.as_dc(|dc, cx| {
+                dc.holds.clear_deadline();
+                dc.restart(&mut cx.io, "A hold's lease has ended", None);
+            }),
             Timer::DcPhase => self.phase_timed_out(),
             Timer::TransitionDrain => self.as_dc(|dc, _| dc.transitions.reset_drain_deadline(now.instant)),
             // The transitions are polled after every input.

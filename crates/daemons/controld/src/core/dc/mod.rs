@@ -10,6 +10,7 @@ mod fencing_retry;
 mod guest_fencing;
 mod guest_history;
 mod handover;
+mod holds;
 mod join;
 mod migrations;
 mod nodes;
@@ -107,6 +108,7 @@ pub(super) struct Dc {
     /// `None` unless the scheduler owes an answer.
     unanswered: Option<scheduling::Unanswered>,
     pub backoff: Backoff,
+    pub holds: holds::Holds,
     pub fail_counts: PendingFailCounts,
     pub fencing_retry: FencingRetry,
     pub device_checks: DeviceChecks,
@@ -132,6 +134,7 @@ impl Dc {
             fence_reasons: FenceReasons::new(),
             unanswered: None,
             backoff: Backoff::default(),
+            holds: holds::Holds::default(),
             fail_counts: PendingFailCounts::default(),
             fencing_retry: FencingRetry::None,
             device_checks: DeviceChecks::default(),

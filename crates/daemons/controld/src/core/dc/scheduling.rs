@@ -99,6 +99,7 @@ impl Dc {
         for update in scheduler_input::reason_updates(&cib, &reasons) {
             cx.cib().modify("status", update, Purpose::Unimportant);
         }
+        self.holds.review(cx, &mut cib);
         self.parking.read(cx, &cib);
         scheduler_input::prepare(&cx.view, &reasons, &unfinished, cx.io.now.wall, &mut cib);
         self.migrations.review(&mut cx.cib(), &unfinished, &mut cib);

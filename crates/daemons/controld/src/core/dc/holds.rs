@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Ends the holds of operations whose worker is lost, by this node's monotonic clock alone (rule O1).
+
+use crate::core::Context;
+use crate::core::daemons::Purpose;
+use crate::core::timer::DATED_HOLD_LEASE;
+use merge::hold;
+use messages::core::Level;
+use model::flaw::{self, Flaw};
+use model::{Instant, Now};
+use rules::DateTime;
+use std::collections::{BTreeMap, BTreeSet};
+use xml::Element;
+
+#[derive(Default)]
+pub(in crate::core) struct Holds {
+    /// By ID: each hold as it was last read, and the end of its lease.
+    leases: BTreeMap<String, (Element, Instant)>,
+    deadline: Option<Instant>,
+}
+
+impl Holds {
+    /// Returns when the CIB has to be read again, for the next lease that may have ended.
+    pub const fn deadline(&self) -> Option<Instant> {
+        self.deadline
+    }
+
+    pub const fn clear_deadline(&mut self) {
+        self.deadline = None;
+    }
+
+    /// Deletes the expired holds from the CIB and from the scheduler's copy, in which the others lose their dates.
+    pub fn review(&mut self, cx: &mut Context, cib: &mut Element) {
+        if flaw::has(Flaw::HoldsEndByDate) {
+            return;
+        }
+        let expired = self.read(cib, cx.io.now);
+        let released = hold::without(cib, |hold| hold.id().is_some_and(|id| expired.contains(id)));
+        // Otherwise the worker may be renewing them in another partition.
+        if cx.view.peers.is_quorate() && !expired.is_empty() {
+            for hold in hold::all(cib) {
+                let Some(id) = hold.id().filter(|id| expired.contains(*id)) else { continue };
+                cx.io.log(Level::Warning, format!("Deleting {id}: its operation no longer renews it"));
+                let section = if hold.name() == "rsc_location" { "constraints" } else { "nodes" };
+                cx.cib().delete(section, hold.without_children(), Purpose::Erase { what: id.to_owned() });
+            }
+            // After the deletion, since these may have had the same IDs in the holds.
+            for node in new_attributes(cib, &released) {
+                cx.cib().modify("nodes", node, Purpose::Unimportant);
+            }
+        }
+        *cib = released;
+        hold::ignore_dates(cib);
+    }
+
+    /// Begins a lease for each hold that is new or has changed, and returns the IDs of the expired ones.
+    fn read(&mut self, cib: &Element, now: Now) -> BTreeSet<String> {
+        let known = std::mem::take(&mut self.leases);
+        for (id, hold) in hold::all(cib).filter_map(|hold| Some((hold.id()?, hold))) {
+            let end = match (known.get(id), hold::lease(hold)) {
+                (_, None) if is_past_its_date(hold, now) => now.instant,
+                (Some((seen, end)), _) if seen == hold => *end,
+                (_, lease) => now.instant + lease.unwrap_or(DATED_HOLD_LEASE),
+            };
+            self.leases.insert(id.to_owned(), (hold.clone(), end));
+        }
+        self.deadline = self.leases.values().map(|(_, end)| *end).filter(|end| *end > now.instant).min();
+        self.leases.iter().filter(|(_, (_, end))| *end <= now.instant).map(|(id, _)| id.clone()).collect()
+    }
+}
+
+fn is_past_its_date(hold: &Element, now: Now) -> bool {
+    let end = hold::end(hold).and_then(|end| DateTime::parse(end, &DateTime::from_wall(now.wall, 0)).ok());
+    end.is_some_and(|end| end.epoch_s() <= now.wall.secs)
+}
+
+/// Returns the nodes' entries in `new`, reduced to the attributes that `old` lacks, so as to overwrite no others.
+fn new_attributes(old: &Element, new: &Element) -> Vec<Element> {
+    let [old, new] = [old, new]
+        .map(|cib| cib.descend(&["configuration", "nodes"]).into_iter().flat_map(Element::elements));
+    let reduce = |(old, new): (&Element, &Element)| {
+        let mut node = new.clone();
+        for set in node.elements_mut() {
+            let before = set.id().and_then(|id| old.child_with_id(set.name(), id));
+            set.remove_elements(|pair| before.is_some_and(|set| set.elements().any(|was| was == pair)));
+        }
+        node.remove_elements(|set| set.first_element().is_none());
+        node.first_element().is_some().then_some(node)
+    };
+    old.zip(new).filter_map(reduce).collect()
+}
