@@ -34,6 +34,7 @@ fn operations_finish_or_leave_no_trace() {
             a_drain_is_kept_only_if_it_succeeds,
             a_rolling_restart_stops_at_a_failure,
             nodes_restart_one_at_a_time,
+            expired_holds_of_earlier_releases_are_deleted,
             a_hold_expires_when_its_node_is_lost,
         ],
     );
@@ -70,9 +71,7 @@ fn a_move_stays_or_is_refused(site: &Site) -> Result<()> {
     site.prints(113, "systole move shop-n1 n2", "shop-n1 would move back to n1 because of shop-n1-likes-n1")?;
     site.prints(64, "systole move g n1 --from n9 || systole move g", "name one of them with --from")?;
     site.ok("touch fail.web.start.n3")?;
-    let mut failing = start(site, "n1", "systole move web n3")?;
-    site.await_call("stop web n3")?;
-    signal(&mut failing, Signal::SIGINT)?;
+    site.prints(1, "systole move web n3", "web has failed on n3 (start)")?;
     site.calls()?;
     site.prints(113, "systole move web n3", "web cannot run on n3")?;
     site.ok("rm fail.*; crm_resource --cleanup -r web; systole move web n2")?;
@@ -202,10 +201,11 @@ fn a_rolling_restart_stops_at_a_failure(site: &Site) -> Result<()> {
     site.calls()?;
     site.prints(0, "systole restart --rolling db", "[3/3] n1")?;
     let calls = site.calls()?.join(", ");
-    ensure!(calls.starts_with("stop db n2, start db n2, stop db n3, start db n3, demote db n1"), "{calls}");
+    let first = "stop db n2, start db n2, stop db n3, start db n3, demote db n1, promote db";
+    ensure!(calls.starts_with(first) && calls.ends_with("stop db n1, start db n1"), "{calls}");
 
     site.ok("touch fail.g2.start.n2")?;
-    site.prints(124, "systole restart --rolling g2 --timeout 5s", "ended at n2; not restarted: n3")?;
+    site.prints(1, "systole restart --rolling g2", "ended at n2; not restarted: n3")?;
     ensure!(!site.calls()?.iter().any(|call| call.ends_with("n3")));
     site.prints(113, "systole restart --rolling db", "the cluster is not healthy: g-clone")?;
     site.ok("rm fail.*; crm_resource --cleanup -r g2")?;
@@ -236,6 +236,8 @@ fn nodes_restart_one_at_a_time(site: &Site) -> Result<()> {
         site.ok("crm_resource --wait")?;
         site.prints(1, &format!("systole node restart n2 --exec '{command}'"), expected)?;
     }
+    site.prints(0, "crm_standby --node n2 --query", "value=on")?;
+    site.ok("systole node undrain n2 --yes")?;
     site.calls()?;
     site.expect_configuration(&before)
 }
@@ -248,9 +250,28 @@ fn a_hold_expires_when_its_node_is_lost(site: &Site) -> Result<()> {
     command.wait()?;
     site.ok("rm gate.*")?;
     site.await_call("start web")?;
-    ensure!(site.configuration()?.contains("systole-hold"), "the worker has survived");
+    wait_for("the hold's deletion", TIMEOUT, || {
+        Ok((!site.configuration()?.contains("systole-hold")).then_some(()))
+    })
+}
+
+/// Earlier releases left an expired standby in the CIB, and tools then wrote into it without effect.
+fn expired_holds_of_earlier_releases_are_deleted(site: &Site) -> Result<()> {
+    let before = site.configuration()?;
+    for (value, standby) in [("yes", "value=off"), ("on", "value=on")] {
+        let id = "systole-hold-drain-6b-1f-0";
+        site.ok(&format!(
+            "cibadmin --modify -o nodes -X \"<node id='2'><instance_attributes id='{id}' score='INFINITY'>\
+             <rule id='{id}-rule' score='0'><date_expression id='{id}-end' operation='lt' end='2020-01-01 00:00:00Z'/></rule>\
+             <nvpair id='{id}-standby' name='standby' value='{value}'/></instance_attributes></node>\""
+        ))?;
+        wait_for(standby, TIMEOUT, || {
+            let is_gone = !site.configuration()?.contains(id);
+            Ok((is_gone && site.ok("crm_standby --node n2 --query")?.contains(standby)).then_some(()))
+        })?;
+    }
     site.calls()?;
-    site.ok("systole restart web")?;
-    ensure!(!site.configuration()?.contains("systole-hold"));
-    Ok(())
+    site.ok("systole node undrain n2 --yes")?;
+    site.calls()?;
+    site.expect_configuration(&before)
 }

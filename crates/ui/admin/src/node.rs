@@ -17,6 +17,7 @@ use tools::cli::{self, CommonOptions, Failure, Output, Tool};
 /// node has left and rejoined (by default for 30 minutes). It goes on to the next node only if the whole cluster is
 /// healthy and nothing has failed. Without names it takes all cluster nodes, this one last. Ctrl-C takes effect once
 /// the current node is back. If COMMAND is only a program's name or path, that program gets the node as its argument.
+/// Once COMMAND has begun, the node stays in standby unless COMMAND is seen to succeed.
 ///
 /// The operation goes on if the terminal is lost or the command is killed; ctrl-C cancels it. Either way, and after a
 /// timeout, its temporary settings are removed. If this node is lost, they expire.

@@ -44,11 +44,12 @@ pub(crate) fn operate(
         out.add_once(report.attr("result", "unchanged"));
         return out.info("Nothing to do").map(|()| ExitCode::OK);
     };
-    let risk = match (plan.fences(), preview.collateral.is_empty()) {
-        (true, _) => Some("a node would be fenced".to_owned()),
-        (false, false) => Some(format!("this also interrupts {}", listed(&preview.collateral))),
-        (false, true) => None,
-    };
+    let mut risks = preview.risks;
+    if plan.fences() {
+        risks.push("a node would be fenced".to_owned());
+    } else if !preview.collateral.is_empty() {
+        risks.push(format!("this also interrupts {}", listed(&preview.collateral)));
+    }
     let prediction = Prediction::new(plan, style(out, options.common.is_to_file()));
     match out.is_text() && !options.consent.dry_run {
         // The actions follow as progress.
@@ -66,8 +67,8 @@ pub(crate) fn operate(
             "a CIB file has no cluster to act on; use --dry-run, or unset CIB_file and CIB_shadow",
         ));
     }
-    if let Some(risk) = risk.filter(|_| !options.consent.yes) {
-        confirm(&risk, out)?;
+    if !risks.is_empty() && !options.consent.yes {
+        confirm(&risks.join("; "), out)?;
     }
     out.flush()?;
     let mut steps = Vec::new();

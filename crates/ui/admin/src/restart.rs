@@ -13,7 +13,7 @@ use tools::cli::{self, CommonOptions, Failure, Output, Tool};
 /// Shows the plan, and asks if it interrupts other resources. The resource starts again on the same node.
 ///
 /// With --rolling, restarts the instances of a clone or bundle one node at a time, promoted ones last. Each step begins
-/// only if the whole cluster is healthy, and any new failure ends the series.
+/// only if the whole cluster is healthy, and any new failure ends the series. A promoted instance hands its role over first.
 ///
 /// The operation goes on if the terminal is lost or the command is killed; ctrl-C cancels it. Either way, and after a
 /// timeout, its temporary settings are removed. If this node is lost, they expire.
@@ -69,7 +69,7 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let node = options.node.clone();
     let operation = match options.rolling {
         true => Operation::RollingRestart { resource },
-        false => Operation::Restart(Restart { resource, node, awaits_promotion: true, ..Restart::default() }),
+        false => Operation::Restart(Restart { resource, node, ..Restart::default() }),
     };
     operate(operation, &options.operation, out)
 }

@@ -4,6 +4,7 @@
 //! Pacemaker's CIB manager, like ours, refuses a patchset whose source version is not the current one
 //! (`xml_patch_version_check()` in lib/common/patchset.c), and checks ACLs only for what it changes.
 
+use crate::Guard;
 use cib::{Operation, Version, patch};
 use cib_client::{Answer, CibAccess};
 use diagnostics::Failure;
@@ -14,15 +15,6 @@ use xml::Element;
 
 /// Timeout of a request, and of all attempts to write between status updates.
 const TIMEOUT: Duration = Duration::from_secs(30);
-
-/// The part of the CIB that must be unchanged since it was read.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Guard {
-    Nothing,
-    Configuration,
-    /// The configuration and the status.
-    Everything,
-}
 
 /// Access to the CIB that the environment selects. Reconnects after an error.
 pub struct Connection {
@@ -90,7 +82,7 @@ impl Connection {
         loop {
             patch.remove_elements(|child| child.name() == "version");
             if guard != Guard::Nothing {
-                patch.insert(0, versions(source));
+                patch.insert(0, patch_versions(source));
             }
             let answer =
                 self.call(Command::new(Operation::ApplyPatch.as_str(), 0, options).data(patch.clone()))?;
@@ -121,7 +113,7 @@ impl Connection {
 }
 
 /// Builds a patchset's `<version>`. The target only has to be higher: the CIB manager sets the new version.
-fn versions(source: Version) -> Element {
+pub fn patch_versions(source: Version) -> Element {
     let element = |name: &'static str, version: Version| {
         Element::new(name)
             .with_attr("admin_epoch", version.admin_epoch)

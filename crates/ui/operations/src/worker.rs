@@ -4,9 +4,8 @@
 //! The command writes the job to the worker's standard input, and reads one XML element per line from its standard
 //! output: the events, then `<end>`. The command passes SIGINT and SIGTERM on as a request to cancel.
 
-use crate::connection::Connection;
-use crate::request::Job;
-use crate::runner::{Event, execute};
+use crate::core::{Event, Job};
+use crate::system::execute;
 use cib_client::CibLocation;
 use diagnostics::{Failure, os_error_text};
 use model::ExitCode;
@@ -45,7 +44,7 @@ pub enum Follow {
 pub fn run(job: &Job, follow: Follow, report: &mut dyn FnMut(Event)) -> Result<(), Failure> {
     if !matches!(CibLocation::from_environment(), Ok(CibLocation::Live)) {
         let signal = catch(&[SIGHUP, SIGINT, SIGTERM]).map_err(os_failure)?;
-        return execute(job, Connection::new(job.client()), &signal, report);
+        return execute(job, &signal, report);
     }
     let signal = catch(&[SIGINT, SIGTERM]).map_err(os_failure)?;
     let (mut child, lines) = start(job).map_err(os_failure)?;
@@ -67,8 +66,9 @@ pub fn run(job: &Job, follow: Follow, report: &mut dyn FnMut(Event)) -> Result<(
             Err(RecvTimeoutError::Timeout) => continue,
             Err(RecvTimeoutError::Disconnected) => {
                 let status = child.wait().map_err(os_failure)?;
-                let text =
-                    format!("the worker ended with {status}; its temporary settings expire by themselves");
+                let text = format!(
+                    "the worker ended with {status}; its temporary settings expire by themselves, but a node whose update has begun stays in standby"
+                );
                 return Err(Failure::new(ExitCode::ERROR, text));
             }
         };
@@ -113,9 +113,7 @@ pub fn worker(_args: Vec<OsString>) -> ExitCode {
         io::stdin().take(JOB_BYTES_MAX).read_to_string(&mut text).map_err(os_failure)?;
         let job = xml::parse(&text).ok().as_ref().and_then(Job::from_xml);
         let job = job.ok_or_else(|| Failure::usage("the worker got no valid job"))?;
-        execute(&job, Connection::new(job.client()), &signal, &mut |event| {
-            drop(sender.send(event_xml(event)))
-        })
+        execute(&job, &signal, &mut |event| drop(sender.send(event_xml(event))))
     });
     let _ = sender.send(result_xml(&result));
     drop(sender);

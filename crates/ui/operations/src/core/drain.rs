@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Drain: holds a node in standby until its resources run elsewhere, and only then makes the standby permanent.
 
-use crate::connection::Guard;
-use crate::expectation::Expectation;
-use crate::hold::{self, Hold, STANDBY};
-use crate::preview::Stage;
-use crate::runner::{Event, Runner, Until};
-use crate::snapshot::{Place, Snapshot};
-use crate::{listed, refusal};
+use super::environment::{Event, Guard};
+use super::expectation::Expectation;
+use super::hold::Hold;
+use super::runner::Runner;
+use super::snapshot::{Place, Snapshot};
+use super::stage::Stage;
+use super::standby::{self, is_in_standby};
+use super::wait::{self, Wait};
+use super::{listed, refusal};
 use diagnostics::Failure;
+use model::ExitCode;
 use std::collections::BTreeSet;
-use xml::Element;
 
 /// Returns the stage that puts a node into standby, and its expected end.
 pub(crate) fn prepare_drain(snapshot: &Snapshot, node: &str, force: bool) -> (Stage, Expectation) {
@@ -54,19 +56,19 @@ pub(crate) fn prepare_drain(snapshot: &Snapshot, node: &str, force: bool) -> (St
         None => {}
     }
     let mut drained = Expectation::of_change(&baseline, &after);
-    drained.absent = before.difference(&after).filter(is_here).cloned().collect();
+    drained.absent = (&before | &baseline).difference(&after).filter(is_here).cloned().collect();
     (stage, drained)
 }
 
 /// Returns the stage that ends a node's standby, and its expected end.
 pub(crate) fn prepare_undrain(snapshot: &Snapshot, node: &str) -> (Stage, Expectation) {
     let mut stage = Stage::new(snapshot, Vec::new(), format!("the return of {node}"));
-    stage.proposed = with_standby(&stage.proposed, node, false);
+    stage.proposed = standby::ended(&stage.proposed, node);
     let after = stage.settled();
     if is_in_standby(&after, node) {
         let text = format!(
             "{node} would stay in standby, because of a transient attribute ('crm_standby --node {node} --lifetime \
-             reboot --delete' removes it), a failure, or an operation in progress"
+             reboot --delete' removes it), a failure, or a rule"
         );
         stage.refusal = Some(refusal(text));
     }
@@ -83,60 +85,90 @@ fn overridden(node: &str) -> String {
     )
 }
 
-/// Returns whether a node is in standby, or will be when it is online.
-pub(crate) fn is_in_standby(snapshot: &Snapshot, node: &str) -> bool {
-    snapshot.cluster.node_named(node).map(|node| snapshot.cluster.node(node)).is_some_and(|node| {
-        node.state.standby
-            || node.attributes.get(STANDBY).and_then(|value| model::parse_bool(value)) == Some(true)
-    })
+/// Whether a node is in a lasting standby, and known to run nothing.
+pub(crate) fn is_drained(snapshot: &Snapshot, node: &str) -> bool {
+    standby::value(&snapshot.raw, node) == Some(standby::ON)
+        && is_in_standby(snapshot, node)
+        && occupants(snapshot, node).is_empty()
 }
 
-/// Returns `cib` with a node's permanent standby set or deleted.
-pub(crate) fn with_standby(cib: &Element, node: &str, is_standby: bool) -> Element {
-    let mut changed = cib.clone();
-    let Some(entry) = hold::node_entry(changed.child_or_insert("configuration"), node) else {
-        return changed;
-    };
-    if is_standby {
-        hold::set_standby(entry, "on");
-        return changed;
+/// Returns the top-level resources that may be active on a node, or the node itself if nothing is known of it.
+fn occupants(snapshot: &Snapshot, node: &str) -> BTreeSet<String> {
+    if snapshot.cluster.node_named(node).is_some_and(|node| snapshot.cluster.node(node).state.unclean) {
+        return BTreeSet::from([node.to_owned()]);
     }
-    let is_standby = |pair: &Element| pair.attr("name") == Some(STANDBY);
-    let only_standby = |set: &Element| {
-        !set.children().is_empty()
-            && set.children().len() == set.elements().filter(|pair| is_standby(pair)).count()
-    };
-    let removed = entry.remove_elements(only_standby)
-        + hold::plain_sets(entry).map(|set| set.remove_elements(is_standby)).sum::<usize>();
-    if removed > 0 { changed } else { cib.clone() }
+    let active = snapshot.active().into_iter().filter(|place| place.node == node).map(|place| place.root);
+    let stopping = snapshot.stopping().into_iter().filter(|(_, on)| *on == node);
+    let stopping = stopping.filter_map(|(primitive, _)| snapshot.root_named(primitive)).map(str::to_owned);
+    active.chain(stopping).chain(snapshot.work().unknown.clone()).collect()
+}
+
+/// A node that is held in standby.
+pub(crate) struct Vacated {
+    pub drained: Expectation,
+    /// The resources that a forced drain leaves on the node.
+    stuck: BTreeSet<String>,
+    node: String,
+}
+
+impl Vacated {
+    /// Returns the resources that keep the drain from being complete, also those that have turned up since its plan.
+    pub fn unmet(&self, snapshot: &Snapshot) -> Vec<String> {
+        match wait::unsettled(&self.drained, snapshot) {
+            unmet if unmet.is_empty() => Vec::from_iter(&occupants(snapshot, &self.node) - &self.stuck),
+            unmet => unmet,
+        }
+    }
 }
 
 /// Holds a node in standby, and waits until its resources run elsewhere.
-pub(crate) fn vacate(runner: &mut Runner<'_>, node: &str, force: bool) -> Result<(), Failure> {
-    let before = runner.snapshot()?;
-    let (stage, drained) = prepare_drain(&before, node, force);
+pub(crate) fn vacate(
+    runner: &mut Runner<'_>,
+    before: &Snapshot,
+    node: &str,
+    force: bool,
+) -> Result<Vacated, Failure> {
+    let (stage, drained) = prepare_drain(before, node, force);
     stage.check()?;
-    runner.check_cancelled(Until::Idle)?;
+    let stuck = stage.settled().active().into_iter().filter(|place| place.node == node);
+    let vacated = Vacated { drained, stuck: stuck.map(|place| place.root).collect(), node: node.to_owned() };
+    runner.check_cancelled()?;
+    runner.watch(before, stage.roots(before));
     runner.hold(stage.holds)?;
     runner.report(Event::Begun);
-    runner.expect(&format!("leave {node}"), &before, &drained).map(drop)
+    Wait::new(&format!("leave {node}"), before).until(runner, |snapshot| Ok(vacated.unmet(snapshot)))?;
+    Ok(vacated)
 }
 
 pub(crate) fn drain(runner: &mut Runner<'_>, node: &str, force: bool) -> Result<(), Failure> {
-    let node = runner.snapshot()?.node_name(node)?;
-    vacate(runner, &node, force)?;
-    runner.hold_and_change(Vec::new(), Guard::Configuration, |cib| with_standby(cib, &node, true))?;
-    runner.note(format!("{node} is drained; 'systole node undrain {node}' ends its standby"));
+    let before = wait::known_state(runner)?;
+    let node = before.node_name(node)?;
+    let Vacated { drained, stuck, .. } = vacate(runner, &before, &node, force)?;
+    let lasting = |cib: &_| standby::with_value(cib, &node, Some(standby::ON));
+    runner.hold_and_change(Vec::new(), Guard::Configuration, lasting)?;
+    if !is_in_standby(&wait::conclude(runner, &before, &drained)?, &node) {
+        return Err(Failure::new(
+            ExitCode::ERROR,
+            format_args!("another setting keeps {node} out of standby"),
+        ));
+    }
+    let state = match stuck.is_empty() {
+        true => "drained".to_owned(),
+        false => format!("in standby, but still runs {}", listed(stuck)),
+    };
+    runner.note(format!("{node} is {state}; 'systole node undrain {node}' ends its standby"));
     Ok(())
 }
 
 pub(crate) fn undrain(runner: &mut Runner<'_>, node: &str) -> Result<(), Failure> {
-    let before = runner.snapshot()?;
+    let before = wait::known_state(runner)?;
     let node = before.node_name(node)?;
     let (stage, returned) = prepare_undrain(&before, &node);
     stage.check()?;
-    runner.change(Guard::Configuration, |cib| with_standby(cib, &node, false))?;
+    runner.watch(&before, stage.roots(&before));
+    runner.change(Guard::Configuration, |cib| standby::ended(cib, &node))?;
     runner.report(Event::Begun);
     runner.note(format!("{node} is no longer in standby"));
-    runner.expect("settle", &before, &returned).map(drop)
+    Wait::new("settle", &before).until(runner, |snapshot| Ok(wait::unsettled(&returned, snapshot)))?;
+    wait::conclude(runner, &before, &returned).map(drop)
 }

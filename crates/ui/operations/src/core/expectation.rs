@@ -4,7 +4,7 @@
 //! Only the resources that the step concerns count, so that unrelated actions do not delay it. Dependents have to run in
 //! the right number, but not where a simulation put them: agents change promotion scores in ways that it cannot know.
 
-use crate::snapshot::{Place, Places, Snapshot};
+use super::snapshot::{Place, Places, Snapshot};
 use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Clone, Debug, Default)]
@@ -26,15 +26,27 @@ impl Expectation {
         Expectation { anywhere, ..Expectation::default() }
     }
 
-    /// Returns the resources that are not as expected yet, in configuration order.
+    /// Returns the top-level resources concerned.
+    pub fn roots(&self) -> BTreeSet<String> {
+        [&self.absent, &self.present, &self.anywhere]
+            .into_iter()
+            .flatten()
+            .map(|it| it.root.clone())
+            .collect()
+    }
+
+    /// Returns the resources that are not known to be as expected, in configuration order.
     pub fn unmet(&self, snapshot: &Snapshot) -> Vec<String> {
         let (active, running) = (snapshot.active(), snapshot.running());
         let (actual, wanted) = (counts(&running), counts(&self.anywhere));
         let too_few =
             self.anywhere.iter().filter(|place| actual.get(&role(place)) < wanted.get(&role(place)));
         let stopping = snapshot.stopping();
-        let remains =
-            |place: &&Place| active.contains(place) || stopping.contains(&(&*place.primitive, &*place.node));
+        let remains = |place: &&Place| {
+            active.contains(place)
+                || stopping.contains(&(&*place.primitive, &*place.node))
+                || snapshot.work().unknown.contains(&place.root)
+        };
         let unmet =
             self.absent.iter().filter(remains).chain(self.present.difference(&running)).chain(too_few);
         let units: BTreeSet<&String> = unmet.map(|place| &place.unit).collect();

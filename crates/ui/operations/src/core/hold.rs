@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Holds: location constraints and standby attributes that expire by a date rule.
+//! Holds: location constraints and standby attributes that last only while they are renewed (rule O1).
 //!
-//! The scheduler reports the end of such a rule to the DC, which then schedules again without waiting for
-//! `cluster-recheck-interval` (Pacemaker Explained, "Rules": date expressions other than `date_spec`).
+//! A DC that knows no leases ends a constraint by its date rule, at which it schedules again without waiting for
+//! `cluster-recheck-interval` (Pacemaker Explained, "Rules": date expressions other than `date_spec`). A standby has no
+//! such rule, since other tools would write into its set after that date, without effect (rule O2).
 
-use merge::{HOLD_PREFIX, is_hold};
+use super::standby::node_entry;
+use merge::HOLD_PREFIX;
+use merge::hold::{self, HELD, STANDBY};
 use model::WallTime;
+use std::time::Duration;
 use xml::Element;
 
-pub(crate) const STANDBY: &str = "standby";
-
-/// The value of a held `standby`. Tools write `on` or `off` into the first nvpair of that name that they find, so any
-/// other value is an administrator's.
-const HELD: &str = "yes";
+/// The node attribute whose change renews a standby.
+const RENEWAL: &str = "systole-hold-until";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Hold {
@@ -48,31 +49,32 @@ impl Hold {
         }
     }
 
-    fn add_to(&self, configuration: &mut Element, id: &str, end: WallTime) {
+    fn add_to(&self, configuration: &mut Element, id: &str, lease: Duration, now: WallTime) {
         let part =
             |tag: &'static str, suffix: &str| Element::new(tag).with_attr("id", format!("{id}-{suffix}"));
-        let expiry = part("date_expression", "end").with_attr("operation", "lt").with_attr("end", date(end));
+        let leased = |tag: &'static str| Element::new(tag).with_attr("id", hold::lease_id(id, lease));
+        let end = date(now + lease);
         match self {
             Hold::Location { resource, node, score, is_promoted } => {
-                let mut rule = part("rule", "rule").with_attr("score", score).with_attr("boolean-op", "and");
+                let mut rule = leased("rule").with_attr("score", score).with_attr("boolean-op", "and");
                 rule.set_attr_opt("role", is_promoted.then_some("Promoted"));
-                rule.extend(node.iter().map(|node| {
-                    let expression = part("expression", "node").with_attr("attribute", "#uname");
-                    expression.with_attr("operation", "eq").with_attr("value", node)
-                }));
+                let name = part("expression", "node").with_attr("attribute", "#uname");
+                rule.push(match node {
+                    Some(node) => name.with_attr("operation", "eq").with_attr("value", node),
+                    // Without its date, the rule still needs a condition.
+                    None => name.with_attr("operation", "defined"),
+                });
+                rule.push(part("date_expression", "end").with_attr("operation", "lt").with_attr("end", end));
                 let location = Element::new("rsc_location").with_attr("id", id).with_attr("rsc", resource);
-                configuration
-                    .child_or_insert("constraints")
-                    .push(location.with_child(rule.with_child(expiry)));
+                configuration.child_or_insert("constraints").push(location.with_child(rule));
             }
             Hold::Standby { node } => {
-                // Schemas before 3.9 require a score in every rule.
-                let rule = part("rule", "rule").with_attr("score", 0).with_child(expiry);
                 let pair = part("nvpair", STANDBY).with_attr("name", STANDBY).with_attr("value", HELD);
+                let renewal = leased("nvpair").with_attr("name", RENEWAL).with_attr("value", end);
                 let set =
                     Element::new("instance_attributes").with_attr("id", id).with_attr("score", "INFINITY");
                 if let Some(entry) = node_entry(configuration, node) {
-                    entry.push(set.with_child(rule).with_child(pair));
+                    entry.push(set.with_child(pair).with_child(renewal));
                 }
             }
         }
@@ -83,74 +85,91 @@ fn date(time: WallTime) -> String {
     output::date::utc(time.secs)
 }
 
-/// Returns `cib` with `holds` instead of the earlier holds of `owner`.
-pub(crate) fn with_holds(cib: &Element, owner: &str, holds: &[Hold], end: WallTime) -> Element {
-    let prefix = format!("{HOLD_PREFIX}{owner}-");
-    let mut cib = without(cib, |hold| hold.id().is_some_and(|id| id.starts_with(&prefix)));
-    for (number, hold) in holds.iter().enumerate() {
-        hold.add_to(cib.child_or_insert("configuration"), &format!("{prefix}{number}"), end);
-    }
-    cib
+/// The holds of one operation at one time.
+#[derive(Clone, Debug)]
+pub(crate) struct Holds {
+    /// The start of their IDs.
+    prefix: String,
+    /// The number in the first ID. None is used twice, so that a modification is always a renewal.
+    first: usize,
+    list: Vec<Hold>,
 }
 
-/// Returns `cib` without the holds of any operation that have expired.
-pub(crate) fn without_expired(cib: &Element, now: WallTime) -> Element {
-    // Dates in this format sort as text.
-    let now = date(now);
-    without(cib, |hold| hold.descendants().filter_map(|part| part.attr("end")).any(|end| *end < *now))
-}
-
-fn without(cib: &Element, is_meant: impl Fn(&Element) -> bool) -> Element {
-    let is_meant = |element: &Element| is_hold(element) && is_meant(element);
-    let mut cib = cib.clone();
-    let configuration = cib.child_or_insert("configuration");
-    if let Some(constraints) = configuration.child_mut("constraints") {
-        constraints.remove_elements(is_meant);
+impl Holds {
+    pub fn none(owner: &str) -> Holds {
+        Holds { prefix: format!("{HOLD_PREFIX}{owner}-"), first: 0, list: Vec::new() }
     }
-    for node in configuration.child_mut("nodes").into_iter().flat_map(Element::elements_mut) {
-        let pairs = node.elements().filter(|set| is_meant(set)).flat_map(|set| set.elements_named("nvpair"));
-        let chosen =
-            pairs.filter_map(|pair| pair.attr("value")).find(|value| *value != HELD).map(str::to_owned);
-        node.remove_elements(is_meant);
-        if let Some(value) = chosen {
-            set_standby(node, &value);
+
+    pub fn replaced_by(&self, list: Vec<Hold>) -> Holds {
+        Holds { prefix: self.prefix.clone(), first: self.first + self.list.len(), list }
+    }
+
+    pub const fn is_empty(&self) -> bool {
+        self.list.is_empty()
+    }
+
+    pub fn has_standby(&self) -> bool {
+        self.list.iter().any(|hold| matches!(hold, Hold::Standby { .. }))
+    }
+
+    fn owns(&self, hold: &Element) -> bool {
+        hold.id().is_some_and(|id| id.starts_with(&self.prefix))
+    }
+
+    /// Returns `cib` without any hold of the operation.
+    pub fn removed_from(&self, cib: &Element) -> Element {
+        hold::without(cib, |hold| self.owns(hold))
+    }
+
+    /// Returns `cib` with these holds instead of the operation's earlier ones.
+    pub fn placed_in(&self, cib: &Element, lease: Duration, now: WallTime) -> Element {
+        let mut cib = self.removed_from(cib);
+        for (number, hold) in (self.first..).zip(&self.list) {
+            hold.add_to(
+                cib.child_or_insert("configuration"),
+                &format!("{}{number}", self.prefix),
+                lease,
+                now,
+            );
         }
+        cib
     }
-    cib
+
+    /// Returns `cib` with new dates in these holds. Restores nothing that others have changed or deleted.
+    pub fn renewed_in(&self, cib: &Element, end: WallTime) -> Element {
+        let mut cib = cib.clone();
+        hold::edit_all(&mut cib, |hold| {
+            if !self.owns(hold) {
+                return;
+            }
+            for part in hold.elements_mut() {
+                if part.attr("name") == Some(RENEWAL) {
+                    part.set_attr("value", date(end));
+                } else if let Some(expiry) = part.child_mut("date_expression") {
+                    expiry.set_attr("end", date(end));
+                }
+            }
+        });
+        cib
+    }
+
+    /// Whether all of them are in `cib`, and nobody has ended a standby among them.
+    pub fn are_intact(&self, cib: &Element) -> bool {
+        let is_standby = |pair: &Element| {
+            pair.attr("name") == Some(STANDBY) && pair.attr("value").and_then(model::parse_bool) == Some(true)
+        };
+        let is_effective = |hold: &Element| hold.name() == "rsc_location" || hold.elements().any(is_standby);
+        hold::all(cib).filter(|hold| self.owns(hold) && is_effective(hold)).count() >= self.list.len()
+    }
 }
 
-/// Returns a node's entry. Adds one for a remote or guest node that has none, as `crm_attribute` does.
-pub(crate) fn node_entry<'c>(configuration: &'c mut Element, name: &str) -> Option<&'c mut Element> {
-    let nodes = configuration.child_or_insert("nodes");
-    let is_it = |node: &Element| node.attr("uname").is_some_and(|uname| uname.eq_ignore_ascii_case(name));
-    if !nodes.elements().any(is_it) {
-        nodes.push(
-            Element::new("node").with_attr("id", name).with_attr("type", "remote").with_attr("uname", name),
-        );
-    }
-    nodes.elements_mut().find(|node| is_it(node))
-}
-
-/// Iterates over a node's sets that apply unconditionally.
-pub(crate) fn plain_sets(node: &mut Element) -> impl Iterator<Item = &mut Element> {
-    node.elements_mut().filter(|set| {
-        set.name() == "instance_attributes" && set.id().is_some() && set.child("rule").is_none()
+/// Returns `cib` without the holds that a DC without leases has left behind: those whose date has passed by this clock.
+/// A hold with a lease is in force whatever its date, so it gets a margin beyond any wrong time zone.
+pub(crate) fn without_expired(cib: &Element, now: WallTime) -> Element {
+    const MARGIN_S: i64 = 2 * 24 * 3600;
+    hold::without(cib, |it| {
+        let margin_s = if hold::lease(it).is_some() { MARGIN_S } else { 0 };
+        // Dates in this format sort as text.
+        hold::end(it).is_some_and(|end| *end < *date(WallTime::from_secs(now.secs.saturating_sub(margin_s))))
     })
-}
-
-/// Sets a node's permanent `standby` attribute, under the IDs that `crm_attribute` would choose.
-pub(crate) fn set_standby(node: &mut Element, value: &str) {
-    let pairs =
-        plain_sets(node).flat_map(Element::elements_mut).filter(|pair| pair.attr("name") == Some(STANDBY));
-    if pairs.map(|pair| pair.set_attr("value", value)).count() > 0 {
-        return;
-    }
-    let id = xml::sanitized_id(&format!("nodes-{}", node.id().unwrap_or_default()));
-    if plain_sets(node).next().is_none() {
-        node.push(Element::new("instance_attributes").with_attr("id", &id));
-    }
-    if let Some(set) = plain_sets(node).next() {
-        let pair = Element::new("nvpair").with_attr("id", format!("{id}-{STANDBY}"));
-        set.push(pair.with_attr("name", STANDBY).with_attr("value", value));
-    }
 }

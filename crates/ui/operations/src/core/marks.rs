@@ -9,7 +9,7 @@
 //! Scripts expect `crm_resource --restart` to set `target-role`, and ACLs often let operators write nothing else. That
 //! setting cannot expire.
 
-use crate::snapshot::Places;
+use super::snapshot::{Place, Places};
 use model::options::meta;
 use xml::Element;
 
@@ -46,6 +46,20 @@ pub(crate) fn still_marked(cib: &Element, places: &Places) -> Places {
         entry.is_some_and(|entry| entry.attr(DIGESTS[0]).is_some_and(|digest| digest.starts_with(MARK)))
     });
     places
+}
+
+/// Returns a place whose mark has gone without an action since `before`, by a refresh or by the join after an election.
+pub(crate) fn erased(before: &Element, cib: &Element, places: &Places) -> Option<Place> {
+    let unmarked = places - &still_marked(cib, places);
+    let (mut before, mut cib) = (before.clone(), cib.clone());
+    unmarked.into_iter().find(|place| {
+        let [old, new] =
+            [&mut before, &mut cib].map(|cib| last_operation(cib, &place.primitive, &place.node));
+        old.zip(new).is_none_or(|(old, new)| {
+            new.attr("operation") == Some("monitor")
+                || old.attr("transition-key") == new.attr("transition-key")
+        })
+    })
 }
 
 fn last_operation<'c>(cib: &'c mut Element, primitive: &str, node: &str) -> Option<&'c mut Element> {

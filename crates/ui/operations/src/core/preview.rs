@@ -1,180 +1,135 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Simulates an operation: its stages, and their effects as a plan.
+//! Simulates an operation, one stage after the other.
 
-use crate::connection::Connection;
-use crate::hold::{Hold, with_holds};
-use crate::request::{Job, Operation};
-use crate::snapshot::Snapshot;
-use crate::{drain, relocate, restart, rolling};
-use advice::plan::{Effect, Outcome, Plan};
+use super::environment::Environment;
+use super::request::{Job, Operation};
+use super::runner::Runner;
+use super::snapshot::Snapshot;
+use super::stage::{Stage, add_outcomes, is_caused};
+use super::{drain, listed, node_restart, relocate, replicas, restart, rolling, standby, wait};
+use advice::plan::Plan;
 use diagnostics::Failure;
-use model::WallTime;
 use std::collections::BTreeSet;
-use xml::Element;
-
-/// The owner of simulated holds.
-const OWNER: &str = "preview";
 
 /// The predicted course of an operation.
+#[derive(Default)]
 pub struct Preview {
     /// `None` if there is nothing to do.
     pub plan: Option<Plan>,
     /// The resources that are interrupted although the user has not named them or their node.
     pub collateral: BTreeSet<String>,
     pub notes: Vec<String>,
+    /// Further reasons to ask before going ahead. The notes have the details.
+    pub risks: Vec<String>,
     /// The reason not to go ahead.
     pub refusal: Option<Failure>,
 }
 
-/// One change of an operation, on the simulated CIB.
-pub(crate) struct Stage {
-    pub holds: Vec<Hold>,
-    /// The CIB after the change.
-    pub proposed: Element,
-    /// The change is reverted once it has taken effect, and what it stopped starts again.
-    pub is_restart: bool,
-    /// The primitives that the user expects to be interrupted.
-    pub named: BTreeSet<String>,
-    pub notes: Vec<String>,
-    pub refusal: Option<Failure>,
-    cause: String,
-    now: WallTime,
-}
-
-impl Stage {
-    pub fn new(snapshot: &Snapshot, holds: Vec<Hold>, cause: String) -> Stage {
-        let now = snapshot.cluster.now;
-        let proposed =
-            with_holds(&snapshot.cluster.cib, OWNER, &holds, WallTime::from_secs(now.secs.saturating_add(1)));
-        let (named, notes) = Default::default();
-        Stage { holds, proposed, is_restart: false, named, notes, refusal: None, cause, now }
-    }
-
-    pub fn check(&self) -> Result<(), Failure> {
-        self.refusal.clone().map_or(Ok(()), Err)
-    }
-
-    /// Returns the state that the change leads to.
-    pub fn settled(&self) -> Snapshot {
-        Snapshot::settled(self.proposed.clone(), self.now)
-    }
-
-    /// Returns the state that the removal of the holds from `held` leads to.
-    pub fn released(&self, held: &Snapshot) -> Snapshot {
-        Snapshot::settled(with_holds(&held.raw, OWNER, &[], self.now), self.now)
-    }
-
-    /// Returns the primitives that the change interrupts, each with its node.
-    pub fn interrupted(&self, snapshot: &Snapshot) -> BTreeSet<(String, String)> {
-        let outcomes = self.simulate(&snapshot.cluster.cib, &self.proposed).outcomes;
-        let interrupted = outcomes.iter().filter(|outcome| outcome.effect.interrupts());
-        interrupted.flat_map(|it| it.from.iter().map(|node| (it.resource.clone(), node.clone()))).collect()
-    }
-
-    fn simulate(&self, old: &Element, new: &Element) -> Plan {
-        advice::plan::plan(old, new, self.now, &mut |cluster, graph, cib| {
-            dry_run::executed(cluster, graph, cib, self.now)
-        })
-    }
-
-    /// Returns the plan, with the operation instead of its holds as the cause. `pins` are the holds of a restart's start.
-    fn plan(&self, snapshot: &Snapshot, pins: &[Hold]) -> Plan {
-        let mut plan = self.simulate(&snapshot.cluster.cib, &self.proposed);
-        plan.differences.clear();
-        if self.is_restart {
-            let held = self.settled().raw;
-            let pinned = with_holds(&held, OWNER, pins, WallTime::from_secs(self.now.secs.saturating_add(1)));
-            let start = self.simulate(&held, &pinned);
-            plan.steps.extend(start.steps);
-            // The start of a clone's instance can restart resources that its stop has left running.
-            add_outcomes(
-                &mut plan,
-                start.outcomes.into_iter().filter(Outcome::is_interrupted_by_change).collect(),
-            );
-        }
-        for outcome in plan.outcomes.iter_mut().filter(|it| !it.in_baseline && it.effect != Effect::Untouched)
-        {
-            outcome.causes = vec![self.cause.clone()];
-            if self.is_restart && outcome.effect == Effect::Stopped {
-                (outcome.effect, outcome.to) = (Effect::Restarted, outcome.from.clone());
-            }
-        }
-        plan
-    }
-}
-
-/// Simulates a job on the CIB that the environment selects. Each step of a rolling restart starts from the present state.
-pub fn preview(job: &Job) -> Result<Preview, Failure> {
-    preview_of(&Snapshot::read(&mut Connection::new(job.client()))?, &job.operation)
-}
-
-pub(crate) fn preview_of(snapshot: &Snapshot, operation: &Operation) -> Result<Preview, Failure> {
-    let restart =
-        |request| restart::prepare(snapshot, request).map(|prepared| (prepared.stage, prepared.pins));
-    let drain = |node: &str, force| (drain::prepare_drain(snapshot, node, force).0, Vec::new());
-    let mut preview = Preview { plan: None, collateral: BTreeSet::new(), notes: Vec::new(), refusal: None };
-    let steps;
-    let stages: Vec<(Stage, Vec<Hold>)> = match operation {
-        Operation::Restart(request) => vec![restart(request)?],
+/// Simulates a job. Waits for outstanding probes first.
+pub fn preview(job: &Job, environment: &mut dyn Environment) -> Result<Preview, Failure> {
+    let snapshot = wait::known_state(&mut Runner::new(job, 0, environment))?;
+    let mut preview = Preview::default();
+    let stage = match &job.operation {
+        Operation::Restart(request) => Some(restart::prepare(&snapshot, request)?.stage),
         Operation::RollingRestart { resource } => {
-            preview.refusal = rolling::check_healthy(snapshot).err();
-            steps = rolling::instance_steps(snapshot, resource)?;
-            steps.iter().map(restart).collect::<Result<_, _>>()?
+            preview.refusal = rolling::check_instances(&snapshot, resource).err();
+            let mut state = snapshot.clone();
+            for step in rolling::instance_steps(&snapshot, resource)? {
+                state = match restart::prepare(&state, &step) {
+                    Ok(prepared) => preview.add(&state, prepared.stage),
+                    Err(_) if preview.plan.is_some() && preview.refusal.is_some() => break,
+                    Err(failure) => return Err(failure),
+                };
+            }
+            None
         }
         Operation::Move { resource, to, from, force } => {
-            let prepared = relocate::prepare(snapshot, resource, to.as_deref(), from.as_deref(), *force)?;
-            prepared.map(|prepared| (prepared.stage, Vec::new())).into_iter().collect()
+            relocate::prepare(&snapshot, resource, to.as_deref(), from.as_deref(), *force)?.map(|it| it.stage)
         }
         Operation::Drain { node, force } => {
             let node = snapshot.node_name(node)?;
-            let is_drained = drain::with_standby(&snapshot.raw, &node, true) == snapshot.raw
-                && !snapshot.active().iter().any(|place| place.node == node);
-            (!is_drained).then(|| drain(&node, *force)).into_iter().collect()
+            (!drain::is_drained(&snapshot, &node)).then(|| drain::prepare_drain(&snapshot, &node, *force).0)
         }
         Operation::Undrain { node } => {
             let node = snapshot.node_name(node)?;
-            let stage =
-                drain::is_in_standby(snapshot, &node).then(|| drain::prepare_undrain(snapshot, &node).0);
-            stage.map(|stage| (stage, Vec::new())).into_iter().collect()
+            standby::is_in_standby(&snapshot, &node).then(|| drain::prepare_undrain(&snapshot, &node).0)
         }
         Operation::RestartNodes { nodes, force, .. } => {
-            preview.refusal = rolling::check_healthy(snapshot).err();
-            let nodes = rolling::node_steps(snapshot, nodes)?;
+            preview.refusal = rolling::check_ready(&snapshot, &snapshot.roots()).err();
+            let local = environment.local_node();
+            let nodes = node_restart::steps(&snapshot, nodes, local.as_deref())?;
             preview.notes.push(format!(
                 "the order is {}; a resource may move again when its new node is drained",
                 nodes.join(", ")
             ));
-            nodes.iter().map(|node| drain(node, *force)).collect()
+            preview.notes.extend(local.filter(|local| nodes.contains(local)).map(|local| {
+                format!("a reboot of {local} ends this command; {local} then stays in standby until 'systole node undrain {local}'")
+            }));
+            nodes.iter().fold(snapshot.clone(), |state, node| {
+                let mut stage = drain::prepare_drain(&state, node, *force).0;
+                stage.later.push(Vec::new());
+                preview.add(&state, stage)
+            });
+            None
         }
     };
-    for (stage, pins) in stages {
-        let plan = stage.plan(snapshot, &pins);
-        let interrupted = plan.outcomes.iter().filter(|outcome| outcome.is_interrupted_by_change());
-        preview
-            .collateral
-            .extend(interrupted.map(|it| it.resource.clone()).filter(|it| !stage.named.contains(it)));
-        preview.notes.extend(stage.notes);
-        preview.refusal = preview.refusal.or(stage.refusal);
-        preview.plan = Some(match preview.plan {
+    if let Some(stage) = stage {
+        preview.add(&snapshot, stage);
+    }
+    Ok(preview)
+}
+
+impl Preview {
+    /// Adds a stage that begins at `before`, and returns the state at its end.
+    fn add(&mut self, before: &Snapshot, stage: Stage) -> Snapshot {
+        let (plan, after) = stage.plan(before);
+        let interrupted = || plan.outcomes.iter().filter(|outcome| outcome.is_interrupted_by_change());
+        self.collateral
+            .extend(interrupted().map(|it| it.resource.clone()).filter(|it| !stage.named.contains(it)));
+        let held = stage.settled();
+        for root in interrupted().filter_map(|it| before.root_named(&it.resource)).collect::<BTreeSet<_>>() {
+            self.add_replication_risks(before, &held, root);
+        }
+        self.notes.extend(stage.notes.into_iter().chain(stage.risks.clone()));
+        self.risks.extend(stage.risks);
+        self.refusal = self.refusal.take().or(stage.refusal);
+        self.plan = Some(match self.plan.take() {
             Some(earlier) => concatenated(earlier, plan),
             None => plan,
         });
+        after
     }
-    Ok(preview)
+
+    fn add_replication_risks(&mut self, before: &Snapshot, held: &Snapshot, root: &str) {
+        let (replicas, hosts, promoted) =
+            (replicas::of(before, root), held.hosts(root, false), held.hosts(root, true));
+        for demoted in replicas.iter().filter(|it| it.is_promoted && !promoted.contains(&it.host)) {
+            if let Some(file) = demoted.lock_file.as_ref().filter(|_| replicas.len() > 1) {
+                let risk = format!("{root} will fail to start again on {}", demoted.host);
+                self.notes.push(format!(
+                    "{risk}: its agent leaves {file} there. Bring that copy up to date, delete the file, and run \
+                     'crm_resource --cleanup --resource {root}'"
+                ));
+                self.risks.push(risk);
+            }
+        }
+        let standbys =
+            || replicas.iter().filter(|it| hosts.contains(&it.host) && !promoted.contains(&it.host));
+        if promoted.len() == 1 && standbys().next().is_some() && standbys().all(|it| it.is_fit == Some(false))
+        {
+            let risk = format!("{root} is left without a working replica");
+            let unfit = listed(standbys().map(|it| &it.host));
+            self.notes.push(format!("{risk}, as its agent rules out {unfit}; synchronous writes would wait"));
+            self.risks.push(risk);
+        }
+    }
 }
 
 fn concatenated(mut plan: Plan, later: Plan) -> Plan {
     plan.steps.extend(later.steps);
     plan.complete &= later.complete;
     plan.fenced.extend(later.fenced.into_iter().filter(|fenced| !fenced.in_baseline));
-    let effects = later.outcomes.into_iter().filter(|it| it.effect != Effect::Untouched && !it.in_baseline);
+    let effects = later.outcomes.into_iter().filter(is_caused);
     add_outcomes(&mut plan, effects.collect());
     plan
-}
-
-/// Appends effects on resources, which then no longer count as untouched.
-fn add_outcomes(plan: &mut Plan, outcomes: Vec<Outcome>) {
-    let touched: BTreeSet<&String> = outcomes.iter().map(|it| &it.resource).collect();
-    plan.outcomes.retain(|it| it.effect != Effect::Untouched || !touched.contains(&it.resource));
-    plan.outcomes.extend(outcomes);
 }

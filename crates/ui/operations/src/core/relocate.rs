@@ -1,23 +1,27 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Move: holds a resource on its new node until it runs there. Stickiness has to keep it there afterwards.
 
-use crate::expectation::Expectation;
-use crate::hold::Hold;
-use crate::preview::Stage;
-use crate::runner::{Event, Runner, Until};
-use crate::snapshot::Snapshot;
-use crate::{listed, refusal};
+use super::agents::Scoring;
+use super::environment::{Event, START, STOP};
+use super::expectation::Expectation;
+use super::handover::Handover;
+use super::hold::Hold;
+use super::runner::Runner;
+use super::snapshot::{Places, Snapshot};
+use super::stage::{Stage, settled_with};
+use super::wait::{self, Wait};
+use super::{listed, refusal, replicas};
 use diagnostics::Failure;
 use model::{ExitCode, Score};
-use scheduler::{Cluster, ResourceId, Variant};
+use scheduler::Variant;
 use std::collections::BTreeSet;
 
 pub(crate) struct Prepared {
     pub stage: Stage,
     /// The top-level resource, which moves as a whole.
     root: String,
-    /// Only the promoted role moves.
-    is_promoted: bool,
+    /// `None` unless only the promoted role moves.
+    handover: Option<Handover>,
     source: String,
     moved: Expectation,
 }
@@ -55,34 +59,45 @@ pub(crate) fn prepare(
             )));
         }
     };
-    let addressed = |host| if is_promoted { promotion_node(cluster, id, host) } else { host };
-    let ban = Hold::ban(&root, Some(addressed(&source)), is_promoted);
-    let pin = to.as_deref().map(|to| Hold::pin(&root, addressed(to), is_promoted));
+    let handover = is_promoted.then(|| Handover::new(snapshot, &root, &source, to.as_deref()));
+    if let Some(veto) = handover.as_ref().and_then(|handover| handover.veto(snapshot)) {
+        return Err(refusal(veto));
+    }
     let has_arrived = |after: &BTreeSet<String>| {
         !after.contains(&source)
             && after.len() >= hosts.len()
             && to.as_ref().is_none_or(|to| after.contains(to))
     };
-    // Without a ban, the resource returns at once if it fails to start on the new node.
-    let cause = format!("the move of {name}");
-    let gentle = pin.clone().map(|pin| Stage::new(snapshot, vec![pin], cause.clone()));
-    let gentle = gentle.filter(|stage| has_arrived(&stage.settled().hosts(&root, is_promoted)));
-    let mut stage =
-        gentle.unwrap_or_else(|| Stage::new(snapshot, pin.into_iter().chain([ban]).collect(), cause));
+    let stage_of = |holds| Stage::new(snapshot, holds, format!("the move of {name}"));
+    let mut stage = if let Some(handover) = &handover {
+        stage_of(handover.holds.clone())
+    } else {
+        // Without a ban, the resource returns at once if it fails to start on the new node.
+        let pin = to.as_deref().map(|to| Hold::pin(&root, to, false));
+        let gentle = pin.clone().map(|pin| stage_of(vec![pin]));
+        let gentle = gentle.filter(|stage| has_arrived(&stage.settled().hosts(&root, false)));
+        gentle.unwrap_or_else(|| {
+            stage_of(pin.into_iter().chain([Hold::ban(&root, Some(&source), false)]).collect())
+        })
+    };
     stage.named = snapshot.places([id], |_| true).into_iter().map(|place| place.primitive).collect();
 
     let held = stage.settled();
     let arrived = held.hosts(&root, is_promoted);
-    let finally = stage.released(&held).hosts(&root, is_promoted);
     if !has_arrived(&arrived) {
         let verb = if is_promoted { "be promoted" } else { "run" };
-        let (place, option) = match &to {
-            Some(to) => (format!("on {to}"), format!(" --node {to}")),
-            None => ("on another node".to_owned(), String::new()),
-        };
-        let text = format!("{root} cannot {verb} {place}; 'systole explain {root}{option}' shows why");
-        return Err(refusal(text));
+        let place = to.as_deref().unwrap_or("another node");
+        return Err(refusal(format_args!(
+            "{root} cannot {verb} on {place}; 'systole explain {root}' shows why"
+        )));
     }
+    let released = |cib| settled_with(cib, &[], cluster.now).hosts(&root, is_promoted);
+    let rescored = replicas::rescored(snapshot, &held);
+    let finally = released(&rescored);
+    if is_promoted && finally == arrived && released(&held.raw) != arrived {
+        rely_on_new_scores(&mut stage, snapshot, &root, &source);
+    }
+    stage.later.push(Vec::new());
     if finally != arrived {
         let text = return_warning(snapshot, &root, &source, &finally);
         if force {
@@ -101,16 +116,21 @@ pub(crate) fn prepare(
     moved.present =
         after.difference(&before).filter(|place| place.root == root && is_fixed).cloned().collect();
     moved.anywhere.extend(after.into_iter().filter(|place| place.root == root));
-    Ok(Some(Prepared { stage, root, is_promoted, source, moved }))
+    Ok(Some(Prepared { stage, root, handover, source, moved }))
 }
 
-/// Returns the node to name in a constraint on the promoted role. For a bundle that is the container on `host`: like
-/// Pacemaker's, the scheduler ignores such a constraint if it names the host.
-fn promotion_node<'c>(cluster: &'c Cluster, root: ResourceId, host: &'c str) -> &'c str {
-    let replicas = cluster.resource(root).replicas.iter();
-    let on_host = replicas.filter(|replica| cluster.node_of(replica.container) == cluster.node_named(host));
-    let best = on_host.max_by_key(|replica| replica.child.map(|child| cluster.role_of(child)));
-    best.and_then(|replica| replica.node).map_or(host, |node| &cluster.node(node).name)
+/// Plans for a promoted role that stays on its new node only once the agent has changed its scores.
+fn rely_on_new_scores(stage: &mut Stage, snapshot: &Snapshot, root: &str, source: &str) {
+    if replicas::of(snapshot, root).iter().any(|it| it.scoring == Scoring::AtStart) {
+        let stopped = stage.holds.iter().cloned().chain([Hold::ban(root, Some(source), false)]).collect();
+        (stage.later, stage.is_restart) = (vec![stopped, stage.holds.clone()], true);
+        stage.notes.push(format!(
+            "{root} is restarted on {source} after the handover: until then, its agent keeps a score that draws the role back"
+        ));
+    }
+    stage.notes.push(format!(
+        "whether the role stays depends on the scores that the agent of {root} sets after the move"
+    ));
 }
 
 /// Describes where a resource would go after the move, and the constraints that draw it there.
@@ -143,25 +163,64 @@ pub(crate) fn run(
     from: Option<&str>,
     force: bool,
 ) -> Result<(), Failure> {
-    let before = runner.snapshot()?;
-    let Some(Prepared { stage, root, is_promoted, source, moved }) = prepare(&before, name, to, from, force)?
+    let before = wait::known_state(runner)?;
+    let Some(Prepared { stage, root, handover, source, mut moved }) =
+        prepare(&before, name, to, from, force)?
     else {
         return Ok(());
     };
     stage.check()?;
-    runner.check_cancelled(Until::Idle)?;
-    runner.hold(stage.holds)?;
+    runner.check_cancelled()?;
+    runner.watch(&before, stage.roots(&before));
+    runner.hold(stage.holds.clone())?;
     runner.report(Event::Begun);
-    runner.expect("move", &before, &moved)?;
-    runner.hold(Vec::new())?;
-
-    // Agents may have changed scores that the first simulation could not know.
-    let after = runner.snapshot()?;
-    let hosts = after.hosts(&root, is_promoted);
-    let finally = Snapshot::settled(after.cluster.cib.clone(), after.cluster.now).hosts(&root, is_promoted);
-    runner.note(format!("{root} {} on {}", if is_promoted { "is promoted" } else { "runs" }, listed(&hosts)));
-    if finally != hosts && !force {
-        return Err(Failure::new(ExitCode::ERROR, return_warning(&after, &root, &source, &finally)));
+    let wait = Wait::new("move", &before);
+    let arrived = match &handover {
+        Some(handover) => handover.complete(runner, wait, &moved)?,
+        None => wait.until(runner, |snapshot| Ok(wait::unsettled(&moved, snapshot)))?,
+    };
+    if let [stop, start, _] = stage.later.as_slice() {
+        restart_source(runner, &arrived, stop, start)?;
     }
+
+    // Agents may have set other scores than the plan assumed, or have yet to set them.
+    let is_promoted = handover.is_some();
+    let hosts = arrived.hosts(&root, is_promoted);
+    let holds = runner.holds().clone();
+    let finally = |it: &Snapshot| {
+        Snapshot::settled(holds.removed_from(&it.cluster.cib), it.cluster.now).hosts(&root, is_promoted)
+    };
+    let last =
+        wait::linger(runner, &moved.roots(), |snapshot| force && !is_promoted || finally(snapshot) == hosts)?;
+    if finally(&last) != hosts {
+        if !force {
+            return Err(Failure::new(
+                ExitCode::ERROR,
+                return_warning(&last, &root, &source, &finally(&last)),
+            ));
+        }
+        moved = Expectation { anywhere: moved.anywhere, ..Expectation::default() };
+    }
+    let hosts = wait::conclude(runner, &before, &moved)?.hosts(&root, is_promoted);
+    runner.note(format!("{root} {} on {}", if is_promoted { "is promoted" } else { "runs" }, listed(&hosts)));
     Ok(())
+}
+
+/// Restarts the demoted instance by these holds.
+fn restart_source(
+    runner: &mut Runner<'_>,
+    before: &Snapshot,
+    stop: &[Hold],
+    start: &[Hold],
+) -> Result<(), Failure> {
+    let (running, held) =
+        (before.running(), settled_with(&before.cluster.cib, stop, before.cluster.now).active());
+    let absent: Places = &running - &held;
+    runner.hold(stop.to_vec())?;
+    let stopped =
+        Wait::new(STOP, before).expect(runner, &Expectation { absent, ..Expectation::default() })?;
+    runner.hold(start.to_vec())?;
+    let started = Expectation::of_change(&held, &running);
+    Wait::new(START, &stopped).until(runner, |snapshot| Ok(wait::unsettled(&started, snapshot)))?;
+    wait::fit_again(runner, before, &started.roots())
 }

@@ -4,6 +4,16 @@
 use std::time::Duration;
 use xml::Element;
 
+/// What a restart looks after.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Care {
+    /// It hands a promoted role over, ends at the first failure, and waits for monitors and replicas.
+    #[default]
+    Full,
+    /// Like Pacemaker's `crm_resource --restart`, it ends as soon as the resources are active again.
+    AsPacemaker,
+}
+
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Restart {
     pub resource: String,
@@ -11,8 +21,7 @@ pub struct Restart {
     pub node: Option<String>,
     /// With a node, only demotes the instance there.
     pub is_demotion: bool,
-    /// The restart ends only when as many instances are promoted as before.
-    pub awaits_promotion: bool,
+    pub care: Care,
     /// The resources whose `target-role` is to stop it, as in Pacemaker. If that would not, a hold does.
     pub role_holders: Vec<String>,
 }
@@ -57,7 +66,7 @@ pub struct Job {
 impl Job {
     /// Returns the name under which to change the CIB. After a change of the nodes or the status by a client that is not
     /// in `messages::cib::SAFE_CLIENTS`, the DC calls an election.
-    pub(crate) const fn client(&self) -> &'static str {
+    pub const fn client(&self) -> &'static str {
         match self.operation {
             Operation::Restart(_) | Operation::RollingRestart { .. } | Operation::Move { .. } => {
                 "crm_resource"
@@ -75,10 +84,10 @@ impl Job {
             element
         };
         let mut job = match &self.operation {
-            Operation::Restart(Restart { resource, node, is_demotion, awaits_promotion, role_holders }) => {
+            Operation::Restart(Restart { resource, node, is_demotion, care, role_holders }) => {
                 element("restart", &[("resource", Some(resource)), ("node", node.as_ref())])
                     .with_attr("demotion", is_demotion)
-                    .with_attr("promotion", awaits_promotion)
+                    .with_attr("full-care", *care == Care::Full)
                     .with_children(role_holders.iter().map(|id| element("holder", &[("name", Some(id))])))
             }
             Operation::RollingRestart { resource } => {
@@ -112,7 +121,7 @@ impl Job {
                 resource: text("resource")?,
                 node: text("node"),
                 is_demotion: flag("demotion"),
-                awaits_promotion: flag("promotion"),
+                care: if flag("full-care") { Care::Full } else { Care::AsPacemaker },
                 role_holders: names(),
             }),
             "rolling-restart" => Operation::RollingRestart { resource: text("resource")? },

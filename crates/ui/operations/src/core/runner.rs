@@ -1,108 +1,56 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The steps that all operations share: changing the CIB, keeping holds alive, and waiting.
+//! The frame of all operations: changes of the CIB, the holds' renewal and removal, and the report of a failure.
 
-use crate::connection::{Connection, Guard};
-use crate::expectation::Expectation;
-use crate::hold::{self, Hold};
-use crate::request::{Job, Operation};
-use crate::snapshot::{Snapshot, now};
-use crate::{drain, listed, relocate, restart, rolling};
+use super::environment::{Environment, Event, Guard};
+use super::hold::{self, Hold, Holds};
+use super::request::{Job, Operation};
+use super::snapshot::Snapshot;
+use super::vigil::Vigil;
+use super::wait::POLL_INTERVAL;
+use super::{drain, node_restart, relocate, restart, rolling};
 use diagnostics::Failure;
-use model::{ExitCode, WallTime};
-use signal_hook::consts::SIGINT;
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
+use model::{ExitCode, Instant};
+use std::collections::BTreeSet;
+use std::time::Duration;
 use xml::Element;
 
-/// The goals of a restart's two steps.
-pub const STOP: &str = "stop";
-pub const START: &str = "start again";
-
-/// The shortest time between two queries.
-const POLL_INTERVAL: Duration = Duration::from_millis(200);
-/// A step has failed if the cluster is idle for this long. Covers the delay of promotion scores.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
-/// Added to the resources' timeouts, for scheduling.
-const TIMEOUT_MARGIN: Duration = Duration::from_secs(10);
-/// The lifetime of a constraint, and so the longest outage if the worker is lost. Each renewal is a new revision.
+/// The lease of a constraint, and so the longest outage if the worker is lost. Each renewal aborts a transition.
 const CONSTRAINT_LEASE: Duration = Duration::from_secs(60);
-/// The lifetime of a standby. Longer, since it causes no outage, and should outlast the reboot of the worker's node.
-const STANDBY_LEASE: Duration = Duration::from_secs(300);
-/// The shortest lifetime, above the usual difference between the nodes' clocks.
+/// The lease of a standby. Longer, since it causes no outage.
+const STANDBY_LEASE: Duration = Duration::from_secs(240);
+/// The shortest lease, which leaves a busy node time for the renewal.
 const LEASE_MIN: Duration = Duration::from_secs(5);
 /// Limit on the attempts of a change, which concurrent changes or a restart of the CIB manager can fail.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
+/// The time that the cluster gets to recover from a failure, before its state is reported.
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The progress of an operation.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Event {
-    /// The first change is made.
-    Begun,
-    /// The `target-role` of a restart's `role_holders` is set to `stopped`.
-    Disabled,
-    /// Their `target-role` is restored.
-    Enabled,
-    /// A step has begun, and waits for these resources or nodes to do `goal`.
-    Waiting {
-        goal: String,
-        names: Vec<String>,
-    },
-    /// The step has failed, and these have not done `goal`.
-    GaveUp {
-        goal: String,
-        names: Vec<String>,
-    },
-    Note(String),
-}
-
-/// The conditions under which a wait ends early.
+/// What the CIB has of an operation's holds.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Until {
-    /// The cluster is idle, or the operation is cancelled.
-    Idle,
-    /// Only a termination of the worker: a node that is being restarted must stay drained after ctrl-C.
-    Terminated,
+enum Placement {
+    Absent,
+    /// A change has failed, perhaps only by the loss of its reply.
+    Unknown,
+    Placed {
+        renew_at: Instant,
+    },
 }
 
 pub(crate) struct Runner<'a> {
-    pub connection: Connection,
-    timeout: Option<Duration>,
-    /// Distinguishes this operation's holds from those of others.
-    owner: String,
-    holds: Vec<Hold>,
-    /// The time at which to renew the holds; `None` if none can be in the CIB.
-    renewal: Option<Instant>,
-    /// The last signal that asked to cancel, or 0.
-    signal: &'a AtomicUsize,
-    report: &'a mut dyn FnMut(Event),
+    pub environment: &'a mut dyn Environment,
+    pub timeout: Option<Duration>,
+    holds: Holds,
+    placement: Placement,
+    /// `None` until the operation is about to change something, and in a restart like Pacemaker's.
+    vigil: Option<Vigil>,
 }
 
-/// Carries out a job, and removes its holds whatever the result.
-pub(crate) fn execute(
-    job: &Job,
-    connection: Connection,
-    signal: &AtomicUsize,
-    report: &mut dyn FnMut(Event),
-) -> Result<(), Failure> {
-    // The history takes an incident's cause from the first word.
-    let kind = match job.operation {
-        Operation::Restart(_) | Operation::RollingRestart { .. } => "restart",
-        Operation::Move { .. } => "move",
-        Operation::Drain { .. } | Operation::Undrain { .. } | Operation::RestartNodes { .. } => "drain",
-    };
-    let owner = format!("{kind}-{:x}-{:x}", now().secs, std::process::id());
-    let runner = &mut Runner {
-        connection,
-        timeout: job.timeout,
-        owner,
-        holds: Vec::new(),
-        renewal: None,
-        signal,
-        report,
-    };
-    let cib = runner.connection.read()?;
+/// Carries out a job, and removes its holds whatever the result. `number` tells it from others that begin in this second.
+pub fn execute(job: &Job, number: u32, environment: &mut dyn Environment) -> Result<(), Failure> {
+    let (cib, now) = (environment.read()?.cib, environment.now().wall);
     // ACLs may forbid this, and expired holds have no effect.
-    let _ = runner.connection.write(&cib, &hold::without_expired(&cib, now()), Guard::Nothing);
+    let _ = environment.write(&cib, &hold::without_expired(&cib, now), Guard::Nothing);
+    let runner = &mut Runner::new(job, number, environment);
     let result = match &job.operation {
         Operation::Restart(request) => restart::run(runner, request),
         Operation::RollingRestart { resource } => rolling::restart_instances(runner, resource),
@@ -112,62 +60,100 @@ pub(crate) fn execute(
         Operation::Drain { node, force } => drain::drain(runner, node, *force),
         Operation::Undrain { node } => drain::undrain(runner, node),
         Operation::RestartNodes { nodes, command, force } => {
-            rolling::restart_nodes(runner, nodes, command, *force)
+            node_restart::run(runner, nodes, command, *force)
         }
     };
     let lease_s = runner.lease(&runner.holds).as_secs();
-    match runner.hold(Vec::new()) {
+    let result = match runner.hold(Vec::new()) {
         Ok(()) => result,
         Err(failure) => {
             let detail =
                 format!("The temporary settings could not be removed; they expire within {lease_s} s");
             Err(result.err().unwrap_or(failure).with_detail(detail))
         }
-    }
+    };
+    result.map_err(|failure| runner.with_state(failure))
 }
 
-impl Runner<'_> {
+impl<'a> Runner<'a> {
+    pub fn new(job: &Job, number: u32, environment: &'a mut dyn Environment) -> Runner<'a> {
+        // The history takes an incident's cause from the first word.
+        let kind = match job.operation {
+            Operation::Restart(_) | Operation::RollingRestart { .. } => "restart",
+            Operation::Move { .. } => "move",
+            Operation::Drain { .. } | Operation::Undrain { .. } => "drain",
+            Operation::RestartNodes { .. } => "update",
+        };
+        let holds = Holds::none(&format!("{kind}-{:x}-{number:x}", environment.now().wall.secs));
+        Runner { environment, timeout: job.timeout, holds, placement: Placement::Absent, vigil: None }
+    }
+
+    pub fn now(&self) -> Instant {
+        self.environment.now().instant
+    }
+
     pub fn snapshot(&mut self) -> Result<Snapshot, Failure> {
-        Snapshot::read(&mut self.connection)
+        Snapshot::read(self.environment)
     }
 
     pub fn report(&mut self, event: Event) {
-        (self.report)(event);
+        self.environment.report(event);
     }
 
     pub fn note(&mut self, text: String) {
         self.report(Event::Note(text));
     }
 
-    pub fn check_cancelled(&self, until: Until) -> Result<(), Failure> {
-        match self.signal.load(Ordering::Relaxed) {
-            0 => Ok(()),
-            signal if until == Until::Terminated && signal == SIGINT.unsigned_abs() as usize => Ok(()),
-            _ => Err(Failure::new(ExitCode::ERROR, "cancelled")),
-        }
+    pub fn check_cancelled(&self) -> Result<(), Failure> {
+        self.environment.interruption().map_or(Ok(()), |_| Err(Failure::new(ExitCode::ERROR, "cancelled")))
+    }
+
+    /// Makes all further waits end at a failure of these resources or of a node, unless the first `before` shows it.
+    pub fn watch(&mut self, before: &Snapshot, roots: BTreeSet<String>) {
+        self.vigil.get_or_insert_with(|| Vigil::new(before)).add(roots);
+    }
+
+    pub const fn holds(&self) -> &Holds {
+        &self.holds
+    }
+
+    pub const fn vigil(&self) -> Option<&Vigil> {
+        self.vigil.as_ref()
     }
 
     /// Applies `edit` to the current CIB, again if a concurrent change or a lost connection interferes.
     pub fn change(&mut self, guard: Guard, edit: impl Fn(&Element) -> Element) -> Result<(), Failure> {
-        let since = Instant::now();
+        let since = self.now();
         loop {
-            let connection = &mut self.connection;
-            let failure = match connection.read().and_then(|cib| connection.write(&cib, &edit(&cib), guard)) {
+            let environment = &mut *self.environment;
+            let failure = match environment
+                .read()
+                .and_then(|it| environment.write(&it.cib, &edit(&it.cib), guard))
+            {
                 Ok(true) => return Ok(()),
                 Ok(false) => Failure::new(ExitCode::TIMEOUT, "Could not change the CIB: it changes too fast"),
                 Err(failure) if [ExitCode::DISCONNECT, ExitCode::TIMEOUT].contains(&failure.code) => failure,
                 Err(failure) => return Err(failure),
             };
-            if since.elapsed() > WRITE_TIMEOUT {
+            if self.now().since(since) > WRITE_TIMEOUT {
                 return Err(failure);
             }
-            std::thread::sleep(POLL_INTERVAL / 4);
+            self.environment.sleep(POLL_INTERVAL / 4);
         }
     }
 
     /// Replaces this operation's holds.
     pub fn hold(&mut self, holds: Vec<Hold>) -> Result<(), Failure> {
-        self.hold_and_change(holds, Guard::Nothing, Element::clone)
+        if holds.is_empty() && self.placement == Placement::Absent {
+            return Ok(());
+        }
+        // Another tool may be writing into a standby's set.
+        let has_standby = self.holds.has_standby() || self.holds.replaced_by(holds.clone()).has_standby();
+        self.hold_and_change(
+            holds,
+            if has_standby { Guard::Configuration } else { Guard::Nothing },
+            Element::clone,
+        )
     }
 
     /// Replaces this operation's holds, and applies `edit` in the same change.
@@ -177,82 +163,60 @@ impl Runner<'_> {
         guard: Guard,
         edit: impl Fn(&Element) -> Element,
     ) -> Result<(), Failure> {
-        if holds.is_empty() && self.renewal.is_none() && guard == Guard::Nothing {
-            return Ok(());
-        }
-        let (owner, lease) = (self.owner.clone(), self.lease(&holds));
-        // After a lost reply, the change may have been made.
-        self.renewal.get_or_insert_with(Instant::now);
-        let end = || WallTime::from_secs(now().secs.saturating_add_unsigned(lease.as_secs()));
-        self.change(guard, |cib| edit(&hold::with_holds(cib, &owner, &holds, end())))?;
-        self.renewal = (!holds.is_empty()).then(|| Instant::now() + lease / 2);
+        let (holds, now) = (self.holds.replaced_by(holds), self.environment.now());
+        let lease = self.lease(&holds);
+        self.placement = Placement::Unknown;
+        self.change(guard, |cib| edit(&holds.placed_in(cib, lease, now.wall)))?;
+        self.placement = match holds.is_empty() {
+            true => Placement::Absent,
+            false => Placement::Placed { renew_at: now.instant + lease / 2 },
+        };
         self.holds = holds;
         Ok(())
     }
 
-    fn lease(&self, holds: &[Hold]) -> Duration {
-        if holds.iter().any(|hold| matches!(hold, Hold::Standby { .. })) {
-            return STANDBY_LEASE;
+    /// Renews the holds if that is due. Fails if they have ended: the cluster has moved on, and the plan no longer applies.
+    pub fn keep_holds(&mut self, snapshot: &Snapshot) -> Result<(), Failure> {
+        let Placement::Placed { renew_at } = self.placement else { return Ok(()) };
+        if !self.holds.are_intact(&snapshot.raw) {
+            let text = "the operation's temporary settings have expired, or somebody has changed them";
+            return Err(Failure::new(ExitCode::ERROR, text));
         }
-        self.timeout.unwrap_or(CONSTRAINT_LEASE).clamp(LEASE_MIN, CONSTRAINT_LEASE)
+        let (holds, lease, now) = (self.holds.clone(), self.lease(&self.holds), self.environment.now());
+        if renew_at <= now.instant {
+            self.change(Guard::Nothing, |cib| holds.renewed_in(cib, now.wall + lease))?;
+            self.placement = Placement::Placed { renew_at: now.instant + lease / 2 };
+        }
+        Ok(())
     }
 
-    /// Waits until an expectation is met, and returns the state that meets it.
-    pub fn expect(
-        &mut self,
-        goal: &str,
-        from: &Snapshot,
-        expectation: &Expectation,
-    ) -> Result<Snapshot, Failure> {
-        self.wait(goal, from, Until::Idle, None, |_, snapshot| Ok(snapshot.map(|it| expectation.unmet(it))))
+    fn lease(&self, holds: &Holds) -> Duration {
+        match holds.has_standby() {
+            true => STANDBY_LEASE,
+            false => self.timeout.unwrap_or(CONSTRAINT_LEASE).clamp(LEASE_MIN, CONSTRAINT_LEASE),
+        }
     }
 
-    /// Polls until `unmet` returns no names. It gets `None` while the CIB is unreachable, and returns `None` if it cannot
-    /// judge. `from` is the state before the step. The default timeout follows from the resources' timeouts.
-    pub fn wait(
-        &mut self,
-        goal: &str,
-        from: &Snapshot,
-        until: Until,
-        default_timeout: Option<Duration>,
-        mut unmet: impl FnMut(&mut Self, Option<&Snapshot>) -> Result<Option<Vec<String>>, Failure>,
-    ) -> Result<Snapshot, Failure> {
-        let mut names = unmet(self, Some(from))?.unwrap_or_default();
-        let timeout =
-            self.timeout.or(default_timeout).unwrap_or_else(|| from.longest_timeout() + TIMEOUT_MARGIN);
-        self.report(Event::Waiting { goal: goal.to_owned(), names: names.clone() });
-        let (mut progressed, mut busy, mut fewest) = (Instant::now(), Instant::now(), names.len());
-        let reason = loop {
-            let began = Instant::now();
-            self.check_cancelled(until)?;
-            let snapshot = self.snapshot();
-            match unmet(self, snapshot.as_ref().ok())? {
-                Some(left) if left.is_empty() => return snapshot,
-                Some(left) => names = left,
-                None => {}
-            }
-            if names.len() < fewest {
-                (progressed, fewest) = (began, names.len());
-            }
-            if until != Until::Idle || !snapshot.as_ref().is_ok_and(Snapshot::is_idle) {
-                busy = began;
-            }
-            if began.duration_since(busy) > IDLE_TIMEOUT {
-                break "the cluster has nothing left to do; 'systole explain' shows why".to_owned();
-            }
-            if progressed.elapsed() > timeout {
-                let error = snapshot.as_ref().err().and_then(|failure| failure.text.as_ref());
-                let error = error.map(|text| format!(" ({text})")).unwrap_or_default();
-                break format!("no progress for {} s{error}", timeout.as_secs());
-            }
-            if snapshot.is_ok() && self.renewal.is_some_and(|renewal| renewal <= began) {
-                self.hold(self.holds.clone())?;
-            }
-            // A large CIB takes long to read, and the cluster needs the CPU.
-            std::thread::sleep(POLL_INTERVAL.max(began.elapsed()).min(IDLE_TIMEOUT / 4));
+    /// Adds the state in which the operation leaves the cluster.
+    fn with_state(&mut self, mut failure: Failure) -> Failure {
+        let Some(vigil) = self.vigil.take().filter(|_| failure.code != ExitCode::INSUFFICIENT_PRIV) else {
+            return failure;
         };
-        let text = format!("gave up waiting for {} to {goal}: {reason}", listed(&names));
-        self.report(Event::GaveUp { goal: goal.to_owned(), names });
-        Err(Failure::new(ExitCode::TIMEOUT, text))
+        let deadline = self.now() + self.timeout.unwrap_or(RECOVERY_TIMEOUT).min(RECOVERY_TIMEOUT);
+        loop {
+            let Ok(snapshot) = self.snapshot() else {
+                return failure.with_detail("The present state is unknown: the CIB cannot be read");
+            };
+            let has_time =
+                failure.code == ExitCode::ERROR && self.now() < deadline && self.check_cancelled().is_ok();
+            if !has_time || snapshot.work().busy.is_disjoint(vigil.roots()) {
+                let view =
+                    if snapshot.cluster.quorate { "" } else { ", as far as a node without quorum knows it" };
+                failure.details.push(format!("The present state{view}:"));
+                failure.details.extend(vigil.describe(&snapshot).iter().map(|line| format!("  {line}")));
+                return failure;
+            }
+            self.environment.sleep(POLL_INTERVAL * 2);
+        }
     }
 }

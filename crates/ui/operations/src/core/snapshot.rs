@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The cluster at one time, real or simulated: where each resource is active, and whether actions are due.
 
-use crate::connection::Connection;
-use cib_client::filtered::{is_filtered, schedulable, without_definition_changes};
+use super::environment::{Environment, Reading};
+use super::work::{Work, is_due};
+use cib_client::filtered::{schedulable, without_definition_changes};
 use cib_client::upgrade::acceptable;
 use diagnostics::{Failure, names};
 use model::{ExitCode, Role, WallTime};
-use scheduler::{Action, Cluster, NodeId, Resource, ResourceId, Variant};
+use scheduler::{Cluster, NodeId, Resource, ResourceId, Variant};
 use status::find::{NameMatch, base_name, find};
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 use xml::Element;
 
 /// Number of simulated transitions after which a cluster is considered not to settle, as in `systole plan`.
@@ -36,22 +38,21 @@ pub(crate) struct Snapshot {
     /// The CIB as read, for changes. `cluster.cib` is upgraded, for simulations.
     pub raw: Element,
     pub cluster: Cluster,
-}
-
-pub(crate) fn now() -> WallTime {
-    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-    WallTime::from_secs(i64::try_from(now.as_secs()).unwrap_or(i64::MAX))
+    /// ACLs hide some of the CIB.
+    pub is_partial: bool,
+    work: OnceCell<Work>,
 }
 
 impl Snapshot {
-    pub fn read(connection: &mut Connection) -> Result<Snapshot, Failure> {
-        let raw = connection.read()?;
-        let cib = match is_filtered(connection.access()?, &raw) {
-            true => schedulable(without_definition_changes(raw.clone(), now()), now()),
+    pub fn read(environment: &mut dyn Environment) -> Result<Snapshot, Failure> {
+        let (Reading { cib: raw, is_partial }, now) = (environment.read()?, environment.now().wall);
+        let cib = match is_partial {
+            true => schedulable(without_definition_changes(raw.clone(), now), now),
             false => raw.clone(),
         };
-        let cib = acceptable(&cib, drop).map_err(|refusal| Failure::new(ExitCode::CONFIG, refusal))?;
-        Ok(Snapshot { raw, cluster: scheduler::unpack(&cib, now()).0 })
+        let mut cib = acceptable(&cib, drop).map_err(|refusal| Failure::new(ExitCode::CONFIG, refusal))?;
+        merge::hold::ignore_dates(&mut cib);
+        Ok(Snapshot { raw, cluster: scheduler::unpack(&cib, now).0, is_partial, work: OnceCell::new() })
     }
 
     /// Simulates transitions from `cib` until no action is due.
@@ -66,7 +67,7 @@ impl Snapshot {
             cib = next;
             cluster = scheduler::unpack(&cib, now).0;
         }
-        Snapshot { raw: cib, cluster }
+        Snapshot { raw: cib, cluster, is_partial: false, work: OnceCell::new() }
     }
 
     /// Returns the places that the actions already due lead to, such as those of another operation.
@@ -74,12 +75,9 @@ impl Snapshot {
         Snapshot::settled(self.cluster.cib.clone(), self.cluster.now).active()
     }
 
-    /// Returns whether no operation is pending, and no action is due.
-    pub fn is_idle(&self) -> bool {
-        let is_pending =
-            |resource: &Resource| resource.state.pending_action.is_some() && !resource.state.failed;
-        !self.cluster.resources.iter().any(is_pending)
-            && !scheduler::schedule(&self.cluster, &scheduler::Options::default()).actions.iter().any(is_due)
+    /// Returns what is in progress or due.
+    pub fn work(&self) -> &Work {
+        self.work.get_or_init(|| Work::of(self))
     }
 
     /// Returns all places, including those of instances that are starting, stopping or failed.
@@ -101,6 +99,7 @@ impl Snapshot {
     pub fn running(&self) -> Places {
         self.places(self.cluster.top.iter().copied(), |resource| {
             !resource.state.failed
+                && !resource.state.active_on.iter().any(|&node| self.cluster.node(node).state.unclean)
                 && resource.state.pending_action.as_deref().is_none_or(|task| task == "monitor")
         })
     }
@@ -158,6 +157,17 @@ impl Snapshot {
         Duration::from_millis(totals_ms.into_values().max().unwrap_or(0))
     }
 
+    /// Returns the IDs of all top-level resources.
+    pub fn roots(&self) -> BTreeSet<String> {
+        self.cluster.top.iter().map(|&id| self.cluster.resource(id).id.to_string()).collect()
+    }
+
+    /// Returns the ID of the top-level resource that has a primitive of this name.
+    pub fn root_named(&self, primitive: &str) -> Option<&str> {
+        let id = find(&self.cluster, base_name(primitive), NameMatch::Base)?;
+        Some(&self.cluster.resource(self.root_of(id)).id)
+    }
+
     /// Returns the top-level resource that `id` belongs to, which may be a bundle.
     pub fn root_of(&self, mut id: ResourceId) -> ResourceId {
         while let Some(parent) = self.cluster.resource(id).parent {
@@ -169,17 +179,18 @@ impl Snapshot {
     /// Returns the nodes on which a top-level resource is active or promoted. A bundle's container counts as its host.
     pub fn hosts(&self, root: &str, is_promoted: bool) -> BTreeSet<String> {
         let cluster = &self.cluster;
-        let host =
-            |node: NodeId| match cluster.launcher_of(node).filter(|&launcher| cluster.is_of_bundle(launcher))
-            {
-                Some(container) => cluster.node_of(container),
-                None => Some(node),
-            };
         let places =
             self.places(cluster.resource_named(root), |resource| !is_bundle_connection(cluster, resource));
         let nodes = places.iter().filter(|place| place.is_promoted == is_promoted);
-        let hosts = nodes.filter_map(|place| host(cluster.node_named(&place.node)?));
-        hosts.map(|host| cluster.node(host).name.to_string()).collect()
+        nodes.filter_map(|place| self.host_of(cluster.node_named(&place.node)?)).collect()
+    }
+
+    /// Returns a node's name or, for a bundle's container, that of its host.
+    pub fn host_of(&self, node: NodeId) -> Option<String> {
+        let cluster = &self.cluster;
+        let container = cluster.launcher_of(node).filter(|&launcher| cluster.is_of_bundle(launcher));
+        let host = container.map_or(Some(node), |container| cluster.node_of(container))?;
+        Some(cluster.node(host).name.to_string())
     }
 
     /// Finds a resource by its ID, or a cloned one by its configured ID.
@@ -210,15 +221,11 @@ fn is_bundle_connection(cluster: &Cluster, resource: &Resource) -> bool {
         .any(|remote| cluster.resource(remote).id == resource.id)
 }
 
-fn primitive_name(resource: &Resource) -> &str {
+pub(crate) fn primitive_name(resource: &Resource) -> &str {
     if resource.state.unique { &resource.id } else { base_name(&resource.id) }
 }
 
 fn unknown(kind: &str, name: &str, known: &[&str]) -> Failure {
     let hint = names::suggestion(name, known).map(|hint| format!(": {hint}")).unwrap_or_default();
     Failure::new(ExitCode::NOSUCH, format_args!("{kind} '{name}' not found{hint}"))
-}
-
-fn is_due(action: &Action) -> bool {
-    action.in_graph && !action.pseudo && action.runnable
 }

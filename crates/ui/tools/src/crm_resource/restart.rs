@@ -12,7 +12,7 @@ use cib_client::CibSession;
 use diagnostics::Failure;
 use model::ExitCode;
 use model::options::meta;
-use operations::{Event, Follow, Job, Operation, Restart, STOP, STOPPED};
+use operations::{Care, Event, Follow, Job, Operation, Restart, STOP, STOPPED};
 use output::{Format, Output};
 use scheduler::{ResourceId, Variant};
 use status::find::base_name;
@@ -55,7 +55,7 @@ pub(super) fn restart(site: &mut Site<'_>, out: &mut Output<'_>) -> Result<ExitC
         resource: site.requested().to_owned(),
         node: site.node.map(|node| site.node_name(node).to_owned()),
         is_demotion: site.options.promoted_only(),
-        awaits_promotion: false,
+        care: Care::AsPacemaker,
         role_holders: subject.holders.iter().map(configured_id).collect(),
     };
     let timeout_s = whole_seconds(site.options.timeout_ms());

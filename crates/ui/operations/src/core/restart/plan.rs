@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Restart: bans a resource until it and its dependents have stopped, then brings them back where they were.
+//! Chooses the means of a restart, and simulates it.
 
-use crate::connection::Guard;
-use crate::expectation::Expectation;
-use crate::hold::Hold;
-use crate::preview::Stage;
-use crate::request::Restart;
-use crate::runner::{Event, Runner, START, STOP, Until};
-use crate::snapshot::{Place, Places, Snapshot};
-use crate::{listed, marks, refusal};
+use crate::core::expectation::Expectation;
+use crate::core::handover::Handover;
+use crate::core::hold::Hold;
+use crate::core::request::{Care, Restart};
+use crate::core::snapshot::{Place, Places, Snapshot};
+use crate::core::stage::{Stage, settled_with};
+use crate::core::{marks, refusal, replicas};
 use diagnostics::Failure;
 use model::ExitCode;
 use scheduler::{Resource, Variant};
@@ -17,7 +16,7 @@ use std::collections::BTreeSet;
 
 /// The way in which a restart stops its subject.
 #[derive(PartialEq, Eq)]
-enum Means {
+pub(crate) enum Means {
     /// Holds. `fallback` is the resource to disable if ACLs forbid them; `None` if that would stop more than the subject.
     Ban { fallback: Option<String> },
     /// Marks in the instances' history.
@@ -30,15 +29,64 @@ enum Means {
 pub(crate) struct Prepared {
     pub stage: Stage,
     /// The instances to restart.
-    subject: Places,
-    means: Means,
-    stopped: Expectation,
-    /// The holds during the start.
-    pub pins: Vec<Hold>,
-    started: Expectation,
+    pub subject: Places,
+    pub means: Means,
+    /// The handover that comes first, and its end.
+    pub handover: Option<(Handover, Expectation)>,
+    pub stop_holds: Vec<Hold>,
+    pub stopped: Expectation,
+    pub start_holds: Vec<Hold>,
+    pub started: Expectation,
 }
 
+/// Plans a restart. An instance that is promoted hands its role over first, if another can take it.
 pub(crate) fn prepare(snapshot: &Snapshot, request: &Restart) -> Result<Prepared, Failure> {
+    let mut direct = prepare_direct(snapshot, request, &[])?;
+    let (Some(node), Some(place), Care::Full) = (&request.node, direct.subject.first(), request.care) else {
+        return Ok(direct);
+    };
+    let (node, root) = (snapshot.node_name(node)?, place.root.clone());
+    let promoted = snapshot.hosts(&root, true);
+    if !promoted.contains(&node) || direct.stage.refusal.is_some() {
+        return Ok(direct);
+    }
+    let handover = Handover::new(snapshot, &root, &node, None);
+    let mut stage =
+        Stage::new(snapshot, handover.holds.clone(), format!("the restart of {}", request.resource));
+    let held = stage.settled();
+    let obstacle = match handover.veto(snapshot) {
+        // The scheduler ignores a mark on a demotion.
+        None if direct.means == Means::Mark => {
+            Some("only a restart of the whole instance can hand the role over".to_owned())
+        }
+        None if held.hosts(&root, true).len() < promoted.len() => {
+            Some("no other instance can be promoted".to_owned())
+        }
+        veto => veto,
+    };
+    if let Some(obstacle) = obstacle {
+        let risk =
+            format!("{root} has no promoted instance during its restart on {node}, because {obstacle}");
+        direct
+            .stage
+            .risks
+            .extend((promoted.len() == 1 && snapshot.hosts(&root, false).len() > 1).then_some(risk));
+        return Ok(direct);
+    }
+    let mut moved = Expectation::of_change(&snapshot.baseline(), &held.active());
+    moved.absent = (&snapshot.active() - &held.active()).into_iter().filter(|it| it.root == root).collect();
+    let handed_over = Snapshot::settled(replicas::rescored(snapshot, &held), snapshot.cluster.now);
+    let mut rest = prepare_direct(&handed_over, request, &handover.holds)?;
+    rest.started
+        .anywhere
+        .extend(handed_over.running().into_iter().filter(|it| moved.roots().contains(&it.root)));
+    stage.later = [rest.stage.holds].into_iter().chain(rest.stage.later).collect();
+    (stage.is_restart, stage.named, stage.refusal) = (true, direct.stage.named, rest.stage.refusal);
+    Ok(Prepared { stage, handover: Some((handover, moved)), ..rest })
+}
+
+/// Plans the stop and the start. The holds `kept` last through both.
+fn prepare_direct(snapshot: &Snapshot, request: &Restart, kept: &[Hold]) -> Result<Prepared, Failure> {
     let (cluster, name) = (&snapshot.cluster, request.resource.as_str());
     let node = request.node.as_deref().map(|node| snapshot.node_name(node)).transpose()?;
     let id = snapshot.resource(name)?;
@@ -102,7 +150,8 @@ pub(crate) fn prepare(snapshot: &Snapshot, request: &Restart) -> Result<Prepared
             subject.first().filter(|_| is_in_group).map(|place| Hold::pin(&root.id, &place.node, false));
         stays.into_iter().chain([Hold::ban(&resource.id, None, false)]).collect()
     };
-    let mut stage = Stage::new(snapshot, holds, format!("the restart of {name}"));
+    let stop_holds = [kept, &holds].concat();
+    let mut stage = Stage::new(snapshot, stop_holds.clone(), format!("the restart of {name}"));
     stage.is_restart = true;
     stage.named =
         snapshot.places(named.iter().copied(), |_| true).into_iter().map(|place| place.primitive).collect();
@@ -121,7 +170,17 @@ pub(crate) fn prepare(snapshot: &Snapshot, request: &Restart) -> Result<Prepared
     } else {
         let held = stage.settled();
         let lost: Places = before.difference(&held.active()).cloned().collect();
-        let pins = pins(&lost, &held, &stage.released(&held).active(), &root.id);
+        let pins = pins(&lost, &held, &settled_with(&held.raw, kept, cluster.now).active(), &root.id);
+        let back = settled_with(&held.raw, &[kept, &pins].concat(), cluster.now).active();
+        let count = |places: &Places, lost: &Place| {
+            places.iter().filter(|it| it.primitive == lost.primitive && !it.is_promoted).count()
+        };
+        let stranded = lost.iter().find(|it| count(&back, it) < count(&before, it));
+        if let (Some(Place { unit, .. }), Care::Full) = (stranded, request.care) {
+            stage.refusal = Some(refusal(format_args!(
+                "{unit} would not start again; 'systole explain' shows the cluster's state"
+            )));
+        }
         (lost, pins)
     };
     if !subject.is_subset(&lost) {
@@ -131,7 +190,7 @@ pub(crate) fn prepare(snapshot: &Snapshot, request: &Restart) -> Result<Prepared
     }
     let affected: BTreeSet<&str> = lost.iter().map(|place| &*place.primitive).collect();
     let is_awaited = |place: &&Place| {
-        affected.contains(&*place.primitive) && (request.awaits_promotion || !place.is_promoted)
+        affected.contains(&*place.primitive) && (request.care == Care::Full || !place.is_promoted)
     };
     let started = Expectation {
         present: subject.iter().filter(|place| node.is_some() && !place.is_promoted).cloned().collect(),
@@ -139,7 +198,10 @@ pub(crate) fn prepare(snapshot: &Snapshot, request: &Restart) -> Result<Prepared
         ..Expectation::default()
     };
     let stopped = Expectation { absent: lost, ..Expectation::default() };
-    Ok(Prepared { stage, subject, means, stopped, pins, started })
+    let start_holds = [kept, &pins].concat();
+    stage.later = vec![start_holds.clone(), Vec::new()];
+    stage.later.dedup();
+    Ok(Prepared { stage, subject, means, handover: None, stop_holds, stopped, start_holds, started })
 }
 
 /// Returns the pins that bring back the resources that would start elsewhere, since stickiness ends with the stop.
@@ -155,92 +217,4 @@ fn pins(lost: &Places, held: &Snapshot, released: &Places, subject: &str) -> Vec
     let strayed = strayed.filter(|place| !is_crowding(&place.root));
     let pins: BTreeSet<(&str, &str)> = strayed.map(|place| (&*place.root, &*place.node)).collect();
     pins.into_iter().map(|(root, node)| Hold::pin(root, node, false)).collect()
-}
-
-pub(crate) fn run(runner: &mut Runner<'_>, request: &Restart) -> Result<(), Failure> {
-    let before = runner.snapshot()?;
-    let prepared = prepare(&before, request)?;
-    prepared.stage.check()?;
-    runner.check_cancelled(Until::Idle)?;
-    let holds = prepared.stage.holds.clone();
-    let stopped = match &prepared.means {
-        Means::Role => stop_disabled(runner, &before, &prepared.stopped, &request.role_holders, true)?,
-        Means::Mark => {
-            let marked = |cib: &_| marks::with_marks(cib, &prepared.subject, true);
-            runner.hold_and_change(holds, Guard::Everything, marked)?;
-            stop_marked(runner, &before, &prepared.subject)?
-        }
-        Means::Ban { fallback } => match (runner.hold(holds), fallback) {
-            (Ok(()), _) => {
-                runner.report(Event::Begun);
-                let stopped = runner.expect(STOP, &before, &prepared.stopped)?;
-                runner.hold(prepared.pins.clone())?;
-                stopped
-            }
-            (Err(failure), Some(resource)) if failure.code == ExitCode::INSUFFICIENT_PRIV => {
-                let holders = marks::role_holders(&before.raw, resource);
-                stop_disabled(runner, &before, &prepared.stopped, &holders, false)?
-            }
-            (Err(failure), _) => return Err(failure),
-        },
-    };
-    runner.expect(START, &stopped, &prepared.started)?;
-    runner.hold(Vec::new())
-}
-
-/// Disables `holders` until the expectation is met or given up. `is_requested` says that they are the request's.
-fn stop_disabled(
-    runner: &mut Runner<'_>,
-    before: &Snapshot,
-    expectation: &Expectation,
-    holders: &[String],
-    is_requested: bool,
-) -> Result<Snapshot, Failure> {
-    let failed = |verb: &str, failure: Failure| {
-        let text = format!("Could not {verb} target-role for {}: {}", listed(holders), failure.code);
-        Failure { details: failure.text.into_iter().collect(), ..Failure::new(failure.code, text) }
-    };
-    if let Err(failure) = runner.change(Guard::Configuration, |cib| marks::disabled(cib, holders)) {
-        // After a lost reply, the change may have been made.
-        let _ = enable(runner, before, holders);
-        return Err(failed("set", failure));
-    }
-    runner.report(Event::Begun);
-    if is_requested {
-        runner.report(Event::Disabled);
-    }
-    let stopped = runner.expect(STOP, before, expectation);
-    enable(runner, before, holders).map_err(|failure| failed("unset", failure))?;
-    if is_requested {
-        runner.report(Event::Enabled);
-    }
-    stopped
-}
-
-/// Restores the `target-role` of `holders`.
-fn enable(runner: &mut Runner<'_>, before: &Snapshot, holders: &[String]) -> Result<(), Failure> {
-    let mut restore = |keeps_sets| {
-        runner.change(Guard::Nothing, |cib| marks::enabled(cib, holders, &before.raw, keeps_sets))
-    };
-    match restore(false) {
-        // The right to write an nvpair covers the creation of its set, but not the removal.
-        Err(failure) if failure.code == ExitCode::INSUFFICIENT_PRIV => restore(true),
-        result => result,
-    }
-}
-
-/// Waits until the stops have replaced the marks, and removes those that remain otherwise.
-fn stop_marked(runner: &mut Runner<'_>, before: &Snapshot, subject: &Places) -> Result<Snapshot, Failure> {
-    runner.report(Event::Begun);
-    let marked = Snapshot { raw: marks::with_marks(&before.raw, subject, true), ..before.clone() };
-    let stopped = runner.wait(STOP, &marked, Until::Idle, None, |_, snapshot| {
-        let left = snapshot.map(|snapshot| marks::still_marked(&snapshot.raw, subject));
-        let units = left.map(|left| left.into_iter().map(|place| place.unit).collect::<BTreeSet<_>>());
-        Ok(units.map(Vec::from_iter))
-    });
-    if stopped.is_err() {
-        runner
-            .hold_and_change(Vec::new(), Guard::Everything, |cib| marks::with_marks(cib, subject, false))?;
-    }
-    stopped
 }

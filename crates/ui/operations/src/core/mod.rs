@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The operations' decisions (rules O1 to O6 of `docs/protocol.md`). All that they know and do passes through an
+//! [`Environment`], so the same code runs in the worker and in the simulator.
+//!
+//! An operation changes the configuration by *holds*: constraints and node attributes that it has to renew, or the DC
+//! deletes them. Only a restart by `target-role` and the standby of a drained node last without it.
+
+mod agents;
+mod drain;
+mod environment;
+mod expectation;
+mod handover;
+mod hold;
+mod marks;
+mod node_restart;
+mod preview;
+mod relocate;
+mod replicas;
+mod request;
+mod restart;
+mod rolling;
+mod runner;
+mod snapshot;
+mod stage;
+mod standby;
+#[cfg(test)]
+mod tests;
+mod vigil;
+mod wait;
+mod work;
+
+pub use environment::{CommandEnd, Environment, Event, Guard, Interruption, Reading, START, STOP};
+pub use marks::STOPPED;
+pub use preview::{Preview, preview};
+pub use request::{Care, Job, Operation, Restart};
+pub use runner::execute;
+
+use diagnostics::Failure;
+use model::ExitCode;
+use std::fmt::Display;
+
+/// Creates the error for an operation that is refused before it changes anything.
+fn refusal(text: impl Display) -> Failure {
+    Failure::new(ExitCode::UNSATISFIED, text)
+}
+
+/// Joins names, and abbreviates a long list.
+pub fn listed<T: AsRef<str>>(names: impl IntoIterator<Item = T>) -> String {
+    const SHOWN: usize = 8;
+    let names: Vec<T> = names.into_iter().collect();
+    let shown = names.iter().take(SHOWN).map(T::as_ref).collect::<Vec<_>>().join(", ");
+    match names.len().saturating_sub(SHOWN) {
+        0 => shown,
+        more => format!("{shown} and {more} more"),
+    }
+}

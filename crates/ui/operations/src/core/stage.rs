@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! One step of an operation on a simulated CIB, and its effects as a plan.
+
+use super::hold::{Hold, Holds};
+use super::replicas;
+use super::snapshot::Snapshot;
+use advice::plan::{Effect, Outcome, Plan};
+use diagnostics::Failure;
+use model::WallTime;
+use model::flaw::{self, Flaw};
+use std::collections::BTreeSet;
+use std::time::Duration;
+use xml::Element;
+
+pub(crate) struct Stage {
+    pub holds: Vec<Hold>,
+    /// The CIB after the change.
+    pub proposed: Element,
+    /// The holds that replace these in turn, each once the last have taken effect.
+    pub later: Vec<Vec<Hold>>,
+    /// What the step stops, it starts again.
+    pub is_restart: bool,
+    /// The primitives that the user expects to be interrupted.
+    pub named: BTreeSet<String>,
+    pub notes: Vec<String>,
+    /// Reasons to ask before going ahead.
+    pub risks: Vec<String>,
+    pub refusal: Option<Failure>,
+    cause: String,
+    now: WallTime,
+}
+
+/// Returns `cib` with these simulated holds instead of earlier ones.
+fn with_holds(cib: &Element, holds: &[Hold], now: WallTime) -> Element {
+    Holds::none("preview").replaced_by(holds.to_vec()).placed_in(cib, Duration::from_secs(1), now)
+}
+
+/// Returns the state that other holds lead to from the simulated `cib`.
+pub(crate) fn settled_with(cib: &Element, holds: &[Hold], now: WallTime) -> Snapshot {
+    Snapshot::settled(with_holds(cib, holds, now), now)
+}
+
+impl Stage {
+    pub fn new(snapshot: &Snapshot, holds: Vec<Hold>, cause: String) -> Stage {
+        let now = snapshot.cluster.now;
+        let proposed = with_holds(&snapshot.cluster.cib, &holds, now);
+        let (later, named, notes, risks) = Default::default();
+        Stage { holds, proposed, later, is_restart: false, named, notes, risks, refusal: None, cause, now }
+    }
+
+    pub fn check(&self) -> Result<(), Failure> {
+        self.refusal.clone().map_or(Ok(()), Err)
+    }
+
+    /// Returns the state that the change leads to.
+    pub fn settled(&self) -> Snapshot {
+        Snapshot::settled(self.proposed.clone(), self.now)
+    }
+
+    /// Returns the primitives that the change interrupts, each with its node.
+    pub fn interrupted(&self, snapshot: &Snapshot) -> BTreeSet<(String, String)> {
+        let outcomes = self.simulate(&snapshot.cluster.cib, &self.proposed).outcomes;
+        let interrupted = outcomes.iter().filter(|outcome| outcome.effect.interrupts());
+        interrupted.flat_map(|it| it.from.iter().map(|node| (it.resource.clone(), node.clone()))).collect()
+    }
+
+    /// Returns the top-level resources that the step acts on.
+    pub fn roots(&self, snapshot: &Snapshot) -> BTreeSet<String> {
+        let outcomes = self.plan(snapshot).0.outcomes;
+        let touched = outcomes.iter().filter(|it| is_caused(it)).map(|it| &it.resource).chain(&self.named);
+        touched.filter_map(|name| snapshot.root_named(name)).map(str::to_owned).collect()
+    }
+
+    fn simulate(&self, old: &Element, new: &Element) -> Plan {
+        advice::plan::plan(old, new, self.now, &mut |cluster, graph, cib| {
+            dry_run::executed(cluster, graph, cib, self.now)
+        })
+    }
+
+    /// Returns the plan, with the operation instead of its holds as the cause, and the state at its end.
+    pub fn plan(&self, snapshot: &Snapshot) -> (Plan, Snapshot) {
+        let mut plan = self.simulate(&snapshot.cluster.cib, &self.proposed);
+        plan.differences.clear();
+        let mut state = Snapshot::settled(replicas::rescored(snapshot, &self.settled()), self.now);
+        for holds in self.later.iter().filter(|_| !flaw::has(Flaw::PlanEndsWithHolds)) {
+            let next = self.simulate(&state.raw, &with_holds(&state.raw, holds, self.now));
+            plan.steps.extend(next.steps);
+            // The start of a clone's instance can restart resources that its stop has left running.
+            add_outcomes(
+                &mut plan,
+                next.outcomes.into_iter().filter(Outcome::is_interrupted_by_change).collect(),
+            );
+            state = settled_with(&state.raw, holds, self.now);
+        }
+        for outcome in plan.outcomes.iter_mut().filter(|it| is_caused(it)) {
+            outcome.causes = vec![self.cause.clone()];
+            if self.is_restart && outcome.effect == Effect::Stopped {
+                (outcome.effect, outcome.to) = (Effect::Restarted, outcome.from.clone());
+            }
+        }
+        (plan, state)
+    }
+}
+
+pub(crate) fn is_caused(outcome: &Outcome) -> bool {
+    !outcome.in_baseline && outcome.effect != Effect::Untouched
+}
+
+/// Appends effects on resources, which then no longer count as untouched.
+pub(crate) fn add_outcomes(plan: &mut Plan, outcomes: Vec<Outcome>) {
+    let touched: BTreeSet<&String> = outcomes.iter().map(|it| &it.resource).collect();
+    plan.outcomes.retain(|it| it.effect != Effect::Untouched || !touched.contains(&it.resource));
+    plan.outcomes.extend(outcomes);
+}

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! A node's permanent `standby` attribute.
+
+use super::snapshot::Snapshot;
+use merge::hold::{self, STANDBY, is_plain_set};
+use xml::Element;
+
+pub(crate) const ON: &str = "on";
+
+/// Returns whether a node is in standby, or will be when it is online.
+pub(crate) fn is_in_standby(snapshot: &Snapshot, node: &str) -> bool {
+    snapshot.cluster.node_named(node).map(|node| snapshot.cluster.node(node)).is_some_and(|node| {
+        node.state.standby
+            || node.attributes.get(STANDBY).and_then(|value| model::parse_bool(value)) == Some(true)
+    })
+}
+
+/// Returns a node's entry. Adds one for a remote or guest node that has none, as `crm_attribute` does.
+pub(crate) fn node_entry<'c>(configuration: &'c mut Element, name: &str) -> Option<&'c mut Element> {
+    let nodes = configuration.child_or_insert("nodes");
+    if !nodes.elements().any(|node| is_named(node, name)) {
+        nodes.push(
+            Element::new("node").with_attr("id", name).with_attr("type", "remote").with_attr("uname", name),
+        );
+    }
+    nodes.elements_mut().find(|node| is_named(node, name))
+}
+
+fn is_named(node: &Element, name: &str) -> bool {
+    node.attr("uname").is_some_and(|uname| uname.eq_ignore_ascii_case(name))
+}
+
+fn sets<'c>(cib: &'c Element, name: &str) -> impl Iterator<Item = &'c Element> {
+    let mut nodes = cib.descend(&["configuration", "nodes"]).into_iter().flat_map(Element::elements);
+    nodes.find(|node| is_named(node, name)).into_iter().flat_map(Element::elements)
+}
+
+fn is_standby(pair: &Element) -> bool {
+    pair.attr("name") == Some(STANDBY)
+}
+
+pub(crate) fn value<'c>(cib: &'c Element, node: &str) -> Option<&'c str> {
+    let mut pairs = sets(cib, node).filter(|set| is_plain_set(set)).flat_map(Element::elements);
+    pairs.find(|pair| is_standby(pair))?.attr("value")
+}
+
+/// Returns `cib` with the attribute set or, for `None`, deleted.
+pub(crate) fn with_value(cib: &Element, node: &str, new: Option<&str>) -> Element {
+    let mut changed = cib.clone();
+    if new.is_none() && value(cib, node).is_none() {
+        return changed;
+    }
+    match (node_entry(changed.child_or_insert("configuration"), node), new) {
+        (Some(entry), Some(value)) => hold::set_attribute(entry, STANDBY, value),
+        (Some(entry), None) => {
+            entry.remove_elements(|set| {
+                let count = set.elements().filter(|pair| is_standby(pair)).count();
+                is_plain_set(set) && count > 0 && count == set.children().len()
+            });
+            for set in entry.elements_mut().filter(|set| is_plain_set(set)) {
+                set.remove_elements(is_standby);
+            }
+        }
+        (None, _) => {}
+    }
+    changed
+}
+
+/// Returns `cib` without the attribute and without the node's holds, which no DC may be there to end.
+pub(crate) fn ended(cib: &Element, node: &str) -> Element {
+    with_value(&hold::without(cib, |hold| sets(cib, node).any(|set| set.id() == hold.id())), node, None)
+}

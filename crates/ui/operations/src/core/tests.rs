@@ -1,0 +1,251 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Operations on a database whose cluster acts at once, and whose agent is a script of attributes. The simulator has the
+//! tests with daemons and faults.
+
+use super::hold::{Hold, Holds};
+use super::snapshot::Snapshot;
+use super::*;
+use model::{Instant, Now, WallTime};
+use std::time::Duration;
+use xml::Element;
+
+const EPOCH: WallTime = WallTime::from_secs(1_800_000_000);
+
+struct Site {
+    cib: Element,
+    elapsed: Duration,
+    /// Runs before the cluster acts.
+    agent: fn(&mut Site),
+    /// Each state that the database has had, as `PROMOTED/ACTIVE`, with its time in seconds.
+    states: Vec<(String, u64)>,
+    command_end: Option<CommandEnd>,
+}
+
+impl Site {
+    fn new(agent: &str, scores: [&str; 3]) -> Site {
+        let each = |text: &str| ["1", "2", "3"].map(|number| text.replace('#', number)).concat();
+        let pair = |name: &str, value: &str| format!("<nvpair id='{name}' name='{name}' value='{value}'/>");
+        let text = format!(
+            "<cib validate-with='pacemaker-4.0' admin_epoch='0' epoch='1' num_updates='0' have-quorum='1' dc-uuid='1'>\
+             <configuration><crm_config><cluster_property_set id='o'>{}</cluster_property_set></crm_config><nodes>{}</nodes>\
+             <resources><clone id='c'><meta_attributes id='m'>{}{}</meta_attributes>\
+             <primitive id='db' class='ocf' provider='heartbeat' type='{agent}'><operations>\
+             <op id='p' name='monitor' interval='4s' role='Promoted'/></operations></primitive></clone></resources>\
+             <constraints/></configuration><status>{}</status></cib>",
+            pair("stonith-enabled", "false"),
+            each("<node id='#' uname='n#'/>"),
+            pair("promotable", "true"),
+            pair("resource-stickiness", "10"),
+            each(
+                "<node_state id='#' uname='n#' in_ccm='true' crmd='online' join='member' expected='member'/>"
+            ),
+        );
+        let cib = xml::parse(&text).unwrap();
+        let mut site =
+            Site { cib, elapsed: Duration::ZERO, agent: |_| {}, states: Vec::new(), command_end: None };
+        ["n1", "n2", "n3"].iter().zip(scores).for_each(|(node, score)| site.set(node, "master-db", score));
+        site.sleep(Duration::ZERO);
+        site
+    }
+
+    fn node(&mut self, name: &str) -> &mut Element {
+        standby::node_entry(self.cib.child_or_insert("configuration"), name).unwrap()
+    }
+
+    fn set(&mut self, node: &str, name: &str, value: &str) {
+        merge::hold::set_attribute(self.node(node), name, value);
+    }
+
+    fn is(&self, state: &str) -> bool {
+        self.states.last().is_some_and(|(last, _)| last == state)
+    }
+
+    fn course(&self) -> String {
+        self.states.iter().map(|(state, _)| &**state).collect::<Vec<_>>().join(" ")
+    }
+
+    fn preview(&mut self, operation: Operation) -> Result<Preview, Failure> {
+        preview(&Job { operation, timeout: None }, self)
+    }
+
+    fn run(&mut self, operation: Operation) -> Result<(), Failure> {
+        let result = execute(&Job { operation, timeout: Some(Duration::from_secs(30)) }, 1, self);
+        assert_eq!(merge::hold::all(&self.cib).count(), 0);
+        result
+    }
+}
+
+impl Environment for Site {
+    fn now(&self) -> Now {
+        Now { instant: Instant::since_origin(self.elapsed), wall: EPOCH + self.elapsed, ..Now::default() }
+    }
+
+    fn sleep(&mut self, duration: Duration) {
+        self.elapsed += duration.max(Duration::from_secs(1));
+        (self.agent)(self);
+        let settled = Snapshot::settled(self.cib.clone(), self.now().wall);
+        let state =
+            [true, false].map(|role| String::from_iter(settled.hosts("c", role))).join("/").replace('n', "");
+        if !self.is(&state) {
+            self.states.push((state, self.elapsed.as_secs()));
+        }
+        self.cib = settled.raw;
+    }
+
+    fn read(&mut self) -> Result<Reading, Failure> {
+        Ok(Reading { cib: self.cib.clone(), is_partial: false })
+    }
+
+    fn write(&mut self, _: &Element, new: &Element, _: Guard) -> Result<bool, Failure> {
+        self.cib = new.clone();
+        Ok(true)
+    }
+
+    fn is_live(&self) -> bool {
+        true
+    }
+
+    fn local_node(&self) -> Option<String> {
+        None
+    }
+
+    fn interruption(&self) -> Option<Interruption> {
+        None
+    }
+
+    fn report(&mut self, _: Event) {}
+
+    fn start_command(&mut self, command: &str, _: &str) -> Result<(), Failure> {
+        self.command_end = command.parse().ok().map(CommandEnd::Exit);
+        Ok(())
+    }
+
+    fn poll_command(&mut self) -> Result<(String, Option<CommandEnd>), Failure> {
+        Ok((String::new(), self.command_end))
+    }
+}
+
+fn move_to(node: &str, force: bool) -> Operation {
+    Operation::Move { resource: "c".into(), to: Some(node.into()), from: None, force }
+}
+
+fn rolling() -> Operation {
+    Operation::RollingRestart { resource: "c".into() }
+}
+
+#[test]
+fn force_does_not_overrule_the_agent() {
+    let mut site = Site::new("pgsqlms", ["1001", "1000", "-1000"]);
+    for operation in [move_to("n3", true), rolling()] {
+        let failure = site.run(operation).unwrap_err();
+        assert_eq!(failure.code, ExitCode::UNSATISFIED);
+        assert!(failure.text.is_some_and(|text| text.contains("agent") && !text.contains("--force")));
+    }
+    let drain = site.preview(Operation::Drain { node: "n2".into(), force: false }).unwrap();
+    assert_eq!(drain.risks, ["c is left without a working replica"]);
+}
+
+#[test]
+fn a_veto_during_a_move_returns_the_role() {
+    let mut site = Site::new("pgsqlms", ["1001", "1000", "990"]);
+    site.agent = |site| site.set("n3", "master-db", "-1");
+    let failure = site.run(move_to("n3", false)).unwrap_err();
+    assert_eq!((failure.code, site.course()), (ExitCode::ERROR, "1/123 /123 1/123".to_owned()));
+    assert_eq!(failure.details.last().unwrap(), "  c runs on n1, n2, n3, promoted on n1");
+}
+
+#[test]
+fn a_rolling_restart_waits_for_each_replica_and_hands_the_role_over() {
+    let mut site = Site::new("pgsqlms", ["1001", "1000", "990"]);
+    // The old score of n2 outlives its restart, until the primary's next monitor.
+    site.agent = |site| match site.elapsed.as_secs() {
+        6 => site.set("n2", "master-db", "-1000"),
+        25 => site.set("n2", "master-db", "1000"),
+        _ if site.is("2/123") => site.set("n2", "master-db", "1002"),
+        _ => {}
+    };
+    site.run(rolling()).unwrap();
+    assert_eq!(site.course(), "1/123 1/13 1/123 1/12 1/123 2/123 2/23 2/123");
+    assert!(site.states[3].1 > 25, "{:?}", site.states);
+}
+
+#[test]
+fn redis_loses_its_old_score_by_a_restart_after_the_handover() {
+    let mut site = Site::new("redis", ["1001", "2", "2"]);
+    site.agent = |site| {
+        if site.is("2/23") {
+            site.set("n1", "master-db", "2");
+        }
+    };
+    site.run(move_to("n2", false)).unwrap();
+    assert_eq!(site.course(), "1/123 2/123 2/23 2/123");
+    let unknown = Site::new("other", ["1001", "2", "2"]).run(move_to("n2", false));
+    assert_eq!(unknown.unwrap_err().code, ExitCode::UNSATISFIED);
+}
+
+#[test]
+fn plans_that_demote_pgsql_warn_of_its_lock() {
+    let mut site = Site::new("pgsql", ["1000", "100", "-INFINITY"]);
+    site.set("n2", "db-data-status", "STREAMING|SYNC");
+    site.set("n3", "db-data-status", "STREAMING|POTENTIAL");
+    let drain = |node: &str| Operation::Drain { node: node.into(), force: false };
+    for operation in [move_to("n2", false), rolling(), drain("n1")] {
+        let preview = site.preview(operation).unwrap();
+        assert_eq!(
+            (preview.risks.join("; "), preview.refusal),
+            ("c will fail to start again on n1".to_owned(), None)
+        );
+        assert!(preview.notes.concat().contains("/var/lib/pgsql/tmp/PGSQL.lock"));
+    }
+    assert!(site.preview(drain("n2")).unwrap().risks.is_empty());
+}
+
+#[test]
+fn a_node_stays_drained_if_its_command_fails_hangs_or_restarts_nothing() {
+    for (command, code) in [("100", ExitCode::ERROR), ("hang", ExitCode::TIMEOUT), ("255", ExitCode::TIMEOUT)]
+    {
+        let mut site = Site::new("other", ["10", "5", "5"]);
+        let nodes = vec!["n2".into(), "n3".into()];
+        let failure =
+            site.run(Operation::RestartNodes { nodes, command: command.into(), force: false }).unwrap_err();
+        assert_eq!((failure.code, standby::value(&site.cib, "n2")), (code, Some("on")));
+        assert_eq!(site.course(), "1/123 1/13");
+    }
+}
+
+#[test]
+fn an_old_failure_is_not_new_under_another_instance_number() {
+    let mut snapshot = Snapshot::read(&mut Site::new("other", ["10", "5", "5"])).unwrap();
+    let operation = Element::new("lrm_rsc_op").with_attr("operation", "monitor").with_attr("call-id", 7);
+    snapshot.cluster.failed.push(scheduler::FailedOperation {
+        node: "n3".into(),
+        resource: "db:2".into(),
+        operation,
+    });
+    let mut vigil = vigil::Vigil::new(&snapshot);
+    vigil.add(snapshot.roots());
+    snapshot.cluster.failed[0].resource = "db:1".into();
+    assert_eq!(vigil.check(&snapshot), Ok(()));
+    snapshot.cluster.failed[0].operation.set_attr("call-id", 9);
+    assert!(vigil.check(&snapshot).is_err());
+}
+
+#[test]
+fn what_other_tools_write_into_a_hold_outlasts_it() {
+    let mut site = Site::new("other", ["10", "5", "5"]);
+    let holds = Holds::none("drain").replaced_by(vec![Hold::Standby { node: "n2".into() }]);
+    let (original, held) = (site.cib.clone(), holds.placed_in(&site.cib, Duration::from_secs(9), EPOCH));
+    assert_eq!(holds.removed_from(&held), original);
+    for (value, is_intact) in [("on", true), ("yes", true), ("off", false)] {
+        site.cib = held.clone();
+        merge::hold::edit_all(&mut site.cib, |hold| {
+            hold.child_mut("nvpair").unwrap().set_attr("value", value);
+            hold.push(xml::parse("<nvpair id='x' name='site' value='east'/>").unwrap());
+        });
+        let renewed = holds.renewed_in(&site.cib, EPOCH);
+        assert_eq!(holds.are_intact(&renewed), is_intact);
+        site.cib = holds.removed_from(&renewed);
+        assert_eq!(standby::value(&site.cib, "n2"), Some(value));
+        assert!(site.node("n2").descendants().any(|pair| pair.attr("value") == Some("east")));
+    }
+}

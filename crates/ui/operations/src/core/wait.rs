@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Waits until the CIB shows a state, and ends at anything unplanned (rules O3 and O5).
+
+use super::environment::Event;
+use super::expectation::Expectation;
+use super::runner::Runner;
+use super::snapshot::Snapshot;
+use super::{listed, refusal, replicas};
+use diagnostics::Failure;
+use model::ExitCode;
+use model::flaw::{self, Flaw};
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// The shortest time between two queries.
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// A step has failed if the cluster is idle for this long. Covers the delay of node attributes.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
+/// The monitors that an agent may need before it sets a score. pgsql compares `xlog_check_count` (3) readings first.
+const MONITORS_PER_SCORE: u32 = 5;
+/// Added to the resources' timeouts, for scheduling.
+const TIMEOUT_MARGIN: Duration = Duration::from_secs(10);
+
+pub(crate) struct Wait<'a> {
+    goal: &'a str,
+    /// The state before the step.
+    from: &'a Snapshot,
+    is_announced: bool,
+    /// The time for which the goal has to stay reached.
+    steady: Duration,
+    /// Whether the cluster has to act for the goal, so that it is out of reach once the cluster is idle.
+    needs_actions: bool,
+}
+
+impl<'a> Wait<'a> {
+    pub const fn new(goal: &'a str, from: &'a Snapshot) -> Wait<'a> {
+        Wait { goal, from, is_announced: true, steady: Duration::ZERO, needs_actions: true }
+    }
+
+    pub const fn silent(self) -> Wait<'a> {
+        Wait { is_announced: false, ..self }
+    }
+
+    pub const fn steady_for(self, steady: Duration) -> Wait<'a> {
+        Wait { steady, ..self }
+    }
+
+    /// Waits until an expectation is met.
+    pub fn expect(self, runner: &mut Runner<'_>, expectation: &Expectation) -> Result<Snapshot, Failure> {
+        self.until(runner, |snapshot| Ok(expectation.unmet(snapshot)))
+    }
+
+    /// Polls until `unmet` returns no names, and returns that state.
+    pub fn until(
+        self,
+        runner: &mut Runner<'_>,
+        unmet: impl Fn(&Snapshot) -> Result<Vec<String>, Failure>,
+    ) -> Result<Snapshot, Failure> {
+        let (goal, mut names) = (self.goal.to_owned(), unmet(self.from)?);
+        if self.is_announced {
+            runner.report(Event::Waiting { goal: goal.clone(), names: names.clone() });
+        }
+        if flaw::has(Flaw::DoneUnobserved) {
+            return runner.snapshot();
+        }
+        let interval = runner.vigil().map(|vigil| replicas::monitor_interval(self.from, vigil.roots()));
+        let scoring = interval.unwrap_or_default() * MONITORS_PER_SCORE;
+        let timeout =
+            runner.timeout.unwrap_or_else(|| self.from.longest_timeout() + scoring + TIMEOUT_MARGIN);
+        let (mut progressed, mut busy, mut reached) = (runner.now(), runner.now(), None);
+        let mut fewest = if names.is_empty() { usize::MAX } else { names.len() };
+        let reason = loop {
+            let began = runner.now();
+            runner.check_cancelled()?;
+            let mut error = String::new();
+            match runner.snapshot() {
+                Ok(snapshot) => {
+                    runner.vigil().map_or(Ok(()), |vigil| vigil.check(&snapshot))?;
+                    runner.keep_holds(&snapshot)?;
+                    names = unmet(&snapshot)?;
+                    reached = names.is_empty().then(|| reached.unwrap_or(began));
+                    if reached.is_some_and(|reached| began.since(reached) >= self.steady) {
+                        return Ok(snapshot);
+                    }
+                    if reached.is_some()
+                        || !self.needs_actions
+                        || snapshot.is_partial
+                        || !snapshot.work().is_idle()
+                    {
+                        busy = began;
+                    }
+                }
+                Err(failure) => {
+                    (busy, reached) = (began, None);
+                    error.extend(failure.text.map(|text| format!(" ({text})")));
+                }
+            }
+            if names.len() < fewest {
+                (progressed, fewest) = (began, names.len());
+            }
+            if began.since(busy) > IDLE_TIMEOUT + scoring {
+                break "the cluster has nothing left to do; 'systole explain' shows why".to_owned();
+            }
+            if reached.is_none() && runner.now().since(progressed) > timeout.saturating_add(self.steady) {
+                break format!("no progress for {} s{error}", timeout.as_secs());
+            }
+            // A large CIB takes long to read, and the cluster needs the CPU.
+            let pause = runner.now().since(began).clamp(POLL_INTERVAL, IDLE_TIMEOUT / 4);
+            runner.environment.sleep(pause);
+        };
+        let subject = if names.is_empty() { "the cluster".to_owned() } else { listed(&names) };
+        let text = format!("gave up waiting for {subject} to {goal}: {reason}");
+        runner.report(Event::GaveUp { goal, names });
+        Err(Failure::new(ExitCode::TIMEOUT, text))
+    }
+}
+
+/// Returns the state once no probe is outstanding. Until then, no plan can tell what it would interrupt.
+pub(crate) fn known_state(runner: &mut Runner<'_>) -> Result<Snapshot, Failure> {
+    let first = runner.snapshot()?;
+    if !runner.environment.is_live() || first.work().unknown.is_empty() {
+        return Ok(first);
+    }
+    let known =
+        Wait::new("be probed", &first).until(runner, |it| Ok(Vec::from_iter(it.work().unknown.clone())));
+    known.map_err(|failure| match failure.text {
+        Some(text) if failure.code == ExitCode::TIMEOUT && runner.vigil().is_none() => refusal(text),
+        _ => failure,
+    })
+}
+
+/// Returns the resources that are not as expected, or that the cluster still acts on, if only by their first monitors.
+pub(crate) fn unsettled(expectation: &Expectation, snapshot: &Snapshot) -> Vec<String> {
+    match expectation.unmet(snapshot) {
+        unmet if unmet.is_empty() => {
+            expectation.roots().intersection(&snapshot.work().busy).cloned().collect()
+        }
+        unmet => unmet,
+    }
+}
+
+/// Waits until an expectation is met, the first monitors agree, and the cluster has no other plans.
+pub(crate) fn confirm(
+    runner: &mut Runner<'_>,
+    from: &Snapshot,
+    expectation: &Expectation,
+) -> Result<Snapshot, Failure> {
+    Wait::new("settle", from).silent().until(runner, |snapshot| Ok(unsettled(expectation, snapshot)))
+}
+
+/// Waits until as many replicas are fit as `before`, by the word of monitors that have run since.
+pub(crate) fn fit_again(
+    runner: &mut Runner<'_>,
+    before: &Snapshot,
+    roots: &BTreeSet<String>,
+) -> Result<(), Failure> {
+    const GOAL: &str = "replicate again";
+    let names: Vec<String> =
+        roots.iter().filter(|root| replicas::of(before, root).len() > 1).cloned().collect();
+    if names.is_empty() {
+        return Ok(());
+    }
+    let roots = BTreeSet::from_iter(names.clone());
+    runner.report(Event::Waiting { goal: GOAL.to_owned(), names });
+    // The interval counts from the end of a monitor, which takes time too.
+    let steady = replicas::monitor_interval(before, &roots) * 5 / 4;
+    let wait = Wait { needs_actions: false, ..Wait::new(GOAL, before).silent().steady_for(steady) };
+    wait.until(runner, |now| Ok(replicas::lagging(before, now, &roots))).map(drop)
+}
+
+/// Gives the agents two monitors to reach a goal that the operation has not promised.
+pub(crate) fn linger(
+    runner: &mut Runner<'_>,
+    roots: &BTreeSet<String>,
+    is_reached: impl Fn(&Snapshot) -> bool,
+) -> Result<Snapshot, Failure> {
+    let since = runner.now();
+    loop {
+        let snapshot = runner.snapshot()?;
+        runner.vigil().map_or(Ok(()), |vigil| vigil.check(&snapshot))?;
+        runner.keep_holds(&snapshot)?;
+        let patience = replicas::monitor_interval(&snapshot, roots) * 2 + IDLE_TIMEOUT / 2;
+        if is_reached(&snapshot) || runner.now().since(since) > patience {
+            return Ok(snapshot);
+        }
+        runner.check_cancelled()?;
+        runner.environment.sleep(POLL_INTERVAL * 2);
+    }
+}
+
+/// Ends an operation: confirms its result without the holds, and names the replicas that are left unfit.
+pub(crate) fn conclude(
+    runner: &mut Runner<'_>,
+    before: &Snapshot,
+    expectation: &Expectation,
+) -> Result<Snapshot, Failure> {
+    let roots = expectation.roots();
+    runner.hold(Vec::new())?;
+    let released = linger(runner, &roots, |now| replicas::lagging(before, now, &roots).is_empty())?;
+    let last = confirm(runner, &released, expectation)?;
+    let unfit = replicas::unfit(&last, &roots);
+    if !unfit.is_empty() {
+        runner.note(format!("warning: the agent reports that {} cannot take over", listed(unfit)));
+    }
+    Ok(last)
+}

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The real environment of an operation: the CIB that the process's environment selects, its clocks and its signals.
+
+use crate::connection::Connection;
+use crate::core::{self, CommandEnd, Environment, Event, Guard, Interruption, Job, Preview, Reading};
+use crate::node_command::NodeCommand;
+use cib_client::CibLocation;
+use cib_client::filtered::is_filtered;
+use diagnostics::Failure;
+use model::{Now, WallTime};
+use signal_hook::consts::SIGINT;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::{Duration, Instant, SystemTime};
+use xml::Element;
+
+struct System<'a> {
+    connection: Connection,
+    origin: Instant,
+    /// The last signal that asked to cancel, or 0.
+    signal: &'a AtomicUsize,
+    report: &'a mut dyn FnMut(Event),
+    command: Option<NodeCommand>,
+}
+
+/// Simulates a job on the CIB that the environment selects.
+pub fn preview(job: &Job) -> Result<Preview, Failure> {
+    core::preview(job, &mut System::new(job, &AtomicUsize::new(0), &mut drop))
+}
+
+/// Carries out a job in this process.
+pub(crate) fn execute(job: &Job, signal: &AtomicUsize, report: &mut dyn FnMut(Event)) -> Result<(), Failure> {
+    core::execute(job, std::process::id(), &mut System::new(job, signal, report))
+}
+
+impl<'a> System<'a> {
+    fn new(job: &Job, signal: &'a AtomicUsize, report: &'a mut dyn FnMut(Event)) -> System<'a> {
+        System {
+            connection: Connection::new(job.client()),
+            origin: Instant::now(),
+            signal,
+            report,
+            command: None,
+        }
+    }
+}
+
+impl Environment for System<'_> {
+    fn now(&self) -> Now {
+        let since_epoch = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
+        let wall = WallTime::from_secs(i64::try_from(since_epoch.as_secs()).unwrap_or(i64::MAX));
+        Now { instant: model::Instant::since_origin(self.origin.elapsed()), wall, ..Now::default() }
+    }
+
+    fn sleep(&mut self, duration: Duration) {
+        std::thread::sleep(duration);
+    }
+
+    fn read(&mut self) -> Result<Reading, Failure> {
+        let cib = self.connection.read()?;
+        Ok(Reading { is_partial: is_filtered(self.connection.access()?, &cib), cib })
+    }
+
+    fn write(&mut self, old: &Element, new: &Element, guard: Guard) -> Result<bool, Failure> {
+        self.connection.write(old, new, guard)
+    }
+
+    fn is_live(&self) -> bool {
+        matches!(CibLocation::from_environment(), Ok(CibLocation::Live | CibLocation::Remote))
+    }
+
+    fn local_node(&self) -> Option<String> {
+        cib_client::live::query_daemons(self.now().wall).node_name
+    }
+
+    fn interruption(&self) -> Option<Interruption> {
+        match i32::try_from(self.signal.load(Ordering::Relaxed)) {
+            Ok(0) => None,
+            Ok(SIGINT) => Some(Interruption::Cancel),
+            _ => Some(Interruption::Terminate),
+        }
+    }
+
+    fn report(&mut self, event: Event) {
+        (self.report)(event);
+    }
+
+    fn start_command(&mut self, command: &str, node: &str) -> Result<(), Failure> {
+        self.command = Some(NodeCommand::start(command, node)?);
+        Ok(())
+    }
+
+    fn poll_command(&mut self) -> Result<(String, Option<CommandEnd>), Failure> {
+        self.command.as_mut().map_or(Ok((String::new(), None)), NodeCommand::poll)
+    }
+}
