@@ -314,11 +314,14 @@ mod tests {
         press(&mut screen, KeyCode::End);
         assert!(press(&mut screen, KeyCode::Char('m')).is_none());
         assert!(drawn(&mut screen).contains("Move mail to"));
+        let best = press(&mut screen.clone(), KeyCode::Enter);
+        assert!(
+            matches!(best, Some(Request::DryRun(_, it)) if it.line() == "systole move --dry-run -- mail")
+        );
         press(&mut screen, KeyCode::Down);
-        let Some(Request::Plan(number, action)) = press(&mut screen, KeyCode::Enter) else {
-            panic!("no plan")
-        };
-        assert_eq!(action.line(), "crm_resource --resource=mail --move --node=node2");
+        press(&mut screen, KeyCode::Down);
+        let Some(Request::DryRun(number, _)) = press(&mut screen, KeyCode::Enter) else { panic!("no plan") };
+        let action = watch::Action::of_command("systole move --yes --no-wait -- mail node2").unwrap();
         screen.answer(number + 1, Ok("late".into()));
         assert_eq!(press(&mut screen, KeyCode::Char('y')), None, "the preview is not shown yet");
         assert!(!drawn(&mut screen).contains("y apply"));

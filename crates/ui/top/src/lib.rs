@@ -9,7 +9,7 @@ mod screen;
 use clap::{CommandFactory, FromArgMatches, Parser};
 use model::ExitCode;
 use ratatui::crossterm::event::{self, Event, KeyEventKind};
-use screen::{Request, Screen};
+use screen::{NO_WAIT, Request, Screen};
 use std::ffi::OsString;
 use std::io::{self, IsTerminal};
 use std::sync::mpsc::{Sender, channel};
@@ -112,8 +112,14 @@ fn spawn_request(gate: &Gate, request: Request, answers: Sender<(u64, Result<Str
                 perform(&Action::of_words(&["systole", "explain", "--", &resource])).map(|it| it.output),
             ),
             Request::Plan(number, action) => (number, gate.plan_text(&action)),
+            Request::DryRun(number, action) => (
+                number,
+                perform(&action)
+                    .and_then(|it| if it.code == Some(0) { Ok(it.output) } else { Err(it.output) }),
+            ),
             Request::Do(number, action) => {
                 let done = perform(&action).and_then(|outcome| match outcome.code {
+                    Some(0) if action.argv.iter().any(|word| word == NO_WAIT) => Ok(outcome.output),
                     Some(0) => Ok(format!("Done: {}\n{}", action.line(), outcome.output)),
                     _ => Err(outcome.output),
                 });

@@ -15,6 +15,8 @@ pub enum Request {
     Why(u64, String),
     /// Preview an action.
     Plan(u64, Action),
+    /// Preview an operation by this command, its dry run.
+    DryRun(u64, Action),
     /// Apply an action.
     Do(u64, Action),
 }
@@ -56,6 +58,11 @@ pub const KEYS: &str = "\
  c                clean up failures         t                toggle standby
 
  Each change is previewed first: y applies it, Esc cancels.";
+
+/// The first choice of a move, which leaves the node to the cluster. No node's name has a space.
+const BEST_NODE: &str = "the best other node";
+/// The option with which a command only begins its operation.
+pub const NO_WAIT: &str = "--no-wait";
 
 fn is_node(row: &Row) -> bool {
     matches!(row.about, About::Node { .. })
@@ -125,6 +132,17 @@ impl Screen {
         self.ask(format!("Preview: {}", action.line()), |number| Request::Plan(number, action))
     }
 
+    /// Previews `systole move`, which leaves no constraint.
+    fn plan_move(&mut self, resource: &str, node: Option<&str>) -> Option<Request> {
+        let command = |options: &[&str]| {
+            Action::of_words(&[&["systole", "move"], options, &[resource], node.as_slice()].concat())
+        };
+        let dry_run = |number| Request::DryRun(number, command(&["--dry-run", "--"]));
+        let request = self.ask(format!("Preview: {}", command(&[]).line()), dry_run);
+        self.awaiting_preview = Some(command(&["--yes", NO_WAIT, "--"]));
+        request
+    }
+
     /// Handles a key press.
     pub fn press(&mut self, key: KeyEvent) -> Option<Request> {
         if key.modifiers.contains(KeyModifiers::CONTROL) && key.code == KeyCode::Char('c') {
@@ -165,6 +183,10 @@ impl Screen {
             Some(Dialog::Choice { kind, resource, nodes, at }) => {
                 let at = match key.code {
                     KeyCode::Esc | KeyCode::Char('q') => return None,
+                    KeyCode::Enter if kind == "move" => {
+                        let node = nodes.get(at).map(String::as_str).filter(|node| *node != BEST_NODE);
+                        return self.plan_move(&resource, node);
+                    }
                     KeyCode::Enter => {
                         return self.plan(kind, Some(&resource), nodes.get(at).map(String::as_str));
                     }
@@ -232,7 +254,8 @@ impl Screen {
             (KeyCode::Char('c'), About::Resource { .. }) => self.plan("cleanup", name, None),
             (KeyCode::Char('x'), About::Resource { .. }) => self.plan("clear", name, None),
             (KeyCode::Char(key @ ('m' | 'b')), About::Resource { .. }) => {
-                let nodes = self.rows.iter().filter(|row| is_node(row)).map(|row| row.name.clone()).collect();
+                let nodes = self.rows.iter().filter(|row| is_node(row)).map(|row| row.name.clone());
+                let nodes = (key == 'm').then(|| BEST_NODE.to_owned()).into_iter().chain(nodes).collect();
                 let kind = if key == 'm' { "move" } else { "ban" };
                 self.dialog = Some(Dialog::Choice { kind, resource: row.name.clone(), nodes, at: 0 });
                 None
