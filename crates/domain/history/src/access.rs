@@ -85,6 +85,7 @@ impl<'a> Access<'a> {
                 let fact = Fact::Fencing(Fencing { reason, ..fencing });
                 return self.shows_node(fencing.target).then(|| rewritten(fact));
             }
+            Fact::Gap { .. } => true,
             Fact::Change(change) => self.shows_change(&change),
         };
         is_visible.then(|| text.into())

@@ -9,11 +9,18 @@ pub enum Fact<'a> {
     Operation(Operation<'a>),
     Active(Active<'a>),
     Resource(Resource<'a>),
-    Node { name: &'a str, change: NodeChange },
+    Node {
+        name: &'a str,
+        change: NodeChange,
+    },
     Loss(Loss<'a>),
     Attribute(Attribute<'a>),
     Fencing(Fencing<'a>),
     Change(Change<'a>),
+    /// A node has dropped events since this time, in milliseconds since the epoch.
+    Gap {
+        since_ms: i64,
+    },
 }
 
 /// The result of a resource operation.
@@ -85,6 +92,8 @@ pub struct Resource<'a> {
     pub intent: Intent,
     /// The IDs of its group, clone or bundle, separated by spaces.
     pub parents: &'a str,
+    /// Whether its monitors are suspended; `None` in the journals of earlier releases.
+    pub is_in_maintenance: Option<bool>,
 }
 
 /// The state that the configuration requests for a resource.
@@ -242,6 +251,8 @@ pub enum ChangeKind {
     Move,
     /// Further differences exceed the limit; `new` is their number.
     Omitted,
+    /// A difference that came to the node `origin` with a peer's CIB.
+    Sync,
 }
 
 /// Returns a resource's ID without the instance number of a clone.

@@ -109,9 +109,12 @@ impl<'a> Line<'a> {
                 is_promoted: next() == "1",
                 container: next(),
             }),
-            "resource" => {
-                Fact::Resource(Resource { id: next(), intent: named(&INTENTS, next())?, parents: next() })
-            }
+            "resource" => Fact::Resource(Resource {
+                id: next(),
+                intent: named(&INTENTS, next())?,
+                parents: next(),
+                is_in_maintenance: number(next()).map(|flag| flag == 1),
+            }),
             "node" => Fact::Node { name: next(), change: named(&NODE_CHANGES, next())? },
             "loss" => Fact::Loss(Loss {
                 observer: next(),
@@ -138,6 +141,7 @@ impl<'a> Line<'a> {
                 let (kind, path, (name, old)) = (named(&KINDS, next())?, next(), next().split_once('=')?);
                 Fact::Change(Change { user, client, origin, version, kind, path, name, old, new: next() })
             }
+            "gap" => Fact::Gap { since_ms: number(next())? },
             _ => return None,
         })
     }
@@ -177,11 +181,18 @@ fn body(fact: &Fact<'_>) -> String {
             body + "\t" + &fields(&[&triggered, op.container, op.exit_reason])
         }
         Fact::Active(it) => fields(&["active", it.node, it.resource, flag(it.is_promoted), it.container]),
-        Fact::Resource(it) => fields(&["resource", it.id, name_of(&INTENTS, it.intent), it.parents]),
+        Fact::Resource(it) => fields(&[
+            "resource",
+            it.id,
+            name_of(&INTENTS, it.intent),
+            it.parents,
+            it.is_in_maintenance.map_or("", flag),
+        ]),
         Fact::Node { name, change } => fields(&["node", name, name_of(&NODE_CHANGES, change)]),
         Fact::Loss(it) => {
             fields(&["loss", it.observer, flag(it.is_quorate), &it.detection_ms.to_string(), it.nodes])
         }
+        Fact::Gap { since_ms } => fields(&["gap", &since_ms.to_string()]),
         Fact::Attribute(it) => fields(&["attribute", it.node, &pair(it.name, it.value)]),
         Fact::Fencing(Fencing { target, action, stage, client, origin, delegate, reason, error }) => {
             let stage = name_of(&STAGES, stage);
@@ -240,12 +251,13 @@ const STAGES: [(FencingStage, &str); 3] = [
     (FencingStage::Failed, "failed"),
 ];
 
-const KINDS: [(ChangeKind, &str); 5] = [
+const KINDS: [(ChangeKind, &str); 6] = [
     (ChangeKind::Create, "create"),
     (ChangeKind::Modify, "modify"),
     (ChangeKind::Delete, "delete"),
     (ChangeKind::Move, "move"),
     (ChangeKind::Omitted, "omitted"),
+    (ChangeKind::Sync, "sync"),
 ];
 
 impl ChangeKind {

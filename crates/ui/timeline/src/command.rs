@@ -2,7 +2,7 @@
 //! The command line.
 
 use crate::selection::{Criteria, Selection};
-use crate::{entries, live, offline, text, time};
+use crate::{entries, live, moment, offline, text};
 use clap::Parser;
 use history::line::Line;
 use history::timeline::Timeline;
@@ -20,8 +20,8 @@ use tools::cli::{self, CommonOptions, Failure, Output, Tool};
 /// Every node records the whole cluster's history, and copies what it has missed from the others. Secrets are masked,
 /// and ACLs apply.
 ///
-/// A TIME is a span before now (90s, 30m, 12h, 7d), a local date and time (2026-01-31, "2026-01-31 13:05"), or @SECONDS
-/// since the epoch. In a report, spans count back from its last event.
+/// A TIME is a span before now (90s, 30m, 12h, 7d, P1D), anything that journalctl takes ("2026-01-31 13:05", 16:10,
+/// yesterday, "1 hour ago", -2h, @SECONDS), or a date from 'systole config log'. In a report, now is its last event.
 ///
 /// Exit codes: 0 on success; 3 if the CIB manager keeps no history; 102 if the cluster is not running on this node; 105
 /// if the resource, node or incident is unknown.
@@ -43,10 +43,10 @@ struct Options {
     #[command(flatten)]
     common: CommonOptions,
     /// Begin the period at this time (default: the first recorded event)
-    #[arg(long, value_name = "TIME")]
+    #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     since: Option<String>,
     /// End the period at this time (default: now)
-    #[arg(long, value_name = "TIME")]
+    #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     until: Option<String>,
     /// List only this many incidents, the newest (0: all)
     #[arg(long, value_name = "COUNT", default_value_t = 50)]
@@ -91,9 +91,14 @@ pub fn command() -> clap::Command {
 }
 
 fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
-    let parse =
-        |option, text: &Option<String>| text.as_deref().map(|text| time::parse(option, text)).transpose();
-    let (since, until) = (parse("--since", &options.since)?, parse("--until", &options.until)?);
+    let period = |now_ms| -> Result<_, Failure> {
+        let parse = |option, text: &Option<String>| {
+            text.as_deref().map(|text| moment::parse(option, text, now_ms)).transpose()
+        };
+        Ok((parse("--since", &options.since)?, parse("--until", &options.until)?))
+    };
+    // A usage error comes before any other.
+    period(jiff::Timestamp::now().as_millisecond())?;
     let events = options.report.as_deref().map_or_else(live::read, offline::read)?;
     let mut notes = events.notes;
     let (mut lines, mut damaged) = (Vec::new(), 0);
@@ -107,10 +112,11 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let timeline = Timeline::new(lines);
     let last_ms = timeline.events.last().filter(|_| options.report.is_some()).map(|last| last.at_ms());
     let now_ms = last_ms.unwrap_or_else(|| jiff::Timestamp::now().as_millisecond()) + 1;
+    let (since_ms, until_ms) = period(now_ms)?;
     let criteria = Criteria {
         subject: options.subject.as_deref(),
-        since_ms: since.map(|since| since.resolve(now_ms)),
-        until_ms: until.map_or(now_ms, |until| until.resolve(now_ms).min(now_ms)),
+        since_ms,
+        until_ms: until_ms.unwrap_or(now_ms).min(now_ms),
         limit: options.limit,
         incident: options.incident,
     };

@@ -36,6 +36,10 @@ pub fn event(fact: &Fact<'_>) -> String {
             format!("attribute {name} was set to {value} on {node}")
         }
         Fact::Fencing(it) => fencing(it),
+        Fact::Gap { .. } => "a node has dropped events".to_owned(),
+        Fact::Change(it) if it.kind == ChangeKind::Sync => {
+            format!("{} took configuration {} from its peers", it.origin, it.version)
+        }
         Fact::Change(it) => format!("configuration {}{}", it.version, author(it)),
     }
 }
@@ -112,7 +116,26 @@ pub fn change(change: &Change<'_>) -> String {
         !(name.ends_with("_attributes") || matches!(*name, "nvpair" | "cluster_property_set"))
     };
     let (element, id) = change.steps().rfind(is_holder).unwrap_or_default();
-    let subject = element.to_owned() + &optional(" ", id.unwrap_or_default(), "");
+    let named =
+        |(element, id): (&str, Option<&str>)| element.to_owned() + &optional(" ", id.unwrap_or_default(), "");
+    let mut subject = named((element, id));
+    // The change is to a set itself, not to the node or resource that has it.
+    if let Some(set) =
+        change.steps().next_back().filter(|last| !is_holder(last) && (last.0 != "nvpair" || name.is_empty()))
+    {
+        subject = format!("{} of {subject}", named(set));
+    }
+    let verb = if change.kind == ChangeKind::Create { "began" } else { "ended" };
+    match (change.hold_owner().filter(|_| name.is_empty()), element) {
+        (Some(_), "node") => return format!("temporary standby of {} {verb}", id.unwrap_or_default()),
+        (Some(_), "rsc_location") => {
+            return format!(
+                "temporary constraint on {} {verb}",
+                [old, new].concat().trim_start_matches("rsc=")
+            );
+        }
+        _ => {}
+    }
     let [before, after] = [old, new].map(|value| if value.is_empty() { "(unset)" } else { value });
     match change.kind {
         ChangeKind::Omitted => format!("{new} more differences are not recorded"),
@@ -132,7 +155,9 @@ pub fn cause(selection: &Selection<'_, '_>, incident: &Incident<'_>) -> String {
             .unwrap_or_default()
     };
     let first = incident.first_cause.map(|(cause, trigger)| describe(cause, trigger)).unwrap_or_default();
-    describe(incident.cause, incident.trigger) + &optional(", after: ", &first, "")
+    describe(incident.cause, incident.trigger)
+        + &optional(", after: ", &first, "")
+        + if incident.is_discarded { " (discarded when the partitions merged)" } else { "" }
 }
 
 fn trigger_text(cause: Cause, fact: &Fact<'_>, incident: &Incident<'_>) -> String {
@@ -155,6 +180,12 @@ fn trigger_text(cause: Cause, fact: &Fact<'_>, incident: &Incident<'_>) -> Strin
             format!("the failures of {resource} on {node} were cleared")
         }
         (Cause::Cleanup, Fact::Change(_)) => "resources were refreshed".to_owned(),
+        (Cause::Standby, Fact::Change(it)) if it.hold_owner().is_some() => {
+            let is_update = it.hold_owner().is_some_and(|owner| owner.starts_with("update-"));
+            // A failure in its course has replaced the incident's nodes.
+            let nodes = if incident.cause == cause { &nodes } else { it.node().unwrap_or_default() };
+            format!("{} of {nodes}{}", if is_update { "restart" } else { "drain" }, author(it))
+        }
         (Cause::Standby, Fact::Change(it)) => {
             format!("{} was put in standby{}", it.node().unwrap_or_default(), author(it))
         }

@@ -3,7 +3,7 @@
 
 use crate::describe;
 use crate::selection::Selection;
-use history::timeline::{Detection, Incident, Lane, Outage};
+use history::timeline::{Availability, Detection, Incident, Lane, Outage};
 use history::{Change, Fact, FencingStage, NodeChange};
 use tools::cli::Entry;
 
@@ -30,7 +30,10 @@ pub fn report(selection: &Selection<'_, '_>, source: &str) -> Entry {
         .attr("incidents", selection.matching)
         .items(selection.incidents.iter().map(|it| incident(selection, it)))
         .items(lanes.iter().map(|(kind, it)| lane(selection, kind, it, spans_max)))
-        .items(selection.resources().filter_map(|lane| availability(selection, lane)))
+        .items(selection.availabilities().filter_map(availability))
+        .items(selection.availabilities().filter(|(_, it)| it.unknown_ms > 0).map(|(name, it)| {
+            Entry::new("unobserved").attr("resource", name).attr("unknown_ms", it.unknown_ms)
+        }))
         .items(selection.notes.iter().map(|note| Entry::new("note").text(note)))
 }
 
@@ -50,6 +53,7 @@ fn incident<'t, 'a>(selection: &Selection<'t, 'a>, incident: &'t Incident<'a>) -
         .attr("start_ms", incident.start_ms)
         .attr("end_ms", selection.end_ms(incident))
         .attr("ongoing", incident.is_ongoing)
+        .attr_opt("discarded", incident.is_discarded.then_some(true))
         .attr_opt("node", incident.nodes.first().copied())
         .attr_opt("resource", incident.resource)
         .attr_opt("user", author.and_then(|(user, _)| present(user)))
@@ -75,7 +79,7 @@ fn incident<'t, 'a>(selection: &Selection<'t, 'a>, incident: &'t Incident<'a>) -
     let mut facts = selection.facts(incident);
     let listed: Vec<_> =
         facts.by_ref().take(if selection.is_complete { usize::MAX } else { EVENTS_MAX }).collect();
-    let is_one_change = |a: &(i64, Fact<'_>), b: &(i64, Fact<'_>)| matches!((a.1, b.1), (Fact::Change(a), Fact::Change(b)) if a.version == b.version);
+    let is_one_change = |a: &(i64, Fact<'_>), b: &(i64, Fact<'_>)| matches!((a.1, b.1), (Fact::Change(a), Fact::Change(b)) if (a.version, a.client) == (b.version, b.client));
     entry
         .attr("events_omitted", facts.count())
         .items(fencings)
@@ -112,7 +116,7 @@ fn event(facts: &[(i64, Fact<'_>)]) -> Option<Entry> {
         Fact::Attribute(attribute) => ("attribute", attribute.node, "", false),
         Fact::Fencing(fencing) => ("fencing", fencing.target, "", fencing.stage == FencingStage::Failed),
         Fact::Change(_) => ("configuration", "", "", false),
-        Fact::Active(_) | Fact::Resource(_) => return None,
+        Fact::Active(_) | Fact::Resource(_) | Fact::Gap { .. } => return None,
     };
     let changes = facts
         .iter()
@@ -148,15 +152,15 @@ fn lane(selection: &Selection<'_, '_>, kind: &str, lane: &Lane<'_>, spans_max: u
     Entry::new("lane").attr("kind", kind).attr("name", lane.name).attr("spans_omitted", omitted).items(spans)
 }
 
-fn availability(selection: &Selection<'_, '_>, lane: &Lane<'_>) -> Option<Entry> {
-    let it = selection.availability(lane);
+fn availability((name, it): (&str, Availability)) -> Option<Entry> {
     let entry = Entry::new("availability")
-        .attr("resource", lane.name)
+        .attr("resource", name)
         .attr("percent", describe::percent(it.millipercent()?))
         .attr("up_ms", it.up_ms)
         .attr("down_ms", it.down_ms)
         .attr("planned_down_ms", it.planned_down_ms)
         .attr("stopped_ms", it.stopped_ms)
+        .attr("unknown_ms", it.unknown_ms)
         .attr("outages", it.outages);
     Some(entry)
 }

@@ -8,6 +8,7 @@ mod command;
 mod describe;
 mod entries;
 mod live;
+mod moment;
 mod offline;
 mod selection;
 mod text;

@@ -144,7 +144,14 @@ impl<'t, 'a> Selection<'t, 'a> {
         self.timeline.resources.iter().filter(|lane| self.shows_resource(lane.name) && self.has_spans(lane))
     }
 
-    pub fn availability(&self, lane: &Lane<'_>) -> Availability {
+    /// Iterates over the resources that were up, down or unobserved in the period.
+    pub fn availabilities(&self) -> impl Iterator<Item = (&'a str, Availability)> {
+        let shown = self.timeline.resources.iter().filter(|lane| self.shows_resource(lane.name));
+        let all = shown.map(|lane| (lane.name, self.availability(lane)));
+        all.filter(|(_, it)| it.millipercent().is_some() || it.unknown_ms > 0)
+    }
+
+    fn availability(&self, lane: &Lane<'_>) -> Availability {
         lane.availability(self.period.clone(), &self.timeline.incidents)
     }
 
@@ -176,7 +183,7 @@ impl<'t, 'a> Selection<'t, 'a> {
                     change.steps().filter_map(|(_, id)| id).filter(|id| innermost.is_none_or(|it| it == *id));
                 ids.chain(words).any(|word| is_node(word) || is_resource(word))
             }
-            Fact::Active(_) | Fact::Resource(_) | Fact::Loss(_) => false,
+            Fact::Active(_) | Fact::Resource(_) | Fact::Loss(_) | Fact::Gap { .. } => false,
         };
         incident.nodes.iter().any(|name| is_node(name))
             || incident.resource.is_some_and(is_resource)

@@ -66,7 +66,9 @@ fn details<'t, 'a>(
     let (mut facts, mut version) = (selection.facts(incident), None);
     for (at_ms, fact) in facts.by_ref().take(limit(EVENTS_MAX)) {
         let change = if let Fact::Change(change) = fact { Some(change) } else { None };
-        if change.is_none_or(|change| version.replace(change.version) != Some(change.version)) {
+        if change.is_none_or(|change| {
+            version.replace((change.version, change.client)) != Some((change.version, change.client))
+        }) {
             let _ = writeln!(out, "  {}  {}", style.faint(&time::clock(at_ms)), describe::event(&fact));
         }
         if let Some(change) = change {
@@ -81,9 +83,8 @@ fn details<'t, 'a>(
 }
 
 fn availability(selection: &Selection<'_, '_>, style: Style, out: &mut String) {
-    let all = selection.resources().map(|lane| (lane.name, selection.availability(lane)));
     let (mut affected, others): (Vec<_>, Vec<_>) =
-        all.filter(|(_, it)| it.millipercent().is_some()).partition(|(_, it)| it.down_ms > 0);
+        selection.availabilities().partition(|(_, it)| it.down_ms > 0 || it.unknown_ms > 0);
     if affected.is_empty() && others.is_empty() {
         return;
     }
@@ -95,18 +96,16 @@ fn availability(selection: &Selection<'_, '_>, style: Style, out: &mut String) {
     affected.sort_by_key(|(_, it)| it.millipercent());
     let width = affected.iter().map(|(name, _)| name.chars().count()).max().unwrap_or(0);
     for (name, it) in &affected {
-        let percent = describe::percent(it.millipercent().unwrap_or(0));
+        let percent =
+            it.millipercent().map_or_else(|| "unknown".to_owned(), |it| describe::percent(it) + "%");
         let (count, noun) = (it.outages, if it.outages == 1 { "outage" } else { "outages" });
-        let planned = if it.planned_down_ms > 0 {
-            format!(", {} of it planned", time::span(it.planned_down_ms))
-        } else {
-            String::new()
-        };
-        let _ = writeln!(
-            out,
-            "  {name:width$}  {percent:>7}%  down for {} in {count} {noun}{planned}",
-            time::span(it.down_ms)
-        );
+        let parts = [
+            (it.down_ms, format!("down for {} in {count} {noun}", time::span(it.down_ms))),
+            (it.planned_down_ms, format!("{} of it planned", time::span(it.planned_down_ms))),
+            (it.unknown_ms, format!("not observed for {}", time::span(it.unknown_ms))),
+        ];
+        let parts: Vec<String> = parts.into_iter().filter(|(ms, _)| *ms > 0).map(|(_, text)| text).collect();
+        let _ = writeln!(out, "  {name:width$}  {percent:>8}  {}", parts.join(", "));
     }
     let _ = match others[..] {
         [] => Ok(()),

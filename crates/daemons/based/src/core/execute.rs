@@ -198,9 +198,13 @@ impl Based {
                 Answer::only(LegacyRc::OK)
             }
             Ok(outcome) => {
+                let replaced = request.keeps_version.then(|| self.cib.clone());
                 let mut write = self.commit(now, request, message, &outcome, context.last_written);
-                if request.keeps_version {
+                if let Some(replaced) = replaced {
                     write = self.replay_after_sync(now, message).or(write);
+                    if let Some(recording) = &mut self.recording {
+                        recording.synced(now, replaced, &self.cib, &mut self.out);
+                    }
                     if let Some(write) = write {
                         self.replica.defer_all_until(write);
                     }
@@ -259,7 +263,7 @@ impl Based {
         if let Some(recording) =
             self.recording.as_mut().filter(|_| outcome.patch.is_some() && !request.keeps_version)
         {
-            recording.changed(now, message, [&old, &self.cib], self.replica.has_full_status(), &mut self.out);
+            recording.changed(now, message, [&old, &self.cib], self.replica.is_synced(), &mut self.out);
         }
         let mut write = None;
         if outcome.must_be_written || root_changed || notes.agreed != old_notes.agreed {

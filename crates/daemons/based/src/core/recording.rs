@@ -31,6 +31,13 @@ const QUERIES_MAX: usize = 16;
 #[derive(Clone, Debug)]
 pub enum HistoryJob {
     Change(Commit),
+    /// A peer's CIB has replaced the local one.
+    Sync {
+        at_us: i64,
+        node: Arc<str>,
+        old: Element,
+        new: Element,
+    },
     /// The local node's own state has changed.
     Local {
         at_us: i64,
@@ -69,6 +76,8 @@ pub struct HistoryQuery {
     pub user: Option<String>,
     pub cib: Element,
     pub context: Context,
+    /// See [`Commit::has_status`].
+    pub has_status: bool,
 }
 
 /// An output of the recorder.
@@ -136,6 +145,13 @@ impl Recording {
         let (request, old, new) = (request.clone(), old.clone(), new.clone());
         let (members, is_quorate) = (Arc::clone(&self.members), self.is_quorate);
         submit(HistoryJob::Change(Commit { at_us, request, old, new, members, is_quorate, has_status }), out);
+    }
+
+    /// Records a sync, which may have discarded changes.
+    pub fn synced(&mut self, now: Now, old: Element, new: &Element, out: &mut Outbox) {
+        if let Some(node) = self.local.clone().filter(|_| !old.ptr_eq(new)) {
+            submit(HistoryJob::Sync { at_us: self.tick(now), node, old, new: new.clone() }, out);
+        }
     }
 
     /// Records what an input shows of the nodes, and passes on the messages of peers' recorders.
@@ -209,7 +225,13 @@ impl Based {
         let rc = match (Cursor::of_query(data), reported_fencing(data)) {
             (Some(_), _) if recording.queries.len() >= QUERIES_MAX => LegacyRc::EAGAIN,
             (Some(from), _) => {
-                let query = HistoryQuery { from, user: request.origin.user.clone(), cib, context };
+                let query = HistoryQuery {
+                    from,
+                    user: request.origin.user.clone(),
+                    cib,
+                    context,
+                    has_status: self.replica.is_synced(),
+                };
                 recording.queries.insert(submit(HistoryJob::Query(query), &mut self.out), message.clone());
                 return true;
             }

@@ -160,6 +160,7 @@ fn answers_obey_acls_also_after_a_deletion() {
     queue.push((EffectId(0), Box::new(HistoryJob::Change(commit))));
     let ask = |user: &str, cib| {
         let query = HistoryQuery {
+            has_status: true,
             from: Cursor::default(),
             user: Some(user.to_owned()),
             cib,

@@ -22,6 +22,8 @@ use xml::Element;
 const BATCH_PAUSE: Duration = Duration::from_millis(50);
 /// The limit on the jobs of one batch, so that timers run under load too.
 const BATCH_MAX: usize = 1024;
+/// The time after a change that its own lines can have, in microseconds.
+const COMMIT_SPAN_US: i64 = 2000;
 /// The wait before the loss of Corosync is recorded. If the whole node is being killed, this daemon does not outlive it.
 const SURVIVAL_TIME: Duration = Duration::from_millis(100);
 
@@ -33,6 +35,10 @@ pub(super) struct Worker {
     detection_time: Duration,
     /// Whether this process has yet to record the state that it has found.
     needs_checkpoint: bool,
+    /// The time of the last change that was handled, in microseconds since the epoch.
+    handled_us: i64,
+    /// The time since which events have been dropped, until the journal says so.
+    gap_since_us: Option<i64>,
     /// The lines of the current batch.
     unwritten: Vec<String>,
     origin: std::time::Instant,
@@ -47,6 +53,8 @@ impl Worker {
             read_detection_time,
             detection_time: Duration::ZERO,
             needs_checkpoint: true,
+            handled_us: 0,
+            gap_since_us: None,
             unwritten: Vec::new(),
             origin: std::time::Instant::now(),
         }
@@ -65,13 +73,16 @@ impl Worker {
                 Err(RecvTimeoutError::Disconnected) => return,
                 received => received.ok(),
             };
-            let mut ends_with_change = false;
+            let (mut ends_with_change, mut count) = (false, 0);
             for (id, job) in first.into_iter().chain(queue.try_iter()).take(BATCH_MAX) {
                 ends_with_change = matches!(*job, HistoryJob::Change(_));
                 self.handle(id, *job);
+                count += 1;
             }
             self.write();
-            if has_overflowed.swap(false, Ordering::Relaxed) {
+            // The dropped jobs came after all that were queued.
+            if count < BATCH_MAX && has_overflowed.swap(false, Ordering::Relaxed) {
+                self.gap_since_us.get_or_insert(self.handled_us.saturating_add(COMMIT_SPAN_US));
                 self.replicator.may_differ(self.now());
             }
             for (to, message) in self.replicator.poll(self.now(), &self.store) {
@@ -84,8 +95,15 @@ impl Worker {
     }
 
     fn write(&mut self) {
-        if self.store.append(&std::mem::take(&mut self.unwritten)).is_none() {
+        let lines = std::mem::take(&mut self.unwritten);
+        if self.store.append(&lines).is_none() {
             self.replicator.missed(self.now());
+            let since_us = |line: Line<'_>| match line.fact() {
+                Some(Fact::Gap { since_ms }) => since_ms.saturating_mul(1000),
+                _ => line.at_us,
+            };
+            let lost = lines.iter().filter_map(|text| Line::parse(text)).map(since_us);
+            self.gap_since_us = lost.chain(self.gap_since_us).min();
         }
     }
 
@@ -112,9 +130,28 @@ impl Worker {
     fn handle(&mut self, id: EffectId, job: HistoryJob) {
         match job {
             HistoryJob::Change(commit) => {
+                self.handled_us = commit.at_us;
+                if let Some(since_us) = self.gap_since_us.take() {
+                    let (at_us, gap) =
+                        (commit.at_us.saturating_sub(1), Fact::Gap { since_ms: since_us / 1000 });
+                    self.unwritten.push(line::write(at_us, line::hash(&[&at_us.to_string()]), &gap));
+                    self.needs_checkpoint = true;
+                }
                 self.unwritten.extend(commit.lines(self.needs_checkpoint));
                 if self.needs_checkpoint && commit.allows_checkpoint() {
                     self.needs_checkpoint = false;
+                    // After a failed write, the replicator waits longer.
+                    if self.store.failure().is_none() {
+                        self.replicator.may_differ(self.now());
+                    }
+                }
+            }
+            HistoryJob::Sync { at_us, node, old, new } => {
+                let (source, count) = (line::hash(&[&at_us.to_string()]), self.unwritten.len());
+                history::observe::sync(&old, &new, &node, &mut |fact| {
+                    self.unwritten.push(line::write(at_us, source, &fact))
+                });
+                if self.unwritten.len() > count {
                     self.replicator.may_differ(self.now());
                 }
             }
@@ -165,7 +202,7 @@ impl Worker {
     }
 
     fn answer(&self, query: &HistoryQuery) -> Result<Element, LegacyRc> {
-        let HistoryQuery { from, user, cib, context } = query;
+        let HistoryQuery { from, user, cib, context, has_status } = query;
         let mut request = Request::new(Operation::Query);
         request.origin.user.clone_from(user);
         let view = cib::query(cib, &request, context).map_err(|refusal| refusal.rc())?;
@@ -195,7 +232,13 @@ impl Worker {
             .is_pulling()
             .then(|| "This node is still copying events from other nodes".to_owned());
         let hidden = (view != *cib).then(|| "Events about what your ACLs hide are left out".to_owned());
-        page.notes = [failure, pulling, hidden].into_iter().flatten().collect();
+        let dropped = self.gap_since_us.map(|_| {
+            "This node has dropped events; they are missing unless another node has recorded them".to_owned()
+        });
+        let unsynced = (!has_status).then(|| {
+            "This node has not joined a cluster yet, and records no operations until then".to_owned()
+        });
+        page.notes = [failure.or(dropped), unsynced, pulling, hidden].into_iter().flatten().collect();
         Ok(page.to_xml())
     }
 }

@@ -24,7 +24,7 @@ pub struct Commit {
     /// The names of the partition's members.
     pub members: Arc<[Arc<str>]>,
     pub is_quorate: bool,
-    /// Whether the status section is complete, because the manager has been synced.
+    /// Whether the manager has been synced, so that its status section is that of its partition.
     pub has_status: bool,
 }
 

@@ -9,14 +9,16 @@ use xml::Element;
 /// The limit on the replicas of a bundle that are listed.
 const REPLICAS_MAX: usize = 1000;
 
-/// The intent and the parents of each primitive, by ID.
-type Intents = BTreeMap<String, (Intent, String)>;
+/// The intent and the parents of each primitive, and whether it is in maintenance, by ID.
+type Intents = BTreeMap<String, (Intent, String, bool)>;
 
 /// The settings that a resource inherits.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Inherited<'a> {
     target_role: Option<&'a str>,
     is_promotable: bool,
+    maintenance: Option<&'a str>,
+    is_cluster_in_maintenance: bool,
     /// Whether the resource stops regardless of its role: by `stop-all-resources`, or after a disabled group member.
     must_stop: bool,
 }
@@ -27,6 +29,12 @@ impl<'a> Inherited<'a> {
         Inherited {
             target_role: value("rsc_defaults", "meta_attributes", "target-role"),
             is_promotable: false,
+            maintenance: value("rsc_defaults", "meta_attributes", "maintenance"),
+            is_cluster_in_maintenance: is_true(value(
+                "crm_config",
+                "cluster_property_set",
+                "maintenance-mode",
+            )),
             must_stop: is_true(value("crm_config", "cluster_property_set", "stop-all-resources")),
         }
     }
@@ -62,11 +70,23 @@ pub(super) fn changes(old: &Element, new: &Element, emit: Emit<'_>) {
             }
         }
     }
-    for (id, (_, parents)) in before.iter().filter(|(id, _)| !after.contains_key(*id)) {
-        emit(Fact::Resource(Resource { id, intent: Intent::Removed, parents }));
+    for (id, (_, parents, _)) in before.iter().filter(|(id, _)| !after.contains_key(*id)) {
+        emit(Fact::Resource(Resource {
+            id,
+            intent: Intent::Removed,
+            parents,
+            is_in_maintenance: Some(false),
+        }));
     }
-    for (id, (intent, parents)) in after.iter().filter(|(id, found)| before.get(*id) != Some(found)) {
-        emit(Fact::Resource(Resource { id, intent: *intent, parents }));
+    for (id, (intent, parents, is_in_maintenance)) in
+        after.iter().filter(|(id, found)| before.get(*id) != Some(found))
+    {
+        emit(Fact::Resource(Resource {
+            id,
+            intent: *intent,
+            parents,
+            is_in_maintenance: Some(*is_in_maintenance),
+        }));
     }
 }
 
@@ -81,8 +101,10 @@ fn collect<'a>(
     let id = resource.id().filter(|_| is_resource)?;
     let meta = |name| value_in(resource, "meta_attributes", name);
     from.target_role = meta("target-role").or(from.target_role);
+    from.maintenance = meta("maintenance").or(from.maintenance);
+    let is_in_maintenance = from.is_cluster_in_maintenance || is_true(from.maintenance);
     if resource.name() == "primitive" {
-        found.insert(id.to_owned(), (from.intent(), parents.to_owned()));
+        found.insert(id.to_owned(), (from.intent(), parents.to_owned(), is_in_maintenance));
         return Some(from.intent());
     }
     let parents = format!("{parents} {id}").trim_start().to_owned();
@@ -95,7 +117,7 @@ fn collect<'a>(
         // The names of a replica's container and connection, as in Pacemaker Explained, "Bundles".
         for replica in 0..number("replicas").or(promoted_max).unwrap_or(1).min(REPLICAS_MAX) {
             for name in [format!("{id}-{}-{replica}", engine.name()), format!("{id}-{replica}")] {
-                found.insert(name, (from.intent(), parents.clone()));
+                found.insert(name, (from.intent(), parents.clone(), is_in_maintenance));
             }
         }
         from.is_promotable = promoted_max.is_some();

@@ -9,8 +9,8 @@ mod operations;
 
 pub use commit::Commit;
 
-use crate::Fact;
 use crate::secrets::Secrets;
+use crate::{Change, ChangeKind, Fact};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use xml::{Element, Node};
@@ -49,6 +49,15 @@ pub fn configuration_changes(old: &Element, new: &Element, author: Author<'_>, e
             nodes::mode_change(old, new, id, emit);
         }
     }
+}
+
+/// Emits the values that a node has lost or gained by taking a peer's CIB, and the intents and modes that follow.
+pub fn sync(old: &Element, new: &Element, node: &str, emit: Emit<'_>) {
+    configuration_changes(old, new, Author { origin: node, ..Author::default() }, &mut |fact| match fact {
+        Fact::Change(change) if change.old == change.new || change.kind == ChangeKind::Omitted => {}
+        Fact::Change(change) => emit(Fact::Change(Change { kind: ChangeKind::Sync, ..change })),
+        fact => emit(fact),
+    });
 }
 
 /// Emits the changes of nodes, attributes, tickets and resource histories.

@@ -94,7 +94,19 @@ pub(super) fn mode(cib: &Element, id: &str) -> NodeChange {
         cib.descend(&["configuration", "nodes"]).and_then(|nodes| nodes.child_with_id("node", id));
     let state = cib.child("status").and_then(|status| status.child_with_id("node_state", id));
     let holders = [state.and_then(|state| state.child("transient_attributes")), permanent];
-    let is_set = |name| holders.iter().flatten().any(|it| is_true(value_in(it, "instance_attributes", name)));
+    // A hold overrides a `standby` in an earlier set.
+    let is_held = |name| {
+        let holds = permanent
+            .into_iter()
+            .flat_map(Element::elements)
+            .filter(|set| merge::is_hold(set) && merge::hold::lease(set).is_some());
+        holds
+            .flat_map(Element::elements)
+            .any(|pair| pair.attr("name") == Some(name) && is_true(pair.attr("value")))
+    };
+    let is_set = |name| {
+        is_held(name) || holders.iter().flatten().any(|it| is_true(value_in(it, "instance_attributes", name)))
+    };
     if is_set("maintenance") {
         NodeChange::Maintenance
     } else if is_set("standby") {

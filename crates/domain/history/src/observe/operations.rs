@@ -69,9 +69,12 @@ pub(super) fn all_active(state: &Element, emit: Emit<'_>) {
 
 fn active(node: &str, resource: &Element, emit: Emit<'_>) {
     let entries = in_order(resource);
-    // A pending start has replaced the entry of the last stop, but not those of the monitors before it.
+    // A pending action has replaced the entry of the last one, but not those of the monitors before it.
     let is_pending = |entry: &Element| number(entry, "op-status") == Some(ExecStatus::Pending.value().into());
-    if entries.iter().any(|entry| is_pending(entry) && entry.attr("operation") == Some("start")) {
+    if entries
+        .iter()
+        .any(|entry| is_pending(entry) && !matches!(entry.attr("operation"), Some("monitor" | "notify")))
+    {
         return;
     }
     let Some(op) = entries.iter().rev().find_map(|entry| read(node, resource, entry)) else { return };

@@ -204,3 +204,80 @@ fn a_drain_does_not_end_the_standby() {
         incidents(&format!("{begun}; {standby}; {released}")).iter().all(|it| it.starts_with("standby n1"))
     );
 }
+
+fn with_timeline<T>(events: &str, read: impl FnOnce(&Timeline<'_>) -> T) -> T {
+    let lines = journal(&format!("{START}; {events}"));
+    read(&Timeline::new(lines.iter().map(|text| Line::parse(text).unwrap()).collect()))
+}
+
+#[test]
+fn unobserved_time_is_unknown() {
+    let mode = |at, value| {
+        format!("{at} change|a|b|n1|0.{at}|modify|crm_config/x/nvpair[p]|maintenance-mode=|{value}")
+    };
+    let stop =
+        "99 node|n3|shutdown-requested; 100 node|n3|stopping; 200 node|n3|starting; 200 active|n1|web|0";
+    for (events, unknown_s) in [
+        ("100 resource|web|started||1; 200 resource|web|started||0", 100),
+        (&format!("{}; {}", mode(100, "true"), mode(200, "false")), 100),
+        ("100 node|n1|maintenance; 200 node|n1|available", 100),
+        ("100 node|n1|controller-down; 200 node|n1|online", 100),
+        // Another instance is monitored.
+        ("2 active|n2|web|0; 100 node|n1|maintenance", 0),
+        // A blackout, after which the resource's node returns late or never.
+        ("100 node|n1|dc; 200 node|n2|starting; 210 node|n2|dc; 300 node|n1|starting", 200),
+        ("100 node|n1|dc; 200 node|n2|starting", 200),
+        // Only n2 has rebooted.
+        ("100 node|n1|dc; 200 node|n2|starting; 201 node|n1|online", 0),
+        // The only node with a journal stops, or one of two.
+        (stop, 100),
+        (&format!("2 loss|n2|1|0|n4; {stop}"), 0),
+        ("200 gap|100000; 200 active|n1|web|0", 100),
+        ("150 node|n1|dc; 200 gap|100000", 0),
+    ] {
+        let it = with_timeline(events, |it| it.resources[0].availability(10_000..300_000, &it.incidents));
+        assert_eq!((it.unknown_ms / 1000, it.up_ms / 1000), (unknown_s, 290 - unknown_s), "{events}");
+    }
+}
+
+#[test]
+fn a_change_is_discarded_only_if_no_other_builds_on_it() {
+    let set = |at, node, kind, old, new| {
+        format!("{at} change|a|b|{node}|0.{at}|{kind}|crm_config/x/nvpair[p]|limit={old}|{new}")
+    };
+    let discarded = |changes: &[String]| {
+        with_timeline(
+            &format!("50 loss|n2|1|3000|n3; 50 loss|n3|0|3000|n1 n2; {}", changes.join(";")),
+            |it| {
+                it.incidents
+                    .iter()
+                    .filter(|it| it.is_discarded)
+                    .map(|it| it.start_ms / 1000)
+                    .collect::<Vec<_>>()
+            },
+        )
+    };
+    let (alone, again) = (set(100, "n3", "modify", 1, 2), set(110, "n3", "modify", 2, 3));
+    assert_eq!(discarded(&[alone.clone(), again, set(200, "n3", "sync", 3, 1)]), [100, 110]);
+    assert_eq!(discarded(&[alone, set(110, "n1", "modify", 1, 5), set(200, "n3", "sync", 2, 5)]), [100]);
+    let missed =
+        [set(100, "n1", "modify", 1, 2), set(110, "n1", "modify", 2, 3), set(200, "n2", "sync", 2, 3)];
+    assert!(discarded(&missed).is_empty());
+}
+
+#[test]
+fn a_restart_of_nodes_is_one_incident() {
+    let update = |at: u32, node: &str, to: &str| {
+        let hold = format!("nodes/node[{node}]/instance_attributes[systole-hold-update-6b-1f-{at}]");
+        let pair = format!("nodes/node[{node}]/x/nvpair[p]");
+        format!(
+            "{at}000 change|a|b|n3|{at}.1|create|{hold}|=|score=1; {at}002 stop {node} web; {at}008 attribute|{to}|ready=1; \
+             {at}010 start {to} web; {at}020 change|a|b|n3|{at}.2|delete|{hold}|=score=1|; \
+             {at}020 change|a|b|n3|{at}.2|create|{pair}|standby=|Yes; {at}500 node|{node}|shutdown-requested; \
+             {at}501 node|{node}|stopping; {at}502 loss|n3|1|0|{node}; {at}700 node|{node}|starting; {at}705 node|{node}|online; \
+             {at}710 change|a|b|n3|{at}.3|delete|{pair}|standby=Yes|"
+        )
+    };
+    let events = format!("{}; {}", update(1, "n1", "n2"), update(2, "n2", "n1"));
+    assert_eq!(incidents(&events), ["standby n1,n2 web:1001-1010 web:2001-2010"]);
+}

@@ -2,20 +2,38 @@
 //! Classifies changes of the configuration and of node attributes.
 
 use super::incidents::{BURST_MS, QUIET_MS};
-use super::{Builder, Cause, Event, Incident};
+use super::{Builder, Cause, Event};
 use crate::{Attribute, Change, ChangeKind};
 
 impl<'a> Builder<'a> {
     pub(super) fn configuration(&mut self, event: Event, change: Change<'a>) {
-        if let Some(owner) = change.hold_owner() {
-            return self.hold(event, change, owner);
-        }
-        let cause = cause_of(&change);
-        // The daemons' bookkeeping, such as `dc-version` and new nodes.
-        if matches!(change.client, "crmd" | "pacemaker-controld") && cause == Cause::Configuration {
-            self.incidents.mention(event, QUIET_MS);
+        if change.kind == ChangeKind::Sync {
+            for incident in self.discards.synced(&change) {
+                let it = self.incidents.get(incident);
+                it.is_discarded = true;
+                it.events.push(event.index);
+            }
             return;
         }
+        let cause = cause_of(&change);
+        if cause == Cause::Maintenance && change.node().is_none() {
+            let is_on = model::parse_bool(change.new) == Some(true);
+            self.resources.infer_maintenance(resource_of(&change), is_on, event.at_ms);
+        }
+        let incident = if self.operation_step(event, change) {
+            None
+        } else if matches!(change.client, "crmd" | "pacemaker-controld") && cause == Cause::Configuration {
+            // The daemons' bookkeeping, such as `dc-version` and new nodes.
+            self.incidents.mention(event, QUIET_MS);
+            None
+        } else {
+            Some(self.command(event, change, cause))
+        };
+        self.discards.made(change, incident, self.nodes.are_all_online());
+    }
+
+    /// Adds an administrator's change to the incident of its command, and returns that.
+    fn command(&mut self, event: Event, change: Change<'a>, cause: Cause) -> usize {
         let incident = match self.same_command(event, &change) {
             Some(incident) => self.incidents.add(incident, event),
             None => self.incidents.open(cause, event, ""),
@@ -27,6 +45,7 @@ impl<'a> Builder<'a> {
             (it.cause, it.trigger, it.resource) = (cause, event.index, resource_of(&change));
             it.nodes = change.node().into_iter().collect();
         }
+        incident
     }
 
     /// Notes a change's command, and returns the incident that the same command has just begun. One command may need several
@@ -36,35 +55,6 @@ impl<'a> Builder<'a> {
         let (_, last) =
             self.last_command.replace((command, event.index)).filter(|(known, _)| *known == command)?;
         self.incidents.latest(event.at_ms, BURST_MS / 2, |it| it.events.last() == Some(&last))
-    }
-
-    /// Keeps the steps of a restart, move or drain in one incident, until another incident comes between them.
-    fn hold(&mut self, event: Event, change: Change<'a>, owner: &'a str) {
-        let own = self.last_hold.filter(|(known, _)| *known == owner).map(|(_, incident)| incident);
-        if let (Some(incident), ChangeKind::Modify) = (own, change.kind) {
-            // A renewal has no consequences.
-            return self.incidents.get(incident).events.push(event.index);
-        }
-        let is_release = change.kind == ChangeKind::Delete;
-        let cause = match change.node() {
-            Some(_) if is_release => Cause::Unstandby,
-            Some(_) => Cause::Standby,
-            None if owner.starts_with("move-") => Cause::Move,
-            None => Cause::Restart,
-        };
-        // In a rolling restart, each node's drain is an incident.
-        let is_same_node = |it: &Incident<'a>| change.node().is_none_or(|node| it.nodes.contains(&node));
-        let continued =
-            self.incidents.latest(event.at_ms, i64::MAX, is_same_node).filter(|it| own == Some(*it));
-        // A drain replaces its hold with a permanent standby.
-        let replaced = self.same_command(event, &change).filter(|_| is_release);
-        let incident = continued
-            .or(replaced)
-            .unwrap_or_else(|| self.incidents.open(cause, event, change.node().unwrap_or_default()));
-        self.incidents.add(incident, event);
-        let resource = &mut self.incidents.get(incident).resource;
-        *resource = resource.or(change.constrained_resource());
-        self.last_hold = Some((owner, incident));
     }
 
     pub(super) fn attribute(&mut self, event: Event, attribute: Attribute<'a>) {

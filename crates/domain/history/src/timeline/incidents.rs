@@ -112,6 +112,8 @@ pub struct Incident<'a> {
     pub first_cause: Option<(Cause, usize)>,
     /// Whether an administrator has asked for it.
     pub is_planned: bool,
+    /// Whether its change of the configuration was lost when partitions merged.
+    pub is_discarded: bool,
     /// The nodes that the cause is about.
     pub nodes: Vec<&'a str>,
     pub resource: Option<&'a str>,
@@ -132,6 +134,8 @@ pub(super) struct Incidents<'a> {
     list: Vec<Incident<'a>>,
     /// Events that are a cause only if an operation follows, oldest first.
     hints: Vec<Event>,
+    /// The restart, move or drain that has taken a step since the newest incident began, and the end of its holds.
+    operation: Option<(usize, i64)>,
 }
 
 impl<'a> Incidents<'a> {
@@ -142,10 +146,12 @@ impl<'a> Incidents<'a> {
     /// Begins an incident about a node; `node` may be empty.
     pub fn open(&mut self, cause: Cause, event: Event, node: &'a str) -> usize {
         self.hints.clear();
+        self.operation = None;
         self.list.push(Incident {
             cause,
             trigger: event.index,
             first_cause: None,
+            is_discarded: false,
             is_planned: cause.is_planned(),
             nodes: Some(node).filter(|node| !node.is_empty()).into_iter().collect(),
             resource: None,
@@ -160,6 +166,24 @@ impl<'a> Incidents<'a> {
         self.list.len() - 1
     }
 
+    /// Makes an operation's incident the cause of what follows, whatever attributes change while it has holds.
+    pub fn resume(&mut self, incident: usize, holds_until_ms: i64) {
+        self.hints.clear();
+        self.operation = Some((incident, holds_until_ms));
+    }
+
+    /// Moves the end of an operation's holds. A failure that has come between keeps its consequences.
+    pub fn hold_until(&mut self, incident: usize, until_ms: i64) {
+        let has_failure = self.list.last().is_some_and(|it| it.cause.is_failure());
+        if self.operation.map_or(!has_failure, |(current, _)| current == incident) {
+            self.resume(incident, until_ms);
+        }
+    }
+
+    fn holding(&self, at_ms: i64) -> Option<usize> {
+        self.operation.filter(|(_, until_ms)| at_ms <= until_ms + BURST_MS).map(|(incident, _)| incident)
+    }
+
     /// Adds an event to an incident, and returns that.
     pub fn add(&mut self, incident: usize, event: Event) -> usize {
         let it = self.get(incident);
@@ -172,7 +196,7 @@ impl<'a> Incidents<'a> {
 
     /// Adds an event that needs no incident of its own to the one in progress, without prolonging that.
     pub fn mention(&mut self, event: Event, within_ms: i64) -> bool {
-        let incident = self.latest(event.at_ms, within_ms, |_| true);
+        let incident = self.holding(event.at_ms).or_else(|| self.latest(event.at_ms, within_ms, |_| true));
         incident.inspect(|incident| self.get(*incident).events.push(event.index)).is_some()
     }
 
@@ -197,6 +221,15 @@ impl<'a> Incidents<'a> {
         let holds =
             |incident: &usize| self.list[*incident].cause.is_failure() && is_recent(&self.list[*incident]);
         if let Some(incident) = outage.filter(holds) {
+            return Some(incident);
+        }
+        let operation =
+            self.operation.map(|(incident, _)| incident).filter(|it| self.list[*it].start_ms <= began_ms);
+        let explains = |it: &usize| {
+            let is_sequel = is_recent(&self.list[*it]) && (self.hints.is_empty() || outage == Some(*it));
+            is_sequel || self.holding(began_ms).is_some()
+        };
+        if let Some(incident) = operation.filter(explains) {
             return Some(incident);
         }
         let is_cause = |hint: &Event| (0..=QUIET_MS).contains(&(began_ms - hint.at_ms));

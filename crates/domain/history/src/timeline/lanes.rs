@@ -7,7 +7,10 @@ use std::ops::Range;
 /// The state of a node or of a resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum State {
+    /// Not seen yet, or no longer configured.
     Unknown,
+    /// Nothing was there to notice a failure.
+    Unobserved,
     Online,
     Standby,
     Maintenance,
@@ -25,7 +28,7 @@ pub enum State {
 impl State {
     pub fn as_str(self) -> &'static str {
         match self {
-            State::Unknown => "unknown",
+            State::Unknown | State::Unobserved => "unknown",
             State::Online => "online",
             State::Standby => "standby",
             State::Maintenance => "maintenance",
@@ -67,6 +70,7 @@ pub struct Availability {
     /// The part of `down_ms` that administrators have caused.
     pub planned_down_ms: i64,
     pub stopped_ms: i64,
+    pub unknown_ms: i64,
     pub outages: usize,
 }
 
@@ -84,6 +88,10 @@ impl<'a> Lane<'a> {
         Lane { name, ..Lane::default() }
     }
 
+    pub(super) fn state(&self) -> State {
+        self.spans.last().map_or(State::Unknown, |span| span.state)
+    }
+
     /// The start of the latest span. No later event can take effect before it.
     pub(super) fn changed_ms(&self) -> i64 {
         self.spans.last().map_or(0, |span| span.start_ms)
@@ -98,8 +106,28 @@ impl<'a> Lane<'a> {
         }
     }
 
+    /// Makes parts of spans unobserved. `is_blind` answers for a span at a time, and says until when its answer holds.
+    pub(super) fn mask(&mut self, is_blind: impl Fn(&Span<'a>, i64) -> (bool, i64)) {
+        let mut spans = std::mem::take(&mut self.spans).into_iter().peekable();
+        while let Some(span) = spans.next() {
+            let (mut start_ms, end_ms) = (span.start_ms, spans.peek().map_or(i64::MAX, |next| next.start_ms));
+            while start_ms < end_ms {
+                let (is_blind, until_ms) = is_blind(&span, start_ms);
+                self.enter(match is_blind {
+                    true => Span { start_ms, state: State::Unobserved, nodes: Vec::new(), incident: None },
+                    false => Span { start_ms, ..span.clone() },
+                });
+                start_ms = until_ms;
+            }
+        }
+    }
+
     /// Iterates over the known states in a period, each with its part of the period.
     pub fn spans(&self, period: Range<i64>) -> impl Iterator<Item = (Range<i64>, &Span<'a>)> {
+        self.parts(period).filter(|(_, span)| span.state != State::Unobserved)
+    }
+
+    fn parts(&self, period: Range<i64>) -> impl Iterator<Item = (Range<i64>, &Span<'a>)> {
         let ends = self.spans.iter().skip(1).map(|next| next.start_ms).chain([i64::MAX]);
         let spans = self.spans.iter().zip(ends);
         let spans =
@@ -109,7 +137,7 @@ impl<'a> Lane<'a> {
 
     pub fn availability(&self, period: Range<i64>, incidents: &[Incident<'_>]) -> Availability {
         let (mut sum, mut down_until_ms) = (Availability::default(), None);
-        for (part, span) in self.spans(period) {
+        for (part, span) in self.parts(period) {
             let length = part.end - part.start;
             match span.state {
                 State::Down => {
@@ -120,6 +148,7 @@ impl<'a> Lane<'a> {
                     }
                 }
                 State::Stopped => sum.stopped_ms += length,
+                State::Unobserved => sum.unknown_ms += length,
                 _ => sum.up_ms += length,
             }
         }

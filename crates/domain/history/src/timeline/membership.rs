@@ -28,7 +28,8 @@ impl<'a> Builder<'a> {
             }
             (NodeChange::Available, _) => self.nodes.get(name).set_mode(None, event.at_ms),
             (NodeChange::ShutdownRequested, _) if is_up => {
-                let incident = self.incidents.open(Cause::Shutdown, event, name);
+                let update = self.holds.update_of(name).map(|incident| self.incidents.add(incident, event));
+                let incident = update.unwrap_or_else(|| self.incidents.open(Cause::Shutdown, event, name));
                 self.nodes.get(name).enter(Presence::ShuttingDown(incident), event.at_ms);
             }
             (
@@ -68,7 +69,27 @@ impl<'a> Builder<'a> {
         self.nodes.get(name).enter(Presence::Offline, at_ms);
     }
 
+    fn note_unobserved_before_start(&mut self, event: Event, name: &'a str) {
+        let (online, node) = (self.nodes.online(), self.nodes.get(name));
+        match node.presence() {
+            // Nobody has missed it, so the others may be down too.
+            Presence::Online if node.fencing().is_none() => {
+                online.iter().for_each(|node| self.blind.doubt(node, self.last_seen_ms));
+            }
+            // Only Pacemaker nodes have carried on. The next checkpoint says what runs on them now.
+            Presence::Offline if !online.iter().any(|node| self.blind.is_recorder(node)) => {
+                self.blind.add_everywhere(self.last_seen_ms..event.at_ms);
+                self.resources.forget_instances(event.at_ms);
+            }
+            Presence::ShuttingDown(_) => self.blind.doubt(name, self.last_seen_ms),
+            _ => {}
+        }
+        self.blind.found_down(name, event.at_ms);
+        self.blind.add_recorder(name);
+    }
+
     fn starting(&mut self, event: Event, name: &'a str) {
+        self.note_unobserved_before_start(event, name);
         let node = self.nodes.get(name);
         match (node.presence(), node.fencing()) {
             (Presence::Lost(incident) | Presence::Fenced(incident), _) => {
@@ -94,6 +115,7 @@ impl<'a> Builder<'a> {
     }
 
     fn online(&mut self, event: Event, name: &'a str) {
+        self.blind.seen_alive(name);
         match self.nodes.get(name).presence() {
             Presence::Online | Presence::ShuttingDown(_) => return,
             // The first record of a node that was running before the journal began.
@@ -106,8 +128,12 @@ impl<'a> Builder<'a> {
                 let connecting =
                     self.incidents.latest(event.at_ms, BURST_MS, |_| self.resources.is_active(name));
                 let cause = if self.nodes.is_any_online() { Cause::NodeJoined } else { Cause::ClusterStart };
-                let incident =
-                    starting.or(connecting).unwrap_or_else(|| self.incidents.open(cause, event, name));
+                let incident = self
+                    .holds
+                    .update_of(name)
+                    .or(starting)
+                    .or(connecting)
+                    .unwrap_or_else(|| self.incidents.open(cause, event, name));
                 self.incidents.add(incident, event);
             }
         }
@@ -115,6 +141,7 @@ impl<'a> Builder<'a> {
     }
 
     pub(super) fn loss(&mut self, event: Event, loss: Loss<'a>) {
+        self.blind.add_recorder(loss.observer);
         let is_lost = self.nodes.get(loss.observer).is_lost();
         match if is_lost { Verdict::ObserverIsolated } else { self.partitions.judge(event.index, &loss) } {
             Verdict::Lost => loss.nodes.split(' ').for_each(|name| self.lost(event, name, loss.detection_ms)),
@@ -127,6 +154,7 @@ impl<'a> Builder<'a> {
                 }
             }
             Verdict::NoQuorum => {
+                self.discards.split(loss.observer);
                 let same = self.incidents.latest(event.at_ms, QUIET_MS, |it| it.cause == Cause::QuorumLost);
                 let incident = same.unwrap_or_else(|| self.incidents.open(Cause::QuorumLost, event, ""));
                 self.incidents.add(incident, event);
@@ -232,6 +260,7 @@ impl<'a> Builder<'a> {
 
     fn fenced(&mut self, event: Event, name: &'a str, incident: usize) {
         self.incidents.add(incident, event);
+        self.blind.found_down(name, event.at_ms);
         // A remote node has been unreachable since its connection, a resource of the same name, failed.
         let when =
             self.resources.outage(name).map_or(When::at(event.at_ms, Some(incident)), |connection| When {

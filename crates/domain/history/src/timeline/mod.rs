@@ -3,7 +3,10 @@
 //!
 //! Times are in milliseconds since the epoch. Events, incidents and outages refer to each other by their positions.
 
+mod blind;
 mod changes;
+mod discards;
+mod holds;
 mod incidents;
 mod lanes;
 mod membership;
@@ -18,6 +21,9 @@ pub use resources::Outage;
 
 use crate::Fact;
 use crate::line::Line;
+use blind::Blind;
+use discards::Discards;
+use holds::Holds;
 use incidents::Incidents;
 use nodes::Nodes;
 use partitions::Partitions;
@@ -57,8 +63,9 @@ struct Builder<'a> {
     last_seen_ms: i64,
     /// The user, client and node of the last change of the configuration, and its event.
     last_command: Option<((&'a str, &'a str, &'a str), usize)>,
-    /// The owner of the last hold that has changed, and its incident.
-    last_hold: Option<(&'a str, usize)>,
+    holds: Holds<'a>,
+    blind: Blind<'a>,
+    discards: Discards<'a>,
 }
 
 impl<'a> Timeline<'a> {
@@ -74,16 +81,20 @@ impl<'a> Timeline<'a> {
             partitions: Partitions::of(&events),
             last_seen_ms: 0,
             last_command: None,
-            last_hold: None,
+            holds: Holds::default(),
+            blind: Blind::default(),
+            discards: Discards::default(),
         };
         for (index, line) in events.iter().enumerate() {
             if let Some(fact) = line.fact() {
                 builder.apply(Event { index, at_ms: line.at_ms() }, fact);
             }
         }
-        let (resources, outages) = builder.resources.finish();
+        let mut nodes = builder.nodes.finish();
+        builder.blind.mask_nodes(&mut nodes);
+        let (resources, outages) = builder.resources.finish(&builder.blind);
         let incidents = builder.incidents.finish(&outages);
-        Timeline { events, incidents, outages, nodes: builder.nodes.finish(), resources }
+        Timeline { events, incidents, outages, nodes, resources }
     }
 }
 
@@ -111,6 +122,12 @@ impl<'a> Builder<'a> {
             Fact::Loss(loss) => self.loss(event, loss),
             Fact::Attribute(attribute) => self.attribute(event, attribute),
             Fact::Fencing(fencing) => self.fencing(event, fencing),
+            // Otherwise another node has recorded that time.
+            Fact::Gap { since_ms } if self.last_seen_ms < since_ms => {
+                self.blind.add_everywhere(since_ms..event.at_ms);
+                self.resources.forget_instances(event.at_ms);
+            }
+            Fact::Gap { .. } => {}
             Fact::Change(change) => self.configuration(event, change),
         }
         if !matches!(fact, Fact::Node { change: crate::NodeChange::Starting, .. }) {

@@ -96,6 +96,14 @@ impl<'a> Nodes<'a> {
         self.0.values().any(|node| node.presence == Presence::Online)
     }
 
+    pub fn online(&self) -> Vec<&'a str> {
+        self.0.iter().filter(|(_, node)| node.presence == Presence::Online).map(|(name, _)| *name).collect()
+    }
+
+    pub fn are_all_online(&self) -> bool {
+        self.0.values().all(|node| matches!(node.presence, Presence::Online | Presence::Unknown))
+    }
+
     pub fn finish(self) -> Vec<Lane<'a>> {
         self.0.into_values().map(|node| node.lane).filter(|lane| !lane.name.is_empty()).collect()
     }

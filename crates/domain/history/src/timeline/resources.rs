@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Tracks where each resource is active, and records its outages.
 
+use super::blind::{Blind, Periods};
 use super::{Lane, Span, State};
 use crate::{Active, Intent, Resource, base_id};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -59,6 +60,9 @@ struct Track<'a> {
     /// The outages in progress: of the resource, and of its promoted role.
     outages: [Option<usize>; 2],
     last_operation_ms: Option<i64>,
+    maintenance: Periods,
+    /// Whether its last record has said if it is in maintenance.
+    has_own_mode: bool,
     /// The guest node that this resource is the container of.
     guest: Option<&'a str>,
 }
@@ -83,6 +87,11 @@ impl<'a> Track<'a> {
             [_, true] => (State::Promoted, Role::Promoted),
             [true, _] => (State::Started, Role::Started),
             _ if self.intent == Some(Intent::Stopped) => (State::Stopped, Role::Stopped),
+            _ if self.intent != Some(Intent::Removed)
+                && !matches!(self.lane.state(), State::Unknown | State::Stopped) =>
+            {
+                (State::Unobserved, Role::Stopped)
+            }
             _ => (State::Unknown, Role::Stopped),
         };
         let mut nodes: Vec<&str> =
@@ -129,6 +138,10 @@ impl<'a> Resources<'a> {
     pub fn configure(&mut self, resource: Resource<'a>, at_ms: i64) {
         let track = track(&mut self.tracks, resource.id);
         (track.intent, track.lane.parents) = (Some(resource.intent), resource.parents);
+        track.has_own_mode = resource.is_in_maintenance.is_some();
+        if let Some(is_on) = resource.is_in_maintenance {
+            track.maintenance.switch(is_on, at_ms);
+        }
         let wanted = track.should_provide();
         for (slot, _) in track.outages.iter_mut().zip(wanted).filter(|(_, is_wanted)| !is_wanted) {
             // Giving up on a resource ends its outage.
@@ -137,6 +150,17 @@ impl<'a> Resources<'a> {
             }
         }
         track.update_lane(at_ms, &self.outages);
+    }
+
+    /// Follows the maintenance of one resource or of all, where an earlier release has recorded only the setting.
+    pub fn infer_maintenance(&mut self, resource: Option<&str>, is_on: bool, at_ms: i64) {
+        for track in self.tracks.values_mut().filter(|track| !track.has_own_mode) {
+            if resource
+                .is_none_or(|id| track.lane.parents.split(' ').chain([track.lane.name]).any(|it| it == id))
+            {
+                track.maintenance.switch(is_on, at_ms);
+            }
+        }
     }
 
     /// Applies an entry of a checkpoint.
@@ -165,6 +189,14 @@ impl<'a> Resources<'a> {
         if let Some(guest) = self.set_one(node, instance, role, when) {
             self.stop_all(guest, when);
         }
+    }
+
+    /// Leaves it to the next checkpoint to say what is active.
+    pub fn forget_instances(&mut self, at_ms: i64) {
+        for node in self.hosted.keys().copied().collect::<BTreeSet<_>>() {
+            self.stop_all(node, When::at(at_ms, None));
+        }
+        self.tracks.values_mut().for_each(|track| track.last_operation_ms = None);
     }
 
     /// Stops all instances on a node, and on its guests.
@@ -218,8 +250,15 @@ impl<'a> Resources<'a> {
         }
     }
 
-    pub fn finish(self) -> (Vec<Lane<'a>>, Vec<Outage<'a>>) {
-        let mut lanes: Vec<Lane<'a>> = self.tracks.into_values().map(|track| track.lane).collect();
+    pub fn finish(self, blind: &Blind<'a>) -> (Vec<Lane<'a>>, Vec<Outage<'a>>) {
+        let mut lanes: Vec<Lane<'a>> = self
+            .tracks
+            .into_values()
+            .map(|mut track| {
+                blind.mask_resource(&mut track.lane, &track.maintenance);
+                track.lane
+            })
+            .collect();
         lanes.sort_unstable_by_key(|lane| lane.name);
         (lanes, self.outages)
     }

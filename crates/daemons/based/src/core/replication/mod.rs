@@ -40,6 +40,18 @@ pub struct Change<'a> {
     pub new: &'a Element,
 }
 
+/// The origin of the status section.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Status {
+    Unsynced,
+    /// It is from a manager whose own was incomplete, and a partition with quorum has not chosen it.
+    Partial,
+    /// It is from such a manager's answer to the DC's sync. The join goes on with it, and so completes it (rule C4).
+    Adopted,
+    /// A peer has supplied a complete one, or no peer could.
+    Full,
+}
+
 /// The replication state of the local CIB.
 #[derive(Clone, Debug)]
 pub struct Replica {
@@ -47,8 +59,7 @@ pub struct Replica {
     agreed: Option<Version>,
     /// See [`StoredMetadata::is_blank`].
     is_blank: bool,
-    /// Whether the status section is complete: a peer has supplied it since this manager started, or no peer could.
-    has_full_status: bool,
+    status: Status,
     /// Whether the partition has quorum. The sync group may still lack it.
     has_quorum: bool,
     /// The summary of the DC's last sync, if the local CIB descends from it and no sync was rejected since.
@@ -74,7 +85,7 @@ impl Replica {
         Replica {
             agreed: notes.agreed,
             is_blank: (notes.is_blank || Version::of(cib).epoch == 0) && !has_resources(cib),
-            has_full_status: is_stand_alone,
+            status: if is_stand_alone { Status::Full } else { Status::Unsynced },
             has_quorum: is_stand_alone,
             last_sync: None,
             group: SyncGroup::default(),
@@ -102,7 +113,7 @@ impl Replica {
         }
         CibMetadata {
             agreed: self.agreed.map(|version| version.to_string()),
-            is_partial: !self.has_full_status,
+            is_partial: !self.has_full_status(),
             quorum_record: self.recorder.record(),
             is_uncounted: self.recorder.is_uncounted(),
             left: self.left_running.note(),
@@ -116,8 +127,12 @@ impl Replica {
     }
 
     /// Whether the CIB has been synced since this manager started.
-    pub const fn has_full_status(&self) -> bool {
-        self.has_full_status
+    pub fn is_synced(&self) -> bool {
+        self.status != Status::Unsynced
+    }
+
+    fn has_full_status(&self) -> bool {
+        matches!(self.status, Status::Adopted | Status::Full)
     }
 
     /// Follows a membership change, and returns whether [`Replica::notes`] have changed.
@@ -182,7 +197,10 @@ impl Replica {
         // A rejection competes with the sync that it rejects. The rank has risen since only because this node took that
         // as agreed.
         let last_sync = self.last_sync.filter(|_| Cause::of(message) == Cause::Rejection);
-        let ours = last_sync.unwrap_or_else(|| CibSummary::new(cib, &self.metadata()));
+        let mut metadata = self.metadata();
+        // Several answers to one sync compete as they were sent, or the first would win here and lose elsewhere.
+        metadata.is_partial |= self.status == Status::Adopted && Cause::of(message) == Cause::Rejection;
+        let ours = last_sync.unwrap_or_else(|| CibSummary::new(cib, &metadata));
         CibSummary::new(offered, &CibMetadata::of(message)).compare(&ours)
     }
 
@@ -217,7 +235,7 @@ impl Replica {
         // Peers may reject this sync too. Their CIBs must then outrank all changes made here since the last accepted
         // one.
         self.last_sync = None;
-        let would_erase_status = !self.has_full_status && !CibMetadata::of(message).is_partial;
+        let would_erase_status = !self.has_full_status() && !CibMetadata::of(message).is_partial;
         let sender_catches_up = cause == Cause::Request && self.group.is_in_sync(sender(message));
         // A sync from before a merge is outdated, and says nothing of the DC's choice. Pacemaker peers would accept the
         // answer even after a better CIB, because they compare versions only.
@@ -249,7 +267,13 @@ impl Replica {
         if let Some(metadata) = &synced {
             self.deferred.sync_accepted(self.group.peer(sender(message)), out);
             let is_join = is_chosen && Cause::of(message) == Cause::Request;
-            self.has_full_status = (self.has_quorum && is_join) || !metadata.is_partial;
+            let is_answer = Cause::of(message) == Cause::Rejection && CibMetadata::of(message).is_partial;
+            self.status = match self.has_quorum {
+                true if is_answer && self.group.reached_all(message) => Status::Adopted,
+                true if is_join => Status::Full,
+                _ if metadata.is_partial => Status::Partial,
+                _ => Status::Full,
+            };
             // Ranked as the peers received it, because all must judge a rejection alike.
             self.last_sync = is_join.then(|| CibSummary::new(new, &CibMetadata::of(message)));
             if is_join {
@@ -335,7 +359,7 @@ impl Replica {
     }
 
     pub fn assume_full_status(&mut self) {
-        self.has_full_status = true;
+        self.status = Status::Full;
     }
 
     pub fn group_has_quorum(&self) -> bool {

@@ -73,3 +73,33 @@ fn a_manager_without_a_history_ignores_its_messages_silently() {
     assert!(cluster.nodes[1].logged.is_empty() && cluster.order.is_empty());
     assert_eq!(cluster.call(1, Cursor::default().query()).data, None);
 }
+
+/// At a first start, clients may have changed the CIB of a node whose controller has not joined yet.
+#[test]
+fn the_status_is_complete_and_recorded_after_an_answer_to_the_first_sync() {
+    let mut cluster = recording(3);
+    cluster.ring(4, &[0]);
+    cluster.ring(4, &[1, 2]);
+    cluster.create_apart(&[1, 2], "better");
+    cluster.ring(8, &[0, 1, 2]);
+    cluster.sync(0);
+    cluster.call(0, create("web"));
+    assert!(cluster.agree() && cluster.has(0, "better"));
+    for node in &cluster.nodes {
+        assert!(!node.core.replica.metadata().is_partial);
+        assert!(matches!(node.history.last(), Some((_, HistoryJob::Change(commit))) if commit.has_status));
+    }
+}
+
+/// With `no-quorum-policy=ignore`, such a partition runs resources.
+#[test]
+fn a_partition_that_has_never_had_quorum_records_its_status() {
+    let mut cluster = recording(3);
+    cluster.ring(4, &[0]);
+    cluster.start_sync(0);
+    (0..2).for_each(|_| cluster.deliver_to(&[0]));
+    cluster.create_apart(&[0], "web");
+    assert!(
+        matches!(cluster.nodes[0].history.last(), Some((_, HistoryJob::Change(commit))) if commit.has_status)
+    );
+}
