@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Faults and their scenario syntax.
 
+use crate::task::Task;
 use messages::core::Service;
 use std::fmt;
 use std::str::FromStr;
@@ -143,6 +144,12 @@ pub enum Fault {
     NoGateway(Vec<String>),
     /// The database's agent gives this node the highest promotion score.
     BestReplica(String),
+    /// An operation runs on this node, unless another is in progress.
+    Operate(String, Task),
+    /// The operation in progress gets ctrl-C.
+    Cancel,
+    /// Its worker is killed.
+    KillWorker,
 }
 
 impl fmt::Display for Fault {
@@ -223,6 +230,9 @@ impl fmt::Display for Fault {
             Fault::CarrierBlip(lasts) => write!(f, "carrier-blip {}", Seconds(*lasts)),
             Fault::LinkBlip(node, lasts) => write!(f, "link-blip {node} {}", Seconds(*lasts)),
             Fault::NoGateway(nodes) => write!(f, "no-gateway {}", nodes.join(" ")),
+            Fault::Operate(node, task) => write!(f, "operate {node} {task}"),
+            Fault::Cancel => f.write_str("cancel"),
+            Fault::KillWorker => f.write_str("kill-worker"),
             Fault::BestReplica(node) => write!(f, "best-replica {node}"),
         }
     }
@@ -310,6 +320,9 @@ impl FromStr for Fault {
             ["no-gateway", nodes @ ..] if !nodes.is_empty() => {
                 Fault::NoGateway(nodes.iter().map(own).collect())
             }
+            ["operate", node, task @ ..] => Fault::Operate(own(node), Task::parse(task)?),
+            ["cancel"] => Fault::Cancel,
+            ["kill-worker"] => Fault::KillWorker,
             ["best-replica", node] => Fault::BestReplica(own(node)),
             _ => return Err(format!("'{text}' is no fault, or has too few or too many words")),
         })

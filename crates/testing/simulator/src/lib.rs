@@ -17,6 +17,7 @@ mod operator;
 pub mod run;
 pub mod scenario;
 mod shrink;
+pub mod task;
 pub mod timeline;
 pub mod topology;
 mod vary;

@@ -63,6 +63,9 @@ struct Options {
     /// Give each seed one round of faults, and compare the outcome with that of a cluster without Systole's faster recovery
     #[arg(long, conflicts_with_all = ["faults", "near", "scenario", "replay"])]
     differential: bool,
+    /// Give each seed restarts, moves, drains and updates of nodes, with faults in their course
+    #[arg(long, conflicts_with_all = ["faults", "near", "scenario", "replay", "differential", "topology"])]
+    operations: bool,
     /// Generate variations of the scenarios in a file or directory
     #[arg(long, value_name = "PATH", value_parser = known, conflicts_with_all = ["scenario", "replay"])]
     near: Option<Known>,
@@ -101,6 +104,7 @@ impl Options {
         }
         let nodes = usize::try_from(self.nodes).unwrap_or(5);
         let scenario = match self.differential {
+            _ if self.operations => generate::operations(seed, nodes),
             true => generate::differential(&self.topology, seed, nodes),
             false => generate::scenario_in(&self.topology, seed, nodes, self.faults),
         };

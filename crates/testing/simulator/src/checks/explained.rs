@@ -114,6 +114,9 @@ impl Causes {
             | Fault::SlowQuorumDevice(_)
             | Fault::Drift(..)
             | Fault::Calendar(..)
+            | Fault::Operate(..)
+            | Fault::Cancel
+            | Fault::KillWorker
             | Fault::NoQuorum => return,
             Fault::Ticket(is_granted) => (open.moves, self.is_revoked) = (true, is_calm && !is_granted),
             Fault::SetAttribute
@@ -181,6 +184,12 @@ impl Causes {
             }
         }
         self.count += 1;
+        self.quiet_since = at;
+    }
+
+    /// Records an operation's plan as the cause of these resources' stops.
+    pub fn add_plan(&mut self, at: Duration, resources: &BTreeSet<String>) {
+        self.open.stoppable.extend(resources.iter().cloned());
         self.quiet_since = at;
     }
 

@@ -3,8 +3,11 @@
 //! and fencing. Faults mask each other, so most seeds use only a subset of the kinds (swarm testing).
 
 mod calm;
+mod operating;
 mod special;
 mod stories;
+
+pub use operating::operations;
 
 use crate::fault::Fault;
 use crate::scenario::{Moment, Scenario};

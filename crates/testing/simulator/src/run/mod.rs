@@ -2,6 +2,7 @@
 //! Runs a scenario: starts the cluster, injects the faults, waits until it settles, and runs the checks.
 
 mod differential;
+mod operating;
 mod procedures;
 mod recovery;
 mod tracing;
@@ -73,7 +74,7 @@ struct Run {
     causes: Causes,
     /// The number of facts at the time of the last fault or command.
     facts_before: usize,
-    /// The violations that `recovery` has found.
+    /// The violations that `recovery` and `operating` have found.
     stalled: Vec<Violation>,
     /// A node's CIB at the last check for a settled cluster.
     last_cib: Option<xml::Element>,
@@ -154,13 +155,18 @@ impl Run {
     }
 
     fn inject(&mut self, scenario: &Scenario) {
-        for moment in &scenario.faults {
+        let mut agenda = operating::Agenda::new(&scenario.faults);
+        while let Some(moment) = agenda.next() {
             let since = self.clock();
             self.pass_to(moment.at);
             self.trace_rest_if_quiet(since);
             self.world.note("--", &moment.fault);
             self.apply(&moment.fault);
+            if let Fault::Operate(desk, task) = &moment.fault {
+                agenda.operate(self, desk, task);
+            }
         }
+        agenda.finish(self);
     }
 
     fn new(scenario: &Scenario, journal: Option<Journal>, additions: Additions) -> Run {
@@ -311,6 +317,8 @@ impl Run {
         match fault.clone() {
             Fault::Crash(node) if !world.is_off(&node) || world.runs_sbd(&node) => world.crash(&node),
             Fault::Crash(_) => {}
+            // `operating` carries these out.
+            Fault::Operate(..) | Fault::Cancel | Fault::KillWorker => {}
             Fault::Start(node) => {
                 self.procedures.remove(&node);
                 boot(world, &node, &self.workload.cib);

@@ -268,6 +268,11 @@ impl World {
         Clock::default().read(self.epoch, self.clock)
     }
 
+    /// Returns what a node's clocks show.
+    pub(crate) fn now_at(&self, node: &str) -> Now {
+        self.node(node).map_or_else(|| self.now(), |node| self.now_on(node.id))
+    }
+
     fn now_on(&self, node: u32) -> Now {
         self.clock_of(node).read(self.epoch, self.clock)
     }

@@ -4,6 +4,7 @@
 mod changes;
 mod failover;
 mod faults;
+mod operations;
 mod overlap;
 mod page;
 mod parking;

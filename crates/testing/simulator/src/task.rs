@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The operations that a scenario can run, and their syntax.
+
+use operations::{Job, Operation, Restart};
+use std::fmt;
+
+/// A command of `systole restart`, `move` or `node`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Task {
+    /// A resource, on one node or wherever it runs.
+    Restart(String, Option<String>),
+    RollingRestart(String),
+    /// A resource, to this node or the best other.
+    Move(String, Option<String>),
+    Drain(String),
+    Undrain(String),
+    /// Restarts these nodes by a command with this exit code. Only with 0 does it reboot its node.
+    Update(i32, Vec<String>),
+}
+
+impl Task {
+    pub(crate) fn parse(words: &[&str]) -> Result<Task, String> {
+        let own = |word: &&str| (*word).to_owned();
+        Ok(match words {
+            ["restart", resource, node @ ..] if node.len() < 2 => {
+                Task::Restart(own(resource), node.first().map(own))
+            }
+            ["roll", resource] => Task::RollingRestart(own(resource)),
+            ["move", resource, node @ ..] if node.len() < 2 => {
+                Task::Move(own(resource), node.first().map(own))
+            }
+            ["drain", node] => Task::Drain(own(node)),
+            ["undrain", node] => Task::Undrain(own(node)),
+            ["update", code, nodes @ ..] if !nodes.is_empty() => Task::Update(
+                code.parse().map_err(|_| format!("'{code}' is no exit code"))?,
+                nodes.iter().map(own).collect(),
+            ),
+            _ => return Err(format!("'{}' is no operation", words.join(" "))),
+        })
+    }
+
+    pub(crate) fn job(&self) -> Job {
+        let operation = match self.clone() {
+            Task::Restart(resource, node) => {
+                Operation::Restart(Restart { resource, node, ..Restart::default() })
+            }
+            Task::RollingRestart(resource) => Operation::RollingRestart { resource },
+            Task::Move(resource, to) => Operation::Move { resource, to, from: None, force: false },
+            Task::Drain(node) => Operation::Drain { node, force: false },
+            Task::Undrain(node) => Operation::Undrain { node },
+            Task::Update(code, nodes) => {
+                Operation::RestartNodes { nodes, command: code.to_string(), force: false }
+            }
+        };
+        Job { operation, timeout: None }
+    }
+}
+
+impl fmt::Display for Task {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Task::Restart(resource, None) => write!(f, "restart {resource}"),
+            Task::Restart(resource, Some(node)) => write!(f, "restart {resource} {node}"),
+            Task::RollingRestart(resource) => write!(f, "roll {resource}"),
+            Task::Move(resource, None) => write!(f, "move {resource}"),
+            Task::Move(resource, Some(node)) => write!(f, "move {resource} {node}"),
+            Task::Drain(node) => write!(f, "drain {node}"),
+            Task::Undrain(node) => write!(f, "undrain {node}"),
+            Task::Update(code, nodes) => write!(f, "update {code} {}", nodes.join(" ")),
+        }
+    }
+}
