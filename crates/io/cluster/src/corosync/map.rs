@@ -25,9 +25,19 @@ impl Map {
     /// Opens the statistics map, whose keys begin with `stats.`; see cmap_keys(7).
     pub async fn open_statistics() -> Result<Map, JoinError> {
         let mut map = Map::open().await?;
+        if !map.has_statistics().await? {
+            return Err(JoinError::Corosync { reason: "its statistics need Corosync 3".to_owned() });
+        }
         let answer = map.ask(&packet::select_statistics()).await?;
-        expect(Packet::new(&answer), packet::OK, "its statistics, which need Corosync 3")?;
+        expect(Packet::new(&answer), packet::OK, "its statistics")?;
         Ok(map)
+    }
+
+    /// Whether this is Corosync 3. Corosync 2.4 crashes on the request for the statistics. It has no knet, and keeps its
+    /// members below `runtime.totem.pg.mrp.srp.`.
+    pub(super) async fn has_statistics(&mut self) -> Result<bool, JoinError> {
+        Ok(!self.keys("runtime.config.totem.knet_").await?.is_empty()
+            || !self.keys("runtime.members.").await?.is_empty())
     }
 
     /// Returns Corosync's process ID; 0 if it is outside this PID namespace.
@@ -110,7 +120,7 @@ impl Map {
         Ok(keys)
     }
 
-    async fn read_nodes(&mut self) -> Result<Vec<Listed>, JoinError> {
+    pub(super) async fn read_nodes(&mut self) -> Result<Vec<Listed>, JoinError> {
         let keys = self.keys(LIST).await?;
         let places = keys.iter().filter_map(|key| key.strip_prefix(LIST)?.split_once('.'));
         let places: Vec<&str> =
