@@ -12,8 +12,8 @@ const ALLOWED: &[(&str, &str)] = &[
     ("shell-quoting", ""),
     ("xml", "model"),
     ("rules", "model xml"),
-    ("merge", "xml"),
-    ("cib", "model xml rules"),
+    ("merge", "xml model"),
+    ("cib", "model xml rules merge"),
     ("graph", "model xml"),
     ("messages", "model xml"),
     ("scheduler", "model xml rules graph shell-quoting"),
@@ -21,7 +21,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("history", "model xml merge messages"),
     ("alerts", "model xml rules messages"),
     ("fencing-topology", "model xml rules messages"),
-    ("advice", "model xml cib rules graph scheduler fencing-topology shell-quoting"),
+    ("advice", "model xml cib rules graph scheduler fencing-topology shell-quoting merge"),
     // io
     ("sys", ""),
     ("compat", "model"),
@@ -34,10 +34,10 @@ const ALLOWED: &[(&str, &str)] = &[
     ("cluster", "model xml messages ipc"),
     ("runtime", "model xml messages sys compat ipc cluster"),
     ("diagnostics", "model xml scheduler ipc"),
-    ("cib-client", "model xml cib messages scheduler compat archive ipc remote diagnostics"),
+    ("cib-client", "model xml cib messages scheduler compat archive ipc remote diagnostics merge"),
     // daemons: none depends on another
     ("attrd", "model xml cib rules messages election alerts runtime"),
-    ("based", "model xml cib messages history agents ipc remote runtime"),
+    ("based", "model xml cib messages history agents ipc remote runtime merge"),
     ("controld", "model xml graph messages scheduler election alerts agents ipc remote runtime"),
     ("execd", "model xml messages agents triggers remote runtime"),
     ("fenced", "model xml rules messages scheduler fencing-topology history agents runtime"),
@@ -51,7 +51,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("dry-run", "model xml graph scheduler diagnostics output status"),
     (
         "reports",
-        "model xml cib scheduler advice shell-quoting agents diagnostics cib-client output status progress dry-run",
+        "model xml cib scheduler advice shell-quoting agents diagnostics cib-client output status progress dry-run cluster ipc merge",
     ),
     (
         "operations",
@@ -68,9 +68,9 @@ const ALLOWED: &[(&str, &str)] = &[
     ("timeline", "model xml cib history archive cib-client tools"),
     (
         "watch",
-        "model xml cib messages scheduler advice shell-quoting sys ipc cib-client output status progress",
+        "model xml cib messages scheduler advice shell-quoting sys ipc cib-client output status progress reports",
     ),
-    ("web", "model xml messages agents remote cib-client sbd status reports watch"),
+    ("web", "model xml messages agents remote cib-client sbd status reports watch advice merge"),
     ("top", "model watch"),
     ("demo", "model xml shell-quoting ipc watch web"),
     (
