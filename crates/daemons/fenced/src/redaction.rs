@@ -4,23 +4,26 @@
 //! Standard output, which clients request, is not redacted, nor is anything that the agent logs itself.
 
 use messages::execd::Parameters;
+use model::secret::{is_secret, mask_by_form, mask_values};
+use std::collections::BTreeSet;
 
 /// The replacement for a secret.
 const MASK: &str = "*****";
 
-/// The names of parameters for passwords and the like contain one of these.
-const NAMES: [&str; 3] = ["passw", "secret", "token"];
-
-/// Masks the values of CIB secrets, and of parameters that are named like secrets.
-pub fn masked(text: &str, configured: &Parameters, told: &Parameters) -> String {
-    let is_secret = |(name, value): &(&String, &String)| {
-        let is_named_so = NAMES.iter().any(|part| name.to_ascii_lowercase().contains(part));
-        !value.is_empty() && (is_named_so || configured.get(*name) != Some(*value))
-    };
-    let mut secrets: Vec<&str> = told.iter().filter(is_secret).map(|(_, value)| value.as_str()).collect();
-    // Longest first, because one secret may contain another.
-    secrets.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
-    secrets.into_iter().fold(text.to_owned(), |text, secret| text.replace(secret, MASK))
+/// Masks the values of CIB secrets, of parameters that are `private` or named like secrets, and passwords in URLs.
+pub fn masked(
+    text: &str,
+    configured: &Parameters,
+    resolved: &Parameters,
+    private: &BTreeSet<String>,
+) -> String {
+    let secrets = resolved.iter().filter(|(name, value)| {
+        is_secret(name)
+            || private.contains(*name)
+            || configured.get(*name) != Some(*value)
+            || mask_by_form(value, &['=']) != **value
+    });
+    mask_values(text, secrets.map(|(_, value)| value.as_str()), MASK)
 }
 
 #[cfg(test)]
@@ -35,6 +38,14 @@ mod tests {
         let configured = list(&[("ip", "10.0.0.1"), ("Password", "open"), ("key", "lrm://"), ("token", "")]);
         let told = list(&[("ip", "10.0.0.1"), ("Password", "open"), ("key", "open sesame"), ("token", "")]);
         let text = "10.0.0.1 refuses 'open sesame' and 'open'";
-        assert_eq!(masked(text, &configured, &told), "10.0.0.1 refuses '*****' and '*****'");
+        assert_eq!(
+            masked(text, &configured, &told, &BTreeSet::new()),
+            "10.0.0.1 refuses '*****' and '*****'"
+        );
+        let all = list(&[("community", "one"), ("pin", "two"), ("url", "http://u:three@h")]);
+        assert_eq!(
+            masked("one two http://u:three@h", &all, &all, &["pin".to_owned()].into()),
+            "***** ***** *****"
+        );
     }
 }

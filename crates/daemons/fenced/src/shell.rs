@@ -12,7 +12,9 @@ use messages::fencer::{ActionResult, SbdState};
 use model::options::Reader;
 use model::{ExecStatus, ExitCode};
 use runtime::{Daemon, Effects, Environment, Outcomes, Paths, command_line, flag};
+use std::collections::BTreeSet;
 use std::ffi::OsString;
+use std::sync::{Arc, Mutex, PoisonError};
 
 /// Runs the daemon until it exits. `args[0]` is the program name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
@@ -43,7 +45,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     };
     let log = &environment.log;
     let surroundings = AgentEnvironment::of_daemon(Service::Fenced.program(), log.file.as_deref(), log.debug);
-    let agents = Agents { finder, surroundings, secrets: Secrets::of_this_node() };
+    let agents = Agents { finder, surroundings, secrets: Secrets::of_this_node(), private: Arc::default() };
     runtime::run(daemon, &environment, core, Machine { agents, paths: environment.paths.clone() })
 }
 
@@ -59,6 +61,8 @@ struct Agents {
     finder: Finder,
     surroundings: AgentEnvironment,
     secrets: Secrets,
+    /// The parameters that any described agent marks as private.
+    private: Arc<Mutex<BTreeSet<String>>>,
 }
 
 impl Effects<Fencer> for Machine {
@@ -93,7 +97,8 @@ impl Agents {
             Err(error) => return not_done(ExecStatus::NotInstalled, error.to_string()),
         };
         let mut outcome = run::run(&invocation, std::future::pending()).await;
-        outcome.stderr = masked(&outcome.stderr, &wanted.parameters, &parameters);
+        let private = self.private.lock().unwrap_or_else(PoisonError::into_inner);
+        outcome.stderr = masked(&outcome.stderr, &wanted.parameters, &parameters, &private);
         Event::exited(&invocation, outcome)
     }
 }
@@ -104,6 +109,8 @@ async fn describe(agents: Agents, agent: &str) -> Result<Capabilities, String> {
         .agent(Standard::Stonith, "", agent)
         .await
         .map_err(|error| error.to_string())?;
+    let private = description.parameters.iter().filter(|it| it.private).map(|it| it.name.clone());
+    agents.private.lock().unwrap_or_else(PoisonError::into_inner).extend(private);
     Ok(Capabilities::from(&*description))
 }
 
@@ -122,6 +129,7 @@ mod tests {
             finder: Finder { fence_path: vec![folder.to_owned()], ..Finder::default() },
             surroundings: AgentEnvironment::of_daemon("pacemaker-fenced", Some(Path::new("/log")), false),
             secrets: Secrets::in_folder(&folder.join("secrets")),
+            private: Arc::default(),
         }
     }
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Masks secrets before they reach a journal. The names are those that `crm_report` and the fencer mask.
+//! Masks secrets before they reach a journal.
 
-pub use model::is_secret;
-use model::secret::{MASK, mask_by_form};
+use merge::secrets::SecretNames;
+use model::secret::{MASK, mask_by_form, mask_values};
 use std::cell::OnceCell;
 use xml::Element;
 
@@ -12,17 +12,22 @@ const VALUE_BYTES_MIN: usize = 3;
 /// The secret values of some CIBs, collected on first use.
 pub struct Secrets<'a> {
     cibs: Vec<&'a Element>,
+    names: OnceCell<SecretNames>,
     values: OnceCell<Vec<&'a str>>,
 }
 
 impl<'a> Secrets<'a> {
     pub fn of(cibs: &[&'a Element]) -> Secrets<'a> {
-        Secrets { cibs: cibs.to_vec(), values: OnceCell::new() }
+        Secrets { cibs: cibs.to_vec(), names: OnceCell::new(), values: OnceCell::new() }
+    }
+
+    pub fn is_secret(&self, name: &str) -> bool {
+        self.names.get_or_init(|| SecretNames::of(&self.cibs)).contains(name)
     }
 
     /// Masks the value of a parameter or attribute.
     pub fn mask_value(&self, name: &str, value: &str) -> String {
-        if is_secret(name) && !value.is_empty() { MASK.to_owned() } else { self.mask_text(value) }
+        if self.is_secret(name) && !value.is_empty() { MASK.to_owned() } else { self.mask_text(value) }
     }
 
     /// Masks the CIBs' secret values in a text, the password of a URL, and all that follows `password=` or the like.
@@ -30,20 +35,17 @@ impl<'a> Secrets<'a> {
         if text.len() < VALUE_BYTES_MIN {
             return text.to_owned();
         }
-        let values = self.values.get_or_init(|| self.collect()).iter().filter(|value| text.contains(**value));
-        let text = values.fold(text.to_owned(), |text, value| text.replace(value, MASK));
+        let text = mask_values(text, self.values.get_or_init(|| self.collect()).iter().copied(), MASK);
         mask_by_form(&text, &['=', ':'])
     }
 
     fn collect(&self) -> Vec<&'a str> {
         let configurations = self.cibs.iter().filter_map(|cib| cib.child("configuration"));
         let pairs = configurations.flat_map(Element::descendants);
-        let secret = pairs.filter(|pair| pair.attr("name").is_some_and(is_secret));
+        let secret = pairs.filter(|pair| pair.attr("name").is_some_and(|name| self.is_secret(name)));
         let mut values: Vec<&str> = secret.filter_map(|pair| pair.attr("value")).collect();
         values.retain(|value| value.len() >= VALUE_BYTES_MIN);
-        // Longest first, because one secret may contain another.
-        values.sort_unstable_by_key(|value| (std::cmp::Reverse(value.len()), *value));
-        values.dedup();
+
         values
     }
 }
@@ -54,12 +56,16 @@ mod tests {
 
     #[test]
     fn secrets_are_masked_by_name_value_and_form() {
-        let cib = "<cib><configuration><nvpair name='ipmi_Passwd' value='hunter2'/></configuration></cib>";
+        let cib = "<cib><configuration><nvpair name='ipmi_Passwd' value='hunter2'/></configuration>\
+                   <status><lrm_rsc_op op-secure-params=' pin '/></status></cib>";
         let cib = xml::parse(cib).unwrap();
         let secrets = Secrets::of(&[&cib]);
         for (name, value, masked) in [
             ("API_KEY", "x", "****"),
             ("password", "", ""),
+            ("pin", "1", "****"),
+            ("db_pass", "1", "****"),
+            ("passive", "1", "1"),
             ("ip", "10.0.0.1", "10.0.0.1"),
             ("note", "'hunter2' was refusé", "'****' was refusé"),
             ("options", "user=a,password=b c,ro", "user=a,password=****"),

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The three-way merge of `<configuration>` sections. The crate does no I/O.
+//! The three-way merge of `<configuration>` sections, and which of their settings are [`state`] or [`secrets`].
+//! The crate does no I/O.
 //!
 //! Elements are matched by tag and ID within their parent, and merged attribute by attribute. The order of children is
 //! merged too. Changes that contradict each other are conflicts, and so are changes that only fail together, such as a
@@ -18,6 +19,8 @@
 mod consistency;
 mod managed;
 mod order;
+pub mod secrets;
+pub mod state;
 mod tree;
 
 #[cfg(test)]
@@ -26,6 +29,7 @@ mod tests;
 pub use managed::{HOLD_PREFIX, is_hold, without_managed};
 pub use tree::is_same;
 
+use secrets::SecretNames;
 use std::fmt;
 use xml::Element;
 
@@ -36,6 +40,15 @@ pub struct Conflict {
     pub element: String,
     pub id: Option<String>,
     text: String,
+    /// The disputed values, which continue the text.
+    values: Option<Disputed>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Disputed {
+    attribute: String,
+    /// The cluster's version of the element, and the change's.
+    versions: [Element; 2],
 }
 
 impl Conflict {
@@ -46,13 +59,22 @@ impl Conflict {
             element: element.name().to_owned(),
             id: element.id().map(str::to_owned),
             text: format!("{}{owner}: {problem}", label(element)),
+            values: None,
         }
+    }
+
+    pub fn describe(&self, secrets: &SecretNames) -> String {
+        let Some(Disputed { attribute, versions: [current, proposed] }) = &self.values else {
+            return self.text.clone();
+        };
+        let [is, wanted] = secrets.quoted([current, proposed], attribute);
+        format!("{} is now {is} in the cluster, and {wanted} in this change", self.text)
     }
 }
 
 impl fmt::Display for Conflict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text)
+        f.write_str(&self.describe(&SecretNames::default()))
     }
 }
 

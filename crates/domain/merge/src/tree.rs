@@ -3,7 +3,7 @@
 //!
 //! Recursion is bounded by the depth that the parser accepts.
 
-use crate::{Conflict, is_nvset, is_resource, order};
+use crate::{Conflict, Disputed, is_nvset, is_resource, order};
 use std::collections::{BTreeMap, BTreeSet};
 use xml::{Element, Node};
 
@@ -128,11 +128,11 @@ fn attributes(
             continue;
         }
         if is != was {
-            let [is, wanted] =
-                [is, wanted].map(|value| value.map_or("unset".to_owned(), |value| format!("'{value}'")));
-            let problem =
-                format!("{} is now {is} in the cluster, and {wanted} in this change", name.as_str());
-            conflicts.push(Conflict::new(current, owner, problem));
+            let values = Some(Disputed {
+                attribute: name.as_str().to_owned(),
+                versions: [current.clone(), proposed.clone()],
+            });
+            conflicts.push(Conflict { values, ..Conflict::new(current, owner, name.as_str()) });
         } else if let Some(wanted) = wanted {
             merged.set_attr(name.clone(), wanted);
         } else {

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Recognises and masks secrets by their names, which are those that `crm_report` and the fencer mask.
+//! The one definition of a secret's name and form. `merge::secrets` adds the agents' own marks. `crm_report` also runs on
+//! nodes without Systole, so it has a copy, which a test compares with this.
 
 /// The replacement for a secret.
 pub const MASK: &str = "****";
 
 /// The name of a secret contains one of these, ignoring case, `-` and `_`.
-const WORDS: [&str; 10] = [
+pub const WORDS: [&str; 11] = [
+    "pwd",
     "passw",
     "passphrase",
     "secret",
@@ -18,16 +20,31 @@ const WORDS: [&str; 10] = [
     "authkey",
 ];
 
+/// Or one of its words ends in one of these, as in `db_pass` and `bindpw`.
+pub const ENDINGS: [&str; 3] = ["pass", "pw", "psk"];
+/// The parameters that count as private in digests if an agent marks none.
+pub const PRIVATE_BY_DEFAULT: [&str; 3] = ["password", "passwd", "user"];
+
 /// Whether a parameter or attribute of this name holds a secret.
 pub fn is_secret(name: &str) -> bool {
-    let letters = name.chars().filter(|letter| !matches!(letter, '-' | '_'));
-    let name: String = letters.map(|letter| letter.to_ascii_lowercase()).collect();
-    WORDS.iter().any(|word| name.contains(word))
+    let name = name.to_ascii_lowercase();
+    let joined = name.replace(['-', '_'], "");
+    let mut words = name.split(|letter: char| !letter.is_ascii_alphabetic());
+    WORDS.iter().any(|word| joined.contains(word))
+        || words.any(|word| ENDINGS.iter().any(|end| word.ends_with(end)))
 }
 
 /// Masks the password of a URL, and all that follows the name of a secret and one of `separators`, as in `password=`.
 pub fn mask_by_form(text: &str, separators: &[char]) -> String {
     mask_assignment(mask_urls(text), separators)
+}
+
+/// Masks each of some values wherever it occurs.
+pub fn mask_values<'v>(text: &str, values: impl Iterator<Item = &'v str>, mask: &str) -> String {
+    let mut values: Vec<&str> = values.filter(|value| !value.is_empty() && text.contains(value)).collect();
+    // Longest first, because one secret may contain another.
+    values.sort_unstable_by_key(|value| (std::cmp::Reverse(value.len()), *value));
+    values.into_iter().fold(text.to_owned(), |text, value| text.replace(value, mask))
 }
 
 fn mask_urls(text: &str) -> String {

@@ -25,9 +25,6 @@ impl Reload {
     }
 }
 
-/// Parameters that are private by default, if the agent marks none as private.
-const SECRETS: [&str; 3] = ["password", "passwd", "user"];
-
 impl Description {
     /// The agent's reload mechanism; `None` if it cannot reload.
     pub fn reload(&self) -> Option<Reload> {
@@ -58,7 +55,7 @@ impl Description {
         let says = self.parameters.iter().any(|parameter| parameter.private);
         let secret = self.parameters.iter().filter(|parameter| match says {
             true => parameter.private,
-            false => SECRETS.contains(&parameter.name.as_str()),
+            false => model::secret::PRIVATE_BY_DEFAULT.contains(&parameter.name.as_str()),
         });
         secret.rev().map(|parameter| parameter.name.as_str()).collect()
     }

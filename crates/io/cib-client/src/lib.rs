@@ -21,6 +21,7 @@
 //! assert!(std::fs::read_to_string(&path).unwrap().contains("rack 4"));
 //! ```
 
+mod author;
 mod document;
 pub mod filtered;
 pub mod live;
@@ -51,6 +52,7 @@ use ::cib::upgrade::Event;
 use ::cib::{CallOptions, Context, Operation, Refusal, Request, perform, query, schema};
 use diagnostics::Failure;
 use diagnostics::log::{Level, Log, Source};
+use merge::state::{AUTHOR_ATTRIBUTE, Author};
 use messages::cib::{self, CibMessageError, Command, Reply, option};
 use model::limits::UNPRIVILEGED_REQUEST_BYTES_MAX;
 use model::{ExitCode, LegacyRc, WallTime};
@@ -197,6 +199,9 @@ pub enum CibAccess {
     /// The local CIB manager.
     Live {
         client: Box<ipc::blocking::Client>,
+        /// The CIB manager is not Pacemaker's.
+        is_systole: bool,
+        author: Option<Author>,
         /// The last call ID used.
         last_call: i32,
     },
@@ -239,8 +244,13 @@ impl CibAccess {
 
     fn open_live(program: &str) -> Result<CibAccess, AccessError> {
         let mut client = ipc::blocking::Client::connect("cib_rw", &ipc::ClientOptions::from_environment())?;
-        client.request(&cib::register(program, 1), None)?;
-        Ok(CibAccess::Live { client: Box::new(client), last_call: 1 })
+        let is_systole = cib::is_systole_server(&client.request(&cib::register(program, 1), None)?);
+        Ok(CibAccess::Live {
+            client: Box::new(client),
+            is_systole,
+            author: author::of_process(program),
+            last_call: 1,
+        })
     }
 
     /// Opens and validates a file, ignoring the environment.
@@ -264,16 +274,22 @@ impl CibAccess {
             command.user = std::env::var("CIB_user").ok().filter(|user| !user.is_empty());
         }
         match self {
-            CibAccess::Live { client, last_call } => {
+            CibAccess::Live { client, is_systole, author, last_call } => {
                 *last_call += 1;
                 let options = command.options | option::SYNC;
                 let command = Command { call_id: *last_call, options, ..command };
-                let request = command.to_xml();
+                let mut request = command.to_xml();
+                request.set_attr_opt(AUTHOR_ATTRIBUTE, author.map(Author::as_str));
                 let reply = client.request(&request, Some(timeout)).map_err(|error| {
                     let user = nix::unistd::User::from_uid(nix::unistd::geteuid()).ok().flatten();
                     AccessError::of_request(error, &request, &user.map(|user| user.name).unwrap_or_default())
                 })?;
-                Ok(Answer::of(Reply::from_xml(&reply)?))
+                let mut reply = Reply::from_xml(&reply)?;
+                if *is_systole && reply.rc == LegacyRc::EIO {
+                    warn_of_unstored_change();
+                    reply.rc = LegacyRc::OK;
+                }
+                Ok(Answer::of(reply))
             }
             CibAccess::Remote { manager, last_call } => {
                 *last_call += 1;
@@ -301,6 +317,20 @@ impl CibAccess {
     pub fn close(mut self) -> Result<(), AccessError> {
         self.save()
     }
+}
+
+/// Our CIB manager answers `EIO` only for a change that every node has executed (rule C5). A tool that failed on it would
+/// deny what has happened, and could not drain the node whose disk is full.
+fn warn_of_unstored_change() {
+    static WARNED: std::sync::Once = std::sync::Once::new();
+    WARNED.call_once(|| {
+        // The result does not depend on this warning.
+        let _ = writeln!(
+            std::io::stderr().lock(),
+            "warning: the change is in effect, but this node could not store it: check whether the disk of \
+             /var/lib/pacemaker/cib is full. Unless another node has stored it, a restart of the cluster loses it."
+        );
+    });
 }
 
 fn in_file(cib: &mut Element, changed: &mut bool, is_valid: &mut bool, command: &Command) -> Answer {

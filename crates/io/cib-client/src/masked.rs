@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! CIBs whose passwords `crm_report` has masked.
+//! CIBs whose passwords `crm_report` has masked. Pacemaker's writes the same mask (`sanitize_xml_attrs()`).
 
 use crate::filtered::without_definition_changes;
 use model::WallTime;
+use model::secret::MASK;
 use std::collections::BTreeSet;
 use xml::Element;
-
-/// The replacement that `sanitize_xml_attrs()` in Pacemaker's `report.collector` writes, as does our `crm_report`.
-const MASK: &str = "****";
 
 /// Returns the IDs of the `nvpair`s whose value is masked.
 pub fn masked_values(document: &Element) -> Vec<&str> {

@@ -11,6 +11,7 @@ use ::cib::acl::{Facts, is_enabled, is_restricted};
 use ::cib::schema::SchemaVersion;
 use ::cib::upgrade::Event;
 use ::cib::{CallOptions, Context, Operation, Outcome, Refusal, Request, Version, last_written, query};
+use merge::state::Author;
 use messages::cib::Reply;
 use messages::core::{EffectId, Level};
 use model::status::online_since;
@@ -260,6 +261,11 @@ impl Based {
             self.recording.as_mut().filter(|_| outcome.patch.is_some() && !request.keeps_version)
         {
             recording.changed(now, message, [&old, &self.cib], self.replica.has_full_status(), &mut self.out);
+        }
+        if let Some((before, after)) = old.child("configuration").zip(self.cib.child("configuration"))
+            && !before.ptr_eq(after)
+        {
+            self.authors.record(before, after, Author::of_request(message));
         }
         let mut write = None;
         if outcome.must_be_written || root_changed || notes.agreed != old_notes.agreed {

@@ -32,6 +32,7 @@ use ::cib::schema;
 use ::cib::store::StoredMetadata;
 use clients::Clients;
 use groups::GroupLookups;
+use merge::state::Authors;
 use messages::core::{ClusterNode, Core, EffectId, Input, Level, Membership, Output};
 use model::{ExitCode, Instant, NodeCompat, Now};
 use outbox::Outbox;
@@ -144,6 +145,7 @@ pub struct Based {
     pending_writes: BTreeSet<EffectId>,
     revision_reads: std::collections::BTreeMap<EffectId, groups::ClientRequest>,
     replica: Replica,
+    authors: Authors,
     digest_check: DigestCheck,
     groups: GroupLookups,
     /// `None` unless the shell records the cluster's history.
@@ -168,6 +170,7 @@ impl Based {
             pending_writes: BTreeSet::new(),
             revision_reads: Default::default(),
             replica: Replica::new(&config.cib, &config.notes, config.stand_alone),
+            authors: config.notes.authors.clone(),
             digest_check: DigestCheck::default(),
             groups: GroupLookups::new(config.groups.clone()),
             recording: None,
@@ -234,7 +237,7 @@ impl Based {
         let id = self.out.start(Effect::Persist {
             cib: self.cib.clone(),
             last_written,
-            notes: self.replica.notes(),
+            notes: StoredMetadata { authors: self.authors.clone(), ..self.replica.notes() },
         });
         self.pending_writes.insert(id);
         Some(id)

@@ -2,6 +2,7 @@
 //! File operations whose errors name the action and the path.
 
 use super::StoreError;
+use super::backups::Ring;
 use super::disk::{Disk, Owner};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -95,11 +96,11 @@ pub(super) fn archive(disk: &dyn Disk, folder: &Path, names: &[&str]) -> Result<
 }
 
 /// Lists the backups, newest first.
-pub(super) fn backups_newest_first(disk: &dyn Disk, folder: &Path) -> Vec<PathBuf> {
+pub(super) fn backups_newest_first(disk: &dyn Disk, folder: &Path, ring: &Ring) -> Vec<PathBuf> {
     let mut files = disk.files(folder);
     files.retain(|path| {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        name.starts_with("cib-") && !name.ends_with(".sig")
+        name.starts_with(ring.prefix) && !name.ends_with(".sig")
     });
     files
 }

@@ -5,6 +5,7 @@
 //! its signature was edited by hand or damaged, and is never used or overwritten. Reading archives it and
 //! loads the newest valid backup.
 
+mod backups;
 mod disk;
 mod files;
 mod notes;
@@ -26,12 +27,10 @@ use std::sync::Arc;
 use xml::{Element, Escaping, Limits, TextPolicy, digest_v1, write_indented};
 
 const LIVE: &str = "cib.xml";
-const SEQUENCE: &str = "cib.last";
+
 /// Temporary file names, used until the content is synced.
 const NEW: &str = "cib.new";
 const NEW_SIGNATURE: &str = "cib.new.sig";
-/// Backup numbers wrap to 0 at this value.
-const BACKUPS: u32 = 100;
 
 /// A CIB, and [`Loaded::notes`].
 type Kept = (Element, StoredMetadata);
@@ -171,7 +170,7 @@ impl Store {
     }
 
     fn newest_backup(&self, warnings: &mut Vec<String>) -> (Kept, Source) {
-        for path in files::backups_newest_first(&*self.disk, &self.folder) {
+        for path in files::backups_newest_first(&*self.disk, &self.folder, &backups::RECENT) {
             match self.read_verified(&path) {
                 Ok(kept) => {
                     warnings.push(format!("Loaded CIB from last valid backup {}", path.display()));
@@ -269,7 +268,7 @@ impl Store {
         match self.read_verified(&live) {
             // Only configuration changes get a backup.
             Ok((old, _)) if is_same_configuration(&old, &on_disk) => {}
-            Ok(_) => self.back_up(&live)?,
+            Ok((old, _)) => self.back_up(&old, &on_disk, &notes.authors)?,
             Err(error) if error.is_absent() => {}
             // This may be an unfinished manual edit. Leave it for the next read to archive.
             Err(error) => return Err(error),
@@ -310,25 +309,6 @@ impl Store {
         if fits && files::rename(&*self.disk, &new_signature, &files::signature_of(live)).is_ok() {
             let _ = files::sync_folder(&*self.disk, &self.folder);
         }
-    }
-
-    fn back_up(&self, live: &Path) -> Result<(), StoreError> {
-        let disk = &*self.disk;
-        let sequence = self.folder.join(SEQUENCE);
-        let number = files::read_text(disk, &sequence).ok().and_then(|text| text.trim().parse::<u32>().ok());
-        let number = number.filter(|number| *number < BACKUPS).unwrap_or(0);
-        let backup = self.folder.join(format!("cib-{number}.raw"));
-        // A stale signature from the previous backup with this number would make this one look damaged.
-        files::remove(disk, &files::signature_of(&backup))?;
-        files::link_over(disk, live, &backup)?;
-        match files::link_over(disk, &files::signature_of(live), &files::signature_of(&backup)) {
-            Err(error) if !error.is_absent() => return Err(error),
-            _ => {}
-        }
-        let next = (number + 1) % BACKUPS;
-        let new = self.folder.join("cib.last.new");
-        files::write_new(disk, &new, next.to_string().as_bytes(), self.owner)?;
-        files::rename(disk, &new, &sequence)
     }
 
     fn read_cib(&self, path: &Path) -> Result<Kept, StoreError> {

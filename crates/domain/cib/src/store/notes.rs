@@ -6,6 +6,7 @@
 //! released format.
 
 use crate::Version;
+use merge::state::Authors;
 use model::QuorumRecord;
 use xml::Element;
 
@@ -14,6 +15,7 @@ const QUORUM_RECORD: &str =
     "Last ring with quorum and that of the last change, and nodes that were not known to be down: ";
 const BLANK: &str = "Begun from nothing, and has never had a resource";
 const LEFT: &str = "Left running by nodes that are down: ";
+const AUTHORS: &str = "Authors of settings: ";
 
 /// The metadata stored after a CIB.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -27,6 +29,7 @@ pub struct StoredMetadata {
     pub left: Option<Element>,
     /// Whether the CIB was created empty and has never had a resource.
     pub is_blank: bool,
+    pub authors: Authors,
 }
 
 impl StoredMetadata {
@@ -46,10 +49,13 @@ impl StoredMetadata {
             .as_ref()
             .map(|quorum_record| format!("<!-- {QUORUM_RECORD}{quorum_record} -->\n"));
         // A comment has no "--" in it.
-        let left = self.left.as_ref().map(|left| xml::write_compact(left).replace("--", "-&#45;"));
-        let left = left.map(|left| format!("<!-- {LEFT}{left} -->\n"));
+        let comment = |lead, tree: &Element| {
+            format!("<!-- {lead}{} -->\n", xml::write_compact(tree).replace("--", "-&#45;"))
+        };
+        let left = self.left.as_ref().map(|left| comment(LEFT, left));
+        let authors = self.authors.to_xml().map(|authors| comment(AUTHORS, &authors));
         let blank = self.is_blank.then(|| format!("<!-- {BLANK} -->\n"));
-        blank.into_iter().chain(agreed).chain(quorum_record).chain(left).collect()
+        authors.into_iter().chain(blank).chain(agreed).chain(quorum_record).chain(left).collect()
     }
 
     /// Parses the comments at the end of a file.
@@ -64,6 +70,9 @@ impl StoredMetadata {
             notes.quorum_record =
                 notes.quorum_record.or_else(|| comment.strip_prefix(QUORUM_RECORD)?.parse().ok());
             notes.left = notes.left.or_else(|| xml::parse(comment.strip_prefix(LEFT)?).ok());
+            if let Some(authors) = comment.strip_prefix(AUTHORS).and_then(|text| xml::parse(text).ok()) {
+                notes.authors = Authors::from_xml(&authors);
+            }
             notes.is_blank |= comment == BLANK;
             rest = before.trim_end();
         }
@@ -81,12 +90,13 @@ mod tests {
         let quorum_record = Some("601/597 1 2 5".parse().unwrap());
         let state = Element::new("node_state").with_attr("id", 3).with_attr("uname", "a--->b<!-- &#45;-");
         let left = Some(Element::new("status").with_child(state));
+        let authors = Authors::from_xml(&Element::new("authors").with_attr("agent", "a--b c"));
         for notes in [
             StoredMetadata::default(),
             StoredMetadata { agreed, ..StoredMetadata::default() },
             StoredMetadata { quorum_record: quorum_record.clone(), ..StoredMetadata::default() },
             StoredMetadata { left: left.clone(), ..StoredMetadata::default() },
-            StoredMetadata { agreed, quorum_record, left, is_blank: true },
+            StoredMetadata { agreed, quorum_record, left, is_blank: true, authors },
         ] {
             let written = notes.write();
             assert_eq!(StoredMetadata::read(&format!("<cib>\n</cib>\n{written}")), notes);

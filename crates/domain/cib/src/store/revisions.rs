@@ -4,20 +4,21 @@
 //! A client sends [`REVISIONS_REQUEST`] to its local CIB manager. Without a section, the reply is `<revisions>` with a
 //! `<revision file="NAME">` for each file, newest first, that holds the CIB's root element only. With a file's name as
 //! the section, it is one `<revision>` with the whole CIB, and a `<partial id="ID">` for each element that has hidden
-//! content. The request is never sent to a peer.
+//! content. The list ends with the `<authors>` of the settings that the user may read. The request is never sent to a peer.
 
-use super::{LIVE, Store, files};
+use super::backups::{INTENT, RECENT};
+use super::{LIVE, Store, StoredMetadata, files};
 use crate::acl::{self, Facts};
 use model::LegacyRc;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use xml::Element;
 
 /// The `cib_op` that reads revisions.
 pub const REVISIONS_REQUEST: &str = "systole_revisions";
 
-/// Limit on the listed files. The store keeps 101, but users may add copies.
-const MAX_FILES: usize = 200;
+/// Limit on the listed files, since users may add copies.
+const MAX_FILES: usize = 2 * (RECENT.size + INTENT.size) as usize;
 
 /// A request for revisions, with all that decides the user's access.
 #[derive(Clone, Debug)]
@@ -40,14 +41,32 @@ impl Store {
     /// Answers a request for revisions. Fails with `EACCES` if the user may not read the CIB's version, and with
     /// `ENXIO` if the file is not in the store or does not match its signature.
     pub fn revisions(&self, query: &RevisionQuery) -> Result<Element, LegacyRc> {
-        query.view(&query.cib).filter(|view| view.attr("epoch").is_some()).ok_or(LegacyRc::EACCES)?;
+        let seen =
+            query.view(&query.cib).filter(|view| view.attr("epoch").is_some()).ok_or(LegacyRc::EACCES)?;
         let mut paths = vec![self.folder.join(LIVE)];
-        paths.extend(files::backups_newest_first(&*self.disk, &self.folder));
+        paths.extend(
+            [RECENT, INTENT]
+                .iter()
+                .flat_map(|ring| files::backups_newest_first(&*self.disk, &self.folder, ring)),
+        );
         let named = paths.iter().take(MAX_FILES).filter_map(|path| Some((path.file_name()?.to_str()?, path)));
         let entry = |name: &str, cib| Element::new("revision").with_attr("file", name).with_child(cib);
         let Some(wanted) = &query.file else {
-            let entries = named.filter_map(|(name, path)| Some(entry(name, self.root_of(path)?)));
-            return Ok(Element::new("revisions").with_children(entries));
+            // A version may be in both rings.
+            let mut listed = BTreeSet::new();
+            let entries = named.filter_map(|(name, path)| {
+                Some(entry(name, self.root_of(path).filter(|root| listed.insert(root.to_string()))?))
+            });
+            let live = files::read_text(&*self.disk, &self.folder.join(LIVE)).unwrap_or_default();
+            let mut authors = StoredMetadata::read(&live).authors;
+            if query
+                .user
+                .as_deref()
+                .is_some_and(|user| !acl::reads_everything(&query.cib, user, &query.facts))
+            {
+                authors.restrict(&seen);
+            }
+            return Ok(Element::new("revisions").with_children(entries.chain(authors.to_xml())));
         };
         let (name, path) = named.into_iter().find(|(name, _)| name == wanted).ok_or(LegacyRc::ENXIO)?;
         let (cib, _) = self.read_verified(path).map_err(|_| LegacyRc::ENXIO)?;
@@ -119,6 +138,28 @@ mod tests {
             assert_eq!(ask(&old, &current, "root", Some(name)), Err(LegacyRc::ENXIO), "{name}");
         }
         assert_eq!(ask(&old, &current, "nobody", None), Err(LegacyRc::EACCES));
+    }
+
+    #[test]
+    fn state_and_holds_do_not_displace_the_last_hundred_changes_of_intent() {
+        let folder = tempfile::tempdir().unwrap();
+        let store = Store::new(folder.path(), CompatLevel::NEWEST);
+        // Every fourth version changes the intent.
+        let version = |epoch: u32| {
+            let mut cib = cib(epoch, &format!("<primitive id='r{}'/>", epoch / 4), "");
+            let nodes = format!(
+                "<nodes><node id='1'><instance_attributes id='n'><nvpair id='s' name='master-db' value='{epoch}'/>\
+             </instance_attributes><instance_attributes id='systole-hold-{epoch}'/></node></nodes>"
+            );
+            cib.child_or_insert("configuration").push(xml::parse(&nodes).unwrap());
+            cib
+        };
+        (0..423).for_each(|epoch| store.write(&version(epoch), "then").unwrap());
+        let query = RevisionQuery { file: None, cib: version(422), user: None, facts: Facts::default() };
+        let list = store.revisions(&query).unwrap();
+        let epochs: BTreeSet<u32> =
+            list.descendants().filter_map(|root| root.attr("epoch")?.parse().ok()).collect();
+        assert_eq!(epochs, (23..423).filter(|epoch| matches!(epoch % 4, 0 | 3) || *epoch >= 322).collect());
     }
 
     #[test]

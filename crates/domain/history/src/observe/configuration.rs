@@ -2,7 +2,7 @@
 //! Lists the differences between two configurations, element by element.
 
 use super::{Author, Emit, Pair, changed_children};
-use crate::secrets::{Secrets, is_secret};
+use crate::secrets::Secrets;
 use crate::{Change, ChangeKind, Fact};
 use std::collections::BTreeSet;
 use xml::Element;
@@ -106,7 +106,7 @@ impl Differ<'_, '_> {
     /// Masks an XML attribute. A `value` is secret if any version of its element names a secret.
     fn masked(&self, versions: &[&Element], name: &str, value: Option<&str>) -> String {
         let mut subjects = versions.iter().flat_map(|it| [it.attr("name"), it.attr("attribute")]).flatten();
-        let secret = subjects.find(|subject| name == "value" && is_secret(subject));
+        let secret = subjects.find(|subject| name == "value" && self.secrets.is_secret(subject));
         self.secrets.mask_value(secret.unwrap_or(name), value.unwrap_or_default())
     }
 

@@ -92,6 +92,7 @@ impl Replica {
             quorum_record: self.recorder.record(),
             left: self.left_running.note(),
             is_blank: self.is_blank,
+            ..StoredMetadata::default()
         }
     }
 
