@@ -74,6 +74,9 @@ pub const ALL: &[Program] = &[
     tool("fence_disks", "fence agent for SBD disks", sbd::agent::main),
     tool("fence_lab", "fence agent for the demo's power switch", agents::fence_lab::main),
     agent(address::NAME, "a floating IP address, with the parameters of IPaddr2", address::main),
+    inner("status", "say whether the cluster is healthy, for monitoring", tools::advice::verdict::main)
+        .documented(tools::advice::verdict::command)
+        .with_page("systole-status"),
     inner("explain", "explain a resource's placement and how to change it", tools::advice::explain::main)
         .documented(tools::advice::explain::command)
         .with_page("systole-explain"),

@@ -4,6 +4,7 @@
 use crate::health::primitives;
 use model::{ExecStatus, OcfCode};
 use scheduler::{Agent, Cluster, FailedOperation, ResourceId};
+use shell_quoting::quote;
 use std::fmt;
 use xml::Element;
 
@@ -47,7 +48,8 @@ pub(crate) fn task(failed: &FailedOperation) -> &str {
 }
 
 pub fn exit_reason(failed: &FailedOperation) -> Option<String> {
-    failed.operation.attr("exit-reason").map(one_line).filter(|reason| !reason.is_empty())
+    let masked = |reason| model::secret::mask_by_form(&one_line(reason), &['=']);
+    failed.operation.attr("exit-reason").map(masked).filter(|reason| !reason.is_empty())
 }
 
 /// Describes a failure, as in "start of ip failed on n1 (6: Not configured): the ip parameter is mandatory".
@@ -70,6 +72,10 @@ pub fn failures(cluster: &Cluster, id: ResourceId) -> Vec<&FailedOperation> {
     let time = |failed: &FailedOperation| failed.operation.attr("last-rc-change")?.parse::<i64>().ok();
     all.sort_by_key(|failed| std::cmp::Reverse(time(failed)));
     all
+}
+
+pub(crate) fn cleanup_command(resource: &str, node: &str) -> String {
+    format!("crm_resource --cleanup --resource {} --node {}", quote(resource), quote(node))
 }
 
 /// An agent that no node has found. Its name is probably misspelt, and a cleanup would change nothing.

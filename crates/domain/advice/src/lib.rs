@@ -3,6 +3,7 @@
 //!
 //! - [`mod@explain`] explains a resource's placement and finds changes that would move it.
 //! - [`mod@health`] decides whether everything runs as configured, and [`failure`] describes what has failed.
+//! - [`verdict`] adds what would hinder the next recovery, such as [`replicas`] that cannot take over.
 //! - [`plan`] predicts the effect of a configuration change.
 //! - [`lint`] finds risky settings in a valid configuration.
 //! - [`rehearse`] plans and evaluates fence device tests.
@@ -32,6 +33,7 @@
 //! assert_eq!(findings[0].id.as_deref(), Some("no-fencing"));
 //! ```
 
+mod agent_attributes;
 mod edit;
 pub mod explain;
 pub mod failure;
@@ -39,5 +41,7 @@ pub mod health;
 pub mod lint;
 pub mod plan;
 pub mod rehearse;
+pub mod replicas;
 #[cfg(test)]
 mod tests;
+pub mod verdict;

@@ -3,6 +3,8 @@
 
 mod config;
 mod operations;
+mod state;
+mod suggestions;
 
 use crate::common::Town;
 use anyhow::{Result, ensure};

@@ -1,15 +1,62 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Looks up a configuration's agents on this machine, for `systole lint`.
+//! Looks up a configuration's agents on this machine, for lint rules and their marks on secrets.
 
 use ::advice::lint::{self, Agent, AgentName, Agents, Parameter, Recommendation};
 use agents::{Catalogue, Description, Finder, Standard};
+use merge::secrets::SecretNames;
 use model::Interval;
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
 /// Fetches the meta-data of the agents that a CIB uses. Skips an agent that is installed but returns none.
 pub(super) fn look_up(cib: &Element) -> Agents {
+    look_up_named(cib, lint::agents(cib))
+}
+
+/// Fetches the meta-data only for the resources that differ between two CIBs, since each agent is a program to run.
+pub(super) fn look_up_changed(old: &Element, new: &Element) -> Agents {
+    look_up_named(new, changed_agents(old, new))
+}
+
+fn changed_agents(old: &Element, new: &Element) -> BTreeSet<AgentName> {
+    let [old, new] = [old, new].map(|cib| {
+        let all = cib.descend(&["configuration", "resources"]).into_iter().flat_map(Element::descendants);
+        all.filter(|it| matches!(it.name(), "primitive" | "template"))
+            .map(|it| (it.id(), it))
+            .collect::<BTreeMap<_, _>>()
+    });
+    let changed = old.iter().chain(&new).filter(|(id, _)| old.get(*id) != new.get(*id)).map(|(_, it)| *it);
+    let template = |it: &Element| new.get(&it.attr("template")).or(old.get(&it.attr("template"))).copied();
+    changed.filter_map(|it| lint::agent(template(it).unwrap_or(it))).collect()
+}
+
+pub(super) fn with_marks(names: SecretNames, agents: &Agents) -> SecretNames {
+    let parameters = agents.described.values().flat_map(|agent| &agent.parameters);
+    names.with(parameters.filter(|it| it.is_private).map(|it| it.name.as_str()))
+}
+
+/// Collects secret names, also of resources that have no history because they are new or deleted.
+pub struct SecretFinder {
+    names: SecretNames,
+    asked: BTreeSet<AgentName>,
+}
+
+impl SecretFinder {
+    pub const fn new(names: SecretNames) -> SecretFinder {
+        SecretFinder { names, asked: BTreeSet::new() }
+    }
+
+    /// Returns the names to mask in the differences of two CIBs.
+    pub fn for_change(&mut self, old: &Element, new: &Element) -> &SecretNames {
+        let mut agents = changed_agents(old, new);
+        agents.retain(|agent| self.asked.insert(agent.clone()));
+        self.names = with_marks(std::mem::take(&mut self.names), &look_up_named(new, agents));
+        &self.names
+    }
+}
+
+fn look_up_named(cib: &Element, names: BTreeSet<AgentName>) -> Agents {
     let mut agents = Agents { is_cluster_node: is_cluster_node(cib), ..Agents::default() };
     let Ok(runtime) = tokio::runtime::Builder::new_current_thread().enable_all().build() else {
         return agents;
@@ -17,7 +64,7 @@ pub(super) fn look_up(cib: &Element) -> Agents {
     let (finder, catalogue) = (Finder::from_environment(), Catalogue::new(Finder::from_environment()));
     let mut by_class: BTreeMap<Standard, Vec<AgentName>> = BTreeMap::new();
     runtime.block_on(async {
-        for name in lint::agents(cib) {
+        for name in names {
             let Some(standard) = Standard::named(&name.0) else { continue };
             let (provider, kind) = (name.1.as_deref().unwrap_or_default(), name.2.as_str());
             if let Ok(description) = catalogue.agent(standard, provider, kind).await {
@@ -84,6 +131,7 @@ fn parameters(agent: &Description) -> Vec<Parameter> {
         Some(Parameter {
             name: declared.name.clone(),
             is_required: declared.required && !has_default && !is_deprecated,
+            is_private: declared.private,
             replaces: replaces.map(str::to_owned).collect(),
             choices: options.filter_map(|option| option.attr("value")).map(str::to_owned).collect(),
         })

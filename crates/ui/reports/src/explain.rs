@@ -3,13 +3,14 @@
 
 use super::effective_time;
 use super::sandbox::Sandbox;
-pub use super::waiting::Knowledge;
 use super::waiting::Waiting;
+pub use super::waiting::{Knowledge, Watched};
 use super::{misspelt, overview};
 use advice::explain::{
     self, ActionView, Budget, Explanation, NodeView, Place, Question, Search, SearchRequest, Term, Verdict,
 };
 use advice::failure::missing_agent;
+use advice::verdict::Sight;
 use diagnostics::Failure;
 use diagnostics::names::unknown;
 use model::{ExitCode, Score};
@@ -62,28 +63,34 @@ pub struct Query<'a> {
 /// Writes the explanation for a [usable](crate::usable) CIB. Fails if the resource, node or action is unknown.
 pub fn report(
     cib: &Element,
+    sight: Sight,
     query: &Query<'_>,
     knowledge: Knowledge<'_>,
     style: Style,
     out: &mut Output<'_>,
 ) -> Result<ExitCode, Failure> {
-    let now = effective_time(cib);
+    let (cib, now) = (&sight.completed(cib), effective_time(cib));
     let (cluster, _) = scheduler::unpack_with_reasons(cib, now);
     let schedule = scheduler::schedule(&cluster, &scheduler::Options::default());
-    let waiting = Waiting::new(knowledge, &cluster, &schedule);
+    let waiting = Waiting::new(knowledge, sight, &cluster, &schedule);
     let mut sandbox = Sandbox::default();
     let mut perform = |command: &str, cib: &xml::Element| sandbox.perform(command, cib);
     let Some(name) = query.resource else {
         if query.node.is_some() || query.action.is_some() {
             return Err(Failure::usage("--on and --action require RESOURCE"));
         }
-        let found = explain::overview((cib, now), &cluster, &schedule, query.tries, &mut perform);
+        let mut found = explain::overview((cib, now), &cluster, &schedule, sight, query.tries, &mut perform);
+        found.verdict = waiting.complete(found.verdict);
         out.emit(&overview::Report { overview: found, waiting, style })?;
         return Ok(ExitCode::OK);
     };
     let Some((resource, instances)) = meant_by(&cluster, name) else {
         return Err(unknown_resource(&cluster, name));
     };
+    if sight.hides_status(cib) {
+        let text = format!("ACLs hide the nodes or their status from you, so the state of {name} is unknown");
+        return Err(Failure::new(ExitCode::INSUFFICIENT_PRIV, text));
+    }
     let node = match query.node {
         Some(wanted) => match cluster.node_named(wanted) {
             Some(node) => Some(node),
@@ -103,6 +110,9 @@ pub fn report(
     }
     let question = Question { node, action: query.action.map(str::to_owned) };
     let mut explanation = explain::explain(&cluster, &schedule, resource, &question);
+    explanation
+        .notes
+        .extend(sight.concern().filter(|_| sight == Sight::Filtered).map(|hidden| hidden.to_string()));
     if !instances.is_empty() {
         let part = |instance| explain::explain(&cluster, &schedule, instance, &question);
         explanation.parts = instances.into_iter().map(part).collect();
@@ -143,11 +153,11 @@ fn unknown_resource(cluster: &Cluster, name: &str) -> Failure {
     Failure::new(ExitCode::NOSUCH, unknown("resource", name, &known, all))
 }
 
-struct Report {
+struct Report<'a> {
     explanation: Explanation,
     search: Option<Search>,
     question: Question,
-    waiting: Waiting,
+    waiting: Waiting<'a>,
     /// The remedy for a missing agent.
     hint: Option<String>,
     style: Style,
@@ -169,7 +179,7 @@ fn places(places: &[Place]) -> String {
     words.join(", ")
 }
 
-impl Message for Report {
+impl Message for Report<'_> {
     fn text(&self, quiet: bool) -> String {
         let mut text = String::new();
         self.waiting.write(&mut text, self.style);
@@ -199,7 +209,7 @@ impl Message for Report {
     }
 }
 
-impl Report {
+impl Report<'_> {
     /// Writes the current and next location, and the reason.
     fn write_head(&self, text: &mut String, what: &Explanation, indent: &str, causes: &[String]) {
         let style = self.style;

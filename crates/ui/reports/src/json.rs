@@ -2,19 +2,19 @@
 //! The reports for a CIB in memory, exactly as the commands print them with `--output-as=json`.
 //! Errors are part of the report, under `status`.
 
-use crate::explain::{Knowledge, Query};
+use crate::explain::{Knowledge, Query, Watched};
 use crate::plan::Status;
 use crate::{Document, usable};
 use diagnostics::Failure;
 use model::ExitCode;
 use output::{Format, Output, Style, request};
-use progress::Prospect;
+
 use std::ffi::OsString;
 use xml::Element;
 
 /// Returns the report of `systole explain`; without a resource, the overview.
 pub fn explain(cib: &Element, resource: Option<&str>, node: Option<&str>, tries: usize) -> String {
-    explain_with(cib, resource, node, tries, Prospect::Proceeding)
+    explain_with(cib, resource, node, tries, &Watched::default())
 }
 
 /// Like [`explain`], for a running cluster. The caller shows what the DC is waiting for.
@@ -23,7 +23,7 @@ pub fn explain_with(
     resource: Option<&str>,
     node: Option<&str>,
     tries: usize,
-    prospect: Prospect,
+    watched: &Watched,
 ) -> String {
     let mut arguments = vec![format!("--tries={tries}")];
     arguments.extend(node.map(|node| format!("--on={node}")));
@@ -32,8 +32,9 @@ pub fn explain_with(
     render("explain", &arguments, |out| {
         crate::explain::report(
             &usable(cib, out)?,
+            watched.sight,
             &query,
-            Knowledge::Prospect(prospect),
+            Knowledge::Watched(watched),
             Style::default(),
             out,
         )
@@ -49,8 +50,8 @@ pub fn plan(old: &Element, new: Element, is_filtered: bool) -> String {
 }
 
 /// Returns the report of `systole lint`.
-pub fn lint(cib: &Element) -> String {
-    let document = Document { tree: cib.clone(), text: None };
+pub fn lint(cib: &Element, is_filtered: bool) -> String {
+    let document = Document { tree: cib.clone(), text: None, is_filtered };
     render("lint", &[], |out| crate::lint::report(&document, None, &[], Style::default(), out))
 }
 

@@ -1,17 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The reports of `systole explain`, `plan` and `lint`, as text, XML or JSON.
+//! The reports of `systole status`, `explain`, `plan` and `lint`, as text, XML or JSON.
 //!
 //! The `advice` crate does the analysis. Each module's `report` runs it on a CIB and writes the result to an
 //! [`Output`]; [`json`] returns the same reports as strings, for the HTTP API.
 
-mod agents;
+pub mod agents;
+mod caveats;
 pub mod explain;
 pub mod json;
 pub mod lint;
 mod misspelt;
 mod overview;
 pub mod plan;
+pub mod probe;
 mod sandbox;
+pub mod verdict;
 mod waiting;
 
 use cib::schema;
@@ -38,6 +41,8 @@ fn effective_time(cib: &Element) -> WallTime {
 pub struct Document {
     pub tree: Element,
     pub text: Option<String>,
+    /// ACLs have removed something.
+    pub is_filtered: bool,
 }
 
 /// Upgrades a CIB to the current schema and validates it. Details of a failed upgrade go to `out`.

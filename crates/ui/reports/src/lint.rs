@@ -3,6 +3,7 @@
 
 use super::{Document, agents, effective_time};
 use advice::lint::{self, Finding, Rule, Severity};
+use advice::verdict::Sight;
 use cib::upgrade;
 use cib_client::{issue_line, schema_errors, with_status};
 use diagnostics::Failure;
@@ -27,6 +28,8 @@ pub fn report(
     style: Style,
     out: &mut Output<'_>,
 ) -> Result<ExitCode, Failure> {
+    let unfounded = lint::NEED_WHOLE_CIB.iter().filter(|_| document.is_filtered).map(|id| (*id).to_owned());
+    let ignore: Vec<String> = ignore.iter().cloned().chain(unfounded).collect();
     let ignored: BTreeSet<String> = ignore.iter().cloned().collect();
     let given = with_status(document.tree.clone()).map_err(|error| Failure::new(error.exit_code(), error))?;
     let accepted = upgrade::acceptable(&given, CompatLevel::NEWEST);
@@ -43,7 +46,7 @@ pub fn report(
         return Err(issues.iter().map(|issue| issue_line(file, issue)).fold(failure, Failure::with_detail));
     }
     let accepted = accepted.map_err(|refusal| Failure::new(ExitCode::CONFIG, refusal))?;
-    let cib = accepted.cib;
+    let cib = Sight::filtered_if(document.is_filtered).completed(&accepted.cib);
     let agents = agents::look_up(&cib);
     let mut findings = lint::lint(&cib, effective_time(&cib), &agents, &ignored);
     lint::add_schema_findings(&mut findings, &issues, &accepted.events, &ignored);
@@ -57,8 +60,8 @@ pub fn report(
     let places = places(&findings, &document.tree, document.text.as_deref());
     let worst = findings.iter().map(|finding| finding.rule.severity).max();
     let name = file.map(|file| file.display().to_string());
-    let ignored = ignore.to_vec();
-    out.emit(&Report { name, findings, places, ignored, unchecked, style })?;
+
+    out.emit(&Report { name, findings, places, ignored: ignore, unchecked, style })?;
     Ok(match worst {
         Some(Severity::Danger) => DANGERS,
         Some(Severity::Warning) => WARNINGS,

@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The report of `systole explain` without a resource: resources that are stopped or about to change, and why.
 
-use crate::misspelt;
 use crate::waiting::Waiting;
+use crate::{misspelt, verdict};
 use ::advice::explain::{Item, Outlook, Overview, Place};
+use ::advice::verdict::{Concern, Kind, Level, Subject};
 use output::{Entry, Message, Style};
 use progress::Prospect;
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-pub(super) struct Report {
+pub(super) struct Report<'a> {
     pub overview: Overview,
-    pub waiting: Waiting,
+    pub waiting: Waiting<'a>,
     pub style: Style,
 }
 
@@ -25,7 +27,20 @@ fn places(places: &[Place]) -> String {
     places.iter().map(word).collect::<Vec<String>>().join(", ")
 }
 
-impl Report {
+impl Report<'_> {
+    /// Whether the lines about waits, resources and nodes leave a concern unsaid.
+    fn is_unsaid(&self, concern: &Concern, missing_agents: &BTreeSet<&String>) -> bool {
+        match (concern.kind, &concern.subject) {
+            (Kind::Waiting | Kind::Stalled | Kind::NoStatus, _) => false,
+            (Kind::NoQuorum, _) => self.overview.blockers.is_empty(),
+            (Kind::NodeHealth, _) => true,
+            (Kind::NoDc, _) => self.overview.items.is_empty(),
+            (Kind::Banned, Subject::Resource(id)) => !missing_agents.contains(id),
+            (_, Subject::Node(name)) => self.overview.nodes.iter().all(|(node, _)| node != name),
+            _ => !concern.is_resource_state() || self.overview.items.is_empty(),
+        }
+    }
+
     /// Words an outlook. A scheduled change is predicted only if nothing is known to hold it up.
     fn outlook(&self, outlook: Outlook) -> String {
         match (outlook.change(), self.waiting.prospect) {
@@ -64,7 +79,7 @@ impl Report {
     }
 }
 
-impl Message for Report {
+impl Message for Report<'_> {
     fn text(&self, _quiet: bool) -> String {
         let mut text = String::new();
         self.waiting.write(&mut text, self.style);
@@ -88,12 +103,21 @@ impl Message for Report {
         for (node, why) in &self.overview.nodes {
             let _ = writeln!(text, "node {}: {why}", self.style.heading(node));
         }
+        let found = &self.overview.verdict;
+        let missing_agents =
+            items.iter().filter(|item| item.missing_agent.is_some()).map(|item| &item.resource).collect();
+        verdict::write_concerns(
+            &mut text,
+            self.style,
+            found.concerns().iter().filter(|it| self.is_unsaid(it, &missing_agents)),
+        );
         let has_others = !items.is_empty() || !self.overview.blockers.is_empty();
         let other = if has_others { "other " } else { "" };
         let is_well =
-            !has_others && self.overview.is_healthy && self.waiting.prospect == Prospect::Proceeding;
-        let verdict = if is_well { "no problems: " } else { "" };
+            !has_others && found.level() == Level::Ok && self.waiting.prospect == Prospect::Proceeding;
+        let verdict = if is_well { format!("{}: ", verdict::all_clear(found)) } else { String::new() };
         let _ = match self.overview.healthy {
+            0 if found.concerns().iter().any(|concern| concern.kind == Kind::Hidden) => Ok(()),
             0 if has_others => writeln!(text, "no other resources are running"),
             0 => writeln!(text, "no resources are configured"),
             1 => writeln!(text, "{verdict}1 {other}resource is running, with no changes pending"),
@@ -113,7 +137,8 @@ impl Message for Report {
     fn entry(&self) -> Option<Entry> {
         let place = |name: &str, at: &Place| Entry::new(name).attr("node", &at.node).attr("role", &at.role);
         let entry = Entry::new("overview").attr("well", self.overview.healthy);
-        let entry = self.waiting.add_to(entry.attr("healthy", self.overview.is_healthy));
+        let entry = self.waiting.add_to(entry.attr("healthy", self.overview.verdict.level() == Level::Ok));
+
         let entry = entry.items(self.overview.items.iter().map(|item| {
             let entry = Entry::new("resource").attr("id", &item.resource);
             let entry =
@@ -126,12 +151,15 @@ impl Message for Report {
         }));
         let blockers = self.overview.blockers.iter().map(|line| Entry::new("held-up").text(line));
         Some(
-            entry.items(blockers).items(
-                self.overview
-                    .nodes
-                    .iter()
-                    .map(|(node, why)| Entry::new("node").attr("name", node).attr("reason", why)),
-            ),
+            entry
+                .items(blockers)
+                .items(
+                    self.overview
+                        .nodes
+                        .iter()
+                        .map(|(node, why)| Entry::new("node").attr("name", node).attr("reason", why)),
+                )
+                .child(verdict::entry(&self.overview.verdict)),
         )
     }
 }

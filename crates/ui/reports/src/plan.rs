@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The report of `systole plan`: the effects of a configuration change on each resource and node.
 
-use super::{effective_time, invalid, usable};
+use super::caveats::Caveats;
+use super::{agents, effective_time, invalid, usable};
 use advice::plan::{self, Effect, Fenced, Outcome, Plan};
+use advice::verdict::Sight;
 use cib::patch;
 use cib::schema::{self, Issue, Problem};
 use cib_client::filtered::{schedulable, valid_part};
 use diagnostics::Failure;
 use dry_run::executed;
+use merge::secrets::SecretNames;
 use model::ExitCode;
 use output::{Entry, Message, Output, Style};
 use std::collections::{BTreeMap, HashSet};
@@ -42,8 +45,8 @@ pub struct Prediction {
     plan: Plan,
     /// Remarks on the input.
     notes: Vec<String>,
-    /// OLD has no status, so nothing counts as running.
-    lacks_status: bool,
+    caveats: Caveats,
+    sight: Sight,
     style: Style,
 }
 
@@ -75,11 +78,13 @@ pub fn predict(
     for node in plan::restore_members(&mut new) {
         notes.push(format!("NEW lacks the node {node}, which is a member: the cluster adds it again"));
     }
+    let agents = agents::look_up_changed(&old, &new);
+    let secrets = agents::with_marks(SecretNames::of(&[&old]), &agents);
     let mut differences = None;
     if is_filtered {
         notes.push(PARTIAL_VIEW.to_owned());
         notes.extend(unknown_references(&old, &new)?);
-        differences = Some(plan::differences(&old, &new));
+        differences = Some(plan::differences(&old, &new, &secrets));
         let visible = schedulable(old.clone(), effective_time(&old));
         // A resource that the change deletes keeps its history, and so is stopped.
         new = valid_part(if new.child("status") == old.child("status") {
@@ -91,11 +96,17 @@ pub fn predict(
     }
     let (old, new) = (usable(&old, out)?, usable(&new, out)?);
     let now = effective_time(&old);
-    let mut plan = plan::plan(&old, &new, now, &mut |cluster, graph, cib| executed(cluster, graph, cib, now));
+    let sight =
+        if is_filtered || plan::has_status(&old) { Sight::filtered_if(is_filtered) } else { Sight::NoStatus };
+    let (old, new) = (sight.completed(&old), sight.completed(&new));
+    let mut plan = plan::plan_masking(&old, &new, &secrets, now, &mut |cluster, graph, cib| {
+        executed(cluster, graph, cib, now)
+    });
     if let Some(differences) = differences {
         plan.differences = differences;
     }
-    Ok(Prediction { plan, notes, lacks_status: !plan::has_status(&old), style })
+    let caveats = Caveats::of(&plan, &advice::lint::added([&old, &new], now, &agents, is_filtered));
+    Ok(Prediction { plan, notes, caveats, sight, style })
 }
 
 /// Returns a note for each new reference to an ID that a filtered CIB lacks. Fails on any other new schema error.
@@ -139,8 +150,42 @@ fn patched(old: &Element, patch: &Element) -> Result<Element, Failure> {
 
 impl Prediction {
     /// Wraps a plan that was made for a running cluster.
-    pub const fn new(plan: Plan, style: Style) -> Prediction {
-        Prediction { plan, notes: Vec::new(), lacks_status: false, style }
+    pub fn new(plan: Plan, style: Style) -> Prediction {
+        Prediction { caveats: Caveats::of(&plan, &[]), plan, notes: Vec::new(), sight: Sight::Whole, style }
+    }
+
+    /// Lists the new risks to data or recovery, for which a change needs consent.
+    pub fn dangers(&self) -> impl Iterator<Item = &str> {
+        self.caveats.dangers()
+    }
+
+    /// Records that the status of OLD was made up.
+    pub fn note_assumed_status(&mut self) {
+        self.sight = Sight::NoStatus;
+    }
+
+    fn is_certain(&self) -> bool {
+        self.sight == Sight::Whole && !self.caveats.has_uncertainty()
+    }
+
+    fn verdict(&self) -> String {
+        if self.plan.prevents_settling() {
+            return self.style.bad("with the change the cluster does not settle");
+        }
+        if self.interrupts() {
+            return self.style.bad("the change interrupts service");
+        }
+        match (self.sight, self.is_certain(), self.caveats.reservation()) {
+            (Sight::NoStatus, ..) => self.style.warning(NO_STATUS),
+            (_, true, None) => self.style.good("the change interrupts no service"),
+            (_, true, Some(harm)) => {
+                self.style.warning(&format!("the change interrupts no service, but {harm}"))
+            }
+            (_, false, None) => self.style.warning("no interruption is predicted, but the plan is uncertain"),
+            (_, false, Some(harm)) => {
+                self.style.warning(&format!("the plan is uncertain, and the change {harm}"))
+            }
+        }
     }
 
     pub const fn plan(&self) -> &Plan {
@@ -167,7 +212,7 @@ impl Prediction {
 
     /// Adds the remark that OLD is a file, whose status may be outdated.
     pub fn note_saved_status(&mut self) {
-        if !self.lacks_status {
+        if self.sight != Sight::NoStatus {
             self.notes
                 .push("the status is a saved one; for the running cluster, use 'live' as OLD".to_owned());
         }
@@ -302,16 +347,8 @@ impl Message for Prediction {
         for why in self.notes.iter().filter(|_| !quiet).chain(&plan.blockers) {
             let _ = writeln!(text, "{} {why}", self.style.warning("note:"));
         }
-        let verdict = if plan.prevents_settling() {
-            self.style.bad("with the change the cluster does not settle")
-        } else if plan.interrupts() || plan.fences() {
-            self.style.bad("the change interrupts service")
-        } else if self.lacks_status {
-            self.style.warning(NO_STATUS)
-        } else {
-            self.style.good("the change interrupts no service")
-        };
-        let _ = writeln!(text, "{}: {verdict}", self.summary());
+        self.caveats.write(&mut text, self.style);
+        let _ = writeln!(text, "{}: {}", self.summary(), self.verdict());
         if plan.attribution_incomplete {
             let _ = writeln!(text, "(too many differences to find every cause)");
         }
@@ -326,13 +363,15 @@ impl Message for Prediction {
         };
         let entry = Entry::new("plan").attr("complete", plan.complete).attr("rounds", plan.rounds);
         let entry = entry.attr("interrupts", plan.interrupts() || plan.fences());
+        let entry = entry.attr("certain", self.is_certain()).items(self.caveats.entries());
         let entry = entry.items(plan.differences.iter().map(|difference| {
             let entry = Entry::new("difference").attr("kind", difference.kind.as_str());
             let entry = entry.attr("element", &difference.element).attr_opt("id", difference.id.as_ref());
             entry.text(&difference.text)
         }));
         let entry = entry.items(plan.blockers.iter().map(|why| Entry::new("held-back").text(why)));
-        let notes = self.notes.iter().map(String::as_str).chain(self.lacks_status.then_some(NO_STATUS));
+        let notes =
+            self.notes.iter().map(String::as_str).chain((self.sight == Sight::NoStatus).then_some(NO_STATUS));
         let entry = entry.items(notes.map(|note| Entry::new("note").text(note)));
         let entry = entry.items(plan.steps.iter().map(|step| Entry::new("step").text(step)));
         let entry = entry.items(plan.fenced.iter().map(|fenced| {

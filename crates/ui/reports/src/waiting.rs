@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The part of `systole explain` that says what the cluster is waiting for.
 
+use crate::probe::probe_local;
+use crate::verdict::{controller_concern, wait_concern};
+use advice::verdict::{Probes, Sight, Verdict};
 use output::{Entry, Style};
-use progress::{Evidence, Observation, Progress, Prospect, due_actions};
+use progress::{Answer, Evidence, Observation, Progress, Prospect, due_actions};
 use scheduler::{Cluster, Schedule};
 use std::fmt::Write as _;
 
@@ -12,27 +15,62 @@ pub enum Knowledge<'a> {
     /// The report says what the DC is waiting for.
     Observed(&'a Observation),
     /// The caller shows that itself.
-    Prospect(Prospect),
+    Watched(&'a Watched),
 }
 
-pub(super) struct Waiting {
+/// The knowledge beyond the CIB of a caller that follows the cluster.
+#[derive(Clone, Debug, Default)]
+pub struct Watched {
+    pub sight: Sight,
+    pub progress: Progress,
+    pub probes: Probes,
+}
+
+pub(super) struct Waiting<'a> {
+    knowledge: Knowledge<'a>,
     pub prospect: Prospect,
     progress: Option<Progress>,
     has_due_actions: bool,
 }
 
-impl Waiting {
-    pub fn new(knowledge: Knowledge<'_>, cluster: &Cluster, schedule: &Schedule) -> Waiting {
-        let due = due_actions(schedule);
+impl<'a> Waiting<'a> {
+    pub fn new(
+        knowledge: Knowledge<'a>,
+        sight: Sight,
+        cluster: &Cluster,
+        schedule: &Schedule,
+    ) -> Waiting<'a> {
+        let hides_status = sight.hides_status(&cluster.cib);
+        // In a filtered CIB, actions may only seem due.
+        let due = if sight == Sight::Filtered { 0 } else { due_actions(schedule) };
         let (prospect, progress) = match knowledge {
-            Knowledge::Prospect(prospect) => (prospect, None),
+            Knowledge::Watched(watched) => (watched.progress.prospect, None),
+            Knowledge::Observed(_) if hides_status => (Prospect::Proceeding, None),
             Knowledge::Observed(Observation { answer, fencing }) => {
                 let progress =
                     Progress::new(answer, &Evidence::of(cluster), fencing.as_deref(), due, cluster.now);
                 (progress.prospect, Some(progress))
             }
         };
-        Waiting { prospect, progress, has_due_actions: due > 0 }
+        Waiting { knowledge, prospect, progress, has_due_actions: due > 0 }
+    }
+
+    /// Adds what the CIB does not show.
+    pub fn complete(&self, verdict: Verdict) -> Verdict {
+        let (progress, probes) = match self.knowledge {
+            Knowledge::Watched(watched) => (Some(&watched.progress), watched.probes.clone()),
+            Knowledge::Observed(Observation { answer: Answer::NotAsked, .. }) => {
+                (self.progress.as_ref(), Probes::default())
+            }
+            Knowledge::Observed(_) => (self.progress.as_ref(), probe_local(verdict.redis_primaries())),
+        };
+        let silent = match self.knowledge {
+            Knowledge::Observed(observation) => controller_concern(&observation.answer),
+            Knowledge::Watched(_) => None,
+        };
+        verdict
+            .with_probes(&probes)
+            .with(progress.into_iter().flat_map(|progress| &progress.lines).map(wait_concern).chain(silent))
     }
 
     /// Writes the waits, which come before everything else.

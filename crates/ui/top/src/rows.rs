@@ -81,12 +81,11 @@ pub fn head(snapshot: &Snapshot) -> Head {
     }
     let mut troubles: Vec<(&String, Value)> = section(snapshot, "trouble").collect();
     troubles.sort_by_key(|(number, _)| (number.len(), *number));
-    let has_waits =
-        troubles.iter().any(|(_, piece)| piece["kind"].as_str().is_some_and(|kind| kind != "parked"));
+    let has_waits = troubles.iter().any(|(_, piece)| piece["level"].is_null());
     for (_, piece) in &troubles {
         let (title, text) = (word(piece, "title"), word(piece, "text"));
-        // The text of a wait has its age or error; that of another problem is a general explanation.
-        let details = Some(text).filter(|text| piece["kind"].is_string() && !text.is_empty());
+        // The text of a critical concern is a general explanation, or is repeated in a row.
+        let details = Some(text).filter(|text| piece["level"] != "critical" && !text.is_empty());
         let line = match (title == head.title, details) {
             (true, None) => continue,
             (true, Some(details)) => details.to_owned(),

@@ -124,8 +124,8 @@ pub const KINDS: [Kind; 20] = [
     kind(
         "edit",
         Needs::Nothing,
-        &["cibadmin", "--replace", "--scope=configuration", "--xml-pipe"],
-        "Replace the configuration",
+        &["systole", "config", "apply", "--yes", "--base=current", "-"],
+        "Replace the configuration, except for its state",
     ),
     kind("command", Needs::Nothing, &[], "Run a command suggested by explain"),
 ];

@@ -142,7 +142,15 @@ pub fn excerpt(index: &mut ResourceIndex, before: &Element, now: &Element) -> Op
     let failed =
         new_status.elements_named("node_state").flat_map(histories).filter(|history| has_failed(history));
     let mut context: BTreeSet<usize> = affected.union(&index.common).copied().collect();
-    context.extend(failed.filter_map(|history| index.of_history(history)));
+    for history in failed {
+        let position = index.of_history(history);
+        // Whether a probe that finds no installation is a concern depends on the constraints.
+        let is_not_installed = history.elements().any(|operation| operation.attr("rc-code") == Some("5"));
+        if is_not_installed && position.is_some_and(|position| affected.contains(&position)) {
+            return None;
+        }
+        context.extend(position);
+    }
     Some(Excerpt {
         cib: with_only(now, index, &context)?,
         nodes: nodes.into_iter().map(str::to_owned).collect(),

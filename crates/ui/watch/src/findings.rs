@@ -40,6 +40,13 @@ impl<'a> Findings<'a> {
         } else if let Some(failed) = failure::failures(self.cluster, id).first() {
             piece["failure"] = failure::describe(failed).into();
         }
+        let unfit = advice::replicas::replicas(self.cluster, id)
+            .into_iter()
+            .filter(|it| !it.is_promoted && it.fitness.objection().is_some());
+        let unfit: Vec<&str> = unfit.map(|replica| &*self.cluster.node(replica.node).name).collect();
+        if !unfit.is_empty() {
+            piece["unpromotable"] = unfit.into();
+        }
         let instances = health::instances(self.cluster, id, &[]);
         if let Some(health::Instances { active, wanted, promoted, promoted_wanted, .. }) = instances {
             piece["instances"] = json!({"active": active, "wanted": wanted, "promoted": promoted, "promoted_wanted": promoted_wanted});

@@ -4,6 +4,7 @@
 use crate::excerpt::ResourceIndex;
 use crate::fencing::Fencing;
 use crate::snapshot::Snapshot;
+use advice::verdict::Sight;
 use model::WallTime;
 use std::time::Duration;
 use tokio::sync::oneshot;
@@ -76,7 +77,7 @@ impl Follower {
         let (done, pending) = oneshot::channel();
         let node = self.node.clone();
         tokio::task::spawn_blocking(move || {
-            let (snapshot, rest) = Snapshot::with_cluster(cib, now, node.as_deref(), fencing);
+            let (snapshot, rest) = Snapshot::with_cluster(cib, Sight::Whole, now, node.as_deref(), fencing);
             // The receiver is gone after a disconnect.
             let _ = done.send(snapshot);
             drop(rest);

@@ -7,6 +7,7 @@
 use crate::action::Action;
 use crate::journal::{Line, journal};
 use crate::perform::{self, Outcome, RunAs};
+use crate::rights::{Denials, denials};
 use crate::saved_inputs::{SavedInput, SavedInputs};
 use crate::snapshot::{Scope, Snapshot};
 use crate::source::Source;
@@ -98,6 +99,11 @@ impl Gate {
     pub fn reads_everything(&self) -> bool {
         let Some(user) = &self.restricted else { return !self.watch.snapshot().is_partial };
         self.rules().is_some_and(|cib| acl::reads_everything(&cib, user, &cib_client::acl_facts(&cib)))
+    }
+
+    /// Returns the actions that the user's ACLs rule out; none if they are unknown.
+    pub fn denials(&self) -> Denials {
+        self.restricted.as_ref().and_then(|user| Some(denials(&self.rules()?, user))).unwrap_or_default()
     }
 
     /// Returns the last lines of the log, newest first.

@@ -6,9 +6,11 @@ use crate::annotated::{AnnotatedStatus, StatusItems};
 use crate::dc::DcState;
 use crate::excerpt::{ResourceIndex, excerpt};
 use crate::fencing::Fencing;
+use advice::verdict::{Probes, Sight, Verdict};
 use messages::fencer::HistoryEntry;
 use model::WallTime;
 use progress::{Answer, Evidence, Progress};
+use reports::explain::Watched;
 use scheduler::Cluster;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -44,8 +46,8 @@ pub struct Snapshot {
     pub(crate) scope: Scope,
     /// The CIB manager has filtered `cib`, so the ACLs in it may be incomplete.
     pub(crate) is_partial: bool,
-    /// The CIB is a file without node states.
-    pub(crate) lacks_status: bool,
+    pub(crate) sight: Sight,
+    pub(crate) probes: Probes,
     pub(crate) annotated: Arc<AnnotatedStatus>,
     pub(crate) evidence: Arc<Evidence>,
     pub(crate) dc: DcState,
@@ -56,27 +58,28 @@ pub struct Snapshot {
 impl Snapshot {
     /// Computes a snapshot from a CIB.
     pub fn of(cib: Element, taken: WallTime, node: Option<&str>, fencing: Fencing) -> Snapshot {
-        Snapshot::with_cluster(cib, taken, node, fencing).0
+        Snapshot::with_cluster(cib, Sight::Whole, taken, node, fencing).0
     }
 
     /// Computes a snapshot from a CIB file. Unlike a cluster that is starting, one without node states gets a hint.
     pub fn of_file(cib: Element, taken: WallTime) -> Snapshot {
-        let lacks_status = cib_client::status::is_missing(&cib);
-        Snapshot { lacks_status, ..Snapshot::of(cib, taken, None, None) }.concluded(taken)
+        let sight = if cib_client::status::is_missing(&cib) { Sight::NoStatus } else { Sight::Whole };
+        Snapshot::with_cluster(cib, sight, taken, None, None).0
     }
 
     /// Also returns the unpacked cluster, so that the caller can publish the snapshot before the slow drop.
     pub fn with_cluster(
         cib: Element,
+        sight: Sight,
         taken: WallTime,
         node: Option<&str>,
         fencing: Fencing,
     ) -> (Snapshot, Option<Cluster>) {
         let found = status::json::status(&cib, taken, node, fencing.clone());
-        let snapshot = Snapshot { taken, cib: Some(cib), fencing, ..Snapshot::default() };
+        let snapshot = Snapshot { taken, cib: Some(cib), fencing, sight, ..Snapshot::default() };
         match found {
             Ok(mut status) => {
-                let annotated = Arc::new(AnnotatedStatus::new(&mut status));
+                let annotated = Arc::new(AnnotatedStatus::new(&mut status, sight));
                 let evidence = Arc::new(Evidence::of(&status.cluster));
                 (Snapshot { annotated, evidence, ..snapshot }.concluded(taken), Some(status.cluster))
             }
@@ -93,7 +96,7 @@ impl Snapshot {
         if self.cib.is_some() && self.trouble.is_none() {
             let progress =
                 Progress::new(&self.dc.answer, &self.evidence, self.fencing.as_deref(), self.dc.due, now);
-            Arc::make_mut(&mut self.annotated).conclude(progress, self.lacks_status);
+            Arc::make_mut(&mut self.annotated).conclude(progress, &self.dc.answer, &self.probes);
         }
         self
     }
@@ -111,6 +114,18 @@ impl Snapshot {
     /// Returns what the DC is waiting for.
     pub fn progress(&self) -> &Progress {
         self.annotated.progress()
+    }
+
+    pub fn verdict(&self) -> Verdict {
+        match (&self.cib, &self.trouble) {
+            (Some(_), None) => self.annotated.verdict().clone(),
+            (_, why) => Verdict::unreachable(why.clone().unwrap_or_default()),
+        }
+    }
+
+    /// Returns what an explanation needs besides the CIB.
+    pub fn watched(&self) -> Watched {
+        Watched { sight: self.sight, progress: self.progress().clone(), probes: self.probes.clone() }
     }
 
     /// Updates the snapshot incrementally. Returns `None` if a full update is needed.
@@ -177,8 +192,9 @@ impl Snapshot {
         let fencing = self.fencing.as_deref().map(|history| readable_fencing(history, &seen));
         let seen = framed(seen, whole);
         let schedulable = cib_client::filtered::schedulable(seen.clone(), self.taken);
-        let snapshot = Snapshot::of(schedulable.clone(), self.taken, None, fencing);
-        let snapshot = Snapshot { lacks_status: self.lacks_status, ..snapshot }.with_dc(dc, self.taken);
+        let sight = if self.sight == Sight::NoStatus { self.sight } else { Sight::Filtered };
+        let snapshot = Snapshot::with_cluster(schedulable.clone(), sight, self.taken, None, fencing).0;
+        let snapshot = Snapshot { probes: self.probes.clone(), ..snapshot }.with_dc(dc, self.taken);
         Snapshot {
             scope: Scope::Part(xml::digest_v2(&seen, Escaping::Modern)),
             cib: Some(seen),

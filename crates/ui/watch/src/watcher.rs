@@ -9,6 +9,7 @@ use crate::follow::Follower;
 use crate::replica::Replica;
 use crate::snapshot::Snapshot;
 use crate::source::{Source, Sources};
+use advice::verdict::{Links, Probes};
 use ipc::Client;
 use messages::activity::Activity;
 use messages::cib::{self, Notification};
@@ -20,7 +21,7 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::sync::watch::{Receiver, Sender, channel};
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 /// Delay after the first change of a burst, to batch the rest.
 const BATCH_DELAY: Duration = Duration::from_millis(25);
@@ -30,6 +31,11 @@ const RETRY: Duration = Duration::from_millis(250);
 const INQUORATE_RETRY: Duration = Duration::from_secs(2);
 /// Interval at which the ages of pending actions are refreshed if the DC does not report them.
 const AGE_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Interval at which Corosync and Redis are asked.
+const PROBE_INTERVAL: Duration = Duration::from_secs(5);
+/// The interval for a user whom Corosync refuses, because it logs each attempt.
+const REFUSED_PROBE_INTERVAL: Duration = Duration::from_secs(60);
 
 /// A handle to the watcher thread. Its content is available only through a [`crate::Gate`].
 #[derive(Debug)]
@@ -176,6 +182,19 @@ impl Watch {
         }
     }
 
+    /// Publishes each result that differs from the last. Never returns.
+    async fn follow_probes(&self, place: &Source, probes: &Sender<Probes>) {
+        let mut snapshots = self.subscribe();
+        loop {
+            let asked = self.snapshot().annotated.redis_primaries();
+            let new = reports::probe::probe(&place.ipc, asked.clone()).await;
+            let is_refused = self.is_restricted && matches!(new.links, Links::Unknown(_));
+            probes.send_if_modified(|known| std::mem::replace(known, new.clone()) != new);
+            let interval = if is_refused { REFUSED_PROBE_INTERVAL } else { PROBE_INTERVAL };
+            let _ = timeout(interval, snapshots.wait_for(|it| it.annotated.redis_primaries() != asked)).await;
+        }
+    }
+
     async fn watch_node(&self, index: usize, place: &Source, accept_inquorate: bool) -> Disconnect {
         if let Some(file) = &place.file {
             return self.watch_file(index, file).await;
@@ -200,10 +219,14 @@ impl Watch {
         // Until the first answer, the DC counts as waiting for nothing.
         let (dc_sender, mut dc) = channel(DcState { answer: Answer::Report(Activity::default()), due: 0 });
         let mut asker = pin!(dc::follow(place, cib_receiver, &dc_sender, now));
+        let (probe_sender, mut probes) = channel(Probes::default());
+        let mut prober = pin!(self.follow_probes(place, &probe_sender));
         let mut has_published = false;
         let is_partial = Cell::new(replica.is_partial());
         let publish = |snapshot: Snapshot| {
-            let snapshot = Snapshot { place: index, is_pacemaker, is_partial: is_partial.get(), ..snapshot };
+            let probes = probe_sender.borrow().clone();
+            let snapshot =
+                Snapshot { place: index, is_pacemaker, probes, is_partial: is_partial.get(), ..snapshot };
             self.publish(snapshot.with_dc(dc_sender.borrow().clone(), now()));
         };
         let mut follower = Follower::new(place.node.clone());
@@ -260,6 +283,8 @@ impl Watch {
                     }
                 }
                 () = &mut asker => {}
+                () = &mut prober => {}
+                _ = probes.changed(), if has_published => publish(self.snapshot().retaken(now())),
                 _ = dc.changed(), if has_published => publish(self.snapshot().retaken(now())),
                 () = sleep(AGE_INTERVAL), if has_published && self.snapshot().has_inferred_waits() => {
                     publish(self.snapshot().retaken(now()));

@@ -27,6 +27,8 @@ const SCRIPTS: &[&str] = &[
     include_str!("page/bench.js"),
     include_str!("page/typed/route.js"),
     include_str!("page/typed/loader.js"),
+    include_str!("page/typed/rights.js"),
+    include_str!("page/typed/caveats.js"),
     include_str!("page/typed/bundles.js"),
     include_str!("page/typed/configuration.js"),
     include_str!("page/typed/objects.js"),

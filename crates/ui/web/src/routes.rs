@@ -43,6 +43,7 @@ macro_rules! report {
 const PLACE: &str = "a location consists of a node and a role";
 const EXPLANATION: &str = report!(
     "overview?: {well: number, healthy: flag, prospect: text, \
+     health: {level: text, concern?: [{level: text, kind: text, node?: text, resource?: text, title: text, detail?: text, command?: text}]}, \
      resource?: [{id: text, fortune: text, cause?: text, problem?: text, failure?: text, hint?: text, now?: [{node: text, role: text}], \
      next?: [{node: text, role: text}]}], held-up?: [text], node?: [{name: text, reason: text}]}, \
      explanation?: {resource: text, kind: text, within?: text, cause?: text, choice?: text, hint?: text, \
@@ -55,7 +56,8 @@ const EXPLANATION: &str = report!(
 macro_rules! plan {
     () => {
         report!(
-    "plan?: {complete: flag, rounds: number, interrupts: flag, difference?: [any], held-back?: [text], note?: [text], step?: [text], \
+    "plan?: {complete: flag, rounds: number, interrupts: flag, certain: flag, caveat?: [{kind: text, text: text}], \
+     difference?: [any], held-back?: [text], note?: [text], step?: [text], \
      fenced?: [{node: text, reason: text, anyway: flag, cause?: [text]}], resource?: [{id: text, fate: text, interrupts: flag, \
      instead?: text, anyway: flag, cause?: [text], from?: [{node: text}], to?: [{node: text}]}]}"
 )
@@ -87,7 +89,7 @@ macro_rules! route {
 pub fn routes() -> Vec<Route> {
     vec![
         route!(GET "/api/v1/session" "The logged-in user and the server's capabilities", &[], None,
-            "{user: text, read-only: flag, bench: flag, version: text}", true, api::account::whoami),
+            "{user: text, read-only: flag, denied: {*: [text]}, bench: flag, version: text}", true, api::account::whoami),
         route!(POST "/api/v1/session" "Log in, with a name and password or with a key; the response sets a cookie. If PAM has \
          a further question, the status is 401 with 'login', 'prompt', 'secret' and 'notes': send 'login' back with the 'answer'", &[],
             Some("{user?: text, password?: text, key?: text, login?: text, answer?: text}"), "{user: text}", false, api::account::log_in),
@@ -105,7 +107,8 @@ pub fn routes() -> Vec<Route> {
             None, EXPLANATION, true, api::state::explain),
         route!(GET "/api/v1/lint" "The report of 'systole lint': risky settings in the configuration",
             &[AT], None, LINT, true, api::state::lint),
-        route!(GET "/api/v1/configuration" "The configuration as XML", &[AT], None,
+        route!(GET "/api/v1/configuration" "The configuration as XML",
+            &[AT, ("secrets", false, "'masked' replaces secrets with ****; in an 'edit', that keeps the present value")], None,
             "{configuration: text, text: text}", true, api::state::configuration),
         route!(POST "/api/v1/validate" "Syntax and schema errors of a <configuration>, with their positions in the text",
             &[], Some("{text: text}"), api::editor::ERRORS, true, api::editor::validate),
@@ -230,7 +233,7 @@ mod tests {
         }
         let output = fits(&reports::json::explain(&cib, Some("--help"), None, 5), EXPLANATION);
         assert_eq!(output["status"]["code"], 105, "a name that looks like an option is a name");
-        assert!(fits(&reports::json::lint(&cib), LINT)["lint"]["finding"].is_array());
+        assert!(fits(&reports::json::lint(&cib, false), LINT)["lint"]["finding"].is_array());
         let mut changed = cib.clone();
         let ban = "<rsc_location id='ban' rsc='mail' node='node3' score='-INFINITY'/>";
         let constraints = changed.child_mut("configuration").unwrap().child_mut("constraints").unwrap();

@@ -9,6 +9,7 @@ use super::describe::{is_cli_constraint, shell_word};
 use super::destinations::{Destinations, final_places};
 use super::suspect;
 use crate::edit::{self, Edited};
+use crate::replicas::fitness;
 use model::{Role, WallTime};
 use scheduler::{Cluster, NodeId, ResourceId, Schedule, Term, Variant};
 use std::collections::BTreeSet;
@@ -156,6 +157,16 @@ impl Searcher<'_> {
         let wanted: Vec<NodeId> = nodes.into_iter().filter(|node| to.is_none_or(|to| to == *node)).collect();
         self.search.untried = wanted.len().saturating_sub(self.budget.nodes);
         for node in wanted.into_iter().take(self.budget.nodes) {
+            // A constraint can outweigh a finite score, and so get stale data promoted.
+            let members: Vec<ResourceId> =
+                leaves.iter().copied().filter(|&leaf| view.destination(leaf) == Some(node)).collect();
+            if let Some(objection) = fitness(view.cluster, &members, node).objection() {
+                self.search.barred.push((
+                    view.node_name(node),
+                    vec![format!("it must not be promoted there: {objection}")],
+                ));
+                continue;
+            }
             self.goal.promotion = Some(node);
             self.try_tunable(&self.goal.tunable_promotion(node), node);
         }

@@ -19,13 +19,7 @@ pub(super) const NO_DEVICE: &str =
 
 pub(crate) use shell_quoting::quote as shell_word;
 
-/// ID prefix of the constraints with which DRBD prevents promotion on nodes with stale data.
-const DRBD_PREFIX: &str = "drbd-fence-by-handler-";
-
-/// Whether DRBD created the constraint, and will remove it.
-pub fn is_drbd_constraint(id: &str) -> bool {
-    id.starts_with(DRBD_PREFIX)
-}
+pub use merge::state::is_drbd_constraint;
 
 /// Returns a suffix that names the tool that created a location constraint; empty for ordinary constraints.
 pub(super) fn origin(id: &str) -> &'static str {
@@ -222,6 +216,7 @@ impl View<'_> {
             .collect();
         let values = |node: NodeId| -> Vec<String> {
             let value = |name: &&str| match self.cluster.node(node).attributes.get(*name) {
+                Some(_) if model::is_secret(name) => format!("{name} is set"),
                 Some(value) => format!("{name} is {value}"),
                 None => format!("{name} is not set"),
             };

@@ -6,6 +6,7 @@ use super::describe::without_quorum;
 use super::{Budget, Place, View, smallest_changes};
 use crate::failure::{self, MissingAgent};
 use crate::health::{self, Problem, ProblemKind};
+use crate::verdict::{Concern, Kind, Sight, Subject, Verdict};
 use model::WallTime;
 use scheduler::{ActionId, Cluster, NodeId, NodeKind, ResourceId, Schedule, Severity, Variant};
 use xml::Element;
@@ -93,8 +94,8 @@ pub struct Overview {
     pub items: Vec<Item>,
     /// Number of resources that are running and stay unchanged.
     pub healthy: usize,
-    /// The verdict of [`health::health`].
-    pub is_healthy: bool,
+    /// Includes the scheduled changes.
+    pub verdict: Verdict,
     /// Cluster-wide blockers, such as a node that cannot shut down or loss of quorum.
     pub blockers: Vec<String>,
     /// Cluster nodes that cannot run anything, and other unclean nodes, with the reason.
@@ -106,6 +107,7 @@ pub fn overview(
     (cib, now): (&Element, WallTime),
     cluster: &Cluster,
     schedule: &Schedule,
+    sight: Sight,
     runs: usize,
     perform: &mut Perform<'_>,
 ) -> Overview {
@@ -117,9 +119,16 @@ pub fn overview(
     });
     let unavailable = nodes.filter_map(|node| Some((view.node_name(node), view.unavailable(node)?)));
     let health = health::health(cluster, &[]);
-    let mut found =
-        Overview { nodes: unavailable.collect(), is_healthy: health.is_healthy(), ..Overview::default() };
+    let verdict = Verdict::of(cluster, &health, sight);
+    if sight.hides_status(cib) {
+        return Overview { verdict, ..Overview::default() };
+    }
+    let mut found = Overview { nodes: unavailable.collect(), ..Overview::default() };
     let critical = schedule.issues.iter().filter(|issue| issue.severity == Severity::Critical);
+    let mut scheduled: Vec<Concern> = critical
+        .clone()
+        .map(|issue| Concern::new(Kind::Stalled, Subject::Cluster, issue.to_string()))
+        .collect();
     found.blockers = critical.map(ToString::to_string).chain(without_quorum(cluster)).collect();
     let mut concerned = Vec::new();
     for &id in &schedule.top {
@@ -156,6 +165,15 @@ pub fn overview(
         });
     }
     found.items.sort_by_key(|item| item.outlook);
+    let changing = found
+        .items
+        .iter()
+        .filter(|item| item.outlook.change().is_some() && health.of_resource(&item.resource).is_none());
+    scheduled.extend(changing.map(|item| {
+        let title = format!("{} is due to {}", item.resource, item.outlook.change().unwrap_or_default());
+        Concern::new(Kind::InTransition, Subject::Resource(item.resource.clone()), title)
+    }));
+    found.verdict = if sight == Sight::NoStatus { verdict } else { verdict.with(scheduled) };
     found
 }
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Decides whether a cluster is healthy: everything that is configured runs, in the right number and role.
+//! Decides whether everything that is configured runs, in the right number and role.
 //!
 //! Only the present state counts; the scheduler does not run. Disabled resources, standby and maintenance are
-//! configuration, not problems.
+//! configuration, not problems. Operations wait for this; users are shown the [`crate::verdict`], which includes it.
 
 mod instances;
 #[cfg(test)]
@@ -195,7 +195,7 @@ pub(crate) fn primitives(cluster: &Cluster, id: ResourceId) -> Vec<ResourceId> {
     }
 }
 
-fn is_active(cluster: &Cluster, id: ResourceId) -> bool {
+pub(crate) fn is_active(cluster: &Cluster, id: ResourceId) -> bool {
     !cluster.resource(id).state.active_on.is_empty()
 }
 
@@ -203,6 +203,6 @@ fn target_role(cluster: &Cluster, id: ResourceId) -> Option<Role> {
     cluster.resource(id).meta.get(meta::TARGET_ROLE.name())?.parse().ok()
 }
 
-fn is_disabled(cluster: &Cluster, id: ResourceId) -> bool {
+pub(crate) fn is_disabled(cluster: &Cluster, id: ResourceId) -> bool {
     target_role(cluster, id) == Some(Role::Stopped)
 }

@@ -215,7 +215,7 @@ impl<'a> Facts<'a> {
 }
 
 /// The agent that a primitive or template names.
-pub(super) fn agent(element: &Element) -> Option<AgentName> {
+pub fn agent(element: &Element) -> Option<AgentName> {
     let is_named = matches!(element.name(), "primitive" | "template");
     let name = |name: &str| element.attr(name).map(str::to_owned);
     Some((name("class").filter(|_| is_named)?, name("provider"), name("type")?))

@@ -53,6 +53,7 @@ pub struct Parameter {
     pub name: String,
     /// The parameter is required, has no default, and is not deprecated.
     pub is_required: bool,
+    pub is_private: bool,
     /// Deprecated parameters that this one replaces; any of them satisfies `is_required`.
     pub replaces: Vec<String>,
     /// The allowed values of a `select`; empty for other types.

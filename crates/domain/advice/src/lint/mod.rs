@@ -14,6 +14,7 @@ use cib::schema::Issue;
 use cib::upgrade::{self, Event};
 pub(crate) use devices::{device_addresses, fence_targets, fencing_timeout_ms, waits_for_watchdogs};
 use facts::Facts;
+pub use facts::agent;
 pub(crate) use facts::is_resource;
 pub use installed::{Agent, AgentName, Agents, Parameter, Recommendation, agent_label};
 use model::WallTime;
@@ -55,7 +56,16 @@ pub struct Rule {
     check: fn(&Facts<'_>, &mut Vec<Found>),
 }
 
+/// The rules that conclude from the absence of an element, and so say nothing about a CIB that ACLs have filtered.
+pub const NEED_WHOLE_CIB: [&str; 10] =
+    ["SL002", "SL003", "SL007", "SL014", "SL015", "SL016", "SL017", "SL060", "SL061", "SL102"];
+
 impl Rule {
+    /// Whether a change that adds a finding needs consent. A second resource for an address or mount does harm at once.
+    pub fn needs_consent(&self) -> bool {
+        self.severity == Severity::Danger || self.name == "one-thing-twice"
+    }
+
     fn is_among(&self, names: &BTreeSet<String>) -> bool {
         names.iter().any(|name| name.eq_ignore_ascii_case(self.id) || name == self.name)
     }
@@ -115,6 +125,20 @@ pub fn lint(cib: &Element, now: WallTime, agents: &Agents, ignored: &BTreeSet<St
         }));
     }
     sort(&mut findings);
+    findings
+}
+
+/// Returns the warnings and dangers that `new` has and `old` has not.
+pub fn added([old, new]: [&Element; 2], now: WallTime, agents: &Agents, is_filtered: bool) -> Vec<Finding> {
+    let is_skipped =
+        |rule: &&Rule| rule.severity == Severity::Notice || is_filtered && NEED_WHOLE_CIB.contains(&rule.id);
+    let ignored = rules().filter(is_skipped).map(|rule| rule.id.to_owned()).collect();
+    let mut findings = lint(new, now, agents, &ignored);
+    if !findings.is_empty() {
+        let known: BTreeSet<_> =
+            lint(old, now, agents, &ignored).into_iter().map(|it| (it.rule.id, it.text)).collect();
+        findings.retain(|finding| !known.contains(&(finding.rule.id, finding.text.clone())));
+    }
     findings
 }
 

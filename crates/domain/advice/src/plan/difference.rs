@@ -5,6 +5,7 @@
 //! subtree.
 
 use crate::edit;
+use merge::secrets::SecretNames;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
@@ -74,10 +75,10 @@ fn label(element: &Element) -> String {
 }
 
 /// Returns all differences in document order, with each parent's removals first.
-pub fn differences(old: &Element, new: &Element) -> Vec<Difference> {
+pub fn differences(old: &Element, new: &Element, secrets: &SecretNames) -> Vec<Difference> {
     let mut found = Vec::new();
     if let (Some(old), Some(new)) = (old.child("configuration"), new.child("configuration")) {
-        compare(old, new, &mut Vec::new(), &mut found);
+        compare(old, new, secrets, &mut Vec::new(), &mut found);
     }
     found
 }
@@ -86,7 +87,13 @@ fn within(owners: &[String]) -> String {
     owners.last().map(|owner| format!(" in {owner}")).unwrap_or_default()
 }
 
-fn compare(old: &Element, new: &Element, owners: &mut Vec<String>, found: &mut Vec<Difference>) {
+fn compare(
+    old: &Element,
+    new: &Element,
+    secrets: &SecretNames,
+    owners: &mut Vec<String>,
+    found: &mut Vec<Difference>,
+) {
     if old.ptr_eq(new) || owners.len() > DEPTH_MAX {
         return;
     }
@@ -107,7 +114,7 @@ fn compare(old: &Element, new: &Element, owners: &mut Vec<String>, found: &mut V
     }
     let (previous, known) = (by_key(old), by_key(new));
     for (place, gone) in old.elements().enumerate().filter(|(_, child)| !known.contains_key(&key(child))) {
-        let text = format!("{} removed{}", described(gone), within(owners));
+        let text = format!("{} removed{}", described(gone, secrets), within(owners));
         found.push(difference(Kind::Removed, gone, Some(gone), place, text));
     }
     for (place, child) in new.elements().enumerate() {
@@ -117,20 +124,20 @@ fn compare(old: &Element, new: &Element, owners: &mut Vec<String>, found: &mut V
                 && child.attributes().iter().next().is_none()
                 && child.first_element().is_some()
             {
-                compare(&Element::new(child.name().to_owned()), child, owners, found);
+                compare(&Element::new(child.name().to_owned()), child, secrets, owners, found);
                 continue;
             }
-            let text = format!("{} added{}", described(child), within(owners));
+            let text = format!("{} added{}", described(child, secrets), within(owners));
             found.push(difference(Kind::Added, child, None, place, text));
             continue;
         };
-        let mut changed = changes(was, child);
+        let mut changed = changes(was, child, secrets);
         changed.extend(reordering(was, child));
         if !changed.is_empty() {
             let text = format!("{}: {}{}", label(child), changed.join(", "), within(owners));
             found.push(difference(Kind::Changed, child, Some(was), place, text));
         }
-        compare(was, child, owners, found);
+        compare(was, child, secrets, owners, found);
     }
     if is_owner {
         owners.pop();
@@ -138,8 +145,10 @@ fn compare(old: &Element, new: &Element, owners: &mut Vec<String>, found: &mut V
 }
 
 /// Describes an element by its settings, which users recognize more readily than set IDs.
-fn described(element: &Element) -> String {
-    let setting = |pair: &Element| Some(format!("{}={}", pair.attr("name")?, pair.attr("value")?));
+fn described(element: &Element, secrets: &SecretNames) -> String {
+    let setting = |pair: &Element| {
+        Some(format!("{}={}", pair.attr("name")?, secrets.masked([pair], "value")[0].take()?))
+    };
     let settings: Vec<String> = match element.name() {
         "nvpair" => setting(element).into_iter().collect(),
         _ => element.elements_named("nvpair").filter_map(setting).collect(),
@@ -190,7 +199,7 @@ fn constrained(element: &Element) -> Option<String> {
 }
 
 /// Describes the attributes that differ between two elements.
-fn changes(old: &Element, new: &Element) -> Vec<String> {
+fn changes(old: &Element, new: &Element, secrets: &SecretNames) -> Vec<String> {
     let names: BTreeSet<&str> = old
         .attributes()
         .iter()
@@ -200,8 +209,8 @@ fn changes(old: &Element, new: &Element) -> Vec<String> {
     let differ = names.into_iter().filter(|name| old.attr(name) != new.attr(name));
     differ
         .map(|name| {
-            let word = |value: Option<&str>| value.map_or("unset".to_owned(), |value| format!("'{value}'"));
-            format!("{name} {} -> {}", word(old.attr(name)), word(new.attr(name)))
+            let [was, is] = secrets.quoted([old, new], name);
+            format!("{name} {was} -> {is}")
         })
         .collect()
 }

@@ -7,6 +7,9 @@ mod baseline;
 mod difference;
 mod outcome;
 mod proposal;
+mod redundancy;
+
+mod uncertainty;
 
 pub use difference::{Difference, Kind, differences};
 pub use outcome::{Effect, Outcome};
@@ -14,8 +17,9 @@ pub use proposal::{combined, has_status, restore_members, without_status_changes
 
 use crate::explain::{View, blockers, fencing};
 use graph::TransitionGraph;
+use merge::secrets::SecretNames;
 use model::WallTime;
-use outcome::{NodeRoles, node_roles, outcomes};
+use outcome::{node_roles, outcomes};
 use scheduler::{Cluster, Options, Reason, Schedule};
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
@@ -54,6 +58,12 @@ pub struct Plan {
     pub avoided: Vec<Outcome>,
     /// Cluster-wide blockers after the change: no quorum, no fence device, or maintenance mode.
     pub blockers: Vec<String>,
+    /// The parts of the plan that depend on what an agent will report, as clauses.
+    pub uncertain: Vec<String>,
+    /// The failures that the cluster survives now, but not after the change, as clauses.
+    pub lost_redundancy: Vec<String>,
+    /// Promotions against the agent's judgement, as clauses.
+    pub unfit_promotions: Vec<String>,
     /// Number of transitions simulated.
     pub rounds: usize,
     /// Whether the cluster settles with the change.
@@ -88,13 +98,24 @@ impl Plan {
 
 /// Plans the change from one CIB to another.
 pub fn plan(old: &Element, new: &Element, now: WallTime, execute: &mut Execute<'_>) -> Plan {
-    let mut plan = Plan { differences: differences(old, new), ..Plan::default() };
+    plan_masking(old, new, &SecretNames::of(&[old]), now, execute)
+}
+
+/// Like [`plan`], for a caller that knows more secrets than the history does.
+pub fn plan_masking(
+    old: &Element,
+    new: &Element,
+    secrets: &SecretNames,
+    now: WallTime,
+    execute: &mut Execute<'_>,
+) -> Plan {
+    let mut plan = Plan { differences: differences(old, new, secrets), ..Plan::default() };
     let (cluster, schedule) = scheduled(new, now);
     plan.blockers = blockers(&cluster);
     let first = action_keys(View { cluster: &cluster, schedule: &schedule });
     let causes = causes(new, now, &mut plan, &first);
-    let with = simulation(new, (cluster, schedule), &causes, execute);
-    let without = simulation(old, scheduled(old, now), &Causes::new(), execute);
+    let (with, after) = simulation(new, (cluster, schedule), &causes, execute);
+    let (without, otherwise) = simulation(old, scheduled(old, now), &Causes::new(), execute);
     plan.rounds = with.rounds;
     // The change is not to blame if the cluster does not settle without it either.
     plan.complete = with.complete;
@@ -107,6 +128,12 @@ pub fn plan(old: &Element, new: &Element, now: WallTime, execute: &mut Execute<'
     }
     plan.outcomes = baseline::split_by_baseline(with.outcomes, &without.outcomes);
     name_consequences(&mut plan, &first);
+    if let Some(withdrawn) = uncertainty::Withdrawn::of(&plan, &otherwise, new) {
+        let deprived = simulation(&withdrawn.cib, scheduled(&withdrawn.cib, now), &Causes::new(), execute).0;
+        withdrawn.add_effects(&mut plan, deprived.outcomes);
+    }
+    uncertainty::add_agent_decisions(&mut plan, &otherwise, &after);
+    plan.lost_redundancy = redundancy::lost(&otherwise, &after);
     plan.avoided = baseline::avoided(&plan.outcomes, without.outcomes);
     plan
 }
@@ -138,13 +165,13 @@ struct Simulation {
     complete: bool,
 }
 
-/// `first` is the result of [`scheduled`] for the CIB.
+/// `first` is the result of [`scheduled`] for the CIB. Also returns the final state.
 fn simulation(
     cib: &Element,
     first: (Cluster, Schedule),
     causes: &Causes,
     execute: &mut Execute<'_>,
-) -> Simulation {
+) -> (Simulation, Cluster) {
     let (cluster, schedule) = &first;
     let mut simulation =
         Simulation { fenced: fenced(View { cluster, schedule }, causes), ..Simulation::default() };
@@ -156,11 +183,11 @@ fn simulation(
     let devices: BTreeSet<&String> = begin.keys().filter(is_device).collect();
     let mut done = Vec::new();
     let end = run(cib, first, &mut simulation, execute, &mut done);
-    simulation.outcomes = outcomes(&begin, &end, &done, causes);
+    simulation.outcomes = outcomes(&begin, &node_roles(&end), &done, causes);
     for outcome in &mut simulation.outcomes {
         outcome.is_device = devices.contains(&outcome.resource);
     }
-    simulation
+    (simulation, end)
 }
 
 fn scheduled(cib: &Element, now: WallTime) -> (Cluster, Schedule) {
@@ -169,25 +196,25 @@ fn scheduled(cib: &Element, now: WallTime) -> (Cluster, Schedule) {
     (cluster, schedule)
 }
 
-/// Simulates transitions until the cluster settles, and returns the final roles.
+/// Simulates transitions until the cluster settles, and returns the final state.
 fn run(
     cib: &Element,
     (mut cluster, mut schedule): (Cluster, Schedule),
     simulation: &mut Simulation,
     execute: &mut Execute<'_>,
     done: &mut Vec<ActionKey>,
-) -> BTreeMap<String, NodeRoles> {
+) -> Cluster {
     let mut cib = cib.clone();
     loop {
         let view = View { cluster: &cluster, schedule: &schedule };
         let todo = action_keys(view);
-        let end = node_roles(&cluster);
+
         if todo.is_empty() {
             simulation.complete = true;
-            return end;
+            return cluster;
         }
         if simulation.rounds >= ROUNDS_MAX {
-            return end;
+            return cluster;
         }
         simulation.rounds += 1;
         for action in walked(&schedule.graph) {
@@ -203,7 +230,7 @@ fn run(
         }
         match execute(&cluster, schedule.graph.clone(), cib) {
             Some(after) => cib = after,
-            None => return end,
+            None => return cluster,
         }
         record_changed_agents(view, &mut cib);
         (cluster, schedule) = scheduled(&cib, cluster.now);

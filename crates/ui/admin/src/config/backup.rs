@@ -7,9 +7,9 @@ use diagnostics::{Failure, os_error_text};
 use model::ExitCode;
 use operations::{Connection, listed};
 use output::{Entry, Output};
-use std::fs::{self, OpenOptions};
+use std::fs::{self, OpenOptions, Permissions};
 use std::io;
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use xml::Element;
 
@@ -53,13 +53,16 @@ pub(super) fn save(file: Option<&PathBuf>, out: &mut Output<'_>) -> Result<ExitC
     out.info(format_args!("Saved revision {revision} in {}", path.display())).map(|()| ExitCode::OK)
 }
 
-/// A new file is for its owner only, since the configuration has the passwords of fence devices.
+/// The file is for its owner only, since the configuration has the passwords of fence devices.
 fn write(path: &Path, cib: &Element) -> io::Result<()> {
     let bytes = cib_client::bytes_for(path, cib)?;
     let is_new = match OpenOptions::new().write(true).create_new(true).mode(0o600).open(path) {
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => false,
         created => created.map(|_| true)?,
     };
+    if !is_new && path.is_file() {
+        fs::set_permissions(path, Permissions::from_mode(0o600))?;
+    }
     let written = cib_client::replace_file(path, &bytes);
     if written.is_err() && is_new {
         // The first error is the one to report.

@@ -11,6 +11,7 @@ use cib::Version;
 use diagnostics::Failure;
 use jiff::civil::DateTime;
 use model::ExitCode;
+use operations::listed;
 use xml::Element;
 
 /// Each node stamps a change by its own clock.
@@ -25,12 +26,19 @@ pub(super) struct Base {
     pub document: Document,
     /// The reason to ask the user before relying on it.
     pub doubt: Option<String>,
+    /// The file is known to be a copy of exactly this, so any state in which they differ was edited.
+    pub is_exact: bool,
 }
 
 pub(super) fn find(revisions: &mut Revisions, file: &Document) -> Result<Base, Failure> {
     let current = revisions.current_document();
     if file.is_same(&current) {
-        return Ok(Base { id: RevisionId::of(&revisions.current), document: current, doubt: None });
+        return Ok(Base {
+            id: RevisionId::of(&revisions.current),
+            document: current,
+            doubt: None,
+            is_exact: true,
+        });
     }
     let list = revisions.list()?;
     let Some(root) = file.root.as_ref().filter(|root| root.attr("epoch").is_some()) else {
@@ -45,15 +53,57 @@ pub(super) fn find(revisions: &mut Revisions, file: &Document) -> Result<Base, F
     }
     // Several changes within the tolerance: the file is closest to its base. One that a tool has edited differs from it.
     let mut best: Option<(usize, Base)> = None;
+    // The file's state is no edit if it may be that of another candidate, or of a revision that the store lacks.
+    let is_before_gap = |it: &Revision| {
+        list.iter().rfind(|next| next.id > it.id).is_some_and(|next| next.id.changes_since(it.id) > 1)
+    };
+    let (keeper, mut is_exact) = (revisions.keeper()?, true);
     for revision in candidates {
         let document = revisions.load(revision)?;
-        let distance = document.differences(file).len();
+        let rival =
+            best.as_ref().map(|(_, best)| keeper.touched(&best.document, &document)).unwrap_or_default();
+        is_exact &=
+            !rival.iter().any(|it| it.nature.is_state()) && (revision.id == id || !is_before_gap(revision));
+        let distance = document.distance(file);
         if best.as_ref().is_none_or(|(least, _)| distance < *least && distance > 0) {
-            best = Some((distance, Base { id: revision.id, document, doubt: None }));
+            best = Some((distance, Base { id: revision.id, document, doubt: None, is_exact }));
         }
     }
+    if best.is_none()
+        && let Some(base) = among_dropped(revisions, root, &list)?
+    {
+        return Ok(base);
+    }
     let problem = format!("the file (version {id}) is no copy of a revision that this node has");
-    best.map(|(_, base)| base).ok_or_else(|| unknown_base(&problem, "REVISION"))
+    best.map(|(_, base)| Base { is_exact, ..base }).ok_or_else(|| unknown_base(&problem, "REVISION"))
+}
+
+/// The store drops old revisions that changed only state. A copy of one has the intent of the revisions around the gap.
+fn among_dropped(
+    revisions: &mut Revisions,
+    root: &Element,
+    list: &[Revision],
+) -> Result<Option<Base>, Failure> {
+    let surrounds = |(later, earlier): &(&Revision, &Revision)| {
+        later.id.changes_since(earlier.id) > 1
+            && earlier.id < RevisionId::of(root)
+            && written(root).is_some()
+            && (written(&earlier.root)..=written(&later.root)).contains(&written(root))
+    };
+    let gaps: Vec<_> = list.iter().zip(list.iter().skip(1)).filter(surrounds).collect();
+    let [(later, earlier)] = *gaps else { return Ok(None) };
+    let document = revisions.load(earlier)?;
+    let (before, after) = revisions.keeper()?.intents(&document, &revisions.load(later)?);
+    Ok(before.is_same(&after).then_some(Base { id: earlier.id, document, doubt: None, is_exact: false }))
+}
+
+/// Whether a file is a copy of the current revision.
+pub(super) fn is_fresh(file: &Document, current: &Element) -> bool {
+    file.root.as_ref().is_some_and(|root| {
+        Version::of(root).num_updates > 0
+            && RevisionId::of(root) == RevisionId::of(current)
+            && written(root) == written(current)
+    })
 }
 
 /// Returns the revisions that match a file's root element, newest first.
@@ -86,25 +136,33 @@ fn written(root: &Element) -> Option<DateTime> {
 /// Takes a file without a version for a copy of the current configuration, unless it is closer to an earlier one.
 fn by_content(revisions: &mut Revisions, file: &Document, list: &[Revision]) -> Result<Base, Failure> {
     let current = revisions.current_document();
-    let (least, mut doubt) = (current.differences(file).len(), None);
+    let keeper = revisions.keeper()?;
+    let distance_of = |one: &Document, other: &Document| {
+        let (one, other) = keeper.intents(one, other);
+        one.distance(&other)
+    };
+    let (least, mut doubt) = (distance_of(&current, file), None);
     for revision in list.iter().skip(1).take(COMPARED_MAX) {
         let Some(earlier) = revisions.load_if_intact(revision)? else { continue };
-        let distance = earlier.differences(file).len();
+        let distance = distance_of(&earlier, file);
         if distance < least {
+            let (then, now) = keeper.intents(&earlier, &current);
+            let later =
+                listed(revisions.differences(&then, &now).into_iter().map(|difference| difference.text));
             let problem = format!(
-                "the file has no version, and would revert changes made after revision {}",
+                "the file has no version, and would revert changes made after revision {} ({later})",
                 revision.id
             );
             return Err(unknown_base(&problem, &revision.id.to_string()));
         }
-        if distance == least && !earlier.is_same(&current) {
+        if distance == least && distance_of(&earlier, &current) > 0 {
             doubt.get_or_insert(format!(
                 "the file has no version, and may overwrite changes made after revision {}",
                 revision.id
             ));
         }
     }
-    Ok(Base { id: RevisionId::of(&revisions.current), document: current, doubt })
+    Ok(Base { id: RevisionId::of(&revisions.current), document: current, doubt, is_exact: false })
 }
 
 fn unknown_base(problem: &str, example: &str) -> Failure {

@@ -1,17 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Turns `undo`, `apply` and `restore` into one kind of change: from a base to a proposed configuration.
 
-use super::base;
+use super::base::{self, Base};
+use super::commit::merged;
 use super::document::Document;
-use super::log::{self, UNDO_CLIENT};
-use super::revisions::{RevisionId, Revisions, unknown};
-use super::state::{Keep, set_aside};
+use super::lineage::{APPLY_CLIENT, Lineage};
+use super::log;
+use super::revisions::{CURRENT, RevisionId, Revisions, UNDO_CLIENT, unknown};
+use super::state::{Keep, kept_note, labels};
 use cib_client::masked_values;
 use diagnostics::Failure;
+use merge::Conflict;
+use merge::state::{Changed, Nature};
 use model::ExitCode;
 use operations::listed;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use xml::Element;
 
 /// The settings in a CIB's root element. A change of them makes no revision, so only `restore` sets them.
 pub(super) const PORTS: [&str; 2] = ["remote-tls-port", "remote-clear-port"];
@@ -19,6 +24,8 @@ pub(super) const PORTS: [&str; 2] = ["remote-tls-port", "remote-clear-port"];
 pub(super) struct Change {
     pub base: Document,
     pub proposed: Document,
+    /// The base with what the same file has applied before. The changes from this one are made first.
+    pub applied: Option<Document>,
     /// The name that the CIB records as `update-client`.
     pub client: String,
     pub base_id: Option<RevisionId>,
@@ -26,8 +33,8 @@ pub(super) struct Change {
     pub sets_ports: bool,
     /// The IDs of elements with content that ACLs hide, and that would be lost if they were created anew.
     pub partial: BTreeSet<String>,
-    /// A reason to ask even if no service is interrupted.
-    pub doubt: Option<String>,
+    /// Reasons to ask even if no service is interrupted.
+    pub doubts: Vec<String>,
     pub notes: Vec<String>,
 }
 
@@ -48,8 +55,19 @@ impl Change {
         }
         let mut partial = revisions.partial_now()?;
         partial.extend(proposed.partial.iter().cloned());
-        let (base_id, undoes, doubt, notes) = Default::default();
-        Ok(Change { base, proposed, client, base_id, undoes, sets_ports: false, partial, doubt, notes })
+        let (base_id, undoes, doubts, notes) = Default::default();
+        Ok(Change {
+            base,
+            proposed,
+            client,
+            base_id,
+            undoes,
+            sets_ports: false,
+            partial,
+            doubts,
+            notes,
+            applied: None,
+        })
     }
 
     pub fn undo(revisions: &mut Revisions, name: Option<&PathBuf>) -> Result<Change, Failure> {
@@ -57,10 +75,10 @@ impl Change {
             Failure::usage(format_args!("'{}' is no revision; expected one such as 0.42", name.display()))
         };
         let wanted = name.map(|name| revisions.parse(name).ok_or_else(|| invalid(name))).transpose()?;
-        let mut kept = BTreeSet::new();
+        let mut kept = Vec::new();
         let step = log::find(revisions, |step| {
             if wanted.is_none() && !step.is_undone {
-                kept.extend(step.reversal().2);
+                kept.extend(step.reversal.kept.iter().cloned());
             }
             wanted.map_or(step.is_undoable, |id| step.revision.id == id)
         })?;
@@ -72,70 +90,159 @@ impl Change {
                     ExitCode::NOSUCH,
                     format_args!("this node stores no change for revision {id}"),
                 ),
-                None => Failure::new(ExitCode::NOSUCH, "this node stores no change that is left to undo"),
+                None => kept_note(&kept).iter().fold(
+                    Failure::new(ExitCode::NOSUCH, "this node stores no change that is left to undo"),
+                    Failure::with_detail,
+                ),
             });
         };
         let id = step.revision.id;
-        let doubt = (step.changes > 1).then(|| {
-            format!("this node stores {} changes as revision {id}, and all are undone", step.changes)
-        });
-        // The user may have meant one of the changes that were passed over.
-        let doubt = doubt
-            .into_iter()
-            .chain(kept_note(&kept, "undo REVISION"))
-            .reduce(|one, other| format!("{one}; {other}"));
-        let (base, goal, _) =
-            if wanted.is_some() { (step.after, step.before, kept) } else { step.reversal() };
-        let change = Change::new(revisions, format!("{UNDO_CLIENT}{id}"), base, goal)?;
-        Ok(Change { undoes: Some(id), doubt, ..change })
+        let mut doubts = Vec::new();
+        if step.changes > 1 {
+            doubts.push(format!(
+                "this node stores {} changes as revision {id}, and all are undone",
+                step.changes
+            ));
+        }
+        // A revision names the state in it only if it has nothing else.
+        let (base, goal) = if wanted.is_some() && step.is_state() {
+            (step.after, step.before)
+        } else {
+            kept.extend(step.reversal.kept);
+            (step.reversal.base, step.reversal.goal)
+        };
+        let mut change = Change {
+            undoes: Some(id),
+            doubts,
+            ..Change::new(revisions, format!("{UNDO_CLIENT}{id}"), base, goal)?
+        };
+        let touched = change.doubt_state(revisions)?;
+        if wanted.is_none() {
+            change
+                .doubts
+                .extend(labels(&touched, |it| it.ends_mode).map(|modes| format!("this ends {modes}")));
+        }
+        // The user may have meant a change of an unknown author that was passed over.
+        let is_doubtful = wanted.is_none() && kept.iter().any(|it| it.nature == Nature::PresumedState);
+        if is_doubtful { &mut change.doubts } else { &mut change.notes }.extend(kept_note(&kept));
+        Ok(change)
+    }
+
+    /// Adds a doubt if the change overwrites what an agent has written. Returns all state and modes that it touches.
+    fn doubt_state(&mut self, revisions: &mut Revisions) -> Result<Vec<Changed>, Failure> {
+        let touched = revisions.keeper()?.touched(&self.base, &self.proposed);
+        let state = labels(&touched, |it| it.nature == Nature::State);
+        self.doubts.extend(state.map(|state| {
+            format!("this overwrites an agent's state, which can get stale data promoted: {state}")
+        }));
+        Ok(touched)
     }
 
     pub fn apply(revisions: &mut Revisions, file: &Path, base: Option<&Path>) -> Result<Change, Failure> {
         let proposed = Document::read(file, &revisions.current)?;
-        let (base_id, base, doubt) = match base {
-            Some(name) => (revisions.parse(name), revisions.document(name)?, None),
-            None => {
-                base::find(revisions, &proposed).map(|base| (Some(base.id), base.document, base.doubt))?
+        let mut change = match base {
+            None => Change::apply_to_found_base(revisions, file, proposed)?,
+            Some(name) => {
+                let (base_id, base) = (revisions.parse(name), revisions.document(name)?);
+                // The file may be no copy of a revision that the user names, so its state need not be an edit.
+                let is_exact = base_id.is_none()
+                    || name == Path::new(CURRENT) && base::is_fresh(&proposed, &revisions.current);
+                let mut change =
+                    Change { base_id, ..Change::new(revisions, APPLY_CLIENT.to_owned(), base, proposed)? };
+                if !is_exact {
+                    change.keep(revisions, Keep::StateAndActiveModes)?;
+                }
+                change
             }
         };
-        let differs = |name: &&&str| {
-            proposed.root.as_ref().is_some_and(|root| root.attr(name) != revisions.current.attr(name))
-        };
-        let mut notes: Vec<String> = PORTS
+        let root = change.proposed.root.as_ref();
+        let ports = PORTS
             .iter()
-            .filter(differs)
-            .map(|name| format!("{name} is not applied; set it with cibadmin --modify"))
-            .collect();
-        if base.is_same(&proposed) && !base.is_same(&revisions.current_document()) {
-            notes.push("the file is an unedited copy; 'systole config restore' returns to it".to_owned());
+            .filter(|name| root.is_some_and(|root| root.attr(name) != revisions.current.attr(name)));
+        change
+            .notes
+            .extend(ports.map(|name| format!("{name} is not applied; set it with cibadmin --modify")));
+        change.doubt_state(revisions)?;
+        Ok(change)
+    }
+
+    fn apply_to_found_base(
+        revisions: &mut Revisions,
+        file: &Path,
+        proposed: Document,
+    ) -> Result<Change, Failure> {
+        let lineage = Lineage::of(file, &proposed);
+        let Base { id, document, doubt, is_exact } = base::find(revisions, &proposed)?;
+        let mut change = Change {
+            base_id: Some(id),
+            doubts: Vec::from_iter(doubt),
+            ..Change::new(revisions, lineage.client(), document, proposed.clone())?
+        };
+        if !is_exact {
+            change.keep(revisions, Keep::StateAndActiveModes)?;
         }
-        Ok(Change {
-            base_id,
-            doubt,
-            notes,
-            ..Change::new(revisions, "systole-apply".to_owned(), base, proposed)?
-        })
+        if id == RevisionId::of(&revisions.current) {
+            return Ok(change);
+        }
+        change.applied = lineage.applied(revisions, (id, &change.base), &change.proposed)?;
+        if change.applied.is_none() && change.base.is_same(&change.proposed) {
+            change
+                .notes
+                .push("the file is an unedited copy; 'systole config restore' returns to it".to_owned());
+        }
+        // The caller reports conflicts.
+        if let Ok((result, _)) = change.merged_into(&revisions.current) {
+            let (file, result) = revisions.keeper()?.intents(&proposed, &Document::new(&result, &result));
+            let others = revisions.differences(&file, &result);
+            if !others.is_empty() {
+                change.notes.push(format!(
+                    "later changes that the file lacks stay: {}",
+                    listed(others.iter().map(|it| &it.text))
+                ));
+            }
+        }
+        Ok(change)
     }
 
     pub fn restore(revisions: &mut Revisions, name: &Path) -> Result<Change, Failure> {
-        let (mut base, mut proposed) = (revisions.current_document(), revisions.document(name)?);
-        // A rebuilt cluster has no state yet, and needs the node attributes.
-        let is_empty = base.configuration.child("resources").is_none_or(|all| all.first_element().is_none());
-        let kept =
-            if is_empty { BTreeSet::new() } else { set_aside(&mut base, &mut proposed, Keep::StateAndModes) };
-        Ok(Change {
+        let (base, proposed) = (revisions.current_document(), revisions.document(name)?);
+        let mut change = Change {
             sets_ports: true,
-            notes: kept_note(&kept, "apply --base current FILE").into_iter().collect(),
             ..Change::new(revisions, "systole-restore".to_owned(), base, proposed)?
-        })
+        };
+        change.keep(revisions, Keep::StateAndModes)?;
+        Ok(change)
     }
-}
 
-fn kept_note(kept: &BTreeSet<String>, remedy: &str) -> Option<String> {
-    (!kept.is_empty()).then(|| {
-        format!(
-            "left as it is, since it may be the cluster's state: {} ('systole config {remedy}' changes it)",
-            listed(kept)
-        )
-    })
+    fn keep(&mut self, revisions: &mut Revisions, keep: Keep) -> Result<(), Failure> {
+        let keeper = revisions.keeper()?;
+        let is_rebuilt = revisions
+            .current
+            .descend(&["configuration", "resources"])
+            .is_none_or(|all| all.first_element().is_none());
+        let kept = keeper.set_aside(
+            &mut self.base,
+            &mut self.proposed,
+            if is_rebuilt { Keep::Present } else { keep },
+        );
+        self.notes.extend(kept_note(&kept));
+        let has_roles = self.proposed.configuration.descendants().any(|it| {
+            it.name() == "master"
+                || matches!(it.attr("name"), Some("promotable"))
+                || it.attr("promoted-max").is_some()
+        });
+        if is_rebuilt && has_roles {
+            let state = labels(&keeper.touched(&self.base, &self.proposed), |it| it.nature.is_state());
+            self.doubts.extend(state.map(|state| {
+                format!("the file's {state} may be outdated state, which can get stale data promoted")
+            }));
+        }
+        Ok(())
+    }
+
+    /// See [`merged`].
+    pub fn merged_into(&self, cib: &Element) -> Result<(Element, Vec<String>), Vec<Conflict>> {
+        let edited = self.applied.as_ref().map(|applied| merged(cib, applied, &self.proposed)).transpose()?;
+        merged(edited.as_ref().map_or(cib, |(cib, _)| cib), &self.base, &self.proposed)
+    }
 }

@@ -11,6 +11,7 @@ use crate::confirm::{Consent, confirm};
 use cib_client::filtered::{is_filtered, without_definition_changes};
 use diagnostics::Failure;
 use merge::Conflict;
+use merge::secrets::SecretNames;
 use model::ExitCode;
 use operations::{Connection, Guard, listed};
 use output::{Entry, Message, Output, Style};
@@ -58,10 +59,11 @@ pub(super) fn commit(
     let mut accepted = BTreeSet::new();
     for _ in 0..ATTEMPTS_MAX {
         let current = connection.read()?;
-        let (mut new, kept) =
-            merged(&current, &change.base, &change.proposed).map_err(|conflicts| refuse(&conflicts, out))?;
+        let (mut new, kept) = change
+            .merged_into(&current)
+            .map_err(|conflicts| refuse(&conflicts, &SecretNames::of(&[&current]), out))?;
         set_ports(&mut new, &change);
-        report.notes = change.notes.iter().chain(&change.doubt).cloned().collect();
+        report.notes = change.notes.iter().chain(&change.doubts).cloned().collect();
         report.notes.extend(
             kept.iter().map(|node| format!("the node {node} stays; 'crm_node --remove' removes a node")),
         );
@@ -112,18 +114,18 @@ fn set_ports(cib: &mut Element, change: &Change) {
     }
 }
 
-fn refuse(conflicts: &[Conflict], out: &mut Output<'_>) -> Failure {
+fn refuse(conflicts: &[Conflict], secrets: &SecretNames, out: &mut Output<'_>) -> Failure {
     out.add(conflicts.iter().map(|conflict| {
         Entry::new("conflict")
             .attr("element", &conflict.element)
             .attr_opt("id", conflict.id.as_ref())
-            .text(conflict.to_string())
+            .text(conflict.describe(secrets))
     }));
     let text = "the change conflicts with later ones, so nothing was changed; see 'systole config log', and edit a new copy";
     let failure = Failure::new(ExitCode::OLD, text);
-    conflicts
-        .iter()
-        .fold(failure, |failure, conflict| failure.with_detail(format_args!("conflict: {conflict}")))
+    conflicts.iter().fold(failure, |failure, conflict| {
+        failure.with_detail(format_args!("conflict: {}", conflict.describe(secrets)))
+    })
 }
 
 /// Refuses to create an element from a view that lacks a part of it, such as its password.
@@ -180,7 +182,8 @@ fn risks(prediction: &Prediction, change: &Change) -> BTreeSet<String> {
     let fenced =
         plan.fenced.iter().filter(|it| !it.in_baseline).map(|it| format!("{} would be fenced", it.node));
     let restless = plan.prevents_settling().then(|| "the cluster would not settle".to_owned());
-    interrupted.chain(fenced).chain(restless).chain(change.doubt.clone()).collect()
+    let dangers = prediction.dangers().map(|danger| format!("new danger: {danger}"));
+    interrupted.chain(fenced).chain(restless).chain(dangers).chain(change.doubts.clone()).collect()
 }
 
 /// The output. Text shows each new plan at once; the other formats have only the last.

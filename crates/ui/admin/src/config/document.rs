@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A configuration from a file or a revision, made comparable with the current one.
 
-use advice::plan::{Difference, differences};
+use advice::plan::differences;
 use cib::schema::{DeclaredSchema, SchemaVersion};
 use diagnostics::Failure;
+use merge::secrets::SecretNames;
 use model::{CompatLevel, ExitCode};
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -61,11 +62,20 @@ impl Document {
         merge::is_same(&self.configuration, &other.configuration)
     }
 
-    /// Describes the changes from this document to `new`.
-    pub fn differences(&self, new: &Document) -> Vec<Difference> {
-        let [old, new] =
-            [self, new].map(|document| Element::new("cib").with_child(document.configuration.clone()));
-        differences(&old, &new)
+    pub fn to_cib(&self) -> Element {
+        Element::new("cib").with_child(self.configuration.clone())
+    }
+
+    /// Counts the differences to another document.
+    pub fn distance(&self, other: &Document) -> usize {
+        differences(&self.to_cib(), &other.to_cib(), &SecretNames::default()).len()
+    }
+
+    /// Returns this document with the changes from `before` to `after`; `None` if they conflict with it.
+    pub fn with_change(&self, before: &Document, after: &Document) -> Option<Document> {
+        let configuration =
+            merge::merge(&before.configuration, &self.configuration, &after.configuration).ok()?;
+        Some(Document { configuration, ..self.clone() })
     }
 }
 

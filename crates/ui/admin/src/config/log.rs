@@ -3,18 +3,16 @@
 
 use super::commit::merged;
 use super::document::Document;
+use super::lineage::APPLY_CLIENT;
 use super::revisions::{Revision, RevisionId, Revisions};
-use super::state::{Keep, set_aside};
+use super::state::Keep;
 use advice::plan::Difference;
 use diagnostics::Failure;
+use merge::state::{Changed, Nature};
 use model::ExitCode;
 use output::{Entry, Output, printable};
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
-use xml::Element;
-
-/// The start of the client name of an undo. The undone revision follows, so that every node's store records it.
-pub(super) const UNDO_CLIENT: &str = "systole-undo-";
+use std::path::PathBuf;
 
 /// A revision that changed the administrator's part of the configuration.
 pub(super) struct Step {
@@ -27,28 +25,40 @@ pub(super) struct Step {
     pub is_undone: bool,
     /// A plain `undo` would revert it, if no newer step qualifies.
     pub is_undoable: bool,
+    pub reversal: Reversal,
+}
+
+/// The change that takes back a step's intent.
+pub(super) struct Reversal {
+    pub base: Document,
+    pub goal: Document,
+    /// The state that it leaves out.
+    pub kept: Vec<Changed>,
 }
 
 impl Step {
-    /// Returns the base and the goal of a plain `undo`, and the settings that it leaves out because they may be state.
-    pub fn reversal(&self) -> (Document, Document, BTreeSet<String>) {
-        let (mut base, mut goal) = (self.after.clone(), self.before.clone());
-        let client = self.revision.root.attr("update-client").unwrap_or_default();
-        let is_administrators = self.changes == 1 && client.starts_with("systole-");
-        let kept =
-            if is_administrators { BTreeSet::new() } else { set_aside(&mut base, &mut goal, Keep::State) };
-        (base, goal, kept)
+    /// Whether the step has changed nothing but state.
+    pub fn is_state(&self) -> bool {
+        self.reversal.base.is_same(&self.reversal.goal)
     }
 
-    fn is_in_effect(&self, current: &Element) -> bool {
-        let (base, goal, _) = self.reversal();
-        merged(current, &base, &goal).map_or(true, |(new, _)| new != *current)
+    fn is_by_agents(&self) -> bool {
+        self.is_state() && self.reversal.kept.iter().all(|setting| setting.nature == Nature::State)
+    }
+
+    /// Returns the client name without the tag of an applied file.
+    fn client(&self) -> Option<&str> {
+        let client = self.revision.root.attr("update-client")?;
+        Some(if client.starts_with(APPLY_CLIENT) { APPLY_CLIENT } else { client })
     }
 }
 
 /// Calls `visit` with each step, newest first, until it returns false.
-pub(super) fn walk(revisions: &mut Revisions, mut visit: impl FnMut(Step) -> bool) -> Result<(), Failure> {
-    let list = revisions.list()?;
+pub(super) fn walk(
+    revisions: &mut Revisions,
+    mut visit: impl FnMut(&mut Revisions, Step) -> bool,
+) -> Result<(), Failure> {
+    let (list, keeper) = (revisions.list()?, revisions.keeper()?);
     let mut undone = BTreeSet::new();
     let Some((newest, older)) = list.split_first() else { return Ok(()) };
     let mut newer = (newest, revisions.current_document());
@@ -58,23 +68,32 @@ pub(super) fn walk(revisions: &mut Revisions, mut visit: impl FnMut(Step) -> boo
         if before.is_same(&after) {
             continue;
         }
-        let client = revision.root.attr("update-client").unwrap_or_default();
-        let undoes = client.strip_prefix(UNDO_CLIENT).and_then(|name| revisions.parse(Path::new(name)));
+        let undoes = revisions.undone_by(revision);
         let is_undone = undone.contains(&revision.id);
         undone.extend(undoes.filter(|_| !is_undone));
-        let is_same_series = revision.id.admin_epoch == previous.id.admin_epoch;
-        let changes = if is_same_series { revision.id.epoch.saturating_sub(previous.id.epoch) } else { 1 };
-        let mut step = Step {
+        let changes = revision.id.changes_since(previous.id);
+        let (mut base, mut goal) = (after.clone(), before.clone());
+        let is_administrators = changes == 1 && revision.client().starts_with("systole-");
+        let kept = keeper.set_aside(
+            &mut base,
+            &mut goal,
+            if is_administrators { Keep::KnownState } else { Keep::State },
+        );
+        let is_in_effect =
+            || merged(&revisions.current, &base, &goal).map_or(true, |(new, _)| new != revisions.current);
+        let is_undoable = undoes.is_none() && !is_undone && is_in_effect();
+        let reversal = Reversal { base, goal, kept };
+        let step = Step {
             revision: revision.clone(),
             before,
             after,
             changes,
             undoes,
             is_undone,
-            is_undoable: false,
+            is_undoable,
+            reversal,
         };
-        step.is_undoable = undoes.is_none() && !is_undone && step.is_in_effect(&revisions.current);
-        if !visit(step) {
+        if !visit(revisions, step) {
             break;
         }
     }
@@ -87,7 +106,7 @@ pub(super) fn find(
     mut filter: impl FnMut(&Step) -> bool,
 ) -> Result<Option<Step>, Failure> {
     let mut found = None;
-    walk(revisions, |step| {
+    walk(revisions, |_, step| {
         found = Some(step).filter(&mut filter);
         found.is_none()
     })?;
@@ -101,10 +120,10 @@ pub(super) fn show(
 ) -> Result<ExitCode, Failure> {
     let (mut entries, mut lines, mut undo) = (Vec::new(), Vec::new(), None);
     let is_full = |entries: &Vec<Entry>| limit != 0 && entries.len() >= limit;
-    walk(revisions, |step| {
+    walk(revisions, |revisions, step| {
         undo = undo.or(step.is_undoable.then_some(step.revision.id));
-        if !is_full(&entries) {
-            let differences = step.before.differences(&step.after);
+        if !is_full(&entries) && (limit == 0 || !step.is_by_agents()) {
+            let differences = revisions.differences(&step.before, &step.after);
             lines.push(heading(&step));
             lines.extend(described(&differences).map(|text| format!("  {text}")));
             entries.push(entry(&step).items(differences.iter().map(difference_entry)));
@@ -125,7 +144,8 @@ fn heading(step: &Step) -> String {
     }
     let client = step.undoes.map(|id| format!("undo of {id}"));
     let remarks = [
-        client.or(step.revision.root.attr("update-client").map(str::to_owned)),
+        client.or(step.client().map(str::to_owned)),
+        step.is_by_agents().then(|| "an agent's state".to_owned()),
         (step.changes > 1).then(|| format!("the last of {} changes", step.changes)),
         step.is_undone.then(|| "undone".to_owned()),
     ];
@@ -142,7 +162,8 @@ fn entry(step: &Step) -> Entry {
         .attr_opt("time", attr("cib-last-written"))
         .attr_opt("user", attr("update-user"))
         .attr_opt("node", attr("update-origin"))
-        .attr_opt("client", attr("update-client"))
+        .attr_opt("client", step.client())
+        .attr("state", step.is_state())
         .attr("changes", step.changes)
         .attr("undone", step.is_undone)
         .attr_opt("undoes", step.undoes.map(|id| id.to_string()))
@@ -167,13 +188,14 @@ pub(super) fn diff(
 ) -> Result<ExitCode, Failure> {
     let from = match names.first() {
         Some(name) => revisions.document(name)?,
-        None => find(revisions, |_| true)?.map_or_else(|| revisions.current_document(), |step| step.before),
+        None => find(revisions, |step| !step.is_by_agents())?
+            .map_or_else(|| revisions.current_document(), |step| step.before),
     };
     let to = match names.get(1) {
         Some(name) => revisions.document(name)?,
         None => revisions.current_document(),
     };
-    let differences = from.differences(&to);
+    let differences = revisions.differences(&from, &to);
     out.add_once(
         Entry::new("diff").attr("equal", from.is_same(&to)).items(differences.iter().map(difference_entry)),
     );

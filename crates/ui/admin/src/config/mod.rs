@@ -6,6 +6,7 @@ mod base;
 mod change;
 mod commit;
 mod document;
+mod lineage;
 mod log;
 mod revisions;
 mod state;
@@ -22,7 +23,8 @@ use tools::cli::{self, CommonOptions, Failure, Output, Tool, style};
 
 /// List, compare, undo, apply, back up and restore configurations
 ///
-/// 'log' lists the last changes. Each has a revision, ADMIN_EPOCH.EPOCH; a node keeps the last 100.
+/// 'log' lists the last changes. Each has a revision, ADMIN_EPOCH.EPOCH; a node keeps the last 100
+/// changes by people.
 ///
 /// 'diff [FROM [TO]]' compares two revisions or files. TO defaults to the current configuration, and FROM to the one
 /// before the last change.
@@ -34,7 +36,8 @@ use tools::cli::{self, CommonOptions, Failure, Output, Tool, style};
 ///
 /// 'backup [FILE]' saves the configuration, and 'restore FILE|REVISION' returns to one.
 ///
-/// Each change shows its plan first, asks if it interrupts a service, and is made atomically.
+/// Each change shows its plan first, asks if it interrupts a service or adds a danger, and is made atomically. What
+/// agents have written, standby and maintenance stay as they are unless they are named.
 ///
 /// Exit codes: 0 if it is done, or there is nothing to do; 4 if ACLs forbid it; 78 if the result is invalid; 103 for a
 /// conflict, or if the base of FILE is unknown; 105 if there is no such revision; 107 if it was not confirmed.
@@ -63,7 +66,13 @@ struct Options {
     /// version)
     #[arg(long, value_name = "BASE")]
     base: Option<PathBuf>,
-    /// The number of changes to list (with log; 0 for all)
+    /// Also change the state, standby or maintenance of this name or ID, or "all" (with undo, apply and restore; repeatable)
+    #[arg(long, value_name = "NAME")]
+    include: Vec<String>,
+    /// Do not mask passwords and other secrets (with log and diff)
+    #[arg(long)]
+    show_secrets: bool,
+    /// The number of changes to list (with log; 0 for all, including those of agents)
     #[arg(long, value_name = "N", default_value_t = 20)]
     limit: usize,
     /// The subcommand
@@ -99,7 +108,7 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     if options.base.is_some() && subcommand != "apply" {
         return Err(Failure::usage("--base is an option of 'apply'"));
     }
-    let open = || Revisions::open(Connection::new("systole-config"));
+    let open = || Revisions::open(Connection::new("systole-config"), &options.include, options.show_secrets);
     let change = match (subcommand, options.arguments.as_slice()) {
         ("log", []) => return log::show(&mut open()?, options.limit, out),
         ("diff", names @ ([] | [_] | [_, _])) => return log::diff(&mut open()?, names, out),

@@ -6,13 +6,18 @@
 //! versions of the time when it was down, and may lack one of two changes that came within one write.
 
 use super::document::Document;
+use super::state::Keeper;
+use advice::plan::{Difference, differences};
 use cib::Version;
 use cib::store::{REVISIONS_REQUEST, RevisionQuery, Store};
 use cib_client::CibAccess;
 use diagnostics::Failure;
+use merge::secrets::SecretNames;
+use merge::state::Authors;
 use messages::cib::{Command, option};
 use model::{CompatLevel, ExitCode, LegacyRc};
 use operations::Connection;
+use reports::agents::SecretFinder;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::path::Path;
@@ -26,6 +31,10 @@ pub(super) const CURRENT: &str = "current";
 
 /// The store's file of the newest revision.
 const LIVE_FILE: &str = "cib.xml";
+/// The store of Pacemaker's CIB manager, which serves no revisions.
+const PACEMAKER_STORE: &str = "/var/lib/pacemaker/cib";
+/// The start of the client name of an undo. The undone revision follows, so that every node's store records it.
+pub(super) const UNDO_CLIENT: &str = "systole-undo-";
 
 /// A CIB's version without `num_updates`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -35,6 +44,10 @@ pub(super) struct RevisionId {
 }
 
 impl RevisionId {
+    pub const fn changes_since(self, earlier: RevisionId) -> i32 {
+        if self.admin_epoch == earlier.admin_epoch { self.epoch.saturating_sub(earlier.epoch) } else { 1 }
+    }
+
     pub fn of(cib: &Element) -> RevisionId {
         let Version { admin_epoch, epoch, .. } = Version::of(cib);
         RevisionId { admin_epoch, epoch }
@@ -56,14 +69,56 @@ pub(super) struct Revision {
     file: Option<String>,
 }
 
+impl Revision {
+    pub fn client(&self) -> &str {
+        self.root.attr("update-client").unwrap_or_default()
+    }
+}
+
 pub(super) struct Revisions {
     connection: Connection,
     pub current: Element,
+    /// From the last list; `None` before the first.
+    authors: Option<Authors>,
+    included: Vec<String>,
+    secrets: SecretFinder,
 }
 
 impl Revisions {
-    pub fn open(mut connection: Connection) -> Result<Revisions, Failure> {
-        Ok(Revisions { current: connection.read()?, connection })
+    /// `included` are the values of `--include`.
+    pub fn open(
+        mut connection: Connection,
+        included: &[String],
+        shows_secrets: bool,
+    ) -> Result<Revisions, Failure> {
+        let current = connection.read()?;
+        let secrets = SecretFinder::new(if shows_secrets {
+            SecretNames::shown()
+        } else {
+            SecretNames::of(&[&current])
+        });
+        Ok(Revisions { connection, current, authors: None, included: included.to_vec(), secrets })
+    }
+
+    /// Without access to the store, all authors are unknown.
+    pub fn keeper(&mut self) -> Result<Keeper, Failure> {
+        if self.authors.is_none()
+            && let Err(failure) = self.list()
+            && ![ExitCode::UNIMPLEMENT_FEATURE, ExitCode::INSUFFICIENT_PRIV].contains(&failure.code)
+        {
+            return Err(failure);
+        }
+        Ok(Keeper { authors: self.authors.clone().unwrap_or_default(), included: self.included.clone() })
+    }
+
+    /// Describes the changes from `old` to `new`.
+    pub fn differences(&mut self, old: &Document, new: &Document) -> Vec<Difference> {
+        let (old, new) = (old.to_cib(), new.to_cib());
+        differences(&old, &new, self.secrets.for_change(&old, &new))
+    }
+
+    pub fn undone_by(&self, revision: &Revision) -> Option<RevisionId> {
+        self.parse(Path::new(revision.client().strip_prefix(UNDO_CLIENT)?))
     }
 
     /// Returns whether the CIB is a file outside a store, which has no revisions and records no author.
@@ -80,6 +135,7 @@ impl Revisions {
             return Ok(vec![current]);
         }
         let reply = self.request(None)?;
+        self.authors = Some(reply.child("authors").map(Authors::from_xml).unwrap_or_default());
         let stored = reply.elements_named("revision").filter_map(|entry| {
             let root = entry.child("cib")?.clone();
             Some(Revision { id: RevisionId::of(&root), root, file: Some(entry.attr("file")?.to_owned()) })
@@ -168,7 +224,11 @@ impl Revisions {
     }
 
     fn request(&mut self, file: Option<&str>) -> Result<Element, Failure> {
-        let result = match store_of(self.connection.access()?) {
+        let store = match self.connection.access()? {
+            CibAccess::Live { is_systole: false, .. } => Some(pacemaker_store()?),
+            access => store_of(access),
+        };
+        let result = match store {
             Some(store) => store.revisions(&RevisionQuery {
                 file: file.map(str::to_owned),
                 cib: self.current.clone(),
@@ -202,6 +262,18 @@ fn store_of(access: &CibAccess) -> Option<Store> {
     let folder = path.with_file_name(".");
     (path.ends_with(LIVE_FILE) && folder.join("cib.xml.sig").exists())
         .then(|| Store::new(folder, CompatLevel::NEWEST))
+}
+
+/// Pacemaker's CIB manager leaves an unknown request unanswered. Its files are read directly, which would bypass ACLs.
+fn pacemaker_store() -> Result<Store, Failure> {
+    let is_restricted = std::env::var("CIB_user").is_ok_and(|user| cib::acl::is_restricted(&user));
+    if is_restricted || std::fs::File::open(Path::new(PACEMAKER_STORE).join(LIVE_FILE)).is_err() {
+        let text = format!(
+            "the CIB manager is Pacemaker's, so revisions are read from {PACEMAKER_STORE}; run this as root on a cluster node"
+        );
+        return Err(Failure::new(ExitCode::UNIMPLEMENT_FEATURE, text));
+    }
+    Ok(Store::new(PACEMAKER_STORE, CompatLevel::NEWEST))
 }
 
 fn partial(reply: &Element) -> BTreeSet<String> {

@@ -1,69 +1,85 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Settings in which agents and fence handlers may keep state, such as which replica is current. An old value of one can
-//! get stale data promoted. The CIB does not record a setting's author, so they are known by their place.
+//! Keeps [state](merge::state), standby and maintenance out of a change that does not name them.
 
 use super::document::Document;
-use advice::explain::is_drbd_constraint;
-use model::options::cluster_option;
-use std::collections::{BTreeMap, BTreeSet};
+use merge::state::{self, Authors, Changed, Nature};
+use operations::listed;
+use std::collections::BTreeSet;
 use xml::Element;
 
-/// The settings by which an administrator keeps the cluster off a node or its resources.
-const MODES: [&str; 3] = ["standby", "maintenance", "maintenance-mode"];
+/// The value of `--include` that names every setting.
+const ALL: &str = "all";
 
 /// The settings that a change must not touch.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Keep {
+    /// Only what an agent is known to write.
+    KnownState,
     State,
-    /// Also standby and maintenance.
+    /// Also the standby and maintenance that are on.
+    StateAndActiveModes,
     StateAndModes,
+    /// Only the state and modes that have a value now. A rebuilt cluster needs the others, such as its node attributes.
+    Present,
 }
 
-/// Takes these settings out of both sides of a change. Returns the names of those that it would have changed.
-pub(super) fn set_aside(base: &mut Document, proposed: &mut Document, keep: Keep) -> BTreeSet<String> {
-    let [old, new] = [base, proposed].map(|document| take(&mut document.configuration, keep));
-    let is_same = |name: &String| old.get(name).zip(new.get(name)).is_some_and(|(a, b)| merge::is_same(a, b));
-    old.keys().chain(new.keys()).filter(|name| !is_same(name)).cloned().collect()
+pub(super) struct Keeper {
+    pub authors: Authors,
+    /// The names or IDs of the settings that the user wants changed all the same.
+    pub included: Vec<String>,
 }
 
-fn take(configuration: &mut Element, keep: Keep) -> BTreeMap<String, Element> {
-    let mut taken = BTreeMap::new();
-    let mut take_pairs = |holder: &mut Element, owner: &str, is_state: fn(&Element, &str) -> bool| {
-        // Agents write no rules.
-        for set in holder.elements_mut().filter(|set| set.child("rule").is_none()) {
-            let head = set.without_children();
-            let is_kept = |name: &&str| {
-                if MODES.contains(name) { keep == Keep::StateAndModes } else { is_state(&head, name) }
+impl Keeper {
+    fn is_included(&self, setting: &Changed) -> bool {
+        self.included.iter().any(|word| [ALL, &setting.id, &setting.name].contains(&word.as_str()))
+    }
+
+    /// Takes these settings out of both sides of a change. Returns those that it would have changed.
+    pub fn set_aside(&self, base: &mut Document, proposed: &mut Document, keep: Keep) -> Vec<Changed> {
+        let original = base.configuration.clone();
+        let present: BTreeSet<&str> =
+            original.descendants().take_while(|_| keep == Keep::Present).filter_map(Element::id).collect();
+        state::set_aside(&mut base.configuration, &mut proposed.configuration, &self.authors, |setting| {
+            let is_kept = match keep {
+                Keep::KnownState => setting.nature == Nature::State,
+                Keep::State => setting.nature.is_state(),
+                Keep::StateAndActiveModes => setting.nature.is_state() || setting.ends_mode,
+                Keep::StateAndModes => true,
+                Keep::Present => present.contains(setting.id.as_str()),
             };
-            take_children(set, &mut taken, |pair| {
-                Some(format!("{} of {owner}", pair.attr("name").filter(is_kept)?))
-            });
-        }
-        holder.remove_elements(|set| set.id().is_some() && set.children().is_empty());
-    };
-    for node in configuration.child_mut("nodes").into_iter().flat_map(Element::elements_mut) {
-        let owner = node.attr("uname").unwrap_or_default().to_owned();
-        take_pairs(node, &owner, |set, _| set.name() == "instance_attributes");
+            is_kept && !self.is_included(setting)
+        })
     }
-    if let Some(options) = configuration.child_mut("crm_config") {
-        take_pairs(options, "the cluster", |set, name| {
-            set.id() != Some("cib-bootstrap-options") && cluster_option(name).is_none()
-        });
+
+    /// Lists the state and modes that a change touches without `--include`.
+    pub fn touched(&self, base: &Document, proposed: &Document) -> Vec<Changed> {
+        let mut all = state::changed(&base.configuration, &proposed.configuration, &self.authors);
+        all.retain(|setting| !self.is_included(setting));
+        all
     }
-    if let Some(constraints) = configuration.child_mut("constraints") {
-        take_children(constraints, &mut taken, |it| {
-            it.id().filter(|id| is_drbd_constraint(id)).map(str::to_owned)
-        });
+
+    /// Returns both documents without the state in which they differ.
+    pub fn intents(&self, one: &Document, other: &Document) -> (Document, Document) {
+        let (mut one, mut other) = (one.clone(), other.clone());
+        self.set_aside(&mut one, &mut other, Keep::State);
+        (one, other)
     }
-    taken
 }
 
-/// Moves the children that get a name.
-fn take_children(
-    parent: &mut Element,
-    taken: &mut BTreeMap<String, Element>,
-    name: impl Fn(&Element) -> Option<String>,
-) {
-    taken.extend(parent.elements().filter_map(|child| Some((name(child)?, child.clone()))));
-    parent.remove_elements(|child| name(child).is_some());
+/// Lists the settings that pass `filter`; `None` if there are none.
+pub(super) fn labels(settings: &[Changed], filter: impl Fn(&Changed) -> bool) -> Option<String> {
+    let labels: BTreeSet<&String> = settings.iter().filter(|it| filter(it)).map(|it| &it.label).collect();
+    (!labels.is_empty()).then(|| listed(labels))
+}
+
+pub(super) fn kept_note(kept: &[Changed]) -> Option<String> {
+    let reasons = [
+        (Nature::State, "written by an agent"),
+        (Nature::PresumedState, "author unknown, so it may be an agent's state"),
+        (Nature::Mode, "standby or maintenance"),
+    ];
+    let part = |(nature, why)| Some(format!("{} ({why})", labels(kept, |it| it.nature == nature)?));
+    let parts: Vec<String> = reasons.into_iter().filter_map(part).collect();
+    (!parts.is_empty())
+        .then(|| format!("left as it is: {}; --include NAME changes such a setting", parts.join("; ")))
 }

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Command line of `systole explain`. The report itself is in [`reports::explain`].
 
-use super::read_cib;
+use super::{observe, print_assumption};
 use crate::command_line::{self, CommonOptions, Tool};
+use ::advice::verdict::Sight;
 use clap::Parser;
 use diagnostics::Failure;
 use model::ExitCode;
 use output::{Output, style};
-use progress::Observation;
+
 use reports::explain::{self, Knowledge, Query};
 use std::ffi::OsString;
 use std::io::{self, Read};
@@ -21,7 +22,8 @@ use std::path::PathBuf;
 /// changes are verified by running the scheduler: each moves the resource and the others listed with it, and a score
 /// one point lower would not.
 ///
-/// Without a resource, lists the resources that are stopped or about to change, and why.
+/// Without a resource, lists the resources that are stopped or about to change, and why, and the other concerns of
+/// 'systole status'.
 ///
 /// On a running cluster, first says what the DC is waiting for (an action, fencing, quorum, a node or an election), or
 /// that it has given up or is idle.
@@ -98,10 +100,10 @@ pub fn command() -> clap::Command {
 }
 
 fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
-    let (cib, observation) = match options.xml_file.as_deref() {
-        Some(file) => (read_cib(Some(file), stdin, out)?, Observation::default()),
-        None => progress::observe(|| read_cib(None, stdin, out))?,
-    };
+    let (cib, sight, observation) = observe(options.xml_file.as_deref(), stdin, out)?;
+    if sight == Sight::NoStatus {
+        print_assumption("nothing runs yet");
+    }
     let query = Query {
         resource: options.resource.as_deref(),
         node: options.on.as_deref(),
@@ -109,5 +111,5 @@ fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result
         tries: options.tries,
     };
     let style = style(out, options.common.is_to_file());
-    explain::report(&cib, &query, Knowledge::Observed(&observation), style, out)
+    explain::report(&cib, sight, &query, Knowledge::Observed(&observation), style, out)
 }

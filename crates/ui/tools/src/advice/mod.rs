@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Command lines of `systole explain`, `plan`, `lint`, `commands` and `rehearse`, and their shared input handling.
+//! Command lines of `systole status`, `explain`, `plan`, `lint`, `commands` and `rehearse`, and their shared input handling.
 
 pub mod commands;
 pub mod explain;
 pub mod lint;
 pub mod plan;
 pub mod rehearse;
+pub mod verdict;
 
+use ::advice::verdict::Sight;
 use cib_client::filtered::schedulable;
 use cib_client::upgrade::acceptable;
 use cib_client::{CibLocation, live, status};
@@ -16,6 +18,7 @@ use cib_client::{
 use diagnostics::Failure;
 use output::Output;
 use output::terminal::fit_error;
+use progress::Observation;
 use reports::{Document, now, usable};
 use std::io::{self, Read, Write};
 use std::path::Path;
@@ -25,24 +28,47 @@ use xml::Element;
 const START_TRANSITIONS: usize = 3;
 
 /// Reads a CIB to explain, upgraded and validated. If a file has no status, its nodes count as online.
-fn read_cib(file: Option<&Path>, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result<Element, Failure> {
+fn read_cib(
+    file: Option<&Path>,
+    stdin: &mut dyn Read,
+    out: &mut Output<'_>,
+) -> Result<(Element, Sight), Failure> {
     let (cib, is_filtered) = source_cib(file, stdin)?;
     let cib = if is_filtered { schedulable(cib, now()) } else { cib };
     let mut cib = usable(&without_masked_changes(cib, now()), out)?;
-    if is_saved_without_status(file, &cib) {
-        print_assumption("nothing runs yet");
+    if !is_filtered && is_saved_without_status(file, &cib) {
         status::assume_online(&mut cib);
+        return Ok((cib, Sight::NoStatus));
     }
-    Ok(cib)
+    Ok((cib, Sight::filtered_if(is_filtered)))
+}
+
+/// Like [`read_cib`], and asks the daemons unless it is a file.
+fn observe(
+    file: Option<&Path>,
+    stdin: &mut dyn Read,
+    out: &mut Output<'_>,
+) -> Result<(Element, Sight, Observation), Failure> {
+    let mut sight = Sight::Whole;
+    let mut read = || {
+        read_cib(file, stdin, out).map(|(cib, seen)| {
+            sight = seen;
+            cib
+        })
+    };
+    let (cib, observation) =
+        if file.is_some() { (read()?, Observation::default()) } else { progress::observe(read)? };
+    Ok((cib, sight, observation))
 }
 
 /// Reads the CIB that a change is judged against. If a file has no status, it gets that of a fresh start, because a
-/// change would interrupt nothing in a cluster that runs nothing. Also returns whether ACLs have filtered it.
-fn baseline(file: Option<&Path>, stdin: &mut dyn Read) -> Result<(Element, bool), Failure> {
+/// change would interrupt nothing in a cluster that runs nothing.
+fn baseline(file: Option<&Path>, stdin: &mut dyn Read) -> Result<(Element, Sight), Failure> {
     let (tree, is_filtered) = source_cib(file, stdin)?;
     let mut tree = without_masked_changes(tree, now());
     // The caller reports a CIB that cannot be used.
-    if is_saved_without_status(file, &tree)
+    if !is_filtered
+        && is_saved_without_status(file, &tree)
         && let Ok(mut started) = acceptable(&tree, |_| {})
     {
         print_assumption("resources run where a fresh start puts them");
@@ -53,8 +79,9 @@ fn baseline(file: Option<&Path>, stdin: &mut dyn Read) -> Result<(Element, bool)
         // A patchset applies to the configuration as it was before the upgrade.
         *tree.child_or_insert("status") = started.child_or_insert("status").clone();
         tree.set_attr("have-quorum", 1);
+        return Ok((tree, Sight::NoStatus));
     }
-    Ok((tree, is_filtered))
+    Ok((tree, Sight::filtered_if(is_filtered)))
 }
 
 fn print_assumption(about_resources: &str) {
@@ -86,12 +113,13 @@ fn selected_cib() -> Result<(Element, bool), Failure> {
 /// Reads a document with its text from a file (`-`: stdin), or else the CIB that the environment selects.
 fn source(file: Option<&Path>, stdin: &mut dyn Read) -> Result<Document, Failure> {
     let Some(path) = file else {
-        return Ok(Document { tree: selected_cib()?.0, text: None });
+        let (tree, is_filtered) = selected_cib()?;
+        return Ok(Document { tree, text: None, is_filtered });
     };
     let read = read_bytes_or_stdin(path, stdin).and_then(|bytes| {
         let tree = xml::parse_bytes(&bytes);
         let tree = tree.map_err(|source| DocumentError::Parse { path: path.to_owned(), source })?;
-        Ok(Document { tree, text: String::from_utf8(bytes).ok() })
+        Ok(Document { tree, text: String::from_utf8(bytes).ok(), is_filtered: false })
     });
     read.map_err(|error| Failure::new(error.exit_code(), error))
 }

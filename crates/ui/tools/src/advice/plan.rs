@@ -3,6 +3,7 @@
 
 use super::baseline;
 use crate::command_line::{self, CommonOptions, Tool};
+use ::advice::verdict::Sight;
 use clap::Parser;
 use diagnostics::Failure;
 use model::ExitCode;
@@ -18,6 +19,8 @@ use std::path::PathBuf;
 /// Reports whether each resource is untouched, reloaded, restarted, moved, live-migrated, started, stopped, promoted or
 /// demoted, which nodes would be fenced, the order of the actions, and the difference that causes each. Causes are
 /// found by reverting one difference at a time.
+///
+/// Also names new lint findings, lost redundancy, and what depends on scores and attributes that agents have yet to set.
 ///
 /// Actions that are pending even without the change are listed separately and do not affect the exit code.
 ///
@@ -84,12 +87,14 @@ fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result
         return Err(Failure::usage("two CIBs are needed; expected OLD NEW"));
     };
     let file = Some(old.as_path()).filter(|path| path.as_os_str() != "live");
-    let (old, is_filtered) = baseline(file, stdin)?;
+    let (old, sight) = baseline(file, stdin)?;
     let new = super::tree(new, stdin)?;
     let style = style(out, options.common.is_to_file());
     let status = if options.with_status { Status::OfNew } else { Status::Present };
-    let mut prediction = predict(&old, new, status, is_filtered, style, out)?;
-    if file.is_some() {
+    let mut prediction = predict(&old, new, status, sight == Sight::Filtered, style, out)?;
+    if sight == Sight::NoStatus {
+        prediction.note_assumed_status();
+    } else if file.is_some() {
         prediction.note_saved_status();
     }
     prediction.emit(out)

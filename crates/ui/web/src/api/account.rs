@@ -18,6 +18,7 @@ pub async fn whoami(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiErro
     let answer = json!({
         "user": request.visitor()?.name,
         "read-only": request.view()?.read_only_reason().is_some(),
+        "denied": request.view()?.read(watch::Gate::denials).await?,
         "bench": app.bench.is_some(),
         "version": env!("CARGO_PKG_VERSION"),
     });

@@ -18,7 +18,7 @@ use xml::Element;
 
 macro_rules! parameters {
     () => {
-        "[{name: text, type: text, required: flag, advanced: flag, deprecated: flag, default: text|null, \
+        "[{name: text, type: text, required: flag, advanced: flag, deprecated: flag, secret: flag, default: text|null, \
          values: [text], summary: text|null, description: text|null}]"
     };
 }
@@ -110,16 +110,17 @@ fn parameter_json(parameter: &Element) -> Option<Value> {
     let kind = content.and_then(|content| content.attr("type")).unwrap_or("string");
     let default = content.and_then(|content| content.attr("default")).filter(|text| !text.is_empty());
     let is_deprecated = flag("deprecated") || parameter.child("deprecated").is_some();
+    let is_secret = kind != "boolean" && (flag("private") || model::is_secret(parameter.attr("name")?));
     Some(json!({
         "name": parameter.attr("name")?, "type": kind, "required": flag("required"), "advanced": flag("advanced"),
-        "deprecated": is_deprecated, "default": default, "values": values,
+        "deprecated": is_deprecated, "secret": is_secret, "default": default, "values": values,
         "summary": text("shortdesc"), "description": text("longdesc"),
     }))
 }
 
 fn option_json(option: &OptionInfo) -> Value {
     json!({
-        "name": option.name, "type": option.kind.as_str(), "required": false,
+        "name": option.name, "type": option.kind.as_str(), "required": false, "secret": false,
         "advanced": option.audience == Audience::Advanced, "deprecated": option.audience == Audience::Deprecated,
         "default": option.default, "values": option.kind.values(), "summary": option.short, "description": option.long,
     })

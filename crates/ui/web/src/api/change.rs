@@ -9,13 +9,40 @@ use crate::change::Change;
 use crate::reply::{ApiError, Reply};
 use crate::tool;
 use hyper::StatusCode;
+use model::secret::MASK;
 use serde_json::{Value, json};
 use std::sync::Arc;
-use watch::Scope;
+use watch::{Gate, Scope};
+
+/// Returns the request's body, with the values that the user may read in place of the masks in its configurations.
+async fn unmasked(request: &ApiRequest) -> Result<Value, ApiError> {
+    let mut body = request.object()?;
+    for field in ["base", "text"] {
+        let Some(text) = body[field].as_str().filter(|text| text.contains(MASK)).map(str::to_owned) else {
+            continue;
+        };
+        let fill = move |gate: &Gate| {
+            // The command reports a syntax error.
+            let (Ok(mut copy), Some(cib)) = (xml::parse(&text), &gate.snapshot().cib) else {
+                return Ok(text);
+            };
+            match merge::secrets::unmask(&mut copy, cib).first() {
+                Some(id) => Err(format!(
+                    "the value of {id} is masked, and the cluster has none under that ID: enter it, or reload"
+                )),
+                None => Ok(xml::write_indented(&copy)),
+            }
+        };
+        body[field] =
+            request.view()?.read(fill).await?.map_err(|why| ApiError::new(StatusCode::CONFLICT, why))?.into();
+    }
+    Ok(body)
+}
 
 pub async fn plan(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
     let view = request.view()?;
-    let change = Change::parse(&request.object()?, request.visitor()?, |line| view.has_offered(line))?;
+    let change =
+        Change::parse(&unmasked(&request).await?, request.visitor()?, |line| view.has_offered(line))?;
     let at = request.parameter("at");
     let snapshot = view.snapshot(at).await?;
     let (old, is_filtered) = (schedulable(&snapshot)?.clone(), snapshot.schedulable.is_some());
@@ -72,7 +99,7 @@ pub async fn apply(_: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> 
     if let Some(why) = view.read_only_reason() {
         return Err(ApiError::new(StatusCode::FORBIDDEN, why));
     }
-    let given = request.object()?;
+    let given = unmasked(&request).await?;
     let change = Change::parse(&given, request.visitor()?, |line| view.has_offered(line))?;
     let snapshot = view.snapshot(None).await?;
     // The daemons refuse a user without access, in their own words.

@@ -5,6 +5,7 @@ use super::ApiRequest;
 use crate::app::App;
 use crate::reply::{ApiError, Reply};
 use hyper::StatusCode;
+use merge::secrets::SecretNames;
 use std::sync::Arc;
 use watch::Snapshot;
 use xml::Element;
@@ -22,14 +23,18 @@ pub async fn explain(_: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError
     let owned = |name| request.parameter(name).map(str::to_owned);
     let (resource, node) = (owned("resource"), owned("node"));
     let (snapshot, cib, key) = seen(&request).await?;
-    let prospect = match request.parameter("at") {
-        None => snapshot.progress().prospect,
-        Some(_) => Default::default(),
-    };
-    let key = format!("explain {key} {prospect:?} {tries} {resource:?} {node:?}");
+    let mut watched = snapshot.watched();
+    if request.parameter("at").is_some() {
+        watched.progress = Default::default();
+    }
+    let waits: Vec<_> = watched.progress.lines.iter().map(reports::verdict::wait_concern).collect();
+    let key = format!(
+        "explain {key} {:?} {waits:?} {:?} {tries} {resource:?} {node:?}",
+        watched.progress.prospect, watched.probes
+    );
     let tries = usize::try_from(tries).unwrap_or(0);
     let job =
-        move || reports::json::explain_with(&cib, resource.as_deref(), node.as_deref(), tries, prospect);
+        move || reports::json::explain_with(&cib, resource.as_deref(), node.as_deref(), tries, &watched);
     let text = request.view()?.cached(key, &snapshot, job).await?;
     request.view()?.offer(&text);
     Ok(Reply::json(text.to_string()))
@@ -37,14 +42,32 @@ pub async fn explain(_: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError
 
 pub async fn lint(_: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
     let (snapshot, cib, key) = seen(&request).await?;
-    let text =
-        request.view()?.cached(format!("lint {key}"), &snapshot, move || reports::json::lint(&cib)).await?;
+    let is_filtered = snapshot.schedulable.is_some();
+    let text = request
+        .view()?
+        .cached(format!("lint {key}"), &snapshot, move || reports::json::lint(&cib, is_filtered))
+        .await?;
     Ok(Reply::json(text.to_string()))
 }
 
-pub async fn configuration(_: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
+pub async fn configuration(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
     let snapshot = request.view()?.snapshot(request.parameter("at")).await?;
-    let configuration = cib(&snapshot)?.child("configuration").map(xml::write_indented).unwrap_or_default();
+    let is_masked = match request.parameter("secrets") {
+        None | Some("shown") => false,
+        Some("masked") => true,
+        Some(other) => {
+            return Err(ApiError::bad_request(format!("'secrets' is '{other}'; expected masked or shown")));
+        }
+    };
+    let cib = cib(&snapshot)?.clone();
+    let write = move || {
+        let mut configuration = cib.child("configuration")?.clone();
+        if is_masked {
+            SecretNames::of(&[&cib]).mask(&mut configuration);
+        }
+        Some(xml::write_indented(&configuration))
+    };
+    let configuration = app.run_blocking(write).await?.unwrap_or_default();
     let answer = serde_json::json!({ "configuration": snapshot.version(), "text": configuration });
     Ok(Reply::json(answer.to_string()))
 }

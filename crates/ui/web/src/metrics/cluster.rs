@@ -2,6 +2,7 @@
 //! Metrics from the CIB and the fencing history.
 
 use super::Family;
+use advice::verdict::{Kind, Verdict};
 use model::Score;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -90,6 +91,16 @@ pub fn families(snapshot: &Snapshot) -> Vec<Family> {
     all
 }
 
+pub fn health(verdict: &Verdict) -> [Family; 2] {
+    let mut concerns = Family::gauge("systole_health_concerns", "Number of concerns of each kind");
+    for &kind in Kind::ALL {
+        let count = verdict.concerns().iter().filter(|concern| concern.kind == kind).count();
+        concerns.add(&[("kind", kind.as_str()), ("level", kind.level().as_str())], count as f64);
+    }
+    let level = Family::gauge("systole_health", "The verdict: 0 ok, 1 warning, 2 critical, 3 unknown");
+    [level.with(&[], f64::from(verdict.level().code())), concerns]
+}
+
 /// Leaves out secrets, because the metrics port has no login.
 fn node_attributes(nodes: impl Iterator<Item = Value>) -> Family {
     let mut family =
@@ -99,7 +110,14 @@ fn node_attributes(nodes: impl Iterator<Item = Value>) -> Family {
         for attribute in node["attribute"].as_array().into_iter().flatten() {
             let [node, name, value] = [&node["name"], &attribute["name"], &attribute["value"]].map(text);
             if !model::is_secret(&name) {
-                family.add(&[("name", &name), ("node", &node), ("value", &value)], 1.0);
+                family.add(
+                    &[
+                        ("name", &name),
+                        ("node", &node),
+                        ("value", &model::secret::mask_by_form(&value, &['='])),
+                    ],
+                    1.0,
+                );
             }
         }
     }

@@ -73,6 +73,7 @@ pub fn text(snapshot: &Snapshot, outside: Option<&Outside>, listeners: usize) ->
         families = cluster::families(snapshot);
         snapshot.cib.is_some() && snapshot.trouble.is_none()
     });
+    families.extend(cluster::health(&snapshot.verdict()));
     families.extend(scrapes(outside.into_iter().flat_map(|outside| &outside.scrapes).chain([&pacemaker])));
     families.extend(outside.into_iter().flat_map(Outside::families));
     families
@@ -144,6 +145,8 @@ mod tests {
         let expected = [
             "ha_cluster_pacemaker_node_attributes{name=\"site\",node=\"node1\",value=\"7\"} 1",
             "ha_cluster_pacemaker_maintenance_mode_enabled 0",
+            "systole_health 2",
+            "systole_health_concerns{kind=\"disabled\",level=\"warning\"} 1",
             "ha_cluster_scrape_success{collector=\"pacemaker\"} 1",
         ];
         assert!(

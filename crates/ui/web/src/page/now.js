@@ -23,7 +23,7 @@ function drawVerdict({ tone, title, facts }) {
   return [sign(tone), h("div", {}, h("h2", {}, title),
     first && h("p", {}, first.text),
     h("p.soft", {}, facts),
-    troubles().some((trouble) => trouble.kind) && h("p.soft.small", {}, ((seen.state.summary || {}).progress || {}).note),
+    troubles().some((trouble) => trouble.kind && !trouble.level) && h("p.soft.small", {}, ((seen.state.summary || {}).progress || {}).note),
     fenced && h("p.soft.small", {}, `${fenced.target} was fenced at ${clock(fenced.at, false)}. `, pageLink("Show history", "history")))];
 }
 
@@ -87,9 +87,9 @@ function drawCause(cause, items) {
     items[0].hint && h("p", {}, capital(items[0].hint)),
     fixes.map((fix) => h("div.fix", {},
       h("div", {}, h("p", {}, `Possible fix: ${fix.text}`), fix.also && h("p.soft.small", {}, `Also ${list(fix.also, 4)}`)),
-      seen.at ? null : h("button", { "data-key": `fix ${fix.command}`, onclick: () => plan({ action: "command", command: fix.command }, capital(fix.text)) }, "Preview"))),
+      !isEditable() ? null : h("button", { "data-key": `fix ${fix.command}`, onclick: () => plan({ action: "command", command: fix.command }, capital(fix.text)) }, "Preview"))),
     h("div.row", {}, items.slice(0, 6).map((item) => h("button.link", { "data-key": `why ${item.id}`, onclick: () => openWhy(item.id) }, `Why ${items.length > 1 ? item.id : ""}?`.replace(" ?", "?"))),
-      seen.at ? null : pieces.filter((piece) => piece.failure).map((piece) => pageLink(`Edit ${piece.id}`, "configuration/resource", { id: piece.id }))));
+      !isEditable() ? null : pieces.filter((piece) => piece.failure).map((piece) => pageLink(`Edit ${piece.id}`, "configuration/resource", { id: piece.id }))));
 }
 
 // `db_monitor_10000` is about db.
@@ -156,7 +156,7 @@ function drawNode(node, running, most) {
       dot(worst(parts.map((one) => one.tone))), h("span.text", {}, h("b", {}, thing.piece.id), inside && h("small", {}, inside))));
   });
   const rest = running.length - items.length;
-  const idle = node.online ? "No active resources." : node.unclean ? "Resource state is unknown." : "Not a cluster member.";
+  const idle = node.hidden ? "Resource state is unknown." : node.online ? "No active resources." : node.unclean ? "Resource state is unknown." : "Not a cluster member.";
   const standby = node.standby || node.standby_onfail;
   const button = (label, action) => deedButton(label, { action, node: node.name }, "plain");
   const fence = clusterOptions()["stonith-enabled"] && button("Fence", "fence");
@@ -175,7 +175,7 @@ function drawNode(node, running, most) {
 
 function drawThings() {
   const all = thingsByName();
-  if (!all.length) return seen.loaded && !seen.trouble ? [h("p.soft", {}, "No resources are configured yet. ", !seen.at && pageLink("Add a resource", "configuration/resource"))] : [];
+  if (!all.length) return seen.loaded && !seen.trouble ? [h("p.soft", {}, "No resources are configured yet. ", isEditable() && pageLink("Add a resource", "configuration/resource"))] : [];
   const text = wanted.text.toLowerCase();
   const names = ({ piece }) => [piece.id, ...primitives(piece).flatMap((one) => [one.id, one.resource_agent])].join(" ").toLowerCase();
   const found = all.filter((thing) => !text || names(thing).includes(text));
@@ -183,7 +183,7 @@ function drawThings() {
   return [
     h("div.head.spread", {}, h("h2", {}, "Resources"),
       all.length > 8 && h("input", { type: "search", "data-key": "search", "aria-label": "Search resources", placeholder: "Search  ( / )", value: wanted.text, oninput: (event) => { wanted.things = SHOWN.things; setParameters({ q: event.target.value }, true); } }),
-      !seen.at && pageLink("Add a resource", "configuration/resource", {}, ".button")),
+      isEditable() && pageLink("Add a resource", "configuration/resource", {}, ".button")),
     found.length ? h("ul.card.list", {}, found.slice(0, wanted.things).map(drawThing)) : h("p.soft", {}, `No resource matches “${wanted.text}”.`),
     more("things", found.length, "resources"),
   ];

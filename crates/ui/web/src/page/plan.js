@@ -38,6 +38,7 @@ const NOTES = {
 const OPERATIONS = ["restart", "rolling-restart", "relocate", "drain"];
 
 function deedButton(label, wish, style) {
+  if (!isAllowed(wish)) return null;
   return h(`button${style ? `.${style}` : ""}`, { "data-key": `${wish.action} ${wish.resource || wish.revision || ""} ${wish.node || ""}`, "data-deed": wish.action, onclick: () => plan(wish) }, label);
 }
 
@@ -82,7 +83,7 @@ async function plan(wish, title = TITLES[wish.action](wish), discardInput = null
   };
   show(drawPlan(planned, wish.action), h("footer", {}, close("Cancel"), seen.me && seen.me["read-only"] ? h("p.soft", {}, "This page is read-only.") : go));
   // Enter must not fence a node.
-  ((seen.me && seen.me["read-only"]) || wish.action === "fence" ? dialog.querySelector("footer button") : go).focus();
+  ((seen.me && seen.me["read-only"]) || wish.action === "fence" || planned.report.plan.caveat?.[0].kind === "danger" ? dialog.querySelector("footer button") : go).focus();
 }
 
 const FATES = { stopped: "bad", moved: "warn", restarted: "warn", demoted: "warn", "migrated live": "busy", reloaded: "busy", started: "good", promoted: "good" };
@@ -105,7 +106,7 @@ function drawPlan({ report, took, command, notes }, action) {
         ? ["warn", `${list(hurt.map((outcome) => outcome.id))} ${hurt.length > 1 ? "stop" : "stops"}`, "and will be unavailable until started again."]
         : hurt.length
           ? ["warn", "Service is interrupted", time ? `For about ${duration(time)}, based on the last stop and start times.` : "The duration is unknown: no stop or start time is recorded."]
-          : ["good", "No service is interrupted", mine.length ? "" : "No actions are needed."];
+          : [...calmSummary(found), mine.length ? "" : "No actions are needed."];
   const row = (outcome) => {
     const names = (places) => [...new Set(onHosts(places).map((place) => place.node))].sort(order).join(", ");
     const from = names(outcome.from);
@@ -115,6 +116,7 @@ function drawPlan({ report, took, command, notes }, action) {
   const untouched = outcomes.length - mine.length - anyway.length;
   return [
     h(`div.sum.${sum[0]}`, {}, h("b", {}, sum[1]), sum[2]),
+    drawCaveats(found),
     [NOTES[action], ...notes, ...(found.note || [])].map((note) => note && h("p", {}, capital(note))),
     mine.length ? h("ul.fates", {}, mine.slice(0, 40).map(row), mine.length > 40 && h("li", {}, `and ${mine.length - 40} more`)) : null,
     untouched && mine.length ? h("p.soft", {}, `${count(untouched, "other resource is unaffected", "other resources are unaffected")}.`) : null,

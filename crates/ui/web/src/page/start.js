@@ -51,6 +51,7 @@ function drawAll() {
   if (!known) return;
   $("main").setAttribute("aria-busy", String(!seen.loaded));
   drawBench();
+  followRights();
 }
 
 async function enter(credentials) {

@@ -81,11 +81,11 @@ function drawWhy(resource, said) {
       now !== "nowhere" && deedButton("Restart", { action: "restart", resource }),
       now !== "nowhere" && isReplicated && deedButton("Rolling restart", { action: "rolling-restart", resource }),
       deedButton(piece.maintenance ? "End maintenance" : "Maintenance", { action: piece.maintenance ? "ready-resource" : "maintenance-resource", resource }),
-      [...new Set(unpromoted.map((place) => place.node))].slice(0, 4).map((node) => deedButton(`Promote on ${node}`, { action: "relocate", resource, node, promotes: true })),
+      [...new Set(unpromoted.map((place) => place.node))].filter((node) => !owner.piece.unpromotable?.includes(node)).slice(0, 4).map((node) => deedButton(`Promote on ${node}`, { action: "relocate", resource, node, promotes: true })),
       moved && deedButton("Clear moves and bans", { action: "clear", resource }),
       !piece.missing_agent && deedButton("Clean up", { action: "cleanup", resource })),
     h("div.row.links", {},
-      !seen.at && [pageLink("Edit", "configuration/resource", { id: resource }), pageLink("Add a constraint", "configuration/constraint", { rsc: resource })],
+      isEditable() && [pageLink("Edit", "configuration/resource", { id: resource }), pageLink("Add a constraint", "configuration/constraint", { rsc: resource })],
       pageLink("Dependencies", "graph", { focus: owner.piece.id }), pageLink("History", "history", { name: resource })),
     owner.kind === "bundle" && h("div", {}, h("h3", {}, "Replicas"), h("ul", {}, replicasOf(owner.piece).slice(0, 60).map((replica) => h("li.row", {}, dot(replica.tone), replica.words)))),
     detailed && h("div.places", {}, h("h3", {}, detailed === said ? "Scores by node" : `Scores by node for ${detailed.resource}`), detailed.node.filter((node) => !isContainer(node.name)).sort((a, b) => (b.verdict === "chosen") - (a.verdict === "chosen") || order(a.name, b.name)).slice(0, 40).map((node) => drawPlace(resource, node, move))),
@@ -116,5 +116,5 @@ const score = (value) => (Math.abs(value) >= 1000000 ? (value < 0 ? "−INFINITY
 function drawChange(change) {
   return h("div.change", {},
     h("div", {}, h("p", {}, capital(change.text)), h("p.soft.small", {}, `Then it ${change.to ? `moves to ${change.to}` : "stops"}${change.also ? `; also ${list(change.also, 3)}` : ""}`)),
-    change.command && !seen.at && h("button", { "data-key": `change ${change.command}`, onclick: () => plan({ action: "command", command: change.command }, capital(change.text)) }, "Preview"));
+    change.command && isEditable() && h("button", { "data-key": `change ${change.command}`, onclick: () => plan({ action: "command", command: change.command }, capital(change.text)) }, "Preview"));
 }

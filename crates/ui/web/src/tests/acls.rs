@@ -66,6 +66,7 @@ fn requests(route: &Route) -> Vec<(String, Value)> {
             "resource" | "name" => "shop",
             "node" => "n1",
             "since" => "0-0",
+            "secrets" => "masked",
             "before" | "count" | "incident" | "limit" | "tries" | "until" => continue,
             _ => panic!("{} has the parameter '{name}': add a value for it here", route.path),
         };
@@ -113,9 +114,12 @@ fn no_route_shows_what_todays_acls_deny() {
         "GET /api/v1/lint? vault",
         "GET /api/v1/watch? vault",
         "GET /metrics? vault",
-        "POST /api/v1/plan? sesame",
+        "POST /api/v1/plan? vault",
     ];
     assert!(expected.iter().all(|leak| shown.contains(*leak)), "{shown:#?}");
+    let is_asked_for =
+        |leak: &String| leak.starts_with("GET /api/v1/configuration?") && !leak.contains("masked");
+    assert!(shown.iter().filter(|leak| leak.ends_with("sesame")).all(is_asked_for), "{shown:#?}");
     assert_eq!(leaks(&site, &site.log_in("auditor")), shown);
     let viewer = site.log_in("viewer");
     for cookie in [&viewer, &site.log_in("guest"), ""] {

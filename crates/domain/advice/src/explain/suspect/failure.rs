@@ -4,7 +4,7 @@
 use super::{Class, Scope, Suspect};
 use crate::edit::{self, Edited};
 use crate::explain::change::Candidate;
-use crate::explain::describe::{shell_word, times};
+use crate::explain::describe::times;
 use crate::failure::{self, MissingAgent, base_name};
 use scheduler::{Cause, FailedOperation, NodeId};
 use std::collections::BTreeMap;
@@ -15,11 +15,7 @@ pub(in crate::explain) fn cleanup(cib: &Element, resource: &str, node: &str) -> 
     let (failed, on) = (resource.to_owned(), node.to_owned());
     Candidate {
         text: format!("clear the failures of {resource} on {node}"),
-        commands: vec![format!(
-            "crm_resource --cleanup --resource {} --node {}",
-            shell_word(resource),
-            shell_word(node)
-        )],
+        commands: vec![failure::cleanup_command(resource, node)],
         cib: Edited::lazy(cib, move |cib| edit::without_failures(cib, &failed, &on)),
         is_done_by_nodes: true,
     }

@@ -40,6 +40,14 @@ pub(super) const RULES: &[Rule] = &[
         remedy: "remove the connection from groups, colocations and orderings; constrain the remote node's resources instead",
         check: connection_tied,
     },
+    Rule {
+        id: "SL084",
+        name: "primary-restarts-empty",
+        severity: Severity::Danger,
+        consequence: "a crashed primary restarts from its last snapshot and can be promoted again; its replicas then drop their newer data",
+        remedy: "set migration-threshold=1, so that a replica takes over, and a failure-timeout",
+        check: restarts_empty,
+    },
 ];
 
 /// Agents that require clone notifications.
@@ -65,6 +73,27 @@ fn agent_name(facts: &Facts<'_>, primitive: &Element) -> String {
 fn clone_of<'a>(facts: &Facts<'a>, primitive: &Element) -> Option<&'a Element> {
     let holders = facts.holders(name(primitive));
     holders.into_iter().find(|holder| matches!(holder.name(), "clone" | "master"))
+}
+
+/// `calculate_score` in `ocf:heartbeat:redis` does not look at an instance's data.
+fn restarts_empty(facts: &Facts<'_>, found: &mut Vec<Found>) {
+    let cluster = &facts.cluster;
+    for primitive in facts.primitives().filter(|primitive| agent_name(facts, primitive) == "redis") {
+        let Some(id) = cluster.resource_named(&format!("{}:0", name(primitive))) else { continue };
+        let leaves_node = facts.operations(primitive).iter().any(|operation| {
+            matches!(operation.xml.attr("role"), Some("Promoted" | "Master"))
+                && matches!(operation.xml.attr("on-fail"), Some("fence" | "standby" | "block" | "stop"))
+        });
+        if cluster.is_promotable(id) && cluster.resource(id).state.migration_threshold != 1 && !leaves_node {
+            found.push(at(
+                primitive,
+                format!(
+                    "{} (redis) is restarted in place, because its migration-threshold is not 1",
+                    name(primitive)
+                ),
+            ));
+        }
+    }
 }
 
 fn not_notified(facts: &Facts<'_>, found: &mut Vec<Found>) {

@@ -27,6 +27,7 @@ interface AgentParameter {
   required: boolean;
   advanced: boolean;
   deprecated: boolean;
+  secret: boolean;
   default: string | null;
   values: string[];
   summary: string | null;
@@ -78,4 +79,4 @@ interface ClusterHistory {
   note?: string[];
 }
 
-interface Revision { id: string; time?: string; user?: string; client?: string; undone?: boolean; undoes?: string; difference?: { text: string }[] }
+interface Revision { id: string; time?: string; user?: string; client?: string; state?: boolean; undone?: boolean; undoes?: string; difference?: { text: string }[] }

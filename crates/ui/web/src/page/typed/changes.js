@@ -25,12 +25,12 @@ function drawChanges() {
  * @param {Revision} revision
  * @param {boolean} isLatest A plain `systole config undo` would revert this one.
  */
-function revisionRow({ id, time, user, client, undone, undoes, difference = [] }, isLatest) {
+function revisionRow({ id, time, user, client, state, undone, undoes, difference = [] }, isLatest) {
   const origin = [time, user && `by ${user}`, client && `with ${client}`].filter(Boolean).join(" ");
   return h("li.revision", { "data-revision": id },
     h("div", {},
-      h("p", {}, h("b", {}, id), " ", h("span.soft.small", {}, origin), " ", undone && word("", "undone"), " ", undoes && word("", `undoes ${undoes}`)),
+      h("p", {}, h("b", {}, id), " ", h("span.soft.small", {}, origin), " ", state && word("", "may be an agent's state"), " ", undone && word("", "undone"), " ", undoes && word("", `undoes ${undoes}`)),
       h("ul.small", {}, difference.slice(0, DIFFERENCES_MAX).map(({ text }) => h("li", {}, text))),
       difference.length > DIFFERENCES_MAX && h("p.soft.small", {}, `and ${difference.length - DIFFERENCES_MAX} more`)),
-    isLive() && !undone && difference.length > 0 && deedButton("Undo", { action: "undo", revision: id }, isLatest ? "main" : undefined));
+    isLive() && !undone && !state && difference.length > 0 && deedButton("Undo", { action: "undo", revision: id }, isLatest ? "main" : undefined));
 }

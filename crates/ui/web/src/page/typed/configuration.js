@@ -8,6 +8,9 @@
  * @property {Element} root The `<configuration>` element. Do not change it.
  */
 
+/** Stands for a secret. The server keeps the present value of a setting that is sent back like this. */
+const MASK = "****";
+
 const RESOURCE_ELEMENTS = ["primitive", "group", "clone", "master", "bundle"];
 
 /** The attributes by which a constraint without sets names resources. */
@@ -22,8 +25,8 @@ function parseXml(text) {
 }
 
 /** @returns {Promise<Configuration>} */
-async function fetchConfiguration() {
-  const answer = await ask(query("/api/v1/configuration", {}));
+async function fetchConfiguration(showsSecrets = false) {
+  const answer = await ask(query("/api/v1/configuration", { secrets: showsSecrets ? "shown" : "masked" }));
   return { version: answer.configuration, text: answer.text, root: parseXml(answer.text) };
 }
 

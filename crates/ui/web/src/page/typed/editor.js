@@ -10,9 +10,9 @@ const LIVE_VALIDATION_CHARS_MAX = 1 << 20;
 /**
  * `loads` counts the times that a text was loaded, and `at` names the saved scheduler input that it came from.
  * `reloadedFor` is the last version of the cluster that caused a reload of the unchanged text.
- * @type {{ base: Configuration | null, at: string | undefined, area: HTMLTextAreaElement | null, error: string | null, loads: number, reloadedFor: string }}
+ * @type {{ base: Configuration | null, at: string | undefined, area: HTMLTextAreaElement | null, error: string | null, loads: number, reloadedFor: string, showsSecrets: boolean }}
  */
-const editorState = { base: null, at: undefined, area: null, error: null, loads: 0, reloadedFor: "" };
+const editorState = { base: null, at: undefined, area: null, error: null, loads: 0, reloadedFor: "", showsSecrets: false };
 
 function hasEditorInput() {
   return Boolean(editorState.area && editorState.area.value !== editorState.base?.text);
@@ -20,7 +20,7 @@ function hasEditorInput() {
 
 /** Loads the configuration, unless that would discard input, and selects the element that the URL names. */
 async function enterEditor() {
-  if (!hasEditorInput()) await loadEditor();
+  if (!hasEditorInput()) await showSecrets(false);
   const { area } = editorState;
   const id = route.parameters.get("id");
   if (!area || !id) return;
@@ -31,10 +31,17 @@ async function enterEditor() {
   if (index >= 0) requestAnimationFrame(() => requestAnimationFrame(() => selectInEditor(area, index + 1, lines[index].search(/\S/) + 1)));
 }
 
+/** @param {boolean} showsSecrets */
+async function showSecrets(showsSecrets) {
+  if (hasEditorInput()) return say("Apply or discard your changes first.");
+  editorState.showsSecrets = showsSecrets;
+  return loadEditor();
+}
+
 async function loadEditor() {
-  const result = await fetchConfiguration().catch((/** @type {Error} */ error) => error);
+  const result = await fetchConfiguration(editorState.showsSecrets).catch((/** @type {Error} */ error) => error);
   const base = result instanceof Error ? null : result;
-  const area = base && h("textarea", { spellcheck: "false", autocapitalize: "off", wrap: "off", "aria-label": "The configuration as XML", value: base.text, readonly: !isLive() });
+  const area = base && h("textarea", { spellcheck: "false", autocapitalize: "off", wrap: "off", "aria-label": "The configuration as XML", value: base.text, readonly: !isEditable() });
   Object.assign(editorState, { base, area, at: seen.at?.name, error: result instanceof Error ? result.message : null, loads: editorState.loads + 1 });
   draw();
 }
@@ -118,7 +125,9 @@ function editorContent(base, area) {
   area.onscroll = () => { gutter.scrollTop = area.scrollTop; };
   drawGutter();
   return [
-    h("div.head", {}, h("h2", {}, "XML"), h("span.soft.small", { id: "editor-note" })),
+    h("div.head", {}, h("h2", {}, "XML"), h("span.soft.small", { id: "editor-note" }),
+      (editorState.showsSecrets || base.text.includes(MASK)) &&
+        h("button.plain.small", { "data-key": "secrets", onclick: () => showSecrets(!editorState.showsSecrets) }, editorState.showsSecrets ? "Mask secrets" : "Show secrets")),
     h("div.code", {}, gutter, area),
     report,
     !area.readOnly && h("div.row", {}, h("button.main", { onclick: preview }, "Preview"), h("button", { onclick: loadEditor }, "Discard and reload")),

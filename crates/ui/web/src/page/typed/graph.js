@@ -172,5 +172,5 @@ function graphDiagram(ids, edges, box) {
   const constraints = [...new Set(edges.map(({ constraint }) => constraint))];
   return h("section.card", {}, h("div.diagram", {}, canvas),
     constraints.length > 0 && h("details", {}, h("summary", {}, `Constraints (${constraints.length})`),
-      h("ul", {}, constraints.map((one) => h("li", {}, pageLink(describeConstraint(one), isLive() ? "configuration/constraint" : "configuration/xml", { id: one.id }))))));
+      h("ul", {}, constraints.map((one) => h("li", {}, pageLink(describeConstraint(one), isEditable() ? "configuration/constraint" : "configuration/xml", { id: one.id }))))));
 }

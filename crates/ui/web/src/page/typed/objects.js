@@ -31,12 +31,12 @@ function drawObjects() {
 function objectList(title, kind, all) {
   const found = all.filter(({ id, text }) => `${id} ${text}`.toLowerCase().includes(wanted.text.toLowerCase()));
   const rows = found.slice(0, OBJECT_ROWS_MAX).map(({ id, text, isNested }) => {
-    const href = isLive() ? pageUrl(`configuration/${kind}`, { id }) : pageUrl("configuration/xml", { id });
+    const href = isEditable() ? pageUrl(`configuration/${kind}`, { id }) : pageUrl("configuration/xml", { id });
     const [first, second] = kind === "resource" ? [id, text] : [text, id];
     return h("li", {}, h(`a.item${isNested ? ".nested" : ""}`, { href, "data-key": href }, h("span.text", {}, h("b", {}, first), h("small", {}, second))));
   });
   return h("section", {},
-    h("div.head.spread", {}, h("h2", {}, title), isLive() && pageLink(`Add a ${kind}`, `configuration/${kind}`, {}, ".button")),
+    h("div.head.spread", {}, h("h2", {}, title), isEditable() && pageLink(`Add a ${kind}`, `configuration/${kind}`, {}, ".button")),
     rows.length ? h("ul.card.list", {}, rows) : h("p.soft", {}, all.length ? `No ${kind} matches “${wanted.text}”.` : `No ${kind}s are configured.`),
     found.length > rows.length && h("p.more.soft", {}, `${found.length - rows.length} more are not shown; search for them.`));
 }

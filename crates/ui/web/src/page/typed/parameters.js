@@ -29,7 +29,7 @@ function pairSection(title, kind, described, resource) {
   });
   const hint = kind === "instance_attributes" && described.length ? "The agent does not list this parameter." : null;
   const unlisted = [...pairs.keys()].filter((name) => !described.some((one) => one.name === name))
-    .map((name) => formField(name, valueOf(name), { hint, isSecret: isSecretName(name) }));
+    .map((name) => formField(name, valueOf(name), { hint, isSecret: valueOf(name) === MASK }));
   const prominent = [...entries.filter((entry) => entry.isProminent).map(({ field }) => field), ...unlisted];
   const others = entries.filter((entry) => !entry.isProminent).sort((a, b) => Number(a.parameter.advanced) - Number(b.parameter.advanced)).map(({ field }) => field);
   const grid = (/** @type {Field[]} */ fields) => fields.length > 0 && h("div.fields", {}, fields.map(({ element }) => element));
@@ -43,23 +43,18 @@ function pairSection(title, kind, described, resource) {
   };
 }
 
-/** @param {string} name */
-function isSecretName(name) {
-  return /passw|secret|token/i.test(name) && !/(script|file|path)$/i.test(name);
-}
-
 /**
  * @param {AgentParameter} parameter
  * @param {string} value
  * @param {boolean} required
  */
-function parameterField({ name, type, values, summary, description, default: fallback }, value, required) {
+function parameterField({ name, type, secret, values, summary, description, default: fallback }, value, required) {
   // Agents differ in what they accept for booleans and integers, so those are suggestions rather than limits.
   const choices = type === "select" && values.length ? values : undefined;
   const suggestions = type === "boolean" ? ["true", "false"] : undefined;
   const hint = [summary, !choices && type !== "string" && `(${type.replace("_", " ")})`].filter(Boolean).join(" ");
   const details = description === summary ? null : description;
-  return formField(name, value, { hint, details, fallback, required, choices, suggestions, isSecret: type !== "boolean" && isSecretName(name) });
+  return formField(name, value, { hint, details, fallback, required, choices, suggestions, isSecret: secret || value === MASK });
 }
 
 const OPERATION_ATTRIBUTES = ["name", "interval", "timeout", "role"];

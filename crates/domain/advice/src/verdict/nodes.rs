@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Concerns about the cluster as a whole, and about its nodes.
+
+use super::{Concern, Kind, Subject};
+use crate::failure::one_line;
+use crate::health::{Health, ProblemKind, bundle_of, is_disabled};
+use model::Score;
+use model::options::fencing::PCMK_HOST_CHECK;
+use scheduler::{Cluster, Node, NodeKind, ResourceId};
+use std::collections::BTreeSet;
+
+pub(super) fn concerns(cluster: &Cluster, health: &Health) -> Vec<Concern> {
+    let mut found = of_cluster(cluster, health);
+    for node in cluster.nodes.iter().filter(|node| bundle_of(cluster, node).is_none()) {
+        found.extend(membership(node, health));
+        found.extend(restrictions(node));
+    }
+    found
+}
+
+fn cluster_nodes(cluster: &Cluster) -> impl Iterator<Item = &Node> {
+    cluster.nodes.iter().filter(|node| node.kind == NodeKind::Cluster)
+}
+
+fn of_cluster(cluster: &Cluster, health: &Health) -> Vec<Concern> {
+    let mut found = Vec::new();
+    let mut add = |kind, title: &str, detail: &str| {
+        found.push(Concern::new(kind, Subject::Cluster, title).with_detail(detail))
+    };
+    let (options, has_peers) = (&cluster.options, cluster_nodes(cluster).count() > 1);
+    if let Some(problem) = health.problems.iter().find(|problem| problem.kind == ProblemKind::NoQuorum) {
+        add(
+            Kind::NoQuorum,
+            &problem.to_string(),
+            "no resources are started until enough nodes rejoin, so that none runs twice",
+        );
+    }
+    if cluster.dc.is_none() {
+        add(Kind::NoDc, "the cluster has no DC", "nothing is recovered until the nodes have elected one");
+    }
+    if options.maintenance_mode {
+        add(
+            Kind::Maintenance,
+            "the cluster is in maintenance mode",
+            "resources are not started, stopped or recovered",
+        );
+    }
+    if options.stop_all {
+        add(Kind::Disabled, "all resources are stopped", "the option stop-all-resources is set");
+    }
+    if options.fencing_enabled && !cluster.has_fencing() {
+        add(
+            Kind::NoFenceDevice,
+            "no fence device is configured",
+            "fencing is enabled, so nothing is started, stopped or moved",
+        );
+    } else if has_peers && !options.fencing_enabled {
+        add(
+            Kind::FencingDisabled,
+            "fencing is disabled",
+            "if a node is lost, its resources may run twice and corrupt their data",
+        );
+    } else if has_peers && let Some(targets) = fence_targets(cluster) {
+        for node in cluster_nodes(cluster).filter(|node| !targets.contains(&node.name.to_lowercase())) {
+            let title = format!("no enabled fence device has {} among its targets", node.name);
+            add(Kind::Unfenceable, &title, "if it is lost, its resources are not recovered");
+        }
+    }
+    found
+}
+
+/// Returns the lowercase names of the nodes that can be fenced; `None` if that may be any node.
+fn fence_targets(cluster: &Cluster) -> Option<BTreeSet<String>> {
+    if cluster.watchdog_timeout().is_some() {
+        return None;
+    }
+    let is_device = |&id: &ResourceId| {
+        let resource = cluster.resource(id);
+        resource.agent.is_some()
+            && resource.state.fence_device
+            && !resource.state.removed
+            && !is_disabled(cluster, id)
+    };
+    let mut targets = BTreeSet::new();
+    for id in (0..cluster.resources.len()).map(ResourceId::new).filter(is_device) {
+        let parameters = cluster.parameters_on(id, cluster.node_of(id));
+        let parameter = |name: &str| parameters.get(name).map(|value| &**value);
+        if parameter(PCMK_HOST_CHECK.name()) == Some("none") {
+            return None;
+        }
+        targets.extend(scheduler::static_targets(parameter)?);
+    }
+    Some(targets)
+}
+
+fn about(node: &Node, kind: Kind, predicate: &str) -> Concern {
+    Concern::new(kind, Subject::Node(node.name.to_string()), format!("{} {predicate}", node.name))
+}
+
+fn membership(node: &Node, health: &Health) -> Option<Concern> {
+    let problem = health.of_node(&node.name)?;
+    Some(match problem.kind {
+        ProblemKind::Unclean if node.state.online => about(node, Kind::Unclean, "must be fenced")
+            .with_detail("the node is unclean, for example after a failed stop; its resources are recovered after fencing"),
+        ProblemKind::Unclean => about(node, Kind::Lost, "is lost")
+            .with_detail("a lost node is fenced before its resources are recovered elsewhere, so that none runs twice"),
+        _ if node.state.parked.is_some() => return None,
+        _ => Concern::new(Kind::Unavailable, problem.subject.clone(), problem.to_string()),
+    })
+}
+
+/// Lists the reasons why a node may not take over resources although it is a member.
+fn restrictions(node: &Node) -> Vec<Concern> {
+    let (state, mut found) = (&node.state, Vec::new());
+    if let Some(series) = &state.parked {
+        let command = Some(scheduler::release_command(&node.name));
+        found
+            .push(Concern { command, ..about(node, Kind::Parked, "is parked").with_detail(series.reason()) });
+    } else if let Some(problem) = &state.watchdog_problem {
+        found.push(
+            about(node, Kind::Unfenceable, "cannot be fenced by its watchdog").with_detail(one_line(problem)),
+        );
+    } else if state.standby_on_fail {
+        found.push(
+            about(node, Kind::Banned, "is in standby after a failure")
+                .with_detail("the operation has on-fail=standby"),
+        );
+    } else if state.standby {
+        found.push(about(node, Kind::Standby, "is in standby"));
+    }
+    if state.maintenance {
+        let detail = "its resources are not started, stopped or recovered";
+        found.push(about(node, Kind::Maintenance, "is in maintenance mode").with_detail(detail));
+    }
+    let is_alarm = |value: &str| match value.to_ascii_lowercase().as_str() {
+        "red" | "yellow" => true,
+        _ => value.parse().is_ok_and(|score: Score| score < Score::ZERO),
+    };
+    let alarms =
+        node.attributes.iter().filter(|(name, value)| name.starts_with("#health") && is_alarm(value));
+    let alarms: Vec<String> = alarms.map(|(name, value)| format!("{name} is {value}")).collect();
+    if state.online && !alarms.is_empty() {
+        let effect = if state.health < 0 { ", so resources avoid it" } else { "" };
+        found.push(
+            about(node, Kind::NodeHealth, "is unhealthy").with_detail(one_line(&alarms.join(", ")) + effect),
+        );
+    }
+    found
+}

@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Adds to a verdict what the CIB does not show: Corosync's links, and the replication of Redis.
+
+use super::{Concern, Kind, Subject, Verdict};
+use scheduler::{Cluster, NodeId, ResourceId};
+use std::collections::BTreeMap;
+
+/// `OCF_RESKEY_port_default` of `ocf:heartbeat:redis`.
+const REDIS_PORT: u16 = 6379;
+
+/// The answers of programs outside the cluster manager. The default is that none was asked.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Probes {
+    pub links: Links,
+    /// The number of replicas that follow each server, or the reason why it is unknown.
+    pub redis: BTreeMap<RedisPrimary, Result<usize, String>>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Links {
+    #[default]
+    NotAsked,
+    Unknown(String),
+    /// The local node's links to members that are down; empty if all are up.
+    Known(Vec<DeadLink>),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DeadLink {
+    pub number: u8,
+    /// `None` for a whole ring of Corosync 2.
+    pub peer: Option<String>,
+}
+
+/// A promoted Redis. Its agent sets each score once, and checks a replica's link only while it demotes
+/// (`CHECK_SLAVE_STATE` in `redis_monitor`), so broken replication leaves no trace in the CIB.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct RedisPrimary {
+    /// The node's name, which the agent gives to the replicas as their primary's address.
+    pub host: String,
+    pub port: u16,
+    replicas: usize,
+}
+
+impl RedisPrimary {
+    pub(super) fn of(
+        cluster: &Cluster,
+        id: ResourceId,
+        node: NodeId,
+        replicas: usize,
+    ) -> Option<RedisPrimary> {
+        cluster.resource(id).agent.as_ref().filter(|agent| *agent.name == *"redis")?;
+        let port = cluster.parameters_on(id, Some(node)).get("port").and_then(|port| port.parse().ok());
+        Some(RedisPrimary {
+            host: cluster.node(node).name.to_string(),
+            port: port.unwrap_or(REDIS_PORT),
+            replicas,
+        })
+    }
+
+    pub(super) fn unchecked(self, resource: &str) -> Concern {
+        let title = format!("{resource} is not checked for broken replication");
+        let concern = Concern::new(Kind::Unchecked, Subject::Resource(resource.to_owned()), title);
+        Concern { probe: Some(self), ..concern.with_detail("its agent does not report it") }
+    }
+}
+
+impl Probes {
+    /// Replaces an unchecked concern with the answer; `None` if all is well.
+    fn resolve(&self, concern: Concern) -> Option<Concern> {
+        let (Some(primary), Subject::Resource(name)) = (&concern.probe, &concern.subject) else {
+            return Some(concern);
+        };
+        let RedisPrimary { host, replicas, .. } = primary;
+        match self.redis.get(primary) {
+            None => Some(concern),
+            Some(Err(why)) => {
+                let detail = format!("its agent does not report it, and Redis on {host} did not say ({why})");
+                Some(concern.with_detail(detail))
+            }
+            Some(Ok(following)) => (following < replicas).then(|| {
+                Concern::new(Kind::Replica, concern.subject.clone(), format!("{name} has broken replication")).with_detail(format!(
+                    "Redis on {host} has {following} of {replicas} replicas following it, and the agent may promote a stale one"
+                ))
+            }),
+        }
+    }
+}
+
+impl Verdict {
+    /// Lists the servers whose answers [`Verdict::with_probes`] needs.
+    pub fn redis_primaries(&self) -> Vec<RedisPrimary> {
+        self.concerns.iter().filter_map(|concern| concern.probe.clone()).collect()
+    }
+
+    #[must_use]
+    pub fn with_probes(self, probes: &Probes) -> Verdict {
+        // A link names a node, which may be hidden.
+        let shows_peers = self.concerns.iter().all(|concern| concern.kind != Kind::Hidden);
+        let dead = |link: &DeadLink| {
+            let peer = link
+                .peer
+                .as_ref()
+                .filter(|_| shows_peers)
+                .map(|peer| format!(" to {peer}"))
+                .unwrap_or_default();
+            Concern::new(
+                Kind::Link,
+                Subject::Cluster,
+                format!("Corosync's link {}{peer} is down", link.number),
+            )
+            .with_detail("the cluster depends on the remaining links")
+        };
+        let links = match &probes.links {
+            Links::NotAsked => Vec::new(),
+            Links::Unknown(why) => {
+                vec![
+                    Concern::new(Kind::Unchecked, Subject::Cluster, "Corosync's links are not checked")
+                        .with_detail(why),
+                ]
+            }
+            Links::Known(links) => links.iter().map(dead).collect(),
+        };
+        self.concerns.into_iter().filter_map(|concern| probes.resolve(concern)).chain(links).collect()
+    }
+}

@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Concerns about resources. The subject of each is a top-level resource.
+
+use super::bans::Bans;
+use super::{Concern, Kind, RedisPrimary, Subject};
+use crate::agent_attributes::published;
+use crate::explain::is_drbd_constraint;
+use crate::failure::{self, base_name};
+use crate::health::{Health, ProblemKind, is_active, is_disabled, primitives};
+use crate::replicas::{Fitness, Replica, replicas};
+use model::Role;
+use scheduler::{Cluster, ResourceId};
+
+pub(super) fn concerns(cluster: &Cluster, health: &Health) -> Vec<Concern> {
+    let (bans, mut found) = (Bans::of(cluster), Vec::new());
+    for &id in &cluster.top {
+        let resource = Judged { cluster, id, name: &cluster.resource(id).id, parts: primitives(cluster, id) };
+        found.extend(resource.state(health));
+        if !cluster.resource(id).state.removed {
+            let subject = resource.subject();
+            found.extend(resource.modes());
+            found.extend(resource.parts.iter().flat_map(|&part| bans.by_failure(part, &subject)));
+            found.extend(resource.parts.iter().filter_map(|&part| resource.connectivity(part)));
+            found.extend(resource.replication(&bans));
+        }
+    }
+    found
+}
+
+/// A top-level resource with its primitives.
+struct Judged<'c> {
+    cluster: &'c Cluster,
+    id: ResourceId,
+    name: &'c str,
+    parts: Vec<ResourceId>,
+}
+
+impl Judged<'_> {
+    fn subject(&self) -> Subject {
+        Subject::Resource(self.name.to_owned())
+    }
+
+    fn concern(&self, kind: Kind, title: String) -> Concern {
+        Concern::new(kind, self.subject(), title)
+    }
+
+    fn state(&self, health: &Health) -> Option<Concern> {
+        let problem = health.of_resource(self.name)?;
+        let kind = match problem.kind {
+            ProblemKind::InTransition => return Some(self.concern(Kind::InTransition, problem.to_string())),
+            ProblemKind::Stopped => Kind::Stopped,
+            ProblemKind::NoPromotedInstance => Kind::Unpromoted,
+            ProblemKind::WrongCount => Kind::Incomplete,
+            ProblemKind::Failed | ProblemKind::NoQuorum | ProblemKind::Unclean | ProblemKind::Unavailable => {
+                Kind::Failed
+            }
+        };
+        let detail = failure::failures(self.cluster, self.id)
+            .first()
+            .map(|failed| format!("most recently, {}", failure::describe(failed)));
+        let is_device = self.parts.iter().all(|&part| self.cluster.resource(part).state.fence_device);
+        let concern = if is_device && detail.is_some() && kind != Kind::Incomplete {
+            self.concern(Kind::FenceDevice, format!("{}, a fence device, has failed", self.name))
+        } else {
+            self.concern(kind, problem.to_string())
+        };
+        Some(Concern { detail, ..concern })
+    }
+
+    /// Finds the settings that keep the cluster from running or recovering the resource.
+    fn modes(&self) -> impl Iterator<Item = Concern> {
+        let cluster = self.cluster;
+        let find = |kind, predicate: &str, applies: &dyn Fn(ResourceId) -> bool| {
+            let part = self.parts.iter().find(|&&part| applies(part))?;
+            let is_whole = self.parts.iter().all(|&part| applies(part));
+            let name = if is_whole { self.name } else { base_name(&cluster.resource(*part).id) };
+            Some(self.concern(kind, format!("{name} {predicate}")))
+        };
+        // The maintenance of the cluster or of a node is reported once.
+        let is_unmanaged = |part| {
+            let state = &cluster.resource(part).state;
+            let is_implied = cluster.options.maintenance_mode
+                || state.active_on.iter().any(|&node| cluster.node(node).state.maintenance);
+            !(state.managed || state.blocked || is_implied)
+        };
+        let found = [
+            find(Kind::Disabled, "is disabled", &|part| {
+                is_disabled(cluster, part) && !is_active(cluster, part)
+            }),
+            find(Kind::Maintenance, "is unmanaged or in maintenance mode", &is_unmanaged)
+                .map(|concern| concern.with_detail("it is not started, stopped or recovered")),
+            find(Kind::FailureIgnored, "has a failure that on-fail=ignore leaves unrecovered", &|part| {
+                cluster.resource(part).state.failure_ignored
+            }),
+        ];
+        found.into_iter().flatten()
+    }
+
+    fn connectivity(&self, part: ResourceId) -> Option<Concern> {
+        let &node = self.cluster.resource(part).state.active_on.first()?;
+        let attribute = published(self.cluster, part, Some(node)).filter(|it| it.is_connectivity)?.name;
+        let node = self.cluster.node(node);
+        node.attributes.get(attribute.as_str()).filter(|value| ***value == *"0")?;
+        let title = format!("{} reports no connectivity on {}", self.name, node.name);
+        Some(self.concern(Kind::Connectivity, title).with_detail(format!("{attribute} is 0")))
+    }
+
+    /// Finds the unpromoted instances that could not replace a promoted one.
+    fn replication(&self, bans: &Bans<'_>) -> Vec<Concern> {
+        let (cluster, mut found) = (self.cluster, Vec::new());
+        let Some(&part) = self.parts.iter().find(|&&part| cluster.is_promotable(part)) else { return found };
+        let (promoted, others): (Vec<Replica>, _) =
+            replicas(cluster, self.id).into_iter().partition(|it| it.is_promoted);
+        let (mut has_successor, mut obstacle) = (false, None);
+        for replica in &others {
+            let node = &cluster.node(replica.node).name;
+            let constraint = bans.constraint(part, replica.node, Role::Promoted);
+            // If not even the promoted instance has a score, constraints choose it.
+            let counts = replica.fitness != Fitness::Unrated
+                || promoted.iter().any(|it| it.fitness != Fitness::Unrated);
+            let objection = replica.fitness.objection().filter(|_| counts);
+            let Some(why) = objection.map(str::to_owned).or(constraint.map(|id| format!("{id} forbids it")))
+            else {
+                has_successor = true;
+                continue;
+            };
+            if (objection.is_some() && replica.fitness != Fitness::Following)
+                || constraint.is_some_and(is_drbd_constraint)
+            {
+                found.push(
+                    self.concern(Kind::Replica, format!("{} cannot be promoted on {node}", self.name))
+                        .with_detail(why),
+                );
+            } else {
+                obstacle.get_or_insert(format!("on {node}, {why}"));
+            }
+        }
+        if let Some(primary) = promoted.first().filter(|_| !others.is_empty()) {
+            if !has_successor && promoted.len() == 1 {
+                let title = format!("{} has no replica that could take over", self.name);
+                found.push(Concern { detail: obstacle, ..self.concern(Kind::NoSuccessor, title) });
+            }
+            let redis = self
+                .parts
+                .iter()
+                .find_map(|&part| RedisPrimary::of(cluster, part, primary.node, others.len()));
+            found.extend(redis.map(|primary| primary.unchecked(self.name)));
+        }
+        found
+    }
+}

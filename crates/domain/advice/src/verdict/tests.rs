@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Verdicts on a database that is promoted on n1, with the attributes that real agents set.
+
+use super::*;
+use crate::health::health;
+use crate::tests::database::{NOW, database};
+use xml::Element;
+
+fn verdict(cib: &Element, sight: Sight) -> Verdict {
+    let cluster = scheduler::unpack(cib, NOW).0;
+    Verdict::of(&cluster, &health(&cluster, &[]), sight)
+}
+
+fn kinds(verdict: &Verdict) -> Vec<Kind> {
+    verdict.concerns().iter().map(|concern| concern.kind).collect()
+}
+
+fn of(agent: &str, attributes: [&str; 3]) -> Vec<Kind> {
+    kinds(&verdict(&database(agent, attributes), Sight::Whole))
+}
+
+const SOUND: [&str; 3] = ["master-db=1001", "master-db=1000", "master-db=990"];
+
+#[test]
+fn kinds_are_ordered_by_level_and_documented() {
+    assert!(Kind::ALL.is_sorted_by_key(|kind| std::cmp::Reverse(kind.level())));
+    let manual = include_str!("../../../../../docs/health.md");
+    for kind in Kind::ALL {
+        assert!(manual.contains(&format!("| `{}` | {} |", kind.as_str(), kind.level().as_str())), "{kind:?}");
+    }
+}
+
+#[test]
+fn a_negative_or_missing_score_marks_a_replica() {
+    assert_eq!(of("pgsqlms", SOUND), []);
+    assert_eq!(of("pgsqlms", [SOUND[0], SOUND[1], "master-db=-1000"]), [Kind::Replica]);
+    assert_eq!(
+        of("pgsqlms", [SOUND[0], "", "master-db=-1"]),
+        [Kind::NoSuccessor, Kind::Replica, Kind::Replica]
+    );
+    assert_eq!(of("Unscored", [""; 3]), []);
+}
+
+#[test]
+fn an_asynchronous_pgsql_replica_is_sound_but_no_successor() {
+    let primary = "master-db=1000 db-data-status=LATEST";
+    let synchronous = "master-db=100 db-data-status=STREAMING|SYNC";
+    let following = "master-db=-INFINITY db-data-status=STREAMING|ASYNC";
+    let broken = "master-db=-INFINITY db-data-status=DISCONNECT";
+    assert_eq!(of("pgsql rep_mode=sync", [primary, synchronous, following]), []);
+    assert_eq!(of("pgsql rep_mode=sync", [primary, synchronous, broken]), [Kind::Replica]);
+    assert_eq!(of("pgsql rep_mode=sync", [primary, broken, following]), [Kind::NoSuccessor, Kind::Replica]);
+    assert_eq!(of("pgsql rep_mode=async", [primary, following, following]), []);
+}
+
+#[test]
+fn a_drbd_constraint_marks_a_replica_and_an_administrators_does_not() {
+    for (id, expected) in [("drbd-fence-by-handler-r0-c", &[Kind::Replica][..]), ("not-there", &[])] {
+        let ban = format!("<rsc_location id='{id}' rsc='c' role='Promoted' node='n2' score='-INFINITY'/>");
+        let cib = crate::edit::with_constraint(&database("drbd", SOUND), xml::parse(&ban).unwrap()).unwrap();
+        assert_eq!(kinds(&verdict(&cib, Sight::Whole)), expected);
+    }
+}
+
+#[test]
+fn redis_is_unchecked_until_it_answers() {
+    let unchecked = verdict(&database("redis", SOUND), Sight::Whole);
+    let with = |answer| {
+        let redis = [(unchecked.redis_primaries().remove(0), answer)].into();
+        kinds(&unchecked.clone().with_probes(&Probes { redis, ..Probes::default() }))
+    };
+    assert_eq!(kinds(&unchecked), [Kind::Unchecked]);
+    assert_eq!(with(Ok(2)), []);
+    assert_eq!(with(Ok(1)), [Kind::Replica]);
+    assert_eq!(with(Err("NOAUTH".into())), [Kind::Unchecked]);
+}
+
+#[test]
+fn node_attributes_that_hinder_recovery_are_warnings() {
+    for (agent, attribute, expected) in [
+        ("x", "#health_disk=red", &[Kind::NodeHealth][..]),
+        ("x", "#health_disk=green", &[]),
+        ("x", "maintenance=true", &[Kind::Maintenance]),
+        ("x", "standby=on", &[Kind::Standby]),
+        ("x", "fail-count-db#start_0=INFINITY", &[Kind::Banned]),
+        ("x", "fail-count-power#start_0=INFINITY", &[Kind::Banned]),
+        ("x", "fail-count-db#monitor_1000=1", &[]),
+        ("ethmonitor interface=e0", "ethmonitor-e0=0", &[Kind::Connectivity]),
+        ("ping name=gateway", "gateway=1000", &[]),
+    ] {
+        assert_eq!(
+            of(agent, [SOUND[0], SOUND[1], &format!("master-db=5 {attribute}")]),
+            expected,
+            "{attribute}"
+        );
+    }
+}
+
+#[test]
+fn nothing_is_concluded_from_what_acls_hide() {
+    let mut cib = crate::edit::without(&database("x", SOUND), "power").unwrap();
+    cib.remove_attr("have-quorum");
+    cib.child_or_insert("status").clear();
+    assert_eq!(verdict(&cib, Sight::Whole).level(), Level::Critical);
+    let filtered = verdict(&cib, Sight::Filtered);
+    assert_eq!((kinds(&filtered), filtered.level()), (vec![Kind::Hidden], Level::Unknown));
+    assert!(scheduler::unpack(&Sight::Filtered.completed(&cib), NOW).0.has_fencing());
+
+    let links = Links::Known(vec![DeadLink { number: 1, peer: Some("hidden".into()) }]);
+    let probed = filtered.with_probes(&Probes { links, ..Probes::default() });
+    assert_eq!(probed.concerns()[0].title, "Corosync's link 1 is down");
+}

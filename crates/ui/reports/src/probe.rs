@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Asks the programs outside the cluster manager on which the verdict depends. Nothing is changed, and no password is sent.
+
+use advice::failure::one_line;
+use advice::verdict::{DeadLink, Links, Probes, RedisPrimary};
+use ipc::ClientOptions;
+use std::io;
+use std::time::Duration;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+/// Corosync does not answer during a change of membership.
+const TIMEOUT: Duration = Duration::from_secs(2);
+const NO_ANSWER: &str = "no answer in time";
+const ANSWER_BYTES_MAX: u64 = 64 << 10;
+/// A replica acknowledges every second. This is Redis' default of `min-replicas-max-lag`.
+const LAG_MAX_S: u64 = 10;
+
+/// Probes from the node that `ipc` leads to. The nodes of the engine `local` have neither a Corosync nor addresses.
+pub async fn probe(ipc: &ClientOptions, primaries: Vec<RedisPrimary>) -> Probes {
+    if !ipc.name_prefix.is_empty() {
+        return Probes::default();
+    }
+    let mut asked = tokio::task::JoinSet::new();
+    for primary in primaries {
+        asked.spawn(async {
+            let answer = limited(following_replicas(&primary.host, primary.port)).await;
+            (primary, answer)
+        });
+    }
+    let links = limited(cluster::corosync::dead_links()).await.map_or_else(Links::Unknown, |dead| {
+        Links::Known(dead.into_iter().map(|(number, peer)| DeadLink { number, peer }).collect())
+    });
+    Probes { links, redis: asked.join_all().await.into_iter().collect() }
+}
+
+/// Runs [`probe`] on the local node.
+pub(crate) fn probe_local(primaries: Vec<RedisPrimary>) -> Probes {
+    match tokio::runtime::Builder::new_current_thread().enable_all().build() {
+        Ok(runtime) => {
+            let probes = runtime.block_on(probe(&ClientOptions::from_environment(), primaries));
+            // A name lookup cannot be cancelled.
+            runtime.shutdown_background();
+            probes
+        }
+        Err(error) => Probes { links: Links::Unknown(error.to_string()), ..Probes::default() },
+    }
+}
+
+async fn limited<T>(request: impl Future<Output = Result<T, impl ToString>>) -> Result<T, String> {
+    timeout(TIMEOUT, request).await.map_err(|_| NO_ANSWER)?.map_err(|error| one_line(&error.to_string()))
+}
+
+async fn following_replicas(host: &str, port: u16) -> io::Result<usize> {
+    let (mut stream, mut answer) = (TcpStream::connect((host, port)).await?, String::new());
+    stream.write_all(b"INFO replication\r\nQUIT\r\n").await?;
+    stream.take(ANSWER_BYTES_MAX).read_to_string(&mut answer).await?;
+    count_following(&answer).map_err(io::Error::other)
+}
+
+/// Counts lines such as `slave0:ip=10.0.0.2,port=6379,state=online,offset=14,lag=0`.
+fn count_following(answer: &str) -> Result<usize, &'static str> {
+    if !answer.lines().any(|line| line.starts_with("connected_slaves:")) {
+        return Err(if answer.starts_with("-NOAUTH") { "it needs a password" } else { "unexpected answer" });
+    }
+    let follows = |line: &&str| {
+        let field = |name| line.split(',').find_map(|field| field.strip_prefix(name));
+        field("state=") == Some("online")
+            && field("lag=").and_then(|lag| lag.parse().ok()).is_some_and(|lag: u64| lag <= LAG_MAX_S)
+    };
+    Ok(answer.lines().filter(follows).count())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_online_replicas_that_acknowledge_count() {
+        let answer = "$200\r\n# Replication\r\nrole:master\r\nconnected_slaves:3\r\n\
+                      slave0:ip=a,port=1,state=online,offset=9,lag=1\r\nslave1:ip=b,port=1,state=online,offset=2,lag=25\r\n\
+                      slave2:ip=c,port=1,state=wait_bgsave,offset=0,lag=0\r\n\r\n+OK\r\n";
+        assert_eq!(count_following(answer), Ok(1));
+        assert_eq!(count_following("-NOAUTH Authentication required.\r\n"), Err("it needs a password"));
+        assert_eq!(count_following(""), Err("unexpected answer"));
+    }
+}

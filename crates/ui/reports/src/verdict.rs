@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The report of `systole status`, and the forms of the verdict that other reports share.
+
+use crate::effective_time;
+use crate::waiting::{Knowledge, Waiting};
+use advice::explain::overview;
+use advice::health::bundle_of;
+use advice::verdict::{Concern, Kind, Level, Sight, Subject, Verdict};
+use output::{Entry, Message, Style, printable};
+use progress::{Answer, Line, Observation};
+use std::fmt::Write as _;
+use xml::Element;
+
+/// Limits the concerns in text; the other formats have all.
+const CONCERNS_SHOWN: usize = 20;
+
+/// Converts a wait of the DC.
+pub fn wait_concern(line: &Line) -> Concern {
+    if line.is_fault() {
+        Concern::new(Kind::Stalled, Subject::Cluster, line.title()).with_detail(line.details())
+    } else {
+        Concern::new(Kind::Waiting, Subject::Cluster, line.title())
+    }
+}
+
+/// Without a controller, nobody keeps the CIB's status current.
+pub fn controller_concern(answer: &Answer) -> Option<Concern> {
+    let Answer::Unreachable(why) = answer else { return None };
+    Some(
+        Concern::new(Kind::Unreachable, Subject::Cluster, "the controller is not reachable").with_detail(why),
+    )
+}
+
+pub fn concern_entry(concern: &Concern) -> Entry {
+    let entry = Entry::new("concern")
+        .attr("level", concern.kind.level().as_str())
+        .attr("kind", concern.kind.as_str());
+    let entry = match &concern.subject {
+        Subject::Cluster => entry,
+        Subject::Node(name) => entry.attr("node", name),
+        Subject::Resource(id) => entry.attr("resource", id),
+    };
+    entry
+        .attr("title", &concern.title)
+        .attr_opt("detail", concern.detail.as_ref())
+        .attr_opt("command", concern.command.as_ref())
+}
+
+pub(crate) fn entry(verdict: &Verdict) -> Entry {
+    Entry::new("health")
+        .attr("level", verdict.level().as_str())
+        .items(verdict.concerns().iter().map(concern_entry))
+}
+
+fn coloured(style: Style, level: Level, text: &str) -> String {
+    match level {
+        Level::Ok => style.good(text),
+        Level::Unknown | Level::Warning => style.warning(text),
+        Level::Critical => style.bad(text),
+    }
+}
+
+pub(crate) fn write_concerns<'c>(
+    text: &mut String,
+    style: Style,
+    mut concerns: impl Iterator<Item = &'c Concern>,
+) {
+    for concern in concerns.by_ref().take(CONCERNS_SHOWN) {
+        let label = match concern.kind.level() {
+            Level::Ok => "note".to_owned(),
+            level => coloured(style, level, level.as_str()),
+        };
+        let _ = writeln!(text, "{label}: {}", printable(&concern.to_string()));
+        if let Some(command) = &concern.command {
+            let _ = writeln!(text, "    once the cause is fixed, run:\n    {}", printable(command));
+        }
+    }
+    if let more @ 1.. = concerns.count() {
+        let _ = writeln!(text, "and {more} more (--output-as=json lists all)");
+    }
+}
+
+/// The numbers of cluster and remote nodes, and of top-level resources.
+struct Counts {
+    nodes: usize,
+    online: usize,
+    resources: usize,
+    active: usize,
+}
+
+/// The report of `systole status`.
+pub struct Status {
+    cluster_name: Option<String>,
+    verdict: Verdict,
+    ignored: usize,
+    /// `None` if the state is unknown.
+    counts: Option<Counts>,
+    style: Style,
+}
+
+impl Status {
+    /// Judges a [usable](crate::usable) CIB.
+    pub fn of(
+        cib: &Element,
+        sight: Sight,
+        observation: &Observation,
+        ignored: &[Kind],
+        style: Style,
+    ) -> Status {
+        let (cib, now) = (&sight.completed(cib), effective_time(cib));
+        let cluster = scheduler::unpack(cib, now).0;
+        let schedule = scheduler::schedule(&cluster, &scheduler::Options::default());
+        let found = overview((cib, now), &cluster, &schedule, sight, 0, &mut |_, _| None).verdict;
+        let found =
+            Waiting::new(Knowledge::Observed(observation), sight, &cluster, &schedule).complete(found);
+        let all = found.concerns().len();
+        let verdict = found.without(|concern| ignored.contains(&concern.kind));
+        let nodes = || cluster.nodes.iter().filter(|node| bundle_of(&cluster, node).is_none());
+        let resources = || cluster.top.iter().filter(|&&id| !cluster.resource(id).state.removed);
+        let runs = |id| {
+            let nodes = cluster.locations_of(id);
+            nodes.iter().any(|&node| !cluster.node(node).state.unclean)
+        };
+        let counts = (sight != Sight::NoStatus && !sight.hides_status(cib)).then(|| Counts {
+            nodes: nodes().count(),
+            online: nodes().filter(|node| node.state.online).count(),
+            resources: resources().count(),
+            active: resources().filter(|&&id| runs(id)).count(),
+        });
+        let cluster_name = cluster.options.cluster_name.as_deref().map(str::to_owned);
+        Status { cluster_name, ignored: all - verdict.concerns().len(), verdict, counts, style }
+    }
+
+    pub fn unreachable(why: String, style: Style) -> Status {
+        Status { cluster_name: None, verdict: Verdict::unreachable(why), ignored: 0, counts: None, style }
+    }
+
+    pub fn level(&self) -> Level {
+        self.verdict.level()
+    }
+
+    fn summary(&self) -> String {
+        let mut problems = self.verdict.concerns().iter().filter(|concern| concern.kind.level() != Level::Ok);
+        match (problems.next(), problems.count()) {
+            (None, _) if self.ignored > 0 => format!("nothing to report, {} ignored", self.ignored),
+            (None, _) => all_clear(&self.verdict).to_owned(),
+            (Some(first), 0) => first.title.clone(),
+            (Some(first), more) => format!("{}, and {more} more", first.title),
+        }
+    }
+}
+
+/// Words a verdict of the level `Ok`.
+pub(crate) fn all_clear(verdict: &Verdict) -> &'static str {
+    if verdict.concerns().is_empty() { "no problems" } else { "no known problems" }
+}
+
+impl Message for Status {
+    fn text(&self, quiet: bool) -> String {
+        let level = coloured(self.style, self.level(), &self.level().as_str().to_uppercase());
+        let name = self.cluster_name.as_ref().map(|name| format!("cluster {name}: ")).unwrap_or_default();
+        let mut text = format!("{level}: {}\n", printable(&(name + &self.summary())));
+        if !quiet {
+            if let Some(Counts { nodes, online, resources, active }) = &self.counts {
+                let _ = writeln!(
+                    text,
+                    "{online} of {nodes} nodes online, {active} of {resources} resources active"
+                );
+            }
+            write_concerns(&mut text, self.style, self.verdict.concerns().iter());
+        }
+        // To a monitoring system, performance data follows a bar.
+        self.style.fit(text.replace('|', "/"))
+    }
+
+    fn entry(&self) -> Option<Entry> {
+        let entry = entry(&self.verdict).attr_opt("cluster", self.cluster_name.as_ref());
+        let entry = entry.attr("summary", self.summary()).attr("ignored", self.ignored);
+        let Some(counts) = &self.counts else { return Some(entry) };
+        let entry = entry.attr("nodes", counts.nodes).attr("online", counts.online);
+        Some(entry.attr("resources", counts.resources).attr("active", counts.active))
+    }
+}
