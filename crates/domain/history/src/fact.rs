@@ -198,6 +198,8 @@ pub struct Change<'a> {
     pub client: &'a str,
     /// The client's node.
     pub origin: &'a str,
+    /// Whether the client has said that it runs for a resource agent or a fence handler.
+    pub is_by_agent: bool,
     /// The resulting `admin_epoch.epoch`.
     pub version: &'a str,
     pub kind: ChangeKind,

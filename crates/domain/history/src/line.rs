@@ -18,6 +18,9 @@ const FIELD_BYTES_MAX: usize = 1 << 10;
 /// The year 9999 in microseconds. Times and spans are limited to it, so that their sums cannot overflow.
 const TIME_US_MAX: i64 = 253_370_000_000_000_000;
 
+/// The last field of a change that an agent has made.
+const AGENT: &str = "agent";
+
 const HOUR_S: i64 = 3600;
 
 /// An hour of the journal, as the time of its start in seconds since the epoch.
@@ -139,7 +142,18 @@ impl<'a> Line<'a> {
             "change" => {
                 let (user, client, origin, version) = (next(), next(), next(), next());
                 let (kind, path, (name, old)) = (named(&KINDS, next())?, next(), next().split_once('=')?);
-                Fact::Change(Change { user, client, origin, version, kind, path, name, old, new: next() })
+                Fact::Change(Change {
+                    user,
+                    client,
+                    origin,
+                    version,
+                    kind,
+                    path,
+                    name,
+                    old,
+                    new: next(),
+                    is_by_agent: next() == AGENT,
+                })
             }
             "gap" => Fact::Gap { since_ms: number(next())? },
             _ => return None,
@@ -154,7 +168,12 @@ fn number(text: &str) -> Option<i64> {
 /// Writes an event whose ID follows from `source` and the fact. `source` identifies the request or observation.
 pub fn write(at_us: i64, source: u64, fact: &Fact<'_>) -> String {
     let body = body(fact);
-    join(at_us, source ^ hash(&[&body]), &body)
+    // A node with an earlier release writes the same event without that field.
+    let common = match fact {
+        Fact::Change(change) if change.is_by_agent => body.rsplit_once('\t').map_or("", |(common, _)| common),
+        _ => &body,
+    };
+    join(at_us, source ^ hash(&[common]), &body)
 }
 
 /// Writes an event with a given ID, for one whose observers may know different details.
@@ -198,8 +217,19 @@ fn body(fact: &Fact<'_>) -> String {
             let stage = name_of(&STAGES, stage);
             fields(&["fencing", target, action, stage, client, origin, delegate, reason, error])
         }
-        Fact::Change(Change { user, client, origin, version, kind, path, name, old, new }) => {
-            fields(&["change", user, client, origin, version, kind.as_str(), path, &pair(name, old), new])
+        Fact::Change(Change { user, client, origin, version, kind, path, name, old, new, is_by_agent }) => {
+            let body = fields(&[
+                "change",
+                user,
+                client,
+                origin,
+                version,
+                kind.as_str(),
+                path,
+                &pair(name, old),
+                new,
+            ]);
+            if is_by_agent { format!("{body}\t{AGENT}") } else { body }
         }
     }
 }

@@ -106,7 +106,12 @@ pub fn fencing(fencing: &Fencing<'_>) -> String {
 
 fn author(change: &Change<'_>) -> String {
     let client = change.client.to_owned() + &optional(" on ", change.origin, "");
-    optional(" by ", change.user, "") + &optional(" (", client.trim_start(), ")")
+    let user = match (change.is_by_agent, change.user) {
+        (true, "root" | "") => " by an agent".to_owned(),
+        (true, user) => format!(" by an agent of {user}"),
+        (false, user) => optional(" by ", user, ""),
+    };
+    user + &optional(" (", client.trim_start(), ")")
 }
 
 /// Describes one difference of a configuration.

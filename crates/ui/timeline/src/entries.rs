@@ -130,6 +130,7 @@ fn change(change: &Change<'_>) -> Entry {
     Entry::new("change")
         .attr("op", change.kind.as_str())
         .attr("path", change.path)
+        .attr_opt("agent", change.is_by_agent.then_some(true))
         .attr_opt("name", present(change.name))
         .attr_opt("old", present(change.old))
         .attr_opt("new", present(change.new))

@@ -4,6 +4,7 @@
 
 use super::{Author, Partition, checkpoint, configuration_changes, status_changes};
 use crate::{Fact, line};
+use merge::state;
 use std::sync::Arc;
 use xml::Element;
 
@@ -38,7 +39,9 @@ impl Commit {
     pub fn lines(&self, needs_checkpoint: bool) -> Vec<String> {
         let text = |name| self.request.attr(name).unwrap_or_default();
         let source = line::hash(&[text("src"), text("cib_clientid"), text("cib_callid")]);
-        let author = Author { user: text("cib_user"), client: text("cib_clientname"), origin: text("src") };
+        let is_agent = state::Author::of_request(&self.request) == Some(state::Author::Agent);
+        let author =
+            Author { user: text("cib_user"), client: text("cib_clientname"), origin: text("src"), is_agent };
         let partition = Partition { members: Some(&self.members), is_quorate: self.is_quorate };
         let add = |lines: &mut Vec<String>, fact: Fact<'_>| {
             // A microsecond apart, which keeps their order.

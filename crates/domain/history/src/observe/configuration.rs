@@ -113,8 +113,20 @@ impl Differ<'_, '_> {
     fn record(&mut self, kind: ChangeKind, name: &str, old: &str, new: &str) {
         self.count += 1;
         if self.count <= DIFFERENCES_MAX {
-            let (Author { user, client, origin }, version, path) = (self.author, self.version, &*self.path);
-            (self.emit)(Fact::Change(Change { user, client, origin, version, kind, path, name, old, new }));
+            let (Author { user, client, origin, is_agent: is_by_agent }, version, path) =
+                (self.author, self.version, &*self.path);
+            (self.emit)(Fact::Change(Change {
+                user,
+                client,
+                origin,
+                version,
+                kind,
+                path,
+                name,
+                old,
+                new,
+                is_by_agent,
+            }));
         }
     }
 }

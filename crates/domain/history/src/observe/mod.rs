@@ -33,6 +33,7 @@ pub struct Author<'a> {
     pub client: &'a str,
     /// The client's node.
     pub origin: &'a str,
+    pub is_agent: bool,
 }
 
 /// Emits the differences of the configuration section.

@@ -3,4 +3,5 @@
 
 mod access;
 mod observe;
+mod released;
 mod timeline;

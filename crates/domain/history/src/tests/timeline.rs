@@ -281,3 +281,14 @@ fn a_restart_of_nodes_is_one_incident() {
     let events = format!("{}; {}", update(1, "n1", "n2"), update(2, "n2", "n1"));
     assert_eq!(incidents(&events), ["standby n1,n2 web:1001-1010 web:2001-2010"]);
 }
+
+#[test]
+fn an_agents_write_is_a_cause_only_outside_other_incidents() {
+    let score =
+        |at| format!("{at} change|root|b|n1|0.{at}|modify|nodes/node[n2]/x/nvpair[s]|master-db=1|2|agent");
+    let standby = "100 change|a|b|n2|0.2|create|nodes/node[n1]/x/nvpair[p]|standby=|on";
+    let (demotion, moved) = ("130 op|n1|db|demote|0|0|0|0|0|25000", "132 stop n1 web; 134 start n2 web");
+    let events = format!("{standby}; {}; {}; {demotion}; {moved}", score(104), score(125));
+    assert_eq!(incidents(&events), ["standby n1 web:131-134"]);
+    assert_eq!(incidents(&format!("{}; {}; {moved}", score(20), score(130))), ["attribute  web:131-134"]);
+}

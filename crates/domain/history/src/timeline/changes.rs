@@ -5,6 +5,9 @@ use super::incidents::{BURST_MS, QUIET_MS};
 use super::{Builder, Cause, Event};
 use crate::{Attribute, Change, ChangeKind};
 
+/// The time that a clone's notifications, which are not recorded, may put between two events of an incident, in milliseconds.
+const NOTIFICATIONS_MS: i64 = 10_000;
+
 impl<'a> Builder<'a> {
     pub(super) fn configuration(&mut self, event: Event, change: Change<'a>) {
         if change.kind == ChangeKind::Sync {
@@ -26,6 +29,11 @@ impl<'a> Builder<'a> {
             // The daemons' bookkeeping, such as `dc-version` and new nodes.
             self.incidents.mention(event, QUIET_MS);
             None
+        } else if change.is_by_agent && is_routine(&change) && cause == Cause::Configuration {
+            if !self.incidents.mention(event, NOTIFICATIONS_MS) {
+                self.incidents.hint(event);
+            }
+            None
         } else {
             Some(self.command(event, change, cause))
         };
@@ -39,6 +47,7 @@ impl<'a> Builder<'a> {
             None => self.incidents.open(cause, event, ""),
         };
         let it = self.incidents.get(incident);
+        it.is_planned &= !change.is_by_agent;
         // A move first deletes the constraints of the last one.
         let is_clearer = it.cause == Cause::Configuration || (cause == Cause::Move && !change.new.is_empty());
         if it.trigger == event.index || (cause != Cause::Configuration && is_clearer) {
@@ -71,6 +80,12 @@ impl<'a> Builder<'a> {
             self.incidents.hint(event);
         }
     }
+}
+
+/// Whether an agent's change is routine, and so listed only with an incident. Any client can claim to be an agent.
+fn is_routine(change: &Change<'_>) -> bool {
+    change.node().is_some()
+        || (change.path.starts_with("crm_config") && model::options::cluster_option(change.name).is_none())
 }
 
 fn mode_cause(name: &str, value: &str) -> Option<Cause> {

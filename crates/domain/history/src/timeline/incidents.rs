@@ -209,6 +209,12 @@ impl<'a> Incidents<'a> {
         }
     }
 
+    /// Takes the attributes that have changed while an operation ran as its agent's work.
+    pub fn absorb_hints(&mut self, incident: usize, since_ms: i64) {
+        let during = self.hints.extract_if(.., |hint| hint.at_ms > since_ms);
+        self.list[incident].events.extend(during.map(|hint| hint.index));
+    }
+
     /// Returns the newest incident, if it had an event within this time and passes the test.
     pub fn latest(&self, at_ms: i64, within_ms: i64, test: impl Fn(&Incident<'a>) -> bool) -> Option<usize> {
         let latest = self.list.last()?;

@@ -48,6 +48,7 @@ impl<'a> Builder<'a> {
 
     fn consequence(&mut self, event: Event, op: &Operation<'a>) -> usize {
         if let Some(incident) = self.cause_of(event, op) {
+            self.incidents.absorb_hints(incident, event.at_ms - op.exec_ms);
             return self.incidents.add(incident, event);
         }
         let incident = self.incidents.open(Cause::Other, event, "");

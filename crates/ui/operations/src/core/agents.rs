@@ -2,7 +2,6 @@
 //! What operations know of particular agents, from the sources of resource-agents 4.12 and PAF 2.3.
 
 use scheduler::{Cluster, NodeId, ResourceId};
-use status::find::base_name;
 
 /// The way in which an agent's promotion scores follow the promoted role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,15 +23,6 @@ pub(crate) fn scoring(cluster: &Cluster, id: ResourceId) -> Scoring {
         Some("redis") => Scoring::AtStart,
         _ => Scoring::Unknown,
     }
-}
-
-/// Returns whether an unpromoted instance replicates; `None` if only its score can tell. `control_slave_status()` in pgsql
-/// denies the promotion to all standbys but the synchronous one, and records the state of each.
-pub(crate) fn replicates(cluster: &Cluster, id: ResourceId, node: NodeId) -> Option<bool> {
-    (ocf_name(cluster, id)? == "pgsql").then(|| {
-        let name = format!("{}-data-status", base_name(&cluster.resource(id).id));
-        cluster.node(node).attributes.get(&*name).is_some_and(|status| status.starts_with("STREAMING|"))
-    })
 }
 
 /// Returns the file that keeps a promoted instance from starting again. `pgsql_demote()` stops the server,

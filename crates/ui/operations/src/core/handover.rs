@@ -36,11 +36,13 @@ impl Handover {
     pub fn veto(&self, snapshot: &Snapshot) -> Option<String> {
         let mut replicas = replicas::of(snapshot, &self.root);
         replicas.retain(|it| self.candidates.contains(&it.host));
-        let score = |it: &replicas::Replica| model::Score::new(it.score.unwrap_or_default().into());
-        (!replicas.is_empty() && replicas.iter().all(replicas::Replica::is_vetoed)).then(|| {
-            let scores = listed(replicas.iter().map(|it| format!("{} (score {})", it.host, score(it))));
-            format!("the agent of {} forbids the promotion on {scores}: that copy may lack data", self.root)
-        })
+        let vetoes = replicas.iter().map(|it| Some(format!("{} ({})", it.host, it.veto()?)));
+        let vetoes = vetoes.collect::<Option<Vec<_>>>().filter(|vetoes| !vetoes.is_empty())?;
+        Some(format!(
+            "the agent of {} forbids the promotion on {}: that copy may lack data",
+            self.root,
+            listed(vetoes)
+        ))
     }
 
     /// Waits, under the holds, until the successor is promoted and its monitor agrees.

@@ -5,7 +5,7 @@ use super::environment::Environment;
 use super::request::{Job, Operation};
 use super::runner::Runner;
 use super::snapshot::Snapshot;
-use super::stage::{Stage, add_outcomes, is_caused};
+use super::stage::{Stage, add_new, add_outcomes, is_caused};
 use super::{drain, listed, node_restart, relocate, replicas, restart, rolling, standby, wait};
 use advice::plan::Plan;
 use diagnostics::Failure;
@@ -91,7 +91,7 @@ impl Preview {
             self.add_replication_risks(before, &held, root);
         }
         self.notes.extend(stage.notes.into_iter().chain(stage.risks.clone()));
-        self.risks.extend(stage.risks);
+        self.risks.extend(stage.risks.into_iter().chain(plan.unfit_promotions.clone()));
         self.refusal = self.refusal.take().or(stage.refusal);
         self.plan = Some(match self.plan.take() {
             Some(earlier) => concatenated(earlier, plan),
@@ -115,7 +115,9 @@ impl Preview {
         }
         let standbys =
             || replicas.iter().filter(|it| hosts.contains(&it.host) && !promoted.contains(&it.host));
-        if promoted.len() == 1 && standbys().next().is_some() && standbys().all(|it| it.is_fit == Some(false))
+        if promoted.len() == 1
+            && standbys().next().is_some()
+            && standbys().all(|it| it.is_fit() == Some(false))
         {
             let risk = format!("{root} is left without a working replica");
             let unfit = listed(standbys().map(|it| &it.host));
@@ -127,6 +129,8 @@ impl Preview {
 
 fn concatenated(mut plan: Plan, later: Plan) -> Plan {
     plan.steps.extend(later.steps);
+    add_new(&mut plan.uncertain, later.uncertain);
+    add_new(&mut plan.unfit_promotions, later.unfit_promotions);
     plan.complete &= later.complete;
     plan.fenced.extend(later.fenced.into_iter().filter(|fenced| !fenced.in_baseline));
     let effects = later.outcomes.into_iter().filter(is_caused);

@@ -3,9 +3,10 @@
 
 use super::agents::{self, Scoring};
 use super::snapshot::{Snapshot, primitive_name};
+use advice::replicas::Fitness;
 use model::Role;
-use model::lenient::{parse_interval, parse_score};
-use scheduler::{Cluster, NodeId, ResourceId};
+use model::lenient::parse_interval;
+use scheduler::{Cluster, ResourceId};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use xml::Element;
@@ -20,10 +21,7 @@ pub(crate) struct Replica {
     pub node: String,
     pub host: String,
     pub is_promoted: bool,
-    /// The sum of its primitives' promotion scores; `None` if none has one.
-    pub score: Option<i32>,
-    /// Whether it is promoted or follows one that is; `None` if its agent has not said.
-    pub is_fit: Option<bool>,
+    pub fitness: Fitness,
     pub scoring: Scoring,
     pub lock_file: Option<String>,
     /// The names of the scores' attributes.
@@ -31,8 +29,19 @@ pub(crate) struct Replica {
 }
 
 impl Replica {
-    pub fn is_vetoed(&self) -> bool {
-        !self.is_promoted && self.score.is_some_and(|score| score < 0)
+    /// Returns the agent's reason against a promotion. Without a score, a constraint may still allow one.
+    pub fn veto(&self) -> Option<&str> {
+        self.fitness.objection().filter(|_| !self.is_promoted && self.fitness != Fitness::Unrated)
+    }
+
+    /// Whether it is promoted or follows one that is; `None` if its agent has not said.
+    pub fn is_fit(&self) -> Option<bool> {
+        match self.fitness {
+            _ if self.is_promoted => Some(true),
+            Fitness::Promotable | Fitness::Following => Some(true),
+            Fitness::Vetoed(_) => Some(false),
+            Fitness::Unrated => None,
+        }
     }
 }
 
@@ -47,40 +56,30 @@ fn promotables(cluster: &Cluster, id: ResourceId) -> Vec<ResourceId> {
 /// Returns a top-level resource's replicas; none unless it is promotable.
 pub(crate) fn of(snapshot: &Snapshot, root: &str) -> Vec<Replica> {
     let cluster = &snapshot.cluster;
-    let all = cluster.resource_named(root).map(|id| promotables(cluster, id)).unwrap_or_default();
-    let active_on = |id: &ResourceId| &cluster.resource(*id).state.active_on;
-    let nodes: BTreeSet<NodeId> = all.iter().flat_map(active_on).copied().collect();
-    let replica = |node: NodeId| {
-        let parts = || all.iter().copied().filter(|id| active_on(id).contains(&node));
-        let host = snapshot.host_of(node)?;
-        let score_names: Vec<String> =
-            parts().map(|id| format!("master-{}", primitive_name(cluster.resource(id)))).collect();
-        // A bundle's agents may keep their attributes with the host (`container-attribute-target`).
-        let holders = [node, cluster.node_named(&host)?];
-        let value = |name: &String| holders.iter().find_map(|&it| cluster.node(it).attributes.get(&**name));
-        let scores = score_names.iter().filter_map(|name| Some(parse_score(value(name)?)?.value()));
-        let score = scores.reduce(i32::saturating_add);
-        let is_promoted = parts().any(|id| cluster.resource(id).state.role == Role::Promoted);
-        let replicates = parts().find_map(|id| agents::replicates(cluster, id, node));
+    let Some(id) = cluster.resource_named(root) else { return Vec::new() };
+    let all = promotables(cluster, id);
+    let replica = |advice::replicas::Replica { node, is_promoted, fitness }| {
+        let parts = || all.iter().copied().filter(|&id| cluster.resource(id).state.active_on.contains(&node));
         let mut scorings = parts().map(|id| agents::scoring(cluster, id));
         Some(Replica {
             node: cluster.node(node).name.to_string(),
-            host,
+            host: snapshot.host_of(node)?,
             is_promoted,
-            score,
-            is_fit: is_promoted.then_some(true).or(replicates).or(score.map(|score| score >= 0)),
+            fitness,
             scoring: scorings.find(|it| *it != Scoring::Unknown).unwrap_or(Scoring::Unknown),
             lock_file: parts().find_map(|id| agents::lock_file(cluster, id, node)),
-            score_names,
+            score_names: parts()
+                .map(|id| format!("master-{}", primitive_name(cluster.resource(id))))
+                .collect(),
         })
     };
-    nodes.into_iter().filter_map(replica).collect()
+    advice::replicas::replicas(cluster, id).into_iter().filter_map(replica).collect()
 }
 
 /// Names the replicas that their agents have found unfit.
 pub(crate) fn unfit(snapshot: &Snapshot, roots: &BTreeSet<String>) -> Vec<String> {
     let named = roots.iter().flat_map(|root| {
-        let unfit = of(snapshot, root).into_iter().filter(|it| it.is_fit == Some(false));
+        let unfit = of(snapshot, root).into_iter().filter(|it| it.is_fit() == Some(false));
         unfit.map(move |it| format!("{root} on {}", it.host))
     });
     named.collect()
@@ -90,7 +89,7 @@ pub(crate) fn unfit(snapshot: &Snapshot, roots: &BTreeSet<String>) -> Vec<String
 /// counted, since an agent may make only some of its standbys eligible, and others after a switchover.
 pub(crate) fn lagging(before: &Snapshot, now: &Snapshot, roots: &BTreeSet<String>) -> Vec<String> {
     let doubtful = |snapshot, root: &String| -> Vec<String> {
-        let doubtful = of(snapshot, root).into_iter().filter(|it| it.is_fit != Some(true));
+        let doubtful = of(snapshot, root).into_iter().filter(|it| it.is_fit() != Some(true));
         doubtful.map(|it| format!("{root} on {}", it.host)).collect()
     };
     let lists = roots.iter().map(|root| (doubtful(before, root), doubtful(now, root)));
@@ -129,7 +128,7 @@ pub(crate) fn rescored(before: &Snapshot, after: &Snapshot) -> Element {
             replicas.iter().filter(move |it| it.is_promoted == was && promoted.contains(&it.host) != was)
         };
         for (old, new) in changed(true).zip(changed(false)) {
-            if old.scoring != Scoring::Unknown && old.score > new.score {
+            if old.scoring != Scoring::Unknown {
                 copy_scores(&before.cluster, old, new, &mut cib);
                 copy_scores(&before.cluster, new, old, &mut cib);
             }

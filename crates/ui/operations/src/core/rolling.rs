@@ -83,9 +83,15 @@ pub(crate) fn restart_instances(runner: &mut Runner<'_>, resource: &str) -> Resu
     let steps = instance_steps(&first, resource)?;
     check_instances(&first, resource)?;
     let nodes: Vec<String> = steps.iter().map(|step| step.node.clone().unwrap_or_default()).collect();
+    let risk = |state: &Snapshot, step: &Restart| restart::prepare(state, step).ok()?.stage.risks.pop();
     let mut steps = steps.iter();
     roll(runner, &first, &nodes, |runner, before, _| {
         check_instances(before, resource)?;
-        steps.next().map_or(Ok(()), |step| restart::run_from(runner, before, step))
+        let Some(step) = steps.next() else { return Ok(()) };
+        // The user has agreed only to the risks of the first state.
+        match risk(before, step).filter(|_| risk(&first, step).is_none()) {
+            Some(risk) => Err(refusal(format_args!("unlike in the plan, {risk}"))),
+            None => restart::run_from(runner, before, step),
+        }
     })
 }

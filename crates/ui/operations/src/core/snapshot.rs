@@ -164,7 +164,10 @@ impl Snapshot {
 
     /// Returns the ID of the top-level resource that has a primitive of this name.
     pub fn root_named(&self, primitive: &str) -> Option<&str> {
-        let id = find(&self.cluster, base_name(primitive), NameMatch::Base)?;
+        let (cluster, name) = (&self.cluster, base_name(primitive));
+        // The search is linear, so the index comes first.
+        let indexed = cluster.resource_named(name).or_else(|| cluster.resource_named(&format!("{name}:0")));
+        let id = indexed.or_else(|| find(cluster, name, NameMatch::Base))?;
         Some(&self.cluster.resource(self.root_of(id)).id)
     }
 

@@ -85,6 +85,8 @@ impl Stage {
         for holds in self.later.iter().filter(|_| !flaw::has(Flaw::PlanEndsWithHolds)) {
             let next = self.simulate(&state.raw, &with_holds(&state.raw, holds, self.now));
             plan.steps.extend(next.steps);
+            add_new(&mut plan.uncertain, next.uncertain);
+            add_new(&mut plan.unfit_promotions, next.unfit_promotions);
             // The start of a clone's instance can restart resources that its stop has left running.
             add_outcomes(
                 &mut plan,
@@ -98,8 +100,17 @@ impl Stage {
                 (outcome.effect, outcome.to) = (Effect::Restarted, outcome.from.clone());
             }
         }
+        if !self.later.is_empty() {
+            // The holds take it away only while they last.
+            plan.lost_redundancy.clear();
+        }
         (plan, state)
     }
+}
+
+pub(crate) fn add_new(clauses: &mut Vec<String>, mut more: Vec<String>) {
+    more.retain(|clause| !clauses.contains(clause));
+    clauses.extend(more);
 }
 
 pub(crate) fn is_caused(outcome: &Outcome) -> bool {

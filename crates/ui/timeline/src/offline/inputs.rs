@@ -122,6 +122,7 @@ pub fn reconstruct(
                     user: text("update-user"),
                     client: text("update-client"),
                     origin: text("update-origin"),
+                    is_agent: false,
                 };
                 // A node that was fenced and is back before the next scheduler run is online in both inputs.
                 observe::checkpoint(&cib, partition, &mut |fact| {

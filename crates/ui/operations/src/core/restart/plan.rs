@@ -148,7 +148,8 @@ fn prepare_direct(snapshot: &Snapshot, request: &Restart, kept: &[Hold]) -> Resu
         // Without the stickiness of the stopped members, the rest of a group might move.
         let stays =
             subject.first().filter(|_| is_in_group).map(|place| Hold::pin(&root.id, &place.node, false));
-        stays.into_iter().chain([Hold::ban(&resource.id, None, false)]).collect()
+        // The history names the operation after its first hold.
+        [Hold::ban(&resource.id, None, false)].into_iter().chain(stays).collect()
     };
     let stop_holds = [kept, &holds].concat();
     let mut stage = Stage::new(snapshot, stop_holds.clone(), format!("the restart of {name}"));
