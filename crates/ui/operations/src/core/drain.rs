@@ -55,7 +55,7 @@ pub(crate) fn prepare_drain(snapshot: &Snapshot, node: &str, force: bool) -> (St
         }
         None => {}
     }
-    let mut drained = Expectation::of_change(&baseline, &after);
+    let mut drained = stage.expectation(snapshot, &held);
     drained.absent = (&before | &baseline).difference(&after).filter(is_here).cloned().collect();
     (stage, drained)
 }
@@ -72,10 +72,7 @@ pub(crate) fn prepare_undrain(snapshot: &Snapshot, node: &str) -> (Stage, Expect
         );
         stage.refusal = Some(refusal(text));
     }
-    let (before, after) = (snapshot.baseline(), after.active());
-    let mut returned = Expectation::of_change(&before, &after);
-    returned.present =
-        after.difference(&before).filter(|place| place.node == node && !place.is_promoted).cloned().collect();
+    let returned = stage.expectation(snapshot, &after);
     (stage, returned)
 }
 

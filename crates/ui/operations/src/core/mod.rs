@@ -11,6 +11,7 @@ mod environment;
 mod expectation;
 mod handover;
 mod hold;
+mod loose;
 mod marks;
 mod node_restart;
 mod preview;

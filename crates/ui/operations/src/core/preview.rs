@@ -6,7 +6,7 @@ use super::request::{Job, Operation};
 use super::runner::Runner;
 use super::snapshot::Snapshot;
 use super::stage::{Stage, add_new, add_outcomes, is_caused};
-use super::{drain, listed, node_restart, relocate, replicas, restart, rolling, standby, wait};
+use super::{drain, listed, loose, node_restart, relocate, replicas, restart, rolling, standby, wait};
 use advice::plan::Plan;
 use diagnostics::Failure;
 use std::collections::BTreeSet;
@@ -18,6 +18,8 @@ pub struct Preview {
     pub plan: Option<Plan>,
     /// The resources that are interrupted although the user has not named them or their node.
     pub collateral: BTreeSet<String>,
+    /// The resources that the plan names as uncertain: agents decide whether they are interrupted.
+    pub loose: BTreeSet<String>,
     pub notes: Vec<String>,
     /// Further reasons to ask before going ahead. The notes have the details.
     pub risks: Vec<String>,
@@ -75,6 +77,12 @@ pub fn preview(job: &Job, environment: &mut dyn Environment) -> Result<Preview, 
     };
     if let Some(stage) = stage {
         preview.add(&snapshot, stage);
+    }
+    if let Some(plan) = &mut preview.plan {
+        preview.loose = loose::beyond(plan, &snapshot);
+        let clause =
+            format!("{} may be interrupted too, depending on what the agents report", listed(&preview.loose));
+        plan.uncertain.extend((!preview.loose.is_empty()).then_some(clause));
     }
     Ok(preview)
 }

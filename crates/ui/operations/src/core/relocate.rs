@@ -109,7 +109,7 @@ pub(crate) fn prepare(
         }
     }
     let (before, after) = (snapshot.active(), held.active());
-    let mut moved = Expectation::of_change(&snapshot.baseline(), &after);
+    let mut moved = stage.expectation(snapshot, &held);
     // A bundle's primitive and connection come back under the same names.
     let is_fixed = cluster.resource(id).variant != Variant::Bundle && to.is_some();
     moved.absent = before.difference(&after).filter(|place| place.root == root).cloned().collect();

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! One step of an operation on a simulated CIB, and its effects as a plan.
 
+use super::expectation::Expectation;
 use super::hold::{Hold, Holds};
-use super::replicas;
 use super::snapshot::Snapshot;
+use super::{loose, replicas};
 use advice::plan::{Effect, Outcome, Plan};
 use diagnostics::Failure;
 use model::WallTime;
@@ -64,11 +65,21 @@ impl Stage {
         interrupted.flat_map(|it| it.from.iter().map(|node| (it.resource.clone(), node.clone()))).collect()
     }
 
-    /// Returns the top-level resources that the step acts on.
+    /// Returns the top-level resources that the step may act on.
     pub fn roots(&self, snapshot: &Snapshot) -> BTreeSet<String> {
-        let outcomes = self.plan(snapshot).0.outcomes;
-        let touched = outcomes.iter().filter(|it| is_caused(it)).map(|it| &it.resource).chain(&self.named);
-        touched.filter_map(|name| snapshot.root_named(name)).map(str::to_owned).collect()
+        let plan = self.plan(snapshot).0;
+        let loose = loose::beyond(&plan, snapshot);
+        let touched =
+            plan.outcomes.iter().filter(|it| is_caused(it)).map(|it| &it.resource).chain(&self.named);
+        touched.chain(&loose).filter_map(|name| snapshot.root_named(name)).map(str::to_owned).collect()
+    }
+
+    /// Expects all of them to run as often as in `after`, also those that are only restarted in place.
+    pub fn expectation(&self, snapshot: &Snapshot, after: &Snapshot) -> Expectation {
+        let (roots, active) = (self.roots(snapshot), after.active());
+        let mut expectation = Expectation::of_change(&snapshot.baseline(), &active);
+        expectation.anywhere.extend(after.running().into_iter().filter(|place| roots.contains(&place.root)));
+        expectation
     }
 
     fn simulate(&self, old: &Element, new: &Element) -> Plan {

@@ -140,12 +140,13 @@ pub(crate) fn unsettled(expectation: &Expectation, snapshot: &Snapshot) -> Vec<S
 }
 
 /// Waits until an expectation is met, the first monitors agree, and the cluster has no other plans.
-pub(crate) fn confirm(
-    runner: &mut Runner<'_>,
-    from: &Snapshot,
-    expectation: &Expectation,
-) -> Result<Snapshot, Failure> {
-    Wait::new("settle", from).silent().until(runner, |snapshot| Ok(unsettled(expectation, snapshot)))
+fn confirm(runner: &mut Runner<'_>, from: &Snapshot, expectation: &Expectation) -> Result<Snapshot, Failure> {
+    let watched = runner.vigil().map(|vigil| vigil.roots().clone()).unwrap_or_default();
+    Wait::new("settle", from).silent().until(runner, |snapshot| {
+        let mut unmet = &watched & &snapshot.work().busy;
+        unmet.extend(unsettled(expectation, snapshot));
+        Ok(Vec::from_iter(unmet))
+    })
 }
 
 /// Waits until as many replicas are fit as `before`, by the word of monitors that have run since.

@@ -166,6 +166,6 @@ fn carry_out(worker: &mut Worker<'_, '_>, number: u32) -> Result<(), Failure> {
     let interrupted = plan.outcomes.into_iter().filter(|outcome| {
         outcome.effect.interrupts() || (!outcome.from.is_empty() && outcome.from != outcome.to)
     });
-    worker.planned = interrupted.map(|outcome| outcome.resource).collect();
+    worker.planned = interrupted.map(|outcome| outcome.resource).chain(preview.loose).collect();
     operations::core::execute(&job, number, worker)
 }

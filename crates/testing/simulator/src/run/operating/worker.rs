@@ -109,6 +109,11 @@ impl<'r, 's> Worker<'r, 's> {
             Fault::Cancel => self.life = self.life.max(Life::Cancelled),
             Fault::KillWorker => self.life = Life::Dead,
             Fault::Calendar(..) | Fault::Mend | Fault::Heal | Fault::Start(_) | Fault::Operate(..) => {}
+            // It forgets where the fence device runs, which shifts the balance that places resources without stickiness.
+            Fault::Refresh => {
+                self.is_undisturbed = false;
+                self.run.causes.add(self.run.clock(), &Fault::Clear(String::new()));
+            }
             _ => self.is_undisturbed = false,
         }
         self.run.apply(fault);
@@ -125,6 +130,7 @@ impl<'r, 's> Worker<'r, 's> {
                 Some(Update::Ended(code))
             }
             Some(Update::Rebooting { node }) if self.run.world.is_off(&node) => {
+                self.run.world.crash(&node);
                 self.run.apply(&Fault::Start(node));
                 Some(Update::Ended(0))
             }

@@ -73,7 +73,7 @@ pub(crate) fn prepare(snapshot: &Snapshot, request: &Restart) -> Result<Prepared
             .extend((promoted.len() == 1 && snapshot.hosts(&root, false).len() > 1).then_some(risk));
         return Ok(direct);
     }
-    let mut moved = Expectation::of_change(&snapshot.baseline(), &held.active());
+    let mut moved = stage.expectation(snapshot, &held);
     moved.absent = (&snapshot.active() - &held.active()).into_iter().filter(|it| it.root == root).collect();
     let handed_over = Snapshot::settled(replicas::rescored(snapshot, &held), snapshot.cluster.now);
     let mut rest = prepare_direct(&handed_over, request, &handover.holds)?;
