@@ -303,6 +303,29 @@ fn a_change_is_planned_then_made_and_only_on_what_it_was_planned_for() -> Result
 }
 
 #[test]
+fn a_masked_copy_can_be_edited_and_a_replacement_keeps_state() -> Result<()> {
+    let server = Server::start(&[])?;
+    let first = server.configuration()?;
+    let mark = "uname=\"node2\"><instance_attributes id='n'><nvpair id='m' name='data' value='STALE'/></instance_attributes></node>";
+    let text = first.replace("name=\"fstype\"", "name=\"db_pass\"").replace("uname=\"node2\"/>", mark);
+    ensure!(
+        server.post("/api/v1/do", &json!({"action": "edit", "base": first, "text": text}))?["ok"] == true
+    );
+    let base = demo::cluster::wait_for("the masked secret", Duration::from_secs(30), || {
+        let answer = server.get("/api/v1/configuration?secrets=masked")?;
+        Ok(answer["text"].as_str().filter(|text| text.contains("****")).map(str::to_owned))
+    })?;
+    ensure!(!base.contains("ext4"), "{base}");
+    let renamed = json!({"action": "edit", "base": base, "text": base.replace("disk-fstype", "other")});
+    server.ask("POST", "/api/v1/do", &[], &renamed.to_string())?.refused(409, "other is masked")?;
+    let replaced = json!({"action": "edit", "text": base.replace("/srv", "/data").replace("STALE", "SYNC")});
+    ensure!(server.post("/api/v1/do", &replaced)?["ok"] == true);
+    let cib = std::fs::read_to_string(&server.cib)?;
+    ensure!(["ext4", "/data", "STALE"].iter().all(|value| cib.contains(value)), "{cib}");
+    Ok(())
+}
+
+#[test]
 fn an_edit_keeps_what_others_changed_and_names_a_conflict() -> Result<()> {
     let server = Server::start(&[])?;
     let base = server.configuration()?;

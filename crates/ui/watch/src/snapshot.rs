@@ -404,7 +404,7 @@ mod tests {
             Some(vec![entry("n1"), entry("hidden-node")]),
         );
         let view = whole.with_view(cib("vip"), &cib("vip"));
-        assert!(whole.to_json("").contains("hidden") && !view.to_json("").contains("hidden"));
+        assert!(whole.to_json("").contains("hidden-") && !view.to_json("").contains("hidden-"));
         assert_eq!(view.fencing.map(|history| history.len()), Some(1));
     }
 }

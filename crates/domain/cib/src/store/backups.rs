@@ -6,7 +6,7 @@
 
 use super::{LIVE, Store, StoreError, files};
 use merge::state::{Authors, is_same_intent};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use xml::Element;
 
 pub(super) struct Ring {
@@ -30,9 +30,12 @@ impl Store {
             let both = old.child("configuration").zip(cib.child("configuration"));
             both.is_some_and(|(old, other)| is_same_intent(old, other, authors))
         };
-        let last_kept = || self.read_cib(&self.backup(&INTENT, self.next_number(&INTENT) + INTENT.size - 1));
+        let last = self.backup(&INTENT, self.next_number(&INTENT) + INTENT.size - 1);
         self.link_into(&RECENT)?;
-        if is_like_old(new) && last_kept().is_ok_and(|(last, _)| is_like_old(&last)) {
+        // A failed write is repeated every minute.
+        let signature = |path: &Path| files::read(&*self.disk, &files::signature_of(path)).ok();
+        let is_kept = signature(&last).is_some_and(|last| Some(last) == signature(&self.folder.join(LIVE)));
+        if is_kept || is_like_old(new) && self.read_cib(&last).is_ok_and(|(last, _)| is_like_old(&last)) {
             return Ok(());
         }
         self.link_into(&INTENT)

@@ -163,6 +163,16 @@ mod tests {
     }
 
     #[test]
+    fn a_write_that_keeps_failing_displaces_no_change_of_intent() {
+        let folder = tempfile::tempdir().unwrap();
+        let store = Store::new(folder.path(), CompatLevel::NEWEST);
+        store.write(&cib(1, DB, ""), "then").unwrap();
+        std::fs::create_dir(folder.path().join("cib.new")).unwrap();
+        assert!((0..3).all(|_| store.write(&cib(2, "", ""), "now").is_err()));
+        assert_eq!(files::backups_newest_first(&*store.disk, folder.path(), &INTENT).len(), 1);
+    }
+
+    #[test]
     fn a_password_that_was_hidden_then_or_is_hidden_now_stays_hidden() {
         for (old, current) in [(cib(1, DB, DENY), cib(2, "", "")), (cib(1, DB, ""), cib(2, DB, DENY))] {
             let seen = ask(&old, &current, "olaf", Some("cib-0.raw")).unwrap();

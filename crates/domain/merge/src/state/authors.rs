@@ -42,19 +42,24 @@ impl Authors {
         self.0.get(id).copied()
     }
 
-    /// Records a change of the `<configuration>`. An agent's setting stays the agent's when a person corrects it.
+    /// Records a change of the `<configuration>`. An agent's setting stays the agent's when a person corrects it, and one
+    /// of an unknown author stays unknown.
     pub fn record(&mut self, old: &Element, new: &Element, author: Option<Author>) {
         if self.0.len() >= SETTINGS_MAX {
             self.restrict(new);
         }
         let is_agent = author == Some(Author::Agent);
         let changes = differing([old, new], |section| is_agent || matches!(section, "nodes" | "crm_config"));
-        for setting in changes.into_iter().filter_map(|[old, new]| new.or(old)) {
+        for (was_set, setting) in
+            changes.into_iter().filter_map(|[old, new]| Some((old.is_some(), new.or(old)?)))
+        {
             if self.of(setting.id) == Some(Author::Agent) {
                 continue;
             }
-            self.0.remove(setting.id);
-            if self.0.len() < SETTINGS_MAX && (is_agent || setting.nature(None) == Nature::PresumedState) {
+            let is_own = self.0.remove(setting.id).is_some() || !was_set;
+            if self.0.len() < SETTINGS_MAX
+                && (is_agent || is_own && setting.nature(None) == Nature::PresumedState)
+            {
                 self.0.extend(author.map(|author| (setting.id.to_owned(), author)));
             }
         }

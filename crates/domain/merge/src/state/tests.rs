@@ -50,3 +50,11 @@ fn settings_that_are_set_aside_survive_a_merge_but_not_their_resource() {
     emptied.child_or_insert("resources").clear();
     assert_eq!(restored(emptied.clone()), emptied);
 }
+
+#[test]
+fn a_person_does_not_take_over_what_may_be_state() {
+    let (old, new, mut authors) =
+        (configuration("data=sync", ""), configuration("data=stale", ""), Authors::default());
+    authors.record(&old, &new, Some(Author::Person));
+    assert_eq!(changed(&new, &old, &authors)[0].nature, Nature::PresumedState);
+}
