@@ -67,14 +67,10 @@ pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
     let suite =
         Suite { paths, image: make_image(paths, options.stack.as_deref())?, control_image: OnceLock::new() };
     let begin = Instant::now();
-    let results = jobs::share(options.jobs, &cells, |lab, &cell| {
-        let result = suite.run_cell(&paths.sibling(lab)?, cell);
-        match &result {
-            Ok(summary) => println!("{cell}: {summary}"),
-            Err(error) => println!("{cell}: FAILED: {error:#}"),
-        }
-        Ok((cell, result.ok()))
-    })?;
+    let results = jobs::share(options.jobs, &cell::series(&cells), |lab, series| {
+        Ok(suite.run_series(&paths.sibling(lab)?, series))
+    })?
+    .concat();
     println!("\n{}", cell::table(&results));
     let failed: Vec<String> =
         results.iter().filter(|(_, summary)| summary.is_none()).map(|(cell, _)| cell.to_string()).collect();
@@ -92,10 +88,23 @@ fn make_image(paths: &LabPaths, stack: Option<&str>) -> Result<String> {
 }
 
 impl Suite<'_> {
+    fn run_series(&self, lab: &LabPaths, series: &[Cell]) -> Vec<(Cell, Option<String>)> {
+        let mut reusable = None;
+        let run = |&cell: &Cell| {
+            let result = self.run_cell(lab, cell, &mut reusable);
+            match &result {
+                Ok(summary) => println!("{cell}: {summary}"),
+                Err(error) => println!("{cell}: FAILED: {error:#}"),
+            }
+            (cell, result.ok())
+        };
+        series.iter().map(run).collect()
+    }
+
     /// Returns the cell's entry in the table, or what is wrong.
-    fn run_cell(&self, lab: &LabPaths, cell: Cell) -> Result<String> {
+    fn run_cell(&self, lab: &LabPaths, cell: Cell, reusable: &mut Option<Cluster>) -> Result<String> {
         let folder = self.paths.evidence(&format!("services/{cell}"));
-        let mut cluster = Cluster::up(lab, &self.image, cell.database)?;
+        let mut cluster = reusable.take().map_or_else(|| Cluster::up(lab, &self.image, cell.database), Ok)?;
         let judged = course::run(&mut cluster, cell, Method::Systole).and_then(|course| {
             let problems = verdict::problems(&course, &cluster.answers()?);
             ensure!(problems.is_empty(), "{}\n    {}", course.summary(), problems.join("\n    "));
@@ -106,6 +115,7 @@ impl Suite<'_> {
         }
         let course = judged.map_err(|error| anyhow!("{error:#}\n    see {}", folder.display()))?;
         if course.lost == 0 {
+            *reusable = verdict::is_reusable(&course).then_some(cluster);
             return Ok(course.summary());
         }
         drop(cluster);

@@ -101,6 +101,15 @@ pub(super) fn select(patterns: &[String], is_full: bool) -> Result<Vec<Cell>> {
     Ok(cells)
 }
 
+/// Groups the cells that may share a cluster: the commands without a fault. The longest series come first.
+pub(super) fn series(cells: &[Cell]) -> Vec<Vec<Cell>> {
+    let mut series: BTreeMap<_, Vec<Cell>> = BTreeMap::new();
+    for &cell in cells {
+        series.entry((cell.fault.map(|_| cell), cell.database, cell.condition)).or_default().push(cell);
+    }
+    series.into_values().collect()
+}
+
 /// Formats the summaries of cells; `None` stands for a failed one.
 pub(super) fn table(results: &[(Cell, Option<String>)]) -> String {
     let mut rows = BTreeMap::new();

@@ -7,6 +7,7 @@ use super::database::{ADDRESS, Database, MONITOR_INTERVAL_S};
 use crate::paths::{INSIDE, LabPaths};
 use crate::request::Request;
 use crate::setup::Setup;
+use crate::totem::Totem;
 use crate::tour::testbed::Testbed;
 use crate::tour::workload::UNTRACED;
 use crate::trace::{self, Trace};
@@ -51,29 +52,40 @@ pub(super) struct Cluster {
     pub client: Client,
     pub testbed: Testbed,
     pub trace: Trace,
+    /// Those of the last cell; `None` until the database is configured.
+    pub roles: Option<Roles>,
     database: Database,
 }
 
 impl Cluster {
     pub fn up(paths: &LabPaths, image: &str, database: Database) -> Result<Cluster> {
         let images = vec![image.to_owned(); 4];
-        let setup = Setup { images, members: Some(3), token: 3000, corosync: None, disk: None, watchdog: 5 };
+        let mut setup =
+            Setup { images, members: Some(3), token: 3000, corosync: None, disk: None, watchdog: 5 };
+        // Corosync's idle rotations after each of the agents' updates would take a tenth of the host.
+        let (file, totem) = (tempfile::NamedTempFile::new()?, "seqno_unchanged_const=3".parse::<Totem>());
+        std::fs::write(&file, totem.map_err(anyhow::Error::msg)?.apply(&setup.corosync_conf()))?;
+        setup.corosync = Some(file.path().to_owned());
         let testbed = Testbed::boot(paths, &setup, &UNTRACED)?;
         testbed.run_all(&[1, 2, 3], |number| database.preparation(number))?;
         testbed.until_online()?;
         let client = Client::start(testbed.inside(CLIENT)?, database);
-        Ok(Cluster { client, testbed, trace: Trace::open(&paths.trace())?, database })
+        Ok(Cluster { client, testbed, trace: Trace::open(&paths.trace())?, roles: None, database })
     }
 
     /// Starts the database, and waits until it replicates to all members.
-    pub fn configure(&mut self, condition: Condition) -> Result<Roles> {
+    pub fn configure(&mut self) -> Result<()> {
         std::fs::write(self.testbed.shared.join("db.crm"), self.database.configuration())?;
         self.testbed.run("node1", &format!("crm --force configure load update {INSIDE}/db.crm"))?;
         let end = Instant::now() + STEP_TIMEOUT;
         while !self.is_serving() || !self.is_replicating() {
             ensure!(Instant::now() < end, "the database does not start and replicate");
         }
-        self.rest()?;
+        self.rest()
+    }
+
+    /// Reads the roles off a healthy cluster.
+    pub fn read_roles(&mut self, condition: Condition) -> Result<Roles> {
         let primary = self.testbed.read_trace()?.runs("vip").first().map(|node| (*node).to_owned());
         let primary = primary.context("the address does not run")?;
         let mut replicas = [self.testbed.other(&[&primary])?, String::new()];

@@ -4,18 +4,19 @@
 use super::cluster::Roles;
 use super::database::Database;
 
+/// In the order in which they share a cluster: those that change the least come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Command {
-    Move,
-    Restart,
-    RollingRestart,
-    Drain,
-    NodeRestart,
-    Apply,
     Undo,
     Restore,
+    Apply,
     /// Pacemaker's command, which follows a rule of our own (L9).
     Refresh,
+    Move,
+    RollingRestart,
+    NodeRestart,
+    Restart,
+    Drain,
 }
 
 /// The state in which a command has to leave the cluster if it exits with 0.
@@ -32,23 +33,23 @@ pub(super) enum Promise {
     Nothing,
 }
 
-/// Takes a backup, changes a parameter of the address, and prepares a file that changes it back.
-pub(super) const MISTAKE: &str = "cibadmin --query > /root/backup.xml
+/// Takes a backup unless there is one, changes a parameter of the address, and prepares a file that changes it back.
+pub(super) const MISTAKE: &str = "[ -e /root/backup.xml ] || cibadmin --query > /root/backup.xml
     crm_resource -r vip -p arp_count -v 4
     cibadmin --query > /root/edited.xml
     sed -i '/name=\"arp_count\"/s/value=\"4\"/value=\"5\"/' /root/edited.xml";
 
 impl Command {
     pub const ALL: [Command; 9] = [
-        Command::Move,
-        Command::Restart,
-        Command::RollingRestart,
-        Command::Drain,
-        Command::NodeRestart,
-        Command::Apply,
         Command::Undo,
         Command::Restore,
+        Command::Apply,
         Command::Refresh,
+        Command::Move,
+        Command::RollingRestart,
+        Command::NodeRestart,
+        Command::Restart,
+        Command::Drain,
     ];
 
     pub fn name(self) -> &'static str {

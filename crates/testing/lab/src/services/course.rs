@@ -2,12 +2,13 @@
 //! Runs a cell, and records what the agents and the client have seen.
 
 use super::cell::{Cell, Condition, Fault};
-use super::cluster::{Cluster, Roles};
+use super::cluster::{Cluster, Roles, STEP_TIMEOUT};
 use super::command::{Command, MISTAKE, Promise};
 use crate::tour::FENCING_TIMEOUT;
 use crate::tour::event::{self, Entry, Event};
 use crate::trace;
-use anyhow::{Result, anyhow};
+use crate::web_cluster::until_idle;
+use anyhow::{Result, anyhow, ensure};
 use serde_json::Value;
 use std::ops::Range;
 use std::time::Duration;
@@ -131,19 +132,22 @@ pub(super) fn run(cluster: &mut Cluster, cell: Cell, method: Method) -> Result<C
 /// Brings the cluster into the cell's condition. The agents record a broken replica after the administrator's mistake, so a
 /// command that goes back in time could erase that record.
 fn prepare(cluster: &mut Cluster, cell: Cell) -> Result<Roles> {
-    let roles = cluster.configure(cell.condition)?;
-    let (reverts, is_degraded) =
-        (cell.command.is_some_and(Command::reverts), cell.condition == Condition::Degraded);
-    if reverts {
+    let (is_new, is_degraded) = (cluster.roles.is_none(), cell.condition == Condition::Degraded);
+    if is_new {
+        cluster.configure()?;
+    }
+    let kept = cluster.roles.take().filter(|_| is_degraded);
+    let roles = kept.map_or_else(|| cluster.read_roles(cell.condition), Ok)?;
+    if cell.command.is_some_and(Command::reverts) {
         cluster.testbed.run(&roles.successor, MISTAKE)?;
+        until_idle(&mut cluster.testbed, STEP_TIMEOUT)?;
+        ensure!(cluster.is_serving(), "the client cannot write after the address has restarted");
     }
-    if is_degraded {
+    if is_new && is_degraded {
         cluster.break_replication(&roles.spare)?;
-    }
-    if reverts || is_degraded {
         cluster.rest()?;
     }
-    Ok(roles)
+    Ok(cluster.roles.insert(roles).clone())
 }
 
 fn invoke(cluster: &Cluster, roles: &Roles, script: &str, promise: Promise) -> Result<Invocation> {

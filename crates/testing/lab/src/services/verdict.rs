@@ -47,6 +47,24 @@ fn replay(course: &Course, until: Duration) -> Checker {
     checker
 }
 
+/// Returns the node that has both the address and a promoted instance.
+fn server(checker: &Checker) -> Option<&str> {
+    let promoted = checker.instances().confirmed("db", Role::Promoted);
+    checker.instances().confirmed("vip", Role::Started).into_iter().find(|node| promoted.contains(node))
+}
+
+/// Whether a command has left the cluster in the cell's condition, so that the next cell can use it.
+pub(super) fn is_reusable(course: &Course) -> bool {
+    let is_as_before = match course.cell.condition {
+        Condition::Healthy => course.is_replicating,
+        Condition::Degraded => {
+            plan::traced(during(course, course.period.clone())).iter().all(|step| step.resource == "vip")
+                && server(&replay(course, Duration::MAX)) == Some(&course.roles.primary)
+        }
+    };
+    is_as_before && course.is_serving && first_failure(course).is_none()
+}
+
 fn during(course: &Course, period: Range<Duration>) -> impl Iterator<Item = &Entry> {
     course.trace.iter().filter(move |entry| period.contains(&entry.at))
 }
@@ -106,11 +124,7 @@ fn exit_code(course: &Course, invocation: &Invocation) -> Option<String> {
         return Some("exit code 0, but the client cannot write".to_owned());
     }
     let has_failed = first_failure(course).is_some_and(|at| at < invocation.ended_at);
-    // `pgsql` leaves PGSQL.lock at a demotion, and does not start again until the administrator has removed it.
-    let needs_old_primary =
-        course.cell.database == Database::Pgsql && course.cell.command.is_some_and(|it| it.is_operation());
-    let has_reason =
-        has_failed || course.cell.condition == Condition::Degraded || code == REFUSED && needs_old_primary;
+    let has_reason = has_failed || course.cell.condition == Condition::Degraded;
     (code != 0 && !has_reason).then(|| format!("exit code {code}, but nothing was wrong"))
 }
 
@@ -118,7 +132,7 @@ fn exit_code(course: &Course, invocation: &Invocation) -> Option<String> {
 fn is_kept(course: &Course, invocation: &Invocation) -> bool {
     let checker = replay(course, invocation.ended_at);
     let on = |resource, role| checker.instances().confirmed(resource, role);
-    let server = on("vip", Role::Started).into_iter().find(|node| on("db", Role::Promoted).contains(node));
+    let server = server(&checker);
     match &invocation.promise {
         Promise::ServedBy(node) => server == Some(node),
         Promise::Empty(node) => server.is_some() && !on("db", Role::Started).contains(&node.as_str()),
@@ -189,12 +203,13 @@ fn history(course: &Course, answers: &Answers) -> Vec<String> {
     }
     // A server answers while its agent is still stopping or starting it.
     let is_steady = |at: Duration| {
-        let checker = replay(course, at);
-        let instances = checker.instances();
-        instances
-            .confirmed("vip", Role::Started)
-            .iter()
-            .any(|node| instances.confirmed("db", Role::Promoted).contains(node))
+        let server = server(&replay(course, at)).map(str::to_owned);
+        let balance = during(course, course.period.start..at).map(|entry| match &entry.event {
+            Event::Asked { node, .. } if Some(node) == server.as_ref() => 1,
+            Event::Done { node, action, .. } if Some(node) == server.as_ref() && action != "monitor" => -1,
+            _ => 0,
+        });
+        balance.sum::<i32>() == 0 && server.is_some()
     };
     for outage in &outages {
         let core = outage.start + TOLERANCE..outage.end.saturating_sub(TOLERANCE);
