@@ -146,7 +146,10 @@ impl<'a> Incidents<'a> {
     /// Begins an incident about a node; `node` may be empty.
     pub fn open(&mut self, cause: Cause, event: Event, node: &'a str) -> usize {
         self.hints.clear();
-        self.operation = None;
+        // An agent on a Pacemaker node writes as root, and must not take an operation's consequences.
+        if cause != Cause::Configuration || self.holding(event.at_ms).is_none() {
+            self.operation = None;
+        }
         self.list.push(Incident {
             cause,
             trigger: event.index,

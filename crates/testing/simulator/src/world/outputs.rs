@@ -60,12 +60,6 @@ impl World {
             }
             Output::Event { client, message } => match self.connections.get(&client) {
                 Some(&(Caller::Daemon(to), (_, service))) => {
-                    // The end of a lease changes the configuration, like a command.
-                    let is_hold =
-                        |it: &xml::Element| it.id().is_some_and(|id| id.starts_with(operations::HOLD_PREFIX));
-                    if message.attr("cib_op") == Some("cib_delete") && message.descendants().any(is_hold) {
-                        self.physics.trace(self.now().instant, checker::Event::Change);
-                    }
                     if service == Service::Schedulerd {
                         self.walks.planned(place.0, &message);
                     }
@@ -88,6 +82,12 @@ impl World {
             },
             Output::Disconnect { client } => self.disconnect(client),
             Output::Call { service, call, respond, message } => {
+                // The end of a lease changes the configuration, like a command.
+                let is_hold =
+                    |it: &xml::Element| it.id().is_some_and(|id| id.starts_with(operations::HOLD_PREFIX));
+                if message.attr("cib_op") == Some("cib_delete") && message.descendants().any(is_hold) {
+                    self.physics.trace(self.now().instant, checker::Event::Change);
+                }
                 self.overhear(place.0, &message, service);
                 if service == Service::Schedulerd {
                     self.walks.plans(place.0, &message);

@@ -29,7 +29,7 @@ fn ruled_by_agents(snapshot: &Snapshot) -> BTreeSet<&str> {
         .collect()
 }
 
-/// Returns the primitives that the plan leaves running, but that such a value can move or stop: by a rule, for lack of
+/// Returns the primitives that the plan leaves running, but that such a value can move or stop: by a rule or a score, for lack of
 /// stickiness, or because they depend on one of these.
 pub(crate) fn beyond(plan: &Plan, snapshot: &Snapshot) -> BTreeSet<String> {
     if plan.uncertain.is_empty() {
@@ -40,12 +40,19 @@ pub(crate) fn beyond(plan: &Plan, snapshot: &Snapshot) -> BTreeSet<String> {
     // The instances of a clone stay where they are, but its promoted role may not.
     let can_move = |it: &&Place| it.is_promoted || it.unit == it.primitive;
     let movable = unsticky.iter().filter(can_move).map(|it| (&*it.root, it.is_promoted));
-    let loose: BTreeSet<(&str, bool)> = movable.chain(ruled.into_iter().map(|root| (root, false))).collect();
+    // An instance that starts may rate itself above the promoted one.
+    let started = plan.outcomes.iter().filter(|it| is_caused(it) && !it.to.is_empty());
+    let started = started.filter_map(|it| snapshot.root_named(&it.resource));
+    let contested = started.filter(|root| !snapshot.hosts(root, true).is_empty()).map(|root| (root, true));
+    let loose: BTreeSet<(&str, bool)> =
+        movable.chain(contested).chain(ruled.into_iter().map(|root| (root, false))).collect();
     if loose.is_empty() {
         return BTreeSet::new();
     }
     let bans = loose.into_iter().map(|(root, is_promoted)| Hold::ban(root, None, is_promoted)).collect();
-    let lost = &snapshot.active() - &Stage::new(snapshot, bans, String::new()).settled().active();
+    let hit = Stage::new(snapshot, bans, String::new()).interrupted(snapshot);
+    let mut lost = snapshot.active();
+    lost.retain(|it| hit.contains(&(it.primitive.clone(), it.node.clone())));
     let named: BTreeSet<&String> =
         plan.outcomes.iter().filter(|it| is_caused(it) && it.interrupts()).map(|it| &it.resource).collect();
     lost.into_iter()

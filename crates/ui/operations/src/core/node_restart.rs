@@ -140,6 +140,10 @@ fn update(runner: &mut Runner<'_>, drained: &Snapshot, node: &str, command: &str
         if let Some(end) = end {
             check_end(node, end, progress, began.since(*ended_at.get_or_insert(began)))?;
             if let Some(back) = snapshot.filter(|it| progress != Departure::NotYet && is_back(it, node)) {
+                // A command may restart its node by fencing it.
+                if progress == Departure::Lost {
+                    runner.note(format!("warning: {node} has left without a shutdown"));
+                }
                 return runner.vigil().map_or(Ok(()), |vigil| vigil.check_resources(&back, Some(node)));
             }
         }

@@ -18,7 +18,7 @@ use xml::Element;
 const TRANSITIONS_MAX: usize = 10;
 
 /// A primitive that is active on a node. A promoted instance has two: one with `is_promoted`, and one without.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct Place {
     /// The ID, without the number of an anonymous instance.
     pub primitive: String,

@@ -10,6 +10,7 @@ use diagnostics::Failure;
 use model::ExitCode;
 use model::flaw::{self, Flaw};
 use std::collections::BTreeSet;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::time::Duration;
 
 /// The shortest time between two queries.
@@ -69,6 +70,7 @@ impl<'a> Wait<'a> {
             runner.timeout.unwrap_or_else(|| self.from.longest_timeout() + scoring + TIMEOUT_MARGIN);
         let (mut progressed, mut busy, mut reached) = (runner.now(), runner.now(), None);
         let mut fewest = if names.is_empty() { usize::MAX } else { names.len() };
+        let mut seen = BTreeSet::from([fingerprint(self.from)]);
         let reason = loop {
             let began = runner.now();
             runner.check_cancelled()?;
@@ -78,6 +80,10 @@ impl<'a> Wait<'a> {
                     runner.vigil().map_or(Ok(()), |vigil| vigil.check(&snapshot))?;
                     runner.keep_holds(&snapshot)?;
                     names = unmet(&snapshot)?;
+                    // A chain of orderings can take long before it reaches anything that is awaited.
+                    if runner.vigil().is_some() && seen.insert(fingerprint(&snapshot)) {
+                        progressed = began;
+                    }
                     reached = names.is_empty().then(|| reached.unwrap_or(began));
                     if reached.is_some_and(|reached| began.since(reached) >= self.steady) {
                         return Ok(snapshot);
@@ -113,6 +119,11 @@ impl<'a> Wait<'a> {
         runner.report(Event::GaveUp { goal, names });
         Err(Failure::new(ExitCode::TIMEOUT, text))
     }
+}
+
+/// Tells placements apart. One that comes again is no progress.
+fn fingerprint(snapshot: &Snapshot) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::new().hash_one(snapshot.running())
 }
 
 /// Returns the state once no probe is outstanding. Until then, no plan can tell what it would interrupt.

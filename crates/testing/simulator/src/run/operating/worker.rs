@@ -121,6 +121,11 @@ impl<'r, 's> Worker<'r, 's> {
 
     fn continue_update(&mut self) {
         self.update = match self.update.take() {
+            Some(Update::Installing { node, .. })
+                if !self.run.world.physics.has_power(&node) || !self.run.world.can_hear(self.desk, &node) =>
+            {
+                Some(Update::Ended(1))
+            }
             Some(Update::Installing { node, until, code: 0 }) if until <= self.run.clock() => {
                 self.agenda.end_update(self.run, &node);
                 self.run.apply(&Fault::Stop(node.clone()));
