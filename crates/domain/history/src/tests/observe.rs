@@ -55,8 +55,8 @@ fn disabling_a_member_disables_the_rest_of_its_group() {
     };
     let expected = [
         "modify|resources/group[g]/primitive[b]/meta_attributes[m]/nvpair[p]|target-role=Started|Stopped",
-        "resource|b|stopped|g",
-        "resource|c|stopped|g",
+        "resource|b|stopped|g|0",
+        "resource|c|stopped|g|0",
     ];
     assert_eq!(lines(cib(&group("Started"), ""), cib(&group("Stopped"), "")), expected);
 }
