@@ -17,6 +17,7 @@
 //! ```
 
 mod consistency;
+pub mod hold;
 mod managed;
 mod order;
 pub mod secrets;

@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Simulates an operation, one stage after the other.
+
+use super::environment::Environment;
+use super::request::{Job, Operation};
+use super::runner::Runner;
+use super::snapshot::Snapshot;
+use super::stage::{Stage, add_outcomes, is_caused};
+use super::{drain, listed, node_restart, relocate, replicas, restart, rolling, standby, wait};
+use advice::plan::Plan;
+use diagnostics::Failure;
+use std::collections::BTreeSet;
+
+/// The predicted course of an operation.
+#[derive(Default)]
+pub struct Preview {
+    /// `None` if there is nothing to do.
+    pub plan: Option<Plan>,
+    /// The resources that are interrupted although the user has not named them or their node.
+    pub collateral: BTreeSet<String>,
+    pub notes: Vec<String>,
+    /// Further reasons to ask before going ahead. The notes have the details.
+    pub risks: Vec<String>,
+    /// The reason not to go ahead.
+    pub refusal: Option<Failure>,
+}
+
+/// Simulates a job. Waits for outstanding probes first.
+pub fn preview(job: &Job, environment: &mut dyn Environment) -> Result<Preview, Failure> {
+    let snapshot = wait::known_state(&mut Runner::new(job, 0, environment))?;
+    let mut preview = Preview::default();
+    let stage = match &job.operation {
+        Operation::Restart(request) => Some(restart::prepare(&snapshot, request)?.stage),
+        Operation::RollingRestart { resource } => {
+            preview.refusal = rolling::check_instances(&snapshot, resource).err();
+            let mut state = snapshot.clone();
+            for step in rolling::instance_steps(&snapshot, resource)? {
+                state = match restart::prepare(&state, &step) {
+                    Ok(prepared) => preview.add(&state, prepared.stage),
+                    Err(_) if preview.plan.is_some() && preview.refusal.is_some() => break,
+                    Err(failure) => return Err(failure),
+                };
+            }
+            None
+        }
+        Operation::Move { resource, to, from, force } => {
+            relocate::prepare(&snapshot, resource, to.as_deref(), from.as_deref(), *force)?.map(|it| it.stage)
+        }
+        Operation::Drain { node, force } => {
+            let node = snapshot.node_name(node)?;
+            (!drain::is_drained(&snapshot, &node)).then(|| drain::prepare_drain(&snapshot, &node, *force).0)
+        }
+        Operation::Undrain { node } => {
+            let node = snapshot.node_name(node)?;
+            standby::is_in_standby(&snapshot, &node).then(|| drain::prepare_undrain(&snapshot, &node).0)
+        }
+        Operation::RestartNodes { nodes, force, .. } => {
+            preview.refusal = rolling::check_ready(&snapshot, &snapshot.roots()).err();
+            let local = environment.local_node();
+            let nodes = node_restart::steps(&snapshot, nodes, local.as_deref())?;
+            preview.notes.push(format!(
+                "the order is {}; a resource may move again when its new node is drained",
+                nodes.join(", ")
+            ));
+            preview.notes.extend(local.filter(|local| nodes.contains(local)).map(|local| {
+                format!("a reboot of {local} ends this command; {local} then stays in standby until 'systole node undrain {local}'")
+            }));
+            nodes.iter().fold(snapshot.clone(), |state, node| {
+                let mut stage = drain::prepare_drain(&state, node, *force).0;
+                stage.later.push(Vec::new());
+                preview.add(&state, stage)
+            });
+            None
+        }
+    };
+    if let Some(stage) = stage {
+        preview.add(&snapshot, stage);
+    }
+    Ok(preview)
+}
+
+impl Preview {
+    /// Adds a stage that begins at `before`, and returns the state at its end.
+    fn add(&mut self, before: &Snapshot, stage: Stage) -> Snapshot {
+        let (plan, after) = stage.plan(before);
+        let interrupted = || plan.outcomes.iter().filter(|outcome| outcome.is_interrupted_by_change());
+        self.collateral
+            .extend(interrupted().map(|it| it.resource.clone()).filter(|it| !stage.named.contains(it)));
+        let held = stage.settled();
+        for root in interrupted().filter_map(|it| before.root_named(&it.resource)).collect::<BTreeSet<_>>() {
+            self.add_replication_risks(before, &held, root);
+        }
+        self.notes.extend(stage.notes.into_iter().chain(stage.risks.clone()));
+        self.risks.extend(stage.risks);
+        self.refusal = self.refusal.take().or(stage.refusal);
+        self.plan = Some(match self.plan.take() {
+            Some(earlier) => concatenated(earlier, plan),
+            None => plan,
+        });
+        after
+    }
+
+    fn add_replication_risks(&mut self, before: &Snapshot, held: &Snapshot, root: &str) {
+        let (replicas, hosts, promoted) =
+            (replicas::of(before, root), held.hosts(root, false), held.hosts(root, true));
+        for demoted in replicas.iter().filter(|it| it.is_promoted && !promoted.contains(&it.host)) {
+            if let Some(file) = demoted.lock_file.as_ref().filter(|_| replicas.len() > 1) {
+                let risk = format!("{root} will fail to start again on {}", demoted.host);
+                self.notes.push(format!(
+                    "{risk}: its agent leaves {file} there. Bring that copy up to date, delete the file, and run \
+                     'crm_resource --cleanup --resource {root}'"
+                ));
+                self.risks.push(risk);
+            }
+        }
+        let standbys =
+            || replicas.iter().filter(|it| hosts.contains(&it.host) && !promoted.contains(&it.host));
+        if promoted.len() == 1 && standbys().next().is_some() && standbys().all(|it| it.is_fit == Some(false))
+        {
+            let risk = format!("{root} is left without a working replica");
+            let unfit = listed(standbys().map(|it| &it.host));
+            self.notes.push(format!("{risk}, as its agent rules out {unfit}; synchronous writes would wait"));
+            self.risks.push(risk);
+        }
+    }
+}
+
+fn concatenated(mut plan: Plan, later: Plan) -> Plan {
+    plan.steps.extend(later.steps);
+    plan.complete &= later.complete;
+    plan.fenced.extend(later.fenced.into_iter().filter(|fenced| !fenced.in_baseline));
+    let effects = later.outcomes.into_iter().filter(is_caused);
+    add_outcomes(&mut plan, effects.collect());
+    plan
+}
