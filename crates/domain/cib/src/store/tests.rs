@@ -359,8 +359,9 @@ fn what_is_damaged_is_not_used_and_the_newest_backup_is() {
 #[test]
 fn backups_begin_again_after_the_last_number() {
     let state = with_cibs(103);
-    let backups = state.names.keys().filter(|path| path.to_string_lossy().ends_with(".raw")).count();
-    assert_eq!(backups, 100);
+    let names = || state.names.keys().map(|path| path.to_string_lossy());
+    let count = |ring: &str| names().filter(|name| name.starts_with(ring) && name.ends_with(".raw")).count();
+    assert_eq!((count("/cib/cib-"), count("/cib/cib.intent-")), (100, 102));
     let content = |name: &str| {
         let number = state.names.get(Path::new(name)).unwrap();
         String::from_utf8(state.inodes.get(*number).unwrap().content.clone()).unwrap()
