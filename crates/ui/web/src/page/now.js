@@ -56,7 +56,7 @@ function drawProblems() {
     others.length > 5 && h("p.soft", {}, `and ${others.length - 5} more`)));
   const failures = sorted(seen.state.failure).filter((failure) => !wrongItems().some((item) => nameOf(failure) === item.id) && !(pieceOf(nameOf(failure)) || {}).missing_agent);
   if (failures.length) cards.push(drawFailures(failures));
-  return cards;
+  return cards.sort((a, b) => a.matches(".warn, .good") - b.matches(".warn, .good"));
 }
 
 // A top-level resource or a primitive by its ID, and the top-level resource that contains it.
