@@ -20,10 +20,11 @@ pub struct Dimension {
     parts: fn(usize) -> Parts,
 }
 
-pub const DIMENSIONS: [Dimension; 10] = [
+pub const DIMENSIONS: [Dimension; 11] = [
     Dimension { name: "resources", small: 1_000, parts: resources },
     Dimension { name: "nodes", small: 10, parts: nodes },
     Dimension { name: "grouped", small: 200, parts: grouped },
+    Dimension { name: "cloned", small: 100, parts: cloned },
     Dimension { name: "restarted", small: 200, parts: restarted },
     Dimension {
         name: "colocated",
@@ -133,6 +134,18 @@ fn resources(count: usize) -> Parts {
 fn nodes(count: usize) -> Parts {
     let clone = format!("<clone id='everywhere'>{}</clone>", primitive("instance", ""));
     Parts { nodes: count, resources: primitives(FEW) + &clone, ..Parts::default() }
+}
+
+/// A cloned group, with a resource that prefers its nodes.
+fn cloned(count: usize) -> Parts {
+    Parts {
+        resources: format!(
+            "<clone id='everywhere'>{}</clone><primitive id='near' class='ocf' provider='pacemaker' type='Dummy'/>",
+            grouped(count).resources
+        ),
+        constraints: "<rsc_colocation id='nearby' rsc='near' with-rsc='everywhere' score='100'/>".to_owned(),
+        ..Parts::default()
+    }
 }
 
 fn grouped(count: usize) -> Parts {

@@ -29,11 +29,9 @@ impl Assigner<'_> {
         self.placement.resource_mut(group).assigning = true;
         self.status.resource_mut(group).role = self.status.resource(first).role;
         self.record_scores(group, "pcmk__group_assign");
-        let mut node = None;
-        for &member in members {
-            let assigned = self.assign(member, prefer, stop_if_fail);
-            node = node.or(assigned);
-        }
+        let node = self.within_group(group, |this| {
+            members.iter().fold(None, |node, &member| node.or(this.assign(member, prefer, stop_if_fail)))
+        });
         let next_role = self.status.resource(first).next_role;
         self.status.resource_mut(group).next_role = next_role;
         let entry = self.placement.resource_mut(group);

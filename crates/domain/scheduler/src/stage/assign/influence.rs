@@ -73,7 +73,7 @@ impl Assigner<'_> {
             nonnegative: self.cluster.resource(primary).variant == Variant::Clone,
             active: true,
         };
-        let mut nodes = self.with_chain_scores(colocation, primary);
+        let mut nodes = self.with_chain_scores(merge, primary);
         if nodes.is_none() {
             nodes = Some(self.placement.resource(primary).allowed.clone());
             self.add_colocated_scores(dependent, primary, &mut nodes, &merge);
@@ -109,15 +109,21 @@ impl Assigner<'_> {
             let (target, merge) = (visit.target, visit.merge);
             let constraint = self.placement.colocation(colocation);
             let other = if merge.this_with { constraint.primary } else { constraint.dependent };
-            let factor = merge.factor * constraint.score.value() as f32 / Score::INFINITY.value() as f32;
             if !merge.this_with && !self.has_influence(colocation) {
                 continue;
             }
-            let further = Merge { colocation: Some(colocation), factor, active: true, ..merge };
+            let further = self.follow(&merge, colocation);
             let sum = visits.last_mut().map(|visit| std::mem::take(&mut visit.sum));
             current = self.enter(other, target, sum, &further, &mut visits);
         }
         *nodes = current;
+    }
+
+    /// Returns the parameters for the next colocation on a path.
+    pub(super) fn follow(&self, merge: &Merge, colocation: ColocationId) -> Merge {
+        let score = self.placement.colocation(colocation).score;
+        let factor = merge.factor * score.value() as f32 / Score::INFINITY.value() as f32;
+        Merge { colocation: Some(colocation), factor, active: true, ..*merge }
     }
 
     /// Pushes a frame for `source` and returns `None`, or returns `nodes` unchanged if the source is skipped.
@@ -188,7 +194,7 @@ impl Assigner<'_> {
         Some(visit.sum)
     }
 
-    fn add_matching_scores(
+    pub(super) fn add_matching_scores(
         &mut self,
         nodes: &mut NodeTable,
         source: ResourceId,

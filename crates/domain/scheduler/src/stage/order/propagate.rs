@@ -367,7 +367,11 @@ impl Orderer<'_> {
             return self.update_ordered_instances(first, then, node, filter);
         }
         let mut change = self.update_ordered(first, then, filter);
+        // These change no action, and a clone's start has one for the probe of each member.
+        let is_inert = filter.kind == relation::ORDERED
+            || filter.kind == relation::UNRUNNABLE_FIRST_BLOCKS && filter.flags.runnable;
         if self.cluster.resource(resource).variant == Variant::Group
+            && !is_inert
             && let Some(group) = self.actions[then].resource
         {
             change |= self.update_group_members(first, then, group, node, filter);
