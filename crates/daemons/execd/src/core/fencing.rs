@@ -47,6 +47,9 @@ pub(super) struct Fencer {
     ready: bool,
     last_call: i32,
     calls: BTreeMap<i32, Purpose>,
+    /// The agents of the started devices whose last operation has succeeded, by resource. A clean-up does not remove a device
+    /// from the fencer, and starting it elsewhere would move other resources to balance the nodes (rule L9).
+    healthy: BTreeMap<String, messages::execd::Agent>,
     /// Operations that wait for the connection.
     awaited_by: BTreeSet<OpNumber>,
 }
@@ -68,6 +71,7 @@ impl Executor {
     pub(super) fn fencer_up(&mut self) {
         self.fencer.ready = false;
         self.fencer.calls.clear();
+        self.fencer.healthy.clear();
         self.call_fencer(Request::Register { client_name: "pacemaker-execd".into() }, Purpose::Hello, 0);
     }
 
@@ -231,7 +235,20 @@ impl Executor {
                 _ => {}
             }
         }
+        let started = self.resources.get(&resource).filter(|known| known.device == DeviceState::Started);
+        if !ended.is_ok() || action == "stop" {
+            self.fencer.healthy.remove(&resource);
+        } else if let Some(known) = started {
+            self.fencer.healthy.insert(resource, known.agent.clone());
+        }
         self.finish(number, ended, now);
+    }
+}
+
+impl Fencer {
+    /// Returns the state of a resource that is being registered.
+    pub(super) fn state_of(&self, id: &str, agent: &messages::execd::Agent) -> DeviceState {
+        if self.healthy.get(id) == Some(agent) { DeviceState::Started } else { DeviceState::Stopped }
     }
 }
 

@@ -401,7 +401,7 @@ impl Executor {
                 active: None,
                 recurring: Vec::new(),
                 has_failed: false,
-                device: fencing::DeviceState::default(),
+                device: self.fencer.state_of(id, agent),
             },
         );
         self.log(Level::Info, format!("Cached agent information for '{id}'"));
