@@ -128,6 +128,7 @@ impl Migrations {
                 self.0.entry((target.clone(), resource.to_owned())).or_insert(migration);
             }
         }
+        self.0.keys().for_each(|(target, resource)| hide_earlier_arrival(input, target, resource));
         let (now, mut cluster) = (cib.io.now.wall, None);
         self.0.retain(|(target, resource), migration| {
             if unfinished.iter().any(|action| action.resource.as_ref() == Some(resource)) {
@@ -167,6 +168,14 @@ fn node_id(cib: &CibClient<'_>, name: &str) -> String {
 
 fn instances<'a>(cluster: &'a Cluster, id: &'a str) -> impl Iterator<Item = &'a scheduler::Resource> {
     cluster.resources.iter().filter(move |it| !it.state.removed && (*it.id == *id || it.xml.id() == Some(id)))
+}
+
+/// The `migrate_from` of an earlier visit would make the open migration look complete. Without it, the scheduler continues that.
+fn hide_earlier_arrival(input: &mut Element, target: &str, resource: &str) {
+    let entry = state_mut(input, target).and_then(|state| history_mut(state, resource));
+    if let Some(entry) = entry.filter(|entry| !may_be_active(entry)) {
+        entry.remove_elements(|op| op.attr("operation") == Some("migrate_from"));
+    }
 }
 
 /// Whether the agent may still be running on the source.
