@@ -7,6 +7,7 @@ use super::state::{Signal, State, StateName};
 use super::timer::DC_REPLY_TIMEOUT;
 use super::{Context, Controld};
 use graph::walk::Next;
+use messages::controller::Envelope;
 use messages::core::{Level, Output, Service};
 use model::{ExitCode, Flaw, Score, flaw};
 
@@ -41,7 +42,7 @@ impl Controld {
                 self.cx.follower().answer_offer(&offer, false);
             }
             (State::Dc(_), Signal::JoinOffer(offer)) => self.cx.follower().answer_offer(&offer, true),
-            (State::Pending { .. }, Signal::JoinResult(result)) => self.cx.follower().confirm(&result, false),
+            (State::Pending { .. }, Signal::JoinResult(result)) => self.confirm_join(&result, false),
             (State::NotDc, Signal::JoinResult(_)) => {
                 self.wait_for_dc("I_JOIN_RESULT");
                 self.cx.follower().announce();
@@ -81,7 +82,7 @@ impl Controld {
                     self.as_dc(|dc, cx| dc.offer_one(cx, request.src.as_deref()));
                 }
             }
-            Signal::JoinResult(result) if joining => self.cx.follower().confirm(&result, true),
+            Signal::JoinResult(result) if joining => self.confirm_join(&result, true),
             Signal::JoinConfirm(confirmation) => Dc::process_confirmation(&mut self.cx, &confirmation),
             Signal::Integrated if matches!(dc.phase, Phase::Integration { .. }) => {
                 let deadline = self.cx.io.now.instant + self.cx.view.options.join_finalization_timeout;
@@ -266,6 +267,11 @@ impl Controld {
         self.require_daemons();
         self.as_dc(Dc::take_over);
         self.as_dc(Dc::offer_all);
+    }
+
+    fn confirm_join(&mut self, result: &Envelope, is_dc: bool) {
+        self.cx.operations().reassert_remote_results();
+        self.cx.follower().confirm(result, is_dc);
     }
 
     fn become_follower(&mut self) {

@@ -86,6 +86,11 @@ impl ResourceHistory {
         self.recurring.retain(|known| known.interval != result.interval || known.action != result.action);
     }
 
+    /// Returns the last result of a one-shot operation, including migrations and failures.
+    pub fn newest(&self) -> Option<&OpResult> {
+        self.last.iter().chain(&self.latest).max_by_key(|result| result.call_id)
+    }
+
     /// Whether the resource may be active.
     pub fn is_active(&self) -> bool {
         self.last.as_ref().is_some_and(|last| may_run_after(&last.action, last.interval, last.rc))

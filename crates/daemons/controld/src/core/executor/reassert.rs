@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Results that arrive while this node's history is on its way to the DC (rule J2).
+//! The results that a join could lose (rule J2): those of remote nodes, and those that arrive while this node's history is on its way.
 //!
 //! The DC overwrites the CIB's history with the one it was sent. Results recorded in between would be lost, and a failed monitor
 //! does not report again. So the node records them a second time once its history is written.
@@ -8,6 +8,8 @@ use super::Executor;
 use crate::core::context::Operations;
 use messages::execd::OpResult;
 use model::ExecStatus;
+use model::status::brings_up;
+use std::collections::BTreeMap;
 use xml::Element;
 
 impl Executor {
@@ -18,6 +20,28 @@ impl Executor {
 }
 
 impl Operations<'_> {
+    /// Records the last operation of each resource on the hosted remote nodes again. The join's CIB may come from a partition
+    /// that has not seen it, and remote nodes do not join. An entry that the CIB has already does not change.
+    pub fn reassert_remote_results(&mut self) {
+        let connected = self.remotes.connected();
+        for name in self.remotes.hosted().iter().filter(|name| connected.contains(name)) {
+            self.at_remote(name, |remote| {
+                let Executor { history, ops, .. } = &*remote.executor;
+                let ended =
+                    history.values().filter_map(|known| Some((known.agent.clone(), known.newest()?.clone())));
+                let pending = ops.iter().filter(|op| !op.recurs() && super::is_recordable(&op.result.action));
+                let all = ended.chain(pending.map(|op| (op.agent.clone(), op.pending())));
+                let last: BTreeMap<_, _> = all.map(|entry| (entry.1.resource.clone(), entry)).collect();
+                // A pending stop would read as a completed one.
+                for (agent, result) in
+                    last.values().filter(|(_, it)| it.status != ExecStatus::Pending || brings_up(&it.action))
+                {
+                    remote.record(agent, result, None);
+                }
+            });
+        }
+    }
+
     /// Keeps a result that is being recorded or erased.
     pub(super) fn note_since_history(&mut self, result: &OpResult) {
         let Some(since) = &mut self.executor.since_history else { return };
