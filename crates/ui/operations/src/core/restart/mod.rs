@@ -74,7 +74,8 @@ fn stop(
         Means::Ban { fallback } => match (runner.hold(holds), fallback) {
             (Ok(()), _) => {
                 runner.report(Event::Begun);
-                let stopped = Wait::new(STOP, before).expect(runner, &prepared.stopped)?;
+                let stopped =
+                    Wait::new(STOP, before).until(runner, |now| Ok(still_to_stop(prepared, now)))?;
                 runner.hold(prepared.start_holds.clone())?;
                 Ok(stopped)
             }
@@ -85,6 +86,15 @@ fn stop(
             (Err(failure), _) => Err(failure),
         },
     }
+}
+
+/// An idle cluster stops no further dependent, so waiting for one would only prolong the outage. An agent's update can abort the
+/// transition after the demotion, and a stop that is ordered after a demotion is blocked from then on, as under Pacemaker.
+fn still_to_stop(prepared: &Prepared, snapshot: &Snapshot) -> Vec<String> {
+    if snapshot.is_partial || !snapshot.work().is_idle() {
+        return prepared.stopped.unmet(snapshot);
+    }
+    Expectation { absent: prepared.subject.clone(), ..Expectation::default() }.unmet(snapshot)
 }
 
 /// Disables `holders` until the expectation is met or given up. `is_requested` says that they are the request's.
