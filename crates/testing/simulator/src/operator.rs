@@ -33,6 +33,7 @@ pub(crate) struct Operator {
     /// Resources whose monitor failures are ignored.
     unheeded: BTreeSet<String>,
     is_in_maintenance: bool,
+    pub has_shutdown_lock: bool,
 }
 
 /// An unacknowledged change.
@@ -194,6 +195,7 @@ impl Operator {
 
     /// Enables `shutdown-lock`.
     pub fn lock_on_shutdown(&mut self, world: &mut World, by: &str) {
+        self.has_shutdown_lock = true;
         let limit = pair("lock-limit", "shutdown-lock-limit", "3min");
         set_options(world, by, [pair("lock", "shutdown-lock", "true"), limit]);
     }

@@ -39,10 +39,17 @@ fn missing(evidence: &Evidence<'_>, placed: &Placed) -> Vec<String> {
     let is_there = |resource, role| {
         evidence.instances.state(resource, role, &placed.node).is_some_and(|state| state != State::Fenced)
     };
+    // After a start has timed out, its recovery leaves no trace while the executor waits for the killed agent.
+    let is_starting_elsewhere = |Side { resource, role }: &Side| {
+        !evidence.configuration.resource(resource).is_cloned
+            && evidence.instances.of(resource, *role).any(|(_, instance)| instance.state == State::Beginning)
+    };
     let own =
         evidence.configuration.together.iter().filter(|it| it.dependent.is(&placed.resource, placed.role));
     let unmet = own.filter(|it| {
-        is_there(&placed.resource, placed.role) && !is_there(&it.primary.resource, it.primary.role)
+        is_there(&placed.resource, placed.role)
+            && !is_there(&it.primary.resource, it.primary.role)
+            && !is_starting_elsewhere(&it.primary)
     });
     unmet.map(|it| format!("{placed} is left without {}", it.primary)).collect()
 }

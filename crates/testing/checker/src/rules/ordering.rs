@@ -15,7 +15,9 @@ pub(super) fn mandatory(evidence: &Evidence<'_>, event: &Event) -> Vec<String> {
     let orderings = evidence.configuration.orderings.iter();
     let lacking = |placed: &Placed| -> Vec<String> {
         let own = orderings.clone().filter(|it| it.then.is(&placed.resource, placed.role));
-        let unmet = own.filter(|it| providers(evidence, it, &placed.node).next().is_none());
+        let unmet = own.filter(|it| {
+            providers(evidence, it, &placed.node).next().is_none() && !is_being_demoted(evidence, it)
+        });
         unmet.map(|it| format!("{placed} lacks {}, which is ordered before it", it.first)).collect()
     };
     match event {
@@ -31,6 +33,13 @@ pub(super) fn mandatory(evidence: &Evidence<'_>, event: &Event) -> Vec<String> {
         }
         _ => Vec::new(),
     }
+}
+
+/// When an ordering restarts a promoted instance in place, Pacemaker plans no promotion yet, so nothing waits for one.
+fn is_being_demoted(evidence: &Evidence<'_>, Ordering { first, .. }: &Ordering) -> bool {
+    first.role == Role::Promoted
+        && evidence.configuration.orderings.iter().any(|it| it.then.resource == first.resource)
+        && evidence.instances.of(&first.resource, first.role).any(|(_, it)| it.state == State::Ending)
 }
 
 /// Returns the nodes on which the cluster may take `first` to be active, as far as they matter on `node`.

@@ -55,6 +55,8 @@ pub(crate) struct Causes {
     is_revoked: bool,
     /// Nodes whose controller reports quorum.
     quorate: BTreeSet<String>,
+    /// Nodes that have not been probed since their boot. A parked node returns to service long after its fault.
+    unprobed: BTreeSet<String>,
     /// The number of facts already checked.
     judged: usize,
     pub violations: Vec<Violation>,
@@ -78,6 +80,7 @@ impl Causes {
             maintenance_since: None,
             is_revoked: false,
             quorate: BTreeSet::new(),
+            unprobed: BTreeSet::new(),
             judged: 0,
             violations: Vec::new(),
         }
@@ -217,8 +220,11 @@ impl Causes {
                 let text = format!("{text}, after {:.3?}", fact.at.elapsed());
                 self.violations.push(Violation { kind: Kind::Liveness, check: "explained", text });
             }
+            self.unprobed.extend((fact.what == What::Booted).then(|| fact.node.clone()));
             if !matches!(fact.what, What::Absent(_)) {
                 self.quiet_since = at;
+            } else if self.unprobed.remove(&fact.node) {
+                (self.open.moves, self.quiet_since) = (true, at);
             }
         }
         self.judged = facts.len();

@@ -542,6 +542,10 @@ impl Run {
     fn take_back(&mut self) {
         self.causes.add(self.clock(), &Fault::Maintenance(false));
         self.causes.add(self.clock(), &Fault::Clear(String::new()));
+        // Ignored failures count again.
+        if self.operator.ignores_monitors() {
+            self.causes.add(self.clock(), &Fault::Moody(String::new()));
+        }
         self.operator.take_back(&mut self.world, &self.names);
         let needs = [
             (Feature::Unfencing, Fault::AddFabric),

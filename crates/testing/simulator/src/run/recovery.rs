@@ -55,6 +55,10 @@ impl Run {
     pub(super) fn check_reboot_loops(&mut self) {
         let facts = self.world.physics.facts();
         let recent = facts.iter().skip(std::mem::replace(&mut self.facts_before, facts.len()));
+        // No node is parked then (rule P2), so it reboots as under Pacemaker.
+        if self.operator.has_shutdown_lock || self.world.physics.topology.has(Feature::Unfencing) {
+            return;
+        }
         for (_, node) in &self.world.physics.probe_fails {
             let fencings = recent.clone().filter(|fact| fact.what == What::Fenced && fact.node == *node);
             let times: Vec<_> = fencings.map(|fact| fact.at).collect();
