@@ -79,6 +79,8 @@ const UNTYPED: &[(&str, &[&str])] = &[
             "cargo xtask lab procedures --jobs 4",
             "cargo xtask lab procedures remote/refresh",
             "cargo xtask lab procedures sbd maintenance-node",
+            "cargo xtask lab services --jobs 4",
+            "cargo xtask lab services paf/degraded/move",
             "cargo xtask lab up debian debian debian --disk 200",
             "cargo xtask lab wait",
         ],
