@@ -36,7 +36,7 @@ pub async fn probe(ipc: &ClientOptions, primaries: Vec<RedisPrimary>) -> Probes 
 }
 
 /// Runs [`probe`] on the local node.
-pub(crate) fn probe_local(primaries: Vec<RedisPrimary>) -> Probes {
+pub fn probe_local(primaries: Vec<RedisPrimary>) -> Probes {
     match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => {
             let probes = runtime.block_on(probe(&ClientOptions::from_environment(), primaries));

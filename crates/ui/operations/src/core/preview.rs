@@ -6,8 +6,11 @@ use super::request::{Job, Operation};
 use super::runner::Runner;
 use super::snapshot::Snapshot;
 use super::stage::{Stage, add_new, add_outcomes, is_caused};
-use super::{drain, listed, loose, node_restart, relocate, replicas, restart, rolling, standby, wait};
+use super::{
+    drain, listed, loose, node_restart, refusal, relocate, replicas, restart, rolling, standby, wait,
+};
 use advice::plan::Plan;
+use advice::verdict::{Kind, Probes, RedisPrimary, Sight, Subject, Verdict};
 use diagnostics::Failure;
 use std::collections::BTreeSet;
 
@@ -23,6 +26,10 @@ pub struct Preview {
     pub notes: Vec<String>,
     /// Further reasons to ask before going ahead. The notes have the details.
     pub risks: Vec<String>,
+    /// The top-level resources that lose a promoted instance.
+    demoted: BTreeSet<String>,
+    /// Those of them whose agents do not report broken replication.
+    unchecked: Verdict,
     /// The reason not to go ahead.
     pub refusal: Option<Failure>,
 }
@@ -78,6 +85,13 @@ pub fn preview(job: &Job, environment: &mut dyn Environment) -> Result<Preview, 
     if let Some(stage) = stage {
         preview.add(&snapshot, stage);
     }
+    if !preview.demoted.is_empty() {
+        let verdict =
+            Verdict::of(&snapshot.cluster, &advice::health::health(&snapshot.cluster, &[]), Sight::Whole);
+        let is_demoted =
+            |subject: &Subject| matches!(subject, Subject::Resource(name) if preview.demoted.contains(name));
+        preview.unchecked = verdict.without(|it| it.kind != Kind::Unchecked || !is_demoted(&it.subject));
+    }
     if let Some(plan) = &mut preview.plan {
         preview.loose = loose::beyond(plan, &snapshot);
         let clause =
@@ -88,6 +102,22 @@ pub fn preview(job: &Job, environment: &mut dyn Environment) -> Result<Preview, 
 }
 
 impl Preview {
+    /// Has `probe` ask the servers what their agents do not report. A server does not tell which of its replicas is stale.
+    pub fn check_replication(&mut self, probe: impl FnOnce(Vec<RedisPrimary>) -> Probes) {
+        let primaries = self.unchecked.redis_primaries();
+        if primaries.is_empty() {
+            return;
+        }
+        let probes = Probes { redis: probe(primaries).redis, ..Probes::default() };
+        for concern in std::mem::take(&mut self.unchecked).with_probes(&probes).concerns() {
+            if concern.kind == Kind::Replica {
+                self.refusal.get_or_insert(refusal(format!("{concern}. Repair or stop that replica first")));
+            } else {
+                self.notes.push(concern.to_string());
+            }
+        }
+    }
+
     /// Adds a stage that begins at `before`, and returns the state at its end.
     fn add(&mut self, before: &Snapshot, stage: Stage) -> Snapshot {
         let (plan, after) = stage.plan(before);
@@ -112,6 +142,7 @@ impl Preview {
         let (replicas, hosts, promoted) =
             (replicas::of(before, root), held.hosts(root, false), held.hosts(root, true));
         for demoted in replicas.iter().filter(|it| it.is_promoted && !promoted.contains(&it.host)) {
+            self.demoted.insert(root.to_owned());
             if let Some(file) = demoted.lock_file.as_ref().filter(|_| replicas.len() > 1) {
                 let risk = format!("{root} will fail to start again on {}", demoted.host);
                 self.notes.push(format!(

@@ -249,3 +249,19 @@ fn what_other_tools_write_into_a_hold_outlasts_it() {
         assert!(site.node("n2").descendants().any(|pair| pair.attr("value") == Some("east")));
     }
 }
+
+#[test]
+fn redis_keeps_its_primary_while_a_replica_does_not_follow() {
+    for (answer, expected) in
+        [(Ok(2), (false, false)), (Ok(1), (true, false)), (Err("no".to_owned()), (false, true))]
+    {
+        let mut site = Site::new("redis", ["3", "2", "2"]);
+        let mut preview = site.preview(Operation::Drain { node: "n1".into(), force: false }).unwrap();
+        preview.check_replication(|mut primaries| advice::verdict::Probes {
+            redis: [(primaries.remove(0), answer)].into(),
+            ..Default::default()
+        });
+        let is_unknown = preview.notes.iter().any(|note| note.contains("not checked"));
+        assert_eq!((preview.refusal.is_some(), is_unknown), expected);
+    }
+}
