@@ -28,7 +28,7 @@ pub(super) struct Link {
     read: Option<Read>,
     /// The last query for the whole CIB.
     status_query: Option<i32>,
-    /// The version of the configuration in use; `None` before the first read.
+    /// The version of the configuration in use; `None` before the first read, and once a join has discarded it.
     version: Option<ConfigVersion>,
     /// The CIB manager has notified a change that no read under way covers.
     has_changed: bool,
@@ -200,6 +200,13 @@ impl Fencer {
     pub(super) fn cib_event(&mut self, message: &Element, now: Now) {
         let Ok(notification) = Notification::from_xml(message) else { return };
         if notification.rc.is_ok() && touches_configuration(&notification.patch) {
+            // A join can replace a minority's CIB by one with a lower version, which the one in use must not pass for (rule F3).
+            if let [Some(source), Some(target)] = versions(&notification.patch)
+                && target <= source
+            {
+                self.cib.version = None;
+                return self.read_cib();
+            }
             self.cib.has_changed = true;
             if !self.timers.is_set(&Timer::ReadCib) {
                 self.timers.set(Timer::ReadCib, now.instant, READ_DELAY);
@@ -208,10 +215,14 @@ impl Fencer {
     }
 }
 
+fn versions(patch: &Element) -> [Option<ConfigVersion>; 2] {
+    ["source", "target"].map(|end| patch.descend(&["version", end]).map(ConfigVersion::of))
+}
+
 /// Whether a patch changes the configuration or its version. True for an unknown patch format.
 fn touches_configuration(patch: &Element) -> bool {
-    let version = |end| patch.descend(&["version", end]).map(ConfigVersion::of);
-    if patch.attr("format") != Some("2") || version("source") != version("target") {
+    let [source, target] = versions(patch);
+    if patch.attr("format") != Some("2") || source != target {
         return true;
     }
     patch.elements_named("change").any(|change| {
