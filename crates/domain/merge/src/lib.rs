@@ -16,6 +16,7 @@
 //! # Ok::<(), xml::ParseError>(())
 //! ```
 
+pub mod client;
 mod consistency;
 pub mod hold;
 mod managed;

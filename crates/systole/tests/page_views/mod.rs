@@ -69,16 +69,16 @@ pub fn a_standby_is_not_reported_as_fencing(browser: &mut Browser, node: &str) -
     browser.read(&format!("[data-node={node}] button"), "End standby")?;
     browser.click("#views button", "History")?;
     // The demo has fenced nodes before, so only the entries about the standby count.
-    let check = |browser: &mut Browser, entries: &str| -> Result<()> {
-        browser.read(entries, "standby")?;
+    let check = |browser: &mut Browser, entries: &str, word: &str| -> Result<()> {
+        browser.read(entries, word)?;
         let texts = format!("[...document.querySelectorAll('{entries}')].map((one) => one.innerText)");
-        let entry = browser.find(&format!("{texts}.find((text) => text.includes('standby'))"))?.to_string();
+        let entry = browser.find(&format!("{texts}.find((text) => text.includes('{word}'))"))?.to_string();
         ensure!(entry.contains(node) && !entry.contains("fenced"), "{entry}");
         Ok(())
     };
-    check(browser, "#timeline .incidents a")?;
+    check(browser, "#timeline .incidents a", "drain")?;
     browser.click("#tabs a", "Transitions")?;
-    check(browser, "#past .times > li")
+    check(browser, "#past .times > li", "standby")
 }
 
 fn tool(cib: &Path, arguments: &[&str]) -> Command {

@@ -4,13 +4,14 @@
 use super::base::{self, Base};
 use super::commit::merged;
 use super::document::Document;
-use super::lineage::{APPLY_CLIENT, Lineage};
+use super::lineage::Lineage;
 use super::log;
 use super::revisions::{CURRENT, RevisionId, Revisions, UNDO_CLIENT, unknown};
 use super::state::{Keep, kept_note, labels};
 use cib_client::masked_values;
 use diagnostics::Failure;
 use merge::Conflict;
+use merge::client::APPLY_CLIENT;
 use merge::state::{Changed, Nature};
 use model::ExitCode;
 use operations::listed;

@@ -8,13 +8,13 @@
 use super::document::Document;
 use super::revisions::{Revision, RevisionId, Revisions};
 use diagnostics::Failure;
+use merge::client::APPLY_CLIENT;
 use model::ExitCode;
 use operations::listed;
 use std::collections::BTreeSet;
 use std::path::Path;
 use xml::{Element, Escaping};
 
-pub(super) const APPLY_CLIENT: &str = "systole-apply";
 /// The hexadecimal digits of each half of a tag.
 const DIGITS: usize = 6;
 

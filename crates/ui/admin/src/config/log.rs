@@ -3,7 +3,6 @@
 
 use super::commit::merged;
 use super::document::Document;
-use super::lineage::APPLY_CLIENT;
 use super::revisions::{Revision, RevisionId, Revisions};
 use super::state::Keep;
 use advice::plan::Difference;
@@ -48,8 +47,7 @@ impl Step {
 
     /// Returns the client name without the tag of an applied file.
     fn client(&self) -> Option<&str> {
-        let client = self.revision.root.attr("update-client")?;
-        Some(if client.starts_with(APPLY_CLIENT) { APPLY_CLIENT } else { client })
+        self.revision.root.attr("update-client").map(merge::client::untagged)
     }
 }
 

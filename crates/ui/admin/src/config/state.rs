@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Keeps [state](merge::state), standby and maintenance out of a change that does not name them.
+//! Keeps [state], standby and maintenance out of a change that does not name them.
 
 use super::document::Document;
 use merge::state::{self, Authors, Changed, Nature};
