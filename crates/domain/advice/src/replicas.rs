@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fitness {
     Promotable,
-    /// It replicates, but the agent lets only a synchronous replica take over.
+    /// The instance replicates, but the agent lets only a synchronous replica take over.
     Following,
     /// The agent has set no promotion score.
     Unrated,

@@ -148,7 +148,7 @@ pub enum Fault {
     Operate(String, Task),
     /// The operation in progress gets ctrl-C.
     Cancel,
-    /// Its worker is killed.
+    /// The operation's worker is killed.
     KillWorker,
 }
 

@@ -10,7 +10,7 @@ const CHANGES_MAX: usize = 64;
 #[derive(Debug)]
 struct Made<'a> {
     change: Change<'a>,
-    /// Its incident; `None` if it has none, or was made in a whole cluster.
+    /// The change's incident; `None` if it has none, or was made in a whole cluster.
     incident: Option<usize>,
 }
 

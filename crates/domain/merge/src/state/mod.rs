@@ -30,7 +30,7 @@ pub enum Nature {
     Intent,
     /// Standby or maintenance.
     Mode,
-    /// It is in a place for state, and its author is unknown.
+    /// The setting is in a place for state, and its author is unknown.
     PresumedState,
     State,
 }

@@ -27,7 +27,7 @@ pub(super) struct Acknowledged {
     pub at: Duration,
 }
 
-/// It writes until it is dropped.
+/// The client writes until it is dropped.
 pub(super) struct Client(Arc<Mutex<Vec<Acknowledged>>>);
 
 impl Client {

@@ -27,7 +27,7 @@ pub(super) const STEP_TIMEOUT: Duration = Duration::from_secs(420);
 /// The members, by what they were before the cell's event.
 #[derive(Clone, Debug)]
 pub(super) struct Roles {
-    /// It has the address.
+    /// The node with the address.
     pub primary: String,
     /// The replica with the better promotion score. Commands run there.
     pub successor: String,
@@ -37,7 +37,7 @@ pub(super) struct Roles {
     pub target: String,
 }
 
-/// What Systole says at the end of a cell.
+/// Systole's answers at the end of a cell.
 #[derive(Default)]
 pub(super) struct Answers {
     pub explanation: String,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What differs between the databases: their configuration, their client and their replication link.
+//! The databases: their configuration, their client and their replication link.
 
 /// The cluster's address, through which the client writes.
 pub(super) const ADDRESS: &str = "10.99.0.100";

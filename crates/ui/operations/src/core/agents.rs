@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What operations know of particular agents, from the sources of resource-agents 4.12 and PAF 2.3.
+//! The behaviour of particular agents, from the sources of resource-agents 4.12 and PAF 2.3.
 
 use scheduler::{Cluster, NodeId, ResourceId};
 

@@ -44,9 +44,9 @@ pub struct Change<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Status {
     Unsynced,
-    /// It is from a manager whose own was incomplete, and a partition with quorum has not chosen it.
+    /// The status is from a manager whose own was incomplete, and a partition with quorum has not chosen it.
     Partial,
-    /// It is from such a manager's answer to the DC's sync. The join goes on with it, and so completes it (rule C4).
+    /// The status is from such a manager's answer to the DC's sync. The join goes on with it, and so completes it (rule C4).
     Adopted,
     /// A peer has supplied a complete one, or no peer could.
     Full,

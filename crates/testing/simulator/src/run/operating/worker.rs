@@ -23,7 +23,7 @@ const UPDATE_TAKES: Duration = Duration::from_secs(20);
 enum Life {
     Running,
     Cancelled,
-    /// Its code runs to its end, but nothing reaches the cluster.
+    /// The worker's code runs to its end, but nothing reaches the cluster.
     Dead,
 }
 
