@@ -13,8 +13,9 @@ use crate::{ResourceId, Variant};
 use model::Score;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A colocation has one summary for each weight with which paths reach it, and those can be very many.
-const WEIGHTS_MAX: usize = 32;
+/// The limit on the work for summaries. A colocation has one for each weight with which paths reach it, and in a dense graph each
+/// assignment outdates most of them. The walk has a budget of its own.
+const STEPS_PER_COLOCATION: usize = 32;
 
 /// The effect of a sequence of additions on one node's score.
 #[derive(Clone, Copy, Default)]
@@ -76,6 +77,7 @@ pub(super) struct Chains {
     instance: Option<ResourceId>,
     /// By node, as the summaries assume it. The assignment of a remote connection changes it.
     available: Vec<bool>,
+    steps: usize,
 }
 
 impl Chains {
@@ -107,7 +109,8 @@ impl Assigner<'_> {
         let first = self.step(merge).filter(|_| self.is_plain(primary))?;
         let available: Vec<bool> = self.status.nodes.iter().map(|node| node.is_available()).collect();
         if available != self.chains.available {
-            self.chains = Chains { available, instance: self.chains.instance, ..Chains::default() };
+            self.chains.available = available;
+            self.chains.summaries.clear();
         }
         let mut nodes = self.placement.resource(primary).allowed.clone();
         let zero = Allowed { score: 0, ..*nodes.iter().flatten().next()? };
@@ -164,12 +167,13 @@ impl Assigner<'_> {
                 continue;
             }
             let known = self.chains.summaries.entry(id).or_default();
-            let weights = known.range((step.link.0, 0)..=(step.link.0, u32::MAX)).count();
-            if known.contains_key(&step.link) || weights >= WEIGHTS_MAX || path.contains(&id) {
+            let is_exhausted = self.chains.steps > STEPS_PER_COLOCATION * self.placement.colocations.len();
+            if known.contains_key(&step.link) || is_exhausted || path.contains(&id) {
                 continue;
             }
             known.insert(step.link, None);
             let colocations = self.placement.with_this_colocations(self.cluster, self.status, id).into_iter();
+            self.chains.steps += 1 + colocations.len();
             let further = colocations
                 .filter(|&it| self.has_influence(it))
                 .map(|it| self.step(self.follow(&step.merge, it)));
