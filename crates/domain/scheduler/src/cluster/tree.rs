@@ -43,7 +43,12 @@ impl Cluster {
         if *resource.id == *configured || resource.xml.id() == Some(configured) {
             return Some(id);
         }
-        resource.children.iter().find_map(|&child| self.made_from(child, configured))
+        // The members of a cloned group have its instance number. A search would take quadratic time for their histories.
+        let number = resource.id.rsplit_once(':').filter(|_| resource.variant == Variant::Group);
+        let member = number.and_then(|(_, number)| self.resource_named(&format!("{configured}:{number}")));
+        member
+            .filter(|&member| self.resource(member).parent == Some(id))
+            .or_else(|| resource.children.iter().find_map(|&child| self.made_from(child, configured)))
     }
 
     /// Returns the members of a group instance, or else the instance itself.

@@ -138,12 +138,13 @@ fn nodes(count: usize) -> Parts {
 
 /// A cloned group, with a resource that prefers its nodes.
 fn cloned(count: usize) -> Parts {
+    let members = each(count, |n| primitive(&format!("member{n}"), ""));
     Parts {
         resources: format!(
-            "<clone id='everywhere'>{}</clone><primitive id='near' class='ocf' provider='pacemaker' type='Dummy'/>",
-            grouped(count).resources
+            "<clone id='everywhere'><group id='all'>{members}</group></clone>{}",
+            primitives(1)
         ),
-        constraints: "<rsc_colocation id='nearby' rsc='near' with-rsc='everywhere' score='100'/>".to_owned(),
+        constraints: "<rsc_colocation id='near' rsc='r0' with-rsc='everywhere' score='100'/>".to_owned(),
         ..Parts::default()
     }
 }
