@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a plan says besides its actions: new lint findings, lost redundancy, and what it does not know.
+//! A plan's caveats: new lint findings, lost redundancy, and uncertain outcomes.
 
 use advice::lint::Finding;
 use advice::plan::Plan;

@@ -96,7 +96,7 @@ fn update_in_standby(
 enum Departure {
     NotYet,
     Left,
-    /// It has left without a shutdown.
+    /// The node has left without a shutdown.
     Lost,
 }
 

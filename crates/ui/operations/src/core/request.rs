@@ -4,10 +4,10 @@
 use std::time::Duration;
 use xml::Element;
 
-/// What a restart looks after.
+/// The precautions of a restart.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Care {
-    /// It hands a promoted role over, ends at the first failure, and waits for monitors and replicas.
+    /// The restart hands a promoted role over, ends at the first failure, and waits for monitors and replicas.
     #[default]
     Full,
     /// Like Pacemaker's `crm_resource --restart`, it ends as soon as the resources are active again.

@@ -25,7 +25,7 @@ const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 /// The time that the cluster gets to recover from a failure, before its state is reported.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// What the CIB has of an operation's holds.
+/// The state of an operation's holds in the CIB.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Placement {
     Absent,

@@ -19,7 +19,7 @@ pub(crate) struct Stage {
     pub proposed: Element,
     /// The holds that replace these in turn, each once the last have taken effect.
     pub later: Vec<Vec<Hold>>,
-    /// What the step stops, it starts again.
+    /// The step starts the resources again that it stops.
     pub is_restart: bool,
     /// The primitives that the user expects to be interrupted.
     pub named: BTreeSet<String>,
