@@ -63,7 +63,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: cases(), failure_persistence: None, max_shrink_iters: 4_000, ..ProptestConfig::default() })]
 
     #[test]
-    fn what_must_hold_holds(list in prop::collection::vec(any::<u16>(), 0..1_500)) {
+    fn random_cibs_keep_scheduler_invariants(list in prop::collection::vec(any::<u16>(), 0..1_500)) {
         let text = random_cib::cib(&mut Choices::from_list(list));
         if let Err(error) = check(&text) {
             return Err(TestCaseError::fail(format!("{error}\n{text}")));
@@ -72,7 +72,7 @@ proptest! {
 }
 
 #[test]
-fn what_must_hold_holds_for_seeds() {
+fn seeded_cibs_keep_scheduler_invariants() {
     for seed in 0..u64::from(cases()) {
         let text = random_cib::cib(&mut Choices::from_seed(seed));
         if let Err(error) = check(&text) {
