@@ -147,8 +147,13 @@ impl ActionPlanner<'_> {
         let is_promoted = |id: &ResourceId| self.status.resource(*id).role == Role::Promoted;
         let is_stuck = |id: &ResourceId| {
             let ends = required(*id, &[Task::Demote, Task::Stop]);
-            // An unclean node is fenced first.
-            let can_be_lost = |node: NodeId| self.status.node(node).unclean;
+            // An unclean node is fenced first. Without fencing a lost node counts as down, but not one that only this
+            // unrunnable stop has made unclean.
+            let can_be_lost = |node: NodeId| {
+                let is_fenced =
+                    self.cluster.options.fencing_enabled || self.cluster.launcher_of(node).is_some();
+                self.status.node(node).unclean && (is_fenced || self.cluster.node(node).state.unclean)
+            };
             let cannot_be = |action: &Action| !action.runnable && !action.node.is_some_and(can_be_lost);
             is_promoted(id) && ends.iter().any(|&end| cannot_be(&self.actions[end]))
         };
