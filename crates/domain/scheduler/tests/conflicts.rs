@@ -279,6 +279,27 @@ fn nothing_begins_that_a_shutdown_or_a_removed_resource_would_have_to_wait_for()
 }
 
 #[test]
+fn the_dc_promotes_an_instance_again_that_an_ordering_restarts() {
+    let meta = format!("<meta_attributes id='m'>{}</meta_attributes>", pairs("m", &[("promotable", "true")]));
+    let case = Case {
+        resources: format!("{}<clone id='c'>{meta}{}</clone>", primitives("a"), primitives("db")),
+        constraints: order("a", "c") + "<rsc_location id='l' rsc='c' role='Promoted' node='n1' score='9'/>",
+        history: started("db", 0).replace("start", "promote"),
+        options: NO_PROBES,
+        ..Case::default()
+    };
+    let (cluster, _) = scheduler::unpack(&case.cib(), model::WallTime::from_secs(1_700_000_000));
+    for is_for_dc in [true, false] {
+        let graph =
+            scheduler::schedule(&cluster, &scheduler::Options { is_for_dc, ..Default::default() }).graph;
+        let has = |key: &str| {
+            graph.synapses.iter().flat_map(|it| &it.actions).any(|it| *it.identity.operation_key == *key)
+        };
+        assert_eq!(["db_stop_0", "db_promote_0", "c_promoted_0"].map(has), [true, is_for_dc, is_for_dc]);
+    }
+}
+
+#[test]
 fn the_dc_is_told_which_monitors_follow_a_failure_on_any_node() {
     let monitored = |id| {
         primitive(id, &format!("<operations><op id='{id}-m' name='monitor' interval='60s'/></operations>"))

@@ -17,6 +17,7 @@ mod parts;
 mod pending;
 mod probes;
 mod remote;
+mod repromotion;
 pub(crate) mod scores;
 
 use crate::plan::Plan;
@@ -71,6 +72,7 @@ pub(crate) fn run(cluster: &Cluster, options: &Options, begins: &mut dyn FnMut(S
         .schedule_fencing_and_shutdowns(options.is_for_dc);
     if options.is_for_dc {
         failed::mark_monitors(cluster, &status, &mut actions);
+        repromotion::order_after_starts(cluster, &status, &mut actions);
         pending::keep_in_graph(cluster, &mut actions);
         pending::mark_queued(
             cluster,
