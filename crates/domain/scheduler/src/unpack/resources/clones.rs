@@ -216,15 +216,9 @@ impl ResourceReader<'_> {
 
     /// Returns the node on which an instance or a member is active or pending. There is at most one at this point.
     fn occupied_node(&self, id: ResourceId) -> Option<NodeId> {
-        let resource = self.cluster.resource(id);
-        if resource.children.is_empty() {
-            return self
-                .status
-                .resource(id)
-                .active_on
-                .first()
-                .copied()
-                .or(self.status.resource(id).pending_node);
+        let (resource, state) = (self.cluster.resource(id), self.status.resource(id));
+        if !state.has_occupied_child {
+            return state.active_on.first().copied().or(state.pending_node);
         }
         resource.children.iter().find_map(|&child| self.occupied_node(child))
     }

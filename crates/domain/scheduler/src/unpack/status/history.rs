@@ -380,12 +380,19 @@ impl StatusReader<'_> {
         }
     }
 
+    pub(super) fn occupy_parent(&mut self, resource: ResourceId) {
+        if let Some(parent) = self.cluster.resource(resource).parent {
+            self.status.resource_mut(parent).has_occupied_child = true;
+        }
+    }
+
     /// Records that a resource is active on a node.
     pub(super) fn add_active(&mut self, resource: ResourceId, node: NodeId, failed: bool) {
         if self.status.resource(resource).active_on.contains(&node) {
             return;
         }
         self.status.resource_mut(resource).active_on.push(node);
+        self.occupy_parent(resource);
         let is_primitive = self.cluster.resource(resource).variant == Variant::Primitive;
         if is_primitive {
             self.status.node_mut(node).running.push(resource);

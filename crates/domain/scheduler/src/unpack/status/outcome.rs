@@ -658,6 +658,7 @@ impl StatusReader<'_> {
         if state.pending_action.is_none() && !outcome.is_probe() {
             state.pending_action = Some(Arc::from(outcome.task.as_str()));
             state.pending_node = Some(outcome.node);
+            self.occupy_parent(resource);
         }
     }
 }
