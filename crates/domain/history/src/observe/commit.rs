@@ -40,12 +40,8 @@ impl Commit {
         let text = |name| self.request.attr(name).unwrap_or_default();
         let source = line::hash(&[text("src"), text("cib_clientid"), text("cib_callid")]);
         let is_agent = state::Author::of_request(&self.request) == Some(state::Author::Agent);
-        let author = Author {
-            user: text("cib_user"),
-            client: merge::client::untagged(text("cib_clientname")),
-            origin: text("src"),
-            is_agent,
-        };
+        let author =
+            Author { user: text("cib_user"), client: text("cib_clientname"), origin: text("src"), is_agent };
         let partition = Partition { members: Some(&self.members), is_quorate: self.is_quorate };
         let add = |lines: &mut Vec<String>, fact: Fact<'_>| {
             // A microsecond apart, which keeps their order.

@@ -27,6 +27,7 @@ pub(super) fn differences<'a>(
     secrets: &'a Secrets<'a>,
     emit: Emit<'_>,
 ) {
+    let author = Author { client: merge::client::untagged(author.client), ..author };
     let mut differ = Differ { author, version, secrets, path: String::new(), count: 0, emit };
     differ.children(Some(old), Some(new));
     if differ.count > DIFFERENCES_MAX {

@@ -283,6 +283,19 @@ fn a_restart_of_nodes_is_one_incident() {
 }
 
 #[test]
+fn a_replica_that_drops_out_is_an_incident_unless_an_operation_explains_it() {
+    let veto = |second| {
+        format!("{second} change|a|b|n1|0.2|modify|nodes/node[n2]/x/nvpair[p]|master-db=1|-1000|agent")
+    };
+    assert_eq!(incidents(&format!("{}; {}", veto(120), veto(121))), ["attribute n2"]);
+    let standby = "100 change|a|b|n2|0.2|create|nodes/node[n2]/x/nvpair[p]|standby=|on";
+    assert_eq!(
+        incidents(&format!("{standby}; {}; 130 op|n2|db|stop|0|0|0|0|0|25000", veto(120))),
+        ["standby n2"]
+    );
+}
+
+#[test]
 fn an_agents_write_is_a_cause_only_outside_other_incidents() {
     let score =
         |at| format!("{at} change|root|b|n1|0.{at}|modify|nodes/node[n2]/x/nvpair[s]|master-db=1|2|agent");

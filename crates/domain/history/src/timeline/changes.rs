@@ -3,7 +3,7 @@
 
 use super::incidents::{BURST_MS, QUIET_MS};
 use super::{Builder, Cause, Event};
-use crate::{Attribute, Change, ChangeKind};
+use crate::{Attribute, Change, ChangeKind, Fact};
 
 /// The time that a clone's notifications, which are not recorded, may put between two events of an incident, in milliseconds.
 const NOTIFICATIONS_MS: i64 = 10_000;
@@ -86,6 +86,20 @@ impl<'a> Builder<'a> {
 fn is_routine(change: &Change<'_>) -> bool {
     change.node().is_some()
         || (change.path.starts_with("crm_config") && model::options::cluster_option(change.name).is_none())
+}
+
+/// Returns the node whose replica an agent rules out, by a negative promotion score or by the status of `pgsql`. Commits may wait
+/// for that replica, although no operation follows.
+pub(super) fn vetoed_node<'a>(fact: &Fact<'a>) -> Option<&'a str> {
+    let is_veto = |name: &str, value: &str| {
+        name.starts_with("master-") && value.starts_with('-')
+            || name.ends_with("-data-status") && value == "DISCONNECT"
+    };
+    match fact {
+        Fact::Attribute(it) if is_veto(it.name, it.value) => Some(it.node),
+        Fact::Change(it) if it.is_by_agent && is_veto(it.name, it.new) => it.node(),
+        _ => None,
+    }
 }
 
 fn mode_cause(name: &str, value: &str) -> Option<Cause> {

@@ -200,7 +200,9 @@ impl<'a> Incidents<'a> {
     /// Adds an event that needs no incident of its own to the one in progress, without prolonging that.
     pub fn mention(&mut self, event: Event, within_ms: i64) -> bool {
         let incident = self.holding(event.at_ms).or_else(|| self.latest(event.at_ms, within_ms, |_| true));
-        incident.inspect(|incident| self.get(*incident).events.push(event.index)).is_some()
+        let Some(events) = incident.map(|it| &mut self.list[it].events) else { return false };
+        events.extend((events.last() != Some(&event.index)).then_some(event.index));
+        true
     }
 
     /// Notes a changed attribute. During an incident it is usually a consequence, such as a promotion score.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Turns events into incidents, outages and the states of nodes and resources over time, in one pass.
+//! Turns events into incidents, outages and the states of nodes and resources over time.
 //!
 //! Times are in milliseconds since the epoch. Events, incidents and outages refer to each other by their positions.
 
@@ -24,11 +24,11 @@ use crate::line::Line;
 use blind::Blind;
 use discards::Discards;
 use holds::Holds;
-use incidents::Incidents;
+use incidents::{BURST_MS, Incidents};
 use nodes::Nodes;
 use partitions::Partitions;
 use resources::Resources;
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 /// Copies of one event lie within this time of each other, in microseconds.
 const COPIES_WITHIN_US: i64 = 600_000_000;
@@ -74,6 +74,16 @@ impl<'a> Timeline<'a> {
         // Journals are nearly sorted, and then the stable sort takes linear time.
         events.sort();
         remove_copies(&mut events);
+        // Only later events show whether an operation has led to a veto, or follows from it.
+        match Timeline::build(events, &BTreeSet::new()) {
+            (timeline, lone) if lone.is_empty() => timeline,
+            (timeline, lone) => Timeline::build(timeline.events, &lone).0,
+        }
+    }
+
+    /// The events `lone` begin incidents. Also returns the vetoes of agents that belong to none.
+    fn build(events: Vec<Line<'a>>, lone: &BTreeSet<usize>) -> (Timeline<'a>, BTreeSet<usize>) {
+        let mut vetoes = BTreeSet::new();
         let mut builder = Builder {
             incidents: Incidents::default(),
             nodes: Nodes::default(),
@@ -86,15 +96,25 @@ impl<'a> Timeline<'a> {
             discards: Discards::default(),
         };
         for (index, line) in events.iter().enumerate() {
-            if let Some(fact) = line.fact() {
-                builder.apply(Event { index, at_ms: line.at_ms() }, fact);
+            let (event, Some(fact)) = (Event { index, at_ms: line.at_ms() }, line.fact()) else { continue };
+            if let Some(node) = changes::vetoed_node(&fact) {
+                vetoes.insert(index);
+                if lone.contains(&index)
+                    && builder.incidents.latest(event.at_ms, BURST_MS, |_| true).is_none()
+                {
+                    builder.incidents.open(Cause::Attribute, event, node);
+                }
             }
+            builder.apply(event, fact);
         }
         let mut nodes = builder.nodes.finish();
         builder.blind.mask_nodes(&mut nodes);
         let (resources, outages) = builder.resources.finish(&builder.blind);
         let incidents = builder.incidents.finish(&outages);
-        Timeline { events, incidents, outages, nodes, resources }
+        for index in incidents.iter().flat_map(|it| &it.events) {
+            vetoes.remove(index);
+        }
+        (Timeline { events, incidents, outages, nodes, resources }, vetoes)
     }
 }
 
