@@ -8,6 +8,7 @@ use std::io;
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
+use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 /// Corosync does not answer during a change of membership.
@@ -22,10 +23,10 @@ pub async fn probe(ipc: &ClientOptions, primaries: Vec<RedisPrimary>) -> Probes 
     if !ipc.name_prefix.is_empty() {
         return Probes::default();
     }
-    let mut asked = tokio::task::JoinSet::new();
+    let mut asked = JoinSet::new();
     for primary in primaries {
         asked.spawn(async {
-            let answer = limited(following_replicas(&primary.host, primary.port)).await;
+            let answer = following_replicas(&primary).await;
             (primary, answer)
         });
     }
@@ -52,11 +53,30 @@ async fn limited<T>(request: impl Future<Output = Result<T, impl ToString>>) -> 
     timeout(TIMEOUT, request).await.map_err(|_| NO_ANSWER)?.map_err(|error| one_line(&error.to_string()))
 }
 
-async fn following_replicas(host: &str, port: u16) -> io::Result<usize> {
+/// Asks the primary, or else the replicas: the fault that has broken their links may also keep this node from the primary.
+async fn following_replicas(primary: &RedisPrimary) -> Result<usize, String> {
+    let ask = |host: &String| limited(replication_info(host.clone(), primary.port));
+    let error = match ask(&primary.host).await {
+        Ok(answer) => return Ok(count_following(&answer)?),
+        Err(error) => error,
+    };
+    let answers = JoinSet::from_iter(primary.replicas.iter().map(ask)).join_all().await;
+    match answers
+        .iter()
+        .flatten()
+        .filter(|it| it.lines().any(|line| line == "master_link_status:down"))
+        .count()
+    {
+        0 => Err(error),
+        broken => Ok(answers.len() - broken),
+    }
+}
+
+async fn replication_info(host: String, port: u16) -> io::Result<String> {
     let (mut stream, mut answer) = (TcpStream::connect((host, port)).await?, String::new());
     stream.write_all(b"INFO replication\r\nQUIT\r\n").await?;
     stream.take(ANSWER_BYTES_MAX).read_to_string(&mut answer).await?;
-    count_following(&answer).map_err(io::Error::other)
+    Ok(answer)
 }
 
 /// Counts lines such as `slave0:ip=10.0.0.2,port=6379,state=online,offset=14,lag=0`.
@@ -75,6 +95,25 @@ fn count_following(answer: &str) -> Result<usize, &'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn replicas_are_asked_if_the_primary_is_out_of_reach() {
+        let replica = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let port = replica.local_addr().unwrap().port();
+        tokio::spawn(async move {
+            for status in ["down", "up"] {
+                let mut stream = replica.accept().await.unwrap().0;
+                stream.read_exact(&mut [0; 24]).await.unwrap();
+                stream
+                    .write_all(format!("role:slave\r\nmaster_link_status:{status}\r\n").as_bytes())
+                    .await
+                    .unwrap();
+            }
+        });
+        let primary = RedisPrimary { host: "127.0.0.2".into(), port, replicas: vec!["127.0.0.1".into()] };
+        assert_eq!(following_replicas(&primary).await, Ok(0));
+        assert!(following_replicas(&primary).await.is_err());
+    }
 
     #[test]
     fn only_online_replicas_that_acknowledge_count() {

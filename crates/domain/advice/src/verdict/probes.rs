@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Adds to a verdict what the CIB does not show: Corosync's links, and the replication of Redis.
 
-use super::{Concern, Kind, Subject, Verdict};
+use super::{Concern, Kind, Sight, Subject, Verdict};
+use crate::health::Health;
 use scheduler::{Cluster, NodeId, ResourceId};
 use std::collections::BTreeMap;
 
@@ -39,7 +40,8 @@ pub struct RedisPrimary {
     /// The node's name, which the agent gives to the replicas as their primary's address.
     pub host: String,
     pub port: u16,
-    replicas: usize,
+    /// The nodes of the other instances.
+    pub replicas: Vec<String>,
 }
 
 impl RedisPrimary {
@@ -47,14 +49,14 @@ impl RedisPrimary {
         cluster: &Cluster,
         id: ResourceId,
         node: NodeId,
-        replicas: usize,
+        replicas: impl Iterator<Item = NodeId>,
     ) -> Option<RedisPrimary> {
         cluster.resource(id).agent.as_ref().filter(|agent| *agent.name == *"redis")?;
         let port = cluster.parameters_on(id, Some(node)).get("port").and_then(|port| port.parse().ok());
         Some(RedisPrimary {
             host: cluster.node(node).name.to_string(),
             port: port.unwrap_or(REDIS_PORT),
-            replicas,
+            replicas: replicas.map(|node| cluster.node(node).name.to_string()).collect(),
         })
     }
 
@@ -71,14 +73,14 @@ impl Probes {
         let (Some(primary), Subject::Resource(name)) = (&concern.probe, &concern.subject) else {
             return Some(concern);
         };
-        let RedisPrimary { host, replicas, .. } = primary;
+        let (host, replicas) = (&primary.host, primary.replicas.len());
         match self.redis.get(primary) {
             None => Some(concern),
             Some(Err(why)) => {
                 let detail = format!("its agent does not report it, and Redis on {host} did not say ({why})");
                 Some(concern.with_detail(detail))
             }
-            Some(Ok(following)) => (following < replicas).then(|| {
+            Some(Ok(following)) => (*following < replicas).then(|| {
                 Concern::new(Kind::Replica, concern.subject.clone(), format!("{name} has broken replication")).with_detail(format!(
                     "Redis on {host} has {following} of {replicas} replicas following it, and the agent may promote a stale one"
                 ))
@@ -88,6 +90,16 @@ impl Probes {
 }
 
 impl Verdict {
+    /// Returns only the concerns about replication that no agent reports, with the answers of `probe`.
+    pub fn of_replication(cluster: &Cluster, probe: impl FnOnce(Vec<RedisPrimary>) -> Probes) -> Verdict {
+        let unchecked =
+            Verdict::of(cluster, &Health::default(), Sight::Whole).without(|it| it.probe.is_none());
+        match unchecked.redis_primaries() {
+            primaries if primaries.is_empty() => unchecked,
+            primaries => unchecked.with_probes(&Probes { links: Links::NotAsked, ..probe(primaries) }),
+        }
+    }
+
     /// Lists the servers whose answers [`Verdict::with_probes`] needs.
     pub fn redis_primaries(&self) -> Vec<RedisPrimary> {
         self.concerns.iter().filter_map(|concern| concern.probe.clone()).collect()

@@ -140,10 +140,9 @@ impl Judged<'_> {
                 let title = format!("{} has no replica that could take over", self.name);
                 found.push(Concern { detail: obstacle, ..self.concern(Kind::NoSuccessor, title) });
             }
-            let redis = self
-                .parts
-                .iter()
-                .find_map(|&part| RedisPrimary::of(cluster, part, primary.node, others.len()));
+            let redis = self.parts.iter().find_map(|&part| {
+                RedisPrimary::of(cluster, part, primary.node, others.iter().map(|it| it.node))
+            });
             found.extend(redis.map(|primary| primary.unchecked(self.name)));
         }
         found
