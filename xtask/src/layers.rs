@@ -55,7 +55,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ),
     (
         "operations",
-        "model xml cib merge messages scheduler advice diagnostics cib-client output status dry-run",
+        "model xml cib merge messages scheduler advice diagnostics cib-client output status dry-run reports",
     ),
     (
         "tools",

@@ -2,14 +2,12 @@
 //! The course of `systole restart`, `move` and `node`: plan, question, progress and result.
 
 use crate::confirm::{Consent, confirm};
-use advice::verdict::Probes;
 use cib_client::CibLocation;
 use diagnostics::Failure;
 use model::ExitCode;
 use operations::{Event, Follow, Job, Operation, listed};
 use output::{Entry, Output, style};
 use reports::plan::Prediction;
-use reports::probe::probe_local;
 use std::time::Duration;
 use tools::cli::CommonOptions;
 
@@ -39,9 +37,7 @@ pub(crate) fn operate(
     out: &mut Output<'_>,
 ) -> Result<ExitCode, Failure> {
     let job = Job { operation, timeout: options.timeout };
-    let mut preview = operations::preview(&job)?;
-    let is_local = matches!(CibLocation::from_environment(), Ok(CibLocation::Live));
-    preview.check_replication(|primaries| if is_local { probe_local(primaries) } else { Probes::default() });
+    let preview = operations::preview(&job)?;
     let report =
         Entry::new("operation").items(preview.notes.iter().map(|note| Entry::new("note").text(note)));
     let Some(plan) = preview.plan else {

@@ -4,6 +4,7 @@
 use crate::connection::Connection;
 use crate::core::{self, CommandEnd, Environment, Event, Guard, Interruption, Job, Preview, Reading};
 use crate::node_command::NodeCommand;
+use advice::verdict::{Probes, RedisPrimary};
 use cib_client::CibLocation;
 use cib_client::filtered::is_filtered;
 use diagnostics::Failure;
@@ -66,6 +67,13 @@ impl Environment for System<'_> {
 
     fn is_live(&self) -> bool {
         matches!(CibLocation::from_environment(), Ok(CibLocation::Live | CibLocation::Remote))
+    }
+
+    fn probe(&mut self, primaries: Vec<RedisPrimary>) -> Probes {
+        match CibLocation::from_environment() {
+            Ok(CibLocation::Live) => reports::probe::probe_local(primaries),
+            _ => Probes::default(),
+        }
     }
 
     fn local_node(&self) -> Option<String> {

@@ -9,7 +9,7 @@ use super::snapshot::{Place, Snapshot};
 use super::stage::Stage;
 use super::standby::{self, is_in_standby};
 use super::wait::{self, Wait};
-use super::{listed, refusal};
+use super::{listed, refusal, replicas};
 use diagnostics::Failure;
 use model::ExitCode;
 use std::collections::BTreeSet;
@@ -46,7 +46,11 @@ pub(crate) fn prepare_drain(snapshot: &Snapshot, node: &str, force: bool) -> (St
             listed(stranded)
         ))
     } else {
-        None
+        // Commits that wait for a standby are an outage too, and the CIB does not tell whether they do.
+        let mut left =
+            roots.iter().filter(|root| replicas::useless_standbys(snapshot, snapshot, root).is_empty());
+        left.find(|root| !replicas::useless_standbys(snapshot, &held, root).is_empty())
+            .map(|root| format!("{root} would lose its last working replica"))
     };
     match problem {
         Some(problem) if force => stage.notes.push(problem),
@@ -56,14 +60,14 @@ pub(crate) fn prepare_drain(snapshot: &Snapshot, node: &str, force: bool) -> (St
         None => {}
     }
     let mut drained = stage.expectation(snapshot, &held);
-    drained.absent = (&before | &baseline).difference(&after).filter(is_here).cloned().collect();
+    drained.absent = (&before | baseline).difference(&after).filter(is_here).cloned().collect();
     (stage, drained)
 }
 
 /// Returns the stage that ends a node's standby, and its expected end.
 pub(crate) fn prepare_undrain(snapshot: &Snapshot, node: &str) -> (Stage, Expectation) {
     let mut stage = Stage::new(snapshot, Vec::new(), format!("the return of {node}"));
-    stage.proposed = standby::ended(&stage.proposed, node);
+    stage.amend(|cib| standby::ended(cib, node));
     let after = stage.settled();
     if is_in_standby(&after, node) {
         let text = format!(

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The inputs and outputs of an operation.
 
+use advice::verdict::{Probes, RedisPrimary};
 use diagnostics::Failure;
 use model::Now;
 use std::fmt;
@@ -20,6 +21,10 @@ pub trait Environment {
     fn write(&mut self, old: &Element, new: &Element, guard: Guard) -> Result<bool, Failure>;
     /// Whether a cluster acts on the CIB, as none does on a file.
     fn is_live(&self) -> bool;
+    /// Asks servers about their replicas. By default none can be reached.
+    fn probe(&mut self, _: Vec<RedisPrimary>) -> Probes {
+        Probes::default()
+    }
     fn local_node(&self) -> Option<String>;
     /// Returns the last request to end the operation.
     fn interruption(&self) -> Option<Interruption>;

@@ -60,7 +60,8 @@ fn role(place: &Place) -> (&str, bool) {
     (&place.primitive, place.is_promoted)
 }
 
-fn counts(places: &Places) -> BTreeMap<(&str, bool), usize> {
+/// Counts the places of each primitive, and separately its promoted ones.
+pub(crate) fn counts(places: &Places) -> BTreeMap<(&str, bool), usize> {
     let mut counts = BTreeMap::new();
     places.iter().for_each(|place| *counts.entry(role(place)).or_default() += 1);
     counts

@@ -50,7 +50,7 @@ pub(crate) fn beyond(plan: &Plan, snapshot: &Snapshot) -> BTreeSet<String> {
         return BTreeSet::new();
     }
     let bans = loose.into_iter().map(|(root, is_promoted)| Hold::ban(root, None, is_promoted)).collect();
-    let hit = Stage::new(snapshot, bans, String::new()).interrupted(snapshot);
+    let hit = Stage::new(snapshot, bans, String::new()).interrupted();
     let mut lost = snapshot.active();
     lost.retain(|it| hit.contains(&(it.primitive.clone(), it.node.clone())));
     let named: BTreeSet<&String> =

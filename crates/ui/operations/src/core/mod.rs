@@ -17,6 +17,7 @@ mod node_restart;
 mod preview;
 mod relocate;
 mod replicas;
+mod replication;
 mod request;
 mod restart;
 mod rolling;

@@ -122,7 +122,7 @@ fn update(runner: &mut Runner<'_>, drained: &Snapshot, node: &str, command: &str
     let (since, timeout) = (runner.now(), runner.timeout.unwrap_or(NODE_TIMEOUT));
     // A partition without quorum accepts the standby too, but the cluster does not get it.
     let written = runner.snapshot()?;
-    runner.vigil().map_or(Ok(()), |vigil| vigil.check(&written))?;
+    runner.check_unplanned(&written)?;
     runner.environment.start_command(command, node)?;
     runner.report(Event::Waiting { goal: "restart".to_owned(), names: vec![node.to_owned()] });
     let (mut progress, mut ended_at) = (Departure::NotYet, None);

@@ -7,12 +7,14 @@ use super::runner::Runner;
 use super::snapshot::Snapshot;
 use super::stage::{Stage, add_new, add_outcomes, is_caused};
 use super::{
-    drain, listed, loose, node_restart, refusal, relocate, replicas, restart, rolling, standby, wait,
+    drain, listed, loose, node_restart, refusal, relocate, replicas, replication, restart, rolling, standby,
+    wait,
 };
 use advice::plan::Plan;
-use advice::verdict::{Kind, Probes, RedisPrimary, Sight, Subject, Verdict};
+use advice::verdict::Kind;
 use diagnostics::Failure;
 use std::collections::BTreeSet;
+use std::rc::Rc;
 
 /// The predicted course of an operation.
 #[derive(Default)]
@@ -28,15 +30,13 @@ pub struct Preview {
     pub risks: Vec<String>,
     /// The top-level resources that lose a promoted instance.
     demoted: BTreeSet<String>,
-    /// Those of them whose agents do not report broken replication.
-    unchecked: Verdict,
     /// The reason not to go ahead.
     pub refusal: Option<Failure>,
 }
 
 /// Simulates a job. Waits for outstanding probes first.
 pub fn preview(job: &Job, environment: &mut dyn Environment) -> Result<Preview, Failure> {
-    let snapshot = wait::known_state(&mut Runner::new(job, 0, environment))?;
+    let snapshot = Rc::new(wait::known_state(&mut Runner::new(job, 0, environment))?);
     let mut preview = Preview::default();
     let stage = match &job.operation {
         Operation::Restart(request) => Some(restart::prepare(&snapshot, request)?.stage),
@@ -86,11 +86,16 @@ pub fn preview(job: &Job, environment: &mut dyn Environment) -> Result<Preview, 
         preview.add(&snapshot, stage);
     }
     if !preview.demoted.is_empty() {
-        let verdict =
-            Verdict::of(&snapshot.cluster, &advice::health::health(&snapshot.cluster, &[]), Sight::Whole);
-        let is_demoted =
-            |subject: &Subject| matches!(subject, Subject::Resource(name) if preview.demoted.contains(name));
-        preview.unchecked = verdict.without(|it| it.kind != Kind::Unchecked || !is_demoted(&it.subject));
+        let concerns = replication::concerns(environment, &snapshot);
+        for concern in preview.demoted.iter().filter_map(|root| concerns.get(root)) {
+            if concern.kind == Kind::Replica {
+                preview
+                    .refusal
+                    .get_or_insert(refusal(format!("{concern}. Repair or stop that replica first")));
+            } else {
+                preview.notes.push(concern.to_string());
+            }
+        }
     }
     if let Some(plan) = &mut preview.plan {
         preview.loose = loose::beyond(plan, &snapshot);
@@ -102,24 +107,8 @@ pub fn preview(job: &Job, environment: &mut dyn Environment) -> Result<Preview, 
 }
 
 impl Preview {
-    /// Has `probe` ask the servers what their agents do not report. A server does not tell which of its replicas is stale.
-    pub fn check_replication(&mut self, probe: impl FnOnce(Vec<RedisPrimary>) -> Probes) {
-        let primaries = self.unchecked.redis_primaries();
-        if primaries.is_empty() {
-            return;
-        }
-        let probes = Probes { redis: probe(primaries).redis, ..Probes::default() };
-        for concern in std::mem::take(&mut self.unchecked).with_probes(&probes).concerns() {
-            if concern.kind == Kind::Replica {
-                self.refusal.get_or_insert(refusal(format!("{concern}. Repair or stop that replica first")));
-            } else {
-                self.notes.push(concern.to_string());
-            }
-        }
-    }
-
     /// Adds a stage that begins at `before`, and returns the state at its end.
-    fn add(&mut self, before: &Snapshot, stage: Stage) -> Snapshot {
+    fn add(&mut self, before: &Snapshot, stage: Stage) -> Rc<Snapshot> {
         let (plan, after) = stage.plan(before);
         let interrupted = || plan.outcomes.iter().filter(|outcome| outcome.is_interrupted_by_change());
         self.collateral
@@ -139,8 +128,7 @@ impl Preview {
     }
 
     fn add_replication_risks(&mut self, before: &Snapshot, held: &Snapshot, root: &str) {
-        let (replicas, hosts, promoted) =
-            (replicas::of(before, root), held.hosts(root, false), held.hosts(root, true));
+        let (replicas, promoted) = (replicas::of(before, root), held.hosts(root, true));
         for demoted in replicas.iter().filter(|it| it.is_promoted && !promoted.contains(&it.host)) {
             self.demoted.insert(root.to_owned());
             if let Some(file) = demoted.lock_file.as_ref().filter(|_| replicas.len() > 1) {
@@ -152,14 +140,10 @@ impl Preview {
                 self.risks.push(risk);
             }
         }
-        let standbys =
-            || replicas.iter().filter(|it| hosts.contains(&it.host) && !promoted.contains(&it.host));
-        if promoted.len() == 1
-            && standbys().next().is_some()
-            && standbys().all(|it| it.is_fit() == Some(false))
-        {
+        let useless = replicas::useless_standbys(before, held, root);
+        if !useless.is_empty() {
             let risk = format!("{root} is left without a working replica");
-            let unfit = listed(standbys().map(|it| &it.host));
+            let unfit = listed(useless);
             self.notes.push(format!("{risk}, as its agent rules out {unfit}; synchronous writes would wait"));
             self.risks.push(risk);
         }

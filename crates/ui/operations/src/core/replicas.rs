@@ -85,6 +85,18 @@ pub(crate) fn unfit(snapshot: &Snapshot, roots: &BTreeSet<String>) -> Vec<String
     named.collect()
 }
 
+/// Returns the hosts of the standbys that a single primary has in `after`, if the agent has ruled out all of them `before`.
+pub(crate) fn useless_standbys(before: &Snapshot, after: &Snapshot, root: &str) -> Vec<String> {
+    let mut standbys = of(before, root);
+    if standbys.is_empty() {
+        return Vec::new();
+    }
+    let (hosts, promoted) = (after.hosts(root, false), after.hosts(root, true));
+    standbys.retain(|it| hosts.contains(&it.host) && !promoted.contains(&it.host));
+    let is_alone = promoted.len() == 1 && standbys.iter().all(|it| it.is_fit() == Some(false));
+    standbys.into_iter().filter(|_| is_alone).map(|it| it.host).collect()
+}
+
 /// Names the replicas that are not known to be fit, of the resources that have more of them than `before`. They are
 /// counted, since an agent may make only some of its standbys eligible, and others after a switchover.
 pub(crate) fn lagging(before: &Snapshot, now: &Snapshot, roots: &BTreeSet<String>) -> Vec<String> {

@@ -7,7 +7,7 @@ use super::request::{Job, Operation};
 use super::snapshot::Snapshot;
 use super::vigil::Vigil;
 use super::wait::POLL_INTERVAL;
-use super::{drain, node_restart, relocate, restart, rolling};
+use super::{drain, node_restart, relocate, replication, restart, rolling};
 use diagnostics::Failure;
 use model::{ExitCode, Instant};
 use std::collections::BTreeSet;
@@ -43,6 +43,8 @@ pub(crate) struct Runner<'a> {
     placement: Placement,
     /// `None` until the operation is about to change something, and in a restart like Pacemaker's.
     vigil: Option<Vigil>,
+    /// The resources whose servers reported broken replication when the vigil began.
+    broken: BTreeSet<String>,
 }
 
 /// Carries out a job, and removes its holds whatever the result. `number` tells it from others that begin in this second.
@@ -85,7 +87,14 @@ impl<'a> Runner<'a> {
             Operation::RestartNodes { .. } => "update",
         };
         let holds = Holds::none(&format!("{kind}-{:x}-{number:x}", environment.now().wall.secs));
-        Runner { environment, timeout: job.timeout, holds, placement: Placement::Absent, vigil: None }
+        Runner {
+            environment,
+            timeout: job.timeout,
+            holds,
+            placement: Placement::Absent,
+            vigil: None,
+            broken: BTreeSet::new(),
+        }
     }
 
     pub fn now(&self) -> Instant {
@@ -110,7 +119,19 @@ impl<'a> Runner<'a> {
 
     /// Makes all further waits end at a failure of these resources or of a node, unless the first `before` shows it.
     pub fn watch(&mut self, before: &Snapshot, roots: BTreeSet<String>) {
+        if self.vigil.is_none() {
+            self.broken = replication::broken(self.environment, before).into_keys().collect();
+        }
         self.vigil.get_or_insert_with(|| Vigil::new(before)).add(roots);
+    }
+
+    /// Fails with the first unplanned event that a snapshot shows, once the operation watches for them.
+    pub fn check_unplanned(&self, snapshot: &Snapshot) -> Result<(), Failure> {
+        self.vigil.as_ref().map_or(Ok(()), |vigil| vigil.check(snapshot))
+    }
+
+    pub fn was_broken(&self, root: &str) -> bool {
+        self.broken.contains(root)
     }
 
     pub const fn holds(&self) -> &Holds {

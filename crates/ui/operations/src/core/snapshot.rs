@@ -7,7 +7,7 @@ use cib_client::filtered::{schedulable, without_definition_changes};
 use cib_client::upgrade::acceptable;
 use diagnostics::{Failure, names};
 use model::{ExitCode, Role, WallTime};
-use scheduler::{Cluster, NodeId, Resource, ResourceId, Variant};
+use scheduler::{Cluster, NodeId, Resource, ResourceId, Task, Variant};
 use status::find::{NameMatch, base_name, find};
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -41,9 +41,14 @@ pub(crate) struct Snapshot {
     /// ACLs hide some of the CIB.
     pub is_partial: bool,
     work: OnceCell<Work>,
+    baseline: OnceCell<Places>,
 }
 
 impl Snapshot {
+    const fn new(raw: Element, cluster: Cluster) -> Snapshot {
+        Snapshot { raw, cluster, is_partial: false, work: OnceCell::new(), baseline: OnceCell::new() }
+    }
+
     pub fn read(environment: &mut dyn Environment) -> Result<Snapshot, Failure> {
         let (Reading { cib: raw, is_partial }, now) = (environment.read()?, environment.now().wall);
         let cib = match is_partial {
@@ -52,7 +57,7 @@ impl Snapshot {
         };
         let mut cib = acceptable(&cib, drop).map_err(|refusal| Failure::new(ExitCode::CONFIG, refusal))?;
         merge::hold::ignore_dates(&mut cib);
-        Ok(Snapshot { raw, cluster: scheduler::unpack(&cib, now).0, is_partial, work: OnceCell::new() })
+        Ok(Snapshot { is_partial, ..Snapshot::new(raw, scheduler::unpack(&cib, now).0) })
     }
 
     /// Simulates transitions from `cib` until no action is due.
@@ -60,19 +65,20 @@ impl Snapshot {
         let mut cluster = scheduler::unpack(&cib, now).0;
         for _ in 0..TRANSITIONS_MAX {
             let schedule = scheduler::schedule(&cluster, &scheduler::Options::default());
-            if !schedule.actions.iter().any(is_due) {
+            // The simulation clears no failure, so that action would be due in every transition.
+            if !schedule.actions.iter().any(|it| is_due(it) && it.task != Task::ClearFailcount) {
                 break;
             }
             let Some(next) = dry_run::executed(&cluster, schedule.graph, cib.clone(), now) else { break };
             cib = next;
             cluster = scheduler::unpack(&cib, now).0;
         }
-        Snapshot { raw: cib, cluster, is_partial: false, work: OnceCell::new() }
+        Snapshot::new(cib, cluster)
     }
 
     /// Returns the places that the actions already due lead to, such as those of another operation.
-    pub fn baseline(&self) -> Places {
-        Snapshot::settled(self.cluster.cib.clone(), self.cluster.now).active()
+    pub fn baseline(&self) -> &Places {
+        self.baseline.get_or_init(|| Snapshot::settled(self.cluster.cib.clone(), self.cluster.now).active())
     }
 
     /// Returns what is in progress or due.

@@ -9,14 +9,14 @@ use advice::plan::{Effect, Outcome, Plan};
 use diagnostics::Failure;
 use model::WallTime;
 use model::flaw::{self, Flaw};
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
+use std::rc::Rc;
 use std::time::Duration;
 use xml::Element;
 
 pub(crate) struct Stage {
     pub holds: Vec<Hold>,
-    /// The CIB after the change.
-    pub proposed: Element,
     /// The holds that replace these in turn, each once the last have taken effect.
     pub later: Vec<Vec<Hold>>,
     /// The step starts the resources again that it stops.
@@ -27,8 +27,35 @@ pub(crate) struct Stage {
     /// Reasons to ask before going ahead.
     pub risks: Vec<String>,
     pub refusal: Option<Failure>,
+    change: Change,
     cause: String,
     now: WallTime,
+}
+
+/// Two CIBs, with the simulations of the step from one to the other, which take seconds in a large cluster.
+struct Change {
+    old: Element,
+    new: Element,
+    settled: OnceCell<Rc<Snapshot>>,
+    plan: OnceCell<Plan>,
+}
+
+impl Change {
+    fn new(old: &Element, new: Element) -> Change {
+        Change { old: old.clone(), new, settled: OnceCell::new(), plan: OnceCell::new() }
+    }
+
+    fn settled(&self, now: WallTime) -> Rc<Snapshot> {
+        self.settled.get_or_init(|| Rc::new(Snapshot::settled(self.new.clone(), now))).clone()
+    }
+
+    fn plan(&self, now: WallTime) -> &Plan {
+        self.plan.get_or_init(|| {
+            advice::plan::plan(&self.old, &self.new, now, &mut |cluster, graph, cib| {
+                dry_run::executed(cluster, graph, cib, now)
+            })
+        })
+    }
 }
 
 /// Returns `cib` with these simulated holds instead of earlier ones.
@@ -44,9 +71,14 @@ pub(crate) fn settled_with(cib: &Element, holds: &[Hold], now: WallTime) -> Snap
 impl Stage {
     pub fn new(snapshot: &Snapshot, holds: Vec<Hold>, cause: String) -> Stage {
         let now = snapshot.cluster.now;
-        let proposed = with_holds(&snapshot.cluster.cib, &holds, now);
+        let change = Change::new(&snapshot.cluster.cib, with_holds(&snapshot.cluster.cib, &holds, now));
         let (later, named, notes, risks) = Default::default();
-        Stage { holds, proposed, later, is_restart: false, named, notes, risks, refusal: None, cause, now }
+        Stage { holds, change, later, is_restart: false, named, notes, risks, refusal: None, cause, now }
+    }
+
+    /// Edits the CIB that the step proposes.
+    pub fn amend(&mut self, edit: impl FnOnce(&Element) -> Element) {
+        self.change = Change::new(&self.change.old, edit(&self.change.new));
     }
 
     pub fn check(&self) -> Result<(), Failure> {
@@ -54,13 +86,13 @@ impl Stage {
     }
 
     /// Returns the state that the change leads to.
-    pub fn settled(&self) -> Snapshot {
-        Snapshot::settled(self.proposed.clone(), self.now)
+    pub fn settled(&self) -> Rc<Snapshot> {
+        self.change.settled(self.now)
     }
 
     /// Returns the primitives that the change interrupts, each with its node.
-    pub fn interrupted(&self, snapshot: &Snapshot) -> BTreeSet<(String, String)> {
-        let outcomes = self.simulate(&snapshot.cluster.cib, &self.proposed).outcomes;
+    pub fn interrupted(&self) -> BTreeSet<(String, String)> {
+        let outcomes = &self.change.plan(self.now).outcomes;
         let interrupted = outcomes.iter().filter(|outcome| outcome.effect.interrupts());
         interrupted.flat_map(|it| it.from.iter().map(|node| (it.resource.clone(), node.clone()))).collect()
     }
@@ -77,24 +109,23 @@ impl Stage {
     /// Expects all of them to run as often as in `after`, also those that are only restarted in place.
     pub fn expectation(&self, snapshot: &Snapshot, after: &Snapshot) -> Expectation {
         let (roots, active) = (self.roots(snapshot), after.active());
-        let mut expectation = Expectation::of_change(&snapshot.baseline(), &active);
+        let mut expectation = Expectation::of_change(snapshot.baseline(), &active);
         expectation.anywhere.extend(after.running().into_iter().filter(|place| roots.contains(&place.root)));
         expectation
     }
 
-    fn simulate(&self, old: &Element, new: &Element) -> Plan {
-        advice::plan::plan(old, new, self.now, &mut |cluster, graph, cib| {
-            dry_run::executed(cluster, graph, cib, self.now)
-        })
-    }
-
     /// Returns the plan, with the operation instead of its holds as the cause, and the state at its end.
-    pub fn plan(&self, snapshot: &Snapshot) -> (Plan, Snapshot) {
-        let mut plan = self.simulate(&snapshot.cluster.cib, &self.proposed);
+    pub fn plan(&self, snapshot: &Snapshot) -> (Plan, Rc<Snapshot>) {
+        let mut plan = self.change.plan(self.now).clone();
         plan.differences.clear();
-        let mut state = Snapshot::settled(replicas::rescored(snapshot, &self.settled()), self.now);
+        let mut state = self.settled();
+        let rescored = replicas::rescored(snapshot, &state);
+        if !rescored.ptr_eq(&state.cluster.cib) {
+            state = Rc::new(Snapshot::settled(rescored, self.now));
+        }
         for holds in self.later.iter().filter(|_| !flaw::has(Flaw::PlanEndsWithHolds)) {
-            let next = self.simulate(&state.raw, &with_holds(&state.raw, holds, self.now));
+            let change = Change::new(&state.raw, with_holds(&state.raw, holds, self.now));
+            let next = change.plan(self.now).clone();
             plan.steps.extend(next.steps);
             add_new(&mut plan.uncertain, next.uncertain);
             add_new(&mut plan.unfit_promotions, next.unfit_promotions);
@@ -103,7 +134,7 @@ impl Stage {
                 &mut plan,
                 next.outcomes.into_iter().filter(Outcome::is_interrupted_by_change).collect(),
             );
-            state = settled_with(&state.raw, holds, self.now);
+            state = change.settled(self.now);
         }
         for outcome in plan.outcomes.iter_mut().filter(|it| is_caused(it)) {
             outcome.causes = vec![self.cause.clone()];

@@ -5,6 +5,7 @@
 use super::hold::{Hold, Holds};
 use super::snapshot::Snapshot;
 use super::*;
+use advice::verdict::{Probes, RedisPrimary};
 use model::{Instant, Now, WallTime};
 use std::time::Duration;
 use xml::Element;
@@ -19,6 +20,8 @@ struct Site {
     /// Each state that the database has had, as `PROMOTED/ACTIVE`, with its time in seconds.
     states: Vec<(String, u64)>,
     command_end: Option<CommandEnd>,
+    /// The answer of Redis.
+    following: Result<usize, String>,
 }
 
 impl Site {
@@ -41,8 +44,14 @@ impl Site {
             ),
         );
         let cib = xml::parse(&text).unwrap();
-        let mut site =
-            Site { cib, elapsed: Duration::ZERO, agent: |_| {}, states: Vec::new(), command_end: None };
+        let mut site = Site {
+            cib,
+            elapsed: Duration::ZERO,
+            agent: |_| {},
+            states: Vec::new(),
+            command_end: None,
+            following: Ok(2),
+        };
         ["n1", "n2", "n3"].iter().zip(scores).for_each(|(node, score)| site.set(node, "master-db", score));
         site.sleep(Duration::ZERO);
         site
@@ -105,6 +114,10 @@ impl Environment for Site {
         true
     }
 
+    fn probe(&mut self, mut primaries: Vec<RedisPrimary>) -> Probes {
+        Probes { redis: [(primaries.remove(0), self.following.clone())].into(), ..Probes::default() }
+    }
+
     fn local_node(&self) -> Option<String> {
         None
     }
@@ -141,8 +154,21 @@ fn force_does_not_overrule_the_agent() {
         assert_eq!(failure.code, ExitCode::UNSATISFIED);
         assert!(failure.text.is_some_and(|text| text.contains("agent") && !text.contains("--force")));
     }
-    let drain = site.preview(Operation::Drain { node: "n2".into(), force: false }).unwrap();
-    assert_eq!(drain.risks, ["c is left without a working replica"]);
+}
+
+#[test]
+fn only_force_drains_the_last_working_replica() {
+    let mut site = Site::new("pgsqlms", ["1001", "1000", "-1000"]);
+    let drain = |node: &str, force| Operation::Drain { node: node.into(), force };
+    for node in ["n1", "n2"] {
+        assert_eq!(site.run(drain(node, false)).unwrap_err().code, ExitCode::UNSATISFIED);
+        let forced = site.preview(drain(node, true)).unwrap();
+        assert_eq!(
+            (forced.risks.concat(), forced.refusal),
+            ("c is left without a working replica".into(), None)
+        );
+    }
+    site.run(drain("n3", false)).unwrap();
 }
 
 #[test]
@@ -256,12 +282,17 @@ fn redis_keeps_its_primary_while_a_replica_does_not_follow() {
         [(Ok(2), (false, false)), (Ok(1), (true, false)), (Err("no".to_owned()), (false, true))]
     {
         let mut site = Site::new("redis", ["3", "2", "2"]);
-        let mut preview = site.preview(Operation::Drain { node: "n1".into(), force: false }).unwrap();
-        preview.check_replication(|mut primaries| advice::verdict::Probes {
-            redis: [(primaries.remove(0), answer)].into(),
-            ..Default::default()
-        });
+        site.following = answer;
+        let preview = site.preview(Operation::Drain { node: "n1".into(), force: false }).unwrap();
         let is_unknown = preview.notes.iter().any(|note| note.contains("not checked"));
         assert_eq!((preview.refusal.is_some(), is_unknown), expected);
     }
+}
+
+#[test]
+fn a_rolling_restart_of_redis_ends_at_a_replica_that_does_not_follow_again() {
+    let mut site = Site::new("redis", ["3", "2", "2"]);
+    site.agent = |site| site.following = Ok(1);
+    let failure = site.run(rolling()).unwrap_err();
+    assert_eq!((failure.code, site.course()), (ExitCode::ERROR, "1/123 1/13 1/123".to_owned()));
 }

@@ -5,7 +5,7 @@ use super::environment::Event;
 use super::expectation::Expectation;
 use super::runner::Runner;
 use super::snapshot::Snapshot;
-use super::{listed, refusal, replicas};
+use super::{listed, refusal, replicas, replication};
 use diagnostics::Failure;
 use model::ExitCode;
 use model::flaw::{self, Flaw};
@@ -77,7 +77,7 @@ impl<'a> Wait<'a> {
             let mut error = String::new();
             match runner.snapshot() {
                 Ok(snapshot) => {
-                    runner.vigil().map_or(Ok(()), |vigil| vigil.check(&snapshot))?;
+                    runner.check_unplanned(&snapshot)?;
                     runner.keep_holds(&snapshot)?;
                     names = unmet(&snapshot)?;
                     // A chain of orderings can take long before it reaches anything that is awaited.
@@ -177,7 +177,8 @@ pub(crate) fn fit_again(
     // The interval counts from the end of a monitor, which takes time too.
     let steady = replicas::monitor_interval(before, &roots) * 5 / 4;
     let wait = Wait { needs_actions: false, ..Wait::new(GOAL, before).silent().steady_for(steady) };
-    wait.until(runner, |now| Ok(replicas::lagging(before, now, &roots))).map(drop)
+    wait.until(runner, |now| Ok(replicas::lagging(before, now, &roots)))?;
+    replication::confirm(runner, &roots)
 }
 
 /// Gives the agents two monitors to reach a goal that the operation has not promised.
@@ -189,7 +190,7 @@ pub(crate) fn linger(
     let since = runner.now();
     loop {
         let snapshot = runner.snapshot()?;
-        runner.vigil().map_or(Ok(()), |vigil| vigil.check(&snapshot))?;
+        runner.check_unplanned(&snapshot)?;
         runner.keep_holds(&snapshot)?;
         let patience = replicas::monitor_interval(&snapshot, roots) * 2 + IDLE_TIMEOUT / 2;
         if is_reached(&snapshot) || runner.now().since(since) > patience {
@@ -209,6 +210,7 @@ pub(crate) fn conclude(
     let roots = expectation.roots();
     runner.hold(Vec::new())?;
     let released = linger(runner, &roots, |now| replicas::lagging(before, now, &roots).is_empty())?;
+    replication::confirm(runner, &roots)?;
     let last = confirm(runner, &released, expectation)?;
     let unfit = replicas::unfit(&last, &roots);
     if !unfit.is_empty() {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Chooses the means of a restart, and simulates it.
 
-use crate::core::expectation::Expectation;
+use crate::core::expectation::{Expectation, counts};
 use crate::core::handover::Handover;
 use crate::core::hold::Hold;
 use crate::core::request::{Care, Restart};
@@ -161,22 +161,26 @@ fn prepare_direct(snapshot: &Snapshot, request: &Restart, kept: &[Hold]) -> Resu
     let mut before = snapshot.active();
     before.retain(|place| baseline.contains(place) || subject.contains(place));
     let (lost, pins) = if let Some(disabled) = disabled {
-        stage.proposed = disabled;
+        stage.amend(|_| disabled);
         (before.difference(&stage.settled().active()).cloned().collect(), Vec::new())
     } else if means == Means::Mark {
-        stage.proposed = marks::with_marks(&stage.proposed, &subject, true);
-        let restarted = stage.interrupted(snapshot);
+        stage.amend(|cib| marks::with_marks(cib, &subject, true));
+        let restarted = stage.interrupted();
         let is_restarted = |place: &Place| restarted.contains(&(place.primitive.clone(), place.node.clone()));
         (before.iter().filter(|place| is_restarted(place)).cloned().collect(), Vec::new())
     } else {
         let held = stage.settled();
         let lost: Places = before.difference(&held.active()).cloned().collect();
-        let pins = pins(&lost, &held, &settled_with(&held.raw, kept, cluster.now).active(), &root.id);
-        let back = settled_with(&held.raw, &[kept, &pins].concat(), cluster.now).active();
-        let count = |places: &Places, lost: &Place| {
-            places.iter().filter(|it| it.primitive == lost.primitive && !it.is_promoted).count()
-        };
-        let stranded = lost.iter().find(|it| count(&back, it) < count(&before, it));
+        let mut back = settled_with(&held.raw, kept, cluster.now).active();
+        let pins = pins(&lost, &held, &back, &root.id);
+        if !pins.is_empty() {
+            back = settled_with(&held.raw, &[kept, &pins].concat(), cluster.now).active();
+        }
+        let (returning, running) = (counts(&back), counts(&before));
+        let stranded = lost.iter().find(|it| {
+            let started = (&*it.primitive, false);
+            returning.get(&started) < running.get(&started)
+        });
         if let (Some(Place { unit, .. }), Care::Full) = (stranded, request.care) {
             stage.refusal = Some(refusal(format_args!(
                 "{unit} would not start again; 'systole explain' shows the cluster's state"
