@@ -32,6 +32,9 @@ const PACKAGES: [&str; 11] = [
     "iputils-arping",
 ];
 
+/// An asynchronous replica lacks a row only if a write has met a short window, so one run by hand may lose none.
+const CONTROL_RUNS: usize = 3;
+
 #[derive(clap::Args)]
 pub struct Options {
     /// Run only these cells: DATABASE/CONDITION/EVENT, of which any part may be left out
@@ -121,7 +124,13 @@ impl Suite<'_> {
         drop(cluster);
         let image = self.control_image.get_or_init(|| make_image(self.paths, Some(tour::DEBIAN)));
         let image = image.as_ref().map_err(|error| anyhow!("{error:#}"))?;
-        let by_hand = course::run(&mut Cluster::up(lab, image, cell.database)?, cell, Method::ByHand)?.lost;
+        let mut by_hand = 0;
+        for _ in 0..CONTROL_RUNS {
+            by_hand = course::run(&mut Cluster::up(lab, image, cell.database)?, cell, Method::ByHand)?.lost;
+            if by_hand > 0 {
+                break;
+            }
+        }
         let summary = format!("{} (by hand {by_hand})", course.summary());
         ensure!(verdict::is_same_loss(course.lost, by_hand), "{summary}\n    see {}", folder.display());
         Ok(summary)

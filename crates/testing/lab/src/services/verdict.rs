@@ -4,7 +4,7 @@
 use super::cell::{Condition, Fault};
 use super::client::{WRITE_INTERVAL, WRITE_TIMEOUT};
 use super::cluster::Answers;
-use super::command::Promise;
+use super::command::{Command, Promise};
 use super::course::{Course, Invocation, REFUSED};
 use super::database::{Database, MONITOR_INTERVAL_S};
 use crate::plan;
@@ -109,8 +109,14 @@ fn unplanned(course: &Course, invocation: &Invocation) -> Vec<String> {
     let end = course.fault_at.or(first_failure(course).filter(|_| invocation.code != 0));
     let ran = plan::traced(during(course, course.period.start..end.unwrap_or(course.period.end)));
     let stops = ran.into_iter().filter(|step| matches!(step.action.as_str(), "stop" | "demote"));
+    // A refresh lifts the ban of a broken replica, which then fails and stops again, as under Pacemaker.
+    let before = replay(course, course.period.start);
+    let is_retry = |step: &plan::Step| {
+        course.cell.command == Some(Command::Refresh)
+            && !before.instances().confirmed(&step.resource, Role::Started).contains(&step.node.as_str())
+    };
     stops
-        .filter(|step| !planned.contains(step))
+        .filter(|step| !is_retry(step) && !planned.contains(step))
         .map(|step| format!("the plan does not name the {step}"))
         .collect()
 }
