@@ -82,8 +82,8 @@ impl Command {
             // All members are promoted.
             Command::Move if database == Database::Galera => format!("move vip {target}"),
             Command::Move => format!("move db-clone {target}"),
-            Command::Restart => "restart db-clone".to_owned(),
-            Command::RollingRestart => "restart db-clone --rolling".to_owned(),
+            Command::Restart => "restart db-clone --timeout 2min".to_owned(),
+            Command::RollingRestart => "restart db-clone --rolling --timeout 2min".to_owned(),
             Command::Drain => format!("node drain {primary}"),
             Command::NodeRestart => format!(
                 "node restart {primary} --timeout 2min --exec 'ssh \"$1\" systemctl restart pacemaker'"
