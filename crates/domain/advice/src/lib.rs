@@ -5,6 +5,7 @@
 //! - [`mod@health`] decides whether everything runs as configured, and [`failure`] describes what has failed.
 //! - [`verdict`] adds what would hinder the next recovery, such as [`replicas`] that cannot take over.
 //! - [`plan`] predicts the effect of a configuration change.
+//! - [`drill`] says whether the services would survive a fault.
 //! - [`lint`] finds risky settings in a valid configuration.
 //! - [`rehearse`] plans and evaluates fence device tests.
 //!
@@ -34,6 +35,7 @@
 //! ```
 
 mod agent_attributes;
+pub mod drill;
 mod edit;
 pub mod explain;
 pub mod failure;

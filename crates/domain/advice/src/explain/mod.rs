@@ -27,6 +27,7 @@ use model::options::{cluster as option, meta};
 
 pub use change::{Budget, Change, Perform, Search, SearchRequest, smallest_changes};
 pub use describe::is_drbd_constraint;
+pub(crate) use overview::reason_to_stay_down;
 pub use overview::{Item, Outlook, Overview, overview};
 
 use crate::{failure, health};

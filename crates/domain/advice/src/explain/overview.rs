@@ -177,6 +177,11 @@ pub fn overview(
     found
 }
 
+/// Explains in one sentence why a top-level resource does not run, or is not promoted.
+pub(crate) fn reason_to_stay_down(cluster: &Cluster, schedule: &Schedule, id: ResourceId) -> Option<String> {
+    View { cluster, schedule }.reason_for_all(id)
+}
+
 /// Classifies a problem that no scheduled action changes.
 const fn lasting(problem: &Problem) -> Outlook {
     match problem.kind {

@@ -12,6 +12,7 @@ mod redundancy;
 mod uncertainty;
 
 pub use difference::{Difference, Kind, differences};
+pub(crate) use outcome::name_of;
 pub use outcome::{Effect, Outcome};
 pub use proposal::{combined, has_status, restore_members, without_status_changes};
 
@@ -25,7 +26,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
 /// Number of transitions after which the cluster is considered not to settle.
-const ROUNDS_MAX: usize = 10;
+pub(crate) const ROUNDS_MAX: usize = 10;
 /// Maximum number of differences that are reverted for attribution.
 const DIFFERENCES_MAX: usize = 60;
 
@@ -259,7 +260,7 @@ fn record_changed_agents(view: View<'_>, cib: &mut Element) {
 }
 
 /// Returns the action IDs in execution order, assuming equal durations.
-fn walked(graph: &TransitionGraph) -> Vec<i32> {
+pub(crate) fn walked(graph: &TransitionGraph) -> Vec<i32> {
     use graph::walk::{Limits, Outcome as Result, Output, Walk};
     let mut walk = Walk::new(graph.clone(), Limits::default());
     let mut order = Vec::new();

@@ -83,7 +83,7 @@ impl Outcome {
 pub(super) type NodeRoles = BTreeMap<String, Role>;
 
 /// Returns a primitive's ID, without the instance number for an anonymous clone.
-pub(super) fn name_of(cluster: &Cluster, id: ResourceId) -> String {
+pub(crate) fn name_of(cluster: &Cluster, id: ResourceId) -> String {
     let resource = cluster.resource(id);
     let id = &*resource.id;
     match id.rsplit_once(':') {

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
 /// Estimated status queries per fencing action: an agent polls before, during and after powering off.
-const STATUS_PER_ACTION: u64 = 4;
+pub(crate) const STATUS_PER_ACTION: u64 = 4;
 
 /// A problem that prevents fencing, or may.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -5,6 +5,7 @@
 mod evaluate;
 
 use crate::lint;
+pub(crate) use evaluate::STATUS_PER_ACTION;
 pub use evaluate::{Problem, evaluate, seconds};
 use fencing_topology::{NodeAttributes, Topology};
 use model::WallTime;

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The duration of a recovery: the longest path through its transitions.
+
+use crate::failure::base_name;
+use crate::plan::walked;
+use scheduler::{Action, Cluster, Schedule, Task};
+use std::collections::BTreeMap;
+use xml::Element;
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Estimate {
+    /// The longest time until the fault is noticed; `None` if it is unknown.
+    pub detection_ms: Option<u64>,
+    /// The time from then on, by the recorded durations; `None` if one is missing.
+    pub recovery_ms: Option<u64>,
+    /// The same if each action takes its whole timeout.
+    pub limit_ms: u64,
+}
+
+/// The recorded durations of each primitive's actions.
+pub(super) struct Durations(BTreeMap<String, BTreeMap<String, u64>>);
+
+impl Durations {
+    pub fn of(cluster: &Cluster) -> Durations {
+        let mut all: BTreeMap<String, BTreeMap<String, u64>> = BTreeMap::new();
+        // A simulated operation has taken no time, and one that timed out says nothing of the usual duration.
+        let took = |op: &Element| {
+            op.attr("exec-time")?
+                .parse::<u64>()
+                .ok()
+                .filter(|&ms| ms > 0 && op.attr("op-status") == Some("0"))
+        };
+        for history in cluster.nodes.iter().flat_map(|node| cluster.node_history(&node.name)) {
+            for (task, ms) in history.elements().filter_map(|op| op.attr("operation").zip(took(op))) {
+                let of_primitive =
+                    all.entry(base_name(history.id().unwrap_or_default()).to_owned()).or_default();
+                let known = of_primitive.entry(task.to_owned()).or_insert(ms);
+                // Probes run many at once, which slows each.
+                *known = if task == "monitor" { ms.min(*known) } else { ms.max(*known) };
+            }
+        }
+        Durations(all)
+    }
+
+    /// The status keeps only the last action on each node. A monitor stands in for those that it lacks, except a start.
+    fn of_action(&self, name: &str, task: &Task) -> Option<u64> {
+        let known = self.0.get(base_name(name))?;
+        known.get(task.as_str()).or_else(|| known.get("monitor").filter(|_| *task != Task::Start)).copied()
+    }
+
+    /// Adds a transition, in which a fencing takes `fencing_ms`.
+    pub fn add(
+        &self,
+        estimate: &mut Estimate,
+        cluster: &Cluster,
+        schedule: &Schedule,
+        fencing_ms: Option<u64>,
+    ) {
+        let typical = longest_path(cluster, schedule, |action| match action.resource {
+            Some(id) => self.of_action(&cluster.resource(id).id, &action.task),
+            None => fencing_ms,
+        });
+        let fencing_timeout = cluster.options.value(model::options::cluster::FENCING_TIMEOUT.name());
+        let limit = longest_path(cluster, schedule, |action| match action.resource {
+            Some(_) => Some(action.meta("timeout").and_then(|ms| ms.parse().ok()).unwrap_or(0)),
+            None => Some(
+                fencing_timeout
+                    .and_then(model::lenient::parse_interval)
+                    .map_or(0, |it| it.as_ms())
+                    .max(fencing_ms.unwrap_or(0)),
+            ),
+        });
+        estimate.recovery_ms = estimate.recovery_ms.zip(typical).map(|(sum, more)| sum.saturating_add(more));
+        estimate.limit_ms = estimate.limit_ms.saturating_add(limit.unwrap_or(0));
+    }
+}
+
+/// Counts fencing, and the services' actions before their monitors.
+fn longest_path(
+    cluster: &Cluster,
+    schedule: &Schedule,
+    duration_ms: impl Fn(&Action) -> Option<u64>,
+) -> Option<u64> {
+    let mut ends = vec![0_u64; schedule.actions.len()];
+    for index in walked(&schedule.graph).into_iter().filter_map(|id| usize::try_from(id - 1).ok()) {
+        let action = schedule.actions.get(index)?;
+        let counts = match action.resource {
+            Some(id) => !cluster.resource(id).state.fence_device && action.interval.is_zero(),
+            None => action.task == Task::Fence,
+        };
+        let begin =
+            action.before.iter().filter(|it| it.graphed).map(|it| ends[it.action.index()]).max().unwrap_or(0);
+        ends[index] = begin.saturating_add(if counts && !action.pseudo { duration_ms(action)? } else { 0 });
+    }
+    Some(ends.into_iter().max().unwrap_or(0))
+}

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Whether the remaining nodes could fence one, by the tests of a rehearsal.
+
+use super::{Drill, Finding, Readiness};
+use crate::lint::Severity;
+use crate::rehearse::{self, Device, Outcome, Step, TargetPlan, Trial, WATCHDOG};
+use model::lenient::parse_interval;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Parts of the names of the agents for management controllers, which run on their server's power supply.
+const ON_BOARD: [&str; 9] = ["ipmi", "_ilo", "riloe", "drac", "_imm", "_irmc", "redfish", "_amt", "_rsa"];
+
+/// The results of a rehearsal.
+#[derive(Clone, Debug, Default)]
+pub struct FenceTests {
+    pub trials: Vec<Trial>,
+    /// Each node's host names and addresses.
+    pub addresses: BTreeMap<String, BTreeSet<String>>,
+    /// The nodes that were left out, because they do not answer.
+    pub silent: Vec<String>,
+}
+
+/// Returns the time that the fencing of a node should take, or the obstacle. The `lost` nodes have no power.
+pub(super) fn judge(drill: &Drill<'_>, target: &str, lost: &[&str]) -> Result<u64, Finding> {
+    let cluster = drill.cluster;
+    let plan = drill.fence_plans.iter().find(|plan| plan.target == target && !plan.steps.is_empty());
+    let Some(mut plan) = plan.cloned() else {
+        return Err(Finding::not_ready(
+            format!("no fence device is configured for {target}"),
+            "configure one",
+        ));
+    };
+    let is_dead =
+        |device: &Device| lost.contains(&target) && ON_BOARD.iter().any(|it| device.agent.contains(it));
+    plan.steps.retain(|step| !step.devices.iter().any(is_dead));
+    if plan.steps.is_empty() {
+        return Err(Finding::not_ready(
+            format!("the fence device of {target} shares its power, and cannot confirm a power cut"),
+            "add SBD or a power switch as the next fencing level",
+        ));
+    }
+    let tests = drill.evidence.fence_tests.as_ref();
+    let tests = tests.map_err(|why| Finding::unknown(format!("the fence devices were not tested: {why}")))?;
+    let counts = |it: &&Trial| it.target == target && (it.host == target || !lost.contains(&&*it.host));
+    let trials: Vec<Trial> = tests.trials.iter().filter(counts).cloned().collect();
+    let mut obstacle =
+        Finding::unknown(format!("the fencing of {target} was not tested from {}", tests.silent.join(", ")));
+    for step in plan.steps {
+        let alone = [TargetPlan { target: target.to_owned(), steps: vec![step.clone()] }];
+        let problems = rehearse::evaluate(&cluster.cib, cluster.now, &alone, &trials, &tests.addresses);
+        match problems.into_iter().find(|problem| problem.severity == Severity::Danger) {
+            None => return Ok(duration_ms(drill, &step, &trials)),
+            Some(problem) if tests.silent.is_empty() && obstacle.readiness != Readiness::NotReady => {
+                obstacle = Finding::not_ready(
+                    format!("{target} cannot be fenced: {}", problem.text),
+                    problem.remedy,
+                );
+            }
+            Some(_) => {}
+        }
+    }
+    Err(obstacle)
+}
+
+fn duration_ms(drill: &Drill<'_>, step: &Step, trials: &[Trial]) -> u64 {
+    let cluster = drill.cluster;
+    let ms = |text: Option<&str>| text.and_then(parse_interval).map_or(0, |it| it.as_ms());
+    let of_device = |device: &Device| {
+        if device.id == WATCHDOG {
+            return ms(cluster.watchdog_timeout());
+        }
+        let parameters =
+            cluster.resource_named(&device.id).map(|id| cluster.parameters_on(id, None)).unwrap_or_default();
+        let [base, max, own] = ["pcmk_delay_base", "pcmk_delay_max", "delay"]
+            .map(|name| ms(parameters.get(name).map(|it| &**it)));
+        let answers = trials.iter().filter(|it| it.device == device.id && it.outcome == Outcome::Works);
+        let query_ms = answers.map(|it| it.took_ms).min().unwrap_or(0);
+        base.midpoint(max.max(base))
+            .saturating_add(own)
+            .saturating_add(query_ms * rehearse::STATUS_PER_ACTION)
+    };
+    step.devices.iter().map(of_device).fold(0, u64::saturating_add)
+}
+
+/// The failure of a device stops no service. Notes the nodes that depend on it.
+pub(super) fn without_device(plans: &[TargetPlan], device: &str) -> Option<Finding> {
+    let needs = |step: &Step| step.devices.iter().any(|it| it.id == device);
+    let exposed = plans.iter().filter(|plan| !plan.steps.is_empty() && plan.steps.iter().all(needs));
+    let nodes = Vec::from_iter(exposed.map(|plan| &*plan.target)).join(", ");
+    (!nodes.is_empty()).then(|| Finding {
+        readiness: Readiness::Ready,
+        text: format!("no service stops, but {nodes} cannot be fenced meanwhile"),
+        remedy: None,
+    })
+}

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! What the agents of replicated services decide, and the simulation therefore cannot know.
+
+use super::{Drill, Finding, Service};
+use crate::health::primitives;
+use crate::replicas::{Fitness, replicas};
+use crate::verdict::{Kind, Subject};
+use scheduler::{Cluster, ResourceId};
+
+fn has_agent(cluster: &Cluster, root: ResourceId, name: &str) -> bool {
+    primitives(cluster, root)
+        .into_iter()
+        .any(|id| cluster.resource(id).agent.as_ref().is_some_and(|it| *it.name == *name))
+}
+
+/// Explains why nothing is promoted `after` a fault; `None` unless the reason is with the agent.
+pub(super) fn without_successor(after: &Cluster, root: &str) -> Option<Finding> {
+    let id = after.resource_named(root)?;
+    let mut left = replicas(after, id);
+    left.retain(|it| !it.is_promoted);
+    // The asynchronous replicas of pgsql get a score only once the primary is gone.
+    let may_be_chosen =
+        |it: &Fitness| *it == Fitness::Unrated || *it == Fitness::Promotable && has_agent(after, id, "pgsql");
+    if left.iter().any(|it| may_be_chosen(&it.fitness)) {
+        return Some(Finding::unknown(format!(
+            "whether {root} is promoted depends on a score that its agent has yet to set"
+        )));
+    }
+    let objections =
+        left.iter().map(|it| Some(format!("on {}, {}", after.node(it.node).name, it.fitness.objection()?)));
+    let objections = objections.collect::<Option<Vec<_>>>().filter(|all| !all.is_empty())?.join("; ");
+    Some(Finding::not_ready(
+        format!("no replica of {root} can be promoted: {objections}"),
+        "repair the replication",
+    ))
+}
+
+/// Judges a service that the plan keeps running.
+pub(super) fn doubt(drill: &Drill<'_>, after: &Cluster, service: &Service) -> Option<Finding> {
+    let root = &service.root;
+    let id = after.resource_named(root)?;
+    let all = replicas(after, id);
+    if !service.is_promoted {
+        // Unlike pgsql, PAF leaves `synchronous_standby_names` to the administrator.
+        let is_alone = all.iter().any(|it| it.is_promoted)
+            && all.iter().all(|it| it.is_promoted || it.fitness != Fitness::Promotable);
+        return (is_alone && has_agent(after, id, "pgsqlms")).then(|| {
+            Finding::unknown(format!(
+                "{root} is left without a working standby, so synchronous commits would wait"
+            ))
+        });
+    }
+    // By its default weights, a Galera cluster needs more than half of its last members.
+    if has_agent(after, id, "galera") && service.from.len() == 2 {
+        return Some(Finding::unknown(format!(
+            "{root} has only two members, and the last one may lose Galera's own quorum"
+        )));
+    }
+    if service.to == service.from {
+        let risks = [
+            ("pgsql", "its agent's lock file may prevent"),
+            ("redis", "loses the keys that it has not saved"),
+        ];
+        let (_, risk) = risks.into_iter().find(|(agent, _)| has_agent(after, id, agent))?;
+        let text = format!("the primary of {root} restarts in place, which {risk}");
+        return Some(Finding {
+            remedy: Some("set migration-threshold=1".to_owned()),
+            ..Finding::unknown(text)
+        });
+    }
+    let successors =
+        all.iter().filter(|it| it.is_promoted && !service.from.contains(&*after.node(it.node).name));
+    if let Some(Fitness::Vetoed(why)) =
+        successors.map(|it| &it.fitness).find(|it| matches!(it, Fitness::Vetoed(_)))
+    {
+        return Some(Finding::not_ready(
+            format!("a replica of {root} would be promoted although {why}"),
+            "repair the replication",
+        ));
+    }
+    let subject = Subject::Resource(root.clone());
+    let concern = drill.evidence.replication.concerns().iter().find(|it| it.subject == subject)?;
+    Some(match concern.kind {
+        Kind::Replica => Finding::not_ready(concern.to_string(), "repair the replication"),
+        _ => Finding::unknown(concern.to_string()),
+    })
+}

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Quorum and links after a fault, by the rules of votequorum(5).
+
+use super::Finding;
+use super::inspection::Inspections;
+use scheduler::{Cluster, NodeId, NodeKind};
+use std::collections::BTreeMap;
+
+/// The state of the cluster layer.
+#[derive(Clone, Debug, Default)]
+pub struct Ring {
+    pub votes: Votes,
+    /// The numbers of the configured links.
+    pub links: Vec<u8>,
+    /// The time until a lost node has left the membership.
+    pub detection_ms: u64,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Votes {
+    /// By node ID. A node that is not listed has one vote.
+    pub of_nodes: BTreeMap<String, u32>,
+    /// The votes that a quorum device casts now; `None` unless one is configured.
+    pub device: Option<u32>,
+    /// Includes those of the device.
+    pub present: u32,
+    pub needed: u32,
+    pub has_tie_breaker: bool,
+}
+
+impl Votes {
+    /// Returns the votes of a plain majority of the configured nodes.
+    pub fn majority(cluster: &Cluster) -> Votes {
+        let voters = || cluster.nodes.iter().filter(|node| node.kind == NodeKind::Cluster);
+        let present = voters().map(|node| u32::from(node.state.online)).sum();
+        Votes { present, needed: voters().map(|_| 1).sum::<u32>() / 2 + 1, ..Votes::default() }
+    }
+
+    /// `None` if quorum is kept without these nodes.
+    pub(super) fn without_nodes(&self, cluster: &Cluster, lost: &[NodeId]) -> Option<Finding> {
+        let voters = lost.iter().map(|&id| cluster.node(id)).filter(|node| node.kind == NodeKind::Cluster);
+        let remedy = match self.device {
+            Some(0) => "repair the quorum device, which casts no vote",
+            _ => "start or add a node or a quorum device; for two nodes, set two_node in corosync.conf",
+        };
+        self.without(
+            voters
+                .map(|node| self.of_nodes.get(&*node.id).copied().unwrap_or(1))
+                .fold(0, u32::saturating_add),
+            remedy,
+        )
+    }
+
+    pub(super) fn without_device(&self) -> Option<Finding> {
+        self.without(self.device?, "start the nodes that are down")
+    }
+
+    fn without(&self, lost: u32, remedy: &str) -> Option<Finding> {
+        let (left, needed) = (self.present.saturating_sub(lost), self.needed);
+        match needed.saturating_sub(left) {
+            0 => None,
+            1 if self.has_tie_breaker => {
+                Some(Finding::unknown("quorum depends on Corosync's auto_tie_breaker"))
+            }
+            _ => Some(Finding::not_ready(
+                format!("quorum is lost: it needs {needed} votes, and has {left}"),
+                remedy,
+            )),
+        }
+    }
+}
+
+impl Ring {
+    /// `None` if another link is up on all nodes.
+    pub(super) fn without_link(
+        &self,
+        lost: u8,
+        inspections: &Result<Inspections, String>,
+    ) -> Option<Finding> {
+        let (dead, is_complete) = inspections.as_ref().map(Inspections::dead_links).unwrap_or_default();
+        if self.links.iter().any(|link| *link != lost && !dead.contains(link)) {
+            return (!is_complete)
+                .then(|| Finding::unknown("not all nodes have reported the state of the other links"));
+        }
+        Some(if self.links.len() > 1 {
+            Finding::not_ready(
+                "the cluster splits, as each other link is down somewhere",
+                "repair those links; 'corosync-cfgtool -s' shows them",
+            )
+        } else if self.votes.needed <= self.votes.device.unwrap_or(0).saturating_add(1) {
+            Finding::unknown(
+                "this is the only link; a node survives if it reaches its quorum and fence devices without that network",
+            )
+        } else {
+            Finding::not_ready(
+                "this is the only link, so all nodes lose quorum",
+                "add a link to corosync.conf, or use '--skip link' if the network itself is redundant",
+            )
+        })
+    }
+}

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Where each service runs, before and after a fault.
+
+use crate::failure::base_name;
+use model::Role;
+use scheduler::{Cluster, ResourceId};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A primitive with all its instances, or the containers of a bundle. The promoted role is a service of its own.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Service {
+    pub name: String,
+    pub is_promoted: bool,
+    /// The top-level resource.
+    pub root: String,
+    pub from: BTreeSet<String>,
+    /// Empty if it stays down.
+    pub to: BTreeSet<String>,
+}
+
+/// The top-level resource and the nodes of each service that runs, by its name and role.
+pub(super) type Placement = BTreeMap<(String, bool), (String, BTreeSet<String>)>;
+
+pub(super) fn root_of(cluster: &Cluster, id: ResourceId) -> ResourceId {
+    std::iter::successors(Some(id), |&it| cluster.resource(it).parent).last().unwrap_or(id)
+}
+
+/// `None` for what serves only the cluster: fence devices, connections, and the addresses of containers.
+pub(super) fn name(cluster: &Cluster, id: ResourceId) -> Option<&str> {
+    let resource = cluster.resource(id);
+    let agent =
+        resource.agent.as_ref().filter(|_| !resource.state.fence_device && !resource.state.removed)?;
+    match resource.parent.map(|parent| cluster.resource(parent)).filter(|it| !it.replicas.is_empty()) {
+        Some(bundle) => bundle.replicas.iter().any(|it| it.container == id).then_some(&*bundle.id),
+        None if agent.provider.as_deref() == Some("pacemaker") && *agent.name == *"remote" => None,
+        None => Some(base_name(&resource.id)),
+    }
+}
+
+pub(super) fn placement(cluster: &Cluster) -> Placement {
+    let mut placement = Placement::new();
+    for (id, resource) in (0..).map(ResourceId::new).zip(&cluster.resources) {
+        let Some(name) = name(cluster, id) else { continue };
+        let nodes = resource.state.active_on.iter().map(|&node| cluster.node(node));
+        for node in nodes.filter(|node| node.state.online && !node.state.unclean) {
+            for is_promoted in BTreeSet::from([false, resource.state.role == Role::Promoted]) {
+                let new = || (cluster.resource(root_of(cluster, id)).id.to_string(), BTreeSet::new());
+                placement
+                    .entry((name.to_owned(), is_promoted))
+                    .or_insert_with(new)
+                    .1
+                    .insert(node.name.to_string());
+            }
+        }
+    }
+    placement
+}
+
+/// Lists the services that have changed their nodes, or have started or been promoted again.
+pub(super) fn affected(
+    before: &Placement,
+    after: &Placement,
+    begun: &BTreeSet<(String, bool)>,
+) -> Vec<Service> {
+    let service = |(key, (root, from)): (&(String, bool), &(String, BTreeSet<String>))| {
+        let to = after.get(key).map(|(_, nodes)| nodes);
+        (to != Some(from) || begun.contains(key)).then(|| Service {
+            name: key.0.clone(),
+            is_promoted: key.1,
+            root: root.clone(),
+            from: from.clone(),
+            to: to.cloned().unwrap_or_default(),
+        })
+    };
+    before.iter().filter_map(service).collect()
+}
