@@ -26,6 +26,7 @@ pub mod execd;
 pub mod failures;
 pub mod fencer;
 pub mod ids;
+pub mod inspection;
 pub mod pacemakerd;
 #[cfg(test)]
 mod tests;

@@ -39,6 +39,7 @@ impl Operations<'_> {
         for Deletion { resource, request } in deletions {
             self.acknowledge_deletion(&resource, LegacyRc::ENOTCONN, request);
         }
+        self.answer_inspection(Err("the connection to it has ended".to_owned()));
         self.executor.registered.clear();
         let mut ops = std::mem::take(&mut self.executor.ops);
         ops.retain(|op| {

@@ -7,6 +7,7 @@ mod digests;
 mod disconnect;
 mod forget;
 mod history;
+mod inspection;
 mod locks;
 mod outcome;
 mod possibly_active;
@@ -102,6 +103,7 @@ enum Call {
         id: String,
     },
     WatchPolicy,
+    Inspection,
 }
 
 /// The node whose resources an executor runs.
@@ -145,6 +147,8 @@ pub(super) struct Executor {
     /// Results since this node sent its history to the DC, which may yet overwrite them; `None` once that is written.
     since_history: Option<Vec<OpResult>>,
     watch_support: WatchSupport,
+    /// The request of a drill, while its agent runs.
+    inspection: Option<Box<Envelope>>,
     pub possibly_active: PossiblyActive,
 }
 

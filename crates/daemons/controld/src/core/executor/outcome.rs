@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The executor's responses and results, and their way to the CIB or the requester.
 
-use super::{ActiveOp, Call, Deletion, Requested, Site, history, is_recordable, readable_action};
+use super::{ActiveOp, Call, Deletion, Requested, Site, history, inspection, is_recordable, readable_action};
 use crate::core::context::Operations;
 use crate::core::daemons::Purpose;
 use crate::core::liveness::Fields;
@@ -68,7 +68,12 @@ impl Operations<'_> {
                     format!("The executor on {node} rejected the watch policy: {}", rc.text()),
                 );
             }
-            Call::Resource { .. } | Call::Alert { .. } | Call::Withdraw | Call::WatchPolicy => {}
+            Call::Inspection if rc.value() < 0 => self.answer_inspection(Err(rc.text().to_string())),
+            Call::Resource { .. }
+            | Call::Alert { .. }
+            | Call::Withdraw
+            | Call::WatchPolicy
+            | Call::Inspection => {}
             Call::Adopt(result) => self.adopt(*result, message),
             Call::Exec => self.exec_accepted(call, rc),
             Call::Cancel { op, request } => self.cancel_answered(op, rc, request),
@@ -174,6 +179,9 @@ impl Operations<'_> {
 
     /// Handles a result: the end of an operation, or a change in a recurring one.
     pub fn operation_ended(&mut self, mut result: OpResult) {
+        if result.resource == inspection::RESOURCE {
+            return self.inspection_ended(result);
+        }
         let place = self.executor.ops.iter().position(|op| match op.call_id {
             Some(call_id) => call_id == result.call_id && op.result.resource == result.resource,
             // The event has overtaken the response.

@@ -63,6 +63,9 @@ impl Controld {
             "lrm_delete" if only_in_cib(&message) => self.erase_from_cib(&message),
             "lrm_delete" | "lrm_fail" | "probe_again" => self.cx.operations().invoke(&message),
             "ping" => {
+                if let Some(request) = messages::inspection::Request::of(&message) {
+                    return self.cx.operations().inspect(&message, &request);
+                }
                 let reply = self.ping_reply(&message);
                 self.cx.io.relay(reply);
             }
