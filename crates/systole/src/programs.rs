@@ -74,6 +74,11 @@ pub const ALL: &[Program] = &[
     tool("fence_disks", "fence agent for SBD disks", sbd::agent::main),
     tool("fence_lab", "fence agent for the demo's power switch", agents::fence_lab::main),
     agent(address::NAME, "a floating IP address, with the parameters of IPaddr2", address::main),
+    agent(
+        tools::advice::drill::inspect::NAME,
+        "checks a node for a drill",
+        tools::advice::drill::inspect::main,
+    ),
     inner("status", "say whether the cluster is healthy, for monitoring", tools::advice::verdict::main)
         .documented(tools::advice::verdict::command)
         .with_page("systole-status"),
@@ -83,6 +88,9 @@ pub const ALL: &[Program] = &[
     inner("plan", "preview the effect of a configuration change", tools::advice::plan::main)
         .documented(tools::advice::plan::command)
         .with_page("systole-plan"),
+    inner("drill", "say whether the cluster would survive each single fault", tools::advice::drill::main)
+        .documented(tools::advice::drill::command)
+        .with_page("systole-drill"),
     inner("history", "show incidents, downtime and configuration changes", timeline::main)
         .documented(timeline::command)
         .with_page("systole-history"),

@@ -9,6 +9,7 @@ mod cli;
 mod common;
 mod compat_level;
 mod debian_cibadmin;
+mod drill;
 mod failover;
 mod fence_agents;
 mod incidents;

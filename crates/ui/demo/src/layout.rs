@@ -91,6 +91,7 @@ impl Layout {
         for (place, text) in AGENTS {
             write_executable(&self.ocf().join(place), text)?;
         }
+        std::fs::hard_link(&own, self.ocf().join("resource.d/systole/inspect"))?;
         for node in nodes {
             for folder in
                 ["var/lib/pacemaker/cib", "var/lib/pacemaker/pengine", "var/log/pacemaker", "run/crm"]

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The reports of `systole status`, `explain`, `plan` and `lint`, as text, XML or JSON.
+//! The reports of `systole status`, `explain`, `plan`, `lint` and `drill`, as text, XML or JSON.
 //!
 //! The `advice` crate does the analysis. Each module's `report` runs it on a CIB and writes the result to an
 //! [`Output`]; [`json`] returns the same reports as strings, for the HTTP API.
 
 pub mod agents;
 mod caveats;
+pub mod drill;
 pub mod explain;
 pub mod json;
 pub mod lint;
@@ -32,7 +33,7 @@ pub fn now() -> WallTime {
 }
 
 /// Returns the `execution-date` of a saved scheduler input, or else the current time.
-fn effective_time(cib: &Element) -> WallTime {
+pub fn effective_time(cib: &Element) -> WallTime {
     let recorded = cib.attr("execution-date").and_then(|text| text.parse::<i64>().ok());
     recorded.filter(|&secs| secs != 0).map_or_else(now, WallTime::from_secs)
 }

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Asks the programs outside the cluster manager on which the verdict depends. Nothing is changed, and no password is sent.
 
+use advice::drill::{Ring, Votes};
 use advice::failure::one_line;
 use advice::verdict::{DeadLink, Links, Probes, RedisPrimary};
+use cluster::corosync::{Map, Tally, configured_links, tally};
 use ipc::ClientOptions;
 use std::io;
 use std::time::Duration;
@@ -47,6 +49,26 @@ pub fn probe_local(primaries: Vec<RedisPrimary>) -> Probes {
         }
         Err(error) => Probes { links: Links::Unknown(error.to_string()), ..Probes::default() },
     }
+}
+
+/// Reads the local Corosync's votes, links and timeouts.
+pub async fn ring() -> Result<Ring, String> {
+    limited(async {
+        let mut map = Map::open().await?;
+        let Tally { members, total, quorum, has_tie_breaker } = tally(&mut map).await?;
+        let device = map
+            .get("quorum.device.model")
+            .await?
+            .map(|_| members.values().fold(total, |left, votes| left.saturating_sub(*votes)));
+        let of_nodes = members.into_iter().map(|(id, votes)| (id.to_string(), votes)).collect();
+        let votes = Votes { of_nodes, device, present: total, needed: quorum, has_tie_breaker };
+        let mut detection_ms = 0;
+        for key in ["runtime.config.totem.token", "runtime.config.totem.consensus"] {
+            detection_ms += map.get(key).await?.and_then(|ms| ms.parse::<u32>().ok()).map_or(0, u64::from);
+        }
+        Ok::<_, cluster::JoinError>(Ring { votes, links: configured_links(&mut map).await?, detection_ms })
+    })
+    .await
 }
 
 async fn limited<T>(request: impl Future<Output = Result<T, impl ToString>>) -> Result<T, String> {

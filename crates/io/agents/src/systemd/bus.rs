@@ -194,6 +194,18 @@ impl Unit {
         self.property(UNIT, name).await
     }
 
+    /// Returns the programs of a service's `ExecStart`, except those whose failure is ignored.
+    pub async fn programs(&self) -> Result<Vec<String>> {
+        type Command = (String, Vec<String>, bool, u64, u64, u64, u64, u32, i32, i32);
+        let call = |connection: Connection| async move {
+            proxy(&connection, self.path.as_ref(), "org.freedesktop.systemd1.Service")
+                .await?
+                .get_property::<Vec<Command>>("ExecStart")
+                .await
+        };
+        Ok(self.bus.call(call).await?.into_iter().filter(|it| !it.2).map(|it| it.0).collect())
+    }
+
     async fn property(&self, interface: &str, name: &str) -> Result<String> {
         let get =
             |bus| async move { proxy(&bus, self.path.as_ref(), interface).await?.get_property(name).await };

@@ -108,6 +108,20 @@ impl Units {
         self.known(name).await.map_or_else(|_| self.is_booted(), |unit| unit.is_some())
     }
 
+    /// Returns a unit's `UnitFileState`, such as `enabled` or `masked`; `None` if the unit does not exist.
+    pub async fn file_state(&self, name: &str) -> Result<Option<String>, String> {
+        let Some(unit) = self.known(name).await.map_err(|error| bus::error_text(&error))? else {
+            return Ok(None);
+        };
+        with_timeout(unit.get("UnitFileState")).await.map(Some).map_err(|error| bus::error_text(&error))
+    }
+
+    /// Returns the programs that a service starts; none for another kind of unit.
+    pub async fn programs(&self, name: &str) -> Vec<String> {
+        let Ok(Some(unit)) = self.known(name).await else { return Vec::new() };
+        with_timeout(unit.programs()).await.unwrap_or_default()
+    }
+
     /// Whether systemd booted this host (sd_booted(3)).
     fn is_booted(&self) -> bool {
         self.folder.is_dir()

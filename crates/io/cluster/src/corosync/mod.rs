@@ -17,15 +17,17 @@ mod pieces;
 mod shutdown;
 mod tracker;
 mod view;
+mod votes;
 
 pub use link::Group;
 pub use map::Map;
 pub use names::{DuplicateName, Listed};
-pub use network::dead_links;
+pub use network::{configured_links, dead_links};
 pub use packet::Process;
 pub use shutdown::Shutdown;
 pub use tracker::{QUORUM_LATE, Tracker};
 pub use view::{NODE_DOWN, NODE_UP};
+pub use votes::{Tally, tally};
 
 use crate::JoinError;
 use ipc::{ConnectError, Link, RequestError};

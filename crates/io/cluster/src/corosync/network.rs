@@ -21,9 +21,7 @@ pub async fn dead_links() -> Result<Vec<(u8, Option<String>)>, JoinError> {
     let position = map.get("nodelist.local_node_pos").await?.unwrap_or_default();
     let own = format!("nodelist.node.{position}.");
     let local = map.get(&format!("{own}nodeid")).await?.and_then(|id| id.parse().ok());
-    let number =
-        |key: &String| key.strip_prefix(&own)?.strip_prefix("ring")?.strip_suffix("_addr")?.parse().ok();
-    let numbers: Vec<u8> = map.keys(&own).await?.iter().filter_map(number).collect();
+    let numbers = configured_links(&mut map).await?;
     for node in map.read_nodes().await?.into_iter().filter(|node| Some(node.id) != local) {
         let id = node.id;
         if map.get(&format!("runtime.members.{id}.status")).await?.as_deref() != Some("joined") {
@@ -39,6 +37,13 @@ pub async fn dead_links() -> Result<Vec<(u8, Option<String>)>, JoinError> {
         }
     }
     Ok(dead)
+}
+
+/// Lists the numbers of the links. All nodes have the same.
+pub async fn configured_links(map: &mut Map) -> Result<Vec<u8>, JoinError> {
+    const FIRST: &str = "nodelist.node.0.ring";
+    let number = |key: &String| key.strip_prefix(FIRST)?.strip_suffix("_addr")?.parse().ok();
+    Ok(map.keys(FIRST).await?.iter().filter_map(number).collect())
 }
 
 async fn faulty_rings(map: &mut Map) -> Result<Vec<(u8, Option<String>)>, JoinError> {

@@ -131,6 +131,11 @@ pub fn track_quorum() -> Vec<u8> {
     Request::new(1, REQUEST_HEADER).u32(CHANGES).done()
 }
 
+/// Queries votequorum about a node; 0 is the local one.
+pub fn votes(node: u32) -> Vec<u8> {
+    Request::new(0, REQUEST_HEADER).u32(node).done()
+}
+
 /// Reads a cmap value.
 pub fn value(key: &str) -> Vec<u8> {
     const VALUE_BYTES_MAX: u64 = 1024;
@@ -204,6 +209,12 @@ impl<'a> Packet<'a> {
     /// The result code of a response. Meaningless for events.
     pub fn error(self) -> Option<i32> {
         self.u32(16).map(u32::cast_signed)
+    }
+
+    /// Returns the first fields of `res_lib_votequorum_getinfo` (`ipc_votequorum.h`), which are not padded.
+    pub fn votes(self) -> Option<[u32; 8]> {
+        let fields: Option<Vec<u32>> = (0..8).map(|index| self.u32(ANSWER_HEADER + 4 * index)).collect();
+        fields.filter(|_| self.error() == Some(OK))?.try_into().ok()
     }
 
     fn u32(self, at: usize) -> Option<u32> {

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Command lines of `systole status`, `explain`, `plan`, `lint`, `commands` and `rehearse`, and their shared input handling.
+//! Command lines of `systole status`, `explain`, `plan`, `lint`, `drill`, `commands` and `rehearse`, and their shared input handling.
 
 pub mod commands;
+pub mod drill;
 pub mod explain;
 pub mod lint;
 pub mod plan;

@@ -7,6 +7,7 @@ mod report;
 mod stage;
 
 use crate::command_line::{self, CommonOptions, Tool};
+use ::advice::drill::FenceTests;
 use ::advice::lint::{self, Agents, Severity};
 use ::advice::rehearse::{self, Device, Outcome, TargetPlan, Trial, WATCHDOG};
 use cib_client::live;
@@ -117,6 +118,14 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     };
     out.emit(&report)?;
     Ok(code)
+}
+
+/// Tests the devices of all nodes for a drill. A node that is `silent` would cost a timeout for each of its tests.
+pub(super) fn tests(cib: &Element, timeout_s: u32, silent: Vec<String>) -> Result<FenceTests, Failure> {
+    let (parts, mut hosts) = (rehearse::target_plans(cib, now(), None), rehearse::hosts(cib, now()));
+    hosts.retain(|host| !silent.contains(host));
+    let trials = try_all(&mut Stage::open(timeout_s)?, &parts, &hosts)?;
+    Ok(FenceTests { trials, addresses: addresses(&parts), silent })
 }
 
 fn judged(

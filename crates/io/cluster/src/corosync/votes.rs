@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The votes of the present membership, as votequorum_getinfo(3) reports them.
+
+use super::packet::{self, Packet};
+use super::{CONNECT_TIMEOUT, Map, call, connect};
+use crate::JoinError;
+use std::collections::BTreeMap;
+
+/// `VOTEQUORUM_NODESTATE_MEMBER`.
+const MEMBER: u32 = 1;
+/// `VOTEQUORUM_INFO_AUTO_TIE_BREAKER`.
+const TIE_BREAKER: u32 = 16;
+
+#[derive(Clone, Debug)]
+pub struct Tally {
+    /// By node ID.
+    pub members: BTreeMap<u32, u32>,
+    /// Includes the votes that a quorum device casts.
+    pub total: u32,
+    pub quorum: u32,
+    pub has_tie_breaker: bool,
+}
+
+pub async fn tally(map: &mut Map) -> Result<Tally, JoinError> {
+    let mut link = connect("votequorum", CONNECT_TIMEOUT).await?;
+    let mut ask =
+        async |node| call(&mut link, &packet::votes(node)).await.map(|answer| Packet::new(&answer).votes());
+    let [.., total, quorum, flags] =
+        ask(0).await?.ok_or_else(|| JoinError::Corosync { reason: "cannot read its votes".to_owned() })?;
+    let mut members = BTreeMap::new();
+    for node in map.read_nodes().await? {
+        if let Some([id, MEMBER, votes, ..]) = ask(node.id).await? {
+            members.insert(id, votes);
+        }
+    }
+    Ok(Tally { members, total, quorum, has_tie_breaker: flags & TIE_BREAKER != 0 })
+}

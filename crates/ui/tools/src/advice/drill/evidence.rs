@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Asks Corosync, the nodes, the fence devices and Redis what a drill needs to know.
+
+use super::show_progress;
+use crate::advice::rehearse;
+use ::advice::drill::inspection::{Inspection, Inspections};
+use ::advice::drill::{Evidence, Ring, Votes};
+use ::advice::health::bundle_of;
+use ::advice::verdict::Verdict;
+use ipc::ClientOptions;
+use ipc::blocking::Client;
+use messages::controller::Envelope;
+use messages::inspection::{self, Request};
+use model::CompatLevel;
+use scheduler::Cluster;
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+const CLIENT: &str = "systole-drill";
+/// The time for a reply to arrive after a node's checks have timed out.
+const GRACE: Duration = Duration::from_secs(4);
+const UNSUPPORTED: &str = "it runs Pacemaker, or an earlier Systole";
+
+#[derive(Default)]
+struct Answers {
+    inspections: Inspections,
+    /// The nodes that have not answered.
+    silent: Vec<String>,
+    /// The nodes whose controllers know no inspections.
+    foreign: Vec<String>,
+}
+
+pub(super) fn gather(cluster: &Cluster, timeout_s: u32) -> Evidence {
+    show_progress("checking the nodes");
+    let answers = ask_nodes(cluster, timeout_s);
+    show_progress("testing the fence devices");
+    let fence_tests = answers.as_ref().map_err(Clone::clone).and_then(|answers| {
+        if let Some(local) =
+            cib_client::live::query_daemons(cluster.now).node_name.filter(|it| answers.foreign.contains(it))
+        {
+            return Err(format!("{local} cannot, since {UNSUPPORTED}"));
+        }
+        rehearse::tests(&cluster.cib, timeout_s, answers.silent.clone())
+            .map_err(|failure| failure.text.unwrap_or_default())
+    });
+    Evidence {
+        ring: ring(cluster),
+        fence_tests,
+        inspections: answers.map(|it| it.inspections),
+        replication: Verdict::of_replication(cluster, reports::probe::probe_local),
+    }
+}
+
+fn ring(cluster: &Cluster) -> Result<Ring, String> {
+    // The engine `local` notices a loss at once.
+    if !ClientOptions::from_environment().name_prefix.is_empty() {
+        return Ok(Ring { votes: Votes::majority(cluster), ..Ring::default() });
+    }
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    runtime.map_err(|error| error.to_string())?.block_on(reports::probe::ring())
+}
+
+/// Asks all nodes at once, so that any number of hung ones cost one timeout.
+fn ask_nodes(cluster: &Cluster, timeout_s: u32) -> Result<Answers, String> {
+    let mut client =
+        Client::connect("crmd", &ClientOptions::from_environment()).map_err(|error| error.to_string())?;
+    let (mut awaited, mut answers) = (BTreeMap::new(), Answers::default());
+    for node in cluster.nodes.iter().filter(|node| node.state.online && bundle_of(cluster, node).is_none()) {
+        let host = node.connection.and_then(|id| cluster.node_of(id)).map_or(node, |host| cluster.node(host));
+        let request = Request { node: node.name.to_string(), timeout_s: timeout_s.into() }
+            .to_envelope(&host.name, CLIENT);
+        client
+            .request(&request.to_xml(CLIENT, CompatLevel::NEWEST.feature_set()), Some(GRACE))
+            .map_err(|error| error.to_string())?;
+        awaited.insert(request.reference, node.name.to_string());
+    }
+    let deadline = Instant::now() + Duration::from_secs(timeout_s.into()) + GRACE;
+    while !awaited.is_empty()
+        && let Ok(Some(event)) = client.next_event(Some(deadline.saturating_duration_since(Instant::now())))
+    {
+        let Ok(reply) = Envelope::from_xml(&event) else { continue };
+        let Some(node) = awaited.remove(&reply.reference) else { continue };
+        let result = inspection::result(&reply);
+        answers.foreign.extend(result.is_none().then(|| node.clone()));
+        let result = result.unwrap_or(Err(UNSUPPORTED));
+        answers.inspections.0.insert(node, result.map(Inspection::from_xml).map_err(str::to_owned));
+    }
+    for node in awaited.into_values() {
+        answers.inspections.0.insert(node.clone(), Err(format!("it did not answer within {timeout_s} s")));
+        answers.silent.push(node);
+    }
+    Ok(answers)
+}
