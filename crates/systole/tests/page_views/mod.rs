@@ -95,6 +95,19 @@ fn serve(browser: &mut Browser, cib: &Path) -> Result<Served> {
 }
 
 #[test]
+fn the_drill_shows_a_matrix_of_faults_and_services() -> Result<()> {
+    let Some(mut browser) = Browser::start()? else {
+        return Ok(());
+    };
+    let _served = serve(&mut browser, &dev_support::root().join("docs/example.xml"))?;
+    browser.click("#tabs a", "Drill")?;
+    browser.click("#drill button", "Run the drill")?;
+    browser.read("#drill thead", "mail")?;
+    browser.read("#drill tbody tr:nth-child(3)", "down")?;
+    browser.read("#drill .reasons", "no fence device is configured for node3")
+}
+
+#[test]
 fn forms_and_the_editor_keep_concurrent_changes() -> Result<()> {
     let Some(mut browser) = Browser::start()? else {
         return Ok(());

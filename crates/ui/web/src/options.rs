@@ -44,6 +44,9 @@ struct Arguments {
     /// Serve only metrics on this address, without authentication or TLS
     #[arg(long, value_name = "ADDRESS:PORT")]
     metrics: Option<SocketAddr>,
+    /// Run 'systole drill' at this interval, such as 1h, for the metrics
+    #[arg(long, value_name = "INTERVAL", value_parser = drill_interval)]
+    drill: Option<Duration>,
     /// Accept requests through a reverse proxy with this URL, and its X-Forwarded-For
     #[arg(long, value_name = "URL")]
     public_url: Option<PublicUrl>,
@@ -62,6 +65,11 @@ struct Arguments {
     /// Allow changes to a cluster that runs Pacemaker's daemons (read-only by default)
     #[arg(long)]
     change_pacemaker: bool,
+}
+
+fn drill_interval(text: &str) -> Result<Duration, &'static str> {
+    let interval = text.parse::<model::Interval>().ok().map(|it| Duration::from_millis(it.as_ms()));
+    interval.filter(|it| it.as_secs() >= 60).ok_or("expected a minute or more, such as 30min or 1h")
 }
 
 /// Returns the command-line definition, for the man page and completion.
@@ -126,6 +134,10 @@ fn run(arguments: &Arguments) -> Result<(), String> {
         (Login::Key(key), true) => println!("{}", link(&address, key).replacen("http:", "https:", 1)),
         (Login::Pam(_), false) => println!("http://{address}/"),
         (Login::Pam(_), true) => println!("https://{address}/"),
+    }
+    if let Some(interval) = arguments.drill {
+        let gate = Gate::of_process(Arc::clone(&watch));
+        std::thread::spawn(move || crate::metrics::drill::repeat(&gate, interval));
     }
     let mut app = App::new(login);
     app.public_url.clone_from(&arguments.public_url);

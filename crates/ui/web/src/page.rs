@@ -33,6 +33,7 @@ const SCRIPTS: &[&str] = &[
     include_str!("page/typed/configuration.js"),
     include_str!("page/typed/objects.js"),
     include_str!("page/typed/changes.js"),
+    include_str!("page/typed/drill.js"),
     include_str!("page/typed/editor.js"),
     include_str!("page/typed/form.js"),
     include_str!("page/typed/parameters.js"),

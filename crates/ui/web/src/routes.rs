@@ -107,6 +107,8 @@ pub fn routes() -> Vec<Route> {
             None, EXPLANATION, true, api::state::explain),
         route!(GET "/api/v1/lint" "The report of 'systole lint': risky settings in the configuration",
             &[AT], None, LINT, true, api::state::lint),
+        route!(GET "/api/v1/drill" "The report of 'systole drill', which each request runs: whether the services would survive \
+         each single fault", &[], None, api::drill::REPORT, true, api::drill::drill),
         route!(GET "/api/v1/configuration" "The configuration as XML",
             &[AT, ("secrets", false, "'masked' replaces secrets with ****; in an 'edit', that keeps the present value")], None,
             "{configuration: text, text: text}", true, api::state::configuration),

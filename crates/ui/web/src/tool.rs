@@ -18,9 +18,14 @@ pub async fn run(view: &View, command: Action) -> Result<(String, Outcome), ApiE
 
 /// Returns the report of a command that has `--output-as=json`. If it fails, the error has its messages.
 pub async fn report(view: &View, command: Action) -> Result<Value, ApiError> {
+    report_with(view, command, &[0]).await
+}
+
+/// Like [`report`], for a command whose exit codes `results` are no failures.
+pub async fn report_with(view: &View, command: Action, results: &[i32]) -> Result<Value, ApiError> {
     let (text, outcome) = run(view, command).await?;
     let report: Value = serde_json::from_str(&text).unwrap_or_default();
-    if outcome.code == Some(0) && report.is_object() {
+    if outcome.code.is_some_and(|code| results.contains(&code)) && report.is_object() {
         return Ok(report);
     }
     let conflicts = report["conflict"].as_array().into_iter().flatten();

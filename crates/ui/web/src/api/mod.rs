@@ -4,6 +4,7 @@
 pub mod account;
 pub mod agent;
 pub mod change;
+pub mod drill;
 pub mod editor;
 pub mod history;
 pub mod machines;

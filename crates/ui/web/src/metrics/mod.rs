@@ -5,6 +5,7 @@
 mod cluster;
 mod corosync;
 mod drbd;
+pub mod drill;
 mod outside;
 
 pub use outside::Outside;

@@ -58,6 +58,7 @@ impl Outside {
     pub fn families(&self) -> Vec<Family> {
         let mut all = corosync::families(&self.quorum, &self.links);
         all.extend(self.sbd());
+        all.extend(super::drill::last());
         all.extend(drbd::families(&self.drbd, &self.split_brains));
         all
     }

@@ -80,3 +80,20 @@ interface ClusterHistory {
 }
 
 interface Revision { id: string; time?: string; user?: string; client?: string; state?: boolean; undone?: boolean; undoes?: string; difference?: { text: string }[] }
+
+type Readiness = "ready" | "unknown" | "not-ready";
+interface DrillFinding { result: Readiness; reason: string; remedy?: string }
+interface DrillService { id: string; promoted: boolean; down: boolean; to?: { node: string }[] }
+
+interface DrillFault {
+  kind: string;
+  name: string;
+  node?: string;
+  result: Readiness;
+  detection_ms?: number;
+  recovery_ms?: number;
+  service?: DrillService[];
+  finding?: DrillFinding[];
+}
+
+interface Drill { fault?: DrillFault[]; finding?: DrillFinding[] }

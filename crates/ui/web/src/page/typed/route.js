@@ -9,6 +9,7 @@
  */
 const PAGES = new Map([
   ["status", { section: "now", draw: () => drawNow() }],
+  ["status/drill", { section: "drill", draw: () => drawDrill() }],
   ["history", { section: "timeline", draw: () => drawHistory() }],
   ["history/transitions", { section: "past", draw: () => drawPast(), enter: () => loadPast(false) }],
   ["configuration", { section: "objects", draw: () => drawObjects() }],
@@ -24,6 +25,7 @@ const VIEWS = { status: "Status", history: "History", configuration: "Configurat
 
 /** @type {Record<string, Record<string, string> | undefined>} */
 const TABS = {
+  status: { status: "Now", "status/drill": "Drill" },
   history: { history: "Incidents", "history/transitions": "Transitions and log" },
   configuration: { configuration: "Resources and constraints", "configuration/changes": "Changes", "configuration/xml": "XML" },
 };

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Runs `systole drill` at an interval, and keeps its last results. A scrape must not query fence devices.
+
+use super::Family;
+use crate::api::drill::command;
+use crate::app::lock;
+use advice::drill::Readiness;
+use serde_json::Value;
+use std::sync::Mutex;
+use std::time::Duration;
+use watch::Gate;
+
+/// The last report, which is null if the command has failed.
+static LAST: Mutex<Option<Value>> = Mutex::new(None);
+
+pub fn repeat(gate: &Gate, interval: Duration) -> ! {
+    loop {
+        let report = gate.query(&command()).ok().and_then(|(text, _)| serde_json::from_str(&text).ok());
+        *lock(&LAST) = Some(report.unwrap_or_default());
+        std::thread::sleep(interval);
+    }
+}
+
+pub(super) fn last() -> Vec<Family> {
+    lock(&LAST).iter().flat_map(families).collect()
+}
+
+fn families(report: &Value) -> [Family; 2] {
+    let code =
+        |it: &Value| f64::from(Readiness::named(it["result"].as_str().unwrap_or_default()).level().code());
+    let mut faults = Family::gauge(
+        "systole_drill_fault",
+        "The last drill's result for a fault: 0 ready, 2 not ready, 3 unknown",
+    );
+    for fault in report["drill"]["fault"].as_array().into_iter().flatten() {
+        faults.add(
+            &["kind", "name", "node"].map(|label| (label, fault[label].as_str().unwrap_or_default())),
+            code(fault),
+        );
+    }
+    [
+        Family::gauge("systole_drill", "The last drill's result: 0 ready, 2 not ready, 3 unknown")
+            .with(&[], code(&report["drill"])),
+        faults,
+    ]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::metrics::write;
+    use serde_json::json;
+
+    #[test]
+    fn a_failed_drill_is_unknown() {
+        assert!(write(&families(&Value::Null)).ends_with("\nsystole_drill 3\n"));
+    }
+
+    #[test]
+    fn the_shipped_rules_alert_on_these_metrics() {
+        let fault = |name, result| json!({"kind": "node", "name": name, "result": result});
+        let report = json!({"drill": {"result": "unknown", "fault": [fault("n1", "ready"), fault("n2", "not-ready")]}});
+        let text = write(&families(&report))
+            + "systole_health{instance=\"a\"} 0\nsystole_health{instance=\"b\"} 2\n";
+        let samples =
+            text.lines().filter(|line| !line.starts_with('#')).filter_map(|line| line.rsplit_once(' '));
+        let series = Vec::from_iter(
+            samples.map(|(series, value)| json!({"series": series, "values": format!("{value}+0x300")})),
+        );
+        let firing = [
+            "alertname=\"SystoleCritical\", instance=\"b\"",
+            "alertname=\"SystoleDrillUnknown\"",
+            "alertname=\"SystoleNotReady\", name=\"n2\"",
+        ];
+        let query = json!({
+            "expr": "count by (alertname, instance, name) (ALERTS{alertstate='firing'})",
+            "eval_time": "4h",
+            "exp_samples": firing.map(|labels| json!({"labels": format!("{{{labels}}}"), "value": 1})),
+        });
+        let rules = dev_support::root().join("packaging/root/usr/share/systole/prometheus/alerts.yml");
+        let test = json!({"rule_files": [rules], "tests": [{"interval": "1m", "input_series": series, "promql_expr_test": [query]}]});
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, test.to_string()).unwrap();
+        match std::process::Command::new("promtool").args(["test", "rules"]).arg(file.path()).output() {
+            Ok(output) => assert!(output.status.success(), "{output:?}"),
+            Err(_) => dev_support::skip(&dev_support::Need::package("prometheus")),
+        }
+    }
+}
