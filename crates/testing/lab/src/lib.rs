@@ -9,6 +9,7 @@ mod base;
 mod change_over;
 mod constraints;
 mod day_two;
+mod drill;
 mod false_alarms;
 mod handle;
 mod image;
@@ -114,6 +115,8 @@ enum Action {
     Constraints(constraints::Options),
     /// Cross PostgreSQL, Galera and Redis with faults and commands; a writing client judges Systole's answers
     Services(services::Options),
+    /// Hide defects in clusters, and compare the answer of `systole drill` with the real fault
+    Drill(drill::Options),
     /// Stop the lab, and keep the images
     Down,
     /// Stop the lab, and remove all images
@@ -154,6 +157,7 @@ pub fn run(options: &Options) -> Result<()> {
         Action::FalseAlarms(options) => false_alarms::run(&paths, options),
         Action::Soak(options) => soak::run(&paths, options),
         Action::DayTwo(options) => day_two::run(&paths, options),
+        Action::Drill(options) => drill::run(&paths, options),
         Action::Services(options) => services::run(&paths, options),
         Action::Constraints(options) => constraints::run(&paths, options),
         Action::Log { node: name, options } => Err(lab.journal(&node(name)?).args(options).exec().into()),

@@ -4,6 +4,7 @@
 use super::cell::{Cell, Condition, Fault};
 use super::cluster::{Cluster, Roles, STEP_TIMEOUT};
 use super::command::{Command, MISTAKE, Promise};
+use crate::drill::forecast::Forecast;
 use crate::tour::FENCING_TIMEOUT;
 use crate::tour::event::{self, Entry, Event};
 use crate::trace;
@@ -38,6 +39,7 @@ pub(super) struct Course {
     /// From the cell's event until the cluster is at rest.
     pub period: Range<Duration>,
     pub invocation: Option<Invocation>,
+    pub forecast: Option<Forecast>,
     pub fault_at: Option<Duration>,
     pub trace: Vec<Entry>,
     /// The times of the acknowledgements in the period.
@@ -79,6 +81,7 @@ pub(super) fn run(cluster: &mut Cluster, cell: Cell, method: Method) -> Result<C
     };
     let before = configuration(cluster)?;
     let running = cluster.testbed.read_trace()?.runs("db").into_iter().map(str::to_owned).collect();
+    let forecast = forecast(cluster, cell, &roles).filter(|_| method == Method::Systole).transpose()?;
     let began_at = trace::now();
     cluster.trace.line(&["step", &cell.to_string()]);
     let (invocation, fault_at) = std::thread::scope(|scope| -> Result<_> {
@@ -120,6 +123,7 @@ pub(super) fn run(cluster: &mut Cluster, cell: Cell, method: Method) -> Result<C
         configurations: [before, configuration(cluster)?],
         is_replicating: is_serving && cluster.is_replicating(),
         lost: cluster.lost_rows()?,
+        forecast,
         cell,
         roles,
         period,
@@ -148,6 +152,16 @@ fn prepare(cluster: &mut Cluster, cell: Cell) -> Result<Roles> {
         cluster.rest()?;
     }
     Ok(cluster.roles.insert(roles).clone())
+}
+
+/// Asks the drill about a cell that is only a fault of the primary.
+fn forecast(cluster: &Cluster, cell: Cell, roles: &Roles) -> Option<Result<Forecast>> {
+    let (kind, name) = match cell.fault.filter(|_| cell.command.is_none())? {
+        Fault::Kill => ("resource", "db"),
+        Fault::PowerCut | Fault::CableCut => ("node", &*roles.primary),
+        Fault::BrokenReplication => return None,
+    };
+    Some(Forecast::ask(&cluster.testbed, &roles.successor, kind, name, &roles.primary))
 }
 
 fn invoke(cluster: &Cluster, roles: &Roles, script: &str, promise: Promise) -> Result<Invocation> {

@@ -29,6 +29,7 @@ pub(super) fn problems(course: &Course, answers: &Answers) -> Vec<String> {
         problems.extend(unplanned(course, invocation));
         problems.extend(exit_code(course, invocation));
     }
+    problems.extend(drill(course));
     problems.extend(health(course, answers));
     problems.extend(history(course, answers));
     problems
@@ -167,6 +168,17 @@ fn find<'a>(configuration: &'a Element, attribute: &str, value: &str) -> Option<
     configuration.descendants().find(|it| it.attr(attribute) == Some(value))
 }
 
+/// "Ready" needs a client that writes again, and has lost nothing. "Not ready" needs a degraded cluster.
+fn drill(course: &Course) -> Option<String> {
+    let forecast = course.forecast.as_ref()?;
+    let is_right = match forecast.is_ready()? {
+        // An asynchronous replica may lack the last write.
+        true => course.is_serving && course.lost <= usize::from(course.cell.database == Database::Redis),
+        false => course.cell.condition == Condition::Degraded,
+    };
+    (!is_right).then(|| format!("the drill was wrong: {forecast}"))
+}
+
 /// "No problems" needs a client that writes to all members. A cluster in which nothing has failed deserves it then.
 fn health(course: &Course, answers: &Answers) -> Option<String> {
     let is_reassuring = answers.explanation.to_lowercase().contains("no problems");
@@ -258,6 +270,7 @@ mod tests {
             }),
             roles: Roles { primary, successor, spare, target },
             period: Duration::from_secs(5)..Duration::from_secs(40),
+            forecast: None,
             fault_at: None,
             trace: lines.iter().map(|line| parse(line).unwrap()).collect(),
             writes: (5..=10).chain(20..40).map(Duration::from_secs).collect(),

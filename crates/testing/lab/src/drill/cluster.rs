@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! A cluster whose services all run on `node1`: a file system, a web server with its address, a unit and a promoted instance.
+
+use super::cases::{Case, Fault, Shape};
+use super::forecast::Outcome;
+use crate::names;
+use crate::paths::{INSIDE, LabPaths};
+use crate::request::Request;
+use crate::setup::{self, Setup};
+use crate::tour::event::{self, Event};
+use crate::tour::testbed::{SETTLE_TIMEOUT, Testbed};
+use crate::tour::workload::UNTRACED;
+use crate::trace::{self, Trace};
+use anyhow::{Result, ensure};
+use std::time::{Duration, Instant};
+
+const TOKEN_MS: u32 = 3000;
+/// Services that do not run again within this time count as lost. It covers two attempts of a start on each node.
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(35);
+/// A fault has been noticed within this time, and a fenced node has booted.
+const DETECTION_TIME: Duration = Duration::from_secs(20);
+const QUIET: Duration = Duration::from_secs(2);
+
+/// The host's load must not throttle the machines. A fenced node stays off, so that it cannot mend the defect.
+const CONFIGURATION: &str = "property stonith-action=off load-threshold=10000%
+rsc_defaults resource-stickiness=1000
+op_defaults timeout=60s
+primitive power stonith:fence_lab params pcmk_host_list=\"node1 node2 node3\"
+primitive disk ocf:heartbeat:Filesystem params device=/dev/site directory=/srv/site fstype=ext4 op monitor interval=30s
+primitive web ocf:heartbeat:nginx params configfile=/etc/site/nginx.conf op monitor interval=5s
+primitive vip ocf:heartbeat:IPaddr2 params ip=10.99.0.100 cidr_netmask=24 nic=site op monitor interval=30s
+group site web vip
+primitive job systemd:job op monitor interval=5s
+primitive store ocf:pacemaker:Stateful op monitor interval=5s role=Promoted op monitor interval=1h role=Unpromoted
+clone stores store meta promotable=true
+location home { disk site job } 100: node1
+location promoted-home stores role=Promoted 3: node1
+";
+
+pub(super) struct Cluster {
+    pub testbed: Testbed,
+    trace: Trace,
+}
+
+impl Cluster {
+    pub fn up(paths: &LabPaths, image: &str, shape: Shape) -> Result<Cluster> {
+        let members = if matches!(shape, Shape::Three | Shape::TwoLinks) { 3 } else { 2 };
+        let qnetd = (shape == Shape::QuorumDevice).then_some(3);
+        let listed = Vec::from_iter((1..=members).map(|number| (number, names::node(number))));
+        let edit = |line: &str| match shape {
+            Shape::TwoLinks if line.contains("ring0") => {
+                format!("{line}\n{}\n", line.replace("ring0", "ring1"))
+            }
+            Shape::TwoByMajority if line.contains("two_node") => String::new(),
+            _ => format!("{line}\n"),
+        };
+        let file = tempfile::NamedTempFile::new()?;
+        std::fs::write(
+            &file,
+            String::from_iter(setup::corosync_conf(TOKEN_MS, &listed, qnetd).lines().map(edit)),
+        )?;
+        let images = vec![image.to_owned(); qnetd.unwrap_or(members)];
+        let setup = Setup {
+            images,
+            members: Some(members),
+            token: TOKEN_MS,
+            corosync: Some(file.path().to_owned()),
+            disk: Some(16),
+            watchdog: 5,
+        };
+        let testbed = Testbed::boot(paths, &setup, &UNTRACED)?;
+        if qnetd.is_some() {
+            testbed.run("node3", "systemctl start corosync-qnetd")?;
+            testbed.run_all(&[1, 2], |_| "systemctl start corosync-qdevice".to_owned())?;
+        }
+        Ok(Cluster { testbed, trace: Trace::open(&paths.trace())? })
+    }
+
+    /// Starts the services, and then hides the defect. No probe or monitor may give it away.
+    pub fn prepare(&mut self, case: &Case) -> Result<()> {
+        let members = Vec::from_iter(1..=self.testbed.members().len());
+        let devices = "ln -s shared /dev/site; ip link add site up type veth peer name site-end; ip link set site-end up";
+        self.testbed.run_all(&members, |_| devices.to_owned())?;
+        self.testbed.until_online()?;
+        std::fs::write(self.testbed.shared.join("site.crm"), CONFIGURATION)?;
+        self.testbed.run(
+            "node1",
+            &format!("mkfs.ext4 -qF /dev/shared; crm --force configure load update {INSIDE}/site.crm"),
+        )?;
+        self.testbed.until_quiet(QUIET, SETTLE_TIMEOUT, |_| Ok(()))?;
+        self.testbed.run("node1", case.on_first)?;
+        self.testbed.run_all(&members[1..], |_| case.on_others.to_owned())?;
+        self.testbed.until_quiet(QUIET, SETTLE_TIMEOUT, |_| Ok(()))?;
+        let before = self.observe(trace::now())?;
+        ensure!(
+            before.places.iter().all(|(.., nodes)| nodes == &["node1"]),
+            "the services do not all run on node1: {before:?}"
+        );
+        Ok(())
+    }
+
+    pub fn suffer(&mut self, fault: Fault) -> Result<Outcome> {
+        let (since, began) = (trace::now(), Instant::now());
+        match fault {
+            Fault::PowerCut => drop(self.testbed.ask(&Request::Crash("node1".to_owned()))?),
+            Fault::Kill => {
+                self.trace.line(&["node1", "died", "web"]);
+                self.testbed.signal("node1", "KILL", "nginx")?;
+            }
+            Fault::Link => {
+                self.testbed.run_all(&[1, 2, 3], |_| super::cases::CUT_LINK_1.replace("5406", "5405"))?
+            }
+            Fault::QuorumDevice => drop(self.testbed.run("node3", "systemctl stop corosync-qnetd")?),
+        }
+        std::thread::sleep(DETECTION_TIME);
+        loop {
+            let outcome = self.observe(since)?;
+            if outcome.has_survived || began.elapsed() > RECOVERY_TIMEOUT {
+                return Ok(outcome);
+            }
+            std::thread::sleep(QUIET);
+        }
+    }
+
+    /// The services have survived if each runs exactly once, by the word of their agents and of systemd.
+    fn observe(&mut self, since: Duration) -> Result<Outcome> {
+        let owned = |nodes: Vec<&str>| Vec::from_iter(nodes.into_iter().map(str::to_owned));
+        let checker = self.testbed.read_trace()?;
+        let mut places = Vec::from(["disk", "web", "vip"].map(|id| (id, false, owned(checker.runs(id)))));
+        places.push(("store", true, owned(checker.promoted("store"))));
+        let runs_job = |node: &&String| self.testbed.run(node, "systemctl is-active job").is_ok();
+        places.push(("job", false, self.testbed.members().iter().filter(runs_job).cloned().collect()));
+        let is_start = |event: &Event| matches!(event, Event::Done { action, code: 0, .. } if action == "start" || action == "promote");
+        let last = self.testbed.history()?.lines().filter_map(event::parse).rfind(|it| is_start(&it.event));
+        let took = last.and_then(|it| it.at.checked_sub(since));
+        Ok(Outcome { has_survived: places.iter().all(|(.., nodes)| nodes.len() == 1), places, took })
+    }
+}

@@ -1,0 +1,24 @@
+# shellcheck shell=sh
+# SPDX-License-Identifier: GPL-2.0-or-later
+# Runs in the image after the tour's agents.sh.
+
+systemctl --quiet disable nginx corosync-qdevice corosync-qnetd
+echo 'COROSYNC_QNETD_OPTIONS="-s off"' >> /etc/default/corosync-qnetd
+mkdir -p /etc/site
+# The agent finds a directive only at the start of a line, and waits for a server that keeps its stderr.
+cat > /etc/site/nginx.conf << 'END'
+pid /run/nginx.pid;
+error_log /var/log/nginx/error.log;
+user www-data;
+events {}
+http { include /etc/site/server.conf; }
+END
+echo 'server { listen 80; return 200; }' > /etc/site/server.conf
+cp /usr/bin/sleep /usr/local/bin/job
+cat > /usr/lib/systemd/system/job.service << 'END'
+[Service]
+Type=exec
+ExecStart=/usr/local/bin/job infinity
+[Install]
+WantedBy=multi-user.target
+END
