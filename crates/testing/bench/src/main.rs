@@ -4,6 +4,7 @@
 
 mod axis;
 mod cib;
+mod drill;
 mod generate;
 mod growth;
 mod libxml2;
@@ -51,6 +52,8 @@ enum Benchmark {
     Scheduler(scheduler::Options),
     /// Measure how the CPU time of each command grows with ten times the input
     Growth(growth::Options),
+    /// Measure the planning part of `systole drill`
+    Drill(drill::Options),
     /// Compare live clusters of Systole and Debian's Pacemaker in the lab (as root; all parts take two hours)
     Live(Box<live::Options>),
     /// For `cib`: print the memory that copies of a CIB use
@@ -71,8 +74,10 @@ enum Benchmark {
 
 /// Runs a benchmark. A debug build delegates to a release build, as its own timings would be meaningless.
 fn run(options: &Options) -> Result<()> {
-    let measures_other_program =
-        matches!(options.what, Benchmark::Live(_) | Benchmark::Growth(_) | Benchmark::Cost { .. });
+    let measures_other_program = matches!(
+        options.what,
+        Benchmark::Live(_) | Benchmark::Growth(_) | Benchmark::Drill(_) | Benchmark::Cost { .. }
+    );
     if cfg!(debug_assertions) && !measures_other_program {
         let arguments = std::env::args_os().skip(1);
         let release = ["run", "--quiet", "--release", "--package", "bench", "--"];
@@ -82,6 +87,7 @@ fn run(options: &Options) -> Result<()> {
         Benchmark::Cib(options) => cib::run(options),
         Benchmark::Scheduler(options) => scheduler::run(options),
         Benchmark::Live(options) => live::run(options),
+        Benchmark::Drill(options) => drill::run(options),
         Benchmark::Growth(options) => growth::run(options),
         Benchmark::Cost { limit_s, exit_code_max, command } => {
             process::cost(*limit_s, *exit_code_max, command)

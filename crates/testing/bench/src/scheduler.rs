@@ -9,7 +9,7 @@ mod stages;
 
 use crate::process::{self, Measurement, Outcome};
 use anyhow::{Context, Result};
-use generate::Size;
+pub use generate::Size;
 use report::{Report, Row};
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
@@ -53,7 +53,7 @@ impl State {
     }
 }
 
-#[derive(clap::Args)]
+#[derive(clap::Args, Default)]
 pub struct Options {
     /// Use this size instead of the defaults, as NODESxRESOURCES; may be repeated
     #[arg(long, value_name = "SIZE")]
@@ -89,6 +89,14 @@ pub fn run(options: &Options) -> Result<()> {
         .with_context(|| format!("cannot write {}", drawing.display()))?;
     println!("cost against size: {}", drawing.display());
     report.finish()
+}
+
+/// Writes the CIB of a running cluster, and returns its path.
+pub fn write_steady(program: &Path, size: Size) -> Result<PathBuf> {
+    let (folder, options) = (process::input_folder("bench")?, &Options::default());
+    let [_, steady, _] =
+        Bench { ours: program.to_owned(), folder, options, theirs: false }.write_clusters(size)?;
+    Ok(steady)
 }
 
 pub use stages::measure as stages;
