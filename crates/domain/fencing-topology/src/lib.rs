@@ -17,7 +17,7 @@ pub type Levels = BTreeMap<u32, Vec<String>>;
 /// Node attributes, by node name.
 pub type NodeAttributes = BTreeMap<String, BTreeMap<String, String>>;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Entry {
     /// The compiled `target-pattern`; `None` for other targets.
     pattern: Option<Pattern>,
@@ -41,7 +41,7 @@ pub fn configured(configuration: &Element) -> (Vec<Level>, Vec<String>) {
 }
 
 /// The levels of all nodes.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Topology {
     /// The levels from the CIB and those that clients have registered.
     targets: BTreeMap<LevelTarget, Entry>,

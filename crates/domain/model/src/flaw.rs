@@ -44,6 +44,7 @@ flaws! {
     StopTimeoutIsSuccess, "stop-timeout-is-success", "a stop that took too long counts as done";
     FailedFencingIsSuccess, "failed-fencing-is-success", "a node that could not be fenced counts as fenced";
     MergesOtherTargets, "merges-other-targets", "fencing a node ends with the fencing of another one";
+    MergesAfterReturn, "merges-after-return", "a request is merged into a fencing whose target has rejoined since";
     NoRespawn, "no-respawn", "a daemon that has died is not started again";
     AlwaysQuorate, "always-quorate", "the scheduler believes that there is quorum";
     StartsBeforeFencing, "starts-before-fencing", "a lost node's resources are recovered before it is fenced";

@@ -1,22 +1,28 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Extracts this node's fence devices, the fencing levels and the node attributes from the CIB.
+//! Extracts this node's fence devices, the fencing levels and the node attributes from the CIB, and hands them to the components.
 //!
 //! The `scheduler` crate selects the devices and evaluates their parameters. `fencing_topology` validates the levels.
 
+use super::Fencer;
+use super::devices::Origin;
+use super::timers::Timer;
+use super::watchdog::is_watchdog;
+use messages::core::Level;
 use messages::execd::Parameters;
-use messages::fencer::{Device, Level};
+use messages::fencer::{self, ActionResult, Device};
 use model::WallTime;
 use scheduler::FenceDevice;
 use std::collections::BTreeMap;
+use std::time::Duration;
 use xml::Element;
 
 /// The parts of the configuration that the fencer uses.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Configuration {
     pub devices: Vec<Device>,
     /// Devices that are not for this node, and why.
     pub ignored: Vec<(String, String)>,
-    pub levels: Vec<Level>,
+    pub levels: Vec<fencer::Level>,
     pub attributes: BTreeMap<String, Parameters>,
     /// Node names by ID.
     pub names: BTreeMap<u32, String>,
@@ -55,6 +61,50 @@ impl Configuration {
             issues,
             recheck_by: found.recheck_by,
         }
+    }
+}
+
+impl Fencer {
+    /// Replaces the devices, levels and options that came from the CIB.
+    pub(super) fn configure(&mut self, configuration: Configuration) {
+        for issue in configuration.issues {
+            self.io.log(Level::Warning, issue);
+        }
+        for (id, reason) in configuration.ignored {
+            self.io.log(Level::Info, format!("Ignoring fencing device {id} because {reason}"));
+        }
+        self.devices.mark_stale();
+        self.nodes.configure(configuration.names);
+        self.admission.configure(configuration.acls_are_enabled);
+        self.announcer().configure_watchdog(configuration.watchdog_timeout.as_deref());
+        for device in configuration.devices {
+            // A rejection has been logged already.
+            let _ = self.register_device(device, Origin::Cib);
+        }
+        if let Some(device) = self.announcer().require_watchdog()
+            && !self.devices.is_current(&device.id)
+        {
+            let _ = self.register_device(device, Origin::Cib);
+        }
+        self.runner().forget_stale();
+        if let Some(when) = configuration.recheck_by {
+            let wait_s = u64::try_from(when.saturating_sub(self.io.now.wall.secs)).unwrap_or_default().max(1);
+            self.io.set_timer(Timer::Recheck, Duration::from_secs(wait_s));
+        } else {
+            self.io.timers.clear(&Timer::Recheck);
+        }
+        for error in self.topology.set_from_cib(configuration.levels, configuration.attributes) {
+            self.io.log(Level::Error, format!("Ignoring fencing levels with this target-pattern: {error}"));
+        }
+    }
+
+    pub(super) fn register_device(&mut self, device: Device, origin: Origin) -> Result<(), ActionResult> {
+        let device =
+            if is_watchdog(&device) { self.announcer().take_watchdog(device)? } else { Some(device) };
+        if let Some(device) = device {
+            self.runner().register_device(device, origin);
+        }
+        Ok(())
     }
 }
 

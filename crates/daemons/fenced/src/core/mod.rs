@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The fencer's state machine.
 //!
-//! [`Fencer`] receives requests from `clients` and `peers`, which pass `admission` first. Local devices (`device`,
-//! `parameters`, `devices`, `agent`) come from the CIB (`configuration`, `cib`) and from clients. `search` and
-//! `probing` find those that can fence a target; `jobs`, `queue` and `replies` run their actions.
+//! [`Fencer`] only routes: `requests` of `clients` and `peers`, which pass `admission` first, and the `configuration` from the
+//! `cib`. Each handler borrows the components that it uses:
 //!
-//! A cluster-wide `operation` goes through `fencing`, `relay`, `delegation`, `progress` and `outcome` into the
-//! `history`, using `peer`, `timeouts` and `fencing_topology::Topology`. `returned` handles targets that rejoin
-//! meanwhile, and `watchdog` fences without a device.
+//! - `devices` runs the actions of this node's devices.
+//! - `coordinator` has the table of cluster-wide operations, and reports events to the state machine of each `operation`.
+//! - `watchdog` keeps the evidence for fencing without a device.
 //!
 //! All messages between fencers go through the cluster layer, even those to this node, so all nodes record the same.
 
@@ -16,47 +15,35 @@ mod agent;
 mod cib;
 mod clients;
 mod configuration;
-mod delegation;
-mod device;
+mod coordinator;
 mod devices;
-mod fencing;
-mod history;
-mod invariants;
-mod job;
-mod jobs;
+mod io;
+mod nodes;
 mod operation;
-mod outcome;
-mod parameters;
-mod peer;
 mod peers;
-mod probing;
-mod progress;
-mod queue;
 mod rehearsal;
-mod relay;
-mod replies;
-mod returned;
-mod search;
-mod timeouts;
+mod requests;
 mod timers;
 mod watchdog;
 
-pub use device::Capabilities;
+pub use devices::Capabilities;
 
-use clients::Client;
-use device::Device;
+use admission::{Admission, Gate};
+use cib::Answer;
+use configuration::Configuration;
+use coordinator::{Coordinator, Operations};
+use devices::{Devices, Runner};
 use fencing_topology::Topology;
-use job::Job;
-use messages::core::{ClientId, ClusterNode, Core, EffectId, Input, Level, Output, Service};
+use io::{Io, Purpose};
+use messages::core::{Core, EffectId, Input, Level, Output, Service};
 use messages::execd::Parameters;
-use messages::fencer::{ActionResult, SbdState};
-use messages::ids::Ids;
+use messages::fencer::{ActionResult, Announcement, SbdState};
 use model::{ExecStatus, ExitCode, Instant, MachineState, Now};
-use operation::Operation;
-use search::Search;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::sync::Arc;
-use timers::{Timer, Timers};
+use nodes::Nodes;
+use rehearsal::Rehearsals;
+use std::time::Duration;
+use timers::Timer;
+use watchdog::{Announcer, Watchdog};
 use xml::Element;
 
 /// The start-up parameters.
@@ -114,150 +101,129 @@ pub enum Event {
 }
 
 /// The fencer.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Fencer {
     config: Config,
-    ids: Ids,
-    local: Option<ClusterNode>,
-    /// Active fencers, by their node's name; this one is among them.
-    peers: BTreeSet<String>,
-    /// Lowercase names of the cluster layer's members that have no fencer.
-    members_without_fencer: BTreeSet<String>,
-    /// Node names by ID: from the cluster layer, and (below) from the CIB.
-    names: BTreeMap<u32, String>,
-    configured_names: BTreeMap<u32, String>,
-    is_quorate: bool,
-    clients: BTreeMap<ClientId, Client>,
-    admission: admission::Admission,
-    /// `enable-acl`; assumed until the configuration has been read.
-    acls_are_enabled: bool,
-    devices: BTreeMap<String, Device>,
-    agents: BTreeMap<String, devices::Agent>,
-    topology: Topology,
-    watchdog: watchdog::Watchdog,
-    jobs: BTreeMap<u64, Job>,
-    searches: BTreeMap<u64, Search>,
-    operations: BTreeMap<String, Operation>,
-    /// Relayed requests to fence this node, by operation ID.
-    relays: BTreeMap<String, relay::Relay>,
-    /// Rehearsals that await a fencer's reply, by ID.
-    rehearsals: BTreeMap<String, rehearsal::Rehearsal>,
-    effects: BTreeMap<EffectId, Purpose>,
-    timers: Timers,
+    io: Io,
+    nodes: Nodes,
     cib: cib::Link,
-    /// Numbers jobs, searches and effects.
-    counter: u64,
-    broadcasts: u64,
-    outputs: VecDeque<Output<Effect>>,
+    admission: Admission,
+    devices: Devices,
+    topology: Topology,
+    watchdog: Watchdog,
+    operations: Operations,
+    rehearsals: Rehearsals,
 }
-
-/// The purpose of a pending effect.
-#[derive(Debug)]
-enum Purpose {
-    Job(u64),
-    Describe(String),
-    Watchdog,
-}
-
-/// The local node name until the cluster layer provides it.
-const NO_NODE_NAME: &str = "";
 
 impl Fencer {
     /// Creates a fencer without a cluster connection, devices or clients.
     pub fn new(config: Config, now: Now) -> Fencer {
         Fencer {
             config,
-            ids: Ids::new("fenced", NO_NODE_NAME),
-            local: None,
-            peers: BTreeSet::new(),
-            names: BTreeMap::new(),
-            configured_names: BTreeMap::new(),
-            members_without_fencer: BTreeSet::new(),
-            is_quorate: false,
-            clients: BTreeMap::new(),
-            admission: admission::Admission::default(),
-            acls_are_enabled: true,
-            devices: BTreeMap::new(),
-            agents: BTreeMap::new(),
-            topology: Topology::default(),
-            watchdog: watchdog::Watchdog::new(now.instant),
-            jobs: BTreeMap::new(),
-            searches: BTreeMap::new(),
-            operations: BTreeMap::new(),
-            relays: BTreeMap::new(),
-            rehearsals: BTreeMap::new(),
-            effects: BTreeMap::new(),
-            timers: Timers::default(),
+            io: Io::new(now),
+            nodes: Nodes::default(),
             cib: cib::Link::default(),
-            counter: 0,
-            broadcasts: 0,
-            outputs: VecDeque::new(),
+            admission: Admission::default(),
+            devices: Devices::default(),
+            topology: Topology::default(),
+            watchdog: Watchdog::new(now.instant),
+            operations: Operations::default(),
+            rehearsals: Rehearsals::default(),
         }
     }
 
-    fn log(&mut self, level: Level, text: String) {
-        self.outputs.push_back(Output::Log { level, text });
+    /// Has fencing operations reported to the CIB manager, which records the cluster's history.
+    #[must_use]
+    pub fn with_history(mut self) -> Fencer {
+        self.cib.enable_history();
+        self
     }
 
-    fn next_number(&mut self) -> u64 {
-        self.counter += 1;
-        self.counter
+    /// Starts on a node where SBD runs in this state, with this `SBD_WATCHDOG_TIMEOUT`.
+    pub fn with_sbd(mut self, watchdog: Duration, state: SbdState) -> Fencer {
+        self.watchdog.set_sbd(watchdog, state);
+        self
     }
 
-    fn local_name(&self) -> &str {
-        self.local.as_ref().map_or(NO_NODE_NAME, |node| &node.name)
+    /// Starts with the announcements that an earlier fencer has saved, or the reason why they cannot be read.
+    pub fn with_saved_watchdogs(mut self, saved: Result<Vec<Announcement>, String>) -> Fencer {
+        self.announcer().restore(saved);
+        self
     }
 
-    fn is_local(&self, node: &str) -> bool {
-        self.local.as_ref().is_some_and(|local| local.name.eq_ignore_ascii_case(node))
+    fn gate(&mut self) -> Gate<'_> {
+        Gate { admission: &mut self.admission, cib: &mut self.cib, io: &mut self.io, nodes: &self.nodes }
     }
 
-    fn is_active(&self, node: &str) -> bool {
-        self.peers.iter().any(|peer| peer.eq_ignore_ascii_case(node))
+    fn runner(&mut self) -> Runner<'_> {
+        self.devices.runner(&mut self.io, &self.nodes, &self.topology, &self.watchdog)
     }
 
-    fn start_effect(&mut self, purpose: Purpose, effect: Effect) -> EffectId {
-        let id = EffectId(self.next_number());
-        self.effects.insert(id, purpose);
-        self.outputs.push_back(Output::Effect { id, effect });
-        id
+    fn announcer(&mut self) -> Announcer<'_> {
+        Announcer { watchdog: &mut self.watchdog, cib: &mut self.cib, io: &mut self.io, nodes: &self.nodes }
     }
 
-    /// Sends a message to one peer, or to all fencers including this one.
-    fn send(&mut self, to: Option<&str>, message: Element) {
-        self.outputs.push_back(Output::Send { to: to.map(Arc::from), message });
+    fn coordinator(&mut self) -> Coordinator<'_> {
+        Coordinator {
+            operations: &mut self.operations,
+            watchdog: &mut self.watchdog,
+            cib: &mut self.cib,
+            io: &mut self.io,
+            nodes: &self.nodes,
+            topology: &self.topology,
+            devices: &self.devices,
+        }
     }
 
-    fn done(&mut self, effect: EffectId, event: Event, now: Now) {
-        match (self.effects.remove(&effect), event) {
+    fn cib_response(&mut self, call: i32, message: &Element) {
+        match self.cib.answered(&mut self.io, call, message) {
+            Some(Answer::Configuration(section)) => {
+                self.configure(Configuration::read(&section, self.nodes.local_name(), self.io.now.wall));
+                while let admitted @ Some(_) = self.gate().next_ready() {
+                    self.proceed(admitted);
+                }
+            }
+            Some(Answer::Status(cib)) => self.announcer().status_read(cib.as_ref()),
+            Some(Answer::Other(result)) => {
+                let admitted = self.gate().acls_checked(call, result);
+                self.proceed(admitted);
+            }
+            None => {}
+        }
+    }
+
+    fn done(&mut self, effect: EffectId, event: Event) {
+        match (self.io.end_effect(effect), event) {
             (Some(Purpose::Job(job)), Event::Exited { pid, result }) => {
-                self.job_exited(job, pid, result, now)
+                self.runner().job_exited(job, pid, result)
             }
             (Some(Purpose::Describe(agent)), Event::Described(described)) => {
-                self.agent_described(&agent, described, now);
+                self.runner().agent_described(&agent, described);
             }
-            (Some(Purpose::Watchdog), Event::SbdInspected(state)) => self.sbd_inspected(state, now),
-            (Some(Purpose::Watchdog), Event::WatchdogsSaved(result)) => self.evidence_saved(result, now),
+            (Some(Purpose::Watchdog), Event::SbdInspected(state)) => self.announcer().sbd_inspected(state),
+            (Some(Purpose::Watchdog), Event::WatchdogsSaved(result)) => {
+                self.announcer().evidence_saved(result)
+            }
             _ => {}
         }
     }
 
-    fn fire(&mut self, timer: Timer, now: Now) {
+    fn fire(&mut self, timer: Timer) {
         match timer {
-            Timer::ReadCib | Timer::Recheck => self.read_cib(),
-            Timer::Describe(agent) => self.request_metadata(&agent),
-            Timer::Job(job) => self.job_delay_over(job, now),
-            Timer::Search(search) => self.search_timed_out(search, now),
-            Timer::Query(id) => self.query_timed_out(&id, now),
-            Timer::OnePeer(id) => self.peer_timed_out(&id, now),
-            Timer::Relay(id) => self.relay_to_next_peer(&id, now),
-            Timer::Rehearsal(id) => self.rehearsal_timed_out(&id),
-            Timer::SelfFencing(id) => self.self_fenced(&id, now),
-            Timer::Total(id) => self.operation_timed_out(&id, now),
-            Timer::Admission(number) => self.admission_timed_out(number, now),
-            Timer::InspectSbd => self.inspect_sbd(),
-            Timer::Bulletin(peer) => self.bulletin_timed_out(&peer, now),
-            Timer::Withdrawal => self.withdrawal_timed_out(now),
+            Timer::ReadCib | Timer::Recheck => self.cib.read(&mut self.io),
+            Timer::Describe(agent) => self.runner().request_metadata(&agent),
+            Timer::Job(job) => self.runner().job_delay_over(job),
+            Timer::Search(search) => self.runner().search_timed_out(search),
+            Timer::Operation(deadline, id) => self.coordinator().expired(&id, deadline),
+            Timer::Relay(id) => self.coordinator().relay_to_next_peer(&id),
+            Timer::Rehearsal(id) => self.rehearsals.timed_out(&mut self.io, &id),
+            Timer::Admission(number) => {
+                let admitted = self.gate().timed_out(number);
+                self.proceed(admitted);
+            }
+            Timer::InspectSbd => self.announcer().inspect_sbd(),
+            Timer::Bulletin(peer) => self.announcer().bulletin_timed_out(&peer),
+            Timer::Withdrawal => self.announcer().withdrawal_timed_out(),
         }
     }
 }
@@ -272,40 +238,43 @@ impl Core for Fencer {
     type Effect = Effect;
 
     fn handle(&mut self, now: Now, input: Input<Event>) {
+        self.io.now = now;
         match input {
             Input::ClientConnected { client, credentials, .. } => {
-                self.client_connected(client, &credentials, now);
+                self.io.client_connected(client, &credentials);
             }
             Input::ClientMessage { client, request, wants_response, message } => {
-                self.client_message(client, request, wants_response, &message, now);
+                let incoming = self.io.client_message(client, request, wants_response, &message, &self.nodes);
+                let admitted = incoming.and_then(|incoming| self.gate().admit_client(incoming));
+                self.proceed(admitted);
             }
             // The client's operations continue, because their targets still need fencing.
-            Input::ClientGone { client } => {
-                self.clients.remove(&client);
-            }
-            Input::ServiceUp { service: Service::Based } => self.cib_up(),
-            Input::ServiceDown { service: Service::Based } => self.cib_down(),
+            Input::ClientGone { client } => self.io.clients.remove(client),
+            Input::ServiceUp { service: Service::Based } => self.cib.connected(&mut self.io),
+            Input::ServiceDown { service: Service::Based } => self.cib.disconnected(),
             Input::ServiceResponse { service: Service::Based, call, message } => {
-                self.cib_response(call, &message, now);
+                self.cib_response(call, &message);
             }
-            Input::ServiceEvent { service: Service::Based, message } => self.cib_event(&message, now),
+            Input::ServiceEvent { service: Service::Based, message } => {
+                self.cib.notified(&mut self.io, &message)
+            }
             Input::ClusterJoined { local } => {
-                self.ids = Ids::new("fenced", &local.name);
-                self.local = Some(local);
-                self.cib_may_be_read();
-                self.inspect_sbd();
+                self.io.joined_as(&local.name);
+                self.nodes.joined_as(&local.name);
+                self.cib.cluster_joined(&mut self.io);
+                self.announcer().inspect_sbd();
             }
             Input::ClusterNamed { .. } | Input::QuorumUnknown => {}
-            Input::Membership(membership) => self.membership(&membership, now),
-            Input::ClusterMessage { from, message } => self.peer_message(&from, &message, now),
+            Input::Membership(membership) => self.membership(&membership),
+            Input::ClusterMessage { from, message } => self.peer_message(&from, &message),
             Input::ClusterLost => {
-                self.log(Level::Critical, "Lost connection to cluster layer, shutting down".to_owned());
-                self.outputs.push_back(Output::Exit { code: ExitCode::DISCONNECT });
+                self.io.log(Level::Critical, "Lost connection to cluster layer, shutting down".to_owned());
+                self.io.push(Output::Exit { code: ExitCode::DISCONNECT });
             }
-            Input::Done { effect, event } => self.done(effect, event, now),
+            Input::Done { effect, event } => self.done(effect, event),
             Input::Shutdown => {
-                self.log(Level::Info, format!("Terminating with {} clients", self.clients.len()));
-                self.stop(ExitCode::OK, now);
+                self.io.log(Level::Info, format!("Terminating with {} clients", self.io.clients.count()));
+                self.announcer().stop(ExitCode::OK);
             }
             Input::Tick
             | Input::ServiceUp { .. }
@@ -313,30 +282,26 @@ impl Core for Fencer {
             | Input::ServiceResponse { .. }
             | Input::ServiceEvent { .. } => {}
         }
-        while let Some(timer) = self.timers.pop_due(now.instant) {
-            self.fire(timer, now);
+        while let Some(timer) = self.io.timers.pop_due(now.instant) {
+            self.fire(timer);
         }
     }
 
     fn poll(&mut self) -> Option<Output<Effect>> {
-        self.outputs.pop_front()
+        self.io.pop()
     }
 
     fn next_timeout(&self) -> Option<Instant> {
-        self.timers.next()
+        self.io.timers.next()
     }
 
     fn check_invariants(&self) -> Result<(), String> {
-        self.validate()
+        self.operations.validate(&self.io, &self.nodes)?;
+        self.devices.validate(&self.io)?;
+        self.admission.validate(&self.io)
     }
 
     fn states(&self) -> Vec<MachineState> {
-        // Completed operations stay in the history, so only the last one counts as a state.
-        let operations = self.operations.values();
-        let (pending, ended): (Vec<_>, Vec<_>) =
-            operations.partition(|operation| operation.state.is_pending());
-        let last = ended.into_iter().max_by_key(|operation| operation.completed);
-        let relayed = self.relays.values().map(|_| MachineState::Relayed);
-        pending.into_iter().chain(last).flat_map(Operation::states).chain(relayed).collect()
+        self.operations.states()
     }
 }

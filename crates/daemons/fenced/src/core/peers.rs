@@ -2,75 +2,89 @@
 //! Messages from other fencers, and membership changes.
 
 use super::Fencer;
-use super::job::ReplyTo;
+use super::admission::Incoming;
+use super::io::ReplyTo;
 use messages::core::{ClusterNode, Level, Membership};
 use messages::fencer::{Command, FenceReply, QueryReply, Request};
-use model::Now;
-use std::collections::BTreeSet;
+use std::time::Duration;
 use xml::Element;
 
 impl Fencer {
-    pub(super) fn peer_message(&mut self, from: &ClusterNode, message: &Element, now: Now) {
-        if self.local.is_none() {
+    pub(super) fn peer_message(&mut self, from: &ClusterNode, message: &Element) {
+        if !self.nodes.has_joined() {
             return;
         }
         if message.name() == "st-reply" {
             if let Some(reply) = QueryReply::from_xml(message) {
-                self.query_answered(&from.name, reply, now);
+                self.coordinator().query_answered(&from.name, reply);
             } else if let Some(reply) = FenceReply::from_xml(message) {
-                self.fence_answered(&from.name, &reply, message, now);
+                self.fence_answered(&from.name, &reply, message);
             } else {
-                self.log(Level::Warning, format!("Ignoring malformed reply from {}", from.name));
+                self.io.log(Level::Warning, format!("Ignoring malformed reply from {}", from.name));
             }
             return;
         }
         let mut command = match Command::from_xml(message) {
             Ok(command) => command,
             Err(error) => {
-                self.log(Level::Warning, format!("Ignoring invalid message from {}: {error}", from.name));
+                self.io.log(Level::Warning, format!("Ignoring invalid message from {}: {error}", from.name));
                 return;
             }
         };
         let reply_to = ReplyTo::Peer(from.name.to_string());
         match command.request.clone() {
             Request::Query { .. } => {
-                self.record_query(&command, &from.name, now);
-                self.admit(reply_to, None, command, now);
+                self.coordinator().record_query(&command, &from.name);
+                self.admit_from_peer(reply_to, command);
             }
             Request::Fence(fence) => {
                 command.origin.get_or_insert_with(|| from.name.to_string());
-                self.fence_here(reply_to, command, fence, now);
+                self.runner().fence_here(reply_to, command, fence);
             }
-            Request::Relay(_) => self.admit(reply_to, None, command, now),
-            Request::Watchdogs(bulletin) => self.bulletin_received(&from.name, bulletin, now),
+            Request::Relay(_) => self.admit_from_peer(reply_to, command),
+            Request::Watchdogs(bulletin) => {
+                let uptime = Duration::from_millis(bulletin.uptime_ms);
+                self.announcer().bulletin_received(&from.name, bulletin);
+                self.coordinator().uptime_reported(&from.name, uptime);
+            }
             Request::History { target, known } => {
-                let is_self = self.is_local(&from.name);
-                self.history_from_peer(is_self, &command, target.as_deref(), known.as_ref(), now);
+                let is_self = self.nodes.is_local(&from.name);
+                self.coordinator().history_from_peer(is_self, &command, target.as_deref(), known.as_ref());
             }
-            Request::TimeoutUpdate => self.pass_on_timeout(&command),
+            Request::TimeoutUpdate => self.io.pass_on_timeout(&command),
             // Other requests, such as a poke, only announce their sender.
             _ => {}
         }
     }
 
-    pub(super) fn membership(&mut self, membership: &Membership, now: Now) {
-        let peers: BTreeSet<String> = membership.peers().map(|node| node.name.to_string()).collect();
-        let before = std::mem::replace(&mut self.peers, peers);
-        let names = membership.nodes.iter().map(|m| (m.node.id, m.node.name.to_string())).collect();
-        let listed_before = std::mem::replace(&mut self.names, names);
-        self.is_quorate = membership.quorate;
-        self.track_lingering_targets(membership);
-        if self.local.is_none() {
+    fn admit_from_peer(&mut self, reply_to: ReplyTo, command: Command) {
+        let admitted = self.gate().admit(Incoming { reply_to, command, user: None });
+        self.proceed(admitted);
+    }
+
+    /// Handles the broadcast result of an operation, or a peer's result for a rehearsal or for one step.
+    fn fence_answered(&mut self, from: &str, reply: &FenceReply, message: &Element) {
+        if reply.is_broadcast {
+            self.coordinator().result_received(from, reply, message);
+        } else if !self.rehearsals.answered(&mut self.io, &reply.remote_op, &reply.result) {
+            self.coordinator().step_answered(from, reply);
+        }
+    }
+
+    pub(super) fn membership(&mut self, membership: &Membership) {
+        let change = self.nodes.update(membership);
+        if !self.nodes.has_joined() {
             return;
         }
-        self.peers_left(&before, now);
-        self.targets_returned(&before, now);
-        self.share_history_with_new_peers(&before);
-        self.exchange_with_new_peers(&before, now);
-        for node in listed_before.values() {
-            if !self.names.values().any(|listed| listed.eq_ignore_ascii_case(node)) {
-                self.forget_watchdog(node, now);
-            }
+        self.coordinator().membership_changed(&change.left);
+        if !change.joined.is_empty() {
+            self.runner().targets_returned(&change.joined);
+            self.coordinator().targets_returned(&change.joined);
+            self.coordinator().share_history_with_new_peers(&change.joined);
+        }
+        self.announcer().exchange_with_new_peers(&change.joined);
+        for node in change.removed.iter() {
+            self.announcer().forget_watchdog(node);
         }
     }
 }

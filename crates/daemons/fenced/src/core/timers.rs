@@ -17,18 +17,12 @@ pub(super) enum Timer {
     Job(u64),
     /// A device search has timed out.
     Search(u64),
-    /// Not all peers have answered an operation's query.
-    Query(String),
-    /// The peer that was asked has not answered.
-    OnePeer(String),
+    /// A deadline of an operation that this fencer drives.
+    Operation(Deadline, String),
     /// No peer has acknowledged a relayed request to fence this node.
     Relay(String),
     /// The fencer that was to try a device has not answered.
     Rehearsal(String),
-    /// The target's watchdog must have fired.
-    SelfFencing(String),
-    /// The operation has taken too long.
-    Total(String),
     /// A request has waited too long for the CIB manager.
     Admission(u64),
     /// The local SBD's state is read again.
@@ -39,7 +33,19 @@ pub(super) enum Timer {
     Withdrawal,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Deadline {
+    /// Not all peers have answered the query.
+    Query,
+    /// The peer that was asked has not answered.
+    Peer,
+    /// The target's watchdog must have fired.
+    Watchdog,
+    /// The operation has taken too long.
+    Total,
+}
+
+#[derive(Clone, Debug, Default)]
 pub(super) struct Timers(BTreeMap<Timer, Instant>);
 
 impl Timers {
@@ -49,6 +55,10 @@ impl Timers {
 
     pub fn clear(&mut self, timer: &Timer) {
         self.0.remove(timer);
+    }
+
+    pub fn clear_operation(&mut self, id: &str) {
+        self.0.retain(|timer, _| !matches!(timer, Timer::Operation(_, of) if of == id));
     }
 
     pub fn is_set(&self, timer: &Timer) -> bool {

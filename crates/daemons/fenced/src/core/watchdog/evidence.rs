@@ -24,15 +24,25 @@ pub(super) struct Timeout {
 
 /// The origin of a fencing request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Requester {
+pub(in crate::core) enum Requester {
     /// The controller, which needs the target's resources to be inactive.
     Controller,
     /// An administrator or DLM, which need the target to be reset.
     Other,
 }
 
+impl Requester {
+    /// Classifies a client's `NAME.PID`. Pacemaker 2's controller registers as `crmd`.
+    pub fn named(client: &str) -> Requester {
+        match client.split('.').next() {
+            Some("pacemaker-controld" | "crmd") => Requester::Controller,
+            _ => Requester::Other,
+        }
+    }
+}
+
 /// Announcements by node name.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Evidence(BTreeMap<String, Announcement>);
 
 impl Evidence {

@@ -4,12 +4,15 @@
 //! A fencer announces its own node's state, and that of the remote nodes whose connections its controller hosts. It broadcasts
 //! all it knows when a peer joins. A cluster without SBD and without remote nodes exchanges nothing.
 
+use super::Announcer;
 use super::evidence::Evidence;
+use crate::core::Effect;
+use crate::core::io::Purpose;
+use crate::core::nodes::Names;
 use crate::core::timers::Timer;
-use crate::core::{Effect, Fencer, Purpose};
 use messages::core::Level;
 use messages::fencer::{Announcement, Bulletin, Command, RemoteReport, Request, SbdState, options};
-use model::{Instant, Now};
+use model::Instant;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -30,7 +33,7 @@ enum Saving {
 }
 
 /// The state of the exchange.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Exchange {
     pub evidence: Evidence,
     started_at: Instant,
@@ -64,74 +67,71 @@ impl Exchange {
     }
 }
 
-impl Fencer {
-    /// Starts with the announcements that an earlier fencer has saved, or the reason why they cannot be read.
-    pub fn with_saved_watchdogs(mut self, saved: Result<Vec<Announcement>, String>) -> Fencer {
+impl Announcer<'_> {
+    pub fn restore(&mut self, saved: Result<Vec<Announcement>, String>) {
         if let Err(problem) = &saved {
             let text =
                 format!("Ignoring the saved watchdog states, which the other nodes will send: {problem}");
-            self.log(Level::Error, text);
+            self.io.log(Level::Error, text);
         }
         for announcement in saved.unwrap_or_default() {
             self.watchdog.exchange.evidence.merge(announcement);
         }
-        self
     }
 
     /// Whether other fencers need to know the state of the local SBD.
     pub(super) fn announces_itself(&self) -> bool {
-        let local = self.local_name();
+        let local = self.nodes.local_name();
         let is_known = self.watchdog.exchange.evidence.get(local).is_some();
-        self.local.is_some()
+        self.nodes.has_joined()
             && (self.watchdog.sbd != SbdState::Absent || self.watchdog.is_for(local) || is_known)
     }
 
     /// Announces the local state, unless the evidence has it already. A running node overrides what others say about it.
-    pub(in crate::core) fn announce_local(&mut self, now: Now) {
+    pub fn announce_local(&mut self) {
         let (state, is_idle) = self.watchdog.withdrawal.announced().unwrap_or((self.watchdog.sbd, false));
         // A node starts no resource before it is online, so its last announcement still holds.
         if self.announces_itself() && state != SbdState::Starting {
-            let local = self.local_name().to_owned();
+            let local = self.nodes.local_name().to_owned();
             self.watchdog.exchange.inherited_resources(&local);
-            self.announce(&local, state, is_idle, now);
+            self.announce(&local, state, is_idle);
         }
     }
 
-    pub(super) fn announce(&mut self, node: &str, state: SbdState, is_idle: bool, now: Now) {
+    pub(super) fn announce(&mut self, node: &str, state: SbdState, is_idle: bool) {
         let Some(new) = self.watchdog.exchange.evidence.announce(node, state, is_idle) else { return };
-        self.log(Level::Info, format!("Announcing the SBD state of {node}: {state} | idle={is_idle}"));
-        self.send_bulletin(None, Bulletin { announcements: vec![new], ..Bulletin::default() }, now);
+        self.io.log(Level::Info, format!("Announcing the SBD state of {node}: {state} | idle={is_idle}"));
+        self.send_bulletin(None, Bulletin { announcements: vec![new], ..Bulletin::default() });
         self.save_evidence();
     }
 
-    pub(super) fn send_bulletin(&mut self, to: Option<&str>, mut bulletin: Bulletin, now: Now) {
-        let uptime = now.instant.since(self.watchdog.exchange.started_at);
+    pub(super) fn send_bulletin(&mut self, to: Option<&str>, mut bulletin: Bulletin) {
+        let uptime = self.io.now.instant.since(self.watchdog.exchange.started_at);
         bulletin.uptime_ms = u64::try_from(uptime.as_millis()).unwrap_or(u64::MAX);
-        self.send(to, Command::new(Request::Watchdogs(bulletin), 0, options::DISCARD_REPLY, 0).to_xml());
+        self.io.send(to, Command::new(Request::Watchdogs(bulletin), 0, options::DISCARD_REPLY, 0).to_xml());
     }
 
-    pub(super) fn broadcast_evidence(&mut self, wants_receipt: bool, now: Now) {
+    pub(super) fn broadcast_evidence(&mut self, wants_receipt: bool) {
         let announcements = self.watchdog.exchange.evidence.all().cloned().collect();
-        self.send_bulletin(None, Bulletin { announcements, wants_receipt, ..Bulletin::default() }, now);
+        self.send_bulletin(None, Bulletin { announcements, wants_receipt, ..Bulletin::default() });
     }
 
     /// Handles a change of the set of active fencers.
-    pub(in crate::core) fn exchange_with_new_peers(&mut self, before: &BTreeSet<String>, now: Now) {
-        self.watchdog.exchange.announcers.retain(|peer| self.peers.contains(peer));
-        let new: Vec<String> = self.peers.difference(before).cloned().collect();
+    pub fn exchange_with_new_peers(&mut self, new: &Names) {
+        self.watchdog.exchange.announcers.retain(|peer| self.nodes.peers().contains(peer));
         if !new.is_empty() && (self.announces_itself() || !self.watchdog.exchange.evidence.is_empty()) {
-            self.announce_local(now);
-            self.broadcast_evidence(false, now);
-            for peer in new {
-                self.timers.set(Timer::Bulletin(peer), now.instant, BULLETIN_TIMEOUT);
+            self.announce_local();
+            self.broadcast_evidence(false);
+            for peer in new.iter().cloned() {
+                self.io.set_timer(Timer::Bulletin(peer), BULLETIN_TIMEOUT);
             }
         }
         self.continue_withdrawal();
     }
 
-    pub(in crate::core) fn bulletin_received(&mut self, from: &str, bulletin: Bulletin, now: Now) {
+    pub fn bulletin_received(&mut self, from: &str, bulletin: Bulletin) {
         self.watchdog.exchange.announcers.insert(from.to_owned());
-        if self.is_local(from) {
+        if self.nodes.is_local(from) {
             return;
         }
         let mut is_changed = false;
@@ -142,58 +142,57 @@ impl Fencer {
         }
         if is_changed {
             self.save_evidence();
-            self.announce_local(now);
+            self.announce_local();
         }
         if bulletin.wants_receipt {
             self.watchdog.exchange.owed_receipts.insert(from.to_owned());
-            self.send_receipts(now);
+            self.send_receipts();
         }
         if bulletin.is_receipt {
             self.receipt_received(from);
         }
-        self.reset_survivor(from, Duration::from_millis(bulletin.uptime_ms), now);
     }
 
     /// Discards the announcement of a node that has gone back to software that announces nothing.
-    pub(in crate::core) fn bulletin_timed_out(&mut self, peer: &str, now: Now) {
-        if self.is_active(peer) && !self.watchdog.exchange.announcers.contains(peer) {
-            self.announce(peer, SbdState::Unannounced, false, now);
+    pub fn bulletin_timed_out(&mut self, peer: &str) {
+        if self.nodes.is_active(peer) && !self.watchdog.exchange.announcers.contains(peer) {
+            self.announce(peer, SbdState::Unannounced, false);
         }
     }
 
     /// Discards the announcement of a node that was removed from the cluster.
-    pub(in crate::core) fn forget_watchdog(&mut self, node: &str, now: Now) {
-        if !self.is_active(node) {
-            self.announce(node, SbdState::Unannounced, false, now);
+    pub fn forget_watchdog(&mut self, node: &str) {
+        if !self.nodes.is_active(node) {
+            self.announce(node, SbdState::Unannounced, false);
         }
     }
 
     /// Records that a device or an administrator has ended whatever an unarmed node had left active.
-    pub(in crate::core) fn record_fenced(&mut self, node: &str, now: Now) {
+    pub fn record_fenced(&mut self, node: &str) {
         let state = self.watchdog.exchange.evidence.get(node).map(|last| last.state);
         if let Some(state @ (SbdState::Stopped | SbdState::Unobserved)) = state {
-            self.announce(node, state, true, now);
+            self.announce(node, state, true);
         }
     }
 
-    pub(in crate::core) fn remote_reported(&mut self, node: &str, report: RemoteReport, now: Now) {
+    pub fn remote_reported(&mut self, node: &str, report: RemoteReport) {
         match report {
-            RemoteReport::State(state) => self.announce(node, state, false, now),
+            RemoteReport::State(state) => self.announce(node, state, false),
             RemoteReport::Stopped => self.withdraw_remote(node, true),
             RemoteReport::Lost => self.withdraw_remote(node, false),
         }
     }
 
-    pub(in crate::core) fn inspect_sbd(&mut self) {
+    pub fn inspect_sbd(&mut self) {
         if self.watchdog.sbd != SbdState::Absent {
-            self.start_effect(Purpose::Watchdog, Effect::InspectSbd);
+            self.io.start_effect(Purpose::Watchdog, Effect::InspectSbd);
         }
     }
 
-    pub(in crate::core) fn sbd_inspected(&mut self, state: SbdState, now: Now) {
+    pub fn sbd_inspected(&mut self, state: SbdState) {
         self.watchdog.sbd = state;
-        self.announce_local(now);
-        self.timers.set(Timer::InspectSbd, now.instant, INSPECTION_INTERVAL);
+        self.announce_local();
+        self.io.set_timer(Timer::InspectSbd, INSPECTION_INTERVAL);
     }
 
     fn save_evidence(&mut self) {
@@ -204,24 +203,24 @@ impl Fencer {
         }
         exchange.saving = Saving::Running;
         let saved = exchange.evidence.to_xml();
-        self.start_effect(Purpose::Watchdog, Effect::SaveWatchdogs(saved));
+        self.io.start_effect(Purpose::Watchdog, Effect::SaveWatchdogs(saved));
     }
 
-    pub(in crate::core) fn evidence_saved(&mut self, result: Result<(), String>, now: Now) {
+    pub fn evidence_saved(&mut self, result: Result<(), String>) {
         if let Err(problem) = result {
-            self.log(Level::Error, format!("Could not save the nodes' watchdog states: {problem}"));
+            self.io.log(Level::Error, format!("Could not save the nodes' watchdog states: {problem}"));
         }
         if std::mem::take(&mut self.watchdog.exchange.saving) == Saving::Outdated {
             self.save_evidence();
         }
-        self.send_receipts(now);
+        self.send_receipts();
         self.continue_withdrawal();
     }
 
-    fn send_receipts(&mut self, now: Now) {
+    fn send_receipts(&mut self) {
         if self.watchdog.exchange.is_saved() {
             for peer in std::mem::take(&mut self.watchdog.exchange.owed_receipts) {
-                self.send_bulletin(Some(&peer), Bulletin { is_receipt: true, ..Bulletin::default() }, now);
+                self.send_bulletin(Some(&peer), Bulletin { is_receipt: true, ..Bulletin::default() });
             }
         }
     }

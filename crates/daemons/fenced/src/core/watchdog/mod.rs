@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Fencing without a device (`fencing-watchdog-timeout`). A reachable target resets itself on request; an unreachable one is
-//! reset by its watchdog, which SBD no longer feeds. The other nodes wait for that (`waiting`), but only with `evidence` that it
+//! reset by its watchdog, which SBD no longer feeds. The other nodes wait for that, but only with `evidence` that it
 //! must happen. Fencers `exchange` that evidence, and a clean stop ends with its `withdrawal`.
 //!
 //! The device `watchdog` represents this method and runs no agent. Each node has one that targets only itself,
@@ -8,18 +8,19 @@
 
 mod evidence;
 mod exchange;
-mod waiting;
 mod withdrawal;
 
-use super::device::Capabilities;
-use super::devices::{Agent, Origin};
-use super::{Fencer, NO_NODE_NAME};
+pub(super) use evidence::Requester;
+
+use super::cib::Link;
+use super::io::Io;
+use super::nodes::{NO_NODE_NAME, Nodes};
 use evidence::Timeout;
 use exchange::Exchange;
-use messages::core::{Level, Output};
-use messages::fencer::{ActionResult, Device, SbdState, SupportFlags, WATCHDOG_ID};
+use messages::core::Level;
+use messages::fencer::{ActionResult, Device, SbdState, WATCHDOG_ID};
 use model::options::fencing as parameter;
-use model::{ExecStatus, ExitCode, Instant, Now, lenient};
+use model::{ExecStatus, ExitCode, Instant, lenient};
 use std::time::Duration;
 use withdrawal::Withdrawal;
 
@@ -27,7 +28,7 @@ use withdrawal::Withdrawal;
 const AGENTS: [&str; 2] = ["fence_watchdog", "#watchdog"];
 
 /// The state of watchdog fencing.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Watchdog {
     /// `SBD_WATCHDOG_TIMEOUT` of this node; `None` if SBD did not run when the fencer started.
     own: Option<Duration>,
@@ -38,6 +39,14 @@ pub(super) struct Watchdog {
     targets: Option<Vec<String>>,
     exchange: Exchange,
     withdrawal: Withdrawal,
+}
+
+/// Announces the local watchdog, and records the announcements of others.
+pub(super) struct Announcer<'a> {
+    pub watchdog: &'a mut Watchdog,
+    pub cib: &'a mut Link,
+    pub io: &'a mut Io,
+    pub nodes: &'a Nodes,
 }
 
 impl Watchdog {
@@ -52,6 +61,29 @@ impl Watchdog {
         }
     }
 
+    /// Handles actions other than fencing, since the device has no agent to run.
+    pub fn answer(&self, action: &str) -> ActionResult {
+        if self.timeout.seconds == 0 {
+            return ActionResult::not_done(ExecStatus::NoFenceDevice, "Watchdog fence device not configured");
+        }
+        let targets = self.targets.iter().flatten().map(|target| format!("{target}\n"));
+        let output = (action == "list").then(|| targets.collect());
+        ActionResult { output, ..ActionResult::ok() }
+    }
+
+    pub fn set_sbd(&mut self, watchdog: Duration, state: SbdState) {
+        (self.own, self.sbd) = (Some(watchdog), state);
+    }
+
+    pub fn is_armed(&self, node: &str) -> bool {
+        self.exchange.evidence.is_armed(node)
+    }
+
+    /// Returns how many seconds to wait until the node counts as fenced, or why no wait is long enough.
+    pub fn wait_s(&self, node: &str, requester: Requester) -> Result<u32, &'static str> {
+        self.exchange.evidence.wait_s(node, self.timeout, requester)
+    }
+
     pub fn is_for(&self, node: &str) -> bool {
         let is_listed =
             |targets: &Vec<String>| targets.iter().any(|target| target.eq_ignore_ascii_case(node));
@@ -64,15 +96,9 @@ pub(super) fn is_watchdog(device: &Device) -> bool {
     device.id == WATCHDOG_ID || AGENTS.contains(&device.agent.as_str())
 }
 
-impl Fencer {
-    /// Starts on a node where SBD runs in this state, with this `SBD_WATCHDOG_TIMEOUT`.
-    pub fn with_sbd(mut self, watchdog: Duration, state: SbdState) -> Fencer {
-        (self.watchdog.own, self.watchdog.sbd) = (Some(watchdog), state);
-        self
-    }
-
+impl Announcer<'_> {
     /// Reads `fencing-watchdog-timeout`. A negative value means twice the local watchdog timeout.
-    pub(super) fn configure_watchdog(&mut self, option: Option<&str>) {
+    pub fn configure_watchdog(&mut self, option: Option<&str>) {
         let ms = option.and_then(lenient::timeout_ms).unwrap_or(0);
         let own = self.watchdog.own.unwrap_or_default();
         let timeout = match u64::try_from(ms) {
@@ -87,7 +113,7 @@ impl Fencer {
     }
 
     /// Returns the watchdog device as the CIB or the executor defines it; `None` if it excludes this node.
-    pub(super) fn take_watchdog(&mut self, mut device: Device) -> Result<Option<Device>, ActionResult> {
+    pub fn take_watchdog(&mut self, mut device: Device) -> Result<Option<Device>, ActionResult> {
         let problem = if self.watchdog.timeout.seconds == 0 {
             Some("fencing-watchdog-timeout is not set".to_owned())
         } else if !AGENTS.contains(&device.agent.as_str()) {
@@ -99,7 +125,7 @@ impl Fencer {
         };
         if let Some(problem) = problem {
             let reason = format!("Ignoring watchdog fence device '{}': {problem}", device.id);
-            self.log(Level::Error, reason.clone());
+            self.io.log(Level::Error, reason.clone());
             return Err(ActionResult::not_done(ExecStatus::NoFenceDevice, reason));
         }
         let listed = agents::fence::targets(
@@ -108,22 +134,20 @@ impl Fencer {
         if device.agent == AGENTS[0] && !listed.is_empty() {
             self.watchdog.targets = Some(listed);
         }
-        let local = self.local_name().to_owned();
+        let local = self.nodes.local_name().to_owned();
         if !self.watchdog.is_for(&local) {
             return Ok(None);
         }
         device.parameters.insert("pcmk_host_list".to_owned(), local);
-        let capabilities = Capabilities { flags: SupportFlags::REBOOT, ..Capabilities::default() };
-        self.agents.insert(device.agent.clone(), Agent::Known(capabilities));
         Ok(Some(device))
     }
 
-    /// Registers the watchdog device even if none is configured. A node without a working watchdog must
+    /// Returns this node's implicit watchdog device, if it needs one. A node without a working watchdog must
     /// not be in the cluster: its peers would treat it as fenced while it still runs.
-    pub(super) fn add_watchdog(&mut self, now: Now) {
-        let local = self.local_name().to_owned();
+    pub fn require_watchdog(&mut self) -> Option<Device> {
+        let local = self.nodes.local_name().to_owned();
         if local == NO_NODE_NAME || !self.watchdog.is_for(&local) {
-            return;
+            return None;
         }
         let timeout_s = self.watchdog.timeout.seconds;
         let problem = match self.watchdog.own {
@@ -138,31 +162,11 @@ impl Fencer {
         };
         if let Some(problem) = problem {
             let text = format!("Shutting down: fencing-watchdog-timeout is {timeout_s}s, but {problem}");
-            self.log(Level::Critical, text);
-            return self.stop(ExitCode::FATAL, now);
+            self.io.log(Level::Critical, text);
+            self.stop(ExitCode::FATAL);
+            return None;
         }
-        self.announce_local(now);
-        if self.devices.get(WATCHDOG_ID).is_none_or(|device| device.stale) {
-            let device = Device { id: WATCHDOG_ID.into(), agent: AGENTS[1].into(), ..Device::default() };
-            // A rejection has already been reported.
-            let _ = self.register_device(device, Origin::Cib, now);
-        }
-    }
-
-    /// Handles actions other than fencing, since the device has no agent to run.
-    pub(super) fn ask_watchdog(&self, action: &str) -> ActionResult {
-        if self.watchdog.timeout.seconds == 0 {
-            return ActionResult::not_done(ExecStatus::NoFenceDevice, "Watchdog fence device not configured");
-        }
-        let targets = self.watchdog.targets.iter().flatten().map(|target| format!("{target}\n"));
-        let output = (action == "list").then(|| targets.collect());
-        ActionResult { output, ..ActionResult::ok() }
-    }
-
-    /// Self-fences the local node.
-    pub(super) fn end_by_watchdog(&mut self) {
-        self.log(Level::Critical, "Watchdog self-fencing required: ending this node".to_owned());
-        // Pacemakerd resets the machine.
-        self.outputs.push_back(Output::Exit { code: ExitCode::PANIC });
+        self.announce_local();
+        Some(Device { id: WATCHDOG_ID.into(), agent: AGENTS[1].into(), ..Device::default() })
     }
 }

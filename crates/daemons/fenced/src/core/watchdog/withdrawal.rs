@@ -9,11 +9,11 @@
 //! 3. A stopping fencer misses later withdrawals. It marks the peers that have unmanaged resources as unobserved; they announce
 //!    themselves again to the fencers that remain.
 
-use crate::core::Fencer;
+use super::Announcer;
 use crate::core::timers::Timer;
 use messages::core::{Level, Output};
 use messages::fencer::{Announcement, SbdState};
-use model::{ExitCode, Now};
+use model::ExitCode;
 use scheduler::Cluster;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -27,7 +27,7 @@ const STEP_TIMEOUT: Duration = Duration::from_secs(10);
 const RECEIPT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Progress of the fencer's own stop.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 enum Stop {
     #[default]
     NotRequested,
@@ -44,7 +44,7 @@ enum Stop {
 }
 
 /// Withdrawals in progress.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Withdrawal {
     stop: Stop,
     /// Remote nodes whose connections have ended, with the sequence number of their announcement at that time.
@@ -89,19 +89,19 @@ impl Activity<'_> {
     }
 }
 
-impl Fencer {
+impl Announcer<'_> {
     /// Exits with this code, after the withdrawal if there is anything to withdraw.
-    pub(in crate::core) fn stop(&mut self, code: ExitCode, now: Now) {
+    pub fn stop(&mut self, code: ExitCode) {
         if !self.announces_itself() {
-            return self.outputs.push_back(Output::Exit { code });
+            return self.io.push(Output::Exit { code });
         }
         if !matches!(self.watchdog.withdrawal.stop, Stop::NotRequested) {
             return;
         }
         self.watchdog.withdrawal.stop = Stop::ReadingStatus(code);
-        self.timers.set(Timer::Withdrawal, now.instant, STEP_TIMEOUT);
-        if !self.read_status() {
-            self.status_read(None, now);
+        self.io.set_timer(Timer::Withdrawal, STEP_TIMEOUT);
+        if !self.cib.read_status(self.io) {
+            self.status_read(None);
         }
     }
 
@@ -111,28 +111,28 @@ impl Fencer {
         let is_armed = self.watchdog.exchange.evidence.is_armed(node);
         if last.state != SbdState::Unannounced && (was_stopped || !is_armed) {
             self.watchdog.withdrawal.remotes.insert(last.node.clone(), last.sequence);
-            self.read_status();
+            self.cib.read_status(self.io);
         }
     }
 
     /// Continues with the whole CIB; `None` if it cannot be read.
-    pub(in crate::core) fn status_read(&mut self, cib: Option<&Element>, now: Now) {
-        let activity = cib.map(|cib| Activity { cib, cluster: scheduler::unpack(cib, now.wall).0 });
+    pub fn status_read(&mut self, cib: Option<&Element>) {
+        let activity = cib.map(|cib| Activity { cib, cluster: scheduler::unpack(cib, self.io.now.wall).0 });
         for (node, sequence) in std::mem::take(&mut self.watchdog.withdrawal.remotes) {
             let is_idle = activity.as_ref().is_some_and(|activity| activity.any_on(&node) != Some(true));
             let unchanged =
                 self.watchdog.exchange.evidence.get(&node).filter(|last| last.sequence == sequence);
             if let Some(state) = unchanged.map(|last| after_stop(last.state)).filter(|_| is_idle) {
-                self.announce(&node, state, true, now);
+                self.announce(&node, state, true);
             }
         }
         if let Stop::ReadingStatus(code) = self.watchdog.withdrawal.stop {
-            self.announce_stop(code, activity.as_ref(), now);
+            self.announce_stop(code, activity.as_ref());
         }
     }
 
-    fn announce_stop(&mut self, code: ExitCode, activity: Option<&Activity<'_>>, now: Now) {
-        let local = self.local_name().to_owned();
+    fn announce_stop(&mut self, code: ExitCode, activity: Option<&Activity<'_>>) {
+        let local = self.nodes.local_name().to_owned();
         let inherited = self.watchdog.exchange.inherited_resources(&local);
         let is_idle = activity.is_some_and(|activity| !activity.any_on(&local).unwrap_or(inherited));
         let mut awaited = self.watchdog.exchange.announcers().clone();
@@ -144,13 +144,13 @@ impl Fencer {
         let unobserved: BTreeSet<String> =
             awaited.iter().filter(may_leave_resources).map(|peer| peer.to_ascii_lowercase()).collect();
         for peer in &unobserved {
-            self.announce(peer, SbdState::Unobserved, false, now);
+            self.announce(peer, SbdState::Unobserved, false);
         }
         let state = if self.watchdog.sbd == SbdState::Absent { SbdState::Absent } else { SbdState::Stopped };
         self.watchdog.withdrawal.stop = Stop::Announced { code, state, is_idle, awaited, unobserved };
-        self.announce_local(now);
-        self.broadcast_evidence(true, now);
-        self.timers.set(Timer::Withdrawal, now.instant, if is_idle { STEP_TIMEOUT } else { RECEIPT_TIMEOUT });
+        self.announce_local();
+        self.broadcast_evidence(true);
+        self.io.set_timer(Timer::Withdrawal, if is_idle { STEP_TIMEOUT } else { RECEIPT_TIMEOUT });
         self.continue_withdrawal();
     }
 
@@ -164,30 +164,31 @@ impl Fencer {
     /// Exits if the withdrawal is stored here and on all peers that are still active.
     pub(super) fn continue_withdrawal(&mut self) {
         let Stop::Announced { awaited, .. } = &self.watchdog.withdrawal.stop else { return };
-        if self.watchdog.exchange.is_saved() && awaited.is_disjoint(&self.peers) {
+        if self.watchdog.exchange.is_saved() && awaited.is_disjoint(self.nodes.peers()) {
             self.finish_withdrawal();
         }
     }
 
-    pub(in crate::core) fn withdrawal_timed_out(&mut self, now: Now) {
+    pub fn withdrawal_timed_out(&mut self) {
         match self.watchdog.withdrawal.stop {
-            Stop::ReadingStatus(_) => self.status_read(None, now),
+            Stop::ReadingStatus(_) => self.status_read(None),
             Stop::Announced { .. } | Stop::NotRequested => self.finish_withdrawal(),
         }
     }
 
     fn finish_withdrawal(&mut self) {
         let Stop::Announced { mut code, is_idle, .. } = self.watchdog.withdrawal.stop else { return };
-        let is_relied_on =
-            matches!(self.watchdog.sbd, SbdState::Armed { .. }) && self.watchdog.is_for(self.local_name());
-        if let Some(peer) = self.lost_peer().filter(|_| is_relied_on && !is_idle && !self.is_quorate) {
+        let is_relied_on = matches!(self.watchdog.sbd, SbdState::Armed { .. })
+            && self.watchdog.is_for(self.nodes.local_name());
+        if let Some(peer) = self.lost_peer().filter(|_| is_relied_on && !is_idle && !self.nodes.is_quorate())
+        {
             let text = format!(
                 "Resetting this node: it leaves resources active without quorum, and {peer} may count on its watchdog"
             );
-            self.log(Level::Critical, text);
+            self.io.log(Level::Critical, text);
             code = ExitCode::PANIC;
         }
-        self.outputs.push_back(Output::Exit { code });
+        self.io.push(Output::Exit { code });
     }
 
     /// Finds a cluster node that has gone without a withdrawal.
@@ -195,7 +196,7 @@ impl Fencer {
         let was_running = |last: &Announcement| {
             !last.is_idle && !matches!(last.state, SbdState::Stopped | SbdState::Unannounced)
         };
-        let mut gone = self.names.values().filter(|node| !self.is_active(node));
+        let mut gone = self.nodes.listed().filter(|node| !self.nodes.is_active(node));
         gone.find(|node| self.watchdog.exchange.evidence.get(node).is_some_and(was_running))
     }
 }

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Reports a job's result to its requester, and to the requesters of identical jobs.
 
-use super::Fencer;
-use super::job::{Job, JobFor, ReplyTo};
-use super::timers::Timer;
+use super::Runner;
+use super::job::{Job, JobFor};
+use crate::core::io::ReplyTo;
+use crate::core::timers::Timer;
 use messages::core::Level;
 use messages::fencer::{ActionResult, Command, FenceNotice, FenceReply, OpState, Reply, is_fencing_action};
-use model::{ExecStatus, Now};
+use model::ExecStatus;
 
-impl Fencer {
+impl Runner<'_> {
     pub(super) fn answer_job(
         &mut self,
         job: &Job,
@@ -16,10 +17,9 @@ impl Fencer {
         command: &Command,
         result: &ActionResult,
         merged: bool,
-        now: Now,
     ) {
         let (ReplyTo::Peer(_), Some(id)) = (reply_to, &command.remote_op) else {
-            self.answer(reply_to, command, Reply::to(command, result.clone()).to_xml(command));
+            self.io.answer(reply_to, command, Reply::to(command, result.clone()).to_xml(command));
             return;
         };
         let is_suicide = is_fencing_action(&job.action)
@@ -30,10 +30,8 @@ impl Fencer {
                 .is_some_and(|(o, t)| o.eq_ignore_ascii_case(t));
         if is_suicide && !self.needs_further_device(job) {
             // The owner was the target, and cannot broadcast the result.
-            let notice = self.notice_for_origin(id, job, command, result, now);
-            self.broadcasts += 1;
-            let message = notice.to_broadcast(self.broadcasts, merged);
-            self.send(None, message);
+            let notice = self.notice_for_origin(id, job, command, result);
+            self.io.broadcast_result(&notice, merged);
             return;
         }
         let reply = FenceReply {
@@ -44,7 +42,7 @@ impl Fencer {
             merged,
             is_broadcast: false,
         };
-        self.answer(reply_to, command, reply.to_xml(command));
+        self.io.answer(reply_to, command, reply.to_xml(command));
     }
 
     /// Whether a level of the job's target has another device after the job's. Its result then says nothing about the
@@ -63,30 +61,23 @@ impl Fencer {
         job: &Job,
         command: &Command,
         result: &ActionResult,
-        now: Now,
     ) -> FenceNotice {
         FenceNotice {
             remote_op: id.to_owned(),
             state: if result.is_ok() { OpState::Done } else { OpState::Failed },
             target: job.target.clone().unwrap_or_default(),
             action: job.action.clone(),
-            delegate: Some(self.local_name().to_owned()),
+            delegate: Some(self.nodes.local_name().to_owned()),
             origin: command.origin.clone().unwrap_or_default(),
             client_id: command.client.id.clone(),
             client_name: command.client.name.clone(),
-            lasted_ms: u64::try_from(now.instant.since(job.began).as_millis()).ok(),
+            lasted_ms: u64::try_from(self.io.now.instant.since(job.began).as_millis()).ok(),
             result: result.clone(),
         }
     }
 
     /// Answers other clients' identical queued jobs with this job's result.
-    pub(super) fn answer_equal_jobs(
-        &mut self,
-        job: &Job,
-        command: &Command,
-        result: &ActionResult,
-        now: Now,
-    ) {
+    pub(super) fn answer_equal_jobs(&mut self, job: &Job, command: &Command, result: &ActionResult) {
         let is_equal = |(number, other): &(&u64, &Job)| {
             !other.is_active()
                 && job.returned.is_none_or(|returned| **number < returned)
@@ -98,13 +89,13 @@ impl Fencer {
         };
         let equal: Vec<u64> = self.jobs.iter().filter(is_equal).map(|(number, _)| *number).collect();
         for number in equal {
-            self.timers.clear(&Timer::Job(number));
+            self.io.timers.clear(&Timer::Job(number));
             let Some(other) = self.jobs.remove(&number) else { continue };
             if let Some(device) = self.devices.get_mut(&other.device) {
                 device.queue.retain(|queued| *queued != number);
             }
             if let JobFor::Request { reply_to, command: theirs } = &other.purpose {
-                self.log(
+                self.io.log(
                     Level::Notice,
                     format!(
                         "Merging fencing action '{}'{} originating from client {} with identical fencing request \
@@ -115,7 +106,7 @@ impl Fencer {
                         job.client()
                     ),
                 );
-                self.answer_job(&other, reply_to, theirs, result, true, now);
+                self.answer_job(&other, reply_to, theirs, result, true);
             }
         }
     }
@@ -165,6 +156,6 @@ impl Fencer {
         };
         let merged = if merged { "merged " } else { "" };
         text.push_str(&format!(" | {merged}call {call} from {}", job.client()));
-        self.log(level, text);
+        self.io.log(level, text);
     }
 }

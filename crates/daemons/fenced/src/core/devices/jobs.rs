@@ -1,29 +1,30 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Creates jobs for local devices, and falls back to the next device after a failure.
 
-use super::Fencer;
-use super::job::{Job, JobFor, ReplyTo};
+use super::Runner;
+use super::job::{Job, JobFor};
 use super::search::Wanted;
-use super::timers::Timer;
+use crate::core::io::ReplyTo;
+use crate::core::nodes::Names;
+use crate::core::timers::Timer;
 use messages::core::Level;
 use messages::fencer::{ActionResult, Command, Fence, SupportFlags, WATCHDOG_ID, is_fencing_action};
-use model::{ExecStatus, Now};
+use model::ExecStatus;
 use std::collections::VecDeque;
 
-impl Fencer {
+impl Runner<'_> {
     /// Handles a request to run an action on one device, typically the executor's monitor.
-    pub(super) fn execute(
+    pub fn execute(
         &mut self,
         reply_to: ReplyTo,
         command: Command,
         device: &str,
         action: String,
         target: Option<String>,
-        now: Now,
     ) {
         if device == WATCHDOG_ID && !is_fencing_action(&action) {
-            let result = self.ask_watchdog(&action);
-            self.reply(&reply_to, &command, result);
+            let result = self.watchdog.answer(&action);
+            self.io.reply(&reply_to, &command, result);
             return;
         }
         let refused = match self.devices.get(device) {
@@ -34,81 +35,92 @@ impl Fencer {
             Some(_) => None,
         };
         if let Some(reason) = refused {
-            self.log(Level::Info, format!("Ignoring API '{action}' action request because device {reason}"));
+            self.io
+                .log(Level::Info, format!("Ignoring API '{action}' action request because device {reason}"));
             let result = ActionResult::not_done(ExecStatus::NoFenceDevice, reason);
-            self.reply(&reply_to, &command, result);
+            self.io.reply(&reply_to, &command, result);
             return;
         }
         let purpose = JobFor::Request { reply_to, command: Box::new(command) };
-        let job = Job::new(purpose, action, target, now);
-        self.schedule(job, device.to_owned(), now);
+        let job = Job::new(purpose, action, target, self.io.now);
+        self.schedule(job, device.to_owned());
     }
 
     /// Handles a fencer's request to fence from this node, with the named device or any capable one.
-    pub(super) fn fence_here(&mut self, reply_to: ReplyTo, command: Command, fence: Fence, now: Now) {
+    pub fn fence_here(&mut self, reply_to: ReplyTo, command: Command, fence: Fence) {
         let purpose = JobFor::Request { reply_to, command: Box::new(command) };
-        let job = Job::new(purpose, fence.action.clone(), Some(fence.target.clone()), now);
+        let job = Job::new(purpose, fence.action.clone(), Some(fence.target.clone()), self.io.now);
         match fence.device {
             Some(device) if self.devices.contains_key(&device) => {
-                self.schedule(job, device, now);
+                self.schedule(job, device);
             }
             Some(device) => {
-                self.log(Level::Error, format!("Requested device '{device}' is not available"));
+                self.io.log(Level::Error, format!("Requested device '{device}' is not available"));
                 let reason = format!("Requested device '{device}' not found");
-                self.end_unscheduled(job, ActionResult::not_done(ExecStatus::NoFenceDevice, reason), now);
+                self.end_unscheduled(job, ActionResult::not_done(ExecStatus::NoFenceDevice, reason));
             }
-            None => self.search(Wanted::Fence(Box::new(job)), Some(fence.target), fence.action, true, now),
+            None => self.search(Wanted::Fence(Box::new(job)), Some(fence.target), fence.action, true),
         }
     }
 
     /// Schedules a job on the devices that its search has found.
-    pub(super) fn fence_with(&mut self, mut job: Job, mut devices: VecDeque<String>, now: Now) {
+    pub(super) fn fence_with(&mut self, mut job: Job, mut devices: VecDeque<String>) {
         let target = job.target.clone().unwrap_or_default();
         let count = devices.len();
-        self.log(Level::Info, format!("Found {count} matching devices for target '{target}'"));
+        self.io.log(Level::Info, format!("Found {count} matching devices for target '{target}'"));
         match devices.pop_front() {
             Some(device) => {
                 job.others = devices;
-                self.schedule(job, device, now);
+                self.schedule(job, device);
             }
             None => {
                 let reason = format!("No device configured for target '{target}'");
-                self.end_unscheduled(job, ActionResult::not_done(ExecStatus::NoFenceDevice, reason), now);
+                self.end_unscheduled(job, ActionResult::not_done(ExecStatus::NoFenceDevice, reason));
             }
         }
     }
 
-    fn end_unscheduled(&mut self, job: Job, result: ActionResult, now: Now) {
-        let number = self.next_number();
+    /// Keeps the results of active jobs from answering requests that arrive after their targets have rejoined (rule F2).
+    pub fn targets_returned(&mut self, joined: &Names) {
+        let number = self.io.next_number();
+        for job in self.jobs.values_mut().filter(|job| job.is_active()) {
+            if job.target.as_deref().is_some_and(|target| joined.contains(target)) {
+                job.returned = Some(number);
+            }
+        }
+    }
+
+    fn end_unscheduled(&mut self, job: Job, result: ActionResult) {
+        let number = self.io.next_number();
         self.jobs.insert(number, job);
-        self.job_ended(number, None, result, now);
+        self.job_ended(number, None, result);
     }
 
     /// Completes a job, or continues it with the next device.
-    pub(super) fn job_ended(&mut self, number: u64, pid: Option<u32>, result: ActionResult, now: Now) {
+    pub(super) fn job_ended(&mut self, number: u64, pid: Option<u32>, result: ActionResult) {
         if let Some(next) = self.next_device(number, &result) {
             self.log_end(number, pid, &result, Some(&next), false);
             // The requested delay applies only to the first device.
             if let Some(job) = self.jobs.get_mut(&number) {
                 job.delay_s = job.delay_s.min(0);
             }
-            self.schedule_with(number, next, now);
+            self.schedule_with(number, next);
             return;
         }
         let Some(purpose) = self.jobs.get(&number).map(|job| job.purpose.clone()) else { return };
-        self.timers.clear(&Timer::Job(number));
+        self.io.timers.clear(&Timer::Job(number));
         match purpose {
             JobFor::Search { number: search, .. } => {
                 if let Some(job) = self.jobs.remove(&number) {
-                    self.device_probed(search, &job.device, &job.action, &result, now);
+                    self.device_probed(search, &job.device, &job.action, &result);
                 }
             }
             JobFor::Request { reply_to, command } => {
                 self.log_end(number, pid, &result, None, false);
                 let Some(job) = self.jobs.remove(&number) else { return };
-                self.answer_job(&job, &reply_to, &command, &result, false, now);
+                self.answer_job(&job, &reply_to, &command, &result, false);
                 if result.is_ok() {
-                    self.answer_equal_jobs(&job, &command, &result, now);
+                    self.answer_equal_jobs(&job, &command, &result);
                 }
             }
         }

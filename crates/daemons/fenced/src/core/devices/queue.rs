@@ -1,28 +1,30 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The job queues of local devices: delays, concurrency limits, agent runs and retries.
 
+use super::Runner;
 use super::job::{Job, JobFor, JobState};
-use super::timers::Timer;
-use super::{Effect, Fencer, Purpose, Run};
-use messages::core::Level;
+use crate::core::io::Purpose;
+use crate::core::timers::Timer;
+use crate::core::{Effect, Run};
+use messages::core::{Level, Output};
 use messages::fencer::{ActionResult, SupportFlags, WATCHDOG_ID, is_fencing_action};
-use model::{ExecStatus, Now};
+use model::{ExecStatus, ExitCode};
 use std::time::Duration;
 
 /// The delay before a failed action is retried.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
-impl Fencer {
+impl Runner<'_> {
     /// Puts a job into a device's queue, after its delay.
-    pub(super) fn schedule(&mut self, job: Job, device: String, now: Now) -> u64 {
-        let number = self.next_number();
+    pub(super) fn schedule(&mut self, job: Job, device: String) -> u64 {
+        let number = self.io.next_number();
         self.jobs.insert(number, job);
-        self.schedule_with(number, device, now);
+        self.schedule_with(number, device);
         number
     }
 
-    pub(super) fn schedule_with(&mut self, number: u64, device_id: String, now: Now) {
-        let here = self.local_name().to_owned();
+    pub(super) fn schedule_with(&mut self, number: u64, device_id: String) {
+        let here = self.nodes.local_name().to_owned();
         let (Some(job), Some(device)) = (self.jobs.get_mut(&number), self.devices.get_mut(&device_id)) else {
             return;
         };
@@ -46,8 +48,8 @@ impl Fencer {
         let timeout_s = job.timeout_s;
         if delay_s > 0 {
             job.state = JobState::Delayed;
-            self.timers.set(Timer::Job(number), now.instant, Duration::from_secs(delay_s.into()));
-            self.log(
+            self.io.set_timer(Timer::Job(number), Duration::from_secs(delay_s.into()));
+            self.io.log(
                 Level::Notice,
                 format!(
                     "Delaying {text} for {delay_s}s | timeout={timeout_s}s requested_delay={requested_s}s \
@@ -56,26 +58,26 @@ impl Fencer {
             );
         } else {
             job.state = JobState::Queued;
-            self.log(Level::Debug, format!("Scheduling {text} with timeout {timeout_s}s"));
-            self.run_device(&device_id, now);
+            self.io.log(Level::Debug, format!("Scheduling {text} with timeout {timeout_s}s"));
+            self.run_device(&device_id);
         }
     }
 
-    pub(super) fn job_delay_over(&mut self, number: u64, now: Now) {
+    pub fn job_delay_over(&mut self, number: u64) {
         let Some(job) = self.jobs.get_mut(&number) else { return };
         let device = job.device.clone();
         match job.state {
-            JobState::BetweenTries => self.start_agent(number, now),
+            JobState::BetweenTries => self.start_agent(number),
             JobState::Delayed => {
                 job.state = JobState::Queued;
-                self.run_device(&device, now);
+                self.run_device(&device);
             }
             JobState::Queued | JobState::Running => {}
         }
     }
 
     /// Starts a device's runnable jobs, up to its action limit.
-    pub(super) fn run_device(&mut self, id: &str, now: Now) {
+    pub(super) fn run_device(&mut self, id: &str) {
         loop {
             let Some(device) = self.devices.get_mut(id) else { return };
             let active = self.jobs.values().filter(|job| job.device == id && job.is_active()).count();
@@ -87,17 +89,17 @@ impl Fencer {
             let Some(at) = device.queue.iter().position(is_ready) else { return };
             let Some(number) = device.queue.remove(at) else { return };
             if let Some(job) = self.jobs.get_mut(&number) {
-                job.began = now.instant;
+                job.began = self.io.now.instant;
             }
-            self.start_agent(number, now);
+            self.start_agent(number);
         }
     }
 
-    fn start_agent(&mut self, number: u64, now: Now) {
+    fn start_agent(&mut self, number: u64) {
         let Some(job) = self.jobs.get_mut(&number) else { return };
         let Some(device) = self.devices.get(&job.device) else {
             let reason = "Device was removed before action could be executed";
-            self.job_ended(number, None, ActionResult::not_done(ExecStatus::NoFenceDevice, reason), now);
+            self.job_ended(number, None, ActionResult::not_done(ExecStatus::NoFenceDevice, reason));
             return;
         };
         job.state = JobState::Running;
@@ -107,11 +109,11 @@ impl Fencer {
                 return self.end_by_watchdog();
             }
             let action = job.action.clone();
-            let result = self.ask_watchdog(&action);
-            return self.job_exited(number, None, result, now);
+            let result = self.watchdog.answer(&action);
+            return self.job_exited(number, None, result);
         }
         let action = device.real_action(&job.action).to_owned();
-        let spent_s = u32::try_from(now.instant.since(job.began).as_secs()).unwrap_or(u32::MAX);
+        let spent_s = u32::try_from(self.io.now.instant.since(job.began).as_secs()).unwrap_or(u32::MAX);
         let run = Run {
             device: device.id.clone(),
             agent: device.agent.clone(),
@@ -138,18 +140,25 @@ impl Fencer {
             )
         });
         if let Some(text) = notice {
-            self.log(Level::Notice, text);
+            self.io.log(Level::Notice, text);
         }
         if let Some(text) = retry {
-            self.log(Level::Info, text);
+            self.io.log(Level::Info, text);
         }
-        self.start_effect(Purpose::Job(number), Effect::Run(run));
+        self.io.start_effect(Purpose::Job(number), Effect::Run(run));
     }
 
-    pub(super) fn job_exited(&mut self, number: u64, pid: Option<u32>, result: ActionResult, now: Now) {
+    /// Self-fences the local node.
+    fn end_by_watchdog(&mut self) {
+        self.io.log(Level::Critical, "Watchdog self-fencing required: ending this node".to_owned());
+        // Pacemakerd resets the machine.
+        self.io.push(Output::Exit { code: ExitCode::PANIC });
+    }
+
+    pub fn job_exited(&mut self, number: u64, pid: Option<u32>, result: ActionResult) {
         let Some(job) = self.jobs.get_mut(&number) else { return };
         // No retry after a timeout, or if too little time is left.
-        let spent = now.instant.since(job.began);
+        let spent = self.io.now.instant.since(job.began);
         let tries = self.devices.get(&job.device).map_or(1, |device| device.tries(&job.action));
         let is_worth_it = !result.is_ok()
             && !is_answer(&job.action, &result)
@@ -158,7 +167,7 @@ impl Fencer {
             && spent.as_secs_f64() < f64::from(job.timeout_s) * 0.7;
         if is_worth_it {
             job.state = JobState::BetweenTries;
-            self.timers.set(Timer::Job(number), now.instant, RETRY_DELAY);
+            self.io.set_timer(Timer::Job(number), RETRY_DELAY);
             return;
         }
         let device_id = job.device.clone();
@@ -174,9 +183,9 @@ impl Fencer {
         if let Some(device) = self.devices.get_mut(&device_id).filter(|_| verifies) {
             device.flags.insert(SupportFlags::VERIFIED);
         }
-        gives_up.into_iter().for_each(|text| self.log(Level::Info, text));
-        self.job_ended(number, pid, result, now);
-        self.run_device(&device_id, now);
+        gives_up.into_iter().for_each(|text| self.io.log(Level::Info, text));
+        self.job_ended(number, pid, result);
+        self.run_device(&device_id);
     }
 }
 

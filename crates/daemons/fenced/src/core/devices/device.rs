@@ -23,7 +23,7 @@ pub struct Capabilities {
     pub host_argument: Option<String>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Device {
     pub id: String,
     pub agent: String,

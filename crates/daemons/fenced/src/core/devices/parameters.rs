@@ -192,7 +192,7 @@ pub(super) fn parameter_warnings(parameters: &Parameters) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::core::device::tests::device;
+    use crate::core::devices::device::tests::device;
 
     #[test]
     fn hosts_are_static_if_configured_else_as_the_agent_can() {

@@ -1,22 +1,23 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The device registry: registrations from the CIB and from clients (mainly the executor), and the agents' metadata.
 
-use super::configuration::Configuration;
+use super::Runner;
 use super::device::{Capabilities, Device};
 use super::parameters::parameter_warnings;
-use super::timers::Timer;
-use super::watchdog::is_watchdog;
-use super::{Effect, Fencer, Purpose};
+use crate::core::Effect;
+use crate::core::io::Purpose;
+use crate::core::timers::Timer;
+use crate::core::watchdog::is_watchdog;
 use messages::core::Level;
 use messages::fencer::{self, ActionResult, SupportFlags};
-use model::{ExecStatus, Now};
+use model::ExecStatus;
 use std::time::Duration;
 
 /// The initial and maximum backoff after a failed metadata request.
 const METADATA_BACKOFF: (Duration, Duration) = (Duration::from_secs(10), Duration::from_secs(160));
 
 /// The state of an agent's metadata.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) enum Agent {
     /// The first request is pending, and searches wait for it.
     Asked,
@@ -27,7 +28,7 @@ pub(super) enum Agent {
 
 /// The source of a device's registration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Origin {
+pub(in crate::core) enum Origin {
     Cib,
     Client,
 }
@@ -41,28 +42,20 @@ impl Origin {
     }
 }
 
-impl Fencer {
-    pub(super) fn register_device(
-        &mut self,
-        device: fencer::Device,
-        origin: Origin,
-        now: Now,
-    ) -> Result<(), ActionResult> {
+impl Runner<'_> {
+    pub fn register_device(&mut self, device: fencer::Device, origin: Origin) {
         let id = device.id.clone();
-        let device = match is_watchdog(&device) {
-            true => match self.take_watchdog(device)? {
-                Some(device) => device,
-                None => return Ok(()),
-            },
-            false => device,
-        };
+        if is_watchdog(&device) {
+            let capabilities = Capabilities { flags: SupportFlags::REBOOT, ..Capabilities::default() };
+            self.agents.insert(device.agent.clone(), Agent::Known(capabilities));
+        }
         if let Some(known) = self.devices.get_mut(&id).filter(|known| known.is_equal(&device)) {
             known.stale = false;
             known.flags.insert(origin.flag());
-            return Ok(());
+            return;
         }
         for complaint in parameter_warnings(&device.parameters) {
-            self.log(Level::Warning, format!("Fence device '{id}': {complaint}"));
+            self.io.log(Level::Warning, format!("Fence device '{id}': {complaint}"));
         }
         let mut fresh = Device::new(device);
         fresh.flags.insert(origin.flag());
@@ -87,19 +80,18 @@ impl Fencer {
                 self.request_metadata(&fresh.agent);
             }
         }
-        notes.into_iter().for_each(|text| self.log(Level::Info, text));
+        notes.into_iter().for_each(|text| self.io.log(Level::Info, text));
         self.devices.insert(id.clone(), fresh);
         let count = self.devices.len();
         let plural = if count == 1 { "" } else { "s" };
-        self.log(Level::Notice, format!("Added '{id}' to device list ({count} active device{plural})"));
-        self.run_device(&id, now);
-        Ok(())
+        self.io.log(Level::Notice, format!("Added '{id}' to device list ({count} active device{plural})"));
+        self.run_device(&id);
     }
 
-    pub(super) fn remove_device(&mut self, id: &str, origin: Origin, now: Now) {
+    pub fn remove_device(&mut self, id: &str, origin: Origin) {
         let Some(device) = self.devices.get_mut(id) else {
             let count = self.devices.len();
-            self.log(Level::Info, format!("Device '{id}' not found ({count} active devices)"));
+            self.io.log(Level::Info, format!("Device '{id}' not found ({count} active devices)"));
             return;
         };
         device.flags.remove(origin.flag());
@@ -114,67 +106,37 @@ impl Fencer {
         for job in queue {
             if let Some(job) = self.jobs.get(&job) {
                 let action = job.action.clone();
-                self.log(Level::Warning, format!("Removal of device '{id}' purged operation '{action}'"));
+                self.io.log(Level::Warning, format!("Removal of device '{id}' purged operation '{action}'"));
             }
             let result = ActionResult::not_done(
                 ExecStatus::NoFenceDevice,
                 "Device was removed before action could be executed",
             );
-            self.job_ended(job, None, result, now);
+            self.job_ended(job, None, result);
         }
         let count = self.devices.len();
-        self.log(Level::Info, format!("Removed '{id}' from device list ({count} active devices)"));
+        self.io.log(Level::Info, format!("Removed '{id}' from device list ({count} active devices)"));
     }
 
-    /// Replaces the devices, levels and options that came from the CIB.
-    pub(super) fn configure(&mut self, configuration: Configuration, now: Now) {
-        for issue in configuration.issues {
-            self.log(Level::Warning, issue);
-        }
-        for (id, reason) in configuration.ignored {
-            self.log(Level::Info, format!("Ignoring fencing device {id} because {reason}"));
-        }
-        for device in self.devices.values_mut() {
-            device.stale = device.flags.has(SupportFlags::CIB_REGISTERED);
-        }
-        self.configured_names = configuration.names;
-        self.acls_are_enabled = configuration.acls_are_enabled;
-        self.configure_watchdog(configuration.watchdog_timeout.as_deref());
-        for device in configuration.devices {
-            // A rejection has been logged already.
-            let _ = self.register_device(device, Origin::Cib, now);
-        }
-        self.add_watchdog(now);
-        let gone: Vec<String> =
-            self.devices.values().filter(|device| device.stale).map(|device| device.id.clone()).collect();
-        for id in gone {
-            self.forget_stale(&id, now);
-        }
-        if let Some(when) = configuration.recheck_by {
-            let wait_s = u64::try_from(when.saturating_sub(now.wall.secs)).unwrap_or_default().max(1);
-            self.timers.set(Timer::Recheck, now.instant, Duration::from_secs(wait_s));
-        } else {
-            self.timers.clear(&Timer::Recheck);
-        }
-        for error in self.topology.set_from_cib(configuration.levels, configuration.attributes) {
-            self.log(Level::Error, format!("Ignoring fencing levels with this target-pattern: {error}"));
-        }
-    }
-
-    /// Removes a device that the CIB no longer has for this node, even if the executor has registered it: the cluster
-    /// will stop it anyway.
-    fn forget_stale(&mut self, id: &str, now: Now) {
-        if let Some(device) = self.devices.get_mut(id) {
+    /// Removes the devices that the CIB no longer has for this node, even if the executor has registered them: the cluster
+    /// will stop them anyway.
+    pub fn forget_stale(&mut self) {
+        let mut gone = Vec::new();
+        for device in self.devices.values_mut().filter(|device| device.stale) {
             device.flags.remove(SupportFlags::API_REGISTERED);
+            gone.push(device.id.clone());
         }
-        self.remove_device(id, Origin::Cib, now);
+        for id in gone {
+            self.remove_device(&id, Origin::Cib);
+        }
     }
 
-    pub(super) fn request_metadata(&mut self, agent: &str) {
-        self.start_effect(Purpose::Describe(agent.to_owned()), Effect::Describe { agent: agent.to_owned() });
+    pub fn request_metadata(&mut self, agent: &str) {
+        self.io
+            .start_effect(Purpose::Describe(agent.to_owned()), Effect::Describe { agent: agent.to_owned() });
     }
 
-    pub(super) fn agent_described(&mut self, agent: &str, described: Result<Capabilities, String>, now: Now) {
+    pub fn agent_described(&mut self, agent: &str, described: Result<Capabilities, String>) {
         match described {
             Ok(capabilities) => {
                 let mut notes = Vec::new();
@@ -182,14 +144,14 @@ impl Fencer {
                     device.learn(&capabilities);
                     notes.extend(requirements(device));
                 }
-                notes.into_iter().for_each(|text| self.log(Level::Info, text));
+                notes.into_iter().for_each(|text| self.io.log(Level::Info, text));
                 self.agents.insert(agent.to_owned(), Agent::Known(capabilities));
             }
             Err(reason) => {
                 let wait = match self.agents.get(agent) {
                     Some(Agent::Unavailable(last)) => last.saturating_mul(2).min(METADATA_BACKOFF.1),
                     _ => {
-                        self.log(
+                        self.io.log(
                             Level::Error,
                             format!("Could not retrieve metadata for fencing agent {agent}: {reason}"),
                         );
@@ -197,10 +159,10 @@ impl Fencer {
                     }
                 };
                 self.agents.insert(agent.to_owned(), Agent::Unavailable(wait));
-                self.timers.set(Timer::Describe(agent.to_owned()), now.instant, wait);
+                self.io.set_timer(Timer::Describe(agent.to_owned()), wait);
             }
         }
-        self.continue_searches(now);
+        self.continue_searches();
     }
 
     /// Whether the first metadata request for the device's agent is pending.

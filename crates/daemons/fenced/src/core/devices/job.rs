@@ -1,18 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Jobs: actions to run on this node's fence devices.
 
-use messages::core::ClientId;
+use crate::core::io::ReplyTo;
 use messages::fencer::{Command, Request};
 use model::{Instant, Now};
 use std::collections::VecDeque;
-
-/// The sender of a request, and recipient of its reply.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum ReplyTo {
-    Client(ClientId),
-    /// The fencer of a node, by the node's name.
-    Peer(String),
-}
 
 /// The purpose of a job.
 #[derive(Clone, Debug)]
@@ -29,7 +21,7 @@ pub(super) enum JobFor {
 }
 
 /// An action to run on a device.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Job {
     pub purpose: JobFor,
     pub action: String,

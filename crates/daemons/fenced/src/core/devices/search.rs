@@ -2,12 +2,12 @@
 //! Searches for the local devices that can run an action on a target. A search is asynchronous, because it may run
 //! agents.
 
-use super::Fencer;
-use super::job::{Job, ReplyTo};
-use super::timers::Timer;
+use super::Runner;
+use super::job::Job;
+use crate::core::io::ReplyTo;
+use crate::core::timers::Timer;
 use messages::core::Level;
 use messages::fencer::{Command, QueryReply, options};
-use model::Now;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use std::time::Duration;
 pub(super) const TIMEOUT_S: u32 = 60;
 
 /// The use of a search's result.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) enum Wanted {
     /// Reply to a query.
     Answer { reply_to: ReplyTo, command: Box<Command> },
@@ -23,7 +23,7 @@ pub(super) enum Wanted {
     Fence(Box<Job>),
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Search {
     pub wanted: Wanted,
     pub target: Option<String>,
@@ -55,19 +55,18 @@ impl Finding {
     }
 }
 
-impl Fencer {
+impl Runner<'_> {
     /// Handles a device query from a client or a peer.
-    pub(super) fn query(
+    pub fn query(
         &mut self,
         reply_to: ReplyTo,
         command: Command,
         target: Option<String>,
         action: Option<String>,
-        now: Now,
     ) {
         let allow_self = command.options & options::ALLOW_SELF_FENCING != 0;
         let action = action.unwrap_or_else(|| "off".to_owned());
-        self.search(Wanted::Answer { reply_to, command: Box::new(command) }, target, action, allow_self, now);
+        self.search(Wanted::Answer { reply_to, command: Box::new(command) }, target, action, allow_self);
     }
 
     pub(super) fn search(
@@ -76,22 +75,21 @@ impl Fencer {
         target: Option<String>,
         action: String,
         allow_self: bool,
-        now: Now,
     ) {
-        let number = self.next_number();
+        let number = self.io.next_number();
         let devices = self.devices.keys().map(|id| (id.clone(), Finding::AgentUnknown)).collect();
         let timeout_s = match &wanted {
             Wanted::Answer { command, .. } => command.timeout_s,
             Wanted::Fence(job) => job.default_timeout_s,
         };
         let timeout_s = if timeout_s == 0 { TIMEOUT_S } else { timeout_s };
-        self.timers.set(Timer::Search(number), now.instant, Duration::from_secs(timeout_s.into()));
+        self.io.set_timer(Timer::Search(number), Duration::from_secs(timeout_s.into()));
         self.searches.insert(number, Search { wanted, target, action, allow_self, timeout_s, devices });
-        self.continue_search(number, now);
+        self.continue_search(number);
     }
 
     /// Treats pending devices as incapable, so that a hung device does not block the others.
-    pub(super) fn search_timed_out(&mut self, number: u64, now: Now) {
+    pub fn search_timed_out(&mut self, number: u64) {
         let Some(search) = self.searches.get_mut(&number) else { return };
         let is_open = |(_, finding): &(&String, &mut Finding)| finding.is_open();
         let mut silent = Vec::new();
@@ -102,32 +100,32 @@ impl Fencer {
         let target = search.target.clone().unwrap_or_default();
         for id in silent {
             if let Some(device) = self.devices.get_mut(&id) {
-                device.hung = Some(now.instant);
+                device.hung = Some(self.io.now.instant);
             }
             let text = format!("Assuming {id} cannot fence {target} because the host check timed out");
-            self.log(Level::Warning, text);
+            self.io.log(Level::Warning, text);
         }
-        self.conclude_if_complete(number, now);
+        self.conclude_if_complete(number);
     }
 
-    pub(super) fn continue_searches(&mut self, now: Now) {
+    pub(super) fn continue_searches(&mut self) {
         for number in self.searches.keys().copied().collect::<Vec<_>>() {
-            self.continue_search(number, now);
+            self.continue_search(number);
         }
     }
 
-    fn continue_search(&mut self, number: u64, now: Now) {
+    fn continue_search(&mut self, number: u64) {
         let Some(search) = self.searches.get(&number) else { return };
         let is_unheard = |(_, finding): &(&String, &Finding)| **finding == Finding::AgentUnknown;
         let unheard: Vec<String> =
             search.devices.iter().filter(is_unheard).map(|(id, _)| id.clone()).collect();
         for device in unheard {
             if !self.is_unknown(&device) {
-                let finding = self.consider(number, &device, now);
+                let finding = self.consider(number, &device);
                 self.found(number, &device, finding);
             }
         }
-        self.conclude_if_complete(number, now);
+        self.conclude_if_complete(number);
     }
 
     pub(super) fn found(&mut self, number: u64, device: &str, finding: Finding) {
@@ -138,18 +136,18 @@ impl Fencer {
         }
     }
 
-    fn check_deferred_devices(&mut self, number: u64, devices: Vec<String>, now: Now) {
+    fn check_deferred_devices(&mut self, number: u64, devices: Vec<String>) {
         for id in devices {
             if let Some(device) = self.devices.get_mut(&id) {
                 device.hung = None;
             }
-            let finding = self.consider(number, &id, now);
+            let finding = self.consider(number, &id);
             self.found(number, &id, finding);
         }
-        self.conclude_if_complete(number, now);
+        self.conclude_if_complete(number);
     }
 
-    pub(super) fn conclude_if_complete(&mut self, number: u64, now: Now) {
+    pub(super) fn conclude_if_complete(&mut self, number: u64) {
         let Some(search) = self.searches.get(&number) else { return };
         if search.devices.values().any(|finding| finding.is_open()) {
             return;
@@ -159,11 +157,11 @@ impl Fencer {
             let spared: Vec<String> =
                 search.devices.iter().filter(is_spared).map(|(id, _)| id.clone()).collect();
             if !spared.is_empty() {
-                self.check_deferred_devices(number, spared, now);
+                self.check_deferred_devices(number, spared);
                 return;
             }
         }
-        self.timers.clear(&Timer::Search(number));
+        self.io.timers.clear(&Timer::Search(number));
         let Some(search) = self.searches.remove(&number) else { return };
         let capable: VecDeque<String> = search
             .devices
@@ -171,7 +169,7 @@ impl Fencer {
             .filter(|(id, finding)| *finding == Finding::Can && self.devices.contains_key(id))
             .map(|(id, _)| id)
             .collect();
-        self.log(
+        self.io.log(
             Level::Debug,
             format!(
                 "Search found {} devices that can perform '{}' targeting {}",
@@ -181,9 +179,9 @@ impl Fencer {
             ),
         );
         match search.wanted {
-            Wanted::Fence(job) => self.fence_with(*job, capable, now),
+            Wanted::Fence(job) => self.fence_with(*job, capable),
             Wanted::Answer { reply_to, command } => {
-                let local = self.local_name().to_owned();
+                let local = self.nodes.local_name().to_owned();
                 let describe = |id: &String| {
                     let device = self.devices.get(id)?;
                     Some(device.describe(&search.action, search.target.as_deref(), &local, search.allow_self))
@@ -191,7 +189,7 @@ impl Fencer {
                 let devices = capable.iter().filter_map(describe).collect();
                 let reply =
                     QueryReply { remote_op: command.remote_op.clone(), target: search.target, devices };
-                self.answer(&reply_to, &command, reply.to_xml(&command));
+                self.io.answer(&reply_to, &command, reply.to_xml(&command));
             }
         }
     }

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The cluster's nodes, as the cluster layer and the configuration report them.
+
+use messages::core::Membership;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The local node name until the cluster layer provides it.
+pub(super) const NO_NODE_NAME: &str = "";
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Nodes {
+    local: Option<String>,
+    /// Active fencers, by their node's name; this one is among them.
+    peers: BTreeSet<String>,
+    /// Lowercase names of the cluster layer's members that have no fencer.
+    members_without_fencer: BTreeSet<String>,
+    /// Node names by ID: from the cluster layer, and (below) from the CIB.
+    names: BTreeMap<u32, String>,
+    configured_names: BTreeMap<u32, String>,
+    is_quorate: bool,
+}
+
+/// Node names, which compare without case.
+#[derive(Clone, Debug)]
+pub(super) struct Names(Vec<String>);
+
+impl Names {
+    pub fn contains(&self, node: &str) -> bool {
+        self.iter().any(|name| name.eq_ignore_ascii_case(node))
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = &String> {
+        self.0.iter()
+    }
+}
+
+/// The difference between two memberships.
+pub(super) struct Change {
+    /// The nodes whose fencers have come, and (below) gone.
+    pub joined: Names,
+    pub left: Names,
+    /// The nodes that the cluster layer no longer lists.
+    pub removed: Names,
+}
+
+impl Nodes {
+    pub fn joined_as(&mut self, local: &str) {
+        self.local = Some(local.to_owned());
+    }
+
+    pub fn configure(&mut self, names: BTreeMap<u32, String>) {
+        self.configured_names = names;
+    }
+
+    pub fn update(&mut self, membership: &Membership) -> Change {
+        let peers = membership.peers().map(|node| node.name.to_string()).collect();
+        let before = std::mem::replace(&mut self.peers, peers);
+        let names = membership.nodes.iter().map(|m| (m.node.id, m.node.name.to_string())).collect();
+        let listed_before = std::mem::replace(&mut self.names, names);
+        self.is_quorate = membership.quorate;
+        let bare = membership.nodes.iter().filter(|member| member.is_member() && !member.in_group());
+        self.members_without_fencer = bare.map(|member| member.node.name.to_ascii_lowercase()).collect();
+        let is_removed = |node: &String| !self.listed().any(|listed| listed.eq_ignore_ascii_case(node));
+        Change {
+            joined: Names(self.peers.difference(&before).cloned().collect()),
+            left: Names(before.into_iter().filter(|peer| !self.is_active(peer)).collect()),
+            removed: Names(listed_before.into_values().filter(is_removed).collect()),
+        }
+    }
+
+    pub fn has_joined(&self) -> bool {
+        self.local.is_some()
+    }
+
+    pub fn local_name(&self) -> &str {
+        self.local.as_deref().unwrap_or(NO_NODE_NAME)
+    }
+
+    pub fn is_local(&self, node: &str) -> bool {
+        self.local.as_ref().is_some_and(|local| local.eq_ignore_ascii_case(node))
+    }
+
+    pub fn peers(&self) -> &BTreeSet<String> {
+        &self.peers
+    }
+
+    pub fn is_active(&self, node: &str) -> bool {
+        self.peers.iter().any(|peer| peer.eq_ignore_ascii_case(node))
+    }
+
+    pub fn is_member_without_fencer(&self, node: &str) -> bool {
+        self.members_without_fencer.contains(&node.to_ascii_lowercase())
+    }
+
+    pub fn is_quorate(&self) -> bool {
+        self.is_quorate
+    }
+
+    /// Returns the nodes that the cluster layer knows, whether they are members or not.
+    pub fn listed(&self) -> impl Iterator<Item = &String> {
+        self.names.values()
+    }
+
+    /// Resolves a node ID to its name. An unknown ID is returned unchanged.
+    pub fn name_of(&self, number: &str) -> String {
+        let id = number.parse::<u32>().ok();
+        let named = id.and_then(|id| self.names.get(&id).or_else(|| self.configured_names.get(&id)));
+        named.cloned().unwrap_or_else(|| number.to_owned())
+    }
+
+    /// Returns a node's ID in the CIB, which for a remote node is its name.
+    pub fn id_of(&self, name: String) -> String {
+        let known = self.configured_names.iter().find(|(_, known)| known.eq_ignore_ascii_case(&name));
+        known.map_or(name, |(id, _)| id.to_string())
+    }
+}

@@ -1,0 +1,353 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The owner's side of an operation: it queries all fencers, and then tries peers, devices and levels in turn.
+
+mod delegation;
+mod watchdog;
+
+use super::plan::{Phase, Plan};
+use super::survey::Survey;
+use super::{FenceAction, Order};
+use crate::core::devices::Devices;
+use crate::core::io::Io;
+use crate::core::nodes::{Names, Nodes};
+use crate::core::timers::{Deadline, Timer};
+use crate::core::watchdog::Watchdog;
+use fencing_topology::Topology;
+use messages::core::Level;
+use messages::fencer::{ActionResult, Command, FenceReply, OpState, PeerDevice, Request, options};
+use model::{ExecStatus, MachineState};
+use std::ops::ControlFlow::{self, Break, Continue};
+use std::time::Duration;
+
+/// What can happen to an operation that this fencer drives.
+pub(in crate::core) enum Event<'a> {
+    QueryAnswered {
+        from: &'a str,
+        devices: Vec<PeerDevice>,
+    },
+    StepAnswered {
+        from: &'a str,
+        reply: &'a FenceReply,
+    },
+    Expired(Deadline),
+    MembershipChanged {
+        left: &'a Names,
+    },
+    /// The target has rejoined under this name, with a fencer that is older than the operation.
+    TargetSurvived(&'a str),
+}
+
+/// What an attempt reads, and its way to act.
+pub(in crate::core) struct Surroundings<'a> {
+    pub io: &'a mut Io,
+    pub nodes: &'a Nodes,
+    pub topology: &'a Topology,
+    pub watchdog: &'a Watchdog,
+    pub devices: &'a Devices,
+}
+
+/// What an attempt waits for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Step {
+    /// Enough replies to begin.
+    Querying,
+    /// A further reply, which may name a better peer for the next device.
+    Choosing,
+    Delegated {
+        peer: String,
+    },
+    Watchdog(watchdog::Wait),
+}
+
+/// `Break` ends the operation with that result.
+type Flow = ControlFlow<ActionResult>;
+
+#[derive(Clone, Debug)]
+pub(super) struct Attempt {
+    step: Step,
+    plan: Plan,
+    survey: Survey,
+    /// The call options in requests to peers.
+    options: u32,
+    has_delegated: bool,
+    /// Peers that have timed out on the current device. Their success still counts.
+    overdue: Vec<String>,
+    /// The result of the last step, and (below) the last node that has used a device.
+    result: ActionResult,
+    delegate: Option<String>,
+}
+
+impl Attempt {
+    pub fn new(order: &Order, nodes: &Nodes) -> Attempt {
+        Attempt {
+            step: Step::Querying,
+            plan: Plan::new(order),
+            survey: Survey::new(nodes),
+            options: order.options,
+            has_delegated: false,
+            overdue: Vec::new(),
+            result: ActionResult::ok(),
+            delegate: None,
+        }
+    }
+
+    pub fn state(&self) -> OpState {
+        let is_untried = self.awaits_replies() && !self.has_delegated && self.result.is_ok();
+        if is_untried { OpState::Query } else { OpState::Exec }
+    }
+
+    fn awaits_replies(&self) -> bool {
+        matches!(self.step, Step::Querying | Step::Choosing)
+    }
+
+    pub fn action(&self) -> &FenceAction {
+        self.plan.action()
+    }
+
+    pub fn options(&self) -> u32 {
+        if self.plan.has_levels() { self.options | options::TOPOLOGY } else { self.options }
+    }
+
+    pub fn result(&self) -> &ActionResult {
+        &self.result
+    }
+
+    pub fn delegate(&self) -> Option<&str> {
+        self.delegate.as_deref()
+    }
+
+    pub fn states(&self) -> impl Iterator<Item = MachineState> {
+        let overdue = (!self.overdue.is_empty()).then_some(MachineState::Overdue);
+        overdue.into_iter().chain((self.plan.phase() != Phase::Requested).then_some(MachineState::Remapped))
+    }
+
+    pub fn validate(&self, id: &str, io: &Io) -> Result<(), String> {
+        let deadline = match self.step {
+            Step::Querying | Step::Choosing => Deadline::Query,
+            Step::Delegated { .. } => Deadline::Peer,
+            Step::Watchdog(_) => Deadline::Watchdog,
+        };
+        if !io.timers.is_set(&Timer::Operation(deadline, id.to_owned())) {
+            return Err(format!("operation {id} is {:?} without a timeout", self.step));
+        }
+        match self.plan.stray_device() {
+            Some(device) => Err(format!("operation {id} is to use {device}, which is not in its level")),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Adds a fifth to an agent's timeout, for the delivery of messages.
+pub(super) fn with_margin(seconds: u32) -> u32 {
+    seconds.saturating_add(seconds / 5)
+}
+
+/// Applies one event to an attempt.
+pub(super) struct Driver<'a> {
+    pub attempt: &'a mut Attempt,
+    pub total_timeout_s: &'a mut Option<u32>,
+    pub order: &'a Order,
+    pub around: Surroundings<'a>,
+}
+
+impl Driver<'_> {
+    /// Broadcasts the query.
+    pub fn begin(&mut self) {
+        let order @ Order { target, action, timeout_s, .. } = self.order;
+        if self.around.watchdog.is_for(target) {
+            // Only the target can use its watchdog, so it has to offer that device.
+            self.attempt.options |= options::ALLOW_SELF_FENCING;
+        }
+        self.next_level();
+        let request = Request::Query { target: Some(target.clone()), action: Some(action.to_string()) };
+        let query = Command {
+            relay_of: order.relay_of.clone(),
+            planned_with: order.planned_with,
+            reason: order.reason.clone(),
+            ..self.command(request, *timeout_s)
+        };
+        let details = format!("id={} state=querying base_timeout={timeout_s}s", order.short_id());
+        self.around
+            .io
+            .log(Level::Notice, format!("Requesting peer fencing ({action}) targeting {target} | {details}"));
+        self.around.io.send(None, query.to_peer_xml());
+        self.set_deadline(Deadline::Query, with_margin(*timeout_s));
+    }
+
+    pub fn apply(&mut self, event: Event<'_>) -> Flow {
+        let flow = match (event, &self.attempt.step) {
+            (Event::QueryAnswered { from, devices }, _) => self.query_answered(from, devices),
+            (Event::StepAnswered { from, reply }, _) => self.step_answered(from, reply),
+            (Event::Expired(Deadline::Query), Step::Querying | Step::Choosing) => self.query_timed_out(),
+            (Event::Expired(Deadline::Peer), Step::Delegated { peer }) => self.peer_timed_out(peer.clone()),
+            (Event::Expired(Deadline::Watchdog), &Step::Watchdog(wait)) => self.wait_ended(wait),
+            (Event::Expired(Deadline::Total), _) => self.timed_out(TOTAL_TIMEOUT),
+            (Event::MembershipChanged { left }, Step::Delegated { peer }) if left.contains(peer) => {
+                self.peer_left(peer.clone())
+            }
+            (Event::MembershipChanged { .. }, &Step::Watchdog(wait)) => self.observe_target(wait),
+            (Event::MembershipChanged { left }, _) if !left.is_empty() => self.act_on_replies(),
+            (Event::TargetSurvived(name), &Step::Watchdog(wait)) => self.reset_survivor(name, wait),
+            (Event::Expired(_) | Event::MembershipChanged { .. } | Event::TargetSurvived(_), _) => {
+                Continue(())
+            }
+        };
+        if flow.is_break() {
+            self.log_end_of_remapping();
+        }
+        flow
+    }
+
+    fn enter(&mut self, step: Step) {
+        for deadline in [Deadline::Peer, Deadline::Watchdog] {
+            let timer = self.timer(deadline);
+            self.around.io.timers.clear(&timer);
+        }
+        self.attempt.step = step;
+    }
+
+    fn timer(&self, deadline: Deadline) -> Timer {
+        Timer::Operation(deadline, self.order.id.clone())
+    }
+
+    fn set_deadline(&mut self, deadline: Deadline, after_s: u32) {
+        self.around.io.set_timer(self.timer(deadline), Duration::from_secs(after_s.into()));
+    }
+
+    fn is_before(&self, deadline: Deadline) -> bool {
+        self.around.io.timers.is_set(&self.timer(deadline))
+    }
+
+    fn command(&self, request: Request, timeout_s: u32) -> Command {
+        Command {
+            origin: Some(self.order.origin.clone()),
+            ..self.order.command(request, self.attempt.options(), timeout_s)
+        }
+    }
+
+    /// Logs a message with the operation's ID.
+    fn log(&mut self, level: Level, text: String) {
+        self.around.io.log(level, format!("{text} | id={}", self.order.short_id()));
+    }
+
+    fn step_answered(&mut self, from: &str, reply: &FenceReply) -> Flow {
+        let Driver { attempt, order, around, .. } = self;
+        let is_awaited = match &attempt.step {
+            Step::Delegated { peer } => peer == from,
+            Step::Watchdog(wait) => wait.was_target_asked() && order.targets(from),
+            Step::Querying | Step::Choosing => false,
+        };
+        let is_late_success = reply.result.is_ok() && attempt.overdue.iter().any(|peer| peer == from);
+        if !is_awaited && !is_late_success {
+            around.io.log(
+                Level::Notice,
+                format!("Result of {from} for operation {} arrived too late", order.short_id()),
+            );
+            return Continue(());
+        }
+        if let (Some(expected), Some(device)) = (attempt.plan.device(), &reply.device)
+            && expected != device
+        {
+            around.io.log(
+                Level::Error,
+                format!("Received outdated reply for device {device} (instead of {expected})"),
+            );
+            return Continue(());
+        }
+        if reply.result.status != ExecStatus::NoFenceDevice {
+            attempt.delegate = Some(from.to_owned());
+        }
+        let (level, text) = step_text(order, &attempt.plan, reply);
+        around.io.log(level, text);
+        self.step_ended(reply.result.clone())
+    }
+
+    /// Goes on to the next device, level or peer (rule F1).
+    fn step_ended(&mut self, result: ActionResult) -> Flow {
+        self.attempt.result = result.clone();
+        if !self.attempt.plan.has_levels() {
+            // A timeout leaves no time for other peers.
+            if result.is_ok() || result.status == ExecStatus::Timeout {
+                return Break(result);
+            }
+        } else if result.is_ok() || self.attempt.plan.phase() == Phase::On {
+            self.device_done()?;
+        } else if !self.next_level() {
+            return Break(result);
+        }
+        self.delegate()
+    }
+
+    /// Completes a device of the level. After the last one, the operation has succeeded.
+    fn device_done(&mut self) -> Flow {
+        self.attempt.overdue.clear();
+        let before = self.attempt.plan.phase();
+        let has_more = self.attempt.plan.next_device();
+        if self.attempt.plan.phase() != before {
+            let (target, client) = (&self.order.target, self.order.client_name());
+            self.log(
+                Level::Info,
+                format!("Remapped 'off' targeting {target} complete, remapping to 'on' for {client}"),
+            );
+        }
+        if has_more { Continue(()) } else { Break(ActionResult::ok()) }
+    }
+
+    /// Returns false if there is no further level.
+    fn next_level(&mut self) -> bool {
+        self.log_end_of_remapping();
+        self.attempt.overdue.clear();
+        let target = &self.order.target;
+        let has_advanced = self.attempt.plan.next_level(self.around.topology, target);
+        if self.attempt.plan.phase() == Phase::Off {
+            self.log(Level::Info, format!("Remapping multiple-device reboot targeting {target} to 'off'"));
+        }
+        has_advanced
+    }
+
+    fn log_end_of_remapping(&mut self) {
+        if self.attempt.plan.phase() != Phase::Requested {
+            let (target, client) = (&self.order.target, self.order.client_name());
+            self.log(Level::Info, format!("Undoing remap of reboot targeting {target} for {client}"));
+        }
+    }
+
+    fn timed_out(&self, reason: &str) -> Flow {
+        Break(match self.attempt.plan.phase() {
+            // The node is off, so fencing has succeeded even if `on` has not.
+            Phase::On => ActionResult::ok(),
+            Phase::Requested | Phase::Off => ActionResult::not_done(ExecStatus::Timeout, reason),
+        })
+    }
+}
+
+const TOTAL_TIMEOUT: &str = "Fencing did not complete within a total timeout based on the configured timeout and retries \
+                             for any devices attempted";
+
+/// Returns the log message for a step's result.
+fn step_text(order: &Order, plan: &Plan, reply: &FenceReply) -> (Level, String) {
+    let (target, status) = (&order.target, status_text(&reply.result));
+    let reason = reply.result.reason.as_deref();
+    if plan.phase() == Phase::On && !reply.result.is_ok() {
+        let device = reply.device.as_deref().unwrap_or("device");
+        let reason = reason.map(|reason| format!(": {reason}")).unwrap_or_default();
+        let text = format!(
+            "Ignoring {device} 'on' failure ({status}{reason}) targeting {target} after successful 'off'"
+        );
+        return (Level::Warning, text);
+    }
+    let using = reply.device.as_ref().map(|device| format!(" using {device}")).unwrap_or_default();
+    let reason = reason.map(|reason| format!(" ({reason})")).unwrap_or_default();
+    let text = format!(
+        "Action '{}' targeting {target}{using} on behalf of {}@{}: {}{reason}",
+        plan.action(),
+        order.client_name(),
+        order.origin,
+        if reply.result.is_ok() { "complete" } else { status }
+    );
+    (Level::Notice, text)
+}
+
+fn status_text(result: &ActionResult) -> &'static str {
+    if result.status == ExecStatus::Done { result.exit.as_str() } else { result.status.as_str() }
+}

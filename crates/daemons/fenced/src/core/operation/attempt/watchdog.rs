@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Waits for a target's watchdog (rule F4). The evidence is checked before and after the wait, since the target may withdraw it
+//! meanwhile.
+
+use super::{Attempt, Driver, Flow, Step, with_margin};
+use crate::core::timers::Deadline;
+use messages::core::Level;
+use messages::fencer::{ActionResult, WATCHDOG_ID};
+use model::ExecStatus;
+use std::ops::ControlFlow::{Break, Continue};
+use std::time::Duration;
+
+/// The time between checks of a target that is still a member when the wait has ended. It adds to the recovery time.
+const LINGER_CHECK_INTERVAL: Duration = Duration::from_millis(250);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Wait {
+    /// The target was asked to reset itself. It cannot report success, so the wait decides all the same.
+    was_target_asked: bool,
+    /// The target has been a member without a fencer since the wait began, so it was not reset.
+    is_target_lingering: bool,
+}
+
+impl Wait {
+    pub fn was_target_asked(self) -> bool {
+        self.was_target_asked
+    }
+}
+
+impl Driver<'_> {
+    /// Whether the chosen peer is the target, and is to use its watchdog.
+    pub(super) fn uses_watchdog(&self, peer: &str) -> bool {
+        self.order.targets(peer)
+            && self.is_turn_of_watchdog()
+            && self.attempt.survey.has_device(peer, WATCHDOG_ID)
+    }
+
+    /// Whether the watchdog is the next method for a target that no peer can fence, and that has not replied itself.
+    pub(super) fn is_left_to_watchdog(&self) -> bool {
+        let (Attempt { plan, survey, .. }, target) = (&*self.attempt, &self.order.target);
+        self.is_turn_of_watchdog()
+            && plan.action().is_fencing()
+            && !(survey.has_replied(target) && self.around.nodes.is_active(target))
+    }
+
+    fn is_turn_of_watchdog(&self) -> bool {
+        let plan = &self.attempt.plan;
+        self.around.watchdog.is_for(&self.order.target)
+            && (!plan.has_levels() || plan.device() == Some(WATCHDOG_ID))
+    }
+
+    /// Returns how many seconds to wait for the target's watchdog, or why it may not fire.
+    fn evidence(&self, was_target_asked: bool) -> Result<u32, &'static str> {
+        let (nodes, watchdog, target) = (self.around.nodes, self.around.watchdog, &self.order.target);
+        let wait_s = watchdog.wait_s(target, self.order.requester())?;
+        let may_have_quorum = !(nodes.is_quorate() || nodes.is_active(target) || was_target_asked);
+        if may_have_quorum && watchdog.is_armed(target) {
+            return Err("its partition may be the one with quorum");
+        }
+        Ok(wait_s)
+    }
+
+    fn fail_without_evidence(&mut self, problem: &str) -> Flow {
+        let target = &self.order.target;
+        let text = format!(
+            "Cannot fence {target} by watchdog: {problem}. Start the cluster there, or power it off and run \
+             'stonith_admin --confirm {target}'"
+        );
+        self.around.io.log(Level::Warning, text);
+        let earlier =
+            self.attempt.result.reason.as_ref().map(|reason| format!("{reason}; ")).unwrap_or_default();
+        let reason = format!("{earlier}The watchdog of {target} may not fire: {problem}");
+        let result = ActionResult::not_done(ExecStatus::Error, reason);
+        if self.attempt.plan.has_levels() { self.step_ended(result) } else { Break(result) }
+    }
+
+    /// Starts the wait. `reachable_as` is the name of the target's fencer, if that is to reset its node at once.
+    pub(super) fn await_watchdog(&mut self, reachable_as: Option<&str>) -> Flow {
+        if let Some(peer) = reachable_as {
+            self.attempt.survey.mark_tried(peer, &self.attempt.plan);
+        }
+        let wait_s = match self.evidence(false) {
+            Ok(wait_s) => wait_s,
+            Err(problem) => return self.fail_without_evidence(problem),
+        };
+        let (action, target, client) = (self.attempt.action(), &self.order.target, self.order.client_name());
+        self.log(
+            Level::Notice,
+            format!("Waiting {wait_s}s for {target} to self-fence ({action}) for client {client}"),
+        );
+        let is_target_lingering = self.around.nodes.is_member_without_fencer(target);
+        self.enter(Step::Watchdog(Wait { was_target_asked: reachable_as.is_some(), is_target_lingering }));
+        self.set_deadline(Deadline::Watchdog, wait_s);
+        let age_s = u32::try_from(self.order.age(self.around.io.now).as_secs()).unwrap_or(u32::MAX);
+        // Later levels keep their time.
+        let left_s = with_margin(wait_s)
+            .saturating_add(1)
+            .max(self.total_timeout_s.unwrap_or(0).saturating_sub(age_s));
+        self.set_total(age_s.saturating_add(left_s), left_s);
+        if let Some(peer) = reachable_as {
+            self.send_request(peer, Some(WATCHDOG_ID.to_owned()), self.order.timeout_s, wait_s);
+        }
+        Continue(())
+    }
+
+    pub(super) fn observe_target(&mut self, mut wait: Wait) -> Flow {
+        wait.is_target_lingering &= self.around.nodes.is_member_without_fencer(&self.order.target);
+        self.attempt.step = Step::Watchdog(wait);
+        Continue(())
+    }
+
+    /// Asks a target to self-fence that is back without having been reset: its SBD feeds the watchdog again.
+    pub(super) fn reset_survivor(&mut self, peer: &str, wait: Wait) -> Flow {
+        if wait.was_target_asked {
+            return Continue(());
+        }
+        self.around.io.log(Level::Notice, format!("Node {peer} has returned before its watchdog fired"));
+        self.await_watchdog(Some(peer))
+    }
+
+    /// Ends the wait, unless the target is visibly still up: it may have been stopped cleanly while this node was cut off.
+    pub(super) fn wait_ended(&mut self, wait: Wait) -> Flow {
+        if let Err(problem) = self.evidence(wait.was_target_asked) {
+            return self.fail_without_evidence(problem);
+        }
+        let (action, target, client) = (self.attempt.action(), &self.order.target, self.order.client_name());
+        if wait.is_target_lingering && self.around.watchdog.is_armed(target) {
+            // Corosync may only be late to report the reset. Otherwise the operation times out.
+            self.around.io.set_timer(self.timer(Deadline::Watchdog), LINGER_CHECK_INTERVAL);
+            return Continue(());
+        }
+        self.log(Level::Notice, format!("Self-fencing ({action}) by {target} for {client} assumed complete"));
+        self.attempt.delegate = Some(target.clone());
+        self.step_ended(ActionResult::ok())
+    }
+}
