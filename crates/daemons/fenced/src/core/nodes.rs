@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The cluster's nodes, as the cluster layer and the configuration report them.
 
-use messages::core::Membership;
+use messages::core::{Incarnation, Member, Membership};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The local node name until the cluster layer provides it.
@@ -12,12 +12,26 @@ pub(super) struct Nodes {
     local: Option<String>,
     /// Active fencers, by their node's name; this one is among them.
     peers: BTreeSet<String>,
-    /// Lowercase names of the cluster layer's members that have no fencer.
-    members_without_fencer: BTreeSet<String>,
+    /// The cluster layer's members, by lowercase name.
+    members: BTreeMap<String, Sighting>,
     /// Node names by ID: from the cluster layer, and (below) from the CIB.
     names: BTreeMap<u32, String>,
     configured_names: BTreeMap<u32, String>,
     is_quorate: bool,
+}
+
+/// A member in one membership.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Sighting {
+    ring: u64,
+    fencer: Option<Incarnation>,
+}
+
+impl Sighting {
+    /// Whether the node may have booted since the membership before, too fast to be reported as lost.
+    pub fn may_follow_boot(self, before: Sighting) -> bool {
+        self.ring != before.ring && self.fencer != before.fencer
+    }
 }
 
 /// Node names, which compare without case.
@@ -62,8 +76,13 @@ impl Nodes {
         let names = membership.nodes.iter().map(|m| (m.node.id, m.node.name.to_string())).collect();
         let listed_before = std::mem::replace(&mut self.names, names);
         self.is_quorate = membership.quorate;
-        let bare = membership.nodes.iter().filter(|member| member.is_member() && !member.in_group());
-        self.members_without_fencer = bare.map(|member| member.node.name.to_ascii_lowercase()).collect();
+        let sighting = |member: &Member| {
+            (
+                member.node.name.to_ascii_lowercase(),
+                Sighting { ring: membership.ring, fencer: member.process },
+            )
+        };
+        self.members = membership.nodes.iter().filter(|member| member.is_member()).map(sighting).collect();
         let is_removed = |node: &String| !self.listed().any(|listed| listed.eq_ignore_ascii_case(node));
         Change {
             joined: Names(self.peers.difference(&before).cloned().collect()),
@@ -92,8 +111,9 @@ impl Nodes {
         self.peers.iter().any(|peer| peer.eq_ignore_ascii_case(node))
     }
 
-    pub fn is_member_without_fencer(&self, node: &str) -> bool {
-        self.members_without_fencer.contains(&node.to_ascii_lowercase())
+    /// Returns `None` for a node that is no member.
+    pub fn sighting(&self, node: &str) -> Option<Sighting> {
+        self.members.get(&node.to_ascii_lowercase()).copied()
     }
 
     pub fn is_quorate(&self) -> bool {

@@ -65,6 +65,7 @@ impl Fencer {
     /// Handles the broadcast result of an operation, or a peer's result for a rehearsal or for one step.
     fn fence_answered(&mut self, from: &str, reply: &FenceReply, message: &Element) {
         if reply.is_broadcast {
+            self.runner().operation_ended(&reply.remote_op);
             self.coordinator().result_received(from, reply, message);
         } else if !self.rehearsals.answered(&mut self.io, &reply.remote_op, &reply.result) {
             self.coordinator().step_answered(from, reply);
@@ -76,6 +77,7 @@ impl Fencer {
         if !self.nodes.has_joined() {
             return;
         }
+        self.runner().owners_left(&change.left);
         self.coordinator().membership_changed(&change.left);
         if !change.joined.is_empty() {
             self.runner().targets_returned(&change.joined);

@@ -15,7 +15,7 @@ fn three_nodes() -> World {
 }
 
 /// Returns a cluster in which n3 has left the membership.
-fn n3_is_dead() -> World {
+pub fn n3_is_dead() -> World {
     let mut world = three_nodes();
     world.kill("n3");
     world
@@ -475,6 +475,21 @@ fn a_device_that_hangs_does_not_defeat_the_others() {
     world.pass(21_000);
     assert_eq!(world.agent_actions(), ["n1 list - fence_hung", "n1 off n2 fence_good"]);
     assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
+}
+
+#[test]
+fn a_delayed_action_ends_with_its_owner() {
+    let ban = "<constraints><rsc_location id='l' rsc='power' node='n1' score='-INFINITY'/></constraints>
+               <nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes>";
+    let mut world =
+        World::new(3, configuration(&device("power", &[ALL[0], ("pcmk_delay_base", "10s")]), ban)).start();
+    let asker = world.connect("n1", 1, true);
+    world.fence("n1", asker, "n3", "off");
+    world.pass(1_000);
+    assert!(world.has_logged("n2: Delaying 'off'"));
+    world.kill("n1");
+    world.pass(60_000);
+    assert_eq!(world.runs, []);
 }
 
 #[test]

@@ -35,6 +35,9 @@ pub struct Machine {
     pub stale_cib: Option<(Element, u32)>,
     /// Whether the node runs a release that ignores watchdog announcements and sends none.
     pub is_legacy: bool,
+    pub clock_lead_s: i64,
+    /// Whether its fencer takes no input, but stays in the group.
+    pub is_hung: bool,
     /// Whether the node's network is cut.
     is_cut: bool,
 }
@@ -247,9 +250,14 @@ impl World {
     }
 
     pub fn feed(&mut self, name: &str, input: Input<Event>) {
-        let now = self.now;
+        if self.machine(name).is_hung {
+            return;
+        }
+        let mut now = self.now;
+        now.wall.secs += self.machine(name).clock_lead_s;
         let Some(node_state) = self.nodes.get_mut(name).filter(|node| node.up) else { return };
         node_state.core.handle(now, input);
+        node_state.core.check_invariants().unwrap();
         while let Some(output) =
             self.nodes.get_mut(name).filter(|node| node.up).and_then(|node| node.core.poll())
         {
@@ -363,7 +371,9 @@ impl World {
         let end = self.now.instant + Duration::from_millis(ms);
         loop {
             let message = self.later.iter().map(|(at, sequence, ..)| (*at, *sequence)).min();
-            let timers = self.nodes.iter().filter(|(_, node)| node.up);
+            let timers = self.nodes.iter().filter(|(name, node)| {
+                node.up && self.machines.get(*name).is_none_or(|machine| !machine.is_hung)
+            });
             let timer =
                 timers.filter_map(|(name, node)| Some((node.core.next_timeout()?, name.clone()))).min();
             let message_first = match (&message, &timer) {

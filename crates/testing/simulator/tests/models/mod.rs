@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Model checks of the election, the liveness rules and CIB replication.
+//! Model checks of the election, fencing, the liveness rules and CIB replication.
 
 mod elections;
+mod fencing;
 mod liveness;
 mod replication;

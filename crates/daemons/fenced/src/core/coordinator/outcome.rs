@@ -4,6 +4,7 @@
 use super::Coordinator;
 use crate::core::nodes::Names;
 use crate::core::operation::{Operation, Order, Surroundings};
+use crate::core::timers::Timer;
 use crate::core::watchdog::Announcer;
 use messages::core::Level;
 use messages::fencer::{
@@ -79,6 +80,8 @@ impl Coordinator<'_> {
             return self.io.log(Level::Notice, text);
         }
         self.io.timers.clear_operation(id);
+        self.operations.relays.remove(id);
+        self.io.timers.clear(&Timer::Relay(id.to_owned()));
         let is_error =
             !verdict.result.is_ok() && !verdict.is_merged && self.nodes.is_local(&operation.order().origin);
         self.io.log(if is_error { Level::Error } else { Level::Notice }, summary(operation.order(), verdict));
@@ -109,6 +112,8 @@ impl Coordinator<'_> {
             return;
         };
         operation.owner_left(self.io.now);
+        // The client of a relayed request is on this node.
+        operation.answer_client(self.io);
         let order = operation.order();
         let text = format!(
             "Failing action '{}' targeting {} originating from client {}@{}: Originator is dead | id={}",

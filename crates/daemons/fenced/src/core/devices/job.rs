@@ -38,8 +38,10 @@ pub(super) struct Job {
     pub state: JobState,
     pub tries: u32,
     pub began: Instant,
-    /// Set if the target has rejoined during this job. Jobs with greater numbers were created after that.
+    /// Set when the target first rejoins during this job. Jobs with greater numbers were created after that.
     pub returned: Option<u64>,
+    /// Its operation has ended while the agent ran, so neither a retry nor another device follows (rule F7).
+    pub is_cancelled: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,7 +81,14 @@ impl Job {
             tries: 0,
             began: now.instant,
             returned: None,
+            is_cancelled: false,
         }
+    }
+
+    /// Returns the owner and the ID of the operation that this job is a step of.
+    pub fn operation(&self) -> Option<(&str, &str)> {
+        let JobFor::Request { reply_to: ReplyTo::Peer(owner), command } = &self.purpose else { return None };
+        Some((owner, command.remote_op.as_deref()?))
     }
 
     pub fn is_active(&self) -> bool {

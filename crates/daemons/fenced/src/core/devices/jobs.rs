@@ -2,7 +2,7 @@
 //! Creates jobs for local devices, and falls back to the next device after a failure.
 
 use super::Runner;
-use super::job::{Job, JobFor};
+use super::job::{Job, JobFor, JobState};
 use super::search::Wanted;
 use crate::core::io::ReplyTo;
 use crate::core::nodes::Names;
@@ -85,8 +85,50 @@ impl Runner<'_> {
         let number = self.io.next_number();
         for job in self.jobs.values_mut().filter(|job| job.is_active()) {
             if job.target.as_deref().is_some_and(|target| joined.contains(target)) {
-                job.returned = Some(number);
+                job.returned.get_or_insert(number);
             }
+        }
+    }
+
+    pub fn operation_ended(&mut self, id: &str) {
+        self.cancel(|job| job.operation().is_some_and(|(_, own)| own == id));
+    }
+
+    /// An operation ends with its owner, unless that is its target (rule F1).
+    pub fn owners_left(&mut self, left: &Names) {
+        self.cancel(|job| {
+            job.operation().zip(job.target.as_deref()).is_some_and(|((owner, _), target)| {
+                left.contains(owner) && !owner.eq_ignore_ascii_case(target)
+            })
+        });
+    }
+
+    /// Keeps jobs from starting another agent (rule F7). One that runs is left to finish: it may be halfway through a reboot.
+    fn cancel(&mut self, is_obsolete: impl Fn(&Job) -> bool) {
+        self.searches.retain(|number, search| {
+            let ends = matches!(&search.wanted, Wanted::Fence(job) if is_obsolete(job));
+            if ends {
+                self.io.timers.clear(&Timer::Search(*number));
+            }
+            !ends
+        });
+        let mut freed = Vec::new();
+        self.jobs.retain(|number, job| {
+            job.is_cancelled |= is_obsolete(job);
+            if !job.is_cancelled || job.state == JobState::Running {
+                return true;
+            }
+            let action = format!("'{}' action{} using {}", job.action, job.targeting(), job.device);
+            self.io.log(Level::Notice, format!("Cancelling {action} because its operation has ended"));
+            self.io.timers.clear(&Timer::Job(*number));
+            if let Some(device) = self.devices.get_mut(&job.device) {
+                device.queue.retain(|queued| queued != number);
+            }
+            freed.push(job.device.clone());
+            false
+        });
+        for device in freed {
+            self.run_device(&device);
         }
     }
 
@@ -128,7 +170,7 @@ impl Runner<'_> {
 
     /// Returns the next capable device after a failure, or the next required one (unfencing) after a success.
     fn next_device(&mut self, number: u64, result: &ActionResult) -> Option<String> {
-        let job = self.jobs.get_mut(&number)?;
+        let job = self.jobs.get_mut(&number).filter(|job| !job.is_cancelled)?;
         let is_required =
             |id: &String, action: &str| self.devices.get(id).is_some_and(|device| device.is_required(action));
         if !result.is_ok() && is_required(&job.device, &job.action) {

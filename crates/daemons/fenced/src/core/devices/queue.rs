@@ -161,6 +161,7 @@ impl Runner<'_> {
         let spent = self.io.now.instant.since(job.began);
         let tries = self.devices.get(&job.device).map_or(1, |device| device.tries(&job.action));
         let is_worth_it = !result.is_ok()
+            && !job.is_cancelled
             && !is_answer(&job.action, &result)
             && result.status != ExecStatus::Timeout
             && job.tries < tries

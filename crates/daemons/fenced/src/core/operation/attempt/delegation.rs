@@ -183,6 +183,10 @@ impl Driver<'_> {
             Level::Notice,
             format!("Peer's '{action}' action targeting {target} for client {client} timed out"),
         );
+        if self.attempt.plan.phase() == Phase::On {
+            // A second `on` could outlive this operation, and undo the `off` of the next (rule F1).
+            self.device_done()?;
+        }
         self.delegate()
     }
 

@@ -3,6 +3,7 @@
 //! meanwhile.
 
 use super::{Attempt, Driver, Flow, Step, with_margin};
+use crate::core::nodes::Sighting;
 use crate::core::timers::Deadline;
 use messages::core::Level;
 use messages::fencer::{ActionResult, WATCHDOG_ID};
@@ -17,8 +18,8 @@ const LINGER_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 pub(super) struct Wait {
     /// The target was asked to reset itself. It cannot report success, so the wait decides all the same.
     was_target_asked: bool,
-    /// The target has been a member without a fencer since the wait began, so it was not reset.
-    is_target_lingering: bool,
+    /// The target, for as long as the membership shows that it has not been reset since the wait began.
+    lingering: Option<Sighting>,
 }
 
 impl Wait {
@@ -88,14 +89,16 @@ impl Driver<'_> {
             Level::Notice,
             format!("Waiting {wait_s}s for {target} to self-fence ({action}) for client {client}"),
         );
-        let is_target_lingering = self.around.nodes.is_member_without_fencer(target);
-        self.enter(Step::Watchdog(Wait { was_target_asked: reachable_as.is_some(), is_target_lingering }));
+        let lingering = self.around.nodes.sighting(target);
+        self.enter(Step::Watchdog(Wait { was_target_asked: reachable_as.is_some(), lingering }));
         self.set_deadline(Deadline::Watchdog, wait_s);
         let age_s = u32::try_from(self.order.age(self.around.io.now).as_secs()).unwrap_or(u32::MAX);
         // Later levels keep their time.
         let left_s = with_margin(wait_s)
             .saturating_add(1)
             .max(self.total_timeout_s.unwrap_or(0).saturating_sub(age_s));
+        // Corosync may need longer than the wait to report the reset.
+        let left_s = left_s.max(reachable_as.map_or(0, |_| self.order.timeout_s));
         self.set_total(age_s.saturating_add(left_s), left_s);
         if let Some(peer) = reachable_as {
             self.send_request(peer, Some(WATCHDOG_ID.to_owned()), self.order.timeout_s, wait_s);
@@ -104,7 +107,9 @@ impl Driver<'_> {
     }
 
     pub(super) fn observe_target(&mut self, mut wait: Wait) -> Flow {
-        wait.is_target_lingering &= self.around.nodes.is_member_without_fencer(&self.order.target);
+        let sighting = self.around.nodes.sighting(&self.order.target);
+        wait.lingering =
+            wait.lingering.and_then(|before| sighting.filter(|now| !now.may_follow_boot(before)));
         self.attempt.step = Step::Watchdog(wait);
         Continue(())
     }
@@ -124,7 +129,7 @@ impl Driver<'_> {
             return self.fail_without_evidence(problem);
         }
         let (action, target, client) = (self.attempt.action(), &self.order.target, self.order.client_name());
-        if wait.is_target_lingering && self.around.watchdog.is_armed(target) {
+        if wait.lingering.is_some() && self.around.watchdog.is_armed(target) {
             // Corosync may only be late to report the reset. Otherwise the operation times out.
             self.around.io.set_timer(self.timer(Deadline::Watchdog), LINGER_CHECK_INTERVAL);
             return Continue(());
