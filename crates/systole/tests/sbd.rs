@@ -325,3 +325,18 @@ fn a_message_that_is_overwritten_is_written_again() {
     assert!(sender.wait().unwrap().success());
     assert_eq!(mailbox(), 2, "the node has not read it yet");
 }
+
+#[test]
+fn no_worker_outlives_its_message() {
+    let node = Node::new(3);
+    let slow = node.disks[2].display().to_string();
+    assert!(ours(&format!("-d {slow} -2 0 -4 200 create")).output().unwrap().status.success());
+    for command in ["allocate n1", "message n1 reset"] {
+        assert!(node.command("", command).output().unwrap().status.success());
+    }
+    let uses_disk = |process: fs::DirEntry| {
+        fs::read(process.path().join("cmdline")).is_ok_and(|line| text(&line).contains(&slow))
+    };
+    let are_gone = || Ok((!fs::read_dir("/proc")?.flatten().any(uses_disk)).then_some(()));
+    demo::cluster::wait_for("the end of all workers", Duration::from_secs(60), are_gone).unwrap();
+}

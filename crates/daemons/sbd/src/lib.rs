@@ -155,7 +155,7 @@ fn perform(mut context: Context, role: Role) -> Result<(), String> {
     match role {
         Role::Worker(path) => {
             let task = command::task(&context)?.unwrap_or(Task::Times);
-            let mut progress = workers::Progress::default();
+            let mut progress = workers::Progress::of_worker();
             let is_good =
                 work::perform(&task, Path::new(&path), &context.node, &context.settings, &mut progress);
             progress.end(is_good);

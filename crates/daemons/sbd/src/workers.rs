@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! I/O workers: one process for each disk, and the protocol by which it reports.
 //!
-//! An unresponsive disk blocks a process uninterruptibly. So a worker sends a heartbeat at every step, and is abandoned
+//! An unresponsive disk blocks a process uninterruptibly. So a worker sends a heartbeat at every step, and is killed
 //! after a timeout. It shares only a pipe with its parent: if it inherited standard output, the reader of that would
 //! wait for its exit.
 
 use crate::core::settings::Settings;
 use crate::role::Role;
 use std::io::{self, BufRead as _, BufReader, Write as _};
-use std::process::Stdio;
+use std::process::{Child, Stdio};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 /// The first character of each line from a worker gives the line's type.
@@ -20,7 +21,7 @@ const DONE: char = 'd';
 const FAILED: char = 'f';
 
 /// A worker's channel to its parent.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Progress {
     last_beat: Option<Instant>,
     /// Whether reports are discarded.
@@ -28,6 +29,15 @@ pub struct Progress {
 }
 
 impl Progress {
+    /// Creates the channel, and has this process killed when its parent ends.
+    pub fn of_worker() -> Progress {
+        // It fails only for an invalid signal, see prctl(2). The first report notices a parent that has ended before.
+        let _ = nix::sys::prctl::set_pdeathsig(nix::sys::signal::Signal::SIGKILL);
+        let mut progress = Progress { last_beat: None, is_silent: false };
+        progress.beat();
+        progress
+    }
+
     /// Creates a channel that discards reports, for callers that are not workers.
     pub const fn silent() -> Progress {
         Progress { last_beat: None, is_silent: true }
@@ -39,8 +49,10 @@ impl Progress {
         }
         self.last_beat = Some(Instant::now());
         let mut out = io::stdout().lock();
-        // The parent closes the pipe when it has enough results or has timed out.
-        let _ = writeln!(out, "{kind}{text}").and_then(|()| out.flush());
+        if writeln!(out, "{kind}{text}").and_then(|()| out.flush()).is_err() {
+            // The command has ended.
+            std::process::exit(1);
+        }
     }
 
     /// Sends a line for standard output.
@@ -94,10 +106,10 @@ pub fn work(
 ) {
     let (sender, lines) = channel();
     let io_timeout = Duration::from_secs(u64::from(settings.io_s) + 1);
-    let mut last_report: Vec<(usize, Instant)> = Vec::new();
+    let mut workers = Vec::new();
     for disk in disks.iter().copied() {
         match start(settings, disk, sender.clone()) {
-            Ok(()) => last_report.push((disk, Instant::now())),
+            Ok(worker) => workers.push(worker),
             Err(error) => {
                 eprintln!("sbd: cannot start a process: {error}");
                 if !ended(Outcome { disk, is_good: false }) {
@@ -106,26 +118,25 @@ pub fn work(
             }
         }
     }
-    while !last_report.is_empty() {
-        let received = next(&lines, &last_report, io_timeout);
+    while !workers.is_empty() {
+        let received = next(&lines, &workers, io_timeout);
         let outcome = match received {
             Some((disk, line)) => {
-                last_report
-                    .iter_mut()
-                    .filter(|(known, _)| *known == disk)
-                    .for_each(|(_, at)| *at = Instant::now());
+                for worker in workers.iter_mut().filter(|worker| worker.disk == disk) {
+                    worker.last_report = Instant::now();
+                }
                 let Some(is_good) = forward_line(&line, on_output) else { continue };
                 Outcome { disk, is_good }
             }
             None => {
-                let silent = last_report.iter().find(|(_, at)| at.elapsed() >= io_timeout);
-                let Some(disk) = silent.map(|(disk, _)| *disk) else { continue };
+                let silent = workers.iter().find(|worker| worker.last_report.elapsed() >= io_timeout);
+                let Some(disk) = silent.map(|worker| worker.disk) else { continue };
                 let path = settings.disks.get(disk).map(String::as_str).unwrap_or_default();
                 eprintln!("{path}: I/O timed out after {}s", io_timeout.as_secs());
                 Outcome { disk, is_good: false }
             }
         };
-        last_report.retain(|(disk, _)| *disk != outcome.disk);
+        workers.retain(|worker| worker.disk != outcome.disk);
         if !ended(outcome) {
             return;
         }
@@ -134,12 +145,12 @@ pub fn work(
 
 fn next(
     lines: &Receiver<(usize, String)>,
-    last_report: &[(usize, Instant)],
+    workers: &[Worker],
     io_timeout: Duration,
 ) -> Option<(usize, String)> {
-    let oldest = last_report.iter().map(|(_, at)| at.elapsed()).max().unwrap_or_default();
+    let oldest = workers.iter().map(|worker| worker.last_report.elapsed()).max().unwrap_or_default();
     match lines.recv_timeout(io_timeout.saturating_sub(oldest).max(Duration::from_millis(1))) {
-        Ok((disk, line)) if last_report.iter().any(|(known, _)| *known == disk) => Some((disk, line)),
+        Ok((disk, line)) if workers.iter().any(|worker| worker.disk == disk) => Some((disk, line)),
         // A timeout, or a line from an abandoned worker.
         Ok(_) | Err(RecvTimeoutError::Timeout | RecvTimeoutError::Disconnected) => None,
     }
@@ -160,23 +171,41 @@ fn forward_line(line: &str, on_output: &mut dyn FnMut(&str)) -> Option<bool> {
     None
 }
 
-fn start(settings: &Settings, disk: usize, lines: Sender<(usize, String)>) -> io::Result<()> {
+/// Kills its process when dropped. That would otherwise write its message whenever its disk recovers (rule F7).
+struct Worker {
+    disk: usize,
+    last_report: Instant,
+    process: Arc<Mutex<Child>>,
+}
+
+impl Drop for Worker {
+    fn drop(&mut self) {
+        // The reader holds the lock only to reap a process that is exiting.
+        if let Ok(mut process) = self.process.try_lock() {
+            let _ = process.kill();
+        }
+    }
+}
+
+fn start(settings: &Settings, disk: usize, lines: Sender<(usize, String)>) -> io::Result<Worker> {
     let path = settings.disks.get(disk).cloned().unwrap_or_default();
     let mut command = Role::Worker(path.clone()).command();
     let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
     let pipe = child.stdout.take();
+    let process = Arc::new(Mutex::new(child));
+    let worker = Worker { disk, last_report: Instant::now(), process: Arc::clone(&process) };
     std::thread::spawn(move || {
-        for line in pipe.map(BufReader::new).into_iter().flat_map(|pipe| pipe.lines()) {
-            let Ok(line) = line else { break };
-            let is_last = line.starts_with([DONE, FAILED]);
-            if lines.send((disk, line)).is_err() || is_last {
-                return;
-            }
-        }
-        let how = child.wait().map_or_else(|error| error.to_string(), |status| status.to_string());
-        // The receiver is dropped only when no more results are needed.
-        let _ = lines.send((disk, format!("{STDERR}{path}: I/O worker exited unexpectedly ({how})")));
-        let _ = lines.send((disk, FAILED.to_string()));
+        // The receiver ignores whatever follows a worker's result, and is dropped when it has enough.
+        let send = |line| drop(lines.send((disk, line)));
+        pipe.map(BufReader::new)
+            .into_iter()
+            .flat_map(|pipe| pipe.lines())
+            .map_while(Result::ok)
+            .for_each(send);
+        let status = process.lock().unwrap_or_else(PoisonError::into_inner).wait();
+        let how = status.map_or_else(|error| error.to_string(), |status| status.to_string());
+        send(format!("{STDERR}{path}: I/O worker exited unexpectedly ({how})"));
+        send(FAILED.to_string());
     });
-    Ok(())
+    Ok(worker)
 }
