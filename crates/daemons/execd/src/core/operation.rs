@@ -5,9 +5,6 @@ use messages::core::{ClientId, EffectId};
 use messages::execd::{Exec, OPT_NOTIFY_CHANGES_ONLY, OPT_NOTIFY_ORIGIN_ONLY, OpResult, ParameterLists};
 use model::{ExecStatus, Instant, Now, OcfCode, OpKey, WallTime};
 
-/// Limits how far the time of a result's change is moved into the future to keep results in order.
-const RC_CHANGE_LEAD_MAX_S: i64 = 2;
-
 /// An operation's internal ID, in ascending order of requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct OpNumber(pub u64);
@@ -196,10 +193,10 @@ impl Op {
         if self.last.is_none_or(|(rc, _)| rc != ended.rc) {
             // The results of a recurring operation share a call ID, so the scheduler orders them by this time, in whole
             // seconds. A monitor that an event has triggered can fail within the second of its first success.
-            let lead_s = self.rc_change_time.secs.saturating_sub(now.wall.secs);
-            let is_tied = self.last.is_some() && (0..RC_CHANGE_LEAD_MAX_S).contains(&lead_s);
+            // After the clock was set back, any failure would precede it.
+            let is_misordered = self.last.is_some() && now.wall.secs <= self.rc_change_time.secs;
             self.rc_change_time =
-                if is_tied { WallTime::from_secs(self.rc_change_time.secs + 1) } else { now.wall };
+                if is_misordered { WallTime::from_secs(self.rc_change_time.secs + 1) } else { now.wall };
         }
         self.was_active_before = self.has_found_active();
         self.last = Some(result);

@@ -204,3 +204,16 @@ fn agents_of_every_standard_are_run() {
         assert_eq!(world.results().len(), 1);
     }
 }
+
+#[test]
+fn results_keep_their_order_when_the_clock_is_set_back() {
+    let mut world = World::new();
+    world.register("a", "ocf");
+    world.exec("a", "monitor", 10_000, OPT_NOTIFY_CHANGES_ONLY);
+    world.end(OK.0, OK.1);
+    world.pass(10_000);
+    world.now.wall.secs -= 600;
+    world.end(OcfCode::NOT_RUNNING, ExecStatus::Done);
+    let results = world.results();
+    assert!(results[1].rc_change_time.secs > results[0].rc_change_time.secs);
+}

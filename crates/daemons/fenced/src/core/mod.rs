@@ -302,6 +302,6 @@ impl Core for Fencer {
     }
 
     fn states(&self) -> Vec<MachineState> {
-        self.operations.states()
+        self.operations.states(self.io.now)
     }
 }

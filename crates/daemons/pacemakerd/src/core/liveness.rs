@@ -96,7 +96,7 @@ impl Pacemakerd {
             Liveness::Unauthorized { pid, uid } => self.exit_on_untrusted_endpoint(index, pid, uid),
             Liveness::Serving => {
                 child.checks_failed = 0;
-                self.last_good = now.wall;
+                self.last_good = Some(now.instant);
             }
             Liveness::NotServing if child.is_stopping => {
                 let text =
@@ -108,7 +108,7 @@ impl Pacemakerd {
                 child.checks_failed += 1;
                 let failed = child.checks_failed;
                 if child.may_respawn {
-                    self.last_good = now.wall;
+                    self.last_good = Some(now.instant);
                 }
                 self.not_serving(index, pid, failed);
             }

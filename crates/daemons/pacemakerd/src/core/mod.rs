@@ -19,7 +19,7 @@ mod tests;
 use child::{Child, Process};
 use messages::core::{ClientId, Core, Credentials, EffectId, Input, Level, Output, Service};
 use messages::pacemakerd::State;
-use model::{CompatLevel, ExitCode, Flaw, Instant, Now, WallTime, flaw};
+use model::{CompatLevel, ExitCode, Flaw, Instant, Now, flaw};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
@@ -227,7 +227,7 @@ pub struct Pacemakerd {
     next_check: Option<Instant>,
     check_turn: usize,
     is_checking: bool,
-    last_good: WallTime,
+    last_good: Option<Instant>,
     clients: BTreeMap<ClientId, Credentials>,
     asked: BTreeMap<EffectId, PendingEffect>,
     next_effect: u64,
@@ -249,7 +249,7 @@ impl Pacemakerd {
             next_check: None,
             check_turn: 0,
             is_checking: false,
-            last_good: WallTime::default(),
+            last_good: None,
             clients: BTreeMap::new(),
             asked: BTreeMap::new(),
             next_effect: 1,

@@ -5,8 +5,15 @@ use super::Pacemakerd;
 use messages::controller::{Envelope, ack};
 use messages::core::{ClientId, Level, Output};
 use messages::pacemakerd::{PingResponse, QuitResponse, Request};
-use model::{ExitCode, Now};
+use model::{ExitCode, Instant, Now, WallTime};
 use xml::Element;
+
+/// Dates a past instant by the present clock. SBD takes the age from that, so a step would reset a healthy node, or spare a hung one.
+fn date_of(at: Instant, now: Now) -> WallTime {
+    let age = now.instant.since(at);
+    let age_s = age.as_secs() + u64::from(age.subsec_nanos() > now.wall.nanos);
+    WallTime::from_secs(now.wall.secs.saturating_sub_unsigned(age_s))
+}
 
 impl Pacemakerd {
     /// Answers a request; `number` is `None` if the client does not wait for the acknowledgement.
@@ -26,7 +33,7 @@ impl Pacemakerd {
                 let response = PingResponse {
                     subsystem: envelope.sys_to.clone(),
                     state: self.state(),
-                    last_good: self.last_good,
+                    last_good: self.last_good.map(|at| date_of(at, now)).unwrap_or_default(),
                 };
                 self.acknowledge(client, number, ExitCode::INDETERMINATE);
                 self.answer(client, &envelope, response.to_xml());

@@ -3,6 +3,7 @@
 
 use super::*;
 use messages::controller::Envelope;
+use model::WallTime;
 use std::sync::Arc;
 use xml::Element;
 
@@ -406,6 +407,8 @@ fn one_that_is_being_started_while_all_stop_is_waited_for() {
 fn clients_receive_the_state() {
     let mut machine = Machine::booted();
     machine.wait(1);
+    // The time of the last check follows a step of the clock.
+    machine.now.wall.secs += 3600;
     let said = machine.ask("ping", false);
     assert_eq!((said[0].0.as_str(), said[0].1.attr("status")), ("ack", Some("112")));
     let reply = Envelope::from_xml(&said[1].1).unwrap();

@@ -10,7 +10,7 @@ use messages::fencer::{
     ActionResult, Command, Event as News, HistoryEntry, OpState, Reply, Request, Topic, history_from_xml,
     history_to_xml, options,
 };
-use model::{ExecStatus, ExitCode};
+use model::{ExecStatus, ExitCode, WallTime};
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
@@ -19,6 +19,17 @@ const LIMIT: usize = 500;
 
 /// The number of latest failures that are kept, besides the first, of a DC's attempts in a row to fence one node (rule F6).
 const REPEATED_FAILURES_MAX: usize = 9;
+
+/// The attribute of a history with its sender's time, in seconds since the epoch.
+const SENT_AT: &str = "systole_time";
+
+/// Keeps a peer whose clock is ahead from making an operation look recent (rule F8). A clock that is behind cannot be told from a late
+/// message.
+fn redate(entry: &mut HistoryEntry, sent_at_s: Option<i64>, now: WallTime) {
+    let lead_s = sent_at_s.map_or(0, |sent_at_s| sent_at_s.saturating_sub(now.secs).max(0));
+    entry.completed.secs = entry.completed.secs.saturating_sub(lead_s);
+    entry.completed = entry.completed.min(now);
+}
 
 impl Coordinator<'_> {
     pub fn history_for_client(&mut self, client: ClientId, command: &Command, target: Option<&str>) {
@@ -65,7 +76,9 @@ impl Coordinator<'_> {
         if is_self {
             return;
         }
-        let (theirs, is_difference) = known.map(history_from_xml).unwrap_or_default();
+        let (mut theirs, is_difference) = known.map(history_from_xml).unwrap_or_default();
+        let sent_at_s = known.and_then(|list| list.attr(SENT_AT)?.parse().ok());
+        theirs.iter_mut().for_each(|entry| redate(entry, sent_at_s, self.io.now.wall));
         let lacking = self.merge(theirs);
         if !is_difference && !lacking.is_empty() {
             let difference = history_to_xml(&lacking, true);
@@ -85,6 +98,7 @@ impl Coordinator<'_> {
     }
 
     fn broadcast_history(&mut self, known: Option<Element>, option: u32, target: Option<&str>) {
+        let known = known.map(|list| list.with_attr(SENT_AT, self.io.now.wall.secs));
         let request = Request::History { target: target.map(str::to_owned), known };
         let message = Command::new(request, 0, option | options::DISCARD_REPLY, 0).to_xml();
         self.io.send(None, message);
@@ -97,7 +111,8 @@ impl Coordinator<'_> {
             .by_id
             .values()
             .filter(|operation| target.is_none_or(|target| operation.order().targets(target)));
-        let mut entries: Vec<HistoryEntry> = wanted.map(Operation::to_history).collect();
+        let mut entries: Vec<HistoryEntry> =
+            wanted.map(|operation| operation.to_history(self.io.now)).collect();
         entries.sort_by(|a, b| {
             let key = |entry: &HistoryEntry| (!entry.state.is_pending(), std::cmp::Reverse(entry.completed));
             key(a).cmp(&key(b)).then_with(|| a.remote_op.cmp(&b.remote_op))
@@ -115,7 +130,7 @@ impl Coordinator<'_> {
         let local = self.nodes.local_name().to_owned();
         for operation in self.operations.by_id.values_mut() {
             match theirs.remove(&operation.order().id) {
-                None => lacking.push(operation.to_history()),
+                None => lacking.push(operation.to_history(self.io.now)),
                 // The owner's state wins. A peer that briefly lost this node has marked the operation as failed.
                 Some(_)
                     if operation.is_pending() && operation.order().origin.eq_ignore_ascii_case(&local) => {}
@@ -126,7 +141,7 @@ impl Coordinator<'_> {
                     is_changed = true;
                 }
                 Some(entry) if !operation.is_pending() && entry.state.is_pending() => {
-                    lacking.push(operation.to_history());
+                    lacking.push(operation.to_history(self.io.now));
                 }
                 Some(_) => {}
             }
@@ -191,7 +206,7 @@ impl Coordinator<'_> {
         ended.retain(|op| {
             op.state() == OpState::Done || op.order().client_name().starts_with("pacemaker-controld")
         });
-        ended.sort_by_key(|op| (&op.order().target, &op.order().action, op.completed()));
+        ended.sort_by_key(|op| (&op.order().target, &op.order().action, op.completed(self.io.now)));
         let series = ended.chunk_by(|a, b| {
             (&a.order().target, &a.order().action, a.state())
                 == (&b.order().target, &b.order().action, b.state())

@@ -16,7 +16,7 @@ use super::watchdog::Watchdog;
 use fencing_topology::Topology;
 use messages::core::Level;
 use messages::fencer::{FenceReply, QueryReply};
-use model::MachineState;
+use model::{MachineState, Now};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -38,11 +38,11 @@ impl Operations {
         self.by_id.get(id).is_some_and(Operation::is_driven)
     }
 
-    pub fn states(&self) -> Vec<MachineState> {
+    pub fn states(&self, now: Now) -> Vec<MachineState> {
         // Completed operations stay in the history, so only the last one counts as a state.
         let (pending, ended): (Vec<_>, Vec<_>) =
             self.by_id.values().partition(|operation| operation.is_pending());
-        let last = ended.into_iter().max_by_key(|operation| operation.completed());
+        let last = ended.into_iter().max_by_key(|operation| operation.completed(now));
         let relayed = self.relays.values().map(|_| MachineState::Relayed);
         pending.into_iter().chain(last).flat_map(Operation::states).chain(relayed).collect()
     }

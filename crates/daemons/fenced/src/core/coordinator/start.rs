@@ -5,7 +5,7 @@ use super::Coordinator;
 use crate::core::io::ReplyTo;
 use crate::core::operation::{FenceAction, Operation, Order};
 use messages::core::{ClientId, Level};
-use messages::fencer::{ActionResult, Command, Fence, OpState, Request, options};
+use messages::fencer::{ActionResult, Command, Fence, Request, options};
 
 /// The timeout for requests that specify none.
 const DEFAULT_TIMEOUT_S: u32 = 60;
@@ -65,10 +65,11 @@ impl Coordinator<'_> {
     fn was_just_fenced(&mut self, fence: &Fence) -> bool {
         let Fence { target, action, tolerance_s, .. } = fence;
         let is_recent = |operation: &&Operation| {
-            operation.state() == OpState::Done
+            operation
+                .succeeded_at()
+                .is_some_and(|at| self.io.now.instant.since(at).as_secs() <= (*tolerance_s).into())
                 && operation.order().targets(target)
                 && operation.order().action.as_str() == action
-                && self.io.now.wall.secs - operation.completed().secs <= i64::from(*tolerance_s)
         };
         let Some(last) = self.operations.by_id.values().find(is_recent).filter(|_| *tolerance_s > 0) else {
             return false;

@@ -32,12 +32,14 @@ struct Record {
     result: ActionResult,
     delegate: Option<String>,
     completed: WallTime,
+    /// Both clocks at the time when this fencer noted that date.
+    noted: Now,
 }
 
 impl Record {
     fn new(result: ActionResult, delegate: Option<String>, now: Now) -> Record {
         let state = if result.is_ok() { OpState::Done } else { OpState::Failed };
-        Record { state, result, delegate, completed: now.wall }
+        Record { state, result, delegate, completed: now.wall, noted: now }
     }
 }
 
@@ -88,7 +90,7 @@ impl Operation {
         let order =
             Order { client, reason, ..Order::new(id, &entry.target, &entry.action, &entry.origin, now) };
         Operation {
-            progress: Progress::Copied(Record { state, result, delegate, completed }),
+            progress: Progress::Copied(Record { state, result, delegate, completed, noted: now }),
             ..Operation::new(order)
         }
     }

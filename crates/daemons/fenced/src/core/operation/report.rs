@@ -6,7 +6,8 @@ use super::{Operation, Progress, Record};
 use crate::core::io::{Io, ReplyTo};
 use history::{Fencing, FencingStage};
 use messages::fencer::{ActionResult, Fence, FenceNotice, HistoryEntry, OpState, Reply, Request};
-use model::{MachineState, Now, WallTime};
+use model::{Instant, MachineState, Now, WallTime};
+use std::time::Duration;
 use xml::Element;
 
 impl Operation {
@@ -48,12 +49,29 @@ impl Operation {
         last.cloned().unwrap_or(ActionResult::ok())
     }
 
-    /// Returns the date of the end; the Unix epoch while the operation is pending.
-    pub fn completed(&self) -> WallTime {
-        self.record().map(|record| record.completed).unwrap_or_default()
+    /// Returns the date of the end; the Unix epoch while the operation is pending. It moves back with the clock (rule F8), but never
+    /// forward: the monotonic clock may have stood still (rule Q1).
+    pub fn completed(&self, now: Now) -> WallTime {
+        let Some(&Record { completed, noted, .. }) = self.record().filter(|_| !self.is_pending()) else {
+            return WallTime::default();
+        };
+        // Rounds to whole seconds, so that the date does not vary between queries.
+        let expected = noted.wall + (now.instant.since(noted.instant) + Duration::from_millis(500));
+        let step_s = expected.secs.saturating_sub(now.wall.secs) - i64::from(expected.nanos < now.wall.nanos);
+        WallTime { secs: completed.secs.saturating_sub(step_s.max(0)), ..completed }
     }
 
-    pub fn to_history(&self) -> HistoryEntry {
+    /// Returns the time of a success that this fencer has seen itself.
+    pub fn succeeded_at(&self) -> Option<Instant> {
+        match &self.progress {
+            Progress::Announced(record) | Progress::Concluded(record) if record.result.is_ok() => {
+                Some(record.noted.instant)
+            }
+            _ => None,
+        }
+    }
+
+    pub fn to_history(&self, now: Now) -> HistoryEntry {
         let order = &self.order;
         HistoryEntry {
             remote_op: Some(order.id.clone()),
@@ -63,7 +81,7 @@ impl Operation {
             delegate: self.delegate().map(str::to_owned),
             client_name: order.client.name.clone(),
             reason: order.reason.clone(),
-            completed: self.completed(),
+            completed: self.completed(now),
             state: self.state(),
             result: self.result(),
         }
