@@ -37,6 +37,8 @@ pub(super) enum Timer {
 pub(super) enum Deadline {
     /// Not all peers have answered the query.
     Query,
+    /// The target's answer is no longer awaited if another peer can act.
+    TargetReply,
     /// The peer that was asked has not answered.
     Peer,
     /// The target's watchdog must have fired.

@@ -214,3 +214,15 @@ fn the_delegate_defaults_to_the_sender() {
     // The operation was unknown to this fencer.
     assert_eq!(notices[0].lasted_ms, Some(7_000));
 }
+
+#[test]
+fn a_hung_target_does_not_delay_its_fencing() {
+    for topology in [String::new(), levels(&["a"])] {
+        let mut world = World::new(3, configuration(&device("a", ALL), &topology)).start();
+        world.machine("n3").is_hung = true;
+        let asker = world.connect("n1", 1, true);
+        let call = world.fence("n1", asker, "n3", "off");
+        world.pass(3_000);
+        assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
+    }
+}

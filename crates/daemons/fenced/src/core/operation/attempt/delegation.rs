@@ -23,8 +23,11 @@ impl Driver<'_> {
         self.act_on_replies()
     }
 
-    fn all_have_replied(&self) -> bool {
-        self.attempt.survey.awaited(self.around.nodes).next().is_none()
+    /// Whether a missing reply may still change the choice for the next step.
+    fn expects_better_peer(&self) -> bool {
+        let Attempt { plan, survey, .. } = &*self.attempt;
+        let needs_target = self.is_before(Deadline::TargetReply) || survey.any_peer(plan).is_none();
+        survey.awaited(self.around.nodes).any(|peer| needs_target || !self.order.targets(peer))
     }
 
     /// Whether this is an unfencing that lacks the reply of its active target. Only the target reports the devices that
@@ -40,7 +43,7 @@ impl Driver<'_> {
         let suffice = match step {
             Step::Delegated { .. } | Step::Watchdog(_) => false,
             Step::Choosing => true,
-            Step::Querying if self.all_have_replied() => true,
+            Step::Querying if !self.expects_better_peer() => true,
             Step::Querying if plan.has_levels() => self
                 .around
                 .topology
@@ -69,8 +72,8 @@ impl Driver<'_> {
         if !*has_delegated && !survey.all_peers_have(plan.required()) {
             plan.use_each_required();
         }
-        let may_wait = self.is_before(Deadline::Query) && !self.all_have_replied();
         loop {
+            let may_wait = self.is_before(Deadline::Query) && self.expects_better_peer();
             let (Attempt { plan, survey, .. }, target) = (&*self.attempt, &self.order.target);
             let turning_on = plan.device().filter(|_| plan.phase() == Phase::On);
             let peer = survey.verified_peer(plan).or_else(|| survey.any_peer(plan).filter(|_| !may_wait));

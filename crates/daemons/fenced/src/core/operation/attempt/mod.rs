@@ -19,6 +19,9 @@ use model::{ExecStatus, MachineState};
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::Duration;
 
+/// A node is often fenced because it hangs, and it is the last choice for its own fencing anyway.
+const TARGET_REPLY_S: u32 = 2;
+
 /// What can happen to an operation that this fencer drives.
 pub(in crate::core) enum Event<'a> {
     QueryAnswered {
@@ -172,6 +175,9 @@ impl Driver<'_> {
             .log(Level::Notice, format!("Requesting peer fencing ({action}) targeting {target} | {details}"));
         self.around.io.send(None, query.to_peer_xml());
         self.set_deadline(Deadline::Query, with_margin(*timeout_s));
+        if self.around.nodes.is_active(target) {
+            self.set_deadline(Deadline::TargetReply, TARGET_REPLY_S);
+        }
     }
 
     pub fn apply(&mut self, event: Event<'_>) -> Flow {
@@ -179,6 +185,7 @@ impl Driver<'_> {
             (Event::QueryAnswered { from, devices }, _) => self.query_answered(from, devices),
             (Event::StepAnswered { from, reply }, _) => self.step_answered(from, reply),
             (Event::Expired(Deadline::Query), Step::Querying | Step::Choosing) => self.query_timed_out(),
+            (Event::Expired(Deadline::TargetReply), _) => self.act_on_replies(),
             (Event::Expired(Deadline::Peer), Step::Delegated { peer }) => self.peer_timed_out(peer.clone()),
             (Event::Expired(Deadline::Watchdog), &Step::Watchdog(wait)) => self.wait_ended(wait),
             (Event::Expired(Deadline::Total), _) => self.timed_out(TOTAL_TIMEOUT),
