@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Runs agents and subscribes to events for the executor's core, on cluster nodes and remote nodes.
 
-use crate::core::{Effect, Event, Orphan, WatchEvent};
+use crate::core::{Effect, Event, Orphan, Run, WatchEvent};
 use crate::machine::Machine;
 use agents::run::{KilledAgent, Ledger};
 use agents::systemd::Units;
@@ -9,13 +9,17 @@ use agents::{AgentEnvironment, CallResult, Finder, Verdict};
 use messages::core::EffectId;
 use messages::execd::ParameterLists;
 use model::{ExecStatus, OcfCode};
-use runtime::Environment;
+use runtime::{Environment, off_loop, off_loop_watched};
 use std::collections::BTreeMap;
 use std::os::unix::fs::DirBuilderExt;
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::task::AbortHandle;
 use triggers::{RESTART_GRACE, Sources, Unavailable};
+
+/// A busy machine may take longer to start an agent than a very short timeout allows.
+const STALL_MIN: Duration = Duration::from_secs(5);
 
 pub(crate) struct Agents {
     machine: Machine,
@@ -109,32 +113,55 @@ impl Agents {
             Effect::Alert(alert) => {
                 let machine = self.machine.clone();
                 tokio::spawn(async move {
-                    let ended = machine.send(&alert).await;
+                    let ended = off_loop(async move { machine.send(&alert).await }).await;
                     report(id, exited(ended, ParameterLists::default()));
                 });
             }
             Effect::Run(wanted) => {
                 let (killer, killed) = oneshot::channel::<()>();
                 self.running.insert(id, killer);
-                let machine = self.machine.clone();
-                tokio::spawn(async move {
-                    let cancel = async {
-                        // A dropped sender is not a cancellation.
-                        if killed.await.is_err() {
-                            std::future::pending::<()>().await;
-                        }
-                    };
-                    let (mut ended, lists) = machine.run(&wanted, cancel).await;
-                    if let Some(mut survivors) = ended.survivors.take() {
-                        let Verdict { status, reason, .. } = ended.verdict.clone();
-                        report(id, Event::Stuck { pid: ended.pid, status, reason });
-                        survivors.wait().await;
-                    }
-                    report(id, exited(ended, lists));
-                });
+                tokio::spawn(run(self.machine.clone(), wanted, killed, move |event| report(id, event)));
             }
         }
     }
+}
+
+/// Runs an action. If a hung disk keeps its agent from starting, it times out as one whose agent cannot be killed.
+pub(crate) async fn run(
+    machine: Machine,
+    wanted: Run,
+    killed: oneshot::Receiver<()>,
+    mut report: impl FnMut(Event),
+) {
+    let limit = (wanted.timeout_ms > 0).then(|| Duration::from_millis(wanted.timeout_ms).max(STALL_MIN));
+    let (stall, stalled) = oneshot::channel();
+    let cancel = async {
+        tokio::select! {
+            Ok(()) = killed => {}
+            Ok(()) = stalled => {}
+            // A dropped sender is not a cancellation.
+            else => std::future::pending().await,
+        }
+    };
+    let mut stall = Some(stall);
+    let on_stall = || {
+        if let Some(stall) = stall.take() {
+            let _ = stall.send(());
+            let reason =
+                Some("Agent could not be started within timeout (check the node's disks)".to_owned());
+            report(Event::Stuck { pid: None, status: ExecStatus::Timeout, reason });
+        }
+    };
+    let (mut ended, lists) =
+        off_loop_watched(async move { machine.run(&wanted, cancel).await }, limit, on_stall).await;
+    if let Some(mut survivors) = ended.survivors.take() {
+        if stall.is_some() {
+            let Verdict { status, reason, .. } = ended.verdict.clone();
+            report(Event::Stuck { pid: ended.pid, status, reason });
+        }
+        survivors.wait().await;
+    }
+    report(exited(ended, lists));
 }
 
 fn exited(ended: CallResult, lists: ParameterLists) -> Event {

@@ -97,7 +97,7 @@ impl Machine {
         let metadata_errors = Arc::clone(&self.metadata_errors);
         // A separate task outlives the timeout, so that the next action finds the metadata cached.
         let asked = needs_metadata.then(|| {
-            tokio::spawn(async move {
+            tokio::spawn(runtime::off_loop(async move {
                 let provider = agent.provider.as_deref().unwrap_or_default();
                 let answer = catalogue.agent(standard, provider, &agent.kind).await;
                 let name = format!("{}:{provider}:{}", agent.class, agent.kind);
@@ -106,7 +106,7 @@ impl Machine {
                     tracing::warn!("{error}");
                 }
                 answer.map(|agent| ParameterLists::new(agent.restarting(), &agent.secrets()))
-            })
+            }))
         });
         async {
             let Some(asked) = asked else { return ParameterLists::default() };
@@ -223,6 +223,30 @@ mod tests {
         alert.path = "true".into();
         let ended = machine.send(&alert).await;
         assert_eq!(ended.verdict.status, ExecStatus::NotInstalled);
+    }
+
+    /// Opening a FIFO blocks as a hung disk does.
+    #[tokio::test]
+    async fn an_action_that_blocks_before_its_agent_starts_times_out() {
+        use crate::core::Event;
+        let folder = tempfile::tempdir().unwrap();
+        let machine = machine(folder.path());
+        let secret = machine.secrets.file("db", "password");
+        std::fs::create_dir_all(secret.parent().unwrap()).unwrap();
+        nix::unistd::mkfifo(&secret, nix::sys::stat::Mode::S_IRWXU).unwrap();
+        let mut events = Vec::new();
+        let report = |event| {
+            if matches!(event, Event::Stuck { .. }) {
+                std::fs::write(&secret, "sesame").unwrap();
+            }
+            events.push(event);
+        };
+        let wanted = Run { timeout_ms: 1, ..wanted("ocf", "monitor") };
+        crate::agents::run(machine, wanted, tokio::sync::oneshot::channel().1, report).await;
+        assert!(
+            matches!(events[..], [Event::Stuck { status: ExecStatus::Timeout, .. }, Event::Exited { .. }]),
+            "{events:?}"
+        );
     }
 
     #[tokio::test]

@@ -68,19 +68,15 @@ struct Agents {
 impl Effects<Fencer> for Machine {
     fn start(&mut self, id: EffectId, effect: Effect, outcomes: &Outcomes<Event>) {
         let (agents, paths, outcomes) = (self.agents.clone(), self.paths.clone(), outcomes.clone());
-        tokio::spawn(async move {
+        tokio::spawn(runtime::off_loop(async move {
             let event = match effect {
                 Effect::Run(wanted) => agents.perform(&wanted).await,
                 Effect::Describe { agent } => Event::Described(describe(agents, &agent).await),
                 Effect::InspectSbd => Event::SbdInspected(runtime::sbd::state(&paths)),
-                Effect::SaveWatchdogs(list) => {
-                    let saved =
-                        tokio::task::spawn_blocking(move || WatchdogFile::of(&paths).write(&list)).await;
-                    Event::WatchdogsSaved(saved.unwrap_or_else(|error| Err(error.to_string())))
-                }
+                Effect::SaveWatchdogs(list) => Event::WatchdogsSaved(WatchdogFile::of(&paths).write(&list)),
             };
             outcomes.send(id, event);
-        });
+        }));
     }
 }
 
@@ -88,6 +84,7 @@ impl Agents {
     async fn perform(&self, wanted: &Run) -> Event {
         let not_done =
             |status, reason| Event::Exited { pid: None, result: ActionResult::not_done(status, reason) };
+        let began = std::time::Instant::now();
         let (parameters, revealed) = self.secrets.reveal(&wanted.device, &wanted.parameters);
         if let Err(error) = revealed {
             return not_done(ExecStatus::NoSecrets, format!("Failed to get CIB secrets: {error}"));
@@ -96,6 +93,13 @@ impl Agents {
             Ok(invocation) => self.surroundings.apply(invocation),
             Err(error) => return not_done(ExecStatus::NotInstalled, error.to_string()),
         };
+        // The owner has gone on without this node (rule F7).
+        if began.elapsed().as_secs() > wanted.timeout_s.into() {
+            return not_done(
+                ExecStatus::Timeout,
+                "Fence agent or its secrets could not be read within timeout".to_owned(),
+            );
+        }
         let mut outcome = run::run(&invocation, std::future::pending()).await;
         let private = self.private.lock().unwrap_or_else(PoisonError::into_inner);
         outcome.stderr = masked(&outcome.stderr, &wanted.parameters, &parameters, &private);

@@ -38,7 +38,8 @@ fn replace(directory: &Path, name: &str, content: &[u8]) -> io::Result<()> {
     let mut options = OpenOptions::new();
     let mut file = options.write(true).create(true).truncate(true).mode(0o600).open(&temporary)?;
     file.write_all(content)?;
-    drop(file);
+    // A power cut would otherwise leave an empty file under the final name.
+    file.sync_data()?;
     fs::rename(&temporary, directory.join(name))
 }
 

@@ -3,7 +3,8 @@
 //!
 //! `Nov 22 00:40:07.237 node pacemaker-based     [32616] (core) <TAB>info: what happened | details`
 
-use crate::recorder::Recorder;
+use crate::log_queue::LogQueue;
+use crate::recorder::{Dump, Recorder};
 use crate::syslog::Syslog;
 use crate::{LogOptions, Traced};
 use messages::core::Level;
@@ -13,8 +14,8 @@ use std::fmt::Write as _;
 use std::fs::File;
 use std::io::{self, Write as _};
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tracing::field::{Field, Visit};
 use tracing_subscriber::layer::{Context, Layer, SubscriberExt};
@@ -23,6 +24,8 @@ use tracing_subscriber::layer::{Context, Layer, SubscriberExt};
 const FILE_MODE: u32 = 0o660;
 /// Longer lines are truncated, as in Pacemaker.
 const LINE_BYTES_MAX: usize = 800;
+/// A critical message may be the last before the process or the machine ends, but a hung disk must not hold up a reset.
+const CRITICAL_FLUSH_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// A daemon's logger. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -42,6 +45,10 @@ struct Inner {
     /// The path prefix for blackbox dumps, and the recent messages.
     blackbox: Option<(PathBuf, Mutex<Recorder>)>,
     records: AtomicBool,
+    /// Without it, the caller writes.
+    queue: OnceLock<LogQueue>,
+    /// The messages that the queue has refused since the last report of that.
+    dropped: AtomicUsize,
 }
 
 /// The trigger of a blackbox dump.
@@ -80,11 +87,39 @@ impl Log {
                 .as_ref()
                 .map(|folder| (folder.join(format!("{program}-{}", std::process::id())), Mutex::default())),
             records: AtomicBool::new(options.records),
+            queue: OnceLock::new(),
+            dropped: AtomicUsize::new(0),
         }));
         if let Some(problem) = problem {
             log.write("shell", Level::Warning, &problem);
         }
         log
+    }
+
+    /// Leaves all further writing to a thread. [`Log::flush`] must precede the exit.
+    pub(crate) fn detach(&self) {
+        match LogQueue::start() {
+            Ok(queue) => drop(self.0.queue.set(queue)),
+            Err(error) => {
+                self.write("shell", Level::Warning, &format!("Cannot start the log's thread: {error}"))
+            }
+        }
+    }
+
+    pub(crate) fn flush(&self, timeout: Duration) {
+        if let Some(queue) = self.0.queue.get() {
+            queue.flush(timeout);
+        }
+    }
+
+    /// Runs a job that may block and holds `size` bytes. Returns false if it is dropped.
+    fn defer(&self, size: usize, job: impl FnOnce(&Log) + Send + 'static) -> bool {
+        let Some(queue) = self.0.queue.get() else {
+            job(self);
+            return true;
+        };
+        let log = self.clone();
+        queue.push(size, move || job(&log))
     }
 
     /// Routes the process's `tracing` events to this log. Only the first call in a process has an effect.
@@ -95,6 +130,10 @@ impl Log {
 
     /// Reopens the log file after rotation.
     pub fn reopen(&self) {
+        self.defer(0, Log::replace_file);
+    }
+
+    fn replace_file(&self) {
         let (Some(path), Some(file)) = (&self.0.path, &self.0.file) else { return };
         match sys::files::append(path, self.0.mode) {
             Ok(fresh) => *file.lock().unwrap_or_else(PoisonError::into_inner) = fresh,
@@ -125,22 +164,30 @@ impl Log {
             }
             return;
         }
-        let mut kept = recorder.lock().unwrap_or_else(PoisonError::into_inner);
-        let written = kept.write(prefix, since_1970(), reason == Reason::Asked);
-        drop(kept);
+        let dump = recorder.lock().unwrap_or_else(PoisonError::into_inner).take(
+            prefix,
+            since_1970(),
+            reason == Reason::Asked,
+        );
+        if let Some(dump) = dump {
+            self.defer(dump.bytes.len(), move |log| log.save_blackbox(&dump, reason));
+        }
+    }
+
+    fn save_blackbox(&self, dump: &Dump, reason: Reason) {
+        let path = &dump.path;
         let why = match reason {
             Reason::Asked => "Blackbox dump requested",
             Reason::Problem => "Problem detected",
         };
-        match written {
-            Ok(Some(path)) => {
+        match dump.save() {
+            Ok(()) => {
                 let text =
                     format!("{why}, please see {} for contents | read it with qb-blackbox", path.display());
                 self.write("shell", Level::Notice, &text);
             }
-            Ok(None) => {}
             Err(error) => {
-                let text = format!("Cannot write a blackbox to {}.*: {error}", prefix.display());
+                let text = format!("Cannot write a blackbox to {}: {error}", path.display());
                 self.write("shell", Level::Warning, &text);
             }
         }
@@ -180,15 +227,28 @@ impl Log {
                 syslog.write(program, level, word(level), part);
             }
         }
+        if !self.defer(lines.len(), move |log| log.append(&lines)) {
+            self.0.dropped.fetch_add(1, Ordering::Relaxed);
+        } else if let count @ 1.. = self.0.dropped.swap(0, Ordering::Relaxed) {
+            self.write(
+                "shell",
+                Level::Warning,
+                &format!("Dropped {count} messages while the log took no writes"),
+            );
+        }
+        if level == Level::Critical {
+            self.write_blackbox(Reason::Problem);
+            self.flush(CRITICAL_FLUSH_TIMEOUT);
+        }
+    }
+
+    fn append(&self, lines: &str) {
         if let Some(file) = &self.0.file {
             // One write, so that the lines of several processes do not mix.
             let _ = file.lock().unwrap_or_else(PoisonError::into_inner).write_all(lines.as_bytes());
         }
         if self.0.stderr {
             let _ = io::stderr().write_all(lines.as_bytes());
-        }
-        if level == Level::Critical {
-            self.write_blackbox(Reason::Problem);
         }
     }
 }
@@ -263,6 +323,26 @@ mod tests {
         assert_eq!(lines[0].find(" n1 "), Some("Nov 22 00:40:07.237".len()));
         assert!(lines[1].ends_with("debug: wanted") && lines[2].ends_with("debug: in two lines"));
         assert!(lines[3].len() <= LINE_BYTES_MAX && lines.len() == 4);
+    }
+
+    #[test]
+    fn a_hung_file_blocks_no_caller_and_the_loss_is_reported() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("log");
+        let log = Log::open(&LogOptions { file: Some(path.clone()), ..LogOptions::default() }, "n1", "test");
+        log.detach();
+        let hang = log.0.file.as_ref().unwrap().lock().unwrap();
+        log.write("core", Level::Critical, "first");
+        log.reopen();
+        log.defer(1 << 30, |_| {});
+        log.write("core", Level::Info, "lost");
+        drop(hang);
+        log.flush(Duration::MAX);
+        log.write("core", Level::Info, "last");
+        log.flush(Duration::MAX);
+        let text = fs::read_to_string(path).unwrap();
+        let messages: Vec<_> = text.lines().filter_map(|line| line.rsplit(": ").next()).collect();
+        assert_eq!(messages, ["first", "last", "Dropped 1 messages while the log took no writes"]);
     }
 
     #[test]

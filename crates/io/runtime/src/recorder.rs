@@ -36,6 +36,18 @@ pub(crate) struct Recorder {
     last: Option<Duration>,
 }
 
+pub(crate) struct Dump {
+    pub path: PathBuf,
+    pub bytes: Vec<u8>,
+}
+
+impl Dump {
+    pub fn save(&self) -> io::Result<()> {
+        // The messages may contain secrets.
+        sys::files::create(&self.path, 0o600)?.write_all(&self.bytes)
+    }
+}
+
 impl Recorder {
     /// Records a message. `at` is the time since the Unix epoch.
     pub fn keep(&mut self, at: Duration, origin: &str, level: Level, text: &str) {
@@ -51,22 +63,20 @@ impl Recorder {
         }
     }
 
-    /// Writes the buffer to the next `PREFIX.N`, clears it, and returns the path. Unless `asked`, does nothing and
+    /// Empties the buffer into a dump for the next `PREFIX.N`. Unless `asked`, does nothing and
     /// returns `None` within a second of the last dump.
-    pub fn write(&mut self, prefix: &Path, at: Duration, asked: bool) -> io::Result<Option<PathBuf>> {
+    pub fn take(&mut self, prefix: &Path, at: Duration, asked: bool) -> Option<Dump> {
         if !asked && self.last.is_some_and(|last| at.abs_diff(last) < Duration::from_secs(1)) {
-            return Ok(None);
+            return None;
         }
         self.last = Some(at);
         self.files += 1;
         let mut path = prefix.as_os_str().to_owned();
         path.push(format!(".{}", self.files));
-        let path = PathBuf::from(path);
-        // The messages may contain secrets.
-        sys::files::create(&path, 0o600)?.write_all(&self.dump())?;
+        let dump = Dump { path: path.into(), bytes: self.dump() };
         self.records.clear();
         self.bytes = 0;
-        Ok(Some(path))
+        Some(dump)
     }
 
     fn dump(&self) -> Vec<u8> {
@@ -143,7 +153,7 @@ mod tests {
         let mut write = |millis, asked| {
             let at = AT + Duration::from_millis(millis);
             recorder.keep(at, "core", Level::Info, "x");
-            recorder.write(&prefix, at, asked).unwrap().map(|path| path.extension().unwrap().to_owned())
+            recorder.take(&prefix, at, asked).map(|dump| dump.path.extension().unwrap().to_owned())
         };
         assert_eq!(write(0, false).unwrap(), "1");
         assert_eq!(write(10, false), None);
@@ -157,8 +167,9 @@ mod tests {
         let mut recorder = Recorder::default();
         recorder.keep(AT, "core", Level::Critical, "100 % of \"it\" %s is lost\nand more");
         recorder.keep(AT, "a function", Level::Debug, &"ä".repeat(600));
-        let path = recorder.write(&folder.path().join("x"), AT, true).unwrap().unwrap();
-        let output = match Command::new("qb-blackbox").arg(path).env("TZ", "UTC").output() {
+        let dump = recorder.take(&folder.path().join("x"), AT, true).unwrap();
+        dump.save().unwrap();
+        let output = match Command::new("qb-blackbox").arg(dump.path).env("TZ", "UTC").output() {
             Ok(output) => String::from_utf8(output.stdout).unwrap(),
             Err(_) => {
                 dev_support::skip(&dev_support::Need::package("libqb-tools"));

@@ -11,6 +11,12 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use xml::Element;
 
+/// Limits how long the exit waits for a hung log.
+const LOG_FLUSH_TIMEOUT: Duration = Duration::from_secs(5);
+/// One thread for blocking work is started early, and all are kept. Tokio panics if it has none and cannot start one, as when a
+/// service has exhausted the machine's processes.
+const THREAD_LIFETIME: Duration = Duration::from_secs(u32::MAX as u64);
+
 /// A daemon and the connections that it needs.
 #[derive(Clone, Copy, Debug)]
 pub struct Daemon {
@@ -127,17 +133,23 @@ pub fn run_as<C: Core, E: Effects<C>>(
     }
     raise_file_limit();
     let log = Log::open(&environment.log, &environment.local_node_name(), program);
+    log.detach();
     log.capture_tracing();
     log_panics(&log);
     crate::core_files::enable(daemon.service, &environment.paths, &log);
     log.write("shell", Level::Notice, &format!("Starting Pacemaker {}", guise.description));
-    let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
+    let runtime = match tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .thread_keep_alive(THREAD_LIFETIME)
+        .build()
+    {
         Ok(runtime) => runtime,
         Err(error) => {
             log.write("shell", Level::Critical, &format!("Cannot start: {error}"));
             return ExitCode::OSERR;
         }
     };
+    runtime.spawn_blocking(|| {});
     let (tasks, paths) = (tokio::task::LocalSet::new(), environment.paths.clone());
     let code = runtime.block_on(tasks.run_until(async {
         match Driver::start(guise, daemon, environment, core, effects, log.clone()).await {
@@ -156,6 +168,8 @@ pub fn run_as<C: Core, E: Effects<C>>(
     runtime.shutdown_background();
     let status = format!("with status {} ({})", code.value(), code.as_str());
     log.write("shell", Level::Info, &format!("Exiting {program} | {status}"));
+    // The exit with this code is the request for a reset.
+    log.flush(if code == ExitCode::PANIC { Duration::ZERO } else { LOG_FLUSH_TIMEOUT });
     code
 }
 
