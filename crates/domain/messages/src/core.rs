@@ -34,7 +34,7 @@ pub trait Core {
         Vec::new()
     }
 
-    /// Checks the relations between the core's fields. The simulator calls this after every input; no daemon does.
+    /// Checks the relations between the core's fields. The simulator calls this after every input, and a daemon now and then.
     ///
     /// # Errors
     /// The first invariant that does not hold.

@@ -6,6 +6,7 @@ use crate::core_clock::CoreClock;
 use crate::group::Group;
 use crate::log::{Log, Reason};
 use crate::run::FIRST_REMOTE_CLIENT;
+use crate::self_check::SelfCheck;
 use crate::services::{ServiceEvent, Services};
 use crate::{Clock, Daemon, DaemonNames, Effects, Environment, Outcomes};
 use cluster::ClusterEvent;
@@ -142,10 +143,16 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
 
     /// Runs until the core exits.
     pub async fn run(mut self) -> ExitCode {
+        let mut self_check = SelfCheck::default();
         self.drain();
         loop {
             if let Some(code) = self.exit {
                 return self.end(code).await;
+            }
+            if let Some(violation) =
+                self_check.run(std::time::Instant::now(), || self.core.check_invariants())
+            {
+                self.log.write("shell", Level::Error, &format!("Inconsistent state (bug): {violation}"));
             }
             self.step().await;
             self.drain();

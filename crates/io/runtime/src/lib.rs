@@ -21,6 +21,7 @@ pub mod panic_request;
 mod recorder;
 mod run;
 pub mod sbd;
+mod self_check;
 mod services;
 mod syslog;
 #[cfg(test)]
