@@ -46,3 +46,27 @@ fn fencing_is_rehearsed() {
         "{said}"
     );
 }
+
+#[test]
+fn a_device_that_is_slower_than_the_cluster_layer_passes() {
+    use std::os::unix::fs::PermissionsExt;
+    let town = Town::new("").expect("a whole cluster");
+    let cluster = &town.cluster;
+    // It confirms `off` only when the DC has requested a reboot, after which the power is on.
+    let script = r#"#!/bin/sh
+options=$(cat) bin=${0%/*}
+case $options in *action=status*) [ -e "$0.on" ] && exit 0;; *action=reboot*) touch "$0.on";; esac
+echo "$options" | "$bin/systole" fence_lab "$@" || exit
+case $options in *action=off*)
+    until "$bin/stonith_admin" --history n3 --verbose | grep -q reboot; do sleep 1; done; sleep 2;;
+esac
+"#;
+    let (agent, new) = (cluster.layout().bin().join("fence_lab"), town.root().join("agent"));
+    std::fs::write(&new, script).unwrap();
+    std::fs::set_permissions(&new, std::fs::Permissions::from_mode(0o755)).unwrap();
+    std::fs::rename(new, agent).unwrap();
+    cluster.tool_stdout("n1", "crm_standby", &["--node", "n3", "--update", "on"]).unwrap();
+    cluster.settle(Duration::from_secs(60)).unwrap();
+    let report = cluster.tool_stdout("n1", "systole", &["rehearse", "--for-real", "n3"]).unwrap();
+    assert!(report.starts_with("n3 was off after "), "{report}");
+}

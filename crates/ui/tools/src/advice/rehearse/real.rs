@@ -10,11 +10,13 @@ use cib_client::live;
 use diagnostics::Failure;
 use model::{ExitCode, WallTime};
 use output::{Entry, Message, Output};
+use std::sync::mpsc;
 use std::time::{Duration, Instant};
 use xml::Element;
 
 /// Timeout for the cluster layer to detect the loss of a fenced node.
 const NOTICED: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The result of a real fencing test.
 struct Proof {
@@ -44,19 +46,44 @@ pub(super) fn fence(
             format_args!("{node} is the local node; run this command on another node"),
         ));
     }
-    let begin = Instant::now();
-    let result = stage.fence(node, "off")?;
+    let (reboots, begin) = (stage.reboots(node)?, Instant::now());
+    let (result, was_lost) = watch_for_loss(node, || stage.fence(node, "off"));
+    let result = result?;
     let took_ms = u64::try_from(begin.elapsed().as_millis()).unwrap_or(u64::MAX);
     if !result.is_ok() {
         let why = result.reason.unwrap_or_else(|| result.status.as_str().to_owned());
         return Err(Failure::new(ExitCode::ERROR, format_args!("{node} could not be fenced: {why}")));
     }
-    let witness = witness(stage, cib, now, node, parts)?;
+    let witness = match witness(stage, cib, now, node, parts) {
+        // The device was slower than the cluster layer, so the DC has fenced the node too, which turns it on.
+        Err(_) if was_lost && stage.reboots(node)? > reboots => "the cluster layer".to_owned(),
+        witness => witness?,
+    };
     let on = stage.fence(node, "on")?;
     let stays_off = (!on.is_ok()).then(|| on.reason.unwrap_or_else(|| on.status.as_str().to_owned()));
     keep(cib, now, node)?;
     out.emit(&Proof { node: node.to_owned(), took_ms, witness, stays_off })?;
     Ok(ExitCode::OK)
+}
+
+/// Runs an action. Also returns whether the cluster layer has lost the node meanwhile.
+fn watch_for_loss<T>(node: &str, action: impl FnOnce() -> T) -> (T, bool) {
+    let (running, ended) = mpsc::channel::<()>();
+    let was_member = matches!(is_member(node), Ok(true));
+    std::thread::scope(|scope| {
+        let watcher = scope.spawn(move || {
+            loop {
+                let is_last = ended.recv_timeout(POLL_INTERVAL) == Err(mpsc::RecvTimeoutError::Disconnected);
+                let is_lost = matches!(is_member(node), Ok(false));
+                if is_lost || is_last {
+                    return is_lost;
+                }
+            }
+        });
+        let result = action();
+        drop(running);
+        (result, was_member && watcher.join().unwrap_or(false))
+    })
 }
 
 /// Returns the source that confirms that the node is off. Fails on contradicting evidence, because such a device risks
@@ -93,7 +120,7 @@ fn witness(
         if Instant::now() > end {
             return lied("it is still in the cluster");
         }
-        std::thread::sleep(Duration::from_millis(500));
+        std::thread::sleep(POLL_INTERVAL);
     }
     Ok(witness.unwrap_or_else(|| "the cluster layer".to_owned()))
 }

@@ -6,7 +6,9 @@ use agents::{Catalogue, Finder, Standard, fence};
 use diagnostics::Failure;
 use ipc::ClientOptions;
 use ipc::blocking::Client;
-use messages::fencer::{ActionResult, Command, Event, Fence, Reply, Request, options};
+use messages::fencer::{
+    ActionResult, Command, Event, Fence, OpState, Reply, Request, history_from_xml, options,
+};
 use model::{ExecStatus, ExitCode};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -99,6 +101,23 @@ impl Stage {
         let has_status = described.is_none_or(|agent| agent.action("status").is_some());
         self.has_status.insert(agent.to_owned(), has_status);
         has_status
+    }
+
+    /// Counts the reboots of the target that have succeeded or are pending.
+    pub fn reboots(&mut self, target: &str) -> Result<usize, Failure> {
+        self.last_call += 1;
+        let request = Request::History { target: Some(target.to_owned()), known: None };
+        let command = Command::new(request, self.last_call, options::SYNC, self.timeout_s);
+        let answer = self.client.request(&command.to_xml(), Some(GRACE)).map_err(lost)?;
+        let list = Reply::from_xml(&answer).and_then(|reply| reply.data);
+        let (entries, _) = list.as_ref().map(history_from_xml).unwrap_or_default();
+        // A pending reboot with several devices shows its current half.
+        Ok(entries
+            .iter()
+            .filter(|entry| {
+                entry.state.is_pending() || (entry.state == OpState::Done && entry.action == "reboot")
+            })
+            .count())
     }
 
     /// Fences or powers on the target, and waits for the result.
