@@ -64,7 +64,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ),
     ("migrate", "model xml cib graph scheduler compat archive agents runtime cib-client output tools"),
     ("admin", "model xml cib merge messages advice diagnostics cib-client output reports operations tools"),
-    ("tune", "model xml messages sys compat ipc cluster diagnostics cib-client output tools"),
+    ("tune", "model xml messages sys compat ipc cluster runtime diagnostics cib-client output tools"),
     ("timeline", "model xml cib history archive cib-client tools"),
     (
         "watch",

@@ -3,6 +3,7 @@
 //!
 //! [`core`] decides; the shell connects it with the cluster, the other daemons and the clock.
 
+mod checkup;
 pub mod core;
 mod load;
 mod remote_connections;

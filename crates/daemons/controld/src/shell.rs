@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Starts the controller's core in a process of its own.
 
+use crate::checkup::Examiner;
 use crate::core::{Config, Controld, Effect, Event};
 use crate::load;
 use crate::remote_connections::RemoteConnections;
@@ -10,18 +11,27 @@ use model::ExitCode;
 use model::options::Reader;
 use runtime::{Daemon, Effects, Environment, Outcomes, command_line};
 use std::ffi::OsString;
+use std::sync::Arc;
+use tokio::sync::Mutex;
 
 /// Which build it is.
 const BUILD: &str = concat!("systole-", env!("CARGO_PKG_VERSION"));
 
 struct Machine {
     remote_connections: RemoteConnections,
+    examiner: Arc<Mutex<Examiner>>,
 }
 
 impl Effects<Controld> for Machine {
     fn start(&mut self, id: EffectId, effect: Effect, outcomes: &Outcomes<Event>) {
         match effect {
             Effect::MeasureLoad => {
+                if let Ok(mut examiner) = Arc::clone(&self.examiner).try_lock_owned() {
+                    let outcomes = outcomes.clone();
+                    tokio::task::spawn_local(async move {
+                        outcomes.send(id, Event::Checkup(examiner.examine().await))
+                    });
+                }
                 let outcomes = outcomes.clone();
                 tokio::task::spawn_blocking(move || outcomes.send(id, Event::Load(load::read())));
             }
@@ -67,12 +77,13 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
             .and_then(|text| text.trim().parse::<i64>().ok())
             .map(|limit| u32::try_from(limit.max(0)).unwrap_or(u32::MAX)),
     };
+    let examiner = Arc::new(Mutex::new(Examiner::new(&environment, config.have_watchdog)));
     let local_time = alerts::LocalTime::new(runtime::utc_offsets());
     let core = Controld::new(config, environment.now()).with_local_time(local_time);
     runtime::run(
         Daemon::of(Service::Controld),
         &environment,
         core,
-        Machine { remote_connections: RemoteConnections::new(environment.client_options()) },
+        Machine { remote_connections: RemoteConnections::new(environment.client_options()), examiner },
     )
 }

@@ -18,14 +18,40 @@ pub async fn detection_time(cluster: Option<&str>) -> Option<Duration> {
     }
 }
 
+/// `VOTEQUORUM_QDEVICE_DEFAULT_SYNC_TIMEOUT` of `votequorum.h`.
+pub const DEFAULT_SYNC_TIMEOUT_MS: u64 = 30_000;
+
+/// Returns the longest time for which a node that is cut off does not know that it has lost quorum; `None` if Corosync does not answer.
+pub async fn quorum_uncertainty(cluster: Option<&str>) -> Option<Duration> {
+    if let Address::Local(_) = cluster.unwrap_or_default().parse().ok()? {
+        return Some(Duration::ZERO);
+    }
+    let read = async {
+        let mut map = Map::open().await.ok()?;
+        let mut total_ms =
+            ring_timeouts_ms(&mut map).await?.saturating_add(totem_ms(&mut map, "join").await?);
+        if map.get("quorum.device.model").await.ok()?.is_some_and(|model| !model.is_empty()) {
+            let configured = map.get("quorum.device.sync_timeout").await.ok()?.and_then(|ms| ms.parse().ok());
+            total_ms = total_ms.saturating_add(configured.unwrap_or(DEFAULT_SYNC_TIMEOUT_MS));
+        }
+        Some(Duration::from_millis(total_ms))
+    };
+    tokio::time::timeout(TIMEOUT, read).await.ok()?
+}
+
+/// Reads a value in effect, with `token_coefficient` and the defaults applied; see cmap_keys(7).
+async fn totem_ms(map: &mut Map, name: &str) -> Option<u64> {
+    map.get(&format!("runtime.config.totem.{name}")).await.ok()??.parse().ok()
+}
+
+async fn ring_timeouts_ms(map: &mut Map) -> Option<u64> {
+    Some(totem_ms(map, "token").await?.saturating_add(totem_ms(map, "consensus").await?))
+}
+
 /// Corosync waits for the token, and then for consensus (corosync.conf(5)). The token's timer runs from its last pass, which on an
 /// idle ring was up to `hold` before the failure.
 async fn of_corosync() -> Option<Duration> {
     let mut map = Map::open().await.ok()?;
-    let mut read_ms = async |name: &str| -> Option<u64> {
-        // The values in effect, with `token_coefficient` and the defaults applied; see cmap_keys(7).
-        map.get(&format!("runtime.config.totem.{name}")).await.ok()??.parse().ok()
-    };
-    let timeouts = read_ms("token").await?.saturating_add(read_ms("consensus").await?);
-    Some(Duration::from_millis(timeouts.saturating_sub(read_ms("hold").await.unwrap_or(0) / 2)))
+    let timeouts = ring_timeouts_ms(&mut map).await?;
+    Some(Duration::from_millis(timeouts.saturating_sub(totem_ms(&mut map, "hold").await.unwrap_or(0) / 2)))
 }

@@ -4,10 +4,11 @@
 use crate::Paths;
 use compat::{Host, RunningSbd, SbdFiles};
 use messages::fencer::SbdState;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-fn files(paths: &Paths) -> SbdFiles {
+/// Locates the files of this node's SBD.
+pub fn files(paths: &Paths) -> SbdFiles {
     Host::new(&paths.root).sbd_files()
 }
 
@@ -37,6 +38,19 @@ pub fn state(paths: &Paths) -> SbdState {
     }
 }
 
+/// The file in which our SBD publishes the watchdog timeout and `msgwait` of its disks' header, in seconds.
+pub fn header_file(state_file: &Path) -> PathBuf {
+    state_file.with_extension("header")
+}
+
+/// Returns those two values; `None` unless our SBD runs with disks.
+pub fn header_timeouts_s(files: &SbdFiles) -> Option<(u32, u32)> {
+    let RunningSbd::Systole(_) = files.running()? else { return None };
+    let text = std::fs::read_to_string(header_file(&files.state_file())).ok()?;
+    let (watchdog, msgwait) = text.trim().split_once(' ')?;
+    Some((watchdog.parse().ok()?, msgwait.parse().ok()?))
+}
+
 /// Derives the state from the variables of `/etc/default/sbd`, with the defaults of sbd(8).
 pub fn state_by_settings(setting: impl Fn(&str) -> String) -> SbdState {
     if setting("SBD_WATCHDOG_DEV").trim() == "/dev/null" {
@@ -48,7 +62,9 @@ pub fn state_by_settings(setting: impl Fn(&str) -> String) -> SbdState {
     } else {
         let timeout_ms = model::lenient::timeout_ms(&setting("SBD_WATCHDOG_TIMEOUT"));
         let timeout_s = timeout_ms.and_then(|ms| u32::try_from(ms / 1000).ok());
-        SbdState::Armed { timeout_s: timeout_s.filter(|seconds| *seconds > 0).unwrap_or(5) }
+        SbdState::Armed {
+            timeout_s: timeout_s.filter(|seconds| *seconds > 0).unwrap_or(model::sbd::WATCHDOG_DEFAULT_S),
+        }
     }
 }
 

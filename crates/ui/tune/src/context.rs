@@ -11,8 +11,9 @@ use xml::Element;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Context {
     pub has_sbd: bool,
-    /// The timeout of SBD's watchdog. Only Systole's SBD publishes it, and only without disks.
+    /// The timeout of SBD's watchdog. Only Systole's SBD publishes it, and `msgwait`.
     pub watchdog_ms: Option<u64>,
+    pub msgwait_ms: Option<u64>,
     /// `fencing-watchdog-timeout` unless it is 0. A negative value stands for twice the watchdog's timeout.
     pub watchdog_fencing_ms: Option<i64>,
     /// The primitive or group whose last start took longest, with that time in milliseconds.
@@ -22,21 +23,23 @@ pub struct Context {
 impl Context {
     /// Reads the local SBD's state, and the CIB if it is available.
     pub fn of_this_node() -> Context {
-        let sbd = Host::from_environment().sbd_files().running();
-        Context::new(sbd.as_ref(), cib_client::live::query_cib().ok().as_ref())
+        let files = Host::from_environment().sbd_files();
+        let header_s = runtime::sbd::header_timeouts_s(&files);
+        Context::new(files.running().as_ref(), header_s, cib_client::live::query_cib().ok().as_ref())
     }
 
-    fn new(sbd: Option<&RunningSbd>, cib: Option<&Element>) -> Context {
+    fn new(sbd: Option<&RunningSbd>, header_s: Option<(u32, u32)>, cib: Option<&Element>) -> Context {
         let watchdog_ms = match sbd {
             Some(RunningSbd::Systole(state)) => match SbdState::parse(state) {
                 SbdState::Armed { timeout_s } => Some(u64::from(timeout_s) * 1000),
-                _ => None,
+                _ => header_s.map(|(watchdog_s, _)| u64::from(watchdog_s) * 1000),
             },
             _ => None,
         };
         Context {
             has_sbd: sbd.is_some(),
             watchdog_ms,
+            msgwait_ms: header_s.map(|(_, msgwait_s)| u64::from(msgwait_s) * 1000),
             watchdog_fencing_ms: cib.and_then(watchdog_fencing_ms),
             slowest_start: cib.and_then(slowest_start),
         }
@@ -97,14 +100,17 @@ mod tests {
              <resources><group id='site'><primitive id='a'/><primitive id='b'/></group><primitive id='lone'/>\
              <primitive id='power'/></resources></configuration><status>{history}</status></cib>"
         ));
-        let context = Context::new(Some(&RunningSbd::Systole("armed 7".into())), Some(&cib.unwrap()));
+        let context = Context::new(Some(&RunningSbd::Systole("armed 7".into())), None, Some(&cib.unwrap()));
         let expected = Context {
             has_sbd: true,
             watchdog_ms: Some(7000),
+            msgwait_ms: None,
             watchdog_fencing_ms: Some(20_000),
             slowest_start: Some(("site".into(), 350)),
         };
         assert_eq!(context, expected);
-        assert_eq!(Context::new(None, Some(&Element::new("cib"))), Context::default());
+        let disks = Context::new(Some(&RunningSbd::Systole("uses-disks".into())), Some((60, 90)), None);
+        assert_eq!((disks.watchdog_ms, disks.msgwait_ms), (Some(60_000), Some(90_000)));
+        assert_eq!(Context::new(None, None, Some(&Element::new("cib"))), Context::default());
     }
 }

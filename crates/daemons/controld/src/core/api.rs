@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The types that pass between the controller's core and its shell.
 
-use super::Load;
+use super::{Checkup, Load};
 use messages::core::EffectId;
 use model::{CompatLevel, NodeCompat};
 use xml::Element;
@@ -47,7 +47,7 @@ pub enum RemoteEnd {
 /// A request to the shell.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// Measure the machine's load.
+    /// Measure the machine's load. A real machine adds an [`Event::Checkup`].
     MeasureLoad,
     /// Open a connection. The effect's ID identifies the connection in events until it is closed.
     Open(RemoteEnd),
@@ -74,6 +74,8 @@ pub enum Effect {
 pub enum Event {
     /// The measured load.
     Load(Load),
+    /// The machine's condition.
+    Checkup(Checkup),
     /// The connection is established.
     Opened,
     /// A message has arrived.

@@ -4,7 +4,7 @@
 use super::daemons::{AttrdQueue, CibCalls, Fencer};
 use super::dc::{Candidacy, TransitionUuid};
 use super::executor::{Executor, WatchPolicies};
-use super::node::{Alerts, Heartbeat, Throttle};
+use super::node::{Alerts, Heartbeat, Sickness, Throttle};
 use super::remote::Remotes;
 use super::requests::Clients;
 use super::{Config, Io, View};
@@ -24,6 +24,7 @@ pub(super) struct Context {
     pub alerts: Alerts,
     pub throttle: Throttle,
     pub heartbeat: Heartbeat,
+    pub sickness: Sickness,
     pub candidacy: Candidacy,
     pub transition_uuid: TransitionUuid,
     /// The number of the last join that this node led.
@@ -46,6 +47,7 @@ impl Context {
             alerts: Alerts::default(),
             throttle: Throttle::default(),
             heartbeat: Heartbeat::default(),
+            sickness: Sickness::default(),
             candidacy: Candidacy::default(),
             join_id: 0,
         }
@@ -81,7 +83,11 @@ handlers! {
 
     /// Sends requests to the attribute manager.
     AttrdClient { mut [io: Io, attrd: AttrdQueue], [view: View] }
-        as attrd for Context, Follower<'_>, RemoteNodes<'_>, Proxy<'_>, RemoteWatchdogs<'_>;
+        as attrd for Context, Follower<'_>, RemoteNodes<'_>, Proxy<'_>, RemoteWatchdogs<'_>, SicknessReporter<'_>;
+
+    /// Publishes trouble with this machine.
+    SicknessReporter { mut [io: Io, attrd: AttrdQueue, sickness: Sickness], [view: View] }
+        as sickness_reporter for Context;
 
     /// Serves IPC clients.
     IpcServer { mut [io: Io, clients: Clients], [view: View] }

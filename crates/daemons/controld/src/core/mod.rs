@@ -39,8 +39,8 @@ use executor::Site;
 use io::{Internal, Io};
 use messages::core::{ClusterNode, Core, Input, Level, Output};
 use model::{ExitCode, Instant, MachineState, Now};
-pub use node::Load;
 use node::Shutdown;
+pub use node::{Checkup, Load, SbdTimeouts};
 use node_id::NodeId;
 use requests::Origin;
 use state::{Signal, State};
@@ -108,6 +108,9 @@ impl Controld {
             }
             Input::Done { event: Event::Load(load), .. } => {
                 self.cx.throttle.measured(&mut self.cx.io, &self.cx.view, &load);
+            }
+            Input::Done { event: Event::Checkup(checkup), .. } => {
+                self.cx.sickness_reporter().examined(checkup)
             }
             Input::Done { effect, event } => self.cx.connections().socket_event(effect, event),
             Input::Shutdown => self.shutdown.begin(&mut self.cx.io, &mut self.cx.view),

@@ -14,6 +14,7 @@ mod membership;
 mod plan;
 mod remote;
 mod results;
+mod sickness;
 mod starvation;
 mod takeover;
 mod unknown;

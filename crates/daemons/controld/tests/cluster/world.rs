@@ -87,6 +87,7 @@ pub struct World {
     /// The number of CIB queries for those policies.
     pub watch_queries: usize,
     pub plans: usize,
+    pub clock_leads_s: BTreeMap<usize, i64>,
     /// So many plans were made by schedulers that are no more: the present one counts from 1.
     pub forgotten: usize,
     /// Whose controller freezes as soon as somebody has logged this.
@@ -132,6 +133,7 @@ impl World {
             watch_policies: Vec::new(),
             watch_queries: 0,
             plans: 0,
+            clock_leads_s: BTreeMap::new(),
             forgotten: 0,
             freeze_at: None,
             interjection: None,
@@ -273,7 +275,8 @@ impl World {
                 self.held.push((index, input));
                 continue;
             }
-            let now = self.now();
+            let mut now = self.now();
+            now.wall.secs += self.clock_leads_s.get(&index).unwrap_or(&0);
             self.nodes[index].core.handle(now, input);
             while let Some(output) = self.nodes[index].core.poll() {
                 self.output(index, output);

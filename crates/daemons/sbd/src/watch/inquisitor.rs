@@ -58,11 +58,25 @@ pub fn run(mut context: Context) -> bool {
             return false;
         }
     };
+    publish_header(&context);
     let (events, incoming) = channel();
     listen(signals, events.clone());
     let subjects = InquisitorConfig::of(&context.settings).subjects;
     let servants = vec![None; subjects.len()];
     Process { context, subjects, servants, events, watchdog: None, pid_file, is_up: false }.watch(&incoming)
+}
+
+/// Lets the controller and `systole tune` check the timeouts without reading a disk. Without disks, the line is empty.
+fn publish_header(context: &Context) {
+    let (path, times) = (runtime::sbd::header_file(&context.state_file), context.settings.timeouts);
+    let line = if context.settings.disks.is_empty() {
+        String::new()
+    } else {
+        format!("{} {}", times.watchdog, times.msgwait)
+    };
+    if let Err(error) = pid_file::replace(&path, &line) {
+        context.log.write("sbd", Level::Error, &format!("Cannot write {}: {error}", path.display()));
+    }
 }
 
 /// Returns the pipe to `sbd watch`, which prints the servants' start-up errors.

@@ -81,6 +81,7 @@ kinds! {
     Connectivity, "connectivity", Warning;
     Link, "link", Warning;
     Unfenceable, "unfenceable", Warning;
+    SbdTimeouts, "sbd-timeouts", Warning;
     FencingDisabled, "fencing-disabled", Warning;
     Disabled, "disabled", Warning;
     Unavailable, "node-unavailable", Warning;

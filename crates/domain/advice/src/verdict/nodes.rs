@@ -6,6 +6,7 @@ use crate::failure::one_line;
 use crate::health::{Health, ProblemKind, bundle_of, is_disabled};
 use model::Score;
 use model::options::fencing::PCMK_HOST_CHECK;
+use model::sickness::{CLOCK_PROBLEM, DISK_PROBLEM, SBD_PROBLEM};
 use scheduler::{Cluster, Node, NodeKind, ResourceId};
 use std::collections::BTreeSet;
 
@@ -131,6 +132,14 @@ fn restrictions(node: &Node) -> Vec<Concern> {
     if state.maintenance {
         let detail = "its resources are not started, stopped or recovered";
         found.push(about(node, Kind::Maintenance, "is in maintenance mode").with_detail(detail));
+    }
+    for (name, kind, predicate) in [
+        (DISK_PROBLEM, Kind::NodeHealth, "has a disk problem"),
+        (CLOCK_PROBLEM, Kind::NodeHealth, "has clock skew"),
+        (SBD_PROBLEM, Kind::SbdTimeouts, "may count as fenced before SBD has reset it"),
+    ] {
+        let problem = node.attributes.get(name).filter(|_| state.online);
+        found.extend(problem.map(|problem| about(node, kind, predicate).with_detail(one_line(problem))));
     }
     let is_alarm = |value: &str| match value.to_ascii_lowercase().as_str() {
         "red" | "yellow" => true,

@@ -79,6 +79,9 @@ fn redis_is_unchecked_until_it_answers() {
 fn node_attributes_that_hinder_recovery_are_warnings() {
     for (agent, attribute, expected) in [
         ("x", "#health_disk=red", &[Kind::NodeHealth][..]),
+        ("x", "#disk-problem=hang", &[Kind::NodeHealth]),
+        ("x", "#clock-problem=ahead", &[Kind::NodeHealth]),
+        ("x", "#sbd-problem=short", &[Kind::SbdTimeouts]),
         ("x", "#health_disk=green", &[]),
         ("x", "maintenance=true", &[Kind::Maintenance]),
         ("x", "standby=on", &[Kind::Standby]),

@@ -6,8 +6,9 @@ use cluster::JoinError;
 use cluster::corosync::Map;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// `VOTEQUORUM_QDEVICE_DEFAULT_TIMEOUT` and `_SYNC_TIMEOUT` of `votequorum.h`.
-const DEFAULT_DEVICE: QuorumDevice = QuorumDevice { timeout_ms: 10_000, sync_timeout_ms: 30_000 };
+/// `VOTEQUORUM_QDEVICE_DEFAULT_TIMEOUT` of `votequorum.h`.
+const DEFAULT_DEVICE: QuorumDevice =
+    QuorumDevice { timeout_ms: 10_000, sync_timeout_ms: runtime::DEFAULT_SYNC_TIMEOUT_MS };
 /// The statistics of a link that are used. Each key costs a request, and a link has 40.
 const LINK_KEYS: [&str; 4] = [".connected", ".down_count", ".latency_ave", ".latency_max"];
 

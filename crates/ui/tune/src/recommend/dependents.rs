@@ -4,16 +4,15 @@
 use super::TIME_MAX_MS;
 use crate::Context;
 use crate::sample::QuorumDevice;
+use model::sbd::{REACTION_S, WATCHDOG_DEFAULT_S, reset_within_s};
 
 /// corosync-qdevice sends heartbeats at 0.8 times its `timeout`, and no more often than once a second
 /// (`qdevice_net_instance_init_from_cmap`).
 const DEVICE_TIMEOUT_MIN_MS: u64 = 1250;
 /// SBD's default. The sample has no evidence for less, since it does not cover disks or the CIB manager.
-const WATCHDOG_MIN_MS: u64 = 5000;
+const WATCHDOG_MIN_MS: u64 = WATCHDOG_DEFAULT_S as u64 * 1000;
 /// The interval at which SBD's servants report.
 const SBD_LOOP_MS: u64 = 1000;
-/// The time that the fault model in `docs/protocol.md` allows for SBD to react to a new ring.
-const SBD_REACTION_MS: u64 = 5000;
 
 /// The lowest safe value of another component's timeout.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -104,21 +103,24 @@ fn sbd(uncertain_ms: u64, context: &Context) -> [Minimum; 2] {
         ),
     };
     let watchdog_ms = watchdog.resulting_ms();
-    let (name, note) = match context.watchdog_fencing_ms {
+    let seconds = |ms: u64| u32::try_from(ms.div_ceil(1000)).unwrap_or(u32::MAX);
+    let (name, note) = match context.watchdog_fencing_ms.filter(|_| context.msgwait_ms.is_none()) {
         Some(_) => ("fencing-watchdog-timeout", "also called stonith-watchdog-timeout"),
         None => ("msgwait", "without disks, set fencing-watchdog-timeout to this"),
     };
     let wait = Minimum {
         name,
-        ms: (watchdog_ms + uncertain_ms + SBD_REACTION_MS).max(2 * watchdog_ms),
-        current_ms: context.watchdog_fencing_ms.and_then(|ms| {
+        ms: (u64::from(reset_within_s(seconds(watchdog_ms), seconds(uncertain_ms))) * 1000)
+            .max(2 * watchdog_ms),
+        current_ms: context.msgwait_ms.or_else(|| {
+            let ms = context.watchdog_fencing_ms?;
             u64::try_from(ms).ok().or(context.watchdog_ms.map(|watchdog_ms| watchdog_ms.saturating_mul(2)))
         }),
         reason: format!(
             "the watchdog timeout (taken as {} s) plus {uncertain_s} s plus {} s, and at least twice the watchdog \
              timeout; fencing-timeout must be longer; {note}",
             watchdog_ms / 1000,
-            SBD_REACTION_MS / 1000
+            REACTION_S
         ),
     };
     [watchdog, wait]

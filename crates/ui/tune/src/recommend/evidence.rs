@@ -36,8 +36,11 @@ pub fn longest_delay(sample: &Sample) -> Delay {
     Delay { ms: ms.min(TIME_MAX_MS), source }
 }
 
+/// A token timeout this long was set for pauses that no sample shows, such as a cloud's maintenance of its hosts.
+const DELIBERATE_TOKEN_MS: u64 = 10_000;
+
 /// Lists the reasons against lowering any timeout, each with its remedy.
-pub fn doubts(sample: &Sample) -> Vec<String> {
+pub fn doubts(sample: &Sample, policy: super::Policy) -> Vec<String> {
     let mut doubts = Vec::new();
     if sample.duration_ms < DURATION_MIN_MS {
         doubts.push(format!("The sample is shorter than {} s: raise --duration.", DURATION_MIN_MS / 1000));
@@ -50,6 +53,13 @@ pub fn doubts(sample: &Sample) -> Vec<String> {
         doubts.push(
             "The token was lost, or a node joined or left: see Corosync's log, then repeat.".to_owned(),
         );
+    }
+    if let Some(token_ms @ DELIBERATE_TOKEN_MS..) = sample.configuration.written.get("token").copied()
+        && policy.known_pause_ms == 0
+    {
+        doubts.push(format!(
+            "The token was raised to {token_ms} ms, as for a cloud: give the longest pause with --tolerate."
+        ));
     }
     if sample.was_reconfigured {
         doubts.push("Corosync's configuration changed during the sample: repeat it.".to_owned());

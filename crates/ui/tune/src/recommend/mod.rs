@@ -53,7 +53,7 @@ pub struct Recommendation {
 /// Computes the smallest settings that the sample supports. A doubtful sample can raise timeouts, but never lowers them.
 pub fn recommend(sample: &Sample, context: &Context, policy: Policy) -> Recommendation {
     let configuration = &sample.configuration;
-    let (delay, doubts) = (evidence::longest_delay(sample), evidence::doubts(sample));
+    let (delay, doubts) = (evidence::longest_delay(sample), evidence::doubts(sample, policy));
     let (token_ms, consensus_ms) = (configuration.value("token"), configuration.value("consensus"));
     let change = Some(totem::smallest(sample, delay, policy)).filter(|change| {
         doubts.is_empty() || change.token_ms > token_ms && change.consensus_ms >= consensus_ms

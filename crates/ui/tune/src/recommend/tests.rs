@@ -121,6 +121,15 @@ fn sbd_follows_corosync_and_the_quorum_device() {
     assert_eq!(minimums(&sample, &disks), (expected, 2400 + 20_000 + 300));
 }
 
+#[test]
+fn a_token_that_was_raised_on_purpose_stays_until_the_pause_is_known() {
+    let mut sample = quiet();
+    sample.configuration.written.insert("token".into(), 30_000);
+    assert_eq!(token_ms(&sample), None);
+    let policy = Policy { known_pause_ms: 1000, ..Policy::default() };
+    assert!(recommend(&sample, &Context::default(), policy).change.is_some());
+}
+
 /// Mostly plausible values, and some that no clock would give.
 fn time() -> impl Strategy<Value = u64> {
     prop_oneof![4 => 0..100u64, 4 => 0..20_000u64, 1 => any::<u64>()]

@@ -8,10 +8,13 @@ mod heartbeat;
 mod join;
 mod membership;
 mod shutdown;
+mod sickness;
 mod throttle;
 
 pub(super) use alerts::Alerts;
 pub(super) use heartbeat::Heartbeat;
 pub(super) use shutdown::Shutdown;
+pub use sickness::{Checkup, SbdTimeouts};
+pub(super) use sickness::{Sickness, add_time};
 pub use throttle::Load;
 pub(super) use throttle::Throttle;

@@ -236,6 +236,7 @@ impl Controld {
 
     fn node_info(&mut self, message: &Envelope) {
         let mut data = Element::new("node").with_attr("crm_subsystem", "crmd");
+        crate::core::node::add_time(message, &mut data, self.cx.io.now);
         data.set_attr("have-quorum", self.cx.view.peers.is_quorate());
         let id = message.extra("id").filter(|id| *id != "0").map(NodeId::from);
         let name = message.extra("uname").map(str::to_owned);

@@ -143,6 +143,7 @@ impl Controld {
         match message.direction {
             Direction::Request => self.request(message, from),
             Direction::Response => {
+                self.cx.sickness_reporter().answered(&message);
                 let expected = ["vote", "req_shutdown", "do_shutdown", "node-info", "ping"];
                 if !expected.contains(&message.task.as_str()) {
                     let src = message.src.as_deref().unwrap_or("unknown");

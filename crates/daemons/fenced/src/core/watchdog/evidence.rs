@@ -9,10 +9,6 @@ use xml::Element;
 /// Limits the table. Cluster nodes and remote nodes together stay far below.
 const NODES_MAX: usize = 10_000;
 
-/// How long SBD keeps feeding the watchdog after its last healthy check, with the defaults of sbd(8): loop timeout (1 s), I/O
-/// timeout (3 s), and one more loop.
-const SBD_REACTION_S: u32 = 5;
-
 /// The value of `fencing-watchdog-timeout`.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Timeout {
@@ -98,7 +94,7 @@ impl Evidence {
             SbdState::Armed { timeout_s } => {
                 let configured_s =
                     if timeout.is_automatic { timeout_s.saturating_mul(2) } else { timeout.seconds };
-                Ok(configured_s.max(timeout_s.saturating_add(SBD_REACTION_S)))
+                Ok(configured_s.max(model::sbd::reset_within_s(timeout_s, 0)))
             }
             // To run a resource again, the node has to rejoin and announce that. The wait covers a node that is just doing so.
             _ if last.is_idle && requester == Requester::Controller => Ok(timeout.seconds),

@@ -13,6 +13,7 @@ mod options;
 mod parameters;
 mod references;
 mod roles;
+mod sbd;
 mod size;
 mod temporary;
 mod verifier;
@@ -35,4 +36,5 @@ pub(super) const ALL: &[&[Rule]] = &[
     options::RULES,
     parameters::RULES,
     size::RULES,
+    sbd::RULES,
 ];

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Examines the machine: whether its disk takes writes, and which timeouts its SBD and Corosync have.
+
+use crate::core::{Checkup, SbdTimeouts};
+use messages::fencer::SbdState;
+use runtime::{Environment, Paths};
+use std::io::{self, Write as _};
+use std::path::Path;
+use std::time::Duration;
+use tokio::task::JoinHandle;
+
+/// Longer than a file system is usually frozen for a snapshot, and shorter than the interval of the checkups.
+const WRITE_TIMEOUT: Duration = Duration::from_secs(25);
+
+pub struct Examiner {
+    paths: Paths,
+    cluster: Option<String>,
+    has_sbd: bool,
+    /// A write that has timed out. No other begins until it has ended.
+    hung_write: Option<JoinHandle<io::Result<()>>>,
+}
+
+impl Examiner {
+    pub fn new(environment: &Environment, has_sbd: bool) -> Examiner {
+        Examiner {
+            paths: environment.paths.clone(),
+            cluster: environment.cluster.clone(),
+            has_sbd,
+            hung_write: None,
+        }
+    }
+
+    pub async fn examine(&mut self) -> Checkup {
+        Checkup {
+            disk_problem: self.disk_problem().await,
+            sbd: if self.has_sbd { self.sbd_timeouts().await } else { None },
+        }
+    }
+
+    async fn disk_problem(&mut self) -> Option<String> {
+        let folder = self.paths.cib.clone();
+        let mut write =
+            self.hung_write.take().unwrap_or_else(|| tokio::task::spawn_blocking(move || write_in(&folder)));
+        let problem = match tokio::time::timeout(WRITE_TIMEOUT, &mut write).await {
+            Ok(result) => format!("fail: {}", result.ok()?.err()?.kind()),
+            Err(_) => {
+                self.hung_write = Some(write);
+                "hang".to_owned()
+            }
+        };
+        Some(format!("writes to {} {problem}", self.paths.cib.display()))
+    }
+
+    async fn sbd_timeouts(&self) -> Option<SbdTimeouts> {
+        let (watchdog_s, msgwait_s) = match (
+            runtime::sbd::header_timeouts_s(&runtime::sbd::files(&self.paths)),
+            runtime::sbd::state(&self.paths),
+        ) {
+            (Some((watchdog_s, msgwait_s)), _) => (watchdog_s, Some(msgwait_s)),
+            (None, SbdState::Armed { timeout_s }) => (timeout_s, None),
+            (None, _) => return None,
+        };
+        let uncertainty = runtime::quorum_uncertainty(self.cluster.as_deref()).await?;
+        Some(SbdTimeouts {
+            watchdog_s,
+            msgwait_s,
+            uncertainty_s: u32::try_from(uncertainty.as_millis().div_ceil(1000)).ok()?,
+        })
+    }
+}
+
+/// Writes one block to a file without a name.
+fn write_in(folder: &Path) -> io::Result<()> {
+    let mut file = tempfile::tempfile_in(folder)?;
+    file.write_all(&[b' '; 4096])?;
+    file.sync_data()
+}

@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The transient node attributes by which a controller reports trouble with its machine. Each value is a clause for users, and
+//! no decision depends on it.
+
+/// The disk with the node's state hangs, is full or is read-only.
+pub const DISK_PROBLEM: &str = "#disk-problem";
+
+/// The node's clock differs from the DC's.
+pub const CLOCK_PROBLEM: &str = "#clock-problem";
+
+/// The other nodes would not wait long enough for the node's watchdog.
+pub const SBD_PROBLEM: &str = "#sbd-problem";
