@@ -134,3 +134,22 @@ fn nodes_whose_watchdog_would_not_do_leave_the_cluster() {
     own.pass(200);
     assert!(own.answer("n1", client, call).unwrap().is_ok());
 }
+
+/// A BMC without power does not answer, so its agent runs into the timeout.
+#[test]
+fn the_watchdog_level_follows_a_device_that_has_lost_power_with_its_node() {
+    let topology = "<fencing-topology><fencing-level id='l1' index='1' target='n3' devices='ipmi'/>
+                    <fencing-level id='l2' index='2' target='n3' devices='watchdog'/></fencing-topology>";
+    let devices = device("ipmi", &[("pcmk_host_list", "n3")]) + &device("watchdog", &[]);
+    let mut world = world(configuration("20s", &devices, topology));
+    world.agents = Box::new(|_, run| {
+        (u64::from(run.timeout_s) * 1000, ActionResult::not_done(ExecStatus::Timeout, "no answer"))
+    });
+    let client = world.connect("n1", 1, true);
+    world.kill("n3");
+    let call = world.fence("n1", client, "n3", "reboot");
+    world.pass(39_900);
+    assert_eq!(world.answer("n1", client, call), None);
+    world.pass(200);
+    assert_eq!(world.answer("n1", client, call), Some(ActionResult::ok()));
+}
