@@ -30,7 +30,7 @@ pub enum Feature {
     Watchdog,
     /// Fencing by SBD with one disk.
     SbdDisk,
-    /// A second fencing level with two power strips.
+    /// A second fencing level with two power strips, or with `Watchdog` the watchdog.
     Levels,
     /// A fabric device that has to unfence nodes is added.
     Unfencing,
@@ -72,13 +72,12 @@ const NAMES: [(Feature, &str); 15] = [
 pub(crate) const REPLICA_PORT: u16 = 3122;
 
 /// Mutually exclusive features.
-const CONFLICTS: [(Feature, Feature); 12] = [
+const CONFLICTS: [(Feature, Feature); 11] = [
     (Feature::TwoNode, Feature::QuorumDevice),
     (Feature::TwoNode, Feature::NodeList),
     (Feature::TwoNode, Feature::Watchdog),
     (Feature::QuorumDevice, Feature::NodeList),
     (Feature::Watchdog, Feature::SbdDisk),
-    (Feature::Watchdog, Feature::Levels),
     (Feature::Watchdog, Feature::Unfencing),
     (Feature::SbdDisk, Feature::Levels),
     (Feature::SbdDisk, Feature::Unfencing),
@@ -109,6 +108,11 @@ impl Topology {
         let mut topology = Topology::default();
         for _ in 0..=rng.roll(4) {
             let feature = rng.pick(from).filter(|feature| topology.conflict_with(**feature).is_none());
+            // This pair has to be asked for, so that the seeds in tests and in the manual keep their plans.
+            let completes_pair = |new: Feature| {
+                [Feature::Watchdog, Feature::Levels].iter().all(|one| *one == new || topology.has(*one))
+            };
+            let feature = feature.filter(|feature| !completes_pair(**feature));
             topology.0.extend(feature);
         }
         topology
@@ -198,6 +202,6 @@ mod tests {
     #[test]
     fn errors_name_the_word() {
         assert!("levels,tape".parse::<Topology>().unwrap_err().starts_with("'tape' is no topology"));
-        assert!("watchdog,levels".parse::<Topology>().unwrap_err().contains("exclude each other"));
+        assert!("sbd-disk,levels".parse::<Topology>().unwrap_err().contains("exclude each other"));
     }
 }

@@ -163,7 +163,8 @@ impl Fencing<'_> {
 
     fn devices(&self) -> String {
         if self.topology.has(Feature::Watchdog) {
-            return String::new();
+            let power = || device("power", "fence_lab", &self.targets);
+            return self.topology.has(Feature::Levels).then(power).unwrap_or_default();
         }
         if self.topology.has(Feature::SbdDisk) {
             return device("disk", "fence_disks", &self.targets);
@@ -174,7 +175,13 @@ impl Fencing<'_> {
 
     /// Returns the levels, each with the devices of `prefix` first.
     fn levels(&self, prefix: &str) -> String {
-        let second = self.topology.has(Feature::Levels).then(|| STRIPS.join(","));
+        let second = self.topology.has(Feature::Levels).then(|| {
+            if self.topology.has(Feature::Watchdog) {
+                messages::fencer::WATCHDOG_ID.to_owned()
+            } else {
+                STRIPS.join(",")
+            }
+        });
         let level = |(index, devices): (u8, String)| {
             format!(
                 "<fencing-level id='level-{index}' target-pattern='^(n|far)' index='{index}' devices='{prefix}{devices}'/>"

@@ -53,3 +53,17 @@ fn a_guest_is_not_recovered_after_its_host_restarts_in_maintenance() {
     assert!(after.contains("Result of probe operation for r1 on guest1: OK"));
     assert!(!after.contains("guest1 power lost"));
 }
+
+/// The checks accept a recovery that comes only with `failure-timeout`, or with the repair of the switch.
+#[test]
+fn a_clock_step_and_a_pulled_cord_do_not_hold_up_recovery() {
+    let clock = include_str!("../../scenarios/failure-after-clock-is-set-back.scenario");
+    let cord = include_str!("../../scenarios/power-cord-is-pulled.scenario");
+    for (text, fault, recovery) in
+        [(clock, "-- fail r2", "Result of start operation for r2"), (cord, "-- crash n3", "assumed complete")]
+    {
+        let record = watch(&text.parse().unwrap()).record.join("\n");
+        let (meanwhile, _) = record.split_once(fault).unwrap().1.split_once("-- thaw").unwrap();
+        assert!(meanwhile.contains(recovery), "{fault}");
+    }
+}
