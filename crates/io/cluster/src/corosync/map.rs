@@ -25,7 +25,7 @@ impl Map {
     /// Opens the statistics map, whose keys begin with `stats.`; see cmap_keys(7).
     pub async fn open_statistics() -> Result<Map, JoinError> {
         let mut map = Map::open().await?;
-        if !map.has_statistics().await? {
+        if !map.is_corosync_3().await? {
             return Err(JoinError::Corosync { reason: "its statistics need Corosync 3".to_owned() });
         }
         let answer = map.ask(&packet::select_statistics()).await?;
@@ -33,9 +33,9 @@ impl Map {
         Ok(map)
     }
 
-    /// Whether this is Corosync 3. Corosync 2.4 crashes on the request for the statistics. It has no knet, and keeps its
-    /// members below `runtime.totem.pg.mrp.srp.`.
-    pub(super) async fn has_statistics(&mut self) -> Result<bool, JoinError> {
+    /// Whether this is Corosync 3. Ask before any request that 2.4 lacks (cmap's from 9, cfg's from 8): it would use the ID
+    /// as an index unchecked, and crash. It has no knet, and keeps its members below `runtime.totem.pg.mrp.srp.`.
+    pub(super) async fn is_corosync_3(&mut self) -> Result<bool, JoinError> {
         Ok(!self.keys("runtime.config.totem.knet_").await?.is_empty()
             || !self.keys("runtime.members.").await?.is_empty())
     }

@@ -13,7 +13,7 @@ const KNET_NODES: &str = "stats.knet.node";
 /// whole ring, without a peer.
 pub async fn dead_links() -> Result<Vec<(u8, Option<String>)>, JoinError> {
     let mut map = Map::open().await?;
-    if !map.has_statistics().await? {
+    if !map.is_corosync_3().await? {
         return faulty_rings(&mut map).await;
     }
     let (mut statistics, mut dead) = (Map::open_statistics().await?, Vec::new());

@@ -14,9 +14,7 @@ impl Shutdown {
     /// reports its end.
     pub async fn watch() -> Result<Shutdown, JoinError> {
         let mut link = super::connect("cfg", CONNECT_TIMEOUT).await?;
-        // Corosync 2 would use the unknown request ID as an index without checking it. Only that version has this key.
-        let is_corosync_2 = Map::open().await?.get("runtime.connections.active").await?.is_some();
-        if is_corosync_2
+        if !Map::open().await?.is_corosync_3().await?
             || !is_subscribed(Packet::new(&call(&mut link, &packet::track_shutdown()).await?).error())?
         {
             tracing::info!("Corosync is older than 3.1.1: it will not ask Pacemaker before it shuts down");
