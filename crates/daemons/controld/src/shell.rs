@@ -58,7 +58,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     let setting = |name: &str| {
         ["PCMK", "HA"].into_iter().find_map(|prefix| std::env::var(format!("{prefix}_{name}")).ok())
     };
-    let start_state = setting("node_start_state");
+    let start_state = setting("node_start_state").map(|state| state.to_ascii_lowercase());
     let compat = environment.compat();
     let config = Config {
         respawned: environment.respawned,
