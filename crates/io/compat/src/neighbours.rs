@@ -107,8 +107,14 @@ impl Host {
         if !self.path("usr/sbin/sbd").exists() || !(is_enabled || is_running()) {
             return None;
         }
-        let settings =
-            self.text("etc/sysconfig/sbd").or_else(|| self.text("etc/default/sbd")).unwrap_or_default();
+        // The distribution's unit reads only one of the files. If it names neither, the order of our units applies.
+        let unit =
+            ["usr/lib", "lib"].iter().find_map(|lib| self.text(&format!("{lib}/systemd/system/sbd.service")));
+        let mut files = vec!["etc/sysconfig/sbd", "etc/default/sbd"];
+        if let Some(named) = unit.as_deref().and_then(|unit| setting(unit, "EnvironmentFile")) {
+            files = vec![named.trim_start_matches(['-', '/'])];
+        }
+        let settings = files.iter().filter_map(|file| self.text(file)).collect::<Vec<_>>().join("\n");
         if setting(&settings, "SBD_PACEMAKER").and_then(model::parse_bool) == Some(false) {
             return Some(Neighbour::unlimited("sbd"));
         }

@@ -162,3 +162,21 @@ fn the_downgrade_script_has_the_first_release_of_every_level() {
     let expected: Vec<String> = CompatLevel::released().into_iter().map(row).collect();
     assert_eq!(table.lines().collect::<Vec<_>>(), expected);
 }
+
+#[test]
+fn sbd_is_judged_by_the_file_that_its_unit_reads() {
+    for (unit, is_diskless) in [
+        ("EnvironmentFile=-/etc/default/sbd", true),
+        ("EnvironmentFile=-/etc/sysconfig/sbd", false),
+        ("", true),
+    ] {
+        let (_root, host) = host(&[
+            ("etc/systemd/system/pacemaker.service.requires/sbd.service", "-> /nowhere"),
+            ("usr/sbin/sbd", ""),
+            ("lib/systemd/system/sbd.service", unit),
+            ("etc/default/sbd", "SBD_DEVICE="),
+            ("etc/sysconfig/sbd", "SBD_DEVICE=/dev/sdb"),
+        ]);
+        assert_eq!(host.sbd().unwrap().is_safety_critical(), is_diskless, "{unit}");
+    }
+}
