@@ -126,10 +126,23 @@ pub fn verdict(invocation: &Invocation, outcome: &Outcome) -> Verdict {
         return verdict;
     }
     let code = if let End::Exited(code) = outcome.end { code } else { OcfCode::UNKNOWN_ERROR.value() };
-    // Fence agents have no exit reason prefix, so use the last line of stderr.
-    let complaint = outcome.stderr.lines().rev().map(str::trim).find(|line| !line.is_empty());
-    let reason = complaint.filter(|_| code != 0).map(|line| line.chars().take(512).collect());
+    let reason = (code != 0).then(|| complaint(&outcome.stderr)).filter(|reason| !reason.is_empty());
     Verdict { rc: OcfCode::new(code), status: ExecStatus::Done, reason }
+}
+
+/// Condenses stderr, because fence agents mark no exit reason. Those of fence-agents log the cause as an error, and then
+/// a hint (`fail_usage` in their `fencing.py`); a traceback has the cause last. So both ends are kept.
+fn complaint(stderr: &str) -> String {
+    const END_CHARS: usize = 250;
+    let lines = stderr.lines().map(str::trim);
+    let lines: Vec<&str> =
+        lines.filter(|line| !line.is_empty() && !line.ends_with("Please use '-h' for usage")).collect();
+    let first_error = lines.iter().position(|line| line.contains("ERROR")).unwrap_or(0);
+    let mut text: Vec<char> = lines[first_error..].join("; ").chars().collect();
+    if text.len() > 2 * END_CHARS {
+        text.splice(END_CHARS..text.len() - END_CHARS, " ... ".chars());
+    }
+    text.into_iter().collect()
 }
 
 /// Splits a host list or `list` output at whitespace, commas and semicolons. Drops duplicates, `on` and `off`.
@@ -209,6 +222,15 @@ mod tests {
         assert_eq!(told(&dynamic, Some("n2"), None), "action=reboot\nnodename=n2\nplug=n2\n");
         let none = parameters(&[("pcmk_host_argument", "none")]);
         assert_eq!(told(&none, Some("n2"), None), "action=reboot\nnodename=n2\n");
+    }
+
+    #[test]
+    fn a_failure_keeps_its_cause() {
+        let standard = "DEBUG: starting\nERROR: no ipmitool\n\nERROR: Please use '-h' for usage\n";
+        assert_eq!(complaint(standard), "ERROR: no ipmitool");
+        assert_eq!(complaint("no route\nsee the manual\n"), "no route; see the manual");
+        let long = complaint(&format!("first\n{}last", "é\n".repeat(999)));
+        assert!(long.starts_with("first") && long.ends_with("last") && long.chars().count() < 512);
     }
 
     #[test]
