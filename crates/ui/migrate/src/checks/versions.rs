@@ -45,6 +45,10 @@ fn check_software(software: &Software, findings: &mut Vec<Finding>) {
         _ if software.is_systole => {
             findings.push(Note.finding("version", format!("Systole is already installed on {node}"), ""));
         }
+        // Nodes admit each other by feature set, which a later release may keep.
+        Some(release)
+            if release_numbers(release) > *supported.end()
+                && software.feature_set.and_then(CompatLevel::of_feature_set).is_some() => {}
         Some(release) if !supported.contains(&release_numbers(release)) => findings.push(Blocker.finding(
             "pacemaker-version",
             format!("Pacemaker on {node} is {release}; Systole can join releases {oldest} to {newest}"),

@@ -225,6 +225,7 @@ fn hosts_are_judged() {
             Some(("blocker", "pacemaker-version")),
         ),
         ("usr/sbin/pacemakerd", "#!/bin/sh\necho 'Pacemaker 3.1.0'", Some(("blocker", "pacemaker-version"))),
+        ("usr/sbin/pacemakerd", "#!/bin/sh\necho 'Pacemaker 3.0.3'; echo ' Supporting v3.16.1:'", None),
         ("usr/sbin/pacemakerd", "#!/bin/sh\nexit 1", Some(("unchecked", "pacemaker-version"))),
     ];
     for (file, text, expected) in cases {
