@@ -79,6 +79,13 @@ impl Description {
             let found = root.child(outer).into_iter().flat_map(move |list| list.elements_named(inner));
             found.cloned().collect::<Vec<_>>()
         };
+        let mut actions = list("actions", "action");
+        if is_linux_ha_plugin(&root) {
+            // Every plugin has these, but lists only a resource's actions. Without `reboot`, the fencer would switch off.
+            actions.extend(
+                ["reboot", "off", "on", "list"].map(|name| Element::new("action").with_attr("name", name)),
+            );
+        }
         Ok(Description {
             name: root.attr("name").unwrap_or_default().to_owned(),
             version: root
@@ -88,7 +95,7 @@ impl Description {
             short: root.attr("shortdesc").map(str::to_owned).or_else(|| text_of(&root, "shortdesc")),
             long: text_of(&root, "longdesc"),
             parameters: list("parameters", "parameter").iter().filter_map(Parameter::from_xml).collect(),
-            actions: list("actions", "action").iter().filter_map(Action::from_xml).collect(),
+            actions: actions.iter().filter_map(Action::from_xml).collect(),
             xml: root,
         })
     }
@@ -105,6 +112,11 @@ impl Description {
     pub fn host_argument(&self) -> Option<&'static str> {
         ["plug", "port"].into_iter().find(|name| self.parameter(name).is_some())
     }
+}
+
+/// Whether metadata is the output of cluster-glue's `stonith -m`.
+pub(crate) fn is_linux_ha_plugin(root: &Element) -> bool {
+    root.child("special").is_some_and(|special| special.attr("tag") == Some("heartbeat"))
 }
 
 fn text_of(element: &Element, child: &str) -> Option<String> {

@@ -11,10 +11,14 @@ use std::collections::BTreeMap;
 /// The default timeout of the `metadata` action.
 pub(crate) const DESCRIBE_TIMEOUT_MS: u64 = 10_000;
 
+/// The agent that runs Linux-HA's plugins, through cluster-glue's [`GLUE`].
+const LEGACY: &str = "fence_legacy";
+const GLUE: &str = "stonith";
+
 /// A fence agent action to execute.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Call<'a> {
-    /// `fence_…`.
+    /// `fence_…`, or a Linux-HA plugin.
     pub agent: &'a str,
     /// `off`, `reboot`, `monitor`, `list`, …
     pub action: &'a str,
@@ -71,7 +75,7 @@ pub fn options(call: &Call<'_>) -> Vec<(String, String)> {
         host_argument = name.filter(|name| {
             let configured = call.parameters.get(*name);
             // The wrapper of Linux-HA's plugins takes its target from `nodename` alone.
-            call.agent != "fence_legacy"
+            call.agent != LEGACY
                 && !name.eq_ignore_ascii_case("none")
                 && configured.is_none_or(|value| value.eq_ignore_ascii_case("dynamic"))
         });
@@ -91,6 +95,12 @@ pub fn options(call: &Call<'_>) -> Vec<(String, String)> {
 
 /// Builds the command for a call. Fails if the agent name is invalid.
 pub fn invocation(finder: &Finder, call: &Call<'_>) -> Result<Invocation, BadName> {
+    if finder.linux_ha_plugin(call.agent).is_some() {
+        let mut parameters = call.parameters.clone();
+        parameters.insert("plugin".to_owned(), call.agent.to_owned());
+        parameters.entry(GLUE.to_owned()).or_insert(finder.fence_agent(GLUE)?.display().to_string());
+        return invocation(finder, &Call { agent: LEGACY, parameters: &parameters, ..*call });
+    }
     let stdin = options(call).into_iter().map(|(name, value)| format!("{name}={value}\n")).collect();
     Ok(Invocation {
         program: finder.fence_agent(call.agent)?,
@@ -116,7 +126,12 @@ pub fn describe(finder: &Finder, agent: &str, timeout_ms: u64) -> Result<Invocat
         host_argument: None,
         timeout_ms,
     };
-    invocation(finder, &call)
+    let invocation = invocation(finder, &call)?;
+    if finder.linux_ha_plugin(agent).is_none() {
+        return Ok(invocation);
+    }
+    let arguments = ["-t", agent, "-m"].map(str::to_owned).into();
+    Ok(Invocation { program: finder.fence_agent(GLUE)?, arguments, stdin: String::new(), ..invocation })
 }
 
 /// Interprets the process's outcome. The exit code is not mapped to OCF: for `status`, 2 means that the target is
@@ -162,6 +177,9 @@ pub fn targets(list: &str) -> Vec<String> {
 /// cluster implements, and with the parameters that the fencer supplies marked optional.
 pub fn adjusted_metadata(description: &Description) -> xml::Element {
     let mut root = description.xml.clone();
+    if crate::describe::is_linux_ha_plugin(&root) {
+        return root;
+    }
     if let Some(parameters) = root.child_mut("parameters") {
         for parameter in parameters.elements_mut() {
             if matches!(parameter.attr("name"), Some("action" | "plug" | "port")) {

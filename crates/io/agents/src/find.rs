@@ -6,6 +6,9 @@ use std::collections::BTreeSet;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
+/// The modules of cluster-glue that only run the programs in the folder of their name.
+const PLUGIN_LOADERS: [&str; 2] = ["external", "rhcs"];
+
 /// The search paths for each agent class.
 #[derive(Clone, Debug)]
 pub struct Finder {
@@ -13,6 +16,8 @@ pub struct Finder {
     pub ocf_root: PathBuf,
     /// The directories with `fence_*` agents, in search order.
     pub fence_path: Vec<PathBuf>,
+    /// The directories with cluster-glue's fence plugins, in search order.
+    pub linux_ha_path: Vec<PathBuf>,
     /// The directory of init scripts.
     pub init: PathBuf,
     /// Access to systemd's units.
@@ -24,6 +29,7 @@ impl Default for Finder {
         Finder {
             ocf_root: PathBuf::from("/usr/lib/ocf"),
             fence_path: vec![PathBuf::from("/usr/sbin")],
+            linux_ha_path: library_folders("stonith/plugins"),
             init: PathBuf::from("/etc/init.d"),
             units: Units::default(),
         }
@@ -62,6 +68,37 @@ impl Finder {
         Ok(found.unwrap_or_else(|| Path::new("/usr/sbin").join(agent)))
     }
 
+    /// The file of a Linux-HA fence plugin such as `external/sbd`; `None` if there is none. As in Pacemaker, a fence agent
+    /// of the same name takes precedence.
+    pub fn linux_ha_plugin(&self, agent: &str) -> Option<PathBuf> {
+        if agent.starts_with("fence_") || self.fence_agent(agent).is_ok_and(|file| file.is_file()) {
+            return None;
+        }
+        let file = match agent.split_once('/') {
+            Some((loader, name)) if PLUGIN_LOADERS.contains(&loader) => {
+                format!("{loader}/{}", checked(name).ok()?)
+            }
+            None if !PLUGIN_LOADERS.contains(&agent) => format!("stonith2/{}.so", checked(agent).ok()?),
+            _ => return None,
+        };
+        self.linux_ha_path.iter().map(|folder| folder.join(&file)).find(|file| file.is_file())
+    }
+
+    fn linux_ha_plugins(&self) -> BTreeSet<String> {
+        let mut plugins = BTreeSet::new();
+        for folder in &self.linux_ha_path {
+            let modules = names(&folder.join("stonith2"), Path::is_file);
+            plugins.extend(modules.iter().filter_map(|name| name.strip_suffix(".so")).map(str::to_owned));
+            for loader in PLUGIN_LOADERS {
+                plugins.remove(loader);
+                plugins.extend(
+                    names(&folder.join(loader), is_program).iter().map(|name| format!("{loader}/{name}")),
+                );
+            }
+        }
+        plugins
+    }
+
     /// The path of an init script, which may not exist. `name` may be an absolute path.
     pub fn init_script(&self, name: &str) -> Result<PathBuf, BadName> {
         let (folder, file) = match name.rsplit_once('/') {
@@ -89,12 +126,18 @@ impl Finder {
         }
     }
 
-    /// Lists the fence agents, sorted by name.
+    /// Lists the fence agents and then the Linux-HA plugins, each sorted by name.
     pub fn fence_agents(&self) -> Vec<String> {
         let found = self.fence_path.iter().flat_map(|folder| names(folder, |path| path.is_file()));
         let sorted: BTreeSet<String> = found.filter(|name| name.starts_with("fence_")).collect();
-        sorted.into_iter().collect()
+        sorted.into_iter().chain(self.linux_ha_plugins()).collect()
     }
+}
+
+/// The places of a folder in the library directories of Debian, RHEL and SLES.
+fn library_folders(folder: &str) -> Vec<PathBuf> {
+    let multiarch = format!("/usr/lib/{}-linux-gnu", std::env::consts::ARCH);
+    ["/usr/lib", "/usr/lib64", &multiarch].map(|library| Path::new(library).join(folder)).into()
 }
 
 fn checked(name: &str) -> Result<&str, BadName> {

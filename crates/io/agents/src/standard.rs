@@ -171,7 +171,7 @@ impl Standard {
             Standard::Ocf => finder.ocf_agent(provider, agent),
             Standard::Service | Standard::Lsb => finder.init_script(agent),
             Standard::Systemd => return Ok(None),
-            Standard::Stonith => finder.fence_agent(agent),
+            Standard::Stonith => finder.linux_ha_plugin(agent).map_or_else(|| finder.fence_agent(agent), Ok),
         };
         file.map(Some)
     }

@@ -6,7 +6,7 @@ use crate::finding::Finding;
 use crate::finding::Severity::{Blocker, Unchecked, Warning};
 use crate::source::content;
 use crate::source::node::LocalNode;
-use agents::Standard;
+use agents::{Finder, Standard};
 use std::io::ErrorKind;
 use xml::Element;
 
@@ -50,7 +50,7 @@ const REMOVED_FILES: [&str; 12] = [
 pub fn check(config: &Element, node: Option<&LocalNode>, findings: &mut Vec<Finding>) {
     for element in config.descendants() {
         match element.name() {
-            "primitive" | "template" => findings.extend(check_agent(element)),
+            "primitive" | "template" => findings.extend(check_agent(element, node)),
             "alert" => findings.extend(node.and_then(|node| check_alert(element, node))),
             _ => continue,
         }
@@ -67,7 +67,7 @@ pub fn check(config: &Element, node: Option<&LocalNode>, findings: &mut Vec<Find
     }
 }
 
-fn check_agent(resource: &Element) -> Option<Finding> {
+fn check_agent(resource: &Element, node: Option<&LocalNode>) -> Option<Finding> {
     let (class, agent) = (resource.attr("class")?, resource.attr("type").unwrap_or_default());
     let what =
         format!("{} {}", if resource.name() == "template" { "Template" } else { "Resource" }, id(resource));
@@ -84,16 +84,11 @@ fn check_agent(resource: &Element) -> Option<Finding> {
                 remedy,
             ))
         }
-        // Pacemaker passes these to cluster-glue.
         Some(Standard::Stonith) if !agent.starts_with("fence_") && !agent.is_empty() => {
-            Some(Blocker.finding(
+            (!has_plugin(node?, agent)).then(|| Blocker.finding(
                 "linux-ha-plugin",
-                format!("{what} uses the Linux-HA fencing plugin {agent}, which Systole does not run"),
-                match agent {
-                    "external/sbd" => "Replace it with fence_sbd",
-                    "external/ipmi" => "Replace it with fence_ipmilan",
-                    _ => "Replace it with the device's fence_* agent",
-                },
+                format!("{what} uses the Linux-HA fencing plugin {agent}, but it or the program 'stonith' is not installed"),
+                "Install cluster-glue and the plugin's package, or use the device's fence_* agent",
             ))
         }
         Some(Standard::Ocf)
@@ -113,6 +108,14 @@ fn check_agent(resource: &Element) -> Option<Finding> {
         }
         Some(_) => None,
     }
+}
+
+fn has_plugin(node: &LocalNode, agent: &str) -> bool {
+    let mut finder = Finder::default();
+    for folder in &mut finder.linux_ha_path {
+        *folder = node.root.join(folder.strip_prefix("/").unwrap_or(folder));
+    }
+    finder.linux_ha_plugin(agent).is_some() && node.root.join("usr/sbin/stonith").is_file()
 }
 
 /// Copies of Pacemaker's `alert_snmp.sh.sample` name their OIDs through its MIB; ours uses numbers.

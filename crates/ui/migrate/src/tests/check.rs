@@ -199,6 +199,18 @@ fn configurations_are_judged() {
 }
 
 #[test]
+fn an_installed_linux_ha_plugin_is_no_blocker() {
+    let node = Node::new();
+    node.store(&Cib {
+        resources: "<primitive id='a' class='stonith' type='external/sbd'/>",
+        ..Cib::default()
+    });
+    node.write("usr/lib64/stonith/plugins/external/sbd", "");
+    node.program("stonith", "");
+    assert_eq!(node.check(&["--last", "0"]).problems(), []);
+}
+
+#[test]
 fn hosts_are_judged() {
     let watchdog =
         Cib { is_fenced: true, option: Some(("stonith-watchdog-timeout", "10s")), ..Cib::default() };

@@ -70,6 +70,12 @@ pub(super) fn validate(
 ) -> Result<(), Failure> {
     let mut validation =
         Validation { agent: agent.to_owned(), device, code: ExitCode::OK, stdout: None, stderr: None };
+    if Finder::from_environment().linux_ha_plugin(agent).is_some() {
+        validation.code = ExitCode::UNIMPLEMENT_FEATURE;
+        validation.stderr =
+            Some(format!("{agent} is a Linux-HA plugin, which cannot validate its parameters"));
+        return validation.told(out);
+    }
     // The agent may be missing or return no meta-data.
     let host_argument = match described(agent, timeout_s) {
         Ok(description) => description.host_argument().map(str::to_owned),
