@@ -127,6 +127,11 @@ impl CompatLevel {
         self >= Self::V3_0_0
     }
 
+    /// Resources of the class `nagios` are scheduled.
+    pub fn has_nagios_class(self) -> bool {
+        self < Self::V3_0_0
+    }
+
     /// `node_state` has timestamps in `in_ccm` and `crmd`, not words.
     pub fn has_state_timestamps(self) -> bool {
         self.0 >= FeatureSet::new(3, 18, 0)

@@ -18,6 +18,10 @@ pub struct Finder {
     pub fence_path: Vec<PathBuf>,
     /// The directories with cluster-glue's fence plugins, in search order.
     pub linux_ha_path: Vec<PathBuf>,
+    /// The directories with Nagios plugins, in search order.
+    pub nagios_path: Vec<PathBuf>,
+    /// The directory with their `NAME.xml`.
+    pub nagios_metadata: PathBuf,
     /// The directory of init scripts.
     pub init: PathBuf,
     /// Access to systemd's units.
@@ -30,6 +34,8 @@ impl Default for Finder {
             ocf_root: PathBuf::from("/usr/lib/ocf"),
             fence_path: vec![PathBuf::from("/usr/sbin")],
             linux_ha_path: library_folders("stonith/plugins"),
+            nagios_path: library_folders("nagios/plugins"),
+            nagios_metadata: PathBuf::from("/usr/share/nagios/plugins-metadata"),
             init: PathBuf::from("/etc/init.d"),
             units: Units::default(),
         }
@@ -106,6 +112,24 @@ impl Finder {
             _ => (self.init.clone(), name),
         };
         Ok(folder.join(checked(file)?))
+    }
+
+    /// The path of a Nagios plugin, which may not exist. `name` may be an absolute path.
+    pub(crate) fn nagios_plugin(&self, name: &str) -> Result<PathBuf, BadName> {
+        let name = if name.starts_with('/') { name } else { checked(name)? };
+        let mut places = self.nagios_path.iter().map(|folder| folder.join(name));
+        places.clone().find(|file| file.is_file()).or(places.next()).ok_or_else(|| BadName(name.to_owned()))
+    }
+
+    /// The path of a Nagios plugin's metadata, which may not exist.
+    pub(crate) fn nagios_description(&self, name: &str) -> Result<PathBuf, BadName> {
+        Ok(self.nagios_metadata.join(format!("{}.xml", checked(name)?)))
+    }
+
+    /// Lists the Nagios plugins that have metadata.
+    pub(crate) fn nagios_plugins(&self) -> Vec<String> {
+        let plugins = self.nagios_path.iter().flat_map(|folder| names(folder, is_program));
+        plugins.filter(|name| self.nagios_description(name).is_ok_and(|file| file.is_file())).collect()
     }
 
     /// Lists the init scripts, sorted by name.

@@ -30,6 +30,7 @@ pub mod fence;
 pub mod fence_lab;
 pub mod find;
 pub mod lsb;
+mod nagios;
 pub mod ocf;
 pub mod option_list;
 pub mod run;

@@ -24,16 +24,7 @@ const HEAD_BYTES: u64 = 64 << 10;
 /// Builds the command for a call. Fails if the script name is invalid.
 pub fn invocation(finder: &Finder, call: &Call<'_>) -> Result<Invocation, BadName> {
     let argument = if call.action == "monitor" { "status" } else { call.action };
-    Ok(Invocation {
-        program: finder.init_script(call.agent)?,
-        arguments: vec![argument.to_owned()],
-        environment: Vec::new(),
-        folder: "/".into(),
-        stdin: String::new(),
-        timeout_ms: call.timeout_ms,
-        spares_process_group: call.spares_process_group(),
-        user: None,
-    })
+    Ok(call.command(finder.init_script(call.agent)?, vec![argument.to_owned()]))
 }
 
 /// Maps the process's outcome to an OCF result.

@@ -5,13 +5,16 @@
 use crate::find::BadName;
 use crate::run::{self, KilledAgent};
 use crate::{
-    AgentEnvironment, DescribeError, Description, End, Finder, Invocation, Outcome, Verdict, fence, lsb, ocf,
-    verdict_without_code,
+    AgentEnvironment, DescribeError, Description, End, Finder, Invocation, Outcome, Verdict, fence, lsb,
+    nagios, ocf, verdict_without_code,
 };
 use model::{ExecStatus, OcfCode};
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+const NAGIOS_RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// An agent class: the `class` attribute of a resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -24,6 +27,8 @@ pub enum Standard {
     Lsb,
     /// Units of systemd.
     Systemd,
+    /// Monitoring plugins, which only the compatibility levels of Pacemaker 2.1 schedule.
+    Nagios,
     /// Fence agents, which only the fencer runs.
     Stonith,
 }
@@ -46,6 +51,20 @@ pub struct Call<'a> {
 }
 
 impl Call<'_> {
+    /// Builds the command for a program that takes only arguments.
+    pub(crate) fn command(&self, program: PathBuf, arguments: Vec<String>) -> Invocation {
+        Invocation {
+            program,
+            arguments,
+            environment: Vec::new(),
+            folder: "/".into(),
+            stdin: String::new(),
+            timeout_ms: self.timeout_ms,
+            spares_process_group: self.spares_process_group(),
+            user: None,
+        }
+    }
+
     /// Whether to spare the agent's process group when killing it, because the operation has `on-fail=block`.
     pub(crate) fn spares_process_group(&self) -> bool {
         let on_fail = self.parameters.get("CRM_meta_on_fail");
@@ -101,8 +120,14 @@ pub enum Execution {
 
 impl Standard {
     /// All classes, in the order in which tools list them.
-    pub const ALL: [Standard; 5] =
-        [Standard::Ocf, Standard::Service, Standard::Lsb, Standard::Systemd, Standard::Stonith];
+    pub const ALL: [Standard; 6] = [
+        Standard::Ocf,
+        Standard::Service,
+        Standard::Lsb,
+        Standard::Systemd,
+        Standard::Nagios,
+        Standard::Stonith,
+    ];
 
     /// Parses a class name, ignoring case; `None` if it is unknown.
     pub fn named(name: &str) -> Option<Standard> {
@@ -116,6 +141,7 @@ impl Standard {
             Standard::Service => "service",
             Standard::Lsb => "lsb",
             Standard::Systemd => "systemd",
+            Standard::Nagios => "nagios",
             Standard::Stonith => "stonith",
         }
     }
@@ -127,7 +153,7 @@ impl Standard {
 
     /// Whether the agents take parameters.
     pub const fn has_parameters(self) -> bool {
-        matches!(self, Standard::Ocf | Standard::Stonith)
+        matches!(self, Standard::Ocf | Standard::Nagios | Standard::Stonith)
     }
 
     /// Whether administrators may run the agents directly, bypassing the cluster.
@@ -140,6 +166,7 @@ impl Standard {
         match self {
             Standard::Ocf | Standard::Service | Standard::Lsb => true,
             Standard::Systemd => !finder.units.names().await.is_empty(),
+            Standard::Nagios => !finder.nagios_plugins().is_empty(),
             Standard::Stonith => !finder.fence_agents().is_empty(),
         }
     }
@@ -156,6 +183,7 @@ impl Standard {
             (Standard::Service, _) => [finder.init_scripts(), finder.units.names().await].concat(),
             (Standard::Lsb, _) => finder.init_scripts(),
             (Standard::Systemd, _) => finder.units.names().await,
+            (Standard::Nagios, _) => finder.nagios_plugins(),
             (Standard::Stonith, _) => finder.fence_agents(),
         }
     }
@@ -171,6 +199,7 @@ impl Standard {
             Standard::Ocf => finder.ocf_agent(provider, agent),
             Standard::Service | Standard::Lsb => finder.init_script(agent),
             Standard::Systemd => return Ok(None),
+            Standard::Nagios => finder.nagios_plugin(agent),
             Standard::Stonith => finder.linux_ha_plugin(agent).map_or_else(|| finder.fence_agent(agent), Ok),
         };
         file.map(Some)
@@ -221,10 +250,15 @@ impl Standard {
                 Ok(lsb::metadata(agent, &head.map_err(unreadable)?))
             }
             Standard::Systemd => finder.units.metadata(agent).await,
+            Standard::Nagios => {
+                let file = finder.nagios_description(agent)?;
+                lsb::head_of(&file)
+                    .map_err(|error| DescribeError::NotRun(format!("{}: {error}", file.display())))
+            }
         }
     }
 
-    /// Returns the execution method for a call, or the result with which it is rejected. Resolve `service` first,
+    /// Returns the execution method for a call, or its result if nothing is to be run. Resolve `service` first,
     /// with [`Standard::resolved`].
     pub fn execution(self, finder: &Finder, call: &Call<'_>) -> Result<Execution, Verdict> {
         match self {
@@ -241,6 +275,7 @@ impl Standard {
                 Ok(Execution::Program(lsb::invocation(finder, call)?, lsb::verdict))
             }
             Standard::Systemd => Ok(Execution::Unit),
+            Standard::Nagios => nagios::execution(finder, call),
             Standard::Stonith => {
                 let reason = "Fence devices are used by the fencer only";
                 Err(Verdict::refusal(OcfCode::UNIMPLEMENT_FEATURE, ExecStatus::NotSupported, reason))
@@ -256,16 +291,32 @@ impl Standard {
         call: &Call<'_>,
         cancel: impl Future<Output = ()>,
     ) -> CallResult {
-        let (invocation, judge) = match self.resolved(finder, call.agent).await.execution(finder, call) {
+        let (mut invocation, judge) = match self.resolved(finder, call.agent).await.execution(finder, call) {
             Ok(Execution::Program(invocation, judge)) => (surroundings.apply(invocation), judge),
             Ok(Execution::Unit) => return finder.units.run(call, cancel).await,
             Err(refusal) => return refusal.into(),
         };
         let ledger = surroundings.ledger().map(|ledger| (ledger, call));
-        let (outcome, survivors) = run::watch(&invocation, ledger, cancel).await;
-        let verdict = judge(call.action, &invocation, &outcome);
-        let Outcome { pid, stdout, stderr, .. } = outcome;
-        CallResult { verdict, pid, stdout, stderr, survivors }
+        let (mut cancel, began) = (std::pin::pin!(cancel), Instant::now());
+        loop {
+            let (outcome, survivors) = run::watch(&invocation, ledger, cancel.as_mut()).await;
+            let verdict = judge(call.action, &invocation, &outcome);
+            // A Nagios resource has started once its check passes; the watched machine may still be booting.
+            let is_waiting = (self, call.action, verdict.status)
+                == (Standard::Nagios, "start", ExecStatus::Done)
+                && verdict.rc != OcfCode::OK;
+            let Outcome { pid, stdout, stderr, .. } = outcome;
+            let result = CallResult { verdict, pid, stdout, stderr, survivors };
+            let left =
+                Duration::from_millis(call.timeout_ms).saturating_sub(began.elapsed() + NAGIOS_RETRY_PAUSE);
+            invocation.timeout_ms = u64::try_from(left.as_millis()).unwrap_or(u64::MAX);
+            if !is_waiting
+                || invocation.timeout_ms == 0
+                || tokio::time::timeout(NAGIOS_RETRY_PAUSE, cancel.as_mut()).await.is_ok()
+            {
+                return result;
+            }
+        }
     }
 }
 

@@ -511,3 +511,28 @@ async fn an_agent_that_cannot_describe_itself_is_not_asked_each_time() {
     drop(file);
     assert_eq!((ask().await, asked()), (error, 2));
 }
+
+#[tokio::test]
+async fn a_nagios_plugin_starts_when_its_check_passes() {
+    // Passes only at its second check.
+    let script = "#!/bin/sh\n[ $1 = --version ] && exit\necho >> $2\n[ $(wc -l < $2) = 2 ] || exit 2\n";
+    let lab = Lab::with_agent("check", script, 0o755);
+    let finder = Finder { nagios_path: vec![lab.path("ocf/resource.d/test")], ..Finder::default() };
+    for (action, interval, rc) in [
+        ("monitor", "0", OcfCode::NOT_RUNNING),
+        ("start", "0", OcfCode::OK),
+        ("monitor", "1000", OcfCode::UNKNOWN_ERROR),
+        ("stop", "0", OcfCode::OK),
+    ] {
+        let parameters = &BTreeMap::from([
+            ("CRM_meta_interval".to_owned(), interval.to_owned()),
+            ("file".to_owned(), lab.path("checks").display().to_string()),
+        ]);
+        let call =
+            Call { provider: "", agent: "check", resource: "r", action, parameters, timeout_ms: 600_000 };
+        let result = Standard::Nagios
+            .run(&finder, &AgentEnvironment::with(Vec::new()), &call, std::future::pending())
+            .await;
+        assert_eq!(result.verdict.rc, rc, "{action} {interval}");
+    }
+}

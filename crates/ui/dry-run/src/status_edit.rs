@@ -307,7 +307,7 @@ fn check_agent(state: &Element, resource: &str, agent: &AgentRef) -> Result<(), 
     };
     match class.to_ascii_lowercase().as_str() {
         "ocf" if agent.provider.is_none() => Err(HistoryError::NoProvider { resource }),
-        "ocf" | "stonith" | "service" | "systemd" | "lsb" => Ok(()),
+        "ocf" | "stonith" | "service" | "systemd" | "lsb" | "nagios" => Ok(()),
         _ => Err(HistoryError::BadClass { resource, class: class.clone() }),
     }
 }

@@ -7,6 +7,7 @@
 use super::{Event, UpgradeError, steps, upgrade, walk};
 use crate::schema::SchemaVersion;
 use model::CompatLevel;
+use std::collections::BTreeSet;
 use std::fmt;
 use xml::Element;
 
@@ -54,14 +55,44 @@ impl fmt::Display for Unacceptable {
 }
 
 /// Upgrades a CIB to the level's newest major schema version. A CIB that already declares it is not
-/// validated.
+/// validated. Nagios resources stay if the CIB's own level has them; it then declares the last schema that does.
 pub fn acceptable(cib: &Element, compat: CompatLevel) -> Result<Acceptable, Unacceptable> {
+    let has_nagios = crate::compat::level_of(cib).is_some_and(CompatLevel::has_nagios_class);
+    let resources = cib.descend(&["configuration", "resources"]).filter(|_| has_nagios);
+    let resources = resources.into_iter().flat_map(Element::descendants);
+    let nagios: BTreeSet<&str> =
+        resources.filter(|it| it.attr("class") == Some("nagios")).filter_map(Element::id).collect();
+    if nagios.is_empty() {
+        return transformed(cib, compat);
+    }
+    // The transforms keep `lsb`, whose syntax is the same.
+    let accepted = transformed(&with_class(cib.clone(), &nagios, "lsb"), compat)?;
+    let mut cib = with_class(accepted.cib, &nagios, "nagios");
+    if accepted.upgraded.is_some() {
+        // The result must be valid for those who check or save it.
+        cib.set_attr("validate-with", SchemaVersion::newest(CompatLevel::V2_1_10).to_string());
+    }
+    Ok(Acceptable { cib, ..accepted })
+}
+
+fn with_class(mut cib: Element, ids: &BTreeSet<&str>, class: &str) -> Element {
+    let mut open = vec![cib.child_or_insert("configuration").child_or_insert("resources")];
+    while let Some(element) = open.pop() {
+        if element.attr("class").is_some() && element.id().is_some_and(|id| ids.contains(id)) {
+            element.set_attr("class", class);
+        }
+        open.extend(element.elements_mut());
+    }
+    cib
+}
+
+fn transformed(cib: &Element, compat: CompatLevel) -> Result<Acceptable, Unacceptable> {
     let newest = SchemaVersion::newest(compat);
     let needed = SchemaVersion::new(newest.major(), 0).unwrap_or(newest);
     let new = upgrade_if_older(cib, needed, compat);
     match (new.from, new.to) {
         (None, _) if new.error.is_none() => {
-            let cib = without_masters(cib, needed).unwrap_or(new.cib);
+            let cib = without_legacy_syntax(cib, needed).unwrap_or(new.cib);
             Ok(Acceptable { cib, upgraded: None, unchecked: true, events: new.events })
         }
         (Some(from), Some(to)) if to >= needed && new.error.is_none() => {
@@ -82,10 +113,12 @@ pub fn acceptable(cib: &Element, compat: CompatLevel) -> Result<Acceptable, Unac
     }
 }
 
-/// Transforms a CIB without validation that has a `<master>`, which would otherwise be ignored; `None` for any other.
+/// Transforms a CIB without validation that has syntax that would otherwise be misread; `None` for any other.
 /// Pacemaker 2.1 reads it, and agents turn validation off in their copies of the CIB.
-fn without_masters(cib: &Element, needed: SchemaVersion) -> Option<Element> {
-    cib.descend(&["configuration", "resources", "master"])
+fn without_legacy_syntax(cib: &Element, needed: SchemaVersion) -> Option<Element> {
+    cib.child("configuration")?
+        .descendants()
+        .find(|element| is_legacy(element))
         .filter(|_| !walk::deeper_than(cib, walk::MAX_DEPTH))?;
     let last_with_masters = SchemaVersion::new(3, 10).filter(|version| *version < needed)?;
     let new = steps(last_with_masters)
@@ -93,6 +126,19 @@ fn without_masters(cib: &Element, needed: SchemaVersion) -> Option<Element> {
         .try_fold(cib.clone(), |cib, step| step.run(&cib, &mut Vec::new()).ok())?;
     // The steps declare their schema, which nothing has checked.
     Some(new.with_attr("validate-with", "none"))
+}
+
+fn is_legacy(element: &Element) -> bool {
+    match element.name() {
+        "master" | "lifetime" => true,
+        "node" => element.attr("type") == Some("ping"),
+        "rsc_location" => element.elements_named("rule").nth(1).is_some(),
+        "nvpair" => element.attr("name").is_some_and(|name| {
+            element.attr("id-ref").is_some()
+                || (name, element.attr("value")) == ("stonith-action", Some("poweroff"))
+        }),
+        _ => element.attr("masters").is_some(),
+    }
 }
 
 fn upgrade_if_older(cib: &Element, needed: SchemaVersion, compat: CompatLevel) -> super::Upgraded {

@@ -24,6 +24,13 @@ pub use fencing::FENCING_PARAMETERS;
 pub use key::{Key, Source, Text, Value};
 pub use meta::PRIMITIVE_META_ATTRIBUTES;
 
+/// Names of cluster options that Pacemaker 2.1 reads but no release lists, each with the current one.
+pub const RETIRED_NAMES: [(&str, &str); 3] = [
+    ("crmd-finalization-timeout", cluster::JOIN_FINALIZATION_TIMEOUT.name()),
+    ("crmd-integration-timeout", cluster::JOIN_INTEGRATION_TIMEOUT.name()),
+    ("crmd-transition-delay", cluster::TRANSITION_DELAY.name()),
+];
+
 /// The type of an option's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {

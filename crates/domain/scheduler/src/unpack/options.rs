@@ -110,6 +110,12 @@ impl<'a> OptionReader<'a> {
             self.report.recheck_at(self.cluster, when);
         }
         self.report.add_rule_issues(effects.issues);
+        // The controller reads its options here too, from a CIB that no upgrade has renamed them in.
+        for (retired, name) in model::options::RETIRED_NAMES {
+            if let Some(value) = values.get(retired).filter(|_| !values.contains_key(name)).cloned() {
+                values.insert(Arc::from(name), value);
+            }
+        }
         let used = USED.iter().map(|info| (info, info.default));
         for (info, default) in used.chain(VALIDATED.iter().map(|info| (info, None))) {
             let (name, older) = (info.name, info.alias.unwrap_or_default());
@@ -207,5 +213,16 @@ impl<'a> OptionReader<'a> {
                 .flat_map(|d| d.elements_named("meta_attributes"))
                 .flat_map(Element::elements)
                 .any(asks)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn retired_names_are_read() {
+        let cib = "<cib><configuration><crm_config><cluster_property_set id='s'>
+            <nvpair id='p' name='crmd-transition-delay' value='2s'/></cluster_property_set></crm_config></configuration></cib>";
+        let (cluster, _) = crate::unpack(&xml::parse(cib).unwrap(), model::WallTime::default());
+        assert_eq!(cluster.options.value("transition-delay"), Some("2s"));
     }
 }

@@ -74,7 +74,6 @@ fn check_agent(resource: &Element, node: Option<&LocalNode>) -> Option<Finding> 
     match Standard::named(class) {
         None => {
             let remedy = match class.to_ascii_lowercase().as_str() {
-                "nagios" => "Call the plugin from an OCF agent, or remove the resource",
                 "upstart" => "Use class systemd or lsb",
                 _ => "Use an agent of class ocf, systemd, lsb or service",
             };

@@ -43,7 +43,7 @@ pub fn check(
     if cib.attr("validate-with") == Some("none") {
         findings.push(Blocker.finding(
             "schema",
-            "Schema validation is disabled (validate-with=\"none\"), so Systole cannot convert older syntax such as <master>",
+            "Schema validation is disabled (validate-with=\"none\"), so it is unknown whether Systole reads all of the configuration",
             "Set validate-with to a schema that the configuration follows, with 'cibadmin --modify'",
         ));
     }

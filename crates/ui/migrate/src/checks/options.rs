@@ -11,13 +11,6 @@ use model::options::cluster as option;
 use scheduler::{Cluster, NodeKind, QuorumPolicy};
 use xml::Element;
 
-/// Names that Pacemaker 2.1's controller accepts and ours does not, each with the current one.
-const RENAMED: [(&str, &str); 3] = [
-    ("crmd-finalization-timeout", "join-finalization-timeout"),
-    ("crmd-integration-timeout", "join-integration-timeout"),
-    ("crmd-transition-delay", "transition-delay"),
-];
-
 /// `config` is the configuration as it is stored, before the scheduler's upgrade.
 pub fn check(
     cluster: &Cluster,
@@ -28,13 +21,6 @@ pub fn check(
 ) {
     let is_set =
         |option: &str| config.child("crm_config").into_iter().flat_map(pairs).any(|(name, _)| name == option);
-    for (old, new) in RENAMED.into_iter().filter(|(old, new)| is_set(old) && !is_set(new)) {
-        findings.push(Warning.finding(
-            "option",
-            format!("Systole ignores the cluster option {old}"),
-            format!("Rename it to {new}"),
-        ));
-    }
     if level.is_some_and(|level| level < CompatLevel::V3_0_2) {
         for name in NEW_OPTION_NAMES.into_iter().filter(|&name| is_set(name)) {
             let text =

@@ -139,7 +139,7 @@ fn an_unreadable_folder_does_not_hide_a_blocker() {
     fs::remove_dir(node.root().join("var/lib/pacemaker/pengine")).unwrap();
     let result = node.check(&["--last", "0"]);
     assert_eq!((result.code, result.problems()), (UNCHECKED, vec![("unchecked", "unreadable")]));
-    node.store(&Cib { resources: "<primitive id='a' class='nagios' type='check_http'/>", ..Cib::default() });
+    node.store(&Cib { resources: "<primitive id='a' class='upstart' type='x'/>", ..Cib::default() });
     let result = node.check(&["--last", "0"]);
     assert_eq!(
         (result.code, result.problems()),
@@ -182,7 +182,8 @@ fn configurations_are_judged() {
         ),
         (resources(unique), Some(("blocker", "changed-default"))),
         (resources("<zoo id='z'/>"), Some(("blocker", "schema"))),
-        (option("crmd-transition-delay", "2s"), Some(("warning", "option"))),
+        (option("crmd-transition-delay", "2s"), None),
+        (resources("<primitive id='a' class='nagios' type='check_http'/>"), None),
         (option("remove-after-stop", "true"), Some(("warning", "unsupported"))),
         (option("fencing-timeout", "5s"), Some(("blocker", "new-option"))),
         (option("maintenance-mode", "true"), Some(("warning", "maintenance-mode"))),

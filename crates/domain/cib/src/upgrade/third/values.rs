@@ -7,15 +7,9 @@
 use super::{CHANGED, id, marked_changed};
 use crate::upgrade::note::Note;
 use crate::upgrade::walk::{self, Ancestors, Transform, descend, descend_in_order};
+use model::options::RETIRED_NAMES;
 use std::cmp::Ordering;
 use xml::{Element, Node};
-
-/// The old and new names of cluster properties.
-const RENAMED_PROPERTIES: [(&str, &str); 3] = [
-    ("crmd-finalization-timeout", "join-finalization-timeout"),
-    ("crmd-integration-timeout", "join-integration-timeout"),
-    ("crmd-transition-delay", "transition-delay"),
-];
 
 /// The highest index that a level of fencing can have.
 const LAST_FENCING_LEVEL: f64 = 9.0;
@@ -59,7 +53,7 @@ impl Values<'_> {
         if !is_property {
             return Some(pair.clone());
         }
-        if let Some((_, new)) = RENAMED_PROPERTIES.iter().find(|(old, _)| *old == name) {
+        if let Some((_, new)) = RETIRED_NAMES.iter().find(|(old, _)| *old == name) {
             return Some(marked_changed(pair.clone().with_attr("name", new)));
         }
         if name == "stonith-action" && value == "poweroff" {
