@@ -62,7 +62,7 @@ const ALLOWED: &[(&str, &str)] = &[
         "model xml cib rules graph messages scheduler advice shell-quoting compat agents ipc diagnostics \
          cib-client output status progress dry-run reports operations",
     ),
-    ("migrate", "model xml cib graph scheduler compat archive agents runtime cib-client output tools"),
+    ("migrate", "model advice xml cib graph scheduler compat archive agents runtime cib-client output tools"),
     ("admin", "model xml cib merge messages advice diagnostics cib-client output reports operations tools"),
     ("tune", "model xml messages sys compat ipc cluster runtime diagnostics cib-client output tools"),
     ("timeline", "model xml cib history archive cib-client tools"),

@@ -4,16 +4,16 @@
 //! The scheduler upgrades each CIB to schema 4.0 in memory. That converts `<master>`, location constraints with several
 //! rules or a lifetime, and ping nodes without loss; the upgrade's own notes name what it drops.
 
-use super::{id, pairs};
+use super::id;
 use crate::finding::Finding;
 use crate::finding::Severity::{Blocker, Warning};
 use crate::replay::own;
+use advice::lint::{ChangeKind, changes_since};
 use cib::upgrade::Note;
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
-use model::options::meta;
-use model::{CompatLevel, WallTime, lenient};
-use scheduler::{About, Cluster, Severity, Variant};
+use model::{CompatLevel, WallTime};
+use scheduler::{About, Cluster, Severity};
 use xml::Element;
 
 /// The number of validation errors, and of scheduler errors, that are reported.
@@ -63,9 +63,21 @@ pub fn check(
             "Correct it; Pacemaker 2 may use a default where Systole ignores the entry",
         )
     }));
-    if level.is_none_or(|level| level < CompatLevel::V3_0_0) {
-        check_changed_defaults(&cluster, config, findings);
-    }
+    let level = level.unwrap_or(CompatLevel::OLDEST);
+    findings.extend(changes_since(level, &cluster).into_iter().map(|change| {
+        let check = match change.kind {
+            ChangeKind::NewOption => "new-option",
+            ChangeKind::Default => "changed-default",
+            ChangeKind::Meaning => "changed-meaning",
+        };
+        Blocker.finding(check, change.fact, change.remedy)
+    }));
+    // ACLs apply to the stored CIB, which is not upgraded.
+    findings.extend(config.descend(&["acls", "acl_user"]).map(|user| {
+        let text =
+            format!("The ACLs of {} have the syntax of schema 1, which grants nothing in Systole", id(user));
+        Blocker.finding("changed-meaning", text, "Convert them with 'cibadmin --upgrade --force'")
+    }));
     Some(cluster)
 }
 
@@ -94,7 +106,7 @@ fn dropped(note: &Note) -> Option<Finding> {
             "Delete the option".to_owned(),
         ),
         Note::MetaAttribute { name, set, instead } => {
-            (Warning, format!("Systole ignores the meta-attribute {name} in {set}"), format!("Use {instead}"))
+            (Blocker, format!("Systole ignores the meta-attribute {name} in {set}"), format!("Use {instead}"))
         }
         // The agent check names resources of dropped classes. ACLs apply to the stored CIB, which is not upgraded.
         // Pacemaker 2.1 applies the older transforms too.
@@ -131,40 +143,6 @@ fn check_date_rules(config: &Element, zone: Option<TimeZone>, findings: &mut Vec
             "Give start and end a UTC offset; rewrite a date_spec in UTC when the DC has changed over",
         )
     }));
-}
-
-/// Changes of Pacemaker 3.0.0 that no schema transform covers (its ChangeLog.md, "CIB").
-fn check_changed_defaults(cluster: &Cluster, config: &Element, findings: &mut Vec<Finding>) {
-    let sets_unique =
-        |element: &Element| pairs(element).any(|(name, _)| name == meta::GLOBALLY_UNIQUE.name());
-    let has_default = config.child("rsc_defaults").is_some_and(sets_unique);
-    let clones = cluster
-        .resources
-        .iter()
-        .filter(|resource| resource.variant == Variant::Clone && resource.parent.is_none());
-    for clone in clones.filter(|clone| clone.state.unique && !has_default && !sets_unique(&clone.xml)) {
-        findings.push(Blocker.finding(
-            "changed-default",
-            format!(
-                "Clone {} has clone-node-max above 1, so Systole would make it globally unique",
-                clone.id
-            ),
-            "Set its globally-unique meta-attribute to false",
-        ));
-    }
-    let is_negative = |value: &str| lenient::parse_score(value).is_some_and(|score| score.value() < 0);
-    for set in config.descendants().filter(|element| element.name() == "meta_attributes") {
-        if pairs(set).any(|(name, value)| name == meta::MIGRATION_THRESHOLD.name() && is_negative(value)) {
-            findings.push(Warning.finding(
-                "changed-default",
-                format!(
-                    "migration-threshold in {} is negative; Pacemaker 2 uses 1, and Systole INFINITY",
-                    id(set)
-                ),
-                "Set it to 1",
-            ));
-        }
-    }
 }
 
 #[cfg(test)]

@@ -4,7 +4,6 @@
 use super::pairs;
 use crate::finding::Finding;
 use crate::finding::Severity::{Blocker, Note, Warning};
-use crate::replay::NEW_OPTION_NAMES;
 use crate::source::Facts;
 use model::CompatLevel;
 use model::options::cluster as option;
@@ -21,13 +20,6 @@ pub fn check(
 ) {
     let is_set =
         |option: &str| config.child("crm_config").into_iter().flat_map(pairs).any(|(name, _)| name == option);
-    if level.is_some_and(|level| level < CompatLevel::V3_0_2) {
-        for name in NEW_OPTION_NAMES.into_iter().filter(|&name| is_set(name)) {
-            let text =
-                format!("This Pacemaker ignores the cluster option {name}, and Systole would apply it");
-            findings.push(Blocker.finding("new-option", text, "Delete the option"));
-        }
-    }
     if is_set(option::CLUSTER_IPC_LIMIT.name()) {
         findings.push(Note.finding("option", "Systole ignores the cluster option cluster-ipc-limit", ""));
     }

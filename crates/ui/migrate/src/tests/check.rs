@@ -212,6 +212,37 @@ fn an_installed_linux_ha_plugin_is_no_blocker() {
 }
 
 #[test]
+fn changed_meanings_block_until_they_are_rewritten() {
+    let rule = |score: &str, condition: &str| {
+        format!("<rsc_location id='l' rsc='a'><rule id='r' {score}>{condition}</rule></rsc_location>")
+    };
+    let defined = |name: &str| format!("<expression id='e' attribute='{name}' operation='defined'/>");
+    let meta = |name: &str, value: &str| {
+        format!("<meta_attributes id='m'><nvpair id='p' name='{name}' value='{value}'/></meta_attributes>")
+    };
+    let date = "<date_expression id='d' operation='in_range' start='2020-01-01 00:00:00Z' end='never'/>";
+    let timeout = "<operations><op id='op' name='start' interval='0' timeout='0'/></operations>";
+    let node = Node::new();
+    for (settings, constraints, expected) in [
+        (String::new(), rule("score-attribute='x'", &defined("#uname")), Some("changed-meaning")),
+        (String::new(), rule("score-attribute='x'", &defined("x")), None),
+        (String::new(), rule("score='1'", &defined("#role")), Some("changed-meaning")),
+        (String::new(), rule("score='1'", date), Some("changed-meaning")),
+        (timeout.to_owned(), String::new(), Some("changed-meaning")),
+        (meta("migration-threshold", "-1"), String::new(), Some("changed-default")),
+        (meta("restart-type", "restart"), String::new(), Some("unsupported")),
+        (meta("allow-unhealthy-nodes", "true"), String::new(), None),
+    ] {
+        let resources = format!("<primitive id='a' class='lsb' type='a'>{settings}</primitive>");
+        let cib = Cib { resources: resources.leak(), constraints: constraints.leak(), ..Cib::default() };
+        node.store(&cib);
+        let result = node.check(&["--last", "0"]);
+        let blocker = result.problems().into_iter().find(|(severity, _)| *severity == "blocker");
+        assert_eq!(blocker.map(|(_, check)| check), expected, "{cib}");
+    }
+}
+
+#[test]
 fn hosts_are_judged() {
     let watchdog =
         Cib { is_fenced: true, option: Some(("stonith-watchdog-timeout", "10s")), ..Cib::default() };

@@ -71,7 +71,7 @@ pub(super) const RULES: &[Rule] = &[
         name: "fencing-by-watchdog",
         severity: Severity::Danger,
         consequence: "a node without SBD leaves the cluster, because its peers would treat it as fenced while it is still running",
-        remedy: "start SBD on every node, or set fencing-watchdog-timeout=0",
+        remedy: "start SBD on every node, or set this option to 0",
         check: by_watchdog,
     },
 ];
@@ -156,8 +156,9 @@ fn obsolete_option(facts: &Facts<'_>, found: &mut Vec<Found>) {
     for pair in facts.properties() {
         let Some(name) = pair.attr("name") else { continue };
         let Some(option) = model::options::cluster_option(name) else { continue };
-        // Releases before 3.0.2 accept only the "stonith" names.
-        if option.alias == Some(name) && !name.starts_with("stonith") {
+        // Releases before 3.0.2 accept only the old names, and the shells still write those with "stonith".
+        let has_new_names = cib::compat::level_of(facts.cib).unwrap_or_default().reports_deprecations();
+        if has_new_names && option.alias == Some(name) && !name.starts_with("stonith") {
             found.push(at(pair, format!("{name} has been renamed to {}", option.name)));
         } else if option.audience == model::options::Audience::Deprecated {
             found.push(at(pair, format!("{name} is deprecated")));
@@ -172,7 +173,10 @@ fn by_watchdog(facts: &Facts<'_>, found: &mut Vec<Found>) {
     }
     let value = pair.attr("value").unwrap_or_default();
     if value.trim_start().starts_with('-') || ms(Some(value)).is_some_and(|ms| ms != 0) {
-        found.push(at(pair, format!("fencing-watchdog-timeout is {value}, but SBD is not running")));
+        found.push(at(
+            pair,
+            format!("{} is {value}, but SBD is not running", pair.attr("name").unwrap_or_default()),
+        ));
     }
 }
 

@@ -13,7 +13,7 @@ pub(super) const RULES: &[Rule] = &[
         name: "fencing-disabled",
         severity: Severity::Danger,
         consequence: "resources are recovered while a lost node may still be running them, which can corrupt shared data",
-        remedy: "configure a fence device for every node, then set fencing-enabled=true",
+        remedy: "configure a fence device for every node, then set stonith-enabled=true and delete any fencing-enabled",
         check: disabled,
     },
     Rule {
@@ -69,7 +69,7 @@ pub(super) const RULES: &[Rule] = &[
         name: "fencing-timeout-too-short",
         severity: Severity::Warning,
         consequence: "fencing may time out before the device has finished",
-        remedy: "raise fencing-timeout above the device's timeout plus its delay",
+        remedy: "raise stonith-timeout (or fencing-timeout, if that is set) above the device's timeout plus its delay",
         check: short_timeout,
     },
     Rule {
@@ -212,7 +212,7 @@ fn short_timeout(facts: &Facts<'_>, found: &mut Vec<Found>) {
             let Some(own) = ms(parameter(&parameter_name)) else { continue };
             if own.saturating_add(delays) > whole {
                 let text = format!(
-                    "{}: {parameter_name} is {} s{}, and fencing-timeout is {} s",
+                    "{}: {parameter_name} is {} s{}, and the fencing timeout is {} s",
                     name(device),
                     own / 1000,
                     if delays > 0 {

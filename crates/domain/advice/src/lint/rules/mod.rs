@@ -12,6 +12,7 @@ mod operations;
 mod options;
 mod parameters;
 mod references;
+pub(super) mod releases;
 mod roles;
 mod sbd;
 mod size;
@@ -32,6 +33,7 @@ pub(super) const ALL: &[&[Rule]] = &[
     references::RULES,
     roles::RULES,
     agents::RULES,
+    releases::RULES,
     verifier::RULES,
     options::RULES,
     parameters::RULES,

@@ -148,7 +148,9 @@ fn is_monitor(operation: &Operation<'_>) -> bool {
 
 fn no_monitor(facts: &Facts<'_>, found: &mut Vec<Found>) {
     for primitive in facts.primitives().filter(|primitive| facts.class(primitive) != "stonith") {
-        if !facts.operations(primitive).iter().any(is_monitor) {
+        // ocf_suse_SAPStartSrv(7) forbids one: its recovery would restart the SAP instance.
+        let is_forbidden = facts.agent_of(primitive).is_some_and(|(.., agent)| agent == "SAPStartSrv");
+        if !is_forbidden && !facts.operations(primitive).iter().any(is_monitor) {
             found.push(at(primitive, format!("{} has no recurring monitor", name(primitive))));
         }
     }

@@ -36,11 +36,12 @@ const CAUSED_BY: [(&str, &str); 7] = [
     ("no fencing resources have been defined", "SL002"),
     (UNFENCEABLE, "SL002"),
     ("data integrity cannot be guaranteed", "SL002"),
-    ("Support for legacy name", "SL013"),
+    (LEGACY_NAME, "SL013"),
 ];
 /// Parts of the scheduler's messages, each with a rule that may report the same element.
 const SAME_AS: [(&str, &str); 2] =
     [("is duplicate of", "SL021"), ("is not a valid resource or tag", "SL060")];
+const LEGACY_NAME: &str = "Support for legacy name";
 const UNFENCEABLE: &str = "is unclean but cannot be fenced";
 
 /// The attributes that hold an ID.
@@ -59,6 +60,10 @@ fn rejected(facts: &Facts<'_>, found: &mut Vec<Found>) {
 
 fn deprecated(facts: &Facts<'_>, found: &mut Vec<Found>) {
     pass_on(facts, About::Deprecation, found);
+    // Below that level, the new names are what SL085 warns of.
+    if !cib::compat::level_of(facts.cib).unwrap_or_default().reports_deprecations() {
+        found.retain(|found| !found.text.starts_with(LEGACY_NAME));
+    }
 }
 
 fn pass_on(facts: &Facts<'_>, about: About, found: &mut Vec<Found>) {
