@@ -34,7 +34,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("cluster", "model xml messages ipc"),
     ("runtime", "model xml messages sys compat ipc cluster"),
     ("diagnostics", "model xml scheduler ipc"),
-    ("cib-client", "model xml cib messages scheduler compat archive ipc remote diagnostics merge"),
+    ("cib-client", "model rules xml cib messages scheduler compat archive ipc remote diagnostics merge"),
     // daemons: none depends on another
     ("attrd", "model xml cib rules messages election alerts runtime"),
     ("based", "model xml cib messages history agents ipc remote runtime merge"),
@@ -43,7 +43,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("fenced", "model xml rules messages scheduler fencing-topology history agents runtime"),
     ("pacemakerd", "model xml messages sys compat ipc cluster runtime"),
     ("sbd", "model xml cib messages scheduler sys ipc cluster runtime"),
-    ("schedulerd", "model xml cib graph messages scheduler agents runtime"),
+    ("schedulerd", "model rules xml cib graph messages scheduler agents runtime"),
     // ui: `watch`, `web` and `top` must not depend on `tools`
     ("output", "model xml rules shell-quoting diagnostics"),
     ("status", "model xml messages scheduler cib-client output"),
@@ -62,7 +62,10 @@ const ALLOWED: &[(&str, &str)] = &[
         "model xml cib rules graph messages scheduler advice shell-quoting compat agents ipc diagnostics \
          cib-client output status progress dry-run reports operations",
     ),
-    ("migrate", "model advice xml cib graph scheduler compat archive agents runtime cib-client output tools"),
+    (
+        "migrate",
+        "model rules advice xml cib graph scheduler compat archive agents runtime cib-client output tools",
+    ),
     ("admin", "model xml cib merge messages advice diagnostics cib-client output reports operations tools"),
     ("tune", "model xml messages sys compat ipc cluster runtime diagnostics cib-client output tools"),
     ("timeline", "model xml cib history archive cib-client tools"),

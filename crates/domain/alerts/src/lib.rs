@@ -6,11 +6,10 @@
 
 mod configured;
 mod event;
-mod local_time;
 mod timestamp;
 
 pub use event::{Event, EventKind};
-pub use local_time::LocalTime;
+pub use rules::LocalTime;
 
 use configured::Recipient;
 use messages::execd::Alert;

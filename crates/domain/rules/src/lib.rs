@@ -24,6 +24,7 @@ mod check;
 mod condition;
 mod error;
 mod input;
+mod local_time;
 mod number;
 mod pattern;
 #[cfg(test)]
@@ -36,6 +37,7 @@ pub use check::{CheckRefusal, Checked, Checker};
 pub use condition::{Evaluation, RuleScore, Verdict, evaluate, role_of, score_of};
 pub use error::{RuleError, RuleProblem};
 pub use input::{Input, Values, resolve};
+pub use local_time::{LocalTime, utc_offset_s, with_utc_offset};
 pub use pattern::{Pattern, PatternError, Submatches};
 pub use time::{
     DateForm, DateTime, MAX_YEAR, Period, Recurrence, TimeError, TimeErrorKind, WeekDate, days_in_month,

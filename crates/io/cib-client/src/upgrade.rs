@@ -20,7 +20,7 @@ pub fn acceptable(cib: &Element, mut report: impl FnMut(String)) -> Result<Eleme
                         .to_owned(),
                 );
             }
-            Ok(accepted.cib)
+            Ok(in_rule_time(accepted.cib))
         }
         Err(refusal) => {
             report_events(&refusal.events, Some(Severity::Debug), &mut report);
@@ -28,6 +28,15 @@ pub fn acceptable(cib: &Element, mut report: impl FnMut(String)) -> Result<Eleme
             Err(refusal)
         }
     }
+}
+
+/// Gives a CIB the time zone in which this host's scheduler reads date rules. A saved input keeps its own.
+pub fn in_rule_time(cib: Element) -> Element {
+    if cib.attr("execution-date").is_some() {
+        return cib;
+    }
+    let is_local = compat::Host::from_environment().has_local_rule_time();
+    rules::with_utc_offset(cib, if is_local { jiff::Zoned::now().offset().seconds().into() } else { 0 })
 }
 
 /// Reports upgrade notes down to severity `down_to` (`None`: no notes), and other events if they are traced.

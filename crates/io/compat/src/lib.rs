@@ -8,6 +8,7 @@
 //! }
 //! ```
 
+mod choices;
 mod distribution;
 mod library;
 mod neighbours;

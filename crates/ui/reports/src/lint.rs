@@ -46,7 +46,8 @@ pub fn report(
         return Err(issues.iter().map(|issue| issue_line(file, issue)).fold(failure, Failure::with_detail));
     }
     let accepted = accepted.map_err(|refusal| Failure::new(ExitCode::CONFIG, refusal))?;
-    let cib = Sight::filtered_if(document.is_filtered).completed(&accepted.cib);
+    let cib =
+        Sight::filtered_if(document.is_filtered).completed(&cib_client::upgrade::in_rule_time(accepted.cib));
     let agents = agents::look_up(&cib);
     let mut findings = lint::lint(&cib, effective_time(&cib), &agents, &ignored);
     lint::add_schema_findings(&mut findings, &issues, &accepted.events, &ignored);

@@ -61,6 +61,8 @@ pub enum Event {
 #[derive(Debug)]
 pub struct Schedulerd {
     config: Config,
+    /// The time zone of date rules.
+    local_time: rules::LocalTime,
     /// The number of the next transition.
     transition: i32,
     /// The last input. A comparison usually ends at the version on the root, whereas a digest would read all of it.
@@ -91,6 +93,7 @@ impl Schedulerd {
         let transition = config.compat.level().first_transition();
         Schedulerd {
             config,
+            local_time: rules::LocalTime::default(),
             transition,
             last_input: None,
             last_file: None,
@@ -99,6 +102,11 @@ impl Schedulerd {
             logged_once: BTreeSet::new(),
             outputs: VecDeque::new(),
         }
+    }
+
+    /// Evaluates date rules in this zone instead of UTC.
+    pub fn with_local_time(self, local_time: rules::LocalTime) -> Schedulerd {
+        Schedulerd { local_time, ..self }
     }
 
     fn request(&mut self, now: Now, client: ClientId, request: i32, wants_response: bool, message: &Element) {
@@ -145,6 +153,7 @@ impl Schedulerd {
             self.log(Level::Error, format!("Cannot schedule: the request holds {found}, expected a <cib>"));
             return request.reply(Some(empty_graph())).to_xml("pcmk__new_reply", version);
         };
+        let cib = &rules::with_utc_offset(cib.clone(), self.local_time.date_time(now.wall).offset_s());
         let outcome = match self.upgrade_input(cib) {
             Some(usable) => self.plan(now, &usable, request),
             None => Outcome {

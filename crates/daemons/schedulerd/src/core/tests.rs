@@ -58,6 +58,15 @@ fn logged(outputs: &[Output<Effect>], level: Level, what: &str) -> bool {
     outputs.iter().any(|o| matches!(o, Output::Log { level: l, text } if *l == level && text.contains(what)))
 }
 
+#[test]
+fn a_saved_input_records_the_time_zone() {
+    let mut core = daemon().with_local_time(rules::LocalTime::new(vec![(0, 7200), (1_600_000_000, 3600)]));
+    let outputs = ask(&mut core, request("pe_calc", Some(::cib::empty(CompatLevel::NEWEST))));
+    assert!(outputs.iter().any(|output| {
+        matches!(output, Output::Effect { effect: Effect::Save { input, .. }, .. } if rules::utc_offset_s(input) == 3600)
+    }));
+}
+
 fn daemon() -> Schedulerd {
     Schedulerd::new(Config { directory: "/inputs".to_owned(), ..Config::default() })
 }

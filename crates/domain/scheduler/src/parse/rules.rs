@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Adapts the `rules` crate for the scheduler. Times without an offset are UTC, because the scheduler reads no time
-//! zone.
+//! Adapts the `rules` crate for the scheduler. Times without an offset are in the zone that the input records, or
+//! else UTC.
 
 use crate::cluster::Parameters;
 use model::WallTime;
 use rules::{DateTime, Input, RuleError, evaluate};
 use xml::Element;
 
-fn date_time(now: WallTime) -> DateTime {
-    DateTime::from_wall(now, 0)
+fn date_time(now: WallTime, cib: &Element) -> DateTime {
+    DateTime::from_wall(now, rules::utc_offset_s(cib))
 }
 
 /// Returns a rule input with only the time and the CIB.
 pub fn rule_input(now: WallTime, cib: &Element) -> Input<'_> {
-    Input { cib: Some(cib), ..Input::at(date_time(now)) }
+    Input { cib: Some(cib), ..Input::at(date_time(now, cib)) }
 }
 
 /// Seconds since the epoch of an ISO 8601 date and time.
-pub fn parse_timestamp(text: &str, now: WallTime) -> Option<i64> {
-    DateTime::parse(text, &date_time(now)).ok().map(|timestamp| timestamp.epoch_s())
+pub fn parse_timestamp(text: &str, now: WallTime, cib: &Element) -> Option<i64> {
+    DateTime::parse(text, &date_time(now, cib)).ok().map(|timestamp| timestamp.epoch_s())
 }
 
 /// By-products of rule evaluation.
@@ -125,8 +125,8 @@ mod tests {
     #[test]
     fn times_without_an_offset_are_utc() {
         for text in ["2005-01-20", "2005-020", "2005-01-20 00:00", "2005-01-20T02:00+02:00"] {
-            assert_eq!(parse_timestamp(text, WallTime::from_secs(0)), Some(START_S), "{text}");
+            assert_eq!(parse_timestamp(text, WallTime::from_secs(0), &block()), Some(START_S), "{text}");
         }
-        assert_eq!(parse_timestamp("today", WallTime::from_secs(0)), None);
+        assert_eq!(parse_timestamp("today", WallTime::from_secs(0), &block()), None);
     }
 }

@@ -122,7 +122,7 @@ impl Resolver<'_> {
         let delay_ms = if let Some(delay) = meta.get(MetaKey::StartDelay.name()) {
             timeout_ms(delay).unwrap_or(0).clamp(0, i64::from(i32::MAX))
         } else if let Some(origin) = meta.get(MetaKey::IntervalOrigin.name()).filter(|_| interval > 0) {
-            let Some(timestamp) = parse_timestamp(origin, self.cluster.now) else {
+            let Some(timestamp) = parse_timestamp(origin, self.cluster.now, &self.cluster.cib) else {
                 let id = config.and_then(Element::id).unwrap_or("(missing ID)");
                 let issue = format!(
                     "Ignoring 'interval-origin' for operation '{id}' because '{origin}' is not valid"

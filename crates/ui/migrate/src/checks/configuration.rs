@@ -120,7 +120,7 @@ fn dropped(note: &Note) -> Option<Finding> {
     Some(severity.finding("unsupported", text, remedy))
 }
 
-/// `zone` is the node's time zone; `None` if it is unknown.
+/// The controller and the fencer evaluate rules in UTC. `zone` is the node's time zone; `None` if it is unknown.
 fn check_date_rules(config: &Element, zone: Option<TimeZone>, findings: &mut Vec<Finding>) {
     // Two dates half a year apart cover daylight saving time.
     let dates = [Timestamp::now(), Timestamp::now() + SignedDuration::from_hours(24 * 182)];
@@ -133,14 +133,27 @@ fn check_date_rules(config: &Element, zone: Option<TimeZone>, findings: &mut Vec
         let mut dates = ["start", "end"].into_iter().filter_map(|name| rule.attr(name));
         rule.name() == "date_expression" && (rule.child("date_spec").is_some() || !dates.all(has_offset))
     };
-    findings.extend(config.descendants().filter(is_local).map(|rule| {
+    let is_device =
+        |resource: &&Element| resource.descendants().any(|it| it.attr("class") == Some("stonith"));
+    let devices = config.child("resources").into_iter().flat_map(Element::elements).filter(is_device);
+    let devices: Vec<&Element> = devices.collect();
+    let may_place_device = |location: &&Element| {
+        let mut parts = devices.iter().flat_map(|device| device.descendants());
+        parts.any(|part| {
+            part.name() == "template" || location.attr("rsc").is_none_or(|resource| resource == id(part))
+        })
+    };
+    let locations =
+        config.child("constraints").into_iter().flat_map(Element::elements).filter(may_place_device);
+    let read_in_utc = config.child("crm_config").into_iter().chain(devices.iter().copied()).chain(locations);
+    findings.extend(read_in_utc.flat_map(Element::descendants).filter(is_local).map(|rule| {
         Warning.finding(
             "time-zone",
             format!(
-                "Pacemaker evaluates date expression {} in the node's time zone, and Systole in UTC",
+                "Pacemaker evaluates date expression {} in the node's time zone, and Systole's controller and fencer in UTC",
                 id(rule)
             ),
-            "Give start and end a UTC offset; rewrite a date_spec in UTC when the DC has changed over",
+            "Give start and end a UTC offset, and avoid a date_spec here",
         )
     }));
 }
@@ -152,8 +165,9 @@ mod tests {
     #[test]
     fn date_rules_matter_outside_utc_unless_they_have_an_offset() {
         let config = xml::parse(
-            "<c><date_expression id='hours'><date_spec hours='9-16'/></date_expression><date_expression id='day' start='2026-01-01'/>
-             <date_expression id='ban' end='2026-01-01 10:00:00 -05:00'/><date_expression id='z' end='2026-01-01T10:00:00Z'/></c>",
+            "<c><crm_config><date_expression id='hours'><date_spec hours='9-16'/></date_expression><date_expression id='day' start='2026-01-01'/>
+             <date_expression id='ban' end='2026-01-01 10:00:00 -05:00'/><date_expression id='z' end='2026-01-01T10:00:00Z'/></crm_config>
+             <constraints><rsc_location rsc='a'><date_expression id='service' start='2026-01-01'/></rsc_location></constraints></c>",
         )
         .unwrap();
         let named = |zone: &str| {

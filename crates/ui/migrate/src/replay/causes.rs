@@ -35,8 +35,6 @@ const CONCURRENT_FENCING: Cause = known(
 );
 const NEW_OPTION: Cause =
     known("new-option", "this Pacemaker ignores a cluster option of 3.0.2, such as fencing-enabled");
-const TIME_ZONE: Cause =
-    known("time-zone", "Pacemaker evaluates date rules in local time, and Systole in UTC");
 const UNSUPPORTED: Cause =
     known("unsupported", "the configuration had a construct that Systole's scheduler drops");
 const STUCK: Cause =
@@ -62,8 +60,6 @@ impl Case<'_> {
             CONCURRENT_FENCING
         } else if self.is_due_to_new_option_names() {
             NEW_OPTION
-        } else if self.is_due_to_time_zone() {
-            TIME_ZONE
         } else if self.is_due_to_dropped_constructs() {
             UNSUPPORTED
         } else if self.pacemaker.is_stuck()
@@ -108,11 +104,6 @@ impl Case<'_> {
         removed > 0 && self.systole_agrees(&cib)
     }
 
-    fn is_due_to_time_zone(&self) -> bool {
-        self.input.cib.descendants().any(|element| element.name() == "date_expression")
-            && self.pacemaker_agrees(&self.input.text, Some("UTC"))
-    }
-
     fn is_due_to_dropped_constructs(&self) -> bool {
         if self.ours.notes.iter().all(|note| matches!(note, Note::AclXPath | Note::Table { .. })) {
             return false;
@@ -120,7 +111,7 @@ impl Case<'_> {
         // The upgraded configuration is valid under the input's own schema too, which the installed release knows.
         let mut cib = self.ours.cluster.cib.clone();
         cib.set_attr_opt("validate-with", self.input.cib.attr("validate-with"));
-        self.pacemaker_agrees(cib.to_string().as_bytes(), None)
+        self.pacemaker_agrees(cib.to_string().as_bytes())
     }
 
     fn systole_agrees(&self, cib: &Element) -> bool {
@@ -128,8 +119,8 @@ impl Case<'_> {
         ours.is_ok_and(|ours| Difference::between(&self.pacemaker, &Transition::of(&ours.graph)).is_empty())
     }
 
-    fn pacemaker_agrees(&self, cib: &[u8], zone: Option<&str>) -> bool {
-        let graph = self.setup.theirs(cib, zone).and_then(Result::ok);
+    fn pacemaker_agrees(&self, cib: &[u8]) -> bool {
+        let graph = self.setup.theirs(cib).and_then(Result::ok);
         graph.is_some_and(|graph| Difference::between(&Transition::of(&graph), &self.systole).is_empty())
     }
 }

@@ -58,11 +58,10 @@ impl Installed {
         ))
     }
 
-    /// Schedules a CIB at its `execution-date`. `zone` overrides the local time zone.
+    /// Schedules a CIB at its `execution-date`.
     pub fn schedule(
         &self,
         cib: &[u8],
-        zone: Option<&str>,
         workspace: &Workspace,
         timeout: Duration,
     ) -> Result<TransitionGraph, String> {
@@ -71,7 +70,7 @@ impl Installed {
         fs::write(folder.path().join("input.xml"), cib).map_err(failed)?;
         let mut command = Workspace::command(&self.program, folder.path());
         command.args(["--quiet", "--run", "--xml-file", "input.xml", "--save-graph", "graph.xml"]);
-        workspace.execute(command.envs(zone.map(|zone| ("TZ", zone))), timeout)?;
+        workspace.execute(&mut command, timeout)?;
         let text = archive::open(&folder.path().join("graph.xml"));
         let text = text.and_then(|file| archive::read_bounded(file, GRAPH_BYTES_MAX));
         let text = text.map_err(|error| format!("cannot read its graph: {}", failed(error)))?;

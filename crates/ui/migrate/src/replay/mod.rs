@@ -164,7 +164,7 @@ impl Setup<'_> {
 
     fn replay(&self, input: &SavedInput) -> Result<Outcome, String> {
         let loaded = Loaded::read(input)?;
-        let theirs = self.theirs(&loaded.text, None).transpose();
+        let theirs = self.theirs(&loaded.text).transpose();
         let theirs = theirs.map_err(|problem| format!("crm_simulate failed: {problem}"))?;
         let ours = self.ours(&loaded.cib, loaded.date);
         let ours = ours.map_err(|problem| format!("Systole's scheduler failed: {problem}"))?;
@@ -184,8 +184,8 @@ impl Setup<'_> {
     }
 
     /// Returns `None` if no `crm_simulate` is installed.
-    fn theirs(&self, cib: &[u8], zone: Option<&str>) -> Option<Result<TransitionGraph, String>> {
-        Some(self.installed.as_ref()?.schedule(cib, zone, self.workspace, self.timeout))
+    fn theirs(&self, cib: &[u8]) -> Option<Result<TransitionGraph, String>> {
+        Some(self.installed.as_ref()?.schedule(cib, self.workspace, self.timeout))
     }
 
     fn ours(&self, cib: &Element, date: WallTime) -> Result<own::Scheduled, String> {

@@ -206,7 +206,7 @@ fn node_out(facts: &Facts<'_>, found: &mut Vec<Found>) {
 
 fn expired_rule(facts: &Facts<'_>, found: &mut Vec<Found>) {
     let Some(configuration) = facts.cib.child("configuration") else { return };
-    let now = rules::DateTime::from_epoch(facts.now.secs, 0);
+    let now = rules::DateTime::from_epoch(facts.now.secs, rules::utc_offset_s(facts.cib));
     for rule in configuration.descendants().filter(|element| element.name() == "rule") {
         let conditions: Vec<&Element> = rule.elements().collect();
         let is_over = |condition: &&Element| {
