@@ -153,6 +153,10 @@ fn run(environment: &Environment, options: Options) -> ExitCode {
         store = store.keeping_reserve();
     }
     let (loaded, unreadable) = match store.read() {
+        Ok(loaded) if loaded.source == Source::Nothing => (
+            Loaded { cib: cib::with_stickiness(loaded.cib, environment.host.initial_stickiness()), ..loaded },
+            None,
+        ),
         Ok(loaded) => (loaded, None),
         Err(error) => {
             let cib = cib::empty(environment.level);

@@ -21,6 +21,19 @@ pub fn empty(compat: CompatLevel) -> Element {
     cib.with_child(empty_configuration()).with_child(Element::new("status"))
 }
 
+/// Adds a default stickiness to an [`empty`] CIB, with the IDs of a Pacemaker that was built with one.
+pub fn with_stickiness(mut cib: Element, stickiness: Option<u32>) -> Element {
+    if let Some(stickiness) = stickiness {
+        let pair = Element::new("nvpair")
+            .with_attr("id", "build-resource-stickiness")
+            .with_attr("name", "resource-stickiness")
+            .with_attr("value", stickiness);
+        let set = Element::new("meta_attributes").with_attr("id", "build-resource-defaults").with_child(pair);
+        cib.child_or_insert("configuration").child_or_insert("rsc_defaults").push(set);
+    }
+    cib
+}
+
 /// The configuration of an empty CIB.
 pub(crate) fn empty_configuration() -> Element {
     ["crm_config", "nodes", "resources", "constraints"]

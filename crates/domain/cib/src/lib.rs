@@ -52,7 +52,7 @@ mod time;
 pub mod upgrade;
 mod version;
 
-pub use empty::empty;
+pub use empty::{empty, with_stickiness};
 pub use operation::{CallOptions, Operation};
 pub use perform::{Context, Outcome, Perform, perform, query};
 pub use refusal::Refusal;

@@ -9,3 +9,8 @@ pub fn node_level() -> CompatLevel {
         .or_else(|| compat::Host::from_environment().node_level())
         .unwrap_or(CompatLevel::NEWEST)
 }
+
+/// The CIB with which the local node would start a new cluster.
+pub fn initial_cib() -> xml::Element {
+    cib::with_stickiness(cib::empty(node_level()), compat::Host::from_environment().initial_stickiness())
+}

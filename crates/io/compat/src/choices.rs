@@ -26,6 +26,11 @@ impl Host {
         parsed
     }
 
+    /// The `resource-stickiness` that the distribution writes into new CIBs, if any.
+    pub fn initial_stickiness(&self) -> Option<u32> {
+        self.choice("SYSTOLE_INITIAL_STICKINESS", "a number such as 1", |text| text.parse().ok())
+    }
+
     /// Whether date rules are in the host's time zone, not in UTC.
     pub fn has_local_rule_time(&self) -> bool {
         self.choice("SYSTOLE_LOCAL_RULE_TIME", "yes or no", model::parse_bool).unwrap_or(false)

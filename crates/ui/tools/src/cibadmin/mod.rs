@@ -86,7 +86,7 @@ fn print_xml(out: &mut Output<'_>, element: &Element) -> Result<(), Failure> {
 
 /// An empty CIB that can be put in place of a running cluster's.
 fn empty(options: &Options) -> Element {
-    let mut empty = ::cib::empty(cib_client::node_level()).with_attr("epoch", 1);
+    let mut empty = cib_client::initial_cib().with_attr("epoch", 1);
     let schema = options.empty.as_deref().filter(|schema| !schema.is_empty());
     if let Some(schema) = schema {
         empty.set_attr("validate-with", schema);

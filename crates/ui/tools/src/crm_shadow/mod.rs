@@ -201,7 +201,7 @@ impl Task<'_> {
         if !self.options.force {
             self.must_be_new()?;
         }
-        let mut empty = ::cib::empty(cib_client::node_level());
+        let mut empty = cib_client::initial_cib();
         if let Some(schema) = &self.options.validate_with {
             empty.set_attr("validate-with", schema);
         }
