@@ -78,6 +78,14 @@ fn all_reports_are_as_their_schema_says() {
             keep(tool, &output.stdout);
         }
     }
+    for release in ["2.1.2", "2.1.7+compat-2.0", "3.0.0"] {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_systole"));
+        command.args(["crm_mon", "--output-as=xml"]).env("SYSTOLE_OUTPUT", release);
+        keep(
+            release,
+            &command.env("CIB_file", root.join("tests/cli/fixtures/monitor.xml")).output().unwrap().stdout,
+        );
+    }
     let schema = dev_support::root().join("schemas/api/api-result.rng");
     let output = Command::new("xmllint")
         .args(["--noout", "--relaxng"])

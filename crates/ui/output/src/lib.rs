@@ -12,6 +12,7 @@ mod json;
 mod lists;
 pub mod outline;
 mod printable;
+mod release;
 pub mod request;
 mod style;
 pub mod terminal;
@@ -23,6 +24,7 @@ pub use json::value;
 pub use lists::Lists;
 pub use outline::Outline;
 pub use printable::{CLEAR_SCREEN, printable};
+pub use release::{Release, release};
 pub use style::{EDITING_TOOLS, Style, style};
 
 use crate::terminal::exit_code_after_write;
@@ -93,7 +95,9 @@ impl<'a> Output<'a> {
         out: &'a mut dyn Write,
         err: &'a mut dyn Write,
     ) -> Output<'a> {
-        let report = Entry::new("pacemaker-result").attr("api-version", API_VERSION).attr("request", request);
+        let report = Entry::new("pacemaker-result")
+            .attr("api-version", release().api_version())
+            .attr("request", request);
         Output {
             program: program.to_owned(),
             format,

@@ -11,6 +11,10 @@ pub(super) fn write(report: &Entry) -> String {
 
 /// Writes on one line if `depth` is `None`. Recursion is bounded by how reports are made (see [`Entry`]).
 fn element(entry: &Entry, depth: Option<usize>, out: &mut String) {
+    let release = crate::release();
+    if !release.has_element(&entry.name) {
+        return;
+    }
     let (line_end, indent) = match depth {
         Some(depth) => ("\n", "  ".repeat(depth)),
         None => ("", String::new()),
@@ -18,7 +22,8 @@ fn element(entry: &Entry, depth: Option<usize>, out: &mut String) {
     out.push_str(&indent);
     out.push('<');
     out.push_str(&entry.name);
-    for (name, value) in &entry.attributes {
+    for (name, value) in entry.attributes.iter().filter(|(name, _)| release.has_attribute(&entry.name, name))
+    {
         out.push_str(&format!(" {name}=\""));
         escape_attribute(&value.to_text(), out);
         out.push('"');

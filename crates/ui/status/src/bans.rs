@@ -6,8 +6,8 @@ use super::nodes::display_name;
 use super::resources::printable_id;
 use model::options::cluster as option;
 use model::{Role, Score};
-use output::Entry;
 use output::outline::Outline;
+use output::{Entry, release};
 use scheduler::{Location, NodeId};
 
 /// A constraint, the banned node and the score.
@@ -33,7 +33,8 @@ pub(super) fn render(out: &mut Outline, view: View<'_>, spacer: bool) -> bool {
     let mut section = out.section("Negative Location Constraints", spacer);
     for (location, node, _) in shown(view) {
         section.open(out);
-        let role = if location.role == Role::Promoted { "in Promoted role " } else { "" };
+        let promoted = if release().has_2_0_words() { "as Master " } else { "in Promoted role " };
+        let role = if location.role == Role::Promoted { promoted } else { "" };
         let node = display_name(view, node);
         let resource = &view.cluster.resource(location.resource).id;
         out.line(format!("{}\tprevents {resource} from running {role}on {node}", location.id));

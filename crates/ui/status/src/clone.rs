@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Clone status: flags, the instances that need their own line, and node lists by role for the rest.
 
-use super::resources::{self, active_on, is_active, is_disabled, is_elsewhere, unmanaged_word};
+use super::resources::{self, active_on, is_active, is_disabled, is_elsewhere};
 use super::{View, failures};
 use model::Role;
 use model::options::meta;
-use output::Entry;
 use output::outline::Outline;
+use output::{Entry, release};
 use scheduler::{Cluster, NodeId, Resource, ResourceId, ResourceState};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -44,7 +44,7 @@ pub(super) fn render(out: &mut Outline, view: View<'_>, id: ResourceId) -> bool 
         return true;
     }
     let mut active = 0;
-    let lists = [("Promoted", places.promoted), (started_word(view.cluster, id), places.started)];
+    let lists = [(label(Role::Promoted), places.promoted), (started_word(view.cluster, id), places.started)];
     for (word, mut nodes) in lists {
         nodes.retain(|&node| view.nodes.has_node(&view.cluster.node(node).name));
         nodes.sort();
@@ -67,12 +67,16 @@ pub(super) fn render(out: &mut Outline, view: View<'_>, id: ResourceId) -> bool 
     section.close(out)
 }
 
+fn label(role: Role) -> String {
+    format!("{}{}", release().role(role), if release().has_2_0_words() { "s" } else { "" })
+}
+
 /// Returns the label of active instances that are not promoted.
-fn started_word(cluster: &Cluster, id: ResourceId) -> &'static str {
+fn started_word(cluster: &Cluster, id: ResourceId) -> String {
     match (cluster.is_promotable(id), configured_role(cluster, id)) {
-        (false, _) => "Started",
-        (true, Some(Role::Unpromoted)) => "Unpromoted (target-role)",
-        (true, _) => "Unpromoted",
+        (false, _) => "Started".to_owned(),
+        (true, Some(Role::Unpromoted)) => label(Role::Unpromoted) + " (target-role)",
+        (true, _) => label(Role::Unpromoted),
     }
 }
 
@@ -86,10 +90,7 @@ fn title(view: View<'_>, id: ResourceId) -> String {
     if clone.state.unique {
         words.push("unique");
     }
-    if is_disabled(cluster, id) {
-        words.push("disabled");
-    }
-    words.extend(unmanaged_word(clone));
+    words.extend(resources::restraints(cluster, id));
     let words = if words.is_empty() { String::new() } else { format!(" ({})", words.join(", ")) };
     let child = clone.children.first().and_then(|&child| cluster.resource(child).xml.id());
     let description = resources::description_in_brackets(view, id);
@@ -190,7 +191,7 @@ fn stopped(
             continue;
         }
         let words = match failures::failed_probe(cluster, id, Some(node_id)) {
-            Some(code) => format!("Stopped ({code})"),
+            Some(code) => format!("Stopped ({})", release().agent_result(code)),
             None if disabled => "Stopped (disabled)".to_owned(),
             None => "Stopped".to_owned(),
         };

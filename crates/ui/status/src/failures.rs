@@ -3,9 +3,9 @@
 
 use super::View;
 use model::{ExecStatus, Interval, OcfCode, OpKey};
-use output::Entry;
 use output::date;
 use output::outline::Outline;
+use output::{Entry, release};
 use scheduler::{Cluster, FailedOperation, NodeId, ResourceId, Variant};
 use xml::Element;
 
@@ -68,7 +68,11 @@ pub(super) fn render(out: &mut Outline, view: View<'_>, spacer: bool) -> bool {
     let mut section = out.section("Failed Resource Actions", spacer);
     for failed in shown(view) {
         section.open(out);
-        out.line(if view.show.failure_details { technical(failed) } else { friendly(failed) });
+        out.line(if view.show.failure_details || release().has_2_0_words() {
+            technical(failed)
+        } else {
+            friendly(failed)
+        });
     }
     section.close(out)
 }
@@ -85,11 +89,11 @@ fn failure(failed: &FailedOperation) -> Entry {
     let entry = Entry::new("failure")
         .attr_opt(name, key(operation))
         .attr("node", &failed.node)
-        .attr("exitstatus", code(operation).to_string())
+        .attr("exitstatus", release().agent_result(code(operation)))
         .attr("exitreason", reason)
         .attr("exitcode", code(operation).value())
         .attr_opt("call", operation.attr("call-id"))
-        .attr("status", status(operation).to_string());
+        .attr("status", release().exec_status(status(operation)));
     let changed: Option<i64> = number(operation, "last-rc-change").filter(|&secs: &i64| secs > 0);
     let Some(changed) = changed else { return entry };
     entry
@@ -106,10 +110,10 @@ fn technical(failed: &FailedOperation) -> String {
         "{} on {} '{}' ({}): call={}, status='{}'",
         key(operation).unwrap_or("unknown operation"),
         failed.node,
-        code(operation),
+        release().agent_result(code(operation)),
         code(operation).value(),
         operation.attr("call-id").unwrap_or("unknown"),
-        status(operation),
+        release().exec_status(status(operation)),
     );
     let mut add = |label: &str, value: Option<&str>, (before, after): (&str, &str)| {
         if let Some(value) = value.filter(|value| !value.is_empty()) {
@@ -139,12 +143,12 @@ fn friendly(failed: &FailedOperation) -> String {
     text.push_str(&format!("{} on {}", if probe { "probe" } else { task }, failed.node));
     let reason = operation.attr("exit-reason").filter(|reason| !reason.is_empty());
     if status(operation) == ExecStatus::Done {
-        text.push_str(&format!(" returned '{}'", code(operation)));
+        text.push_str(&format!(" returned '{}'", release().agent_result(code(operation))));
         if let Some(reason) = reason {
             text.push_str(&format!(" ({reason})"));
         }
     } else {
-        text.push_str(&format!(" could not be executed ({}", status(operation)));
+        text.push_str(&format!(" could not be executed ({}", release().exec_status(status(operation))));
         if let Some(reason) = reason {
             text.push_str(&format!(": {reason}"));
         }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Group status: flags, then the members.
 
-use super::resources::{self, is_active, is_disabled, unmanaged_word};
+use super::resources::{self, is_active, is_disabled};
 use super::{NameFilter, Show, View, brief};
 use output::Entry;
 use output::outline::Outline;
@@ -48,10 +48,7 @@ fn title(view: View<'_>, id: ResourceId) -> String {
         let inactive = group.children.iter().filter(|&&member| !is_active(cluster, member, true)).count();
         words.push(format!("{inactive} member{} inactive", if inactive == 1 { "" } else { "s" }));
     }
-    if is_disabled(cluster, id) {
-        words.push("disabled".to_owned());
-    }
-    words.extend(unmanaged_word(group).map(str::to_owned));
+    words.extend(resources::restraints(cluster, id).map(str::to_owned));
     let words = if words.is_empty() { String::new() } else { format!(" ({})", words.join(", ")) };
     format!("Resource Group: {}{words}{}", group.id, resources::description_in_brackets(view, id))
 }

@@ -4,9 +4,9 @@
 use super::resources::printable_id;
 use super::{Show, View, nodes};
 use model::{Interval, OcfCode};
-use output::Entry;
 use output::date;
 use output::outline::Outline;
+use output::{Entry, release};
 use scheduler::{NodeId, ResourceId, Variant};
 use std::collections::BTreeMap;
 use xml::Element;
@@ -134,7 +134,7 @@ fn operation_entry(operation: &Element, show: Show) -> Entry {
         .attr_opt("call", operation.attr("call-id"))
         .attr("task", task(operation))
         .attr("rc", code.value())
-        .attr("rc_text", code.to_string())
+        .attr("rc_text", release().agent_result(code))
         .attr_opt("interval", (interval != 0).then(|| format!("{interval}ms")));
     if !show.timing {
         return entry;
@@ -190,5 +190,5 @@ fn describe(operation: &Element, show: Show) -> String {
         }
     }
     let code = OcfCode::new(i32::try_from(number(operation, "rc-code")).unwrap_or(1));
-    text + &format!(" rc={} ({code})", code.value())
+    text + &format!(" rc={} ({})", code.value(), release().agent_result(code))
 }

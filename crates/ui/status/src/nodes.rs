@@ -4,8 +4,8 @@
 use super::{Medium, Show, View, brief, primitive, summary};
 use model::Score;
 use model::options::cluster as option;
-use output::Entry;
 use output::outline::{Outline, Span, span};
+use output::{Entry, release};
 use scheduler::{Cluster, Node, NodeId, NodeKind, ResourceId};
 
 /// Returns a node's name. Detailed output adds its ID and, for a guest, its host.
@@ -13,15 +13,12 @@ pub(super) fn display_name(view: View<'_>, id: NodeId) -> String {
     let cluster = view.cluster;
     let node = cluster.node(id);
     let mut name = node.name.to_string();
-    if !view.show.node_ids {
-        return name;
-    }
-    if node.kind == NodeKind::Guest {
+    if node.kind == NodeKind::Guest && (view.show.node_ids || !release().hides_guest_hosts()) {
         let host = cluster.launcher_of(id).and_then(|launcher| cluster.node_of(launcher));
         name.push('@');
         name.push_str(host.map_or("", |host| &cluster.node(host).name));
     }
-    if !node.name.eq_ignore_ascii_case(&node.id) {
+    if view.show.node_ids && !node.name.eq_ignore_ascii_case(&node.id) {
         name.push_str(&format!(" ({})", node.id));
     }
     name

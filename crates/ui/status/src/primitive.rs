@@ -5,8 +5,8 @@ use super::resources::{description, is_active, printable_id, unmanaged_word};
 use super::{Show, View, failures};
 use model::options::meta;
 use model::{Role, parse_bool};
-use output::Entry;
 use output::outline::{Outline, Span};
+use output::{Entry, release};
 use scheduler::{Cluster, NodeId, Resource, ResourceId};
 
 /// Started instances of promotable clones are shown as unpromoted.
@@ -39,7 +39,7 @@ fn pending_action(resource: &Resource, show: Show) -> Option<&'static str> {
 
 fn displayed_state(view: View<'_>, id: ResourceId) -> &'static str {
     let pending = if view.show.pending { pending_state(view.cluster.resource(id)) } else { None };
-    pending.unwrap_or(displayed_role(view.cluster, id).as_str())
+    pending.unwrap_or(release().role(displayed_role(view.cluster, id)))
 }
 
 /// Resources that the configuration does not name, such as connections to remote nodes.
@@ -52,7 +52,7 @@ pub(super) fn agent_name(resource: &Resource) -> String {
     let Some(agent) = &resource.agent else { return "unknown:unknown".to_owned() };
     match &agent.provider {
         Some(provider) if &*agent.class == "ocf" => {
-            format!("{}:{provider}:{}", agent.class, agent.name)
+            format!("{}{}{provider}:{}", agent.class, release().provider_separator(), agent.name)
         }
         _ => format!("{}:{}", agent.class, agent.name),
     }
@@ -115,7 +115,7 @@ pub(super) fn describe(view: View<'_>, id: ResourceId, name: &str, node: Option<
         text.push_str(" FAILED");
         let role = displayed_role(cluster, id);
         if role > Role::Unpromoted {
-            push_word(&mut text, role.as_str());
+            push_word(&mut text, release().role(role));
         }
     } else {
         push_word(&mut text, displayed_state(view, id));
@@ -125,7 +125,7 @@ pub(super) fn describe(view: View<'_>, id: ResourceId, name: &str, node: Option<
     }
     let stopped = displayed_role(cluster, id) == Role::Stopped;
     if let Some(code) = failures::failed_probe(cluster, id, node).filter(|_| stopped) {
-        text.push_str(&format!(" ({code}) "));
+        text.push_str(&format!(" ({}) ", release().agent_result(code)));
     }
     let flags = flags(view, id, node);
     if !flags.is_empty() {
@@ -217,7 +217,7 @@ fn configured_agent(resource: &Resource) -> String {
     let word = |name| resource.xml.attr(name);
     let (class, kind) = (word("class").unwrap_or("unknown"), word("type").unwrap_or("unknown"));
     match word("provider") {
-        Some(provider) => format!("{class}:{provider}:{kind}"),
+        Some(provider) => format!("{class}{}{provider}:{kind}", release().provider_separator()),
         None => format!("{class}:{kind}"),
     }
 }

@@ -4,8 +4,8 @@
 use super::{View, brief, bundle, clone, group, primitive};
 use model::Role;
 use model::options::meta;
-use output::Entry;
 use output::outline::Outline;
+use output::{Entry, release};
 use scheduler::{Cluster, NodeId, Resource, ResourceId, Variant};
 use std::collections::BTreeSet;
 
@@ -25,9 +25,18 @@ pub(super) fn description_in_brackets(view: View<'_>, id: ResourceId) -> String 
     description(view, id).map(|text| format!(" ({text})")).unwrap_or_default()
 }
 
+/// Returns the words for a disabled or unmanaged group or clone.
+pub(super) fn restraints(cluster: &Cluster, id: ResourceId) -> impl Iterator<Item = &'static str> {
+    let mut words = [is_disabled(cluster, id).then_some("disabled"), unmanaged_word(cluster.resource(id))];
+    if !release().names_maintenance() {
+        words.reverse();
+    }
+    words.into_iter().flatten()
+}
+
 /// Returns the label of an unmanaged resource.
 pub(super) fn unmanaged_word(resource: &Resource) -> Option<&'static str> {
-    match (resource.state.maintenance, resource.state.managed) {
+    match (resource.state.maintenance && release().names_maintenance(), resource.state.managed) {
         (true, _) => Some("maintenance"),
         (false, false) => Some("unmanaged"),
         (false, true) => None,

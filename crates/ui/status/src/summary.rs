@@ -4,10 +4,10 @@
 use super::nodes::display_name;
 use super::{Counts, Medium, View};
 use model::options::cluster as option;
-use output::Entry;
 use output::Lists;
 use output::date;
 use output::outline::{Outline, Span, span};
+use output::{Entry, release};
 use scheduler::{Cluster, Node, NodeKind, QuorumPolicy};
 
 /// Daemon state that is not in the CIB.
@@ -169,10 +169,11 @@ fn render_counts(out: &mut Outline, cluster: &Cluster) {
 
 fn render_options(out: &mut Outline, view: View<'_>) {
     let options = &view.cluster.options;
-    out.line(match options.fencing_enabled {
-        true => "Fencing of failed nodes enabled",
-        false => "Fencing of failed nodes disabled",
-    });
+    let fencing = if release().says_fencing() { "Fencing" } else { "STONITH" };
+    out.line(format!(
+        "{fencing} of failed nodes {}",
+        if options.fencing_enabled { "enabled" } else { "disabled" }
+    ));
     out.line(if options.symmetric { "Cluster is symmetric" } else { "Cluster is asymmetric" });
     let policy = match options.quorum_policy {
         QuorumPolicy::Stop => "Stop ALL resources",
@@ -279,20 +280,28 @@ fn options_entry(cluster: &Cluster) -> Entry {
         QuorumPolicy::Freeze => "freeze",
         QuorumPolicy::Demote => "demote",
         QuorumPolicy::Ignore => "ignore",
+        QuorumPolicy::Fence if release().is_2_1() => "suicide",
         QuorumPolicy::Fence => "fence",
     };
     let timeout = options.value(option::FENCING_TIMEOUT.name()).or(options.value("stonith-timeout"));
     let timeout = timeout.and_then(|text| text.parse::<model::Interval>().ok());
     let ms = |ms: u64| i64::try_from(ms).unwrap_or(i64::MAX);
     let timeout_ms = ms(timeout.unwrap_or(model::Interval::from_secs(60)).as_ms());
-    Entry::new("cluster_options")
-        .attr("fencing-enabled", options.fencing_enabled)
-        .attr("fencing-timeout-ms", timeout_ms)
-        .attr("symmetric-cluster", options.symmetric)
-        .attr("no-quorum-policy", policy)
-        .attr("maintenance-mode", options.maintenance_mode)
-        .attr("stop-all-resources", options.stop_all)
-        .attr("priority-fencing-delay-ms", ms(options.priority_fencing_delay_ms))
+    let policies = |entry: Entry| {
+        entry
+            .attr("symmetric-cluster", options.symmetric)
+            .attr("no-quorum-policy", policy)
+            .attr("maintenance-mode", options.maintenance_mode)
+            .attr("stop-all-resources", options.stop_all)
+    };
+    let (entry, delay_ms) = (Entry::new("cluster_options"), ms(options.priority_fencing_delay_ms));
+    if !release().says_fencing() {
+        return policies(entry.attr("stonith-enabled", options.fencing_enabled))
+            .attr("stonith-timeout-ms", timeout_ms)
+            .attr("priority-fencing-delay-ms", delay_ms);
+    }
+    policies(entry.attr("fencing-enabled", options.fencing_enabled).attr("fencing-timeout-ms", timeout_ms))
+        .attr("priority-fencing-delay-ms", delay_ms)
         // The pre-3.0.2 names, kept for existing parsers.
         .attr("stonith-enabled", options.fencing_enabled)
         .attr("stonith-timeout-ms", timeout_ms)

@@ -176,7 +176,7 @@ fn apply(
         // The mismatched digests would not help the user.
         if matches!(error, PatchError::Digest { .. }) { failure } else { failure.with_detail(error) }
     })?;
-    out.xml("updated", &xml::write_indented(&applied.cib))?;
+    out.xml("updated", &xml::write_with(&applied.cib, xml::Style::Indented, output::release().escaping()))?;
     Ok(ExitCode::OK)
 }
 
@@ -203,6 +203,6 @@ fn compare(
     } else if options.no_version {
         made.remove_elements(|element| element.name() == "version");
     }
-    out.xml("patchset", &xml::write_indented(&made))?;
+    out.xml("patchset", &xml::write_with(&made, xml::Style::Indented, output::release().escaping()))?;
     Ok(ExitCode::ERROR)
 }

@@ -16,12 +16,12 @@ use diagnostics::names;
 use messages::cib::{Command, option};
 use model::{ExitCode, LegacyRc};
 use options::{Action, Options};
-use output::{Entry, Message, Output};
+use output::{Entry, Message, Output, release};
 use std::ffi::OsString;
 use std::io::{self, IsTerminal, Read};
 use std::path::Path;
 use std::time::Duration;
-use xml::{Element, Escaping, digest_v1, digest_v2};
+use xml::{Element, digest_v1, digest_v2};
 
 /// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
@@ -54,12 +54,12 @@ fn work(
     let input =
         if action.needs_input() && !by_xpath { Some(read_input(options, action, stdin)?) } else { None };
     match (action.operation(), input) {
-        (Some(operation), input) => ask(options, operation, input, open, out),
+        (Some(operation), input) => return ask(options, operation, input, open, out),
         (None, None) => print_xml(out, &empty(options)),
         (None, Some(Input { tree: input, .. })) => {
             let digest = match action {
-                Action::Md5Sum => digest_v1(&input, Escaping::Modern),
-                _ => digest_v2(&input, Escaping::Modern),
+                Action::Md5Sum => digest_v1(&input, release().escaping()),
+                _ => digest_v2(&input, release().escaping()),
             };
             out.emit(&Digest(digest))
         }
@@ -81,7 +81,7 @@ impl Message for Digest {
 }
 
 fn print_xml(out: &mut Output<'_>, element: &Element) -> Result<(), Failure> {
-    out.xml("output", &xml::write_indented(element))
+    out.xml("output", &xml::write_with(element, xml::Style::Indented, release().escaping()))
 }
 
 /// An empty CIB that can be put in place of a running cluster's.
@@ -133,7 +133,7 @@ fn ask(
     input: Option<Input>,
     open: impl FnOnce() -> Result<CibAccess, Failure>,
     out: &mut Output<'_>,
-) -> Result<(), Failure> {
+) -> Result<ExitCode, Failure> {
     let action = options.action;
     input.iter().try_for_each(|input| refuse_masked_report(options, input))?;
     let (mut input, text) = input.map(|input| (input.tree, input.text)).unzip();
@@ -201,8 +201,9 @@ fn ask(
         },
     }
     let closed = cib.close();
-    result?;
-    Ok(closed?)
+    let code = result?;
+    closed?;
+    Ok(code)
 }
 
 /// Keeps the masked passwords of a report from replacing the real ones, which would break fencing unnoticed. Plain
@@ -252,13 +253,18 @@ fn call_options(options: &Options, action: Action) -> u32 {
 }
 
 /// Reports a failed command with the available details. `input` is the text of its XML input.
-fn report(options: &Options, answer: &Answer, input: &str, out: &mut Output<'_>) -> Result<(), Failure> {
+fn report(
+    options: &Options,
+    answer: &Answer,
+    input: &str,
+    out: &mut Output<'_>,
+) -> Result<ExitCode, Failure> {
     if answer.rc.is_ok() {
-        return Ok(());
+        return Ok(ExitCode::OK);
     }
     let unchanged = LegacyRc::new(-211);
     if options.action == Action::Upgrade && answer.rc == unchanged {
-        return out.info(format_args!("Upgrade unnecessary: {}", answer.rc.text()));
+        return out.info(format_args!("Upgrade unnecessary: {}", answer.rc.text())).map(|()| ExitCode::OK);
     }
     let is_invalid = answer.rc == LegacyRc::SCHEMA_VALIDATION;
     let invalid = answer.refused.as_ref().filter(|data| is_invalid && data.name() == "cib");
@@ -271,6 +277,10 @@ fn report(options: &Options, answer: &Answer, input: &str, out: &mut Output<'_>)
         }
         (None, Some(reason)) if wants_details || answer.rc == LegacyRc::EFBIG => out.error(reason),
         _ => {}
+    }
+    if !release().names_cib_api() {
+        out.error(format_args!("Call failed: {}", answer.rc.text()));
+        return Ok(answer.rc.exit_code());
     }
     Err(Failure::new(answer.rc.exit_code(), format!("CIB API call failed: {}", answer.rc.text())))
 }

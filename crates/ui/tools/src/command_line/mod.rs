@@ -17,10 +17,10 @@ use clap::error::ErrorKind;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches};
 use diagnostics::{Failure, os_error_text};
-use model::{CompatLevel, ExitCode};
+use model::ExitCode;
 use output::Block;
 use output::terminal;
-use output::{Entry, Format, Message, Output};
+use output::{Entry, Format, Message, Output, Release, release};
 use std::ffi::OsString;
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
@@ -238,9 +238,17 @@ pub(crate) fn understood<T: Tool>(
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> Result<(T, ArgMatches), ExitCode> {
+    let imitated = imitated::<T>();
     let command = definition::<T>();
     let error = match parse::<T>(&command, args) {
-        Ok(parsed) => return Ok(parsed),
+        Ok(parsed) => {
+            // JSON is our own format, and the same on every host.
+            imitated
+                .filter(|_| parsed.0.common().format() != Some("json"))
+                .into_iter()
+                .for_each(Release::select);
+            return Ok(parsed);
+        }
         Err(error) => error,
     };
     if error.kind() == ErrorKind::DisplayHelp {
@@ -253,6 +261,13 @@ pub(crate) fn understood<T: Tool>(
         text.push_str(&format!("\n{}", terminal::fit_error(format!("({expected})"))));
     }
     Err(refused::<T>(err, ExitCode::USAGE, &text))
+}
+
+/// The release that the host has chosen for Pacemaker's tools; `None` for our own commands.
+fn imitated<T: Tool>() -> Option<Release> {
+    let expected = "a release of Pacemaker 2.1 or 3.0, such as 2.1.5 or 2.1.7+compat-2.0";
+    (T::CALL == T::NAME)
+        .then(|| compat::Host::from_environment().choice("SYSTOLE_OUTPUT", expected, Release::parse))?
 }
 
 fn parse<T: Tool>(command: &clap::Command, args: &[OsString]) -> Result<(T, ArgMatches), clap::Error> {
@@ -321,7 +336,7 @@ pub(crate) struct Version;
 
 impl Message for Version {
     fn text(&self, _quiet: bool) -> String {
-        let pacemaker = CompatLevel::NEWEST.release();
+        let pacemaker = release();
         format!(
             "Pacemaker {pacemaker}\nWritten by the Systole project (Systole {})\n",
             env!("CARGO_PKG_VERSION")
@@ -337,7 +352,7 @@ impl Message for Version {
         Some(
             Entry::new("version")
                 .attr("program", "Pacemaker")
-                .attr("version", CompatLevel::NEWEST.release().to_string())
+                .attr("version", release().to_string())
                 .attr("author", "the Systole project")
                 .attr("build", concat!("systole-", env!("CARGO_PKG_VERSION")))
                 .attr("features", ""),

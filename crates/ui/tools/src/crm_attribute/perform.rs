@@ -296,6 +296,9 @@ impl Message for Shown {
             return format!("{value}\n");
         }
         let id = id.as_ref().filter(|id| !id.is_empty()).map(|id| format!("id={id} ")).unwrap_or_default();
+        if !output::release().has_compact_attributes() {
+            return format!("scope={scope} {} name={name} value={value}\n", id.trim_end());
+        }
         format!("scope={scope} {id}name={name} value={}\n", on_one_line(value))
     }
 

@@ -5,11 +5,11 @@ use super::settings::{FenceLevel, Form, Settings};
 use super::source::{Answer, Snapshot, Wants};
 use crate::command_line::Version;
 use diagnostics::Failure;
-use model::{CompatLevel, ExitCode, WallTime};
+use model::{ExitCode, WallTime};
 use output::date;
 use output::fold::hanging;
 use output::terminal::exit_code_after_write;
-use output::{Block, Lists, Outline, Page};
+use output::{Block, Lists, Outline, Page, release};
 use output::{Entry, Message, Output};
 use status::{Daemons, NameFilter, Sections, View, friendly_state};
 use std::io::Write;
@@ -127,7 +127,7 @@ impl Frame<'_> {
         };
         let mut report = Output::new("crm_mon", self.request, format, false, streams.out, streams.err);
         if self.settings.form == Form::LegacyXml {
-            let version = CompatLevel::NEWEST.release().to_string();
+            let version = release().to_string();
             report = report.with_old_root(Entry::new("crm_mon").attr("version", version));
         }
         let ended = match answer {
@@ -165,7 +165,7 @@ impl Frame<'_> {
             nodes: &nodes,
             resources: &resources,
             ban_prefix,
-            daemons: &snapshot.daemons,
+            daemons: if release().shows_local_daemons() { &snapshot.daemons } else { &Daemons::UNKNOWN },
             fencing: snapshot.fencing.as_ref(),
             ..View::new(cluster, sections, *show)
         })

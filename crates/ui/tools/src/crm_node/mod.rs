@@ -277,7 +277,7 @@ impl Message for NodeList {
         }
         let names: Vec<&str> =
             self.shown().filter_map(|node| node.name.as_deref()).filter(|name| !name.is_empty()).collect();
-        if names.is_empty() { String::new() } else { names.join(" ") + "\n" }
+        if names.is_empty() { String::new() } else { names.join(" ") + output::release().partition_end() }
     }
 
     fn entry(&self) -> Option<Entry> {

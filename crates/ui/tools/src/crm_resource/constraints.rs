@@ -4,7 +4,7 @@
 use super::site::Site;
 use diagnostics::Failure;
 use model::{ExitCode, Role, Score};
-use output::{Entry, Output};
+use output::{Entry, Output, release};
 use scheduler::{Cluster, ColocationInfo, Location, NodeId, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -179,7 +179,10 @@ impl<'c> Report<'c> {
                 .attr("rsc", name(dependent))
                 .attr("with-rsc", name(primary))
                 .attr("score", score.to_string())
-                .attr("node-attribute", attribute)
+                .attr_opt(
+                    "node-attribute",
+                    (attribute != "#uname" || release().shows_default_node_attribute()).then_some(attribute),
+                )
                 .attr_opt("rsc-role", role(dependent_role))
                 .attr_opt("with-rsc-role", role(primary_role)),
         );

@@ -5,7 +5,7 @@ use super::TextMessage;
 use super::site::Site;
 use diagnostics::Failure;
 use model::{ExitCode, Role};
-use output::{Entry, Output};
+use output::{Entry, Output, release};
 use scheduler::{Cluster, NodeId, Resource, ResourceId, Variant};
 use status::find::base_name;
 use xml::Element;
@@ -88,9 +88,10 @@ pub(super) fn show(site: &Site<'_>, out: &mut Output<'_>) -> Result<ExitCode, Fa
         }
         return Ok(ExitCode::OK);
     }
+    let role = format!(" {}", release().role(Role::Promoted));
     let quiet = out.is_quiet();
     let line = |place: &Place| {
-        let (node, promoted) = (site.node_name(place.node), if place.promoted { " Promoted" } else { "" });
+        let (node, promoted) = (site.node_name(place.node), if place.promoted { role.as_str() } else { "" });
         if quiet {
             format!("{node}\n")
         } else {

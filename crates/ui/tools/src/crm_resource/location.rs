@@ -11,6 +11,7 @@ use messages::cib::option;
 use model::{Duration, ExitCode, Role, StandardRc};
 use output::Output;
 use output::date;
+use output::release;
 use rules::DateForm;
 use scheduler::{NodeId, ResourceId, Variant};
 use xml::Element;
@@ -217,7 +218,7 @@ fn add(
     warning: Option<&str>,
     out: &mut Output<'_>,
 ) -> Result<ExitCode, Failure> {
-    let roles: &[&str] = if promoted { &["Promoted", "Master"] } else { &["Started"] };
+    let roles: &[&str] = if promoted { &[release().role(Role::Promoted), "Master"] } else { &["Started"] };
     let mut first = None;
     for role in roles {
         let until = match &site.options.lifetime {

@@ -6,7 +6,7 @@ use super::site::Site;
 use diagnostics::Failure;
 use model::{ExecStatus, ExitCode};
 use output::date;
-use output::{Entry, Output};
+use output::{Entry, Output, release};
 use scheduler::operations_of;
 use status::find::find_by_history;
 use xml::Element;
@@ -87,7 +87,7 @@ fn line(site: &Site<'_>, done: &Done<'_>) -> String {
         attr("call-id"),
         attr("rc-code"),
         when.unwrap_or_default(),
-        status_of(operation)
+        release().exec_status(status_of(operation))
     )
 }
 
@@ -98,7 +98,7 @@ fn entry(site: &Site<'_>, done: &Done<'_>) -> Entry {
         .attr("node", *node)
         .attr_opt("call", operation.attr("call-id"))
         .attr_opt("rc", operation.attr("rc-code"))
-        .attr("status", status_of(operation).to_string());
+        .attr("status", release().exec_status(status_of(operation)));
     if let Some(id) = find_by_history(&site.cluster, resource) {
         let resource = site.cluster.resource(id);
         let name =

@@ -15,7 +15,7 @@ use dry_run::reporter::Reporter;
 use model::{CompatLevel, ExitCode, WallTime};
 use options::Options;
 use output::date;
-use output::{Entry, Output};
+use output::{Entry, Output, release};
 use scheduler::{Cluster, ConfigIssue, Schedule, ScoreLine, UTILIZATION_BY};
 use status::{Counts, Sections, Show};
 use std::collections::BTreeSet;
@@ -56,7 +56,10 @@ fn work(
     out: &mut Output<'_>,
     ends_process: bool,
 ) -> Result<ExitCode, Failure> {
-    let fancy = !(options.show_scores && options.quiet);
+    let fancy = match release().has_titled_scores() {
+        true => !(options.show_scores && options.quiet),
+        false => !(options.show_scores || options.show_utilization),
+    };
     let moment = EffectiveTime::new(options, now)?;
     let mut reporter = Reporter::new(out, fancy);
     let result = match &options.profile {
@@ -262,7 +265,7 @@ impl Simulation<'_, '_, '_> {
                 }
             };
             if wanted {
-                self.reporter.item(line, || score_entry(line));
+                self.reporter.item(score_text(line), || score_entry(line));
             }
         }
     }
@@ -296,6 +299,16 @@ impl Simulation<'_, '_, '_> {
     }
 }
 
+fn score_text(line: &ScoreLine) -> String {
+    let text = line.to_string();
+    match text.split_once(':') {
+        Some((name, rest)) if release().function(name) != name => {
+            format!("{}:{rest}", release().function(name))
+        }
+        _ => text,
+    }
+}
+
 /// Converts a score line to a report entry.
 fn score_entry(line: &ScoreLine) -> Entry {
     let amounts = |entry: Entry, amounts: &[(std::sync::Arc<str>, std::sync::Arc<str>)]| {
@@ -303,7 +316,7 @@ fn score_entry(line: &ScoreLine) -> Entry {
     };
     match line {
         ScoreLine::Allocation { by, resource, node, score } => Entry::new("node_weight")
-            .attr("function", *by)
+            .attr("function", release().function(by))
             .attr("node", &**node)
             .attr("score", score.to_string())
             .attr("id", &**resource),
@@ -318,7 +331,7 @@ fn score_entry(line: &ScoreLine) -> Entry {
             Entry::new("utilization")
                 .attr("resource", &**resource)
                 .attr("node", &**node)
-                .attr("function", UTILIZATION_BY),
+                .attr("function", release().function(UTILIZATION_BY)),
             taken,
         ),
         ScoreLine::SecretsDiffer { .. } | ScoreLine::DeviceDiffers { .. } => {

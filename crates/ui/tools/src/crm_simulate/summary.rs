@@ -2,7 +2,8 @@
 //! Outputs the transition summary (`scheduler::Summary`).
 
 use dry_run::reporter::Reporter;
-use output::Entry;
+use model::Role;
+use output::{Entry, release};
 use scheduler::{Cluster, Movement, ResourceChange, Schedule, Summary};
 
 /// Outputs the node and resource actions.
@@ -16,8 +17,14 @@ pub(super) fn tell(reporter: &mut Reporter<'_, '_>, cluster: &Cluster, schedule:
         });
     }
     for (line, change) in summary.resource_lines().into_iter().zip(&summary.resources) {
-        reporter.item(line, || entry(change));
+        reporter.item(with_release_roles(line.to_string()), || entry(change));
     }
+}
+
+fn with_release_roles(line: String) -> String {
+    let renamed = [Role::Promoted, Role::Unpromoted].into_iter().filter(|_| release().has_2_0_words());
+    renamed
+        .fold(line, |line, role| line.replace(&format!(" {role} "), &format!(" {} ", release().role(role))))
 }
 
 fn entry(change: &ResourceChange<'_>) -> Entry {
@@ -32,8 +39,8 @@ fn entry(change: &ResourceChange<'_>) -> Entry {
 /// Returns the report attributes for a change of node or role.
 fn attributes(place: &Movement<'_>) -> Vec<(&'static str, String)> {
     let same_role = place.role == place.next_role;
-    let role = ("role", place.role.to_string());
-    let next = ("next-role", place.next_role.to_string());
+    let role = ("role", release().role(place.role).to_owned());
+    let next = ("next-role", release().role(place.next_role).to_owned());
     let known = if place.need_role { vec![role.clone()] } else { Vec::new() };
     let at = |name, node: &str| vec![(name, node.to_owned())];
     match (place.from, place.to) {
