@@ -105,9 +105,7 @@ fn parse(mut args: impl Iterator<Item = String>) -> Result<Arguments, String> {
 
 fn features(compat: CompatLevel) -> String {
     let (version, feature_set, own) = (compat.release(), compat.feature_set(), env!("CARGO_PKG_VERSION"));
-    format!(
-        "Pacemaker {version} (Build: systole-{own})\n Supporting v{feature_set}: cibsecrets corosync-ge-2 local-cluster monotonic remote systemd\n"
-    )
+    format!("Pacemaker {version} (Build: systole-{own})\n Supporting v{feature_set}: {}\n", model::FEATURES)
 }
 
 fn run(environment: &Environment, address: cluster::Address, standby: bool) -> ExitCode {

@@ -76,6 +76,9 @@ pub const SAFE_CLIENTS: &[&str] = &[
     "crm_node",
     "crm_resource",
     "crm_ticket",
+    // With `--update-status`.
+    "cibadmin_status",
+    "crm_shadow_status",
     "controld",
     "fenced",
 ];

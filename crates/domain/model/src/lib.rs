@@ -58,6 +58,9 @@ pub use secret::is_secret;
 pub use table_order::table_order;
 pub use time::{Instant, Now, WallTime};
 
+/// The build options that `pacemakerd --features` lists.
+pub const FEATURES: &str = "cibsecrets corosync-ge-2 lha local-cluster monotonic nagios remote systemd";
+
 /// Parses a Pacemaker boolean (`true on yes y 1` or `false off no n 0`), ignoring case.
 ///
 /// Returns `None` for any other text; callers usually fall back to the option's default.

@@ -118,6 +118,11 @@ impl<'a> Output<'a> {
         self
     }
 
+    /// Returns the page under construction, if the format is HTML.
+    pub fn page_mut(&mut self) -> Option<&mut Page> {
+        (self.format == Format::Html).then_some(&mut self.page)
+    }
+
     pub fn is_text(&self) -> bool {
         self.format == Format::Text
     }

@@ -26,7 +26,7 @@ use xml::{Element, digest_v1, digest_v2};
 /// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     // Do not lock stdin: `CIB_file=-` reads it elsewhere.
-    command_line::main(&args, |options, out| work(options, open, &mut io::stdin(), out))
+    command_line::main(&args, |options, out| work(options, || open(options), &mut io::stdin(), out))
 }
 
 /// Returns the command-line definition, for the man page and completion.
@@ -34,8 +34,9 @@ pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }
 
-fn open() -> Result<CibAccess, Failure> {
-    CibAccess::open("cibadmin").map_err(|error| error.failure("Could not connect to the CIB API"))
+fn open(options: &Options) -> Result<CibAccess, Failure> {
+    let client = if options.update_status { "cibadmin_status" } else { "cibadmin" };
+    CibAccess::open(client).map_err(|error| error.failure("Could not connect to the CIB API"))
 }
 
 fn work(
@@ -44,6 +45,11 @@ fn work(
     stdin: &mut dyn Read,
     out: &mut Output<'_>,
 ) -> Result<ExitCode, Failure> {
+    if options.extended_version {
+        let (own, features) = (env!("CARGO_PKG_VERSION"), model::FEATURES);
+        out.info(format_args!("Pacemaker {} (Build: systole-{own}): {features}", release()))?;
+        return Ok(ExitCode::OK);
+    }
     let action = options.action;
     if action.is_dangerous() && !options.force {
         let text = "The supplied command is considered dangerous. To prevent accidental destruction of the cluster, \

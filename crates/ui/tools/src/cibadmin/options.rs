@@ -191,12 +191,21 @@ pub(super) struct Options {
     pub no_children: bool,
     #[arg(short = 'l', long, hide = true)]
     pub local: bool,
-    #[arg(short = 'N', long, hide = true)]
+    #[arg(short = 'N', long, alias = "host", hide = true)]
     pub node: Option<String>,
     #[arg(short = 'e', long, hide = true)]
     pub node_path: bool,
     #[arg(short = 's', long, hide = true)]
     pub sync_call: bool,
+    /// Ignored: every change reaches all nodes
+    #[arg(short = 'b', long, hide = true)]
+    no_bcast: bool,
+    /// Display the version and the build on one line
+    #[arg(short = '!', long, hide = true)]
+    pub extended_version: bool,
+    /// (Advanced) Keep a change of the status section, which the controller would otherwise rewrite
+    #[arg(long, help_heading = "Additional Options")]
+    pub update_status: bool,
 }
 
 /// Commands by argument ID.
@@ -219,6 +228,7 @@ const COMMANDS: [(&str, Action); 13] = [
 impl Tool for Options {
     const NAME: &'static str = "cibadmin";
     const USAGE: &'static str = "[OPTION...] [<command>]";
+    const OLDER_H: Option<&'static str> = Some("node");
     const REFUSES_STRAY_WORDS: bool = true;
     const GROUPS: &'static [Group] = &[
         Group { option: "help-commands", heading: "Commands", about: "Show command help" },

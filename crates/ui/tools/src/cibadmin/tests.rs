@@ -4,7 +4,7 @@
 use super::*;
 
 fn cibadmin(line: &[&str], stdin: &str) -> (i32, String, String) {
-    cibadmin_on(open, line, stdin)
+    cibadmin_on(|| Ok(CibAccess::open("cibadmin")?), line, stdin)
 }
 
 /// Runs `cibadmin` on the CIB from `open`. Returns the exit code, stdout and stderr.

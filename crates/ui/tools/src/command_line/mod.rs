@@ -44,6 +44,12 @@ pub struct CommonOptions {
     /// Increase debug output (may be specified multiple times)
     #[arg(short = 'V', long, action = ArgAction::Count)]
     pub verbose: u8,
+    /// Print lists with titles and bullets
+    #[arg(long, hide = true)]
+    pub(crate) text_fancy: bool,
+    /// Ignored: Pacemaker 2.1's tools pass these to themselves
+    #[arg(long, aliases = ["xml-simple-list", "xml-substitute"], hide = true)]
+    xml_legacy: bool,
 }
 
 impl CommonOptions {
@@ -62,10 +68,30 @@ impl CommonOptions {
         self.output_to.as_deref().filter(|path| path.as_os_str() != "-")
     }
 
+    /// Applies an older option that stands for `--output-as`, and perhaps for `--output-to`.
+    pub(crate) fn redirect(&mut self, format: &str, file: Option<PathBuf>) {
+        self.output_as = Some(format.to_owned());
+        self.output_to = file.or(self.output_to.take());
+    }
+
     /// Returns whether `--version` was given.
     pub const fn asks_version(&self) -> bool {
         self.version
     }
+}
+
+// The options of tools that print HTML. A doc comment would become their description.
+#[derive(Clone, Debug, Default, clap::Args)]
+pub(crate) struct PageOptions {
+    /// Add CGI headers (requires --output-as=html)
+    #[arg(long, help_heading = "Output Options")]
+    pub html_cgi: bool,
+    /// Link to an external stylesheet (requires --output-as=html)
+    #[arg(long, value_name = "URI", help_heading = "Output Options")]
+    pub html_stylesheet: Option<String>,
+    /// Specify a page title (requires --output-as=html)
+    #[arg(long, value_name = "TITLE", help_heading = "Output Options")]
+    pub html_title: Option<String>,
 }
 
 /// A group of options that help shows together.
@@ -92,6 +118,8 @@ pub trait Tool: clap::Parser {
     const USAGE: &'static str = "[OPTION...]";
     /// The short help option. With `h`, `?` is an alias.
     const HELP_LETTER: char = 'h';
+    /// The ID of the option that `-h VALUE` is in Pacemaker 2.1.
+    const OLDER_H: Option<&'static str> = None;
     /// Rejects non-option arguments instead of ignoring them with a warning.
     const REFUSES_STRAY_WORDS: bool = false;
     /// Supports `--output-as=html`.
@@ -239,7 +267,14 @@ pub(crate) fn understood<T: Tool>(
     err: &mut dyn Write,
 ) -> Result<(T, ArgMatches), ExitCode> {
     let imitated = imitated::<T>();
-    let command = definition::<T>();
+    let mut command = definition::<T>();
+    if let Some(id) = T::OLDER_H
+        && has_older_h(args, imitated.unwrap_or_default())
+    {
+        command = command
+            .mut_arg("help", |help| help.short('?').short_alias(None))
+            .mut_arg(id, |arg| arg.short('h'));
+    }
     let error = match parse::<T>(&command, args) {
         Ok(parsed) => {
             // JSON is our own format, and the same on every host.
@@ -261,6 +296,16 @@ pub(crate) fn understood<T: Tool>(
         text.push_str(&format!("\n{}", terminal::fit_error(format!("({expected})"))));
     }
     Err(refused::<T>(err, ExitCode::USAGE, &text))
+}
+
+/// A separate `-h` asks for help unless a value follows. Joined to other letters, it depends on the release.
+fn has_older_h(args: &[OsString], release: Release) -> bool {
+    match args.iter().position(|arg| arg == "-h") {
+        Some(at) => {
+            args.get(at + 1).is_some_and(|next| next == "-" || !next.as_encoded_bytes().starts_with(b"-"))
+        }
+        None => release.is_2_1(),
+    }
 }
 
 /// The release that the host has chosen for Pacemaker's tools; `None` for our own commands.

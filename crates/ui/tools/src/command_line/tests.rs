@@ -172,3 +172,40 @@ fn the_version_is_told_in_every_form() {
         tell(&["--version", "--output-as=xml"]).1.contains(r#"<version program="Pacemaker" version="3.0.2""#)
     );
 }
+
+#[test]
+fn every_option_of_every_supported_release_is_accepted() {
+    let tools = [
+        crate::attrd_updater::command(),
+        crate::cibadmin::command(),
+        crate::cibsecret::command(),
+        crate::crm_attribute::command(),
+        crate::crm_diff::command(),
+        crate::crm_error::command(),
+        crate::crm_failcount::command(),
+        crate::crm_master::command(),
+        crate::crm_mon::command(),
+        crate::crm_node::command(),
+        crate::crm_resource::command(),
+        crate::crm_rule::command(),
+        crate::crm_shadow::command(),
+        crate::crm_simulate::command(),
+        crate::crm_standby::command(),
+        crate::crm_ticket::command(),
+        crate::crm_verify::command(),
+        crate::crmadmin::command(),
+        crate::iso8601::command(),
+        crate::stonith_admin::command(),
+    ];
+    for line in include_str!("pacemaker-options.txt").lines().filter(|line| !line.starts_with('#')) {
+        let (name, options) = line.split_once(' ').unwrap();
+        let tool = tools.iter().find(|tool| tool.get_name() == name).unwrap();
+        for option in options.split(' ') {
+            // The parser must get past the option, to the unknown one.
+            let words = format!("{name} {} --unknown", option.replace('=', " 1"));
+            let error = tool.clone().try_get_matches_from(words.split(' ')).unwrap_err();
+            let refused = error.get(clap::error::ContextKind::InvalidArg).map(ToString::to_string);
+            assert_eq!(refused.as_deref(), Some("--unknown"), "{words}");
+        }
+    }
+}

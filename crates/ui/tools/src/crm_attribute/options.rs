@@ -34,7 +34,13 @@ pub(super) struct Options {
     #[arg(short = 'a', long, help_heading = "Selecting attributes")]
     pub all: bool,
     /// (Advanced) Operate on instance of specified attribute with this XML ID
-    #[arg(short = 'i', long, value_name = "XML_ID", help_heading = "Selecting attributes")]
+    #[arg(
+        short = 'i',
+        long,
+        alias = "attr-id",
+        value_name = "XML_ID",
+        help_heading = "Selecting attributes"
+    )]
     id: Option<String>,
     /// Operate on attribute or option with this name. For queries, this is optional, in which case all matching
     /// attributes will be returned.
@@ -63,13 +69,13 @@ pub(super) struct Options {
     #[arg(short = 'L', long, value_name = "TYPE", help_heading = "Commands")]
     list_options: Option<String>,
     /// Delete the attribute/option (with -n or -P)
-    #[arg(short = 'D', long, help_heading = "Commands")]
+    #[arg(short = 'D', long, alias = "delete-attr", help_heading = "Commands")]
     delete: bool,
     /// Query the current value of the attribute/option (the default). See also: -n, -P
     #[arg(short = 'G', long, alias = "get-value", help_heading = "Commands")]
     query: bool,
     /// Update the value of the attribute/option (with -n or -P)
-    #[arg(short = 'v', long, value_name = "VALUE", help_heading = "Commands")]
+    #[arg(short = 'v', long, alias = "attr-value", value_name = "VALUE", help_heading = "Commands")]
     update: Option<String>,
 
     /// (Advanced) Default value to display if none is found in configuration
@@ -98,6 +104,9 @@ pub(super) struct Options {
     /// Set an utilization attribute for the node.
     #[arg(short = 'z', long, help_heading = "Additional options")]
     utilization: bool,
+    /// Ignored: the controller learns of every change
+    #[arg(short = '!', long, hide = true)]
+    inhibit_policy_engine: bool,
 }
 
 const EXAMPLES: &str = "\

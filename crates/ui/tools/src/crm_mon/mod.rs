@@ -4,9 +4,11 @@
 mod agent;
 mod events;
 mod options;
+mod pid_file;
 mod screen;
 mod settings;
 mod show;
+mod simple;
 mod source;
 mod updates;
 
@@ -131,8 +133,8 @@ impl Monitor<'_> {
     /// Calls `show` with the rendering context.
     fn framed<T>(&self, show: impl FnOnce(&Frame<'_>) -> T) -> T {
         let page = Page {
-            title: self.options.html_title.clone().unwrap_or_else(|| "Cluster Status".to_owned()),
-            stylesheet: self.options.html_stylesheet.clone(),
+            title: self.options.page.html_title.clone().unwrap_or_else(|| "Cluster Status".to_owned()),
+            stylesheet: self.options.page.html_stylesheet.clone(),
             // Make browsers reload a page that is written to a file.
             refresh_secs: self.options.file().map(|_| self.settings.interval.as_ms() / 1000),
             ..Page::default()
@@ -142,7 +144,7 @@ impl Monitor<'_> {
             settings: &self.settings,
             request: &request,
             page: &page,
-            cgi: self.options.html_cgi,
+            cgi: self.options.page.html_cgi,
             verbose: self.options.common().verbose,
             columns: terminal::columns_of_terminal().filter(|_| self.options.file().is_none()),
         })

@@ -2,7 +2,7 @@
 //! The command line, and the display settings that result from the options in their order.
 
 use super::settings::{FenceLevel, Form, Mode, Settings};
-use crate::command_line::{CommonOptions, Group, Order, Tool};
+use crate::command_line::{CommonOptions, Group, Order, PageOptions, Tool};
 use clap::Parser;
 use diagnostics::Failure;
 use model::{ExitCode, Interval};
@@ -25,15 +25,8 @@ pub(super) struct Options {
     #[arg(skip)]
     mode: Option<Mode>,
 
-    /// Add CGI headers (requires --output-as=html)
-    #[arg(long, help_heading = "Output Options")]
-    pub html_cgi: bool,
-    /// Link to an external stylesheet (requires --output-as=html)
-    #[arg(long, value_name = "URI", help_heading = "Output Options")]
-    pub html_stylesheet: Option<String>,
-    /// Specify a page title (requires --output-as=html)
-    #[arg(long, value_name = "TITLE", help_heading = "Output Options")]
-    pub html_title: Option<String>,
+    #[command(flatten)]
+    pub page: PageOptions,
 
     /// A list of sections to include in the output. See `Output Control` help for more information.
     #[arg(short = 'I', long, value_name = "SECTION(s)", help_heading = "Display Options")]
@@ -132,9 +125,21 @@ pub(super) struct Options {
     /// Read the CIB from a file
     #[arg(short = 'x', long, value_name = "FILE", hide = true)]
     pub xml_file: Option<PathBuf>,
-    /// Ignored; accepted for compatibility
-    #[arg(short = 'p', long, hide = true)]
-    pid_file: bool,
+    /// With --daemonize, write the process ID to a file
+    #[arg(short = 'p', long, num_args = 0..=1, hide = true)]
+    pub pid_file: Option<PathBuf>,
+    /// Like --output-as=html with --output-to
+    #[arg(long, hide = true)]
+    as_html: Option<PathBuf>,
+    /// Like --output-as=html with --html-cgi
+    #[arg(short = 'w', long, hide = true)]
+    web_cgi: bool,
+    /// Like --output-as=text
+    #[arg(short = 'N', long, hide = true)]
+    disable_ncurses: bool,
+    /// Display the status as one line, for Nagios
+    #[arg(short = 's', long, hide = true)]
+    simple_status: bool,
 
     /// Be less descriptive in output.
     #[arg(short = 'Q', long)]
@@ -190,6 +195,7 @@ enum Change {
 
 impl Tool for Options {
     const NAME: &'static str = "crm_mon";
+    const OLDER_H: Option<&'static str> = Some("as_html");
     const GROUPS: &'static [Group] = &[
         Group { option: "help-display", heading: "Display Options", about: "Show display options" },
         Group { option: "help-additional", heading: "Additional Options", about: "Show additional options" },
@@ -204,6 +210,12 @@ impl Tool for Options {
     }
 
     fn see(&mut self, order: &Order<'_>) {
+        self.page.html_cgi |= self.web_cgi;
+        if self.web_cgi || self.as_html.is_some() {
+            self.common.redirect("html", self.as_html.clone());
+        } else if self.disable_ncurses && self.common.format().is_none() {
+            self.common.redirect("text", None);
+        }
         let mut changes: Vec<(usize, Change)> = Vec::new();
         changes.extend(order.places("include").zip(self.include.iter().cloned().map(Change::Include)));
         changes.extend(order.places("exclude").zip(self.exclude.iter().cloned().map(Change::Exclude)));
@@ -242,6 +254,9 @@ impl Options {
 
     /// Selects the output format and update mode. `in_file` is true unless the CIB is the local live one.
     fn form_and_mode(&self, in_file: bool, on_terminal: bool) -> Result<(Form, Mode), Failure> {
+        if self.simple_status {
+            return Ok((Form::Simple, Mode::Once));
+        }
         if self.as_xml {
             return Ok((Form::LegacyXml, Mode::Once));
         }

@@ -15,6 +15,8 @@ pub(super) enum Form {
     /// XML as it was before 2.0, which old agents read.
     LegacyXml,
     Json,
+    /// One line for a monitoring system.
+    Simple,
     /// No output.
     None,
 }
@@ -35,7 +37,7 @@ impl Form {
         match self {
             Form::Console | Form::Text | Form::Html => Sections::TEXT_DEFAULT,
             Form::Xml | Form::LegacyXml | Form::Json => Sections::ALL,
-            Form::None => Sections::default(),
+            Form::Simple | Form::None => Sections::default(),
         }
     }
 }

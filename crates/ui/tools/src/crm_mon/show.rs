@@ -53,6 +53,15 @@ impl Frame<'_> {
     pub fn show(&self, answer: Result<&Answer, Failure>, now: WallTime, streams: Streams<'_>) -> ExitCode {
         match self.settings.form {
             Form::Console | Form::Text | Form::None => self.show_text(answer, now, streams),
+            Form::Simple => {
+                let (code, line) = super::simple::status(answer);
+                exit_code_after_write(
+                    writeln!(streams.out, "{line}").and_then(|()| streams.out.flush()),
+                    code,
+                    "crm_mon",
+                    streams.err,
+                )
+            }
             Form::Html => self.show_page(answer, now, streams),
             Form::Xml | Form::LegacyXml | Form::Json => self.show_report(answer, now, streams),
         }
@@ -182,7 +191,7 @@ impl Frame<'_> {
     pub fn show_version(&self, streams: Streams<'_>) -> ExitCode {
         let text = Version.text(false);
         match self.settings.form {
-            Form::Console | Form::Text => written(streams, &text),
+            Form::Console | Form::Text | Form::Simple => written(streams, &text),
             Form::Html => written(streams, &self.page.of_version(&text)),
             Form::Xml | Form::LegacyXml | Form::Json => {
                 let format = match self.settings.form {

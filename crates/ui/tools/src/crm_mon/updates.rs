@@ -3,6 +3,7 @@
 
 use super::agent::Agent;
 use super::events::{self, Event};
+use super::pid_file::PidFile;
 use super::screen::{self, Keys, Next};
 use super::settings::{Form, Mode};
 use super::show::Streams;
@@ -21,12 +22,22 @@ const BURST_LIMIT: (Duration, usize) = (Duration::from_secs(2), 10);
 impl Monitor<'_> {
     /// Updates the display until terminated.
     pub(super) fn keep_showing(mut self, out: &mut dyn Write, err: &mut dyn Write) -> ExitCode {
+        // Only a warning: ocf:pacemaker:ClusterMon names a file that its user may be unable to write, and does not read it.
+        let path = self.options.pid_file.as_deref().filter(|_| self.settings.mode == Mode::Daemon);
+        let pid_file = path.and_then(|path| {
+            PidFile::create(path)
+                .map_err(|error| writeln!(err, "crm_mon: Could not create {}: {error}", path.display()))
+                .ok()
+        });
         if self.settings.mode == Mode::Daemon
             && let Err(error) = nix::unistd::daemon(true, false)
         {
             // If this write fails, the exit code still reports the error.
             let _ = writeln!(err, "crm_mon: Could not fork daemon: {}", error.desc());
             return ExitCode::OSERR;
+        }
+        if pid_file.as_ref().is_some_and(|file| file.fill().is_err()) {
+            return ExitCode::IOERR;
         }
         let (sender, events) = channel();
         if events::watch_signals(sender.clone()).is_err() {

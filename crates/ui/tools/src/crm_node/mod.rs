@@ -53,6 +53,9 @@ struct Options {
     /// Confirm a dangerous command
     #[arg(short = 'f', long, help_heading = "Additional Options")]
     force: bool,
+    /// Ignored, as by Pacemaker
+    #[arg(short = 'C', long, hide = true)]
+    corosync: bool,
 }
 
 fn node_id(text: &str) -> Result<u32, IntegerError> {

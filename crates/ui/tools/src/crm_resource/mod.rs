@@ -96,6 +96,7 @@ fn work(
         usage::no_node(options)?;
         return execute::from_command_line(options, &overrides, out);
     }
+    let open = || options.xml_file.as_deref().map_or_else(open, CibSession::open_file);
     let needs = options.command.needs();
     if needs.cluster {
         let mut site = Site::open(options, now, open()?, out)?;

@@ -287,6 +287,15 @@ pub(super) struct Options {
     /// Force the action to be performed. See help for individual commands for additional behavior.
     #[arg(short = 'f', long, help_heading = "Additional Options")]
     pub force: bool,
+    /// Like --get-parameter with --element
+    #[arg(short = 'G', long, hide = true)]
+    get_property: Option<String>,
+    /// Like --set-parameter with --element and --quiet
+    #[arg(short = 'S', long, hide = true)]
+    set_property: Option<String>,
+    /// Like CIB_file
+    #[arg(short = 'x', long, hide = true)]
+    pub xml_file: Option<std::path::PathBuf>,
 
     /// `NAME=VALUE` overrides, for commands that accept them.
     #[arg(hide = true)]
@@ -496,7 +505,9 @@ impl Command {
 }
 
 /// Commands by argument ID. For `list_options`, the value selects the command.
-const COMMANDS: [(&str, Command); 36] = [
+const COMMANDS: [(&str, Command); 38] = [
+    ("get_property", Command::GetParameter),
+    ("set_property", Command::SetParameter),
     ("list", Command::List),
     ("list_raw", Command::ListRaw),
     ("list_cts", Command::ListCts),
@@ -582,6 +593,12 @@ impl Tool for Options {
             Some(_) => self.delete_parameter.clone(),
             None => None,
         };
+        if let Some(command @ ("get_property" | "set_property")) = last {
+            let sets = command == "set_property";
+            self.parameter = if sets { self.set_property.clone() } else { self.get_property.clone() };
+            self.kind = AttributeKind::Element;
+            self.quiet |= sets;
+        }
         self.agent_spec = match order.last(&["list_agents", "list_ocf_alternatives", "show_metadata"]) {
             Some("list_agents") => self.list_agents.clone(),
             Some("list_ocf_alternatives") => self.list_ocf_alternatives.clone(),

@@ -237,14 +237,14 @@ impl Task<'_> {
             return Err(self.danger(ExitCode::USAGE, self.with_mismatch(reason), Endangered::Cluster));
         }
         self.shadow.must_exist()?;
-        let mut real = open_real()?;
+        let mut real = open_real(if self.options.update_status { "crm_shadow_status" } else { PROGRAM })?;
         let shadow = self.shadow.read()?;
         let failed = |code: ExitCode, why: &str| {
             let name = &self.shadow.name;
             Failure::new(code, format_args!("Could not commit shadow instance '{name}' to the CIB: {why}"))
         };
         let replace = Request::new(Operation::Replace.as_str(), 0, option::NONE);
-        let replace = match self.options.all {
+        let replace = match self.options.all || self.options.update_status {
             true => replace.data(shadow),
             false => {
                 let configuration = shadow.child("configuration").cloned();
@@ -306,8 +306,8 @@ impl Task<'_> {
 }
 
 /// Opens the real CIB, ignoring `CIB_shadow`.
-fn open_real() -> Result<CibAccess, Failure> {
-    let opened = CibAccess::open_at(CibLocation::ignoring_shadow(), PROGRAM);
+fn open_real(client: &str) -> Result<CibAccess, Failure> {
+    let opened = CibAccess::open_at(CibLocation::ignoring_shadow(), client);
     opened.map_err(|error| error.failure("Could not connect to CIB"))
 }
 
@@ -316,8 +316,9 @@ fn query_real() -> Result<Element, Failure> {
         Failure::new(code, format_args!("Could not query the non-shadow CIB: {why}"))
     };
     let query = Request::new(Operation::Query.as_str(), 0, option::NONE);
-    let answer =
-        open_real()?.call(query, TIMEOUT).map_err(|error| failed(error.exit_code(), &error.reason()))?;
+    let answer = open_real(PROGRAM)?
+        .call(query, TIMEOUT)
+        .map_err(|error| failed(error.exit_code(), &error.reason()))?;
     let refused = || failed(answer.rc.exit_code(), &answer.rc.text());
     answer.data.filter(|_| answer.rc.is_ok()).ok_or_else(refused)
 }

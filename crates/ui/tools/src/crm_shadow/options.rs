@@ -93,6 +93,9 @@ pub(super) struct Options {
     /// (Advanced) Upload entire CIB, including status, with --commit
     #[arg(short = 'a', long, help_heading = "Additional Options")]
     pub all: bool,
+    /// (Advanced) Like --all, and keep the controller from rewriting the status
+    #[arg(short = 'u', long, help_heading = "Additional Options")]
+    pub update_status: bool,
     /// (Advanced) Create an older configuration version
     #[arg(short = 'v', long, value_name = "SCHEMA", help_heading = "Additional Options")]
     pub validate_with: Option<String>,

@@ -61,7 +61,7 @@ fn work(
         false => !(options.show_scores || options.show_utilization),
     };
     let moment = EffectiveTime::new(options, now)?;
-    let mut reporter = Reporter::new(out, fancy);
+    let mut reporter = Reporter::new(out, fancy || options.common.text_fancy);
     let result = match &options.profile {
         Some(folder) => profile::profile(&mut reporter, folder, options, moment).map(|()| ExitCode::OK),
         None => {

@@ -58,6 +58,11 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
 }
 
 fn carry_out(options: &Options, timeout_s: u32, action: Action, out: &mut Output<'_>) -> Result<(), Failure> {
+    if let Some(page) = out.page_mut() {
+        page.stylesheet.clone_from(&options.page.html_stylesheet);
+        options.page.html_title.iter().for_each(|title| page.title.clone_from(title));
+        out.print(if options.page.html_cgi { "Content-Type: text/html\n\n" } else { "" })?;
+    }
     match action {
         Action::Installed => {
             let agents = Finder::from_environment().fence_agents();

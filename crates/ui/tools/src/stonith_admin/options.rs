@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The options of `stonith_admin`, and which of its commands they ask for.
 
-use crate::command_line::{CommonOptions, Group, Tool, integer};
+use crate::command_line::{CommonOptions, Group, PageOptions, Tool, integer};
 use clap::Parser;
 use messages::execd::Parameters;
 use messages::fencer::{Level, LevelTarget};
@@ -12,6 +12,8 @@ use model::{Interval, lenient};
 pub(super) struct Options {
     #[command(flatten)]
     pub common: CommonOptions,
+    #[command(flatten)]
+    pub page: PageOptions,
     /// Be less descriptive in output.
     #[arg(short, long)]
     pub quiet: bool,
