@@ -30,6 +30,9 @@ done \
 rm -rf %{saved} \
 %{nil}
 
+# The release of the distribution's Pacemaker; empty if it is unknown.
+%global host_release $(sed -n '/^Version:/{s/^Version: *//;s/[^0-9.].*//;p}' /usr/share/pkgconfig/pacemaker-schemas.pc 2>/dev/null)
+
 Name:           systole
 Version:        %{systole_version}
 Release:        1%{dist}
@@ -48,12 +51,14 @@ Requires:       libpam.so.0()(64bit)
 Requires:       (pacemaker-libs or libpacemaker3)
 Requires:       procps
 Requires(pre):  shadow
+Recommends:     cluster-glue
 %else
 Requires:       pacemaker-libs
 Requires:       procps-ng
 Requires(pre):  shadow-utils
 %endif
 Requires(pre):  coreutils
+Requires(post): coreutils sed
 Requires(preun): coreutils sed systemd
 Recommends:     logrotate
 
@@ -89,8 +94,12 @@ if [ "$1" = 1 ]; then
 %{save_units}
 fi
 
-%if %{suse}
 %post
+if [ "$1" = 1 ]; then
+    release=%{host_release} distribution=%{dist}
+    /usr/lib/systole/adopt-host "${release:-%{pacemaker_version}}" "${distribution#.}"
+fi
+%if %{suse}
 # SUSE's packages do not own these files. If this one did, rpm would rename them to *.rpmsave on the way back.
 for file in crm_mon pacemaker; do
     [ -e /etc/sysconfig/$file ] || install -D -m 644 /usr/share/systole/etc/sysconfig/$file /etc/sysconfig/$file
@@ -124,7 +133,7 @@ systemctl --quiet disable %{shared_units} %{own_units} || :
 if $corosync_was_stopped; then
     systemctl start corosync.service || :
 fi
-release=$(sed -n 's/^Version: *\([0-9.]*[0-9]\).*/\1/p' /usr/share/pkgconfig/pacemaker-schemas.pc 2>/dev/null)
+release=%{host_release}
 /usr/lib/systole/downgrade-cib "${release:-2.1.2}" || :
 
 %postun

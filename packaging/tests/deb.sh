@@ -40,11 +40,16 @@ dpkg_inside --purge pacemaker pacemaker-remote "${shared[@]}"
 inside systemctl disable sbd sbd_remote
 install_ours
 units_are "the first installation" pacemaker
+chosen=$root/etc/default/systole
+grep -q '^SYSTOLE_OUTPUT=[23]' "$chosen" || fail "the first installation chose no output"
+rm "$chosen"
+install_ours
 inside /usr/lib/ocf/resource.d/systole/address meta-data
 inside systemctl enable systole-sbd systole-sbd-remote systole-web
 dpkg_inside --remove systole
 units_are "the removal" "pacemaker systole-web"
 install_ours
+[ ! -e "$chosen" ] || fail "an upgrade or a reinstallation changed the output"
 units_are "a reinstallation" "pacemaker systole-sbd systole-sbd-remote systole-web"
 dpkg_inside --purge systole
 units_are "the purge" ""
@@ -59,6 +64,7 @@ inside systemctl enable sbd
 echo PCMK_debug=yes >>"$root/etc/default/pacemaker"
 install_ours
 units_are "a cluster node's change-over" sbd
+[ -e "$chosen" ] || fail "the change-over chose no output"
 [ -e "$root/usr/lib/systemd/system/pacemaker.service" ] || fail "pacemaker.service was lost"
 dpkg_inside --remove systole
 install_debians pacemaker

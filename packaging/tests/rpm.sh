@@ -13,8 +13,9 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 root=$work/root
 
+output=2.1.7
 case $package in
-    *.sles15.*) daemons=/usr/lib/pacemaker pam=common-auth config='' ;;
+    *.sles15.*) daemons=/usr/lib/pacemaker pam=common-auth config='' output=2.1.7+compat-2.0 ;;
     *.sles16.*) daemons=/usr/libexec/pacemaker pam=common-auth config='' ;;
     *) daemons=/usr/libexec/pacemaker pam=password-auth config='%config(noreplace) /etc/sysconfig/pacemaker' ;;
 esac
@@ -53,7 +54,7 @@ Provides: $(rpm -qp --requires "$package" | grep -E '^(lib.*\.so|ld-|rtld)' | xa
 stand_in pacemaker-schemas '' '%install
 install -D /dev/null %{buildroot}/usr/share/pacemaker/api/api-result.rng
 install -D /dev/null %{buildroot}/usr/share/pacemaker/pacemaker-3.9.rng
-install -D /dev/null %{buildroot}/usr/share/pkgconfig/pacemaker-schemas.pc
+echo Version: 2.1.7+2023 | install -D /dev/stdin %{buildroot}/usr/share/pkgconfig/pacemaker-schemas.pc
 %files
 /usr/share/pacemaker
 /usr/share/pkgconfig/*'
@@ -89,8 +90,12 @@ grep -q "include $pam" "$root/etc/pam.d/systole" || fail "the PAM file does not 
 while read -r program; do
     [ -x "$root$program" ] || fail "a unit runs $program, which is not installed"
 done < <(sed -n 's/^ExecStart=\([^ ]*\).*/\1/p' "$root"/usr/lib/systemd/system/*.service)
+expect "the host's settings" "SYSTOLE_OUTPUT=$output SYSTOLE_LOCAL_RULE_TIME=yes SYSTOLE_INITIAL_STICKINESS=1" \
+    "$(grep ^S "$root/etc/default/systole" | xargs)"
+rm "$root/etc/default/systole"
 quietly systemctl --root "$root" enable pacemaker systole-sbd systole-web
 rpm_inside --upgrade --replacepkgs "$package"
+[ ! -e "$root/etc/default/systole" ] || fail "an upgrade changed the output"
 units_are "an upgrade" "pacemaker systole-sbd systole-web"
 rpm_inside --erase systole
 units_are "the removal" ""
