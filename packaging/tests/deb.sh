@@ -46,7 +46,9 @@ rm "$chosen"
 install_ours
 inside /usr/lib/ocf/resource.d/systole/address meta-data
 inside systemctl enable systole-sbd systole-sbd-remote systole-web
+inside test /etc/systemd/system/sbd.service -ef /usr/lib/systemd/system/systole-sbd.service
 dpkg_inside --remove systole
+[ ! -L "$root/etc/systemd/system/sbd.service" ] || fail "the removal left the alias sbd.service"
 units_are "the removal" "pacemaker systole-web"
 install_ours
 [ ! -e "$chosen" ] || fail "an upgrade or a reinstallation changed the output"

@@ -101,8 +101,11 @@ impl Host {
             "pacemaker.service.requires/sbd.service",
             "pacemaker_remote.service.requires/sbd_remote.service",
         ];
-        let is_enabled =
-            units.iter().any(|unit| self.path(&format!("etc/systemd/system/{unit}")).is_symlink());
+        let runs_ours = self.path("etc/systemd/system/sbd.service.d/systole-sbd.conf").is_file();
+        let is_enabled = units
+            .iter()
+            .filter(|unit| !(runs_ours && unit.ends_with("/sbd.service")))
+            .any(|unit| self.path(&format!("etc/systemd/system/{unit}")).is_symlink());
         let is_running = || self.sbd_files().running() == Some(RunningSbd::ClusterLabs);
         if !self.path("usr/sbin/sbd").exists() || !(is_enabled || is_running()) {
             return None;

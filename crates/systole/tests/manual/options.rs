@@ -15,7 +15,7 @@ pub fn is_ours(code: &str) -> bool {
 /// The programs of others that the manual uses, by Debian package.
 const PACKAGES: &[(&str, &[&str])] = &[
     ("apt", &["apt"]),
-    ("coreutils", &["chgrp", "chmod", "chown", "dd", "echo", "install", "mv"]),
+    ("coreutils", &["chgrp", "chmod", "chown", "dd", "echo", "install", "ln", "mkdir", "mv"]),
     ("corosync", &["corosync-keygen", "corosync-quorumtool"]),
     ("crmsh", &["crm"]),
     ("gnutls-bin", &["psktool"]),
