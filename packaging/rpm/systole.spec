@@ -109,7 +109,7 @@ done
 %posttrans
 %{restore_units}
 
-%triggerprein -- pacemaker, pacemaker-cli, pacemaker-remote
+%triggerprein -- pacemaker < 4, pacemaker-cli, pacemaker-remote
 %{save_units}
 
 %preun

@@ -108,6 +108,12 @@ rpm_inside --upgrade "$package"
 expect "the owner of pacemakerd" systole "$(rpm --root "$root" -qf --qf '%{NAME}' /usr/sbin/pacemakerd)"
 units_are "the change-over" pacemaker
 settings_are_kept "the change-over"
+release=$(rpm -qp --qf '%{RELEASE}' "$package")
+rpm_inside --install "${package%/*}"/pacemaker-*".${release#*.}.noarch.rpm"
+[ ! -e "$root/run/systole-rpm" ] || fail "the empty package was taken for the way back"
+rpm_inside --upgrade --replacepkgs "$package"
+rpm_inside --query pacemaker
+rpm_inside --erase pacemaker
 rpm_inside --upgrade "$work/back.rpm"
 expect "the owner of pacemakerd" pacemaker "$(rpm --root "$root" -qf --qf '%{NAME}' /usr/sbin/pacemakerd)"
 units_are "the way back" pacemaker

@@ -88,7 +88,7 @@ pub fn run(options: &Options) -> Result<()> {
     Ok(())
 }
 
-/// Makes one package and returns its path.
+/// Makes one package and returns its path. The empty package with Pacemaker's name is put beside it.
 pub fn make(program: &Program, distribution: Distribution, build: Build, into: &Path) -> Result<PathBuf> {
     let traits = distribution.traits();
     fs::create_dir_all(into)?;
@@ -100,11 +100,9 @@ pub fn make(program: &Program, distribution: Distribution, build: Build, into: &
 
     let architecture = output(Command::new("rpm").args(["--eval", "%{_arch}"]))?;
     let name = format!("systole-{VERSION}-1.{}.{architecture}.rpm", traits.tag);
-    let mut rpmbuild = Command::new("rpmbuild");
-    for definition in [
+    let definitions = [
         format!("_topdir {}", staging.path().display()),
         format!("_rpmdir {}", into.display()),
-        format!("_rpmfilename {name}"),
         format!("_binary_payload {}", if build == Build::Release { "w6.xzdio" } else { "w1.gzdio" }),
         format!("tree {}", tree.display()),
         format!("systole_version {VERSION}"),
@@ -113,10 +111,15 @@ pub fn make(program: &Program, distribution: Distribution, build: Build, into: &
         format!("pacemaker_version {}", traits.pacemaker),
         format!("corosync_version {}", traits.corosync),
         format!("suse {}", u8::from(traits.is_suse)),
-    ] {
-        rpmbuild.arg("--define").arg(definition);
+    ];
+    let companion = format!("pacemaker-{}-1.systole.{}.noarch.rpm", traits.pacemaker, traits.tag);
+    for (spec, file) in [("systole.spec", &name), ("pacemaker.spec", &companion)] {
+        let mut rpmbuild = Command::new("rpmbuild");
+        for definition in definitions.iter().chain([&format!("_rpmfilename {file}")]) {
+            rpmbuild.arg("--define").arg(definition);
+        }
+        output(rpmbuild.args(["--quiet", "-bb"]).arg(root().join("packaging/rpm").join(spec)))?;
     }
-    output(rpmbuild.args(["--quiet", "-bb"]).arg(root().join("packaging/rpm/systole.spec")))?;
     Ok(into.join(name))
 }
 
