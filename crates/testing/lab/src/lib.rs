@@ -20,6 +20,7 @@ pub mod paths;
 mod plan;
 mod procedures;
 mod race;
+mod recipes;
 mod release;
 pub mod request;
 mod root;

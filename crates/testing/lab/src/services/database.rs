@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The databases: their configuration, their client and their replication link.
 
+use crate::recipes;
+
 /// The cluster's address, through which the client writes.
 pub(super) const ADDRESS: &str = "10.99.0.100";
 
@@ -31,37 +33,18 @@ impl Database {
 
     /// Returns input for `crm configure`, with the resources `db`, `db-clone` and `vip`. The paths are those of `image.sh`.
     pub fn configuration(self) -> String {
-        let (agent, meta) = match self {
-            Database::Paf => (
-                "pgsqlms params bindir=/opt/pg pgdata=/srv/pg pghost=/run/postgresql".to_owned(),
-                "notify=true",
-            ),
-            Database::Pgsql => (
-                format!(
-                    "pgsql params pgctl=/opt/pg/pg_ctl psql=/opt/pg/psql pgdata=/srv/pg socketdir=/run/postgresql \
-                     tmpdir=/var/lib/postgresql/tmp rep_mode=sync node_list=\"node1 node2 node3\" master_ip={ADDRESS} \
-                     restore_command=false xlog_check_count=1"
-                ),
-                "notify=true migration-threshold=1",
-            ),
-            Database::Galera => (
-                "galera params wsrep_cluster_address=\"gcomm://node1,node2,node3\" datadir=/srv/galera \
-                 log=/var/log/mysql/galera.log socket=/run/mysqld/mysqld.sock"
-                    .to_owned(),
-                "promoted-max=3 migration-threshold=1",
-            ),
-            // A primary that restarts in place is empty, and then empties its replicas.
-            Database::Redis => {
-                ("redis params config=/etc/redis/redis.conf".to_owned(), "notify=true migration-threshold=1")
+        let resources = match self {
+            // The version of PostgreSQL is that of the lab's Debian release.
+            Database::Paf => {
+                recipes::adapted(recipes::POSTGRESQL).replace("/usr/lib/postgresql/15/bin", "/opt/pg")
             }
-        };
-        // The standbys fetch the old primary's last records through the address, so it stays until the demotion has ended.
-        let orderings = match self {
-            Database::Galera => "",
-            _ => {
-                "order vip-starts Mandatory: db-clone:promote vip:start symmetrical=false
-                 order vip-stops Mandatory: db-clone:demote vip:stop symmetrical=false"
-            }
+            Database::Galera => recipes::adapted(recipes::GALERA),
+            Database::Pgsql => replicated(&format!(
+                "pgsql params pgctl=/opt/pg/pg_ctl psql=/opt/pg/psql pgdata=/srv/pg socketdir=/run/postgresql \
+                 tmpdir=/var/lib/postgresql/tmp rep_mode=sync node_list=\"node1 node2 node3\" master_ip={ADDRESS} \
+                 restore_command=false xlog_check_count=1"
+            )),
+            Database::Redis => replicated("redis params config=/etc/redis/redis.conf"),
         };
         // A fenced node stays off, so that a cell has one recovery. The host's load must not throttle the machines.
         let text = format!(
@@ -69,13 +52,7 @@ impl Database {
              rsc_defaults resource-stickiness=10 migration-threshold=3
              op_defaults timeout=120s
              primitive power stonith:fence_lab params pcmk_host_list=\"node1 node2 node3\"
-             primitive db ocf:heartbeat:{agent} op monitor role=Promoted interval={}s \
-                 op monitor role=Unpromoted interval={MONITOR_INTERVAL_S}s
-             clone db-clone db meta promotable=true {meta}
-             primitive vip ocf:heartbeat:IPaddr2 params ip={ADDRESS} cidr_netmask=24 arp_count=5 op monitor interval=10s
-             colocation vip-with-db inf: vip db-clone:Promoted
-             {orderings}",
-            MONITOR_INTERVAL_S - 1
+             {resources}"
         );
         text.lines().map(|line| format!("{}\n", line.trim())).collect()
     }
@@ -132,4 +109,19 @@ impl Database {
             Database::Redis => 6379,
         }
     }
+}
+
+/// Configures a database without a recipe like PostgreSQL's, but it never restarts in place: a Redis primary would be empty
+/// then, and empty its replicas.
+fn replicated(agent: &str) -> String {
+    format!(
+        "primitive db ocf:heartbeat:{agent} op monitor role=Promoted interval={}s \
+             op monitor role=Unpromoted interval={MONITOR_INTERVAL_S}s
+         clone db-clone db meta promotable=true notify=true migration-threshold=1
+         primitive vip ocf:heartbeat:IPaddr2 params ip={ADDRESS} cidr_netmask=24 arp_count=5 op monitor interval=10s
+         colocation vip-with-db inf: vip db-clone:Promoted
+         order vip-starts Mandatory: db-clone:promote vip:start symmetrical=false
+         order vip-stops Mandatory: db-clone:demote vip:stop symmetrical=false",
+        MONITOR_INTERVAL_S - 1
+    )
 }
