@@ -79,7 +79,9 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     };
     let examiner = Arc::new(Mutex::new(Examiner::new(&environment, config.have_watchdog)));
     let local_time = alerts::LocalTime::new(runtime::utc_offsets());
-    let core = Controld::new(config, environment.now()).with_local_time(local_time);
+    let core = Controld::new(config, environment.now())
+        .with_local_time(local_time)
+        .with_rule_time(rules::LocalTime::new(environment.rule_offsets()));
     runtime::run(
         Daemon::of(Service::Controld),
         &environment,

@@ -60,11 +60,10 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
         directory: directory.display().to_string(),
         numbers: save::read_numbers(&directory),
     };
-    let offsets = if environment.host.has_local_rule_time() { runtime::utc_offsets() } else { Vec::new() };
     runtime::run(
         Daemon::of(Service::Schedulerd),
         &environment,
-        Schedulerd::new(config).with_local_time(rules::LocalTime::new(offsets)),
+        Schedulerd::new(config).with_local_time(rules::LocalTime::new(environment.rule_offsets())),
         Saver { directory, writer: None },
     )
 }

@@ -25,14 +25,17 @@ impl LocalTime {
         let offset_s = begun.or(self.0.first()).map_or(0, |&(_, offset_s)| offset_s);
         DateTime::from_wall(now, offset_s)
     }
+
+    /// Returns a CIB with only this `<configuration>`, whose date rules the scheduler reads in this zone.
+    pub fn cib_of(&self, configuration: Element, now: WallTime) -> Element {
+        with_utc_offset(Element::new("cib").with_child(configuration), self.date_time(now).offset_s())
+    }
 }
 
 /// Records the time zone of a CIB's rules, in a copy for the scheduler.
 pub fn with_utc_offset(mut cib: Element, offset_s: i64) -> Element {
-    if i64::from(utc_offset_s(&cib)) != offset_s
-        && let Some(status) = cib.child_mut("status")
-    {
-        status.set_attr(UTC_OFFSET, offset_s);
+    if i64::from(utc_offset_s(&cib)) != offset_s {
+        cib.child_or_insert("status").set_attr(UTC_OFFSET, offset_s);
     }
     cib
 }

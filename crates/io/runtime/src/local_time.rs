@@ -16,3 +16,10 @@ pub fn utc_offsets() -> Vec<(i64, i32)> {
     let later = later.map(|change| (change.timestamp().as_second(), change.offset().seconds()));
     std::iter::once(first).chain(later).collect()
 }
+
+impl crate::Environment {
+    /// Like [`utc_offsets`], for date rules; none if the host reads them in UTC.
+    pub fn rule_offsets(&self) -> Vec<(i64, i32)> {
+        if self.host.has_local_rule_time() { utc_offsets() } else { Vec::new() }
+    }
+}

@@ -77,6 +77,13 @@ impl Controld {
         self
     }
 
+    /// Evaluates date rules in this zone instead of UTC.
+    #[must_use]
+    pub fn with_rule_time(mut self, rule_time: rules::LocalTime) -> Controld {
+        self.cx.view.rule_time = rule_time;
+        self
+    }
+
     /// Returns the name of the current state (`S_…`).
     pub fn state_name(&self) -> &'static str {
         self.state.name().as_str()

@@ -3,6 +3,7 @@
 
 use model::options::{Key, cluster as option};
 use model::{Interval, WallTime};
+use rules::LocalTime;
 use std::time::Duration;
 use xml::Element;
 
@@ -52,16 +53,16 @@ pub(super) struct Options {
 
 impl Default for Options {
     fn default() -> Options {
-        Options::read(None, WallTime::default())
+        Options::read(None, WallTime::default(), &LocalTime::default())
     }
 }
 
 impl Options {
     /// Reads `<crm_config>`, with its rules evaluated at `now`.
-    pub fn read(crm_config: Option<&Element>, now: WallTime) -> Options {
+    pub fn read(crm_config: Option<&Element>, now: WallTime, zone: &LocalTime) -> Options {
         // The scheduler resolves rules, precedence, legacy names and invalid values.
         let configuration = Element::new("configuration").with_children(crm_config.cloned());
-        let cib = Element::new("cib").with_child(configuration);
+        let cib = zone.cib_of(configuration, now);
         let (cluster, _) = scheduler::unpack(&cib, now);
         let value = |name: &str| cluster.options.value(name);
         let configured = |name: &str| {
@@ -145,7 +146,22 @@ mod tests {
 
     fn read(sets: &str, now: i64) -> Options {
         let config = xml::parse(&format!("<crm_config>{sets}</crm_config>")).unwrap();
-        Options::read(Some(&config), WallTime::from_secs(now))
+        Options::read(Some(&config), WallTime::from_secs(now), &LocalTime::default())
+    }
+
+    #[test]
+    fn rules_follow_the_time_zone() {
+        let config = xml::parse(
+            "<crm_config><cluster_property_set id='s'><rule id='r' score='1'><date_expression id='e' operation='date_spec'>
+             <date_spec id='d' hours='9'/></date_expression></rule><nvpair id='p' name='shutdown-lock' value='true'/>
+             </cluster_property_set></crm_config>",
+        )
+        .unwrap();
+        let applies = |offset_s| {
+            Options::read(Some(&config), WallTime::from_secs(86_400), &LocalTime::new(vec![(0, offset_s)]))
+                .shutdown_lock
+        };
+        assert_eq!([0, 9 * 3600].map(applies), [false, true]);
     }
 
     fn one(name: &str, value: &str) -> Options {

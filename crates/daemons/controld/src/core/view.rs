@@ -23,6 +23,8 @@ pub(super) struct KnownDc {
 pub(super) struct View {
     pub config: Config,
     pub options: Options,
+    /// The time zone of date rules.
+    pub rule_time: rules::LocalTime,
     /// This node; `None` until it has joined the cluster layer.
     pub local: Option<ClusterNode>,
     /// The cluster's name in the cluster layer, if it has one.
@@ -45,6 +47,7 @@ impl View {
         View {
             config,
             options: Options::default(),
+            rule_time: rules::LocalTime::default(),
             local: None,
             cluster_name: None,
             peers: Peers::default(),

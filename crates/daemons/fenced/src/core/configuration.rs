@@ -11,6 +11,7 @@ use messages::core::Level;
 use messages::execd::Parameters;
 use messages::fencer::{self, ActionResult, Device};
 use model::WallTime;
+use rules::LocalTime;
 use scheduler::FenceDevice;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -38,10 +39,12 @@ pub(super) struct Configuration {
 
 impl Configuration {
     /// Reads a `<configuration>`, or a `<cib>` with one, for a node.
-    pub fn read(cib: &Element, node: &str, now: WallTime) -> Configuration {
-        let found = scheduler::fence_devices(cib, now, node);
+    pub fn read(cib: &Element, node: &str, now: WallTime, zone: &LocalTime) -> Configuration {
         let configuration =
             if cib.name() == "configuration" { Some(cib) } else { cib.child("configuration") };
+        let found = configuration
+            .map(|it| scheduler::fence_devices(&zone.cib_of(it.clone(), now), now, node))
+            .unwrap_or_default();
         let (levels, issues) = configuration.map(fencing_topology::configured).unwrap_or_default();
         let nodes = configuration.and_then(|configuration| configuration.child("nodes"));
         let nodes = nodes.iter().flat_map(|nodes| nodes.elements_named("node"));
@@ -127,6 +130,27 @@ mod tests {
     use super::*;
 
     #[test]
+    fn rules_follow_the_time_zone() {
+        let configuration = xml::parse(
+            "<configuration><nodes><node id='1' uname='n1'/></nodes><resources><primitive id='f' class='stonith' type='fence_x'/></resources>
+             <constraints><rsc_location id='l' rsc='f'><rule id='r' score='-INFINITY'><date_expression id='e' operation='date_spec'>
+             <date_spec id='d' hours='9'/></date_expression></rule></rsc_location></constraints></configuration>",
+        )
+        .unwrap();
+        let devices = |offset_s| {
+            Configuration::read(
+                &configuration,
+                "n1",
+                WallTime::from_secs(86_400),
+                &LocalTime::new(vec![(0, offset_s)]),
+            )
+            .devices
+            .len()
+        };
+        assert_eq!([0, 9 * 3600].map(devices), [1, 0]);
+    }
+
+    #[test]
     fn devices_levels_and_attributes_are_found() {
         let cib = xml::parse(
             r#"<cib><configuration><crm_config/><nodes><node id="1" uname="n1"><instance_attributes id="i">
@@ -137,7 +161,7 @@ mod tests {
 <fencing-level id="y" index="77" target="n1" devices="f1"/></fencing-topology></configuration><status/></cib>"#,
         )
         .unwrap();
-        let found = Configuration::read(&cib, "n1", WallTime::default());
+        let found = Configuration::read(&cib, "n1", WallTime::default(), &LocalTime::default());
         assert_eq!(
             (found.devices[0].agent.as_str(), found.devices[0].parameters["switch"].as_str()),
             ("fence_lab", "/s")

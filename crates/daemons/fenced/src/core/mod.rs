@@ -104,6 +104,8 @@ pub enum Event {
 #[derive(Clone, Debug)]
 pub struct Fencer {
     config: Config,
+    /// The time zone of date rules.
+    rule_time: rules::LocalTime,
     io: Io,
     nodes: Nodes,
     cib: cib::Link,
@@ -120,6 +122,7 @@ impl Fencer {
     pub fn new(config: Config, now: Now) -> Fencer {
         Fencer {
             config,
+            rule_time: rules::LocalTime::default(),
             io: Io::new(now),
             nodes: Nodes::default(),
             cib: cib::Link::default(),
@@ -136,6 +139,13 @@ impl Fencer {
     #[must_use]
     pub fn with_history(mut self) -> Fencer {
         self.cib.enable_history();
+        self
+    }
+
+    /// Evaluates date rules in this zone instead of UTC.
+    #[must_use]
+    pub fn with_rule_time(mut self, rule_time: rules::LocalTime) -> Fencer {
+        self.rule_time = rule_time;
         self
     }
 
@@ -178,7 +188,12 @@ impl Fencer {
     fn cib_response(&mut self, call: i32, message: &Element) {
         match self.cib.answered(&mut self.io, call, message) {
             Some(Answer::Configuration(section)) => {
-                self.configure(Configuration::read(&section, self.nodes.local_name(), self.io.now.wall));
+                self.configure(Configuration::read(
+                    &section,
+                    self.nodes.local_name(),
+                    self.io.now.wall,
+                    &self.rule_time,
+                ));
                 while let admitted @ Some(_) = self.gate().next_ready() {
                     self.proceed(admitted);
                 }

@@ -153,7 +153,7 @@ impl Controld {
             "cib" => data.descend(&["configuration", "crm_config"]),
             _ => data.child("crm_config"),
         });
-        self.cx.view.options = Options::read(section, self.cx.io.now.wall);
+        self.cx.view.options = Options::read(section, self.cx.io.now.wall, &self.cx.view.rule_time);
         self.cx.operations().repeat_watch_query();
         if self.cx.cib.options_read() {
             self.cx.cib().read_options();

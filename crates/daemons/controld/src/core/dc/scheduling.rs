@@ -187,7 +187,8 @@ fn reconcile(cx: &mut Context, cib: &mut Element) {
         cx.cib().erase_history_except(&guest, unprobed, Locks::Keep, ParkMark::Erase);
     }
     // Rules may select other property sets by now.
-    cx.view.options = Options::read(cib.descend(&["configuration", "crm_config"]), cx.io.now.wall);
+    cx.view.options =
+        Options::read(cib.descend(&["configuration", "crm_config"]), cx.io.now.wall, &cx.view.rule_time);
     cx.fencer.plan_with(cib);
 }
 

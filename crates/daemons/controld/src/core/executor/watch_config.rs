@@ -35,7 +35,7 @@ pub(super) struct WatchConfig {
 }
 
 impl WatchConfig {
-    pub fn read(matches: &Element, now: WallTime) -> WatchConfig {
+    pub fn read(matches: &Element, now: WallTime, zone: &rules::LocalTime) -> WatchConfig {
         let ids = |element| overrides_in(element).filter_map(Element::id).map(str::to_owned);
         let mut config = WatchConfig { override_ids: ids(matches).collect(), ..WatchConfig::default() };
         let configuration = Some(matches).filter(|only| only.name() == "configuration");
@@ -55,7 +55,7 @@ impl WatchConfig {
         let configuration = Element::new("configuration").with_children(sections);
         let has_dates = configuration.descendants().any(|element| element.name() == "date_expression");
         config.recheck_after = has_dates.then_some(DATE_RECHECK_INTERVAL);
-        let (cluster, _) = scheduler::unpack(&Element::new("cib").with_child(configuration), now);
+        let (cluster, _) = scheduler::unpack(&zone.cib_of(configuration, now), now);
         config.maintenance_mode = cluster.options.maintenance_mode;
         let in_maintenance = cluster.nodes.iter().filter(|node| meta::MAINTENANCE.get(&node.attributes));
         config.maintenance_names = in_maintenance.map(|node| node.name.to_ascii_lowercase()).collect();

@@ -98,7 +98,7 @@ impl Operations<'_> {
                 format!("Could not read which resources to watch (will try again): {}", reply.rc.text());
             return self.io.log(Level::Warning, text);
         };
-        let config = WatchConfig::read(matches, now.wall);
+        let config = WatchConfig::read(matches, now.wall, &self.view.rule_time);
         policies.deadline = config.recheck_after.map(|span| now.instant + span);
         policies.config = Some(config);
         self.send_watch_policy();
