@@ -127,8 +127,8 @@ impl CompatLevel {
         self >= Self::V3_0_0
     }
 
-    /// Resources of the class `nagios` are scheduled.
-    pub fn has_nagios_class(self) -> bool {
+    /// The class `nagios` and the meta-attributes `restart-type` and `role_after_failure` take effect.
+    pub fn has_retired_settings(self) -> bool {
         self < Self::V3_0_0
     }
 

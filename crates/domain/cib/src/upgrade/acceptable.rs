@@ -4,10 +4,10 @@
 //! The scheduler and status tools understand only that version. If the upgrade fails they must stop, because
 //! they would misread older syntax.
 
+use super::retired::Retired;
 use super::{Event, UpgradeError, steps, upgrade, walk};
 use crate::schema::SchemaVersion;
 use model::CompatLevel;
-use std::collections::BTreeSet;
 use std::fmt;
 use xml::Element;
 
@@ -55,35 +55,16 @@ impl fmt::Display for Unacceptable {
 }
 
 /// Upgrades a CIB to the level's newest major schema version. A CIB that already declares it is not
-/// validated. Nagios resources stay if the CIB's own level has them; it then declares the last schema that does.
+/// validated. What only Pacemaker 2 schedules stays if that is the CIB's own level; it then declares the last schema with it.
 pub fn acceptable(cib: &Element, compat: CompatLevel) -> Result<Acceptable, Unacceptable> {
-    let has_nagios = crate::compat::level_of(cib).is_some_and(CompatLevel::has_nagios_class);
-    let resources = cib.descend(&["configuration", "resources"]).filter(|_| has_nagios);
-    let resources = resources.into_iter().flat_map(Element::descendants);
-    let nagios: BTreeSet<&str> =
-        resources.filter(|it| it.attr("class") == Some("nagios")).filter_map(Element::id).collect();
-    if nagios.is_empty() {
-        return transformed(cib, compat);
-    }
-    // The transforms keep `lsb`, whose syntax is the same.
-    let accepted = transformed(&with_class(cib.clone(), &nagios, "lsb"), compat)?;
-    let mut cib = with_class(accepted.cib, &nagios, "nagios");
+    let Some(retired) = Retired::of(cib) else { return transformed(cib, compat) };
+    let accepted = transformed(&retired.hide(cib.clone()), compat)?;
+    let mut cib = retired.restore(accepted.cib);
     if accepted.upgraded.is_some() {
         // The result must be valid for those who check or save it.
         cib.set_attr("validate-with", SchemaVersion::newest(CompatLevel::V2_1_10).to_string());
     }
     Ok(Acceptable { cib, ..accepted })
-}
-
-fn with_class(mut cib: Element, ids: &BTreeSet<&str>, class: &str) -> Element {
-    let mut open = vec![cib.child_or_insert("configuration").child_or_insert("resources")];
-    while let Some(element) = open.pop() {
-        if element.attr("class").is_some() && element.id().is_some_and(|id| ids.contains(id)) {
-            element.set_attr("class", class);
-        }
-        open.extend(element.elements_mut());
-    }
-    cib
 }
 
 fn transformed(cib: &Element, compat: CompatLevel) -> Result<Acceptable, Unacceptable> {

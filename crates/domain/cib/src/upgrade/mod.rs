@@ -8,6 +8,7 @@
 mod acceptable;
 mod first;
 mod note;
+mod retired;
 mod second;
 mod steps;
 #[cfg(test)]

@@ -333,3 +333,8 @@ pub const MONITOR_PID_FILE: Key<Text> = Key::new(
     Kind::String,
     "Absolute path of a pid file; the exit of its process runs the recurring monitor early",
 );
+
+/// With the value `restart`, the resource follows the restarts of those that it is optionally ordered after. Pacemaker 2 only.
+pub const RESTART_TYPE: &str = "restart-type";
+/// An operation's meta-attribute: the role that its failure gives the resource. Pacemaker 2 only.
+pub const ROLE_AFTER_FAILURE: &str = "role_after_failure";

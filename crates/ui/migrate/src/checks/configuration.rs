@@ -10,8 +10,7 @@ use crate::finding::Severity::{Blocker, Warning};
 use crate::replay::own;
 use advice::lint::{ChangeKind, changes_since};
 use cib::upgrade::Note;
-use jiff::tz::TimeZone;
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 use model::{CompatLevel, WallTime};
 use scheduler::{About, Cluster, Severity};
 use xml::Element;
@@ -24,7 +23,6 @@ pub fn check(
     cib: &Element,
     config: &Element,
     level: Option<CompatLevel>,
-    is_local: bool,
     findings: &mut Vec<Finding>,
 ) -> Option<Cluster> {
     let issues = cib::schema::validate(cib);
@@ -47,7 +45,6 @@ pub fn check(
             "Set validate-with to a schema that the configuration follows, with 'cibadmin --modify'",
         ));
     }
-    check_date_rules(config, is_local.then(TimeZone::system), findings);
 
     let date = cib.attr("execution-date").and_then(|date| date.parse().ok());
     let now = WallTime::from_secs(date.unwrap_or_else(|| Timestamp::now().as_second()));
@@ -105,8 +102,10 @@ fn dropped(note: &Note) -> Option<Finding> {
             format!("Systole ignores the cluster option remove-after-stop ({nvpair})"),
             "Delete the option".to_owned(),
         ),
+        // The cluster's Pacemaker ignores it too: 2.1 tests `can_fail` only on a synapse's inputs, which never have it
+        // (`pcmk_graph_consumer.c`), and the others are dropped only from level 3.0.0 on.
         Note::MetaAttribute { name, set, instead } => {
-            (Blocker, format!("Systole ignores the meta-attribute {name} in {set}"), format!("Use {instead}"))
+            (Warning, format!("Systole ignores the meta-attribute {name} in {set}"), format!("Use {instead}"))
         }
         // The agent check names resources of dropped classes. ACLs apply to the stored CIB, which is not upgraded.
         // Pacemaker 2.1 applies the older transforms too.
@@ -118,67 +117,4 @@ fn dropped(note: &Note) -> Option<Finding> {
         | Note::ReferencedGone { .. } => return None,
     };
     Some(severity.finding("unsupported", text, remedy))
-}
-
-/// The controller and the fencer evaluate rules in UTC. `zone` is the node's time zone; `None` if it is unknown.
-fn check_date_rules(config: &Element, zone: Option<TimeZone>, findings: &mut Vec<Finding>) {
-    // Two dates half a year apart cover daylight saving time.
-    let dates = [Timestamp::now(), Timestamp::now() + SignedDuration::from_hours(24 * 182)];
-    if zone.as_ref().is_some_and(|zone| dates.iter().all(|date| zone.to_offset(*date).is_zero())) {
-        return;
-    }
-    let has_offset =
-        |date: &str| date.split_once([' ', 'T']).is_some_and(|(_, time)| time.contains(['Z', '+', '-']));
-    let is_local = |rule: &&Element| {
-        let mut dates = ["start", "end"].into_iter().filter_map(|name| rule.attr(name));
-        rule.name() == "date_expression" && (rule.child("date_spec").is_some() || !dates.all(has_offset))
-    };
-    let is_device =
-        |resource: &&Element| resource.descendants().any(|it| it.attr("class") == Some("stonith"));
-    let devices = config.child("resources").into_iter().flat_map(Element::elements).filter(is_device);
-    let devices: Vec<&Element> = devices.collect();
-    let may_place_device = |location: &&Element| {
-        let mut parts = devices.iter().flat_map(|device| device.descendants());
-        parts.any(|part| {
-            part.name() == "template" || location.attr("rsc").is_none_or(|resource| resource == id(part))
-        })
-    };
-    let locations =
-        config.child("constraints").into_iter().flat_map(Element::elements).filter(may_place_device);
-    let read_in_utc = config.child("crm_config").into_iter().chain(devices.iter().copied()).chain(locations);
-    findings.extend(read_in_utc.flat_map(Element::descendants).filter(is_local).map(|rule| {
-        Warning.finding(
-            "time-zone",
-            format!(
-                "Pacemaker evaluates date expression {} in the node's time zone, and Systole's controller and fencer in UTC",
-                id(rule)
-            ),
-            "Give start and end a UTC offset, and avoid a date_spec here",
-        )
-    }));
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn date_rules_matter_outside_utc_unless_they_have_an_offset() {
-        let config = xml::parse(
-            "<c><crm_config><date_expression id='hours'><date_spec hours='9-16'/></date_expression><date_expression id='day' start='2026-01-01'/>
-             <date_expression id='ban' end='2026-01-01 10:00:00 -05:00'/><date_expression id='z' end='2026-01-01T10:00:00Z'/></crm_config>
-             <constraints><rsc_location rsc='a'><date_expression id='service' start='2026-01-01'/></rsc_location></constraints></c>",
-        )
-        .unwrap();
-        let named = |zone: &str| {
-            let mut findings = Vec::new();
-            check_date_rules(&config, Some(TimeZone::posix(zone).unwrap()), &mut findings);
-            findings
-                .iter()
-                .map(|finding| finding.text.split(' ').nth(4).unwrap().to_owned())
-                .collect::<Vec<_>>()
-        };
-        assert_eq!(named("GMT0BST,M3.5.0/1,M10.5.0"), ["hours", "day"]);
-        assert!(named("UTC0").is_empty());
-    }
 }

@@ -21,9 +21,7 @@ pub fn all(facts: &Facts) -> (Option<CompatLevel>, Vec<Finding>) {
         let empty = Element::new("configuration");
         let config = cib.tree.child("configuration").unwrap_or(&empty);
         agents::check(config, facts.node.as_ref(), &mut findings);
-        if let Some(cluster) =
-            configuration::check(&cib.tree, config, level, facts.node.is_some(), &mut findings)
-        {
+        if let Some(cluster) = configuration::check(&cib.tree, config, level, &mut findings) {
             options::check(&cluster, config, facts, level, &mut findings);
         }
     }

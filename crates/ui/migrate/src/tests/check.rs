@@ -230,7 +230,7 @@ fn changed_meanings_block_until_they_are_rewritten() {
         (String::new(), rule("score='1'", date), Some("changed-meaning")),
         (timeout.to_owned(), String::new(), Some("changed-meaning")),
         (meta("migration-threshold", "-1"), String::new(), Some("changed-default")),
-        (meta("restart-type", "restart"), String::new(), Some("unsupported")),
+        (meta("restart-type", "restart"), String::new(), None),
         (meta("allow-unhealthy-nodes", "true"), String::new(), None),
     ] {
         let resources = format!("<primitive id='a' class='lsb' type='a'>{settings}</primitive>");

@@ -131,7 +131,11 @@ impl ConstraintReader<'_> {
                  clone-min clone meta-attribute instead)",
             );
         }
-        let flags = flags_for(kind, first_action, symmetry);
+        let restart_type = self.cluster.resource(then).meta.get(meta::RESTART_TYPE);
+        let follows_restarts =
+            kind == Kind::Optional && restart_type.is_some_and(|it| it.eq_ignore_ascii_case("restart"));
+        let implied = |flag| if follows_restarts { flag } else { relation::NONE };
+        let flags = flags_for(kind, first_action, symmetry) | implied(relation::FIRST_IMPLIES_THEN);
         match self.minimum_before(first, xml) {
             0 => self.order(first, first_action, then, then_action, flags),
             minimum => self.order_some_before(id, first, first_action, then, then_action, (flags, minimum)),
@@ -141,7 +145,8 @@ impl ConstraintReader<'_> {
         }
         match (self.inverse(first_action), self.inverse(then_action)) {
             (Some(first_inverse), Some(then_inverse)) => {
-                let flags = flags_for(kind, first_inverse, Symmetry::Inverse);
+                let flags =
+                    flags_for(kind, first_inverse, Symmetry::Inverse) | implied(relation::THEN_IMPLIES_FIRST);
                 self.order(then, then_inverse, first, first_inverse, flags);
             }
             _ => {

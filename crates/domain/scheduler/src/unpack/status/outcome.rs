@@ -516,11 +516,13 @@ impl StatusReader<'_> {
             interval,
             meta.get(MetaKey::OnFail.name()).map(|value| &**value),
         );
+        let configured =
+            meta.get(model::options::meta::ROLE_AFTER_FAILURE).and_then(|role| role.parse().ok());
         let role = match (on_fail, task) {
             (OnFail::Stop, _) => Role::Stopped,
             (OnFail::ResetRemote, _) if self.cluster.resource(resource).reconnect_ms != 0 => Role::Stopped,
-            (_, Task::Promote) => Role::Unpromoted,
-            _ => Role::Started,
+            (_, Task::Promote) => configured.unwrap_or(Role::Unpromoted),
+            _ => configured.unwrap_or(Role::Started),
         };
         (on_fail, role)
     }
