@@ -32,8 +32,11 @@ use std::time::{Duration, Instant};
 const PATIENCE: Duration = Duration::from_secs(120);
 
 /// The cases that use a program of others, with its Debian package. Each is a test of its own, which may be skipped.
-const WITH_PEERS: [(&str, &str, &str); 2] =
-    [("crmsh", "/usr/sbin/crm", "crmsh"), ("inputs-xz", "/usr/bin/xz", "xz-utils")];
+const WITH_PEERS: [(&str, &str, &str); 3] = [
+    ("crmsh", "/usr/sbin/crm", "crmsh"),
+    ("inputs-xz", "/usr/bin/xz", "xz-utils"),
+    ("crmsh-syntax", "/usr/sbin/crm", "crmsh"),
+];
 
 #[test]
 fn sessions_at_a_command_line() {
@@ -53,6 +56,11 @@ fn sessions_with_crmsh() {
 #[test]
 fn sessions_with_xz() {
     play_with_peer(WITH_PEERS[1]);
+}
+
+#[test]
+fn sessions_in_crmsh_syntax() {
+    play_with_peer(WITH_PEERS[2]);
 }
 
 fn play_with_peer((case, program, package): (&str, &str, &str)) {

@@ -22,6 +22,7 @@
 //! ```
 
 mod author;
+pub mod crmsh;
 mod document;
 pub mod filtered;
 pub mod live;

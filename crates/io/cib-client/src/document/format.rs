@@ -48,7 +48,7 @@ const MAGIC: [(&[u8], Format); 13] = [
 ];
 
 /// The first words of `crm configure show`'s statements (`Parser` classes in crmsh's `parse.py`).
-const CRMSH_STATEMENTS: [&str; 10] = [
+const CRMSH_STATEMENTS: [&str; 20] = [
     "node",
     "primitive",
     "group",
@@ -59,6 +59,16 @@ const CRMSH_STATEMENTS: [&str; 10] = [
     "order",
     "property",
     "rsc_defaults",
+    "op_defaults",
+    "rsc_template",
+    "rsc_ticket",
+    "bundle",
+    "fencing_topology",
+    "alert",
+    "tag",
+    "role",
+    "acl_target",
+    "xml",
 ];
 
 impl Format {
@@ -88,7 +98,7 @@ impl Format {
             |starts: &[&str]| lines().any(|line| starts.iter().any(|start| line.starts_with(start)));
         let first_statement =
             lines().find(|line| !line.is_empty() && !line.starts_with('#')).unwrap_or_default();
-        let first_word = first_statement.split(' ').next().unwrap_or_default();
+        let first_word = first_statement.split_whitespace().next().unwrap_or_default();
         let is_xml =
             |line: &str| ["<?xml", "<cib ", "<configuration>"].iter().any(|tag| line.starts_with(tag));
         if let Some(index) = lines().position(is_xml) {

@@ -15,7 +15,9 @@ pub use format::{Format, describe_root};
 pub use fragment::as_cib;
 pub(crate) use report::is_report;
 
+use crate::crmsh;
 use archive::{Stream, decompressed};
+use diagnostics::Failure;
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -46,6 +48,8 @@ pub enum DocumentError {
         /// `-` for standard input.
         path: PathBuf,
         format: Format,
+        /// The content, if it is in crmsh's syntax.
+        statements: Option<String>,
     },
     #[error(
         "The input is not a CIB: expected a <cib> element, found <{0}>{hint}",
@@ -55,6 +59,15 @@ pub enum DocumentError {
 }
 
 impl DocumentError {
+    /// Returns the `<configuration>` if the document is in crmsh's syntax, see [`crmsh::read`]. Otherwise this is the failure.
+    pub fn or_crmsh(self, current: Option<&Element>) -> Result<Element, Failure> {
+        let DocumentError::NotXml { path, statements: Some(text), .. } = &self else {
+            return Err(Failure::new(self.exit_code(), self));
+        };
+        crmsh::read(text, current)
+            .map_err(|error| Failure::new(error.exit_code(), format_args!("{}: {error}", path.display())))
+    }
+
     /// True if there is no such file.
     pub fn is_absent(&self) -> bool {
         matches!(self, DocumentError::Read { source, .. } if source.kind() == io::ErrorKind::NotFound)
@@ -76,7 +89,7 @@ impl DocumentError {
                 format!("{}: {}", path.display(), diagnostics::os_error_text(source))
             }
             DocumentError::Parse { path, source } => format!("{}: {source}", path.display()),
-            DocumentError::NotXml { path, format } => format!("{}: {format}", path.display()),
+            DocumentError::NotXml { path, format, .. } => format!("{}: {format}", path.display()),
             DocumentError::NotACib(_) => self.to_string(),
         }
     }
@@ -154,7 +167,14 @@ fn stream_bytes(path: &Path, source: &mut dyn Read) -> Result<Text, DocumentErro
         return report::newest_cib(path, |walk| walk.stream(stream)).map(Text::of_report).map_err(unreadable);
     }
     if let Some(format) = Format::of(stream.start()) {
-        return Err(DocumentError::NotXml { path: path.to_owned(), format });
+        let text = (format == Format::CrmshConfiguration)
+            .then(|| stream.read_document(crmsh::BYTES_MAX, crmsh::BYTES_MAX));
+        let text = text.map(|text| String::from_utf8(encoding::to_utf8(text?)?).map_err(io::Error::other));
+        return Err(DocumentError::NotXml {
+            path: path.to_owned(),
+            format,
+            statements: text.transpose().map_err(unreadable)?,
+        });
     }
     let limit = size_limit(&stream);
     let bytes =

@@ -2,6 +2,7 @@
 //! `systole config backup`: the CIB without its status, which `cibadmin` and Pacemaker's tools read too.
 
 use super::revisions::RevisionId;
+use super::statements::{self, Syntax};
 use cib_client::filtered::is_filtered;
 use diagnostics::{Failure, os_error_text};
 use model::ExitCode;
@@ -17,7 +18,11 @@ use xml::Element;
 const EXTERNAL_SECRET: &str = "lrm://";
 
 /// Writes the backup to a file, or else to the output.
-pub(super) fn save(file: Option<&PathBuf>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
+pub(super) fn save(
+    file: Option<&PathBuf>,
+    syntax: Syntax,
+    out: &mut Output<'_>,
+) -> Result<ExitCode, Failure> {
     let mut connection = Connection::new("systole-config");
     let mut cib = connection.read()?;
     if is_filtered(connection.access()?, &cib) {
@@ -37,10 +42,14 @@ pub(super) fn save(file: Option<&PathBuf>, out: &mut Output<'_>) -> Result<ExitC
             listed(secrets)
         ));
     }
+    let statements = (syntax == Syntax::Crm).then(|| statements::of(&cib)).transpose()?;
     let Some(path) = file.filter(|path| path.as_os_str() != "-") else {
-        return out.xml("output", &xml::write_indented(&cib)).map(|()| ExitCode::OK);
+        return out
+            .xml("output", &statements.unwrap_or_else(|| xml::write_indented(&cib)))
+            .map(|()| ExitCode::OK);
     };
-    write(path, &cib).map_err(|error| {
+    let bytes = statements.map_or_else(|| cib_client::bytes_for(path, &cib), |text| Ok(text.into_bytes()));
+    bytes.and_then(|bytes| write(path, &bytes)).map_err(|error| {
         Failure::new(
             ExitCode::CANTCREAT,
             format_args!("Could not write {}: {}", path.display(), os_error_text(&error)),
@@ -54,8 +63,7 @@ pub(super) fn save(file: Option<&PathBuf>, out: &mut Output<'_>) -> Result<ExitC
 }
 
 /// The file is for its owner only, since the configuration has the passwords of fence devices.
-fn write(path: &Path, cib: &Element) -> io::Result<()> {
-    let bytes = cib_client::bytes_for(path, cib)?;
+fn write(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let is_new = match OpenOptions::new().write(true).create_new(true).mode(0o600).open(path) {
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => false,
         created => created.map(|_| true)?,
@@ -63,7 +71,7 @@ fn write(path: &Path, cib: &Element) -> io::Result<()> {
     if !is_new && path.is_file() {
         fs::set_permissions(path, Permissions::from_mode(0o600))?;
     }
-    let written = cib_client::replace_file(path, &bytes);
+    let written = cib_client::replace_file(path, bytes);
     if written.is_err() && is_new {
         // The first error is the one to report.
         let _ = fs::remove_file(path);

@@ -46,7 +46,7 @@ impl Document {
     /// Reads a file; `-` is standard input.
     pub fn read(path: &Path, current: &Element) -> Result<Document, Failure> {
         let tree = cib_client::read_file_or_stdin(path, &mut std::io::stdin());
-        let tree = tree.map_err(|error| Failure::new(error.exit_code(), error))?;
+        let tree = tree.or_else(|error| error.or_crmsh(Some(current)))?;
         if tree.name() != "configuration" && (tree.name() != "cib" || tree.child("configuration").is_none()) {
             let text = format!(
                 "{} has <{}>; expected a whole <cib> or <configuration>",

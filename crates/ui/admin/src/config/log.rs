@@ -5,6 +5,7 @@ use super::commit::merged;
 use super::document::Document;
 use super::revisions::{Revision, RevisionId, Revisions};
 use super::state::Keep;
+use super::statements::Syntax;
 use advice::plan::Difference;
 use diagnostics::Failure;
 use merge::state::{Changed, Nature};
@@ -182,6 +183,7 @@ fn described(differences: &[Difference]) -> impl Iterator<Item = &str> {
 pub(super) fn diff(
     revisions: &mut Revisions,
     names: &[PathBuf],
+    syntax: Syntax,
     out: &mut Output<'_>,
 ) -> Result<ExitCode, Failure> {
     let from = match names.first() {
@@ -197,8 +199,13 @@ pub(super) fn diff(
     out.add_once(
         Entry::new("diff").attr("equal", from.is_same(&to)).items(differences.iter().map(difference_entry)),
     );
+    let statements =
+        if syntax == Syntax::Crm { revisions.changed_statements(&from, &to)? } else { Vec::new() };
     match from.is_same(&to) {
         true => out.info("No differences")?,
+        false if !statements.is_empty() => {
+            statements.iter().try_for_each(|line| out.info(printable(line)))?
+        }
         false => described(&differences).try_for_each(|text| out.info(printable(text)))?,
     }
     Ok(ExitCode::OK)

@@ -10,6 +10,7 @@ mod lineage;
 mod log;
 mod revisions;
 mod state;
+mod statements;
 
 use crate::confirm::Consent;
 use change::Change;
@@ -17,6 +18,7 @@ use clap::Parser;
 use model::ExitCode;
 use operations::Connection;
 use revisions::Revisions;
+use statements::Syntax;
 use std::ffi::OsString;
 use std::path::PathBuf;
 use tools::cli::{self, CommonOptions, Failure, Output, Tool, style};
@@ -72,6 +74,9 @@ struct Options {
     /// Do not mask passwords and other secrets (with log and diff)
     #[arg(long)]
     show_secrets: bool,
+    /// "crm" writes crmsh's syntax (with backup and diff). Input is recognized by its content
+    #[arg(long, value_name = "SYNTAX", default_value = "xml")]
+    syntax: Syntax,
     /// The number of changes to list (with log; 0 for all, including those of agents)
     #[arg(long, value_name = "N", default_value_t = 20)]
     limit: usize,
@@ -111,8 +116,10 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let open = || Revisions::open(Connection::new("systole-config"), &options.include, options.show_secrets);
     let change = match (subcommand, options.arguments.as_slice()) {
         ("log", []) => return log::show(&mut open()?, options.limit, out),
-        ("diff", names @ ([] | [_] | [_, _])) => return log::diff(&mut open()?, names, out),
-        ("backup", file @ ([] | [_])) if !options.consent.dry_run => return backup::save(file.first(), out),
+        ("diff", names @ ([] | [_] | [_, _])) => return log::diff(&mut open()?, names, options.syntax, out),
+        ("backup", file @ ([] | [_])) if !options.consent.dry_run => {
+            return backup::save(file.first(), options.syntax, out);
+        }
         ("undo", name @ ([] | [_])) => Change::undo(&mut open()?, name.first())?,
         ("apply", [file]) => Change::apply(&mut open()?, file, options.base.as_deref())?,
         ("restore", [name]) => Change::restore(&mut open()?, name)?,

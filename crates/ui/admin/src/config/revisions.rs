@@ -117,6 +117,11 @@ impl Revisions {
         differences(&old, &new, self.secrets.for_change(&old, &new))
     }
 
+    /// Like [`Revisions::differences`], in crmsh's syntax.
+    pub fn changed_statements(&mut self, old: &Document, new: &Document) -> Result<Vec<String>, Failure> {
+        super::statements::difference(old, new, self.secrets.for_change(&old.to_cib(), &new.to_cib()))
+    }
+
     pub fn undone_by(&self, revision: &Revision) -> Option<RevisionId> {
         self.parse(Path::new(revision.client().strip_prefix(UNDO_CLIENT)?))
     }

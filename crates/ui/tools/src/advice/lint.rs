@@ -60,7 +60,7 @@ struct Options {
     /// Print only the findings, without risks and fixes
     #[arg(short = 'q', long)]
     quiet: bool,
-    /// CIB or configuration, plain or compressed, or a report or backup ("-" for stdin)
+    /// CIB or configuration, in XML or crmsh's syntax, or a report or backup ("-" for stdin)
     #[arg(value_name = "FILE")]
     file: Option<PathBuf>,
 }

@@ -101,7 +101,7 @@ fn is_saved_without_status(file: Option<&Path>, cib: &Element) -> bool {
 /// Reads a CIB as [`source`] does, and completes it. Also returns whether ACLs have filtered it.
 fn source_cib(file: Option<&Path>, stdin: &mut dyn Read) -> Result<(Element, bool), Failure> {
     let (tree, is_filtered) = match file {
-        Some(path) => (tree(path, stdin)?, false),
+        Some(path) => (tree(path, stdin, None)?, false),
         None => selected_cib()?,
     };
     Ok((with_status(tree).map_err(|error| Failure::new(error.exit_code(), error))?, is_filtered))
@@ -122,10 +122,10 @@ fn source(file: Option<&Path>, stdin: &mut dyn Read) -> Result<Document, Failure
         let tree = tree.map_err(|source| DocumentError::Parse { path: path.to_owned(), source })?;
         Ok(Document { tree, text: String::from_utf8(bytes).ok(), is_filtered: false })
     });
-    read.map_err(|error| Failure::new(error.exit_code(), error))
+    read.or_else(|error| Ok(Document { tree: error.or_crmsh(None)?, text: None, is_filtered: false }))
 }
 
-/// Reads any XML document from a file (`-`: stdin).
-fn tree(file: &Path, stdin: &mut dyn Read) -> Result<Element, Failure> {
-    read_file_or_stdin(file, stdin).map_err(|error| Failure::new(error.exit_code(), error))
+/// Reads any XML document from a file (`-`: stdin), or a configuration in crmsh's syntax that is to replace `current`.
+fn tree(file: &Path, stdin: &mut dyn Read, current: Option<&Element>) -> Result<Element, Failure> {
+    read_file_or_stdin(file, stdin).or_else(|error| error.or_crmsh(current))
 }

@@ -24,7 +24,7 @@ use std::path::PathBuf;
 ///
 /// Actions that are pending even without the change are listed separately and do not affect the exit code.
 ///
-/// NEW is a CIB, a configuration section, or a patchset (as for 'crm_diff' and 'cibadmin --patch'). It is judged
+/// NEW is a CIB, a configuration in XML or crmsh's syntax, or a patchset (as for 'crm_diff' and 'cibadmin --patch'). It is judged
 /// against the status of OLD; its own status section is ignored. OLD may be "live" for the live CIB, CIB_file or
 /// CIB_shadow. Nothing is modified.
 ///
@@ -88,7 +88,7 @@ fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result
     };
     let file = Some(old.as_path()).filter(|path| path.as_os_str() != "live");
     let (old, sight) = baseline(file, stdin)?;
-    let new = super::tree(new, stdin)?;
+    let new = super::tree(new, stdin, Some(&old))?;
     let style = style(out, options.common.is_to_file());
     let status = if options.with_status { Status::OfNew } else { Status::Present };
     let mut prediction = predict(&old, new, status, sight == Sight::Filtered, style, out)?;

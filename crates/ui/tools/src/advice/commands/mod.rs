@@ -110,7 +110,7 @@ fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result
         None => making(&usable(&old, out)?, options.program),
         Some(new) => {
             let new = match file(&options.new) {
-                Some(_) => changed(&old, super::tree(new, stdin)?)?,
+                Some(_) => changed(&old, super::tree(new, stdin, Some(&old))?)?,
                 None => source_cib(None, stdin)?.0,
             };
             let (from, to) = (usable(&old, out)?, usable(&new, out)?);
