@@ -14,6 +14,8 @@ const FACTOR: usize = 10;
 const GROWTH_MAX: f64 = 15.0;
 /// The target for `explain` with 10,000 resources.
 const EXPLAIN_MAX_S: f64 = 3.0;
+/// A large input runs once in a round, and other load can only add time. So a miss is measured again, on both inputs.
+const ROUNDS_MAX: usize = 3;
 /// The events in the small journal.
 const EVENTS: usize = 20_000;
 /// `lint`, `plan` and `crm_diff` give their results as exit codes up to this.
@@ -117,16 +119,26 @@ struct Bench {
 
 impl Bench {
     fn cell(&mut self, (name, arguments): (&str, &str), inputs: &Inputs) -> Result<String> {
-        let small = self.measure(arguments, &inputs.small)?.cost();
-        let large = self.measure(arguments, &inputs.large)?.cost();
-        let (text, is_met) = match small.zip(large) {
-            Some((small, large)) => {
-                let growth = large.cpu_s / small.cpu_s;
-                let is_slow = name == "explain" && large.cpu_s > EXPLAIN_MAX_S;
-                (format!("{growth:.0}x ({:.2})", large.cpu_s), growth <= GROWTH_MAX && !is_slow)
+        let mut fastest_s = [f64::INFINITY; 2];
+        let (mut text, mut is_met) = (String::new(), false);
+        for _ in 0..ROUNDS_MAX {
+            for (fastest_s, folder) in fastest_s.iter_mut().zip([&inputs.small, &inputs.large]) {
+                *fastest_s = self
+                    .measure(arguments, folder)?
+                    .cost()
+                    .map_or(*fastest_s, |cost| fastest_s.min(cost.cpu_s));
             }
-            None => (format!("(over {})", self.limit_s), false),
-        };
+            let [small_s, large_s] = fastest_s;
+            if !(small_s + large_s).is_finite() {
+                text = format!("(over {})", self.limit_s);
+                break;
+            }
+            text = format!("{:.0}x ({large_s:.2})", large_s / small_s);
+            is_met = large_s / small_s <= GROWTH_MAX && (name != "explain" || large_s <= EXPLAIN_MAX_S);
+            if is_met {
+                break;
+            }
+        }
         if is_met {
             return Ok(text);
         }
