@@ -1,16 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Tests the two files of docs/install.md with the programs that read them: Corosync and crmsh.
-//!
-//! The test's machine lacks the nodes' key and addresses, and a systemd that knows nginx, so these are replaced.
+//! Tests the recipe of docs/install.md with crmsh. The test's machine lacks a systemd that knows nginx, so that is replaced.
 
 use crate::manual::desk::Desk;
 use demo::layout::write_executable;
 use dev_support::{all_installed, root};
 
-const PAGE: &str = "docs/install.md";
+const RECIPE: &str = "packaging/root/usr/share/systole/recipes/web.crm";
 const CRM: &str = "/usr/sbin/crm";
-const PCS: &str = "/usr/sbin/pcs";
-const COROSYNC: &str = "/usr/sbin/corosync";
 const AGENTS: [(&str, &str); 2] = [
     ("/usr/sbin/fence_ipmilan", "fence-agents"),
     ("/usr/lib/ocf/resource.d/heartbeat/IPaddr2", "resource-agents"),
@@ -25,27 +21,12 @@ echo '<resource-agent name="nginx"><version>1.1</version><parameters/><actions>
 
 #[test]
 fn files_of_the_first_cluster_are_taken() {
-    let page = std::fs::read_to_string(root().join(PAGE)).unwrap();
-    let file = |kind: &str| {
-        let (_, rest) = page.split_once(&format!("```{kind}\n")).unwrap();
-        rest.split("```").next().unwrap().to_owned()
-    };
     let mut desk = Desk::new();
-    if all_installed(&[(COROSYNC, "corosync"), (PCS, "pcs")]) {
-        let (_, rest) = page.split_once("\npcs cluster setup").unwrap();
-        let arguments = rest.split("\nmv ").next().unwrap();
-        let said = desk.run(&format!(
-            "{PCS} cluster setup {arguments} > log 2>&1 || cat log
-             grep -c -E 'cluster_name: town|ring0_addr: 10.0.0.[123]|crypto_cipher: aes256' corosync.conf
-             sed -i 's/10.0.0.1$/127.0.0.1/; /crypto_/d; /logfile/d' corosync.conf
-             {COROSYNC} -t -c $PWD/corosync.conf > log 2>&1 || cat log"
-        ));
-        assert_eq!(said, "5\n", "{PAGE}: corosync.conf");
-    }
     if !all_installed(&[AGENTS[0], AGENTS[1], (CRM, "crmsh")]) {
         return;
     }
-    let text = file("crm").replace("systemd:nginx", "ocf:systemd:nginx");
+    let text =
+        std::fs::read_to_string(root().join(RECIPE)).unwrap().replace("systemd:nginx", "ocf:systemd:nginx");
     std::fs::write(desk.folder().join("first.crm"), text).unwrap();
     write_executable(&desk.folder().join("resource.d/systemd/nginx"), SYSTEMD_UNIT).unwrap();
     let schemas = root().join("schemas");
@@ -57,18 +38,19 @@ fn files_of_the_first_cluster_are_taken() {
          export CIB_file=$PWD/cib.xml PYTHONWARNINGS=ignore
          cibadmin --empty > cib.xml
          cibadmin --modify --xml-text '<cib have-quorum=\"1\"/>'
+         crm_attribute --name have-watchdog --update true
          for id in 1 2 3; do
              cibadmin --create --scope nodes --xml-text \"<node id='$id' uname='node$id'/>\"
          done
          {CRM} configure load update first.crm && systole lint",
         schemas.display(),
     ));
-    assert_eq!(said, "no problems found\n", "{PAGE}: first.crm");
+    assert_eq!(said, "no problems found\n", "{RECIPE}");
 
     // The service starts while one node is up, and stays there as the others join.
     let said = desk.run(
         "for id in 3 2 1; do crm_simulate -x cib.xml --node-up node$id --simulate --save-output cib.xml; done 2>&1 |
          grep -E '^ *\\* (Start|Stop|Move) +web' | tr -s ' '",
     );
-    assert_eq!(said, " * Start web ( node3 )\n", "{PAGE}: first.crm");
+    assert_eq!(said, " * Start web ( node3 )\n", "{RECIPE}");
 }

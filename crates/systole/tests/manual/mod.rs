@@ -78,7 +78,7 @@ fn said(desk: &mut Desk, command: &str, shown: &[&str], patience: &mut Duration)
 #[test]
 fn pages_fit_a_terminal_and_are_found() {
     let link = Regex::new(r"\]\(([^)#:]*)(#[^):]+)?\)").unwrap();
-    let readme = std::fs::read_to_string(root().join("README.md")).unwrap();
+    let index = std::fs::read_to_string(root().join("docs/README.md")).unwrap();
     let mut wrong = String::new();
     for page in pages() {
         let lines = page.lines();
@@ -97,8 +97,12 @@ fn pages_fit_a_terminal_and_are_found() {
                 wrong += &format!("{}: {} leads nowhere\n", page.name, &found[0]);
             }
         }
-        if page.name.starts_with("docs/") && !readme.contains(&format!("]({})", page.name)) {
-            wrong += &format!("README.md: has no link to {}\n", page.name);
+        if page
+            .name
+            .strip_prefix("docs/")
+            .is_some_and(|name| name != "README.md" && !index.contains(&format!("]({name})")))
+        {
+            wrong += &format!("docs/README.md: has no link to {}\n", page.name);
         }
     }
     assert!(wrong.is_empty(), "\n{wrong}");

@@ -13,7 +13,6 @@ const UNTYPED: &[(&str, &[&str])] = &[
         &[
             "cargo install --locked --git \"file://$PWD\" systole",
             "cargo run --release -- demo",
-            "cargo xtask deb",
             "cargo xtask install --prefix ~/systole",
             "cargo xtask portable",
             "cargo xtask rpm",
@@ -31,29 +30,27 @@ const UNTYPED: &[(&str, &[&str])] = &[
         ],
     ),
     (
+        "needs crmsh; tests/cli/crmsh-syntax.case does the same",
+        &[
+            "systole config apply site.crm",
+            "systole config backup --syntax crm site.crm",
+            "systole config diff --syntax crm current site.crm",
+        ],
+    ),
+    (
         "changes the machine, as root",
         &[
             "apt install ./systole_*.deb",
-            "apt install ./systole_*.deb crmsh fence-agents nginx",
-            "apt install ./target/deb/systole_*.deb crmsh",
             "apt install pacemaker pacemaker-cli-utils",
-            "apt install pcs",
             "apt install systemd-container debootstrap iproute2 nftables",
             "chgrp haclient /etc/pacemaker/authkey",
             "chmod 600 /etc/pacemaker/cib-credentials",
             "chmod 640 /etc/pacemaker/authkey",
             "chown hacluster:haclient /etc/pacemaker/cib-credentials",
-            "corosync-keygen",
             "dd if=/dev/urandom of=/etc/pacemaker/authkey bs=4096 count=1",
-            "echo c > /proc/sysrq-trigger",
             "install /usr/share/pacemaker/alerts/alert_file.sh.sample /etc/alert_file.sh",
             "install --owner=hacluster --mode=0600 /dev/null /var/log/alerts.log",
-            "mv corosync.conf /etc/corosync",
-            "pcs cluster setup town --corosync_conf corosync.conf \\",
             "psktool --username hacluster --pskfile /etc/pacemaker/cib-credentials",
-            "scp /etc/corosync/authkey /etc/corosync/corosync.conf node2:/etc/corosync",
-            "scp /etc/corosync/authkey /etc/corosync/corosync.conf node3:/etc/corosync",
-            "systemctl disable --now nginx",
             "systemctl disable --now pacemaker",
             "systemctl disable sbd",
             "systemctl enable --now corosync-qdevice",
@@ -63,7 +60,6 @@ const UNTYPED: &[(&str, &[&str])] = &[
             "mkdir -p /etc/systemd/system/sbd.service.d",
             "ln -s /usr/lib/systemd/system/systole-sbd.conf \\",
             "systemctl daemon-reload",
-            "systemctl restart corosync pacemaker",
             "systemctl start pacemaker",
             "systemctl stop pacemaker",
             "systemctl stop pacemaker corosync",
@@ -100,7 +96,6 @@ const UNTYPED: &[(&str, &[&str])] = &[
             "corosync-quorumtool -s",
             "crm -w node standby",
             "crm configure fencing_topology node1: power1 strip node2: power2 strip",
-            "crm configure load update first.crm",
             "crm node online",
             "crm node standby node3",
             "crm_node --remove node3 --force",
@@ -115,13 +110,7 @@ const UNTYPED: &[(&str, &[&str])] = &[
             "ssh -L 7631:127.0.0.1:7631 node1",
             "systemctl status corosync pacemaker",
             "systole explain web -x /var/lib/pacemaker/pengine/pe-input-7.bz2",
-            "systole config backup cluster.xml",
-            "systole lint",
-            "systole node drain node3",
             "systole node restart node2 node3 --exec ./update-node",
-            "systole node undrain node3",
-            "systole rehearse",
-            "systole rehearse --for-real node3",
         ],
     ),
 ];
@@ -143,7 +132,9 @@ fn check(programs: Programs) {
     let (mut wrong, mut shown, mut helps) = (String::new(), BTreeSet::new(), BTreeMap::new());
     let pages = pages();
     for page in &pages {
-        let lines = page.blocks().filter(|block| block.kind == "sh").flat_map(|block| block.text());
+        let lines = page.blocks().filter(|block| block.kind == "sh").map(|block| block.text());
+        // `cargo xtask lab manual` types the blocks that name their nodes.
+        let lines = lines.filter(|lines| !lines[0].starts_with("# On ")).flatten();
         // An indented line continues a command.
         let lines = lines.filter(|line| !line.starts_with(' '));
         let commands: Vec<&str> = lines.map(|line| line.split(" #").next().unwrap().trim()).collect();
