@@ -6,6 +6,7 @@ use super::request::Request;
 use super::setup::Setup;
 use super::supervisor::READY;
 use super::{image, root, subprocess};
+use crate::vm::Vm;
 use anyhow::{Context, Result, bail, ensure};
 use nix::sys::socket::{getsockopt, sockopt::PeerCredentials};
 use std::fs::File;
@@ -79,12 +80,20 @@ impl Lab {
     /// Returns an `nsenter` command for a machine. The caller appends the program and its arguments.
     pub fn inside(&self, node: &str) -> Result<Command> {
         let first = self.first_process(node)?;
+        if let Some(vm) = Vm::of(&self.0, node) {
+            return Ok(vm.inside(&first));
+        }
         let mut command = Command::new("nsenter");
         command.args([
             "--mount", "--uts", "--ipc", "--net", "--pid", "--cgroup", "--root", "--wd", "--target", &first,
         ]);
         let terminal = std::env::var("TERM").unwrap_or_else(|_| "dumb".to_owned());
-        command.args(["env", "--ignore-environment", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root"]);
+        command.args([
+            "env",
+            "--ignore-environment",
+            "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+            "HOME=/root",
+        ]);
         command.args(["LC_ALL=C.UTF-8", &format!("TERM={terminal}")]);
         Ok(command)
     }
@@ -96,15 +105,20 @@ impl Lab {
 
     fn first_process(&self, node: &str) -> Result<String> {
         let group = self.0.control_group().context("this lab is not running: cargo xtask lab up IMAGE...")?;
-        let processes = Path::new(&group).join(node).join("payload/init.scope/cgroup.procs");
+        let scope = if Vm::of(&self.0, node).is_some() { "" } else { "payload/init.scope" };
+        let processes = Path::new(&group).join(node).join(scope).join("cgroup.procs");
         let read = |hierarchy: &&str| std::fs::read_to_string(Path::new(hierarchy).join(&processes)).ok();
         let text = HIERARCHIES.iter().find_map(read).unwrap_or_default();
         let first = text.lines().next().map(str::to_owned);
         first.with_context(|| format!("{node} is powered off, or has only just been powered on"))
     }
 
-    /// Returns a command that reads a machine's journal from its disk.
+    /// Returns a command that reads a machine's journal from its disk; a virtual machine must be running.
     pub fn journal(&self, node: &str) -> Command {
+        if let Some(mut command) = Vm::of(&self.0, node).and_then(|_| self.inside(node).ok()) {
+            command.arg("journalctl");
+            return command;
+        }
         let mut command = Command::new("journalctl");
         command.arg("--directory").arg(self.disk(node).join("var/log/journal"));
         command

@@ -15,6 +15,7 @@ mod handle;
 mod image;
 mod jobs;
 pub mod journal;
+mod manual;
 mod names;
 pub mod paths;
 mod plan;
@@ -34,6 +35,7 @@ pub mod tools;
 pub mod totem;
 pub mod tour;
 pub mod trace;
+mod vm;
 pub mod web_cluster;
 
 use anyhow::Result;
@@ -45,8 +47,8 @@ use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// The timeout for booting, long enough for a loaded host.
-const BOOT_TIMEOUT: Duration = Duration::from_secs(120);
+/// The timeout for booting, long enough for virtual machines on a loaded host.
+const BOOT_TIMEOUT: Duration = Duration::from_secs(420);
 
 /// The default directory for images and labs.
 pub const FOLDER: &str = "/var/tmp/systole-lab";
@@ -118,6 +120,8 @@ enum Action {
     Services(services::Options),
     /// Hide defects in clusters, and compare the answer of `systole drill` with the real fault
     Drill(drill::Options),
+    /// Type the commands of the installation page and of the recipes, and cut the power
+    Manual(manual::Options),
     /// Stop the lab, and keep the images
     Down,
     /// Stop the lab, and remove all images
@@ -159,6 +163,7 @@ pub fn run(options: &Options) -> Result<()> {
         Action::Soak(options) => soak::run(&paths, options),
         Action::DayTwo(options) => day_two::run(&paths, options),
         Action::Drill(options) => drill::run(&paths, options),
+        Action::Manual(options) => manual::run(&paths, options),
         Action::Services(options) => services::run(&paths, options),
         Action::Constraints(options) => constraints::run(&paths, options),
         Action::Log { node: name, options } => Err(lab.journal(&node(name)?).args(options).exec().into()),

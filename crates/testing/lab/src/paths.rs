@@ -91,6 +91,11 @@ impl LabPaths {
         self.lab().join(node)
     }
 
+    /// The file behind the shared disk.
+    pub fn disk(&self) -> PathBuf {
+        self.lab().join("disk")
+    }
+
     /// The directory for the journals, CIB and trace of a failed case.
     pub fn evidence(&self, case: &str) -> PathBuf {
         self.folder.join("failed").join(&self.name).join(case)

@@ -10,7 +10,16 @@ macro_rules! packaged {
 pub const POSTGRESQL: &str = packaged!("postgresql.crm");
 pub const GALERA: &str = packaged!("galera.crm");
 
-/// Replaces the manual's addresses with the lab's.
+/// The manual's addresses and devices, and the lab's.
+const REPLACEMENTS: [(&str, &str); 3] =
+    [("10.0.0.11", "10.99.0.100"), ("10.0.0.", "10.99.0."), ("/dev/vg0/nfs", "/dev/private")];
+
 pub fn adapted(text: &str) -> String {
-    text.replace("10.0.0.11", "10.0.0.100").replace("10.0.0.", "10.99.0.")
+    REPLACEMENTS.iter().fold(text.to_owned(), |text, (from, to)| text.replace(from, to))
+}
+
+/// Returns the command that adapts the installed recipes.
+pub fn adapt_installed() -> String {
+    let edits = REPLACEMENTS.map(|(from, to)| format!("s|{from}|{to}|g")).join(";");
+    format!("sed -i '{edits}' /usr/share/systole/recipes/*")
 }

@@ -19,11 +19,14 @@ use super::paths::{INSIDE, LabPaths};
 use super::setup::Setup;
 use super::trace::Trace;
 use super::{base, image, names, root, subprocess};
+use crate::vm::{self, Vm};
 use anyhow::{Context, Result, bail};
 use cgroup::Cgroup;
 use disk::Disk;
 use machine::{Hardware, Machine};
 use network::Network;
+use std::io::{Read, Write};
+use std::net::TcpListener;
 use std::os::unix::net::UnixListener;
 use std::process::Command;
 use std::sync::Arc;
@@ -32,6 +35,8 @@ use switch::Switch;
 
 /// The line printed on stdout once the lab has started.
 pub const READY: &str = "ready";
+
+const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
 struct Supervisor {
     paths: LabPaths,
@@ -50,10 +55,27 @@ pub fn run(paths: &LabPaths, setup: &Setup) -> Result<()> {
     let listener = UnixListener::bind(paths.socket())?;
     let last = Arc::clone(&supervisor);
     subprocess::on_parent_exit(move || last.end())?;
+    let (by_network, other) = (TcpListener::bind(vm::SWITCH)?, Arc::clone(&supervisor));
+    std::thread::Builder::new().name("switch".into()).spawn(move || {
+        serve(
+            &other,
+            by_network.incoming().flatten().filter(|it| it.set_read_timeout(Some(READ_TIMEOUT)).is_ok()),
+        )
+    })?;
     println!("{READY}");
-    for stream in listener.incoming().flatten() {
+    serve(
+        &supervisor,
+        listener.incoming().flatten().filter(|it| it.set_read_timeout(Some(READ_TIMEOUT)).is_ok()),
+    )
+}
+
+fn serve(
+    supervisor: &Arc<Supervisor>,
+    streams: impl Iterator<Item = impl Read + Write + Send + 'static>,
+) -> Result<()> {
+    for stream in streams {
         // Fencing is slow, and must not block other requests.
-        let supervisor = Arc::clone(&supervisor);
+        let supervisor = Arc::clone(supervisor);
         std::thread::Builder::new().name("request".into()).spawn(move || supervisor.answer(stream))?;
     }
     Ok(())
@@ -69,8 +91,7 @@ impl Supervisor {
         dev_support::check(Command::new("mount").args(["-t", "tmpfs", "tmpfs", "/run"]))?;
         let group = Cgroup::make(&paths.control_group()?)?;
         let network = Network::make()?;
-        let disk =
-            setup.disk.map(|megabytes| Disk::make(&paths.lab().join("disk"), megabytes)).transpose()?;
+        let disk = setup.disk.map(|megabytes| Disk::make(&paths.disk(), megabytes)).transpose()?;
         let machines = install(paths, setup, &group, disk.as_ref().map(Disk::number), &trace)?;
         if let Some(disk) = &disk {
             mounts::watch(disk.number().to_owned(), machines.clone(), Arc::clone(&trace))?;
@@ -128,8 +149,9 @@ fn install(
         let binds = [(&shared, INSIDE), (&dog, "/dev/watchdog")];
         let binds = binds.iter().map(|(from, to)| format!("{}:{to}", from.display())).collect();
         let layers = vec![image::layer(paths, image), image::layer(paths, base::NAME)];
-        let hardware = Hardware { layers, binds, group: group.below(&name), files, name };
+        let mut hardware = Hardware { vm: None, layers, binds, group: group.below(&name), files, name };
         hardware.install(&setup.hosts(), (number <= setup.members()).then_some(&corosync), disk)?;
+        hardware.vm = Vm::of(paths, &hardware.name);
         Ok(Arc::new(Machine::new(hardware, Arc::clone(trace))))
     };
     (1..).zip(&setup.images).map(install).collect()

@@ -46,6 +46,8 @@ impl Database {
             )),
             Database::Redis => replicated("redis params config=/etc/redis/redis.conf"),
         };
+        // The parameter that the cells change and revert, with its default.
+        let resources = resources.replace("cidr_netmask=24", "cidr_netmask=24 arp_count=5");
         // A fenced node stays off, so that a cell has one recovery. The host's load must not throttle the machines.
         let text = format!(
             "property stonith-action=off load-threshold=10000% node-action-limit=8
@@ -118,7 +120,7 @@ fn replicated(agent: &str) -> String {
         "primitive db ocf:heartbeat:{agent} op monitor role=Promoted interval={}s \
              op monitor role=Unpromoted interval={MONITOR_INTERVAL_S}s
          clone db-clone db meta promotable=true notify=true migration-threshold=1
-         primitive vip ocf:heartbeat:IPaddr2 params ip={ADDRESS} cidr_netmask=24 arp_count=5 op monitor interval=10s
+         primitive vip ocf:heartbeat:IPaddr2 params ip={ADDRESS} cidr_netmask=24 op monitor interval=10s
          colocation vip-with-db inf: vip db-clone:Promoted
          order vip-starts Mandatory: db-clone:promote vip:start symmetrical=false
          order vip-stops Mandatory: db-clone:demote vip:stop symmetrical=false",

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A machine: a systemd-nspawn container with a power state. It counts as off only once all its processes have exited.
+//! A machine: a systemd-nspawn container or a virtual machine, with a power state. It counts as off only once all its processes have exited.
 
 use super::cgroup::Cgroup;
 use super::network;
 use crate::root;
 use crate::trace::Trace;
+use crate::vm::Vm;
 use anyhow::{Context, Result, ensure};
 use std::fs::File;
 use std::path::PathBuf;
@@ -26,6 +27,8 @@ pub struct Hardware {
     /// Bind mounts from the host, as arguments of systemd-nspawn's `--bind`.
     pub binds: Vec<String>,
     pub group: Cgroup,
+    /// `None` for a container.
+    pub vm: Option<Vm>,
 }
 
 pub struct Machine {
@@ -61,7 +64,7 @@ impl Hardware {
         let layers: Vec<_> = self.layers.iter().map(PathBuf::as_path).collect();
         root::overlay(&layers, &upper, &work, &root)?;
         std::fs::write(root.join("etc/hosts"), hosts)?;
-        if let Some(number) = shared {
+        if let Some(number) = shared.filter(|_| !Vm::boots(&root)) {
             // A separate device node: a bind mount would be treated as a use of the disk, and be unmounted.
             let node = format!("b /dev/shared 0600 root root - {number}\n");
             std::fs::write(root.join("etc/tmpfiles.d/shared.conf"), node)?;
@@ -72,7 +75,7 @@ impl Hardware {
                 std::os::unix::fs::symlink("/dev/null", root.join("etc/systemd/system/corosync.service"))?
             }
         }
-        Ok(())
+        Vm::install(&self.files, &root)
     }
 
     fn start(&self) -> Result<Child> {
@@ -84,10 +87,14 @@ impl Hardware {
             .status();
         let console = File::options().create(true).append(true).open(self.files.join("console"))?;
         let mut command = Command::new("sh");
-        command
-            .args(["-c", r#"echo $$ > "$0"; exec systemd-nspawn "$@""#])
-            .arg(self.group.path().join("cgroup.procs"));
+        command.args(["-c", r#"echo $$ > "$0"; exec "$@""#]).arg(self.group.path().join("cgroup.procs"));
+        command.stdin(Stdio::null()).stdout(console.try_clone()?).stderr(console);
+        if let Some(vm) = &self.vm {
+            let tap = network::add_tap(&self.name)?;
+            return command.args(vm.arguments(&self.root(), &tap)).spawn().context("cannot run QEMU");
+        }
         command.args([
+            "systemd-nspawn",
             "--quiet",
             "--boot",
             "--register=no",
@@ -107,7 +114,6 @@ impl Hardware {
             .arg(self.root());
         command.arg(format!("--machine={}", self.name)).arg(format!("--network-bridge={}", network::BRIDGE));
         command.args(self.binds.iter().map(|bind| format!("--bind={bind}")));
-        command.stdin(Stdio::null()).stdout(console.try_clone()?).stderr(console);
         command.spawn().context("cannot run systemd-nspawn")
     }
 }
@@ -167,7 +173,8 @@ impl Machine {
     fn ended(self: &Arc<Self>, status: std::io::Result<ExitStatus>) {
         let mut state = self.state();
         state.on = false;
-        let again = state.why.is_none() && status.is_ok_and(|status| status.code() == Some(REBOOT));
+        let reboot = if self.hardware.vm.is_some() { 0 } else { REBOOT };
+        let again = state.why.is_none() && status.is_ok_and(|status| status.code() == Some(reboot));
         self.trace.line(&[self.name(), "power", "off", state.why.unwrap_or("itself")]);
         self.changed.notify_all();
         drop(state);

@@ -55,6 +55,14 @@ pub fn port(node: &str) -> String {
     format!("vb-{node}")
 }
 
+/// Creates the port of a virtual machine, and returns its name.
+pub fn add_tap(node: &str) -> Result<String> {
+    let tap = port(node);
+    dev_support::check(Command::new("ip").args(["tuntap", "add", &tap, "mode", "tap"]))?;
+    dev_support::check(Command::new("ip").args(["link", "set", &tap, "master", BRIDGE, "up"]))?;
+    Ok(tap)
+}
+
 /// Returns an nftables script that replaces the previous rules with these cuts.
 fn rules(cuts: &BTreeSet<Cut>) -> String {
     let (mut from, mut to, mut between) = (String::new(), String::new(), String::new());

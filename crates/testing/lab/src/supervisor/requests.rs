@@ -4,21 +4,14 @@
 use super::{Supervisor, client};
 use crate::request::{self, Request};
 use anyhow::Result;
-use std::io::{BufRead as _, BufReader, Read as _, Write as _};
-use std::os::unix::net::UnixStream;
+use std::io::{BufRead as _, BufReader, Read, Write};
 use std::sync::Arc;
-use std::time::Duration;
-
-const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Supervisor {
     /// Reads one request, carries it out, and replies.
-    pub fn answer(&self, mut stream: UnixStream) {
+    pub fn answer(&self, mut stream: impl Read + Write) {
         let mut line = String::new();
-        let read = stream
-            .set_read_timeout(Some(READ_TIMEOUT))
-            .and_then(|()| BufReader::new((&stream).take(1024)).read_line(&mut line));
-        if read.is_err() {
+        if BufReader::new((&mut stream).take(1024)).read_line(&mut line).is_err() {
             return;
         }
         let result = match request::parse(&line) {

@@ -1,0 +1,20 @@
+# shellcheck shell=sh
+# SPDX-License-Identifier: GPL-2.0-or-later
+# Takes the cluster's packages out of an image, and downloads those in the arguments: the machines have no way out.
+
+apt-get update -q
+apt-get purge -qy --autoremove corosync resource-agents 'nginx*'
+apt-get install -qy --download-only "$@"
+echo 'APT::Get::Assume-Yes "true"; DPkg::Options { "--force-unsafe-io"; };' > /etc/apt/apt.conf.d/90lab
+mkdir -p /etc/corosync /etc/systemd/system/sbd.service.d
+
+# The lab's watchdog is a FIFO, which answers no ioctl. These stand in for its driver.
+ln -s /bin/true /usr/local/bin/wdctl
+cat > /usr/local/sbin/sbd << 'END'
+#!/bin/sh
+[ "$1" = query-watchdog ] || exec /usr/sbin/sbd "$@"
+printf '[1] /dev/watchdog\nIdentity: lab\nDriver: lab\n'
+END
+chmod +x /usr/local/sbin/sbd
+echo SBD_OPTS=-T > /etc/lab-watchdog
+printf '%s\n' '[Service]' EnvironmentFile=/etc/lab-watchdog > /etc/systemd/system/sbd.service.d/lab.conf

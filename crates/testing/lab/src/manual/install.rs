@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The installation page on three machines without cluster packages. A fourth has their BMCs, and is the client.
+
+use super::page::Page;
+use super::{INSTALL, STEP_TIMEOUT, eventually, until_online};
+use crate::paths::LabPaths;
+use crate::request::Request;
+use crate::setup::Setup;
+use crate::tour::testbed::Testbed;
+use crate::tour::workload::UNTRACED;
+use crate::{image, recipes};
+use anyhow::{Result, ensure};
+use std::time::Instant;
+
+const CLIENT: &str = "node4";
+const BMC_IMAGE: &str = "bmc";
+/// The watchdog timeout of crmsh's default profile.
+const WATCHDOG_S: u32 = 15;
+
+pub(super) fn boot(paths: &LabPaths, name: &str, package: &str) -> Result<Testbed> {
+    let script = format!(
+        "cd /root; set -- {}\n{}",
+        Page::read(INSTALL)?.packages().join(" "),
+        include_str!("bare.sh")
+    );
+    image::ensure_made(
+        paths,
+        &image::Options::new(name, &[&format!("{package}:/root/systole_lab.deb")], &script),
+    )?;
+    image::ensure_made(paths, &image::Options::new(BMC_IMAGE, &["openipmi"], include_str!("bmc.sh")))?;
+    let images = [name, name, name, BMC_IMAGE].map(str::to_owned).to_vec();
+    let setup =
+        Setup { images, members: Some(3), token: 0, corosync: None, disk: None, watchdog: WATCHDOG_S };
+    Testbed::boot(paths, &setup, &UNTRACED)
+}
+
+pub(super) fn test(testbed: &mut Testbed) -> Result<String> {
+    testbed.run_all(&[1, 2, 3], |_| "rm -r /etc/corosync".to_owned())?;
+    for block in Page::read(INSTALL)?.setup {
+        block.run(testbed)?;
+        testbed.run("node1", &recipes::adapt_installed())?;
+    }
+    let own = "[ $(crm_attribute -q -n cluster-name) = town ]; [ /proc/$(tr -d ' ' < /run/sbd.pid)/exe -ef /usr/lib/pacemaker/sbd ]
+               hostname > /var/www/html/index.html";
+    testbed.run_all(&[1, 2, 3], |_| own.to_owned())?;
+    let server =
+        |testbed: &Testbed| anyhow::Ok(testbed.run(CLIENT, "curl -sf -m 2 10.99.0.10")?.trim().to_owned());
+
+    let (victim, began) = (server(testbed)?, Instant::now());
+    testbed.run(CLIENT, &format!("systemctl stop bmc@{victim}"))?;
+    testbed.ask(&Request::Crash(victim.clone()))?;
+    let (successor, outage) = (eventually(|| server(testbed))?, began.elapsed());
+    testbed.run(CLIENT, &format!("systemctl start bmc@{victim}"))?;
+    testbed.ask(&Request::Boot(victim.clone()))?;
+    until_online(testbed)?;
+
+    testbed.run_within(
+        STEP_TIMEOUT,
+        &successor,
+        &format!("crm_resource --wait; stonith_admin --reboot {victim}"),
+    )?;
+    ensure!(testbed.read_trace()?.switched(CLIENT, &victim) > 0, "the BMC has not switched {victim}");
+    ensure!(server(testbed)? == successor, "the service has not stayed on {successor}");
+    Ok(format!("the drill is green, IPMI fences, and a pulled power cord costs {} s", outage.as_secs()))
+}

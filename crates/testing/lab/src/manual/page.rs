@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The commands of a manual page: its `sh` blocks that begin with a comment such as `# On node2 and node3`.
+
+use super::STEP_TIMEOUT;
+use crate::recipes;
+use crate::tour::testbed::Testbed;
+use anyhow::{Context, Result};
+
+const FAILED_NODE: &str = "the failed node";
+const INSTALL_COMMAND: &str = "apt install ";
+
+pub(super) struct Block {
+    nodes: String,
+    script: String,
+}
+
+pub(super) struct Page {
+    pub setup: Vec<Block>,
+    /// The steps after a failed node has booted.
+    pub repair: Vec<Block>,
+}
+
+impl Page {
+    pub fn read(name: &str) -> Result<Page> {
+        let file = dev_support::root().join(format!("docs/{name}.md"));
+        let text =
+            std::fs::read_to_string(&file).with_context(|| format!("cannot read {}", file.display()))?;
+        let blocks = text.split("```").filter_map(|block| block.strip_prefix("sh\n# On ")?.split_once('\n'));
+        let blocks =
+            blocks.map(|(nodes, script)| Block { nodes: nodes.to_owned(), script: recipes::adapted(script) });
+        let (repair, setup) = blocks.partition(|block| block.nodes == FAILED_NODE);
+        Ok(Page { setup, repair })
+    }
+
+    pub fn packages(&self) -> Vec<&str> {
+        let lines = self.setup.iter().flat_map(|block| block.script.lines());
+        lines.filter_map(|line| line.strip_prefix(INSTALL_COMMAND)).flat_map(str::split_whitespace).collect()
+    }
+
+    /// Leaves out the installation, for an image that has the packages.
+    pub fn without_installation(mut self) -> Page {
+        for block in &mut self.setup {
+            block.script = block
+                .script
+                .split_inclusive('\n')
+                .filter(|line| !line.starts_with(INSTALL_COMMAND))
+                .collect();
+        }
+        self
+    }
+}
+
+impl Block {
+    /// Runs it on the members that it names, one after the other.
+    pub fn run(&self, testbed: &Testbed) -> Result<()> {
+        let is_named =
+            |node: &&String| self.nodes == "each node" || self.nodes.split(' ').any(|word| word == *node);
+        testbed.members().iter().filter(is_named).try_for_each(|node| self.run_on(testbed, node))
+    }
+
+    pub fn run_on(&self, testbed: &Testbed, node: &str) -> Result<()> {
+        // An error has only stderr. The `sync` stands for the time that passes before a real power cut.
+        let script =
+            format!("exec >&2; cd; export DEBIAN_FRONTEND=noninteractive\n{}sync -f /etc", self.script);
+        testbed.run_within(STEP_TIMEOUT, node, &script).map(drop)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_first_cluster_takes_ten_commands() {
+        let page = Page::read("install").unwrap();
+        let lines = page.setup.iter().flat_map(|block| block.script.lines());
+        assert_eq!(lines.filter(|line| !line.ends_with('\\')).count(), 10);
+    }
+}

@@ -1,0 +1,190 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! A recipe's page on a cluster that has fencing: set-up, operations, a power cut and the node's return, with a write after each.
+
+use super::page::Page;
+use super::{STEP_TIMEOUT, eventually, host_of, until_online};
+use crate::paths::LabPaths;
+use crate::request::Request;
+use crate::setup::{self, Setup};
+use crate::tour::testbed::Testbed;
+use crate::tour::workload::{Copies, UNTRACED, Workload};
+use crate::{image, names, recipes, vm};
+use anyhow::{Result, ensure};
+
+/// The container beside two virtual machines: their quorum device and NFS client.
+const WITNESS: &str = "node3";
+const WITNESS_IMAGE: &str = "witness";
+const TOKEN_MS: u32 = 10_000;
+
+static WORKLOAD: Workload =
+    Workload { copies: &[Copies { name: "files", number: None, has_promoted: false }], ..UNTRACED };
+
+pub(super) struct Recipe {
+    pub name: &'static str,
+    needs_kernel: bool,
+    /// The resource whose node serves the clients.
+    front: &'static str,
+    /// `None` for the serving node.
+    client: Option<&'static str>,
+    /// Stores `$n` durably; it may be repeated.
+    write: &'static str,
+    /// Prints the stored numbers.
+    read: &'static str,
+    /// Succeeds on a node that could take over; `None` if `read` shows that.
+    is_replica: Option<&'static str>,
+    /// Commands that must succeed; `$here` is the serving node.
+    operations: &'static [&'static str],
+}
+
+pub(super) const ALL: [Recipe; 4] = [
+    Recipe {
+        name: "postgresql",
+        needs_kernel: false,
+        front: "vip",
+        client: None,
+        write: "runuser -u postgres -- psql -c \"CREATE TABLE IF NOT EXISTS t (n int); INSERT INTO t VALUES ($n)\"",
+        read: "runuser -u postgres -- psql -Atc 'SELECT n FROM t'",
+        is_replica: None,
+        operations: &[],
+    },
+    Recipe {
+        name: "galera",
+        needs_kernel: false,
+        front: "vip",
+        client: None,
+        write: "mariadb -e \"CREATE DATABASE IF NOT EXISTS d; CREATE TABLE IF NOT EXISTS d.t (n int PRIMARY KEY); REPLACE d.t VALUES ($n)\"",
+        read: "mariadb -BNe 'SELECT n FROM d.t'",
+        is_replica: None,
+        operations: &[],
+    },
+    Recipe {
+        name: "nfs",
+        needs_kernel: true,
+        front: "vip",
+        client: Some(WITNESS),
+        write: "timeout 20 nfs-cp /etc/hosts nfs://10.99.0.100/srv/nfs/data/$$=$n",
+        read: "timeout 20 nfs-ls nfs://10.99.0.100/srv/nfs/data | sed -n 's/.*=//p'",
+        is_replica: Some(
+            "grep UpToDate/UpToDate /proc/drbd; cibadmin -Q > /tmp/cib; ! grep drbd-fence-by /tmp/cib",
+        ),
+        operations: &[
+            "systole move --yes nfs",
+            "systole node drain --yes $here; systole node undrain --yes $here",
+            "systole restart --yes --rolling mirror",
+            "crm_resource -r vip -p arp_count -v 4; crm_resource --wait; systole config undo --yes",
+        ],
+    },
+    Recipe {
+        name: "gfs2",
+        needs_kernel: true,
+        front: "files",
+        client: None,
+        write: "mountpoint /srv/shared; echo $n >> /srv/shared/t; sync /srv/shared/t",
+        read: "cat /srv/shared/t",
+        is_replica: None,
+        operations: &[],
+    },
+];
+
+impl Recipe {
+    fn page(&self) -> Result<Page> {
+        Page::read(&format!("recipe-{}", self.name))
+    }
+
+    pub fn boot(&self, paths: &LabPaths, name: &str, package: &str) -> Result<Testbed> {
+        let page = self.page()?;
+        let mut items = [vec![package, "crmsh"], page.packages()].concat();
+        let mut script = format!("{}{}\n", include_str!("../tour/agents.sh"), recipes::adapt_installed());
+        let mut setup = Setup {
+            images: vec![name.to_owned(); 3],
+            members: None,
+            token: TOKEN_MS,
+            corosync: None,
+            disk: None,
+            watchdog: 5,
+        };
+        let file = tempfile::NamedTempFile::new()?;
+        if self.needs_kernel {
+            items.extend(vm::PACKAGES.into_iter().chain(["corosync-qdevice"]));
+            script = script + vm::SCRIPT + "systemctl enable corosync-qdevice";
+            let without_tls = "echo 'COROSYNC_QNETD_OPTIONS=\"-s off\"' >> /etc/default/corosync-qnetd";
+            image::ensure_made(
+                paths,
+                &image::Options::new(WITNESS_IMAGE, &["corosync-qnetd", "libnfs-utils"], without_tls),
+            )?;
+            std::fs::write(
+                &file,
+                setup::corosync_conf(TOKEN_MS, &[1, 2].map(|number| (number, names::node(number))), Some(3)),
+            )?;
+            setup.images[2] = WITNESS_IMAGE.to_owned();
+            setup =
+                Setup { members: Some(2), corosync: Some(file.path().to_owned()), disk: Some(256), ..setup };
+        }
+        image::ensure_made(paths, &image::Options::new(name, &items, &script))?;
+        Testbed::boot(paths, &setup, &WORKLOAD)
+    }
+
+    pub fn test(&self, testbed: &mut Testbed) -> Result<String> {
+        let page = self.page()?.without_installation();
+        until_online(testbed)?;
+        // The host's load must not throttle the machines.
+        let fencing =
+            "cibadmin -C -o resources -X '<primitive id=\"power\" class=\"stonith\" type=\"fence_lab\"/>'
+                       crm_attribute -n load-threshold -v 10000%";
+        testbed.run("node1", fencing)?;
+        page.setup.iter().try_for_each(|block| block.run(testbed))?;
+        let mut written = 0;
+        let mut here = self.write_to_all(testbed, &mut written)?;
+        for operation in self.operations {
+            testbed.run_within(STEP_TIMEOUT, &here, &format!("exec >&2; here={here}; {operation}"))?;
+            here = self.write_to_all(testbed, &mut written)?;
+        }
+        // Its fencing switches it on again.
+        testbed.ask(&Request::Crash(here.clone()))?;
+        self.write(testbed, &mut written)?;
+        until_online(testbed)?;
+        page.repair.iter().try_for_each(|block| block.run_on(testbed, &here))?;
+        self.write_to_all(testbed, &mut written)?;
+        let violations = testbed.read_trace()?.take_violations();
+        ensure!(violations.is_empty(), "{violations:?}");
+        Ok(format!(
+            "all {written} writes are there after {} operations and a power cut; {here} has returned",
+            self.operations.len()
+        ))
+    }
+
+    /// Stores the next number, and reads all back.
+    fn write(&self, testbed: &mut Testbed, written: &mut usize) -> Result<()> {
+        *written += 1;
+        let client = eventually(|| {
+            let host = host_of(testbed, self.front)?;
+            let client = self.client.map_or(host, str::to_owned);
+            testbed.run(&client, &format!("n={written}; {}", self.write)).map(|_| client)
+        })?;
+        self.has_all(testbed, &client, *written)
+    }
+
+    /// Like [`Recipe::write`], and waits until each member could take over. Returns the serving node.
+    fn write_to_all(&self, testbed: &mut Testbed, written: &mut usize) -> Result<String> {
+        self.write(testbed, written)?;
+        for node in testbed.members() {
+            eventually(|| match self.is_replica {
+                Some(script) => testbed.run(node, script).map(drop),
+                None => self.has_all(testbed, node, *written),
+            })?;
+        }
+        // The agents rate a replica at their next monitor.
+        let all_fit = r#"crm_resource --wait; ! systole status --output-as=json | grep -E '"(replica|no-successor|incomplete)"' >&2"#;
+        eventually(|| testbed.run("node1", all_fit))?;
+        host_of(testbed, self.front)
+    }
+
+    fn has_all(&self, testbed: &Testbed, node: &str, written: usize) -> Result<()> {
+        let stored = testbed.run(node, self.read)?;
+        ensure!(
+            (1..=written).all(|n| stored.lines().any(|line| line.parse() == Ok(n))),
+            "{node} reads {stored:?} after {written} writes"
+        );
+        Ok(())
+    }
+}
