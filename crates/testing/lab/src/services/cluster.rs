@@ -90,7 +90,16 @@ impl Cluster {
         let primary = primary.context("the address does not run")?;
         let mut replicas = [self.testbed.other(&[&primary])?, String::new()];
         replicas[1] = self.testbed.other(&[&primary, &replicas[0]])?;
-        replicas.sort_by_cached_key(|node| self.promotion_score(node));
+        // Among equal scores, the scheduler's choice follows the instances' numbers, which differ between runs. A fault must hit
+        // that replica, also in the run by hand: as the successor if it is healthy, and otherwise as the spare.
+        let plan =
+            self.testbed.run(&primary, &format!("crm_simulate --live-check --run --node-down {primary}"))?;
+        let is_chosen = |node: &str| {
+            plan.lines().any(|line| line.contains("* Promote ") && line.contains(&format!("Promoted {node}")))
+        };
+        replicas.sort_by_cached_key(|node| {
+            (self.promotion_score(node), is_chosen(node) == (condition == Condition::Healthy))
+        });
         let [spare, successor] = replicas;
         let target = if condition == Condition::Healthy { &successor } else { &spare }.clone();
         Ok(Roles { primary, successor, spare, target })
