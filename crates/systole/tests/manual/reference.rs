@@ -4,12 +4,25 @@
 use dev_support::root;
 use model::options::{
     Audience, CLUSTER_OPTIONS, FENCING_PARAMETERS, OptionInfo, PRIMITIVE_META_ATTRIBUTES,
-    SYSTOLE_CLUSTER_OPTIONS,
+    SYSTOLE_CLUSTER_OPTIONS, meta,
 };
 use std::fs;
 
 const MARKER: &str =
     "<!-- The rest is generated: SYSTOLE_BLESS=1 cargo test -p systole manual::reference -->\n";
+
+const CLONE_META_ATTRIBUTES: &[OptionInfo] = &[
+    meta::CLONE_MAX.info,
+    meta::CLONE_NODE_MAX.info,
+    meta::CLONE_MIN.info,
+    meta::GLOBALLY_UNIQUE.info,
+    meta::INTERLEAVE.info,
+    meta::CLONE_ORDERED.info,
+    meta::NOTIFY.info,
+    meta::PROMOTABLE.info,
+    meta::PROMOTED_MAX.info,
+    meta::PROMOTED_NODE_MAX.info,
+];
 
 #[test]
 fn lint_page_is_current() {
@@ -29,6 +42,7 @@ fn options_page_is_current() {
         ("Cluster options", CLUSTER_OPTIONS),
         ("Cluster options of Systole", SYSTOLE_CLUSTER_OPTIONS),
         ("Resource meta-attributes", PRIMITIVE_META_ATTRIBUTES),
+        ("Meta-attributes of clones", CLONE_META_ATTRIBUTES),
         ("Fencing parameters", FENCING_PARAMETERS),
     ] {
         text += &format!("\n## {title}\n\n");

@@ -88,12 +88,7 @@ impl Lab {
             "--mount", "--uts", "--ipc", "--net", "--pid", "--cgroup", "--root", "--wd", "--target", &first,
         ]);
         let terminal = std::env::var("TERM").unwrap_or_else(|_| "dumb".to_owned());
-        command.args([
-            "env",
-            "--ignore-environment",
-            "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
-            "HOME=/root",
-        ]);
+        command.args(["env", "--ignore-environment", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root"]);
         command.args(["LC_ALL=C.UTF-8", &format!("TERM={terminal}")]);
         Ok(command)
     }

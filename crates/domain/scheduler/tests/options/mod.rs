@@ -88,7 +88,7 @@ fn the_evidence_holds() {
         }
         [_, "test", folder, test] => has_test(&path("../..").join(folder), test),
         [name, "ignored"] => {
-            status.lines().any(|line| line.contains(&format!("`{name}`")) && line.contains("| ignored"))
+            status.lines().any(|line| line.contains(&format!("`{name}`")) && line.contains("Systole ignores"))
         }
         _ => false,
     };

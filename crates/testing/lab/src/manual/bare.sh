@@ -9,12 +9,12 @@ echo 'APT::Get::Assume-Yes "true"; DPkg::Options { "--force-unsafe-io"; };' > /e
 mkdir -p /etc/corosync /etc/systemd/system/sbd.service.d
 
 # The lab's watchdog is a FIFO, which answers no ioctl. These stand in for its driver.
-ln -s /bin/true /usr/local/bin/wdctl
-cat > /usr/local/sbin/sbd << 'END'
+dpkg-divert --local --no-rename --add /usr/sbin/sbd
+cat > /usr/sbin/sbd << 'END'
 #!/bin/sh
-[ "$1" = query-watchdog ] || exec /usr/sbin/sbd "$@"
+[ "$1" = query-watchdog ] || exec /usr/sbin/sbd.distrib "$@"
 printf '[1] /dev/watchdog\nIdentity: lab\nDriver: lab\n'
 END
-chmod +x /usr/local/sbin/sbd
+chmod +x /usr/sbin/sbd
 echo SBD_OPTS=-T > /etc/lab-watchdog
 printf '%s\n' '[Service]' EnvironmentFile=/etc/lab-watchdog > /etc/systemd/system/sbd.service.d/lab.conf

@@ -14,8 +14,8 @@ use std::time::Instant;
 
 const CLIENT: &str = "node4";
 const BMC_IMAGE: &str = "bmc";
-/// The watchdog timeout of crmsh's default profile.
-const WATCHDOG_S: u32 = 15;
+/// The watchdog timeout that the page sets.
+const WATCHDOG_S: u32 = 10;
 
 pub(super) fn boot(paths: &LabPaths, name: &str, package: &str) -> Result<Testbed> {
     let script = format!(
@@ -38,7 +38,18 @@ pub(super) fn test(testbed: &mut Testbed) -> Result<String> {
     testbed.run_all(&[1, 2, 3], |_| "rm -r /etc/corosync".to_owned())?;
     for block in Page::read(INSTALL)?.setup {
         block.run(testbed)?;
-        testbed.run("node1", &recipes::adapt_installed())?;
+        // What the page leaves to its reader: editing the recipe, and waiting. The simulator does not list its ciphers,
+        // which ipmitool would wait for.
+        let edit = format!(
+            "{}; sed 's/lanplus=1/& cipher=3/' /usr/share/systole/recipes/web.crm > /root/site.crm",
+            recipes::adapt_installed()
+        );
+        testbed.run("node1", &edit)?;
+        testbed.run_within(
+            STEP_TIMEOUT,
+            "node1",
+            "! systemctl is-active pacemaker || crm_resource --wait",
+        )?;
     }
     let own = "[ $(crm_attribute -q -n cluster-name) = town ]; [ /proc/$(tr -d ' ' < /run/sbd.pid)/exe -ef /usr/lib/pacemaker/sbd ]
                hostname > /var/www/html/index.html";
@@ -57,9 +68,12 @@ pub(super) fn test(testbed: &mut Testbed) -> Result<String> {
     testbed.run_within(
         STEP_TIMEOUT,
         &successor,
-        &format!("crm_resource --wait; stonith_admin --reboot {victim}"),
+        &format!("crm_resource --cleanup; crm_resource --wait; stonith_admin --reboot {victim}"),
     )?;
-    ensure!(testbed.read_trace()?.switched(CLIENT, &victim) > 0, "the BMC has not switched {victim}");
+    ensure!(
+        testbed.read_trace()?.switched(CLIENT, &victim) == 2,
+        "the BMC has not switched {victim} off and on"
+    );
     ensure!(server(testbed)? == successor, "the service has not stayed on {successor}");
     Ok(format!("the drill is green, IPMI fences, and a pulled power cord costs {} s", outage.as_secs()))
 }

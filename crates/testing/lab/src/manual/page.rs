@@ -7,6 +7,7 @@ use crate::tour::testbed::Testbed;
 use anyhow::{Context, Result};
 
 const FAILED_NODE: &str = "the failed node";
+const PASSWORD_PROMPTS: [&str; 2] = ["passwd ", "pcs host auth "];
 const INSTALL_COMMAND: &str = "apt install ";
 
 pub(super) struct Block {
@@ -59,9 +60,16 @@ impl Block {
     }
 
     pub fn run_on(&self, testbed: &Testbed, node: &str) -> Result<()> {
+        let asks = |line: &str| PASSWORD_PROMPTS.iter().any(|command| line.starts_with(command));
+        let lines = self
+            .script
+            .lines()
+            .flat_map(|line| [if asks(line) { "yes lab-only | setsid -w " } else { "" }, line, "\n"]);
         // An error has only stderr. The `sync` stands for the time that passes before a real power cut.
-        let script =
-            format!("exec >&2; cd; export DEBIAN_FRONTEND=noninteractive\n{}sync -f /etc", self.script);
+        let script = format!(
+            "exec >&2; cd; export DEBIAN_FRONTEND=noninteractive\n{}sync -f /etc",
+            String::from_iter(lines)
+        );
         testbed.run_within(STEP_TIMEOUT, node, &script).map(drop)
     }
 }
