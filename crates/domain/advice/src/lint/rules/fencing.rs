@@ -132,7 +132,10 @@ fn node_without_device(facts: &Facts<'_>, found: &mut Vec<Found>) {
 }
 
 fn targets_unknown(facts: &Facts<'_>, found: &mut Vec<Found>) {
-    for device in facts.devices().filter(|device| targets(facts, device).is_none()) {
+    // The watchdog is not queried: without a list, it is for all nodes.
+    let is_queried =
+        |device: &&Element| device.attr("type") != Some("fence_watchdog") && targets(facts, device).is_none();
+    for device in facts.devices().filter(is_queried) {
         found.push(at(device, format!("{} has no static list of targets", name(device))));
     }
 }
