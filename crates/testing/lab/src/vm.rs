@@ -10,7 +10,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// What an image needs to boot as a virtual machine: packages, and the end of its script.
+/// The packages, and the end of the script, that make an image boot as a virtual machine.
 pub const PACKAGES: [&str; 2] = ["udev", "initramfs-tools"];
 pub const SCRIPT: &str = include_str!("files/vm.sh");
 /// The supervisor's address on the lab's network. A Unix socket does not work through the shared folder.

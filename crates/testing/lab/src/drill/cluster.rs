@@ -9,7 +9,7 @@ use crate::request::Request;
 use crate::setup::{self, Setup};
 use crate::tour::event::{self, Event};
 use crate::tour::testbed::{SETTLE_TIMEOUT, Testbed};
-use crate::tour::workload::UNTRACED;
+use crate::tour::workload::{Copies, UNTRACED, Workload};
 use crate::trace::{self, Trace};
 use anyhow::{Result, ensure};
 use std::time::{Duration, Instant};
@@ -36,6 +36,9 @@ clone stores store meta promotable=true
 location home { disk site job } 100: node1
 location promoted-home stores role=Promoted 3: node1
 ";
+
+static WORKLOAD: Workload =
+    Workload { copies: &[Copies { name: "store", number: None, has_promoted: true }], ..UNTRACED };
 
 pub(super) struct Cluster {
     pub testbed: Testbed,
@@ -68,7 +71,7 @@ impl Cluster {
             disk: Some(16),
             watchdog: 5,
         };
-        let testbed = Testbed::boot(paths, &setup, &UNTRACED)?;
+        let testbed = Testbed::boot(paths, &setup, &WORKLOAD)?;
         if qnetd.is_some() {
             testbed.run("node3", "systemctl start corosync-qnetd")?;
             testbed.run_all(&[1, 2], |_| "systemctl start corosync-qdevice".to_owned())?;
@@ -115,6 +118,10 @@ impl Cluster {
         std::thread::sleep(DETECTION_TIME);
         loop {
             let outcome = self.observe(since)?;
+            // The cluster may have ended a double run by now.
+            if !self.testbed.read_trace()?.take_violations().is_empty() {
+                return Ok(Outcome { has_survived: false, ..outcome });
+            }
             if outcome.has_survived || began.elapsed() > RECOVERY_TIMEOUT {
                 return Ok(outcome);
             }
@@ -128,6 +135,10 @@ impl Cluster {
         let checker = self.testbed.read_trace()?;
         let mut places = Vec::from(["disk", "web", "vip"].map(|id| (id, false, owned(checker.runs(id)))));
         places.push(("store", true, owned(checker.promoted("store"))));
+        // The trace has a killed server as running until its agent says otherwise.
+        for (.., nodes) in places.iter_mut().filter(|(id, ..)| *id == "web") {
+            nodes.retain(|node| self.testbed.run(node, "pidof nginx").is_ok());
+        }
         let runs_job = |node: &&String| self.testbed.run(node, "systemctl is-active job").is_ok();
         places.push(("job", false, self.testbed.members().iter().filter(runs_job).cloned().collect()));
         let is_start = |event: &Event| matches!(event, Event::Done { action, code: 0, .. } if action == "start" || action == "promote");

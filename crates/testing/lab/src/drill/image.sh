@@ -19,6 +19,8 @@ cat > /usr/lib/systemd/system/job.service << 'END'
 [Service]
 Type=exec
 ExecStart=/usr/local/bin/job infinity
+ExecStartPost=sh -c 'read -r now _ < /proc/uptime; printf "$$now %H agent job start %%s\\n" "" 0 >> /lab/trace'
+ExecStopPost=sh -c 'read -r now _ < /proc/uptime; printf "$$now %H agent job stop %%s\\n" "" 0 >> /lab/trace'
 [Install]
 WantedBy=multi-user.target
 END

@@ -136,7 +136,8 @@ impl Recipe {
         let mut written = 0;
         let mut here = self.write_to_all(testbed, &mut written)?;
         for operation in self.operations {
-            testbed.run_within(STEP_TIMEOUT, &here, &format!("exec >&2; here={here}; {operation}"))?;
+            // A rolling restart waits for three rounds of monitors.
+            testbed.run_within(2 * STEP_TIMEOUT, &here, &format!("exec >&2; here={here}; {operation}"))?;
             here = self.write_to_all(testbed, &mut written)?;
         }
         // Its fencing switches it on again.
