@@ -88,7 +88,7 @@ pub const ALL: &[Program] = &[
     inner("plan", "preview the effect of a configuration change", tools::advice::plan::main)
         .documented(tools::advice::plan::command)
         .with_page("systole-plan"),
-    inner("drill", "say whether the cluster would survive each single fault", tools::advice::drill::main)
+    inner("drill", "say whether the cluster would survive each fault", tools::advice::drill::main)
         .documented(tools::advice::drill::command)
         .with_page("systole-drill"),
     inner("history", "show incidents, downtime and configuration changes", timeline::main)

@@ -21,13 +21,14 @@ const VALUES: [(&[&str], &str); 6] = [
 ];
 
 /// The rest of each command that a message only names, or that would ask a question.
-const COMPLETIONS: [(&str, &str); 10] = [
+const COMPLETIONS: [(&str, &str); 11] = [
     ("cibadmin --modify", "--xml-text '<cib admin_epoch=\"0\"/>'"),
     ("cibadmin --upgrade", "--force"),
     ("crm_mon --include=attributes", "-1"),
     ("crm_node --remove", "ghost --force"),
     ("crm_resource --move", "--resource db"),
     ("systole config restore", "saved.xml"),
+    ("systole drill", "|| [ $? -eq 2 ]"),
     ("systole lint", "|| [ $? -le 2 ]"),
     ("systole local-hub", "--help"),
     ("systole plan", "live saved.xml"),

@@ -35,7 +35,7 @@ fn files_of_the_first_cluster_are_taken() {
          printf '[path]\\ncrm_dtd_dir = {}\\nocf_root = %s\\n' $PWD > .config/crm/crm.conf
          ln -s /usr/lib/ocf/lib . && ln -s /usr/lib/ocf/resource.d/heartbeat resource.d/
          unset SYSTOLE_FENCE_PATH
-         export CIB_file=$PWD/cib.xml PYTHONWARNINGS=ignore
+         export CIB_file=$PWD/cib.xml PYTHONWARNINGS=ignore SYSTOLE_PROFILE=2.1.5
          cibadmin --empty > cib.xml
          cibadmin --modify --xml-text '<cib have-quorum=\"1\"/>'
          crm_attribute --name have-watchdog --update true

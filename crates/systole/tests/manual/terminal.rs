@@ -21,5 +21,7 @@ pub fn typed(command: &mut Command) -> (String, i32) {
     // That is told as an error, after all that was said.
     let _ = File::from(master).read_to_end(&mut said);
     let code = child.wait().unwrap().code().unwrap_or(1);
-    (String::from_utf8_lossy(&said).replace('\r', ""), code)
+    // A progress display erases itself, and returns to the start of its line.
+    let text = String::from_utf8_lossy(&said).replace("\r\n", "\n");
+    (text.split_inclusive('\n').filter_map(|line| line.rsplit('\r').next()).collect(), code)
 }
