@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What every component needs to act: the time, the timers, the clients and the queue of outputs.
+//! The I/O that the components share: the time, the timers, the clients and the queue of outputs.
 
 use super::Effect;
 use super::clients::Clients;

@@ -47,17 +47,17 @@ impl Record {
 enum Progress {
     /// Another fencer drives it, or is about to.
     Observed,
-    /// It gets the result of an identical operation. If that one is lost, its owner drives it.
+    /// The operation gets the result of an identical one. If that one is lost, its owner drives it.
     Merged {
         is_own: bool,
     },
     Driven(Box<Attempt>),
     /// This fencer has broadcast the result.
     Announced(Record),
-    /// Its owner has left. A result may still arrive.
+    /// The operation's owner has left. A result may still arrive.
     Abandoned(Record),
     Concluded(Record),
-    /// It is known only from a peer's history, perhaps as pending, and is never concluded here (rule F2).
+    /// The operation is known only from a peer's history, perhaps as pending, and is never concluded here (rule F2).
     Copied(Record),
 }
 

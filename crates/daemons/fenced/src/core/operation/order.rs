@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a client has requested.
+//! A client's fencing request.
 
 use crate::core::io::Io;
 use crate::core::nodes::Nodes;

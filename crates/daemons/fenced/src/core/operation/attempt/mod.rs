@@ -22,7 +22,7 @@ use std::time::Duration;
 /// A node is often fenced because it hangs, and it is the last choice for its own fencing anyway.
 const TARGET_REPLY_S: u32 = 2;
 
-/// What can happen to an operation that this fencer drives.
+/// The events of an operation that this fencer drives.
 pub(in crate::core) enum Event<'a> {
     QueryAnswered {
         from: &'a str,
@@ -40,7 +40,7 @@ pub(in crate::core) enum Event<'a> {
     TargetSurvived(&'a str),
 }
 
-/// What an attempt reads, and its way to act.
+/// An attempt's inputs, and its I/O.
 pub(in crate::core) struct Surroundings<'a> {
     pub io: &'a mut Io,
     pub nodes: &'a Nodes,
@@ -49,7 +49,7 @@ pub(in crate::core) struct Surroundings<'a> {
     pub devices: &'a Devices,
 }
 
-/// What an attempt waits for.
+/// The event that an attempt waits for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Step {
     /// Enough replies to begin.
