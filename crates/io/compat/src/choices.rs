@@ -7,7 +7,7 @@ use std::path::Path;
 const FILE: &str = "etc/default/systole";
 
 impl Host {
-    /// Parses a variable of the environment, or else of [`FILE`]. An invalid value is reported and counts as unset:
+    /// Parses a variable of the environment, or else of `/etc/default/systole`. An invalid value is reported and counts as unset:
     /// if it failed every tool, it would fail the agents that call them.
     pub fn choice<T>(&self, name: &str, expected: &str, parse: impl FnOnce(&str) -> Option<T>) -> Option<T> {
         let stored = || {
