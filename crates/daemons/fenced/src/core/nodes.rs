@@ -18,6 +18,11 @@ pub(super) struct Nodes {
     names: BTreeMap<u32, String>,
     configured_names: BTreeMap<u32, String>,
     is_quorate: bool,
+    /// The votes of all listed nodes, by name.
+    votes: BTreeMap<String, u32>,
+    /// The nodes that have not been members since this fencer started, until there is a daemon majority; `None` before the first
+    /// membership.
+    unobserved: Option<BTreeSet<String>>,
 }
 
 /// A member in one membership.
@@ -83,6 +88,13 @@ impl Nodes {
             )
         };
         self.members = membership.nodes.iter().filter(|member| member.is_member()).map(sighting).collect();
+        self.votes =
+            membership.nodes.iter().map(|member| (member.node.name.to_string(), member.votes)).collect();
+        let is_vouched_for = membership.quorate && membership.has_daemon_majority(Member::in_group);
+        let all = || self.names.values().map(|name| name.to_ascii_lowercase()).collect();
+        self.unobserved
+            .get_or_insert_with(all)
+            .retain(|node| !is_vouched_for && !self.members.contains_key(node));
         let is_removed = |node: &String| !self.listed().any(|listed| listed.eq_ignore_ascii_case(node));
         Change {
             joined: Names(self.peers.difference(&before).cloned().collect()),
@@ -118,6 +130,20 @@ impl Nodes {
 
     pub fn is_quorate(&self) -> bool {
         self.is_quorate
+    }
+
+    /// Whether the selected nodes have more than half of all votes, so that every quorum includes one of them.
+    pub fn are_majority(&self, selects: impl Fn(&str) -> bool) -> bool {
+        self.votes
+            .iter()
+            .map(|(node, &votes)| if selects(node) { i64::from(votes) } else { -i64::from(votes) })
+            .sum::<i64>()
+            > 0
+    }
+
+    /// Whether only members without a fencer may know the node's last announcement.
+    pub fn is_unobserved(&self, node: &str) -> bool {
+        self.unobserved.as_ref().is_some_and(|nodes| nodes.contains(&node.to_ascii_lowercase()))
     }
 
     /// Returns the nodes that the cluster layer knows, whether they are members or not.

@@ -123,6 +123,28 @@ fn a_withdrawal_without_witnesses_is_assumed() {
 }
 
 #[test]
+fn the_last_node_resets_itself_if_a_quorum_would_count_on_its_watchdog() {
+    for (unwarned, code) in [(1, ExitCode::OK), (2, ExitCode::PANIC)] {
+        let with_resource = world("n3").status;
+        let mut world = world("none");
+        for (index, name) in ["n1", "n2", "n3"].into_iter().enumerate() {
+            if index == unwarned {
+                world.status = with_resource.clone();
+            }
+            assert_eq!(world.stop(name), if name == "n3" { code } else { ExitCode::OK });
+        }
+    }
+}
+
+#[test]
+fn a_warning_outlasts_a_restart_of_the_last_node() {
+    let mut world = world("n3");
+    ["n1", "n2", "n3"].into_iter().for_each(|name| _ = world.stop(name));
+    world.join("n3");
+    assert_eq!(world.stop("n3"), ExitCode::OK);
+}
+
+#[test]
 fn a_remaining_witness_keeps_the_evidence() {
     let mut world = world("n3");
     world.stop("n1");

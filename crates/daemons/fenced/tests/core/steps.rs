@@ -54,6 +54,24 @@ fn a_late_peer_is_tried_after_the_first_fails() {
 }
 
 #[test]
+fn an_unconfirmed_on_makes_the_next_reboot_repeat_its_off_steps() {
+    for (on_ms, expected) in [(100, "a b"), (200_000, "a b a b")] {
+        let mut world = with(&(device("a", ALL) + &device("b", ALL)), &levels(&["a,b"]));
+        world.agents =
+            Box::new(move |_, run| (if run.action == "on" { on_ms } else { 15_000 }, ActionResult::ok()));
+        for node in ["n1", "n2"] {
+            world.runs.clear();
+            let asker = world.connect(node, 1, true);
+            let call = world.fence(node, asker, "n3", "reboot");
+            world.pass(300_000);
+            assert!(world.answer(node, asker, call).unwrap().is_ok());
+        }
+        let offs = world.runs.iter().filter(|(_, _, run)| run.action == "off");
+        assert_eq!(offs.map(|(_, _, run)| &*run.device).collect::<Vec<_>>().join(" "), expected);
+    }
+}
+
+#[test]
 fn a_success_that_comes_late_is_one() {
     let mut world = with(&(device("a", ALL) + &device("b", ALL)), &levels(&["a", "b"]));
     world.agents = Box::new(|_, _| (30_000, ActionResult::ok()));

@@ -111,7 +111,9 @@ impl Coordinator<'_> {
         }
     }
 
-    fn insert(&mut self, order: Order) {
+    fn insert(&mut self, mut order: Order) {
+        order.follows_open_on =
+            self.operations.by_id.values().any(|other| other.may_turn_on(&order.target, self.io.now));
         let (id, mut operation) = (order.id.clone(), Operation::new(order));
         let mut others = self.operations.by_id.values_mut();
         if let Some(other) = others.find(|other| other.covers(operation.order(), self.nodes, self.io.now)) {

@@ -26,6 +26,12 @@ use attempt::{Attempt, Driver, with_margin};
 use messages::fencer::{ActionResult, ClientStamp, HistoryEntry, OpState};
 use model::{ExecStatus, Flaw, Now, WallTime, flaw};
 
+/// The reasons in a result by which every fencer knows that an `on` may be outstanding (rule F1). Their wording is protocol.
+const OWNER_LOST: &str = "Originator is dead";
+const ON_UNCONFIRMED: &str = "Power-on was not confirmed";
+/// How long such an `on` is expected; far above any timeout of a device.
+const OPEN_ON_MAX_S: u64 = 3600;
+
 #[derive(Clone, Debug)]
 struct Record {
     state: OpState,
@@ -121,6 +127,18 @@ impl Operation {
             && self.total_timeout_s.is_none_or(|total_s| own.age(now).as_secs() <= total_s.into())
     }
 
+    /// Whether a device may yet turn this node on for the operation.
+    pub fn may_turn_on(&self, node: &str, now: Now) -> bool {
+        let is_open = |record: &Record| {
+            let is_unanswered = matches!(record.result.reason.as_deref(), Some(OWNER_LOST | ON_UNCONFIRMED))
+                || (self.order.action == FenceAction::On && !record.result.is_ok());
+            is_unanswered && now.instant.since(record.noted.instant).as_secs() < OPEN_ON_MAX_S
+        };
+        self.order.targets(node)
+            && self.order.action != FenceAction::Off
+            && (self.is_pending() || self.record().is_some_and(is_open))
+    }
+
     /// Merges a new operation into this one, and returns their total timeout.
     pub fn absorb(&mut self, new: &mut Operation) -> u32 {
         let estimate_s = new.order.timeout_s.saturating_add(u32::try_from(new.order.delay_s).unwrap_or(0));
@@ -198,7 +216,7 @@ impl Operation {
 
     /// Fails a pending operation of another fencer (rule F1).
     pub fn owner_left(&mut self, now: Now) {
-        let result = ActionResult::not_done(ExecStatus::Error, "Originator is dead");
+        let result = ActionResult::not_done(ExecStatus::Error, OWNER_LOST);
         let record = Record::new(result, self.delegate().map(str::to_owned), now);
         self.progress = match self.progress {
             Progress::Copied(_) => Progress::Copied(record),

@@ -62,6 +62,8 @@ pub(in crate::core) struct Order {
     pub relay_of: Option<String>,
     pub planned_with: Option<ConfigVersion>,
     pub reason: Option<String>,
+    /// An `on` of another operation may still reach the target (rule F1).
+    pub follows_open_on: bool,
     /// The time at which this fencer learned of it.
     pub received: Instant,
 }
@@ -82,6 +84,7 @@ impl Order {
             relay_of: None,
             planned_with: None,
             reason: None,
+            follows_open_on: false,
             received: now.instant,
         }
     }

@@ -31,6 +31,7 @@ pub(super) struct Plan {
     /// Devices that unfence nodes when they join.
     automatic: Vec<String>,
     delay_s: i32,
+    follows_open_on: bool,
 }
 
 impl Plan {
@@ -41,6 +42,7 @@ impl Plan {
             level: None,
             automatic: Vec::new(),
             delay_s: order.delay_s,
+            follows_open_on: order.follows_open_on,
         }
     }
 
@@ -64,6 +66,11 @@ impl Plan {
     /// Returns the level's current device.
     pub fn device(&self) -> Option<&str> {
         self.level.as_ref()?.remaining.front().map(String::as_str)
+    }
+
+    /// Whether the current device has another turn in this phase.
+    pub fn repeats_device(&self) -> bool {
+        self.level.iter().flat_map(|level| &level.remaining).skip(1).any(|id| self.device() == Some(id))
     }
 
     /// Returns the devices that an unfencing needs, in a level or not.
@@ -110,8 +117,15 @@ impl Plan {
         if devices.len() > 1 && self.requested == FenceAction::Reboot {
             self.phase = Phase::Off;
         }
-        self.level = Some(Level { index, remaining: devices.iter().cloned().collect(), devices });
+        let remaining = devices.iter().cycle().take(devices.len() * self.rounds(&devices)).cloned().collect();
+        self.level = Some(Level { index, devices, remaining });
         true
+    }
+
+    /// Returns how often a level's devices are used in turn. One late `on` from each of n devices cannot spoil all of the
+    /// n(n - 1) + 1 runs of n consecutive steps, since it falls within n - 1 of them.
+    pub fn rounds(&self, devices: &[String]) -> usize {
+        if self.follows_open_on && self.requested.is_fencing() { devices.len() } else { 1 }
     }
 
     /// Marks the current device as done, and returns whether another remains.

@@ -153,6 +153,14 @@ impl Survey {
         }
     }
 
+    /// Lets all peers use the level's current device again.
+    pub fn forget_tries(&mut self, plan: &Plan) {
+        let offers = self.capable.iter_mut().flat_map(|peer| &mut peer.offers);
+        for offer in offers.filter(|offer| plan.device() == Some(&offer.device.id)) {
+            offer.tried_in.retain(|phase| *phase != plan.phase());
+        }
+    }
+
     /// Returns the timeout that a peer has configured for the level's current device.
     pub fn device_timeout_s(&self, host: &str, plan: &Plan) -> Option<u32> {
         self.peer(host)?.offer(plan.device()?)?.limits(plan).timeout_s
@@ -165,7 +173,9 @@ impl Survey {
 
     /// Returns how long all levels may take.
     pub fn levels_s(&self, levels: &Levels, order: &Order, plan: &Plan) -> u32 {
-        let in_levels = || levels.values().flatten();
+        let in_levels = || {
+            levels.values().flat_map(|devices| std::iter::repeat_n(devices, plan.rounds(devices)).flatten())
+        };
         let others = plan.required().iter().filter(|id| !in_levels().any(|known| known == *id));
         let first_offer = |id: &String| {
             self.capable.iter().filter_map(|peer| peer.offer(id)).find(|offer| offer.is_usable(plan))

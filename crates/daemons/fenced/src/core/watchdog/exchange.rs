@@ -118,6 +118,10 @@ impl Announcer<'_> {
 
     /// Handles a change of the set of active fencers.
     pub fn exchange_with_new_peers(&mut self, new: &Names) {
+        for peer in self.watchdog.exchange.announcers.difference(self.nodes.peers()) {
+            self.watchdog.witnesses.left(peer);
+        }
+        new.iter().for_each(|peer| self.watchdog.witnesses.joined(peer));
         self.watchdog.exchange.announcers.retain(|peer| self.nodes.peers().contains(peer));
         if !new.is_empty() && (self.announces_itself() || !self.watchdog.exchange.evidence.is_empty()) {
             self.announce_local();
@@ -136,6 +140,11 @@ impl Announcer<'_> {
         }
         let mut is_changed = false;
         for announcement in bulletin.announcements {
+            let is_warning = matches!(announcement.state, SbdState::Unobserved | SbdState::Stopped)
+                && !announcement.is_idle;
+            if bulletin.wants_receipt && is_warning && self.nodes.is_local(&announcement.node) {
+                self.watchdog.witnesses.became_wary(from);
+            }
             if !self.watchdog.withdrawal.ignores(&announcement) {
                 is_changed |= self.watchdog.exchange.evidence.merge(announcement);
             }

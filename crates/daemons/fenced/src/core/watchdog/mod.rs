@@ -9,6 +9,7 @@
 mod evidence;
 mod exchange;
 mod withdrawal;
+mod witnesses;
 
 pub(super) use evidence::Requester;
 
@@ -39,6 +40,7 @@ pub(super) struct Watchdog {
     targets: Option<Vec<String>>,
     exchange: Exchange,
     withdrawal: Withdrawal,
+    witnesses: witnesses::Witnesses,
 }
 
 /// Announces the local watchdog, and records the announcements of others.
@@ -58,6 +60,7 @@ impl Watchdog {
             targets: None,
             exchange: Exchange::new(now),
             withdrawal: Withdrawal::default(),
+            witnesses: witnesses::Witnesses::default(),
         }
     }
 
@@ -77,6 +80,11 @@ impl Watchdog {
 
     pub fn is_armed(&self, node: &str) -> bool {
         self.exchange.evidence.is_armed(node)
+    }
+
+    /// Whether the node runs software that announces its SBD.
+    pub fn is_announced(&self, node: &str) -> bool {
+        self.exchange.evidence.get(node).is_some_and(|last| last.state != SbdState::Unannounced)
     }
 
     /// Returns how many seconds to wait until the node counts as fenced, or why no wait is long enough.

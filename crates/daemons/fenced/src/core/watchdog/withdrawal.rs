@@ -6,6 +6,7 @@
 //!
 //! 1. The fencer exits only when its peers have stored the withdrawal.
 //! 2. A node that leaves resources active, and has lost quorum and a peer, cannot inform that peer. It resets itself.
+//!    So it does if the peers that are down, and have no warning, could form a quorum.
 //! 3. A stopping fencer misses later withdrawals. It marks the peers that have unmanaged resources as unobserved; they announce
 //!    themselves again to the fencers that remain.
 
@@ -157,6 +158,7 @@ impl Announcer<'_> {
     pub(super) fn receipt_received(&mut self, from: &str) {
         if let Stop::Announced { awaited, .. } = &mut self.watchdog.withdrawal.stop {
             awaited.remove(from);
+            self.watchdog.witnesses.informed(from);
         }
         self.continue_withdrawal();
     }
@@ -180,15 +182,29 @@ impl Announcer<'_> {
         let Stop::Announced { mut code, is_idle, .. } = self.watchdog.withdrawal.stop else { return };
         let is_relied_on = matches!(self.watchdog.sbd, SbdState::Armed { .. })
             && self.watchdog.is_for(self.nodes.local_name());
-        if let Some(peer) = self.lost_peer().filter(|_| is_relied_on && !is_idle && !self.nodes.is_quorate())
-        {
+        let local = self.nodes.local_name();
+        let was_warned = self.watchdog.exchange.inherited_resources(local);
+        let misled =
+            self.lost_peer().filter(|_| !self.nodes.is_quorate()).or_else(|| self.unwarned_peer(was_warned));
+        if let Some(peer) = misled.filter(|_| is_relied_on && !is_idle) {
             let text = format!(
-                "Resetting this node: it leaves resources active without quorum, and {peer} may count on its watchdog"
+                "Resetting this node: it leaves resources active, and {peer} may count on its watchdog"
             );
             self.io.log(Level::Critical, text);
             code = ExitCode::PANIC;
         }
         self.io.push(Output::Exit { code });
+    }
+
+    /// Finds a node that could be part of a quorum in which nobody knows of the withdrawal. Pacemaker nodes never do.
+    fn unwarned_peer(&self, was_warned: bool) -> Option<&String> {
+        let Announcer { nodes, watchdog, .. } = self;
+        let knows = |node: &str| {
+            nodes.is_active(node)
+                || !watchdog.is_announced(node)
+                || watchdog.witnesses.is_warned(node, was_warned)
+        };
+        nodes.listed().find(|node| !knows(node)).filter(|_| !nodes.are_majority(knows))
     }
 
     /// Finds a cluster node that has gone without a withdrawal.

@@ -141,6 +141,7 @@ impl Driver<'_> {
 
     pub(super) fn send_request(&mut self, peer: &str, device: Option<String>, timeout_s: u32, wait_s: u32) {
         self.attempt.has_delegated = true;
+        self.attempt.open_ons += usize::from(self.attempt.plan.phase() == Phase::On);
         let (target, action) = (self.order.target.clone(), self.attempt.action().to_string());
         let using = device.as_ref().map(|device| format!(" using {device}")).unwrap_or_default();
         let details = format!("for client {} ({wait_s}s)", self.order.client_name());

@@ -6,7 +6,7 @@ mod watchdog;
 
 use super::plan::{Phase, Plan};
 use super::survey::Survey;
-use super::{FenceAction, Order};
+use super::{FenceAction, ON_UNCONFIRMED, Order};
 use crate::core::devices::Devices;
 use crate::core::io::Io;
 use crate::core::nodes::{Names, Nodes};
@@ -73,6 +73,8 @@ pub(super) struct Attempt {
     /// The call options in requests to peers.
     options: u32,
     has_delegated: bool,
+    /// The `on` steps that were requested, and have neither succeeded nor clearly failed.
+    open_ons: usize,
     /// Peers that have timed out on the current device. Their success still counts.
     overdue: Vec<String>,
     /// The result of the last step, and (below) the last node that has used a device.
@@ -88,6 +90,7 @@ impl Attempt {
             survey: Survey::new(nodes),
             options: order.options,
             has_delegated: false,
+            open_ons: 0,
             overdue: Vec::new(),
             result: ActionResult::ok(),
             delegate: None,
@@ -202,7 +205,8 @@ impl Driver<'_> {
         if flow.is_break() {
             self.log_end_of_remapping();
         }
-        flow
+        let caveat = (self.attempt.open_ons > 0).then(|| ON_UNCONFIRMED.to_owned());
+        flow.map_break(|result| ActionResult { reason: caveat.or(result.reason), ..result })
     }
 
     fn enter(&mut self, step: Step) {
@@ -264,6 +268,9 @@ impl Driver<'_> {
         if reply.result.status != ExecStatus::NoFenceDevice {
             attempt.delegate = Some(from.to_owned());
         }
+        if reply.result.status != ExecStatus::Timeout {
+            attempt.open_ons = attempt.open_ons.saturating_sub(1);
+        }
         let (level, text) = step_text(order, &attempt.plan, reply);
         around.io.log(level, text);
         self.step_ended(reply.result.clone())
@@ -288,6 +295,9 @@ impl Driver<'_> {
     /// Completes a device of the level. After the last one, the operation has succeeded.
     fn device_done(&mut self) -> Flow {
         self.attempt.overdue.clear();
+        if self.attempt.plan.repeats_device() {
+            self.attempt.survey.forget_tries(&self.attempt.plan);
+        }
         let before = self.attempt.plan.phase();
         let has_more = self.attempt.plan.next_device();
         if self.attempt.plan.phase() != before {

@@ -2,7 +2,7 @@
 //! Waits for a target's watchdog (rule F4). The evidence is checked before and after the wait, since the target may withdraw it
 //! meanwhile.
 
-use super::{Attempt, Driver, Flow, Step, with_margin};
+use super::{Attempt, Driver, Flow, Step, Surroundings, with_margin};
 use crate::core::nodes::Sighting;
 use crate::core::timers::Deadline;
 use messages::core::Level;
@@ -127,6 +127,13 @@ impl Driver<'_> {
     pub(super) fn wait_ended(&mut self, wait: Wait) -> Flow {
         if let Err(problem) = self.evidence(wait.was_target_asked) {
             return self.fail_without_evidence(problem);
+        }
+        let Surroundings { nodes, watchdog, .. } = self.around;
+        if nodes.is_quorate()
+            && nodes.is_unobserved(&self.order.target)
+            && watchdog.is_announced(&self.order.target)
+        {
+            return self.fail_without_evidence("the nodes that would know of its stop run only Corosync");
         }
         let (action, target, client) = (self.attempt.action(), &self.order.target, self.order.client_name());
         if wait.lingering.is_some() && self.around.watchdog.is_armed(target) {
