@@ -98,6 +98,12 @@ impl Lab {
         Ok(PathBuf::from(format!("/proc/{}/root", self.first_process(node)?)))
     }
 
+    /// Stops the emulator of a virtual machine, and so its watchdog, until its power is cut.
+    pub fn pause(&self, node: &str) -> Result<()> {
+        let emulator = nix::unistd::Pid::from_raw(self.first_process(node)?.parse()?);
+        Ok(nix::sys::signal::kill(emulator, nix::sys::signal::SIGSTOP)?)
+    }
+
     fn first_process(&self, node: &str) -> Result<String> {
         let group = self.0.control_group().context("this lab is not running: cargo xtask lab up IMAGE...")?;
         let scope = if Vm::of(&self.0, node).is_some() { "" } else { "payload/init.scope" };

@@ -15,6 +15,7 @@ mod handle;
 mod image;
 mod jobs;
 pub mod journal;
+mod kernel;
 mod manual;
 mod names;
 pub mod paths;
@@ -36,6 +37,7 @@ pub mod totem;
 pub mod tour;
 pub mod trace;
 mod vm;
+mod vm_pair;
 pub mod web_cluster;
 
 use anyhow::Result;
@@ -122,6 +124,8 @@ enum Action {
     Drill(drill::Options),
     /// Type the commands of the installation page and of the recipes, and cut the power
     Manual(manual::Options),
+    /// Test storage, SBD and sick machines on kernels of their own, under QEMU
+    Kernel(kernel::Options),
     /// Stop the lab, and keep the images
     Down,
     /// Stop the lab, and remove all images
@@ -163,6 +167,7 @@ pub fn run(options: &Options) -> Result<()> {
         Action::Soak(options) => soak::run(&paths, options),
         Action::DayTwo(options) => day_two::run(&paths, options),
         Action::Drill(options) => drill::run(&paths, options),
+        Action::Kernel(options) => kernel::run(&paths, options),
         Action::Manual(options) => manual::run(&paths, options),
         Action::Services(options) => services::run(&paths, options),
         Action::Constraints(options) => constraints::run(&paths, options),

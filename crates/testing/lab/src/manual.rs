@@ -9,12 +9,13 @@ use crate::jobs;
 use crate::paths::LabPaths;
 use crate::tour::testbed::Testbed;
 use anyhow::{Result, anyhow, ensure};
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 const INSTALL: &str = "install";
 
 /// The limit of each command and each wait, long enough for emulated machines.
-const STEP_TIMEOUT: Duration = Duration::from_secs(420);
+pub(crate) const STEP_TIMEOUT: Duration = Duration::from_secs(420);
 
 #[derive(clap::Args)]
 pub struct Options {
@@ -36,35 +37,43 @@ fn all_pages() -> Vec<&'static str> {
 pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
     let mut pages = all_pages();
     pages.retain(|page| options.pages.is_empty() || options.pages.iter().any(|it| it == page));
-    let passed = jobs::share(options.jobs, &pages, |lab, &name| {
-        let (image, package) = crate::tour::image_and_package(paths, name, options.stack.as_deref())?;
-        let (lab, recipe) = (paths.sibling(lab)?, recipe::ALL.iter().find(|it| it.name == name));
-        let mut testbed = match recipe {
-            Some(recipe) => recipe.boot(&lab, &image, &package)?,
-            None => install::boot(&lab, &image, &package)?,
-        };
-        let result = match recipe {
-            Some(recipe) => recipe.test(&mut testbed),
-            None => install::test(&mut testbed),
-        };
-        match &result {
-            Ok(summary) => println!("{name}: {summary}"),
-            Err(error) => {
-                let folder = paths.evidence(&format!("manual/{name}"));
-                println!("{name}: FAILED: {error:#}\n    see {}", folder.display());
-                testbed.keep_evidence(&folder)?;
-            }
-        }
-        Ok(result.is_ok())
-    })?;
+    let passed =
+        jobs::share(options.jobs, &pages, |lab, name| test_page(paths, lab, name, options.stack.as_deref()))?;
     let failed = passed.iter().filter(|it| !**it).count();
     ensure!(failed == 0, "{failed} of {} pages failed", pages.len());
     println!("{} pages passed", pages.len());
     Ok(())
 }
 
+/// Prints the page's result, and returns whether it has passed.
+pub(crate) fn test_page(paths: &LabPaths, lab: usize, name: &str, stack: Option<&str>) -> Result<bool> {
+    let (image, package) = crate::tour::image_and_package(paths, name, stack)?;
+    let (lab, recipe) = (paths.sibling(lab)?, recipe::ALL.iter().find(|it| it.name == name));
+    let mut testbed = match recipe {
+        Some(recipe) => recipe.boot(&lab, &image, &package)?,
+        None => install::boot(&lab, &image, &package)?,
+    };
+    let result = match recipe {
+        Some(recipe) => recipe.test(&mut testbed),
+        None => install::test(&mut testbed),
+    };
+    report(&testbed, name, &result, &paths.evidence(&format!("manual/{name}")))
+}
+
+/// Prints a summary, or keeps the evidence of a failure. Returns whether the case has passed.
+pub(crate) fn report(testbed: &Testbed, name: &str, result: &Result<String>, folder: &Path) -> Result<bool> {
+    match result {
+        Ok(summary) => println!("{name}: {summary}"),
+        Err(error) => {
+            println!("{name}: FAILED: {error:#}\n    see {}", folder.display());
+            testbed.keep_evidence(folder)?;
+        }
+    }
+    Ok(result.is_ok())
+}
+
 /// Repeats an attempt until it succeeds.
-fn eventually<T>(mut attempt: impl FnMut() -> Result<T>) -> Result<T> {
+pub(crate) fn eventually<T>(mut attempt: impl FnMut() -> Result<T>) -> Result<T> {
     let end = Instant::now() + STEP_TIMEOUT;
     loop {
         match attempt() {
@@ -75,11 +84,11 @@ fn eventually<T>(mut attempt: impl FnMut() -> Result<T>) -> Result<T> {
 }
 
 /// Returns a node on which the trace has the resource running.
-fn host_of(testbed: &mut Testbed, resource: &str) -> Result<String> {
+pub(crate) fn host_of(testbed: &mut Testbed, resource: &str) -> Result<String> {
     let node = testbed.read_trace()?.runs(resource).first().map(|node| (*node).to_owned());
     node.ok_or_else(|| anyhow!("{resource} does not run"))
 }
 
-fn until_online(testbed: &Testbed) -> Result<()> {
+pub(crate) fn until_online(testbed: &Testbed) -> Result<()> {
     eventually(|| testbed.is_online().then_some(()).ok_or_else(|| anyhow!("not all nodes are online")))
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Virtual machines under QEMU's software emulation, for what needs a kernel of its own. An image that has a kernel boots as one.
 //!
-//! A machine has the lab's network, its shared folder and disk, a disk of its own (`/dev/private`) and a real watchdog driver.
+//! A machine has the lab's network, its shared folder and disk, disks of its own for `/var` and `/dev/private`, and a real watchdog driver.
 
 use crate::names;
 use crate::paths::LabPaths;
@@ -17,6 +17,7 @@ pub const SCRIPT: &str = include_str!("files/vm.sh");
 pub const SWITCH: (&str, u16) = ("10.99.0.254", 7000);
 
 const ROOT_DISK: &str = "root.disk";
+const VAR_DISK: &str = "var.disk";
 const PRIVATE_DISK: &str = "private.disk";
 const PRIVATE_DISK_BYTES: u64 = 64 << 20;
 const KEY: &str = "key";
@@ -48,10 +49,18 @@ impl Vm {
             .context("apt install qemu-system-x86")?;
         std::fs::copy(root.join("root/.ssh/id_ed25519"), files.join(KEY))?;
         File::create(files.join(PRIVATE_DISK))?.set_len(PRIVATE_DISK_BYTES)?;
-        // Its output would be taken for the supervisor's.
-        let mut format = Command::new("mkfs.ext4");
-        format.arg("-qd").arg(root).arg(files.join(ROOT_DISK)).arg("3G").stdout(std::process::Stdio::null());
-        dev_support::check(&mut format)
+        for (content, disk, size) in [(root, ROOT_DISK, "3G"), (&root.join("var"), VAR_DISK, "500M")] {
+            let mut format = Command::new("mkfs.ext4");
+            // Its output would be taken for the supervisor's.
+            format
+                .arg("-qd")
+                .arg(content)
+                .arg(files.join(disk))
+                .arg(size)
+                .stdout(std::process::Stdio::null());
+            dev_support::check(&mut format)?;
+        }
+        Ok(())
     }
 
     /// Returns `None` for a container.
@@ -86,6 +95,7 @@ impl Vm {
         );
         let disks = [
             ("root", self.files.join(ROOT_DISK)),
+            ("var", self.files.join(VAR_DISK)),
             ("private", self.files.join(PRIVATE_DISK)),
             ("shared", self.shared_disk.clone()),
         ];

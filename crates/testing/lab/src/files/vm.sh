@@ -17,6 +17,8 @@ printf '%s\n' '[Unit]' Wants=sys-subsystem-net-devices-host0.device After=sys-su
     > /etc/systemd/system/lab-address.service.d/device.conf
 printf '%s\n' '[Manager]' DefaultDeviceTimeoutSec=600 DefaultTimeoutStartSec=300 > /etc/systemd/system.conf.d/lab.conf
 echo 'lab /lab 9p trans=virtio,version=9p2000.L,x-systemd.after=systemd-modules-load.service' > /etc/fstab
-echo 'UsePAM no' > /etc/ssh/sshd_config.d/lab.conf
+echo '/dev/vdb /var ext4 errors=remount-ro' >> /etc/fstab
+# A login must not wait for a journal whose disk hangs.
+printf '%s\n' 'UsePAM no' 'LogLevel QUIET' > /etc/ssh/sshd_config.d/lab.conf
 sed -i 's|-U /lab/switch|10.99.0.254 7000|' /usr/sbin/fence_lab
 systemctl --quiet mask getty.target timers.target systemd-logind e2scrub_reap ldconfig

@@ -5,16 +5,12 @@ use super::page::Page;
 use super::{STEP_TIMEOUT, eventually, host_of, until_online};
 use crate::paths::LabPaths;
 use crate::request::Request;
-use crate::setup::{self, Setup};
+use crate::setup::Setup;
 use crate::tour::testbed::Testbed;
 use crate::tour::workload::{Copies, UNTRACED, Workload};
-use crate::{image, names, recipes, vm};
+use crate::vm_pair::{self, Quorum, TOKEN_MS, WITNESS};
+use crate::{image, recipes};
 use anyhow::{Result, ensure};
-
-/// The container beside two virtual machines: their quorum device and NFS client.
-const WITNESS: &str = "node3";
-const WITNESS_IMAGE: &str = "witness";
-const TOKEN_MS: u32 = 10_000;
 
 static WORKLOAD: Workload =
     Workload { copies: &[Copies { name: "files", number: None, has_promoted: false }], ..UNTRACED };
@@ -93,34 +89,15 @@ impl Recipe {
 
     pub fn boot(&self, paths: &LabPaths, name: &str, package: &str) -> Result<Testbed> {
         let page = self.page()?;
-        let mut items = [vec![package, "crmsh"], page.packages()].concat();
-        let mut script = format!("{}{}\n", include_str!("../tour/agents.sh"), recipes::adapt_installed());
-        let mut setup = Setup {
-            images: vec![name.to_owned(); 3],
-            members: None,
-            token: TOKEN_MS,
-            corosync: None,
-            disk: None,
-            watchdog: 5,
-        };
-        let file = tempfile::NamedTempFile::new()?;
+        let items = [vec![package, "crmsh"], page.packages()].concat();
+        let script = format!("{}{}\n", include_str!("../tour/agents.sh"), recipes::adapt_installed());
         if self.needs_kernel {
-            items.extend(vm::PACKAGES.into_iter().chain(["corosync-qdevice"]));
-            script = script + vm::SCRIPT + "systemctl enable corosync-qdevice";
-            let without_tls = "echo 'COROSYNC_QNETD_OPTIONS=\"-s off\"' >> /etc/default/corosync-qnetd";
-            image::ensure_made(
-                paths,
-                &image::Options::new(WITNESS_IMAGE, &["corosync-qnetd", "libnfs-utils"], without_tls),
-            )?;
-            std::fs::write(
-                &file,
-                setup::corosync_conf(TOKEN_MS, &[1, 2].map(|number| (number, names::node(number))), Some(3)),
-            )?;
-            setup.images[2] = WITNESS_IMAGE.to_owned();
-            setup =
-                Setup { members: Some(2), corosync: Some(file.path().to_owned()), disk: Some(256), ..setup };
+            vm_pair::make_images(paths, name, &items, &script)?;
+            return vm_pair::boot(paths, name, Quorum::Device, &WORKLOAD);
         }
         image::ensure_made(paths, &image::Options::new(name, &items, &script))?;
+        let images = vec![name.to_owned(); 3];
+        let setup = Setup { images, members: None, token: TOKEN_MS, corosync: None, disk: None, watchdog: 5 };
         Testbed::boot(paths, &setup, &WORKLOAD)
     }
 

@@ -175,7 +175,9 @@ impl Machine {
         state.on = false;
         let reboot = if self.hardware.vm.is_some() { 0 } else { REBOOT };
         let again = state.why.is_none() && status.is_ok_and(|status| status.code() == Some(reboot));
-        self.trace.line(&[self.name(), "power", "off", state.why.unwrap_or("itself")]);
+        // QEMU exits alike at every reset, and no suite reboots a virtual machine except by SBD or its watchdog.
+        let own = if again && self.hardware.vm.is_some() { "watchdog" } else { "itself" };
+        self.trace.line(&[self.name(), "power", "off", state.why.unwrap_or(own)]);
         self.changed.notify_all();
         drop(state);
         if again && let Err(error) = self.boot() {

@@ -138,6 +138,10 @@ impl Testbed {
         self.lab.ask(request)
     }
 
+    pub fn pause(&self, node: &str) -> Result<()> {
+        self.lab.pause(node)
+    }
+
     /// Runs a shell script on a machine, and returns its stdout. Fails on a non-zero exit status or a timeout.
     pub fn run(&self, node: &str, script: &str) -> Result<String> {
         self.run_within(COMMAND_TIMEOUT, node, script)

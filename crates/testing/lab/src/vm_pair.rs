@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! A cluster of two virtual machines, with a container beside them for their quorum device and their client.
+
+use crate::paths::LabPaths;
+use crate::setup::{self, Setup};
+use crate::tour::testbed::Testbed;
+use crate::tour::workload::Workload;
+use crate::{image, names, vm};
+use anyhow::Result;
+
+pub const WITNESS: &str = "node3";
+const WITNESS_IMAGE: &str = "witness";
+/// Long enough for emulated machines on a loaded host.
+pub const TOKEN_MS: u32 = 10_000;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Quorum {
+    TwoNode,
+    Device,
+}
+
+pub fn make_images(paths: &LabPaths, name: &str, items: &[&str], script: &str) -> Result<()> {
+    let without_tls = "echo 'COROSYNC_QNETD_OPTIONS=\"-s off\"' >> /etc/default/corosync-qnetd";
+    image::ensure_made(
+        paths,
+        &image::Options::new(WITNESS_IMAGE, &["corosync-qnetd", "libnfs-utils"], without_tls),
+    )?;
+    let items = [items, &vm::PACKAGES, &["corosync-qdevice"]].concat();
+    let script = [script, vm::SCRIPT, "systemctl enable corosync-qdevice"].concat();
+    image::ensure_made(paths, &image::Options::new(name, &items, &script))
+}
+
+pub fn boot(paths: &LabPaths, image: &str, quorum: Quorum, workload: &'static Workload) -> Result<Testbed> {
+    let (file, members) =
+        (tempfile::NamedTempFile::new()?, [1, 2].map(|number| (number, names::node(number))));
+    std::fs::write(&file, setup::corosync_conf(TOKEN_MS, &members, (quorum == Quorum::Device).then_some(3)))?;
+    let setup = Setup {
+        images: [image, image, WITNESS_IMAGE].map(str::to_owned).to_vec(),
+        members: Some(2),
+        token: TOKEN_MS,
+        corosync: Some(file.path().to_owned()),
+        disk: Some(256),
+        watchdog: 5,
+    };
+    Testbed::boot(paths, &setup, workload)
+}
