@@ -70,7 +70,7 @@ fn unknown(name: &str) -> String {
 }
 
 fn usage() -> String {
-    let text = format!("Usage: systole NAME [ARGUMENT]...\n\n{}", overview());
+    let text = format!("Usage: systole NAME [ARGUMENT]...\n       systole --version\n\n{}", overview());
     fold::hanging(&text, terminal::columns(), |_| false)
 }
 
@@ -85,7 +85,7 @@ fn overview() -> String {
     let inner: String = inner.map(|(name, words, about)| line(&format!("{name}{words}"), about)).collect();
     format!(
         "Systole commands:\n\n{}\nHelp and shell integration:\n\n{inner}\nPacemaker's programs (also without \
-         'systole'):\n\n{}\nResource agents (ocf:systole:NAME):\n\n{}\nInternal programs of the demo and web UI:\n\n{}",
+         'systole'):\n\n{}\nResource agents (ocf:systole:NAME):\n\n{}\nInternal programs:\n\n{}",
         lines(|program| program.place.is_none() && program.command.is_some()),
         lines(|program| program.place.is_some_and(|place| place != programs::OCF)
             && program.name != "fence_lab"),

@@ -38,7 +38,7 @@ impl Controld {
                 self.cx.follower().answer_offer(&offer, false);
             }
             (State::Pending { .. }, Signal::JoinOffer(offer)) => {
-                self.state = self.offered();
+                (self.state, self.held_join) = (self.offered(), None);
                 self.cx.follower().answer_offer(&offer, false);
             }
             (State::Dc(_), Signal::JoinOffer(offer)) => self.cx.follower().answer_offer(&offer, true),
@@ -137,6 +137,7 @@ impl Controld {
 
     /// Enters a state other than `S_ELECTION` and the DC's.
     pub(super) fn enter(&mut self, state: State, input: &str) {
+        self.held_join = None;
         let (from, to) = (self.state.name(), state.name());
         self.state = state;
         self.record_transition(from, to, input);
@@ -271,7 +272,18 @@ impl Controld {
 
     fn confirm_join(&mut self, result: &Envelope, is_dc: bool) {
         self.cx.operations().reassert_remote_results();
-        self.cx.follower().confirm(result, is_dc);
+        // The DC's own scheduler waits for all updates anyway.
+        let must_wait = !is_dc && !self.cx.remotes.connected().is_empty();
+        match self.cx.cib.last_history_update().filter(|_| must_wait) {
+            Some(call) => self.held_join = Some((result.clone(), call)),
+            None => self.cx.follower().confirm(result, is_dc),
+        }
+    }
+
+    pub(super) fn release_join(&mut self, answered: i32) {
+        if let Some((result, _)) = self.held_join.take_if(|(_, call)| *call == answered) {
+            self.cx.follower().confirm(&result, false);
+        }
     }
 
     fn become_follower(&mut self) {
@@ -321,6 +333,7 @@ impl Controld {
     }
 
     pub(super) fn exit(&mut self, code: ExitCode) {
+        let is_clean = code == ExitCode::OK;
         let code = if self.cx.io.inhibits_respawn() && code != ExitCode::PANIC {
             let text = format!("Inhibiting respawn | remapping exit code {} to 100", code.value());
             self.cx.io.log(Level::Warning, text);
@@ -328,6 +341,9 @@ impl Controld {
         } else {
             code
         };
+        if is_clean && self.cx.view.has_joined {
+            super::sentinel::note_exit(&mut self.cx.io, &self.cx.view, &self.cx.executor);
+        }
         self.enter(State::Terminate, "I_TERMINATE");
         self.cx.io.discard_internal();
         self.cx.io.push(Output::Exit { code });

@@ -11,6 +11,7 @@
 //! | `executor`, `remote` | resource operations, on this node and on remote nodes |
 //! | `daemons` | the connections to the CIB manager, the attribute manager and the fencer |
 //! | `requests` | messages from clients and other controllers |
+//! | `sentinel` | what is active on members that run only Corosync |
 //! | `timer` | all timers |
 
 mod api;
@@ -28,6 +29,7 @@ mod node_id;
 mod options;
 mod remote;
 mod requests;
+mod sentinel;
 mod state;
 mod timer;
 mod view;
@@ -56,6 +58,8 @@ pub struct Controld {
     /// The cluster layer has reported the current membership and its quorum. Otherwise no action is initiated.
     quorum_known: bool,
     shutdown: Shutdown,
+    /// The DC's acknowledgement of a join, and the CIB call that its confirmation waits for (rule J2).
+    held_join: Option<(messages::controller::Envelope, i32)>,
 }
 
 impl Controld {
@@ -67,6 +71,7 @@ impl Controld {
             election: None,
             quorum_known: false,
             shutdown: Shutdown::default(),
+            held_join: None,
         }
     }
 
@@ -118,6 +123,9 @@ impl Controld {
             }
             Input::Done { event: Event::Checkup(checkup), .. } => {
                 self.cx.sickness_reporter().examined(checkup)
+            }
+            Input::Done { event: Event::Notes(notes), .. } => {
+                self.cx.inquirer().answered(notes, matches!(self.state, State::Dc(_)))
             }
             Input::Done { effect, event } => self.cx.connections().socket_event(effect, event),
             Input::Shutdown => self.shutdown.begin(&mut self.cx.io, &mut self.cx.view),

@@ -162,7 +162,9 @@ impl Remote {
                         self.feed(world, Input::Done { effect: EffectId(0), event });
                     }
                 }
-                Effect::MeasureLoad => unreachable!("the world does that"),
+                Effect::MeasureLoad | Effect::LeaveNote(_) | Effect::AskSentinels => {
+                    unreachable!("the world does that")
+                }
             }
         }
     }

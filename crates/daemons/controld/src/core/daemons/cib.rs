@@ -145,6 +145,13 @@ impl CibCalls {
         self.open.values().filter(|(purpose, _)| purpose.is_update()).count()
     }
 
+    pub fn last_history_update(&self) -> Option<i32> {
+        self.open
+            .iter()
+            .rfind(|(_, (purpose, _))| matches!(purpose, Purpose::History { .. }))
+            .map(|(call, _)| *call)
+    }
+
     pub fn open_authorizations(&self) -> usize {
         self.open.values().filter(|(purpose, _)| matches!(purpose, Purpose::Authorization(_))).count()
     }

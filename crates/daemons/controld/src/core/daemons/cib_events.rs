@@ -133,6 +133,7 @@ impl Controld {
                 format!("Resource history update {} of {operation} failed: {}", reply.call, reply.rc.text());
             self.cx.io.log(Level::Warning, text);
         }
+        self.release_join(reply.call);
         if self.cx.cib.releases_shutdown(reply) {
             // A node without a status entry has a join ahead, which writes its history.
             self.cx.io.raise(match reply.rc {

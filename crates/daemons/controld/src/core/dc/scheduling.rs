@@ -59,7 +59,8 @@ impl Dc {
         }
         self.backoff.expire(cx.io.now.instant);
         let in_grace = cx.view.peers.settle_grace(cx.io.now.instant);
-        let must_wait = in_grace
+        let must_wait = cx.inquirer().ask()
+            || in_grace
             || self.backoff.deadline().is_some()
             || self.fail_counts.deadline().is_some()
             || self.delay_deadline(&cx.view.options).is_some()
@@ -92,7 +93,8 @@ impl Dc {
             return cx.io.raise(Signal::Error(format!("Could not retrieve the CIB: {}", reply.rc.text())));
         };
         reconcile(cx, &mut cib);
-        let Some(reasons) = scheduler_input::fence_reasons(&cx.view, &cib) else {
+        let Some(reasons) = scheduler_input::fence_reasons(&cx.view, &cib).filter(|_| !cx.inquirer().ask())
+        else {
             self.phase = Phase::PolicyEngine(Scheduling::WaitingForUpdates);
             return;
         };

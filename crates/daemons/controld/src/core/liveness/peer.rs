@@ -141,6 +141,8 @@ pub enum Event {
     Responded(WallTime),
     /// The DC has reported the node as unobserved (`dc-unwatched`).
     ReportedUnobserved,
+    /// The node's sentinel has reported that its controller ended without a shutdown (rule L12).
+    ReportedCrash,
 }
 
 /// The effect of a new membership on one node.
@@ -245,6 +247,7 @@ impl Peer {
                 self.adopt_expected(self.expected);
             }
             Event::Responded(now) => self.respond(Since::at(now.secs)),
+            Event::ReportedCrash => self.mark_unclean(FenceReason::ControllerDown),
             Event::ReportedUnobserved => self.set_unobserved(true),
         }
     }
@@ -465,7 +468,7 @@ impl Peer {
         )
     }
 
-    pub(super) fn known_off(&self) -> Option<KnownOff> {
+    pub(crate) fn known_off(&self) -> Option<KnownOff> {
         if let Departure::Fenced(off) = self.departure { Some(off) } else { None }
     }
 
@@ -473,7 +476,7 @@ impl Peer {
         self.controller == Controller::Down { unrecorded: true }
     }
 
-    pub(super) fn has_returned(&self) -> bool {
+    pub(crate) fn has_returned(&self) -> bool {
         matches!(self.membership, Membership::Member { returned: true, .. })
     }
 
