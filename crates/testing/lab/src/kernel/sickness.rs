@@ -45,14 +45,14 @@ pub(super) static ALL: [Sickness; 10] = [
     Sickness {
         name: "var-full",
         course: Course::Latent("fallocate -l 1G /var/filler || cat /dev/zero > /var/filler2 || true"),
-        report: Some("No space left"),
+        report: Some("no storage space"),
         cure: Some("rm -f /var/filler*"),
         outage_max_s: 60,
     },
     Sickness {
         name: "var-read-only",
         course: Course::Latent("echo lab > /sys/fs/ext4/vdb/trigger_fs_error"),
-        report: Some("Read-only"),
+        report: Some("read-only"),
         cure: None,
         outage_max_s: 60,
     },
