@@ -196,15 +196,14 @@ impl Announcer<'_> {
         self.io.push(Output::Exit { code });
     }
 
-    /// Finds a node that could be part of a quorum in which nobody knows of the withdrawal. Pacemaker nodes never do.
+    /// Finds a node that could be part of a quorum in which nobody knows of the withdrawal. Pacemaker nodes cannot be told.
     fn unwarned_peer(&self, was_warned: bool) -> Option<&String> {
         let Announcer { nodes, watchdog, .. } = self;
-        let knows = |node: &str| {
-            nodes.is_active(node)
-                || !watchdog.is_announced(node)
-                || watchdog.witnesses.is_warned(node, was_warned)
-        };
-        nodes.listed().find(|node| !knows(node)).filter(|_| !nodes.are_majority(knows))
+        let knows = |node: &str| nodes.is_active(node) || watchdog.witnesses.is_warned(node, was_warned);
+        nodes
+            .listed()
+            .find(|node| watchdog.is_announced(node) && !knows(node))
+            .filter(|_| !nodes.are_majority(knows))
     }
 
     /// Finds a cluster node that has gone without a withdrawal.

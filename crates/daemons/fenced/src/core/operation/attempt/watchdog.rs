@@ -129,7 +129,12 @@ impl Driver<'_> {
             return self.fail_without_evidence(problem);
         }
         let Surroundings { nodes, watchdog, .. } = self.around;
+        // A node that has never had a fencer, and only votes, is nobody's witness.
+        let is_silent_witness = |node: &String| {
+            nodes.sighting(node).is_some() && !nodes.is_active(node) && watchdog.is_announced(node)
+        };
         if nodes.is_quorate()
+            && nodes.listed().any(is_silent_witness)
             && nodes.is_unobserved(&self.order.target)
             && watchdog.is_announced(&self.order.target)
         {
