@@ -117,8 +117,6 @@ done
 corosync_was_stopped=false
 if [ -d /run/systemd/system ]; then
     systemctl stop %{shared_units} systole-web.service || :
-    # Ends systole-sentinel.service.
-    rm -f /run/crm/left-active.xml
     # SBD stops only together with Corosync.
     if systemctl --quiet is-active systole-sbd.service; then
         systemctl stop corosync.service || :

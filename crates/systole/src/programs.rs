@@ -138,7 +138,6 @@ pub const ALL: &[Program] = &[
     inner("demo", "demonstrate failover in a local three-node cluster", demo::demo::main)
         .documented(demo::demo::command)
         .with_page("systole-demo"),
-    inner("sentinel", "report what a stopped node has left active", controld::sentinel),
     inner("local-hub", "relay cluster messages between local nodes", cluster::local::main),
     inner("lab-guard", "clean up a demo cluster when its parent exits", demo::cluster::guard),
     inner("lab-service", "run the demo's example service", demo::service::main),

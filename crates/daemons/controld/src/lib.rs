@@ -7,8 +7,6 @@ mod checkup;
 pub mod core;
 mod load;
 mod remote_connections;
-mod sentinel;
 mod shell;
 
-pub use sentinel::main as sentinel;
 pub use shell::main;

@@ -5,7 +5,6 @@ use crate::checkup::Examiner;
 use crate::core::{Config, Controld, Effect, Event};
 use crate::load;
 use crate::remote_connections::RemoteConnections;
-use crate::sentinel::Sentinels;
 use agents::option_list;
 use messages::core::{EffectId, Service};
 use model::ExitCode;
@@ -20,7 +19,6 @@ const BUILD: &str = concat!("systole-", env!("CARGO_PKG_VERSION"));
 
 struct Machine {
     remote_connections: RemoteConnections,
-    sentinels: Sentinels,
     examiner: Arc<Mutex<Examiner>>,
 }
 
@@ -36,18 +34,6 @@ impl Effects<Controld> for Machine {
                 }
                 let outcomes = outcomes.clone();
                 tokio::task::spawn_blocking(move || outcomes.send(id, Event::Load(load::read())));
-            }
-            Effect::LeaveNote(note) => {
-                // `/run` is in memory, and the last note has to precede the exit.
-                if let Err(error) = self.sentinels.leave_note(note.as_ref()) {
-                    tracing::warn!("Could not note what is active on this node: {error}");
-                }
-            }
-            Effect::AskSentinels => {
-                let (sentinels, outcomes) = (self.sentinels.clone(), outcomes.clone());
-                tokio::task::spawn_local(
-                    async move { outcomes.send(id, Event::Notes(sentinels.ask().await)) },
-                );
             }
             effect => self.remote_connections.start(id, effect, outcomes),
         }
@@ -100,10 +86,6 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
         Daemon::of(Service::Controld),
         &environment,
         core,
-        Machine {
-            remote_connections: RemoteConnections::new(environment.client_options()),
-            examiner,
-            sentinels: Sentinels::new(&environment),
-        },
+        Machine { remote_connections: RemoteConnections::new(environment.client_options()), examiner },
     )
 }

@@ -31,7 +31,6 @@ const COMPLETIONS: [(&str, &str); 11] = [
     ("systole drill", "|| [ $? -eq 2 ]"),
     ("systole lint", "|| [ $? -le 2 ]"),
     ("systole local-hub", "--help"),
-    ("systole sentinel", "--help"),
     ("systole plan", "live saved.xml"),
     ("systole rehearse --for-real n2", "--help"),
 ];

@@ -49,10 +49,6 @@ pub enum RemoteEnd {
 pub enum Effect {
     /// Measure the machine's load. A real machine adds an [`Event::Checkup`].
     MeasureLoad,
-    /// Replace the note for this node's sentinel, or remove it (rule L12). No event follows.
-    LeaveNote(Option<Element>),
-    /// Collect the notes of all sentinels.
-    AskSentinels,
     /// Open a connection. The effect's ID identifies the connection in events until it is closed.
     Open(RemoteEnd),
     /// Send a message on a connection.
@@ -80,8 +76,6 @@ pub enum Event {
     Load(Load),
     /// The machine's condition.
     Checkup(Checkup),
-    /// The sentinels' notes.
-    Notes(Vec<(messages::core::ClusterNode, Element)>),
     /// The connection is established.
     Opened,
     /// A message has arrived.

@@ -7,7 +7,6 @@ use super::executor::{Executor, WatchPolicies};
 use super::node::{Alerts, Heartbeat, Sickness, Throttle};
 use super::remote::Remotes;
 use super::requests::Clients;
-use super::sentinel::Inquiry;
 use super::{Config, Io, View};
 use model::Now;
 
@@ -26,7 +25,6 @@ pub(super) struct Context {
     pub throttle: Throttle,
     pub heartbeat: Heartbeat,
     pub sickness: Sickness,
-    pub inquiry: Inquiry,
     pub candidacy: Candidacy,
     pub transition_uuid: TransitionUuid,
     /// The number of the last join that this node led.
@@ -50,7 +48,6 @@ impl Context {
             throttle: Throttle::default(),
             heartbeat: Heartbeat::default(),
             sickness: Sickness::default(),
-            inquiry: Inquiry::default(),
             candidacy: Candidacy::default(),
             join_id: 0,
         }
@@ -82,7 +79,7 @@ macro_rules! handlers {
 handlers! {
     /// Sends requests to the CIB manager.
     CibClient { mut [io: Io, cib: CibCalls], [view: View] }
-        as cib for Context, Inquirer<'_>, Follower<'_>, Operations<'_>, Connections<'_>, RemoteNodes<'_>;
+        as cib for Context, Follower<'_>, Operations<'_>, Connections<'_>, RemoteNodes<'_>;
 
     /// Sends requests to the attribute manager.
     AttrdClient { mut [io: Io, attrd: AttrdQueue], [view: View] }
@@ -91,10 +88,6 @@ handlers! {
     /// Publishes trouble with this machine.
     SicknessReporter { mut [io: Io, attrd: AttrdQueue, sickness: Sickness], [view: View] }
         as sickness_reporter for Context;
-
-    /// Asks the sentinels of members without a controller.
-    Inquirer { mut [io: Io, view: View, cib: CibCalls, inquiry: Inquiry], [] }
-        as inquirer for Context;
 
     /// Serves IPC clients.
     IpcServer { mut [io: Io, clients: Clients], [view: View] }

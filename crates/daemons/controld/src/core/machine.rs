@@ -333,7 +333,6 @@ impl Controld {
     }
 
     pub(super) fn exit(&mut self, code: ExitCode) {
-        let is_clean = code == ExitCode::OK;
         let code = if self.cx.io.inhibits_respawn() && code != ExitCode::PANIC {
             let text = format!("Inhibiting respawn | remapping exit code {} to 100", code.value());
             self.cx.io.log(Level::Warning, text);
@@ -341,9 +340,6 @@ impl Controld {
         } else {
             code
         };
-        if is_clean && self.cx.view.has_joined {
-            super::sentinel::note_exit(&mut self.cx.io, &self.cx.view, &self.cx.executor);
-        }
         self.enter(State::Terminate, "I_TERMINATE");
         self.cx.io.discard_internal();
         self.cx.io.push(Output::Exit { code });

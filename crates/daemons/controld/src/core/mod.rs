@@ -11,7 +11,6 @@
 //! | `executor`, `remote` | resource operations, on this node and on remote nodes |
 //! | `daemons` | the connections to the CIB manager, the attribute manager and the fencer |
 //! | `requests` | messages from clients and other controllers |
-//! | `sentinel` | what is active on members that run only Corosync |
 //! | `timer` | all timers |
 
 mod api;
@@ -29,7 +28,6 @@ mod node_id;
 mod options;
 mod remote;
 mod requests;
-mod sentinel;
 mod state;
 mod timer;
 mod view;
@@ -123,9 +121,6 @@ impl Controld {
             }
             Input::Done { event: Event::Checkup(checkup), .. } => {
                 self.cx.sickness_reporter().examined(checkup)
-            }
-            Input::Done { event: Event::Notes(notes), .. } => {
-                self.cx.inquirer().answered(notes, matches!(self.state, State::Dc(_)))
             }
             Input::Done { effect, event } => self.cx.connections().socket_event(effect, event),
             Input::Shutdown => self.shutdown.begin(&mut self.cx.io, &mut self.cx.view),

@@ -162,9 +162,7 @@ impl Remote {
                         self.feed(world, Input::Done { effect: EffectId(0), event });
                     }
                 }
-                Effect::MeasureLoad | Effect::LeaveNote(_) | Effect::AskSentinels => {
-                    unreachable!("the world does that")
-                }
+                Effect::MeasureLoad => unreachable!("the world does that"),
             }
         }
     }

@@ -424,10 +424,6 @@ impl World {
             } => {
                 self.lines.push((index, id, effect));
             }
-            Output::Effect { effect: Effect::LeaveNote(_), .. } => {}
-            Output::Effect { id, effect: Effect::AskSentinels } => {
-                self.queue.push_back((index, Input::Done { effect: id, event: Event::Notes(Vec::new()) }));
-            }
             Output::Effect { id, effect: controld::core::Effect::MeasureLoad } => {
                 let average = self.busy.get(&index).copied().or(Some(0));
                 let load = controld::core::Load { cores: 2, average, cib_time: None };

@@ -21,8 +21,6 @@ use std::time::Duration;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The remote executor's TCP keepalive timeout, which follows the watchdog's.
 const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(super::WATCHDOG_S as u64);
-/// The time for which the real controller listens to sentinels.
-const SENTINEL_DELAY: Duration = Duration::from_secs(2);
 /// `RestartSec` of `pacemaker_remote.service`.
 const RESTART_DELAY: Duration = Duration::from_secs(1);
 
@@ -184,19 +182,6 @@ impl World {
                     self.links.all.entry(link).and_modify(|link| link.host.is_open = false);
                     self.transmit(link, gone(link));
                 }
-            }
-            controller::Effect::LeaveNote(Some(note)) => drop(self.notes.insert(place.0, note)),
-            controller::Effect::LeaveNote(None) => drop(self.notes.remove(&place.0)),
-            controller::Effect::AskSentinels => {
-                let members = self.network.members_with(place.0);
-                let members =
-                    self.network.nodes().iter().filter(|node| {
-                        members.contains(&node.id) && !self.runs(&node.name, Service::Pacemakerd)
-                    });
-                let notes = members
-                    .filter_map(|node| Some((node.clone(), self.notes.get(&node.id)?.clone())))
-                    .collect();
-                self.tell_controller(SENTINEL_DELAY, place.0, id, controller::Event::Notes(notes));
             }
             controller::Effect::MeasureLoad => {}
         }

@@ -152,8 +152,6 @@ pub struct World {
     /// `None` for a plain cluster.
     corosync: Option<Corosync>,
     links: links::Links,
-    /// The controllers' notes for their sentinels (rule L12).
-    notes: BTreeMap<u32, xml::Element>,
     sbds: BTreeMap<u32, sbd::Sbd>,
     /// Nodes whose partition has quorum, whatever their daemons know.
     quorate: BTreeSet<u32>,
@@ -226,7 +224,6 @@ impl World {
             machines,
             network: Network::new(members),
             links: links::Links::default(),
-            notes: BTreeMap::new(),
             sbds: BTreeMap::new(),
             quorate: BTreeSet::new(),
             outvoted: BTreeSet::new(),

@@ -52,7 +52,6 @@ impl World {
         self.queue.retain(|delivery| delivery.node() != Some(id));
         self.sbds.remove(&id);
         self.panic_requests.remove(&id);
-        self.notes.remove(&id);
         self.abandon_links_of(id);
         if !self.is_remote(id) {
             self.schedule(DETECTION_DELAY, Delivery::Detected { node: id });

@@ -144,7 +144,6 @@ impl Dc {
             cx.cib().create("status", state, Purpose::NodeUpdate);
         }
         cx.view.peers.take_over(&takeover);
-        cx.inquiry.forget_answers();
         if !self.phase.is_joining() {
             // A membership change has completed the join ahead of this reply, when lost nodes could not get an entry yet (rule L1).
             // The scheduler waits for both the reply and this update.

@@ -59,8 +59,7 @@ impl Dc {
         }
         self.backoff.expire(cx.io.now.instant);
         let in_grace = cx.view.peers.settle_grace(cx.io.now.instant);
-        let must_wait = cx.inquirer().ask()
-            || in_grace
+        let must_wait = in_grace
             || self.backoff.deadline().is_some()
             || self.fail_counts.deadline().is_some()
             || self.delay_deadline(&cx.view.options).is_some()
@@ -93,8 +92,8 @@ impl Dc {
             return cx.io.raise(Signal::Error(format!("Could not retrieve the CIB: {}", reply.rc.text())));
         };
         reconcile(cx, &mut cib);
-        let Some(reasons) = scheduler_input::fence_reasons(&cx.view, &cib).filter(|_| !cx.inquirer().ask())
-        else {
+        let is_current = !super::outdated::erase_shutdowns(cx, &cib);
+        let Some(reasons) = scheduler_input::fence_reasons(&cx.view, &cib).filter(|_| is_current) else {
             self.phase = Phase::PolicyEngine(Scheduling::WaitingForUpdates);
             return;
         };

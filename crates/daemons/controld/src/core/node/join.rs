@@ -146,9 +146,7 @@ impl Follower<'_> {
         if !self.view.config.respawned && !self.executor.has_run_operations {
             confirmation = confirmation.with_extra("systole_untouched", true);
         }
-        if !std::mem::replace(&mut self.view.has_joined, true) {
-            crate::core::sentinel::note_join(self.io);
-        }
+        self.view.has_joined = true;
         self.executor.history_sent(!is_dc);
         self.force_start_state();
         self.io.send(&confirmation, "do_cl_join_finalize_respond");

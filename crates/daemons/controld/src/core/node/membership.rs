@@ -17,7 +17,6 @@ impl Controld {
             self.cx.view.quorate_term = messages::cib::term::in_series_of(known, membership.ring);
         }
         let changes = self.cx.view.peers.update(membership, self.cx.io.now);
-        self.cx.inquiry.membership_changed(&self.cx.view);
         changes.iter().for_each(|change| report(&mut self.cx, change));
         let lost_dc = self.cx.view.dc_name().filter(|dc| is_gone(&self.cx.view, dc, &changes));
         let has_dc = self.cx.view.dc.is_some() && lost_dc.is_none();

@@ -58,26 +58,6 @@ pub fn cases() -> Vec<Case> {
             },
         ),
         Case::new(
-            "left-running",
-            "the last node leaves the site running, and the others start without it",
-            |testbed| {
-                let last = testbed.owner()?;
-                let others: Vec<_> =
-                    testbed.members().iter().filter(|node| **node != last).cloned().collect();
-                others.iter().try_for_each(|node| testbed.run(node, "systemctl stop pacemaker").map(drop))?;
-                testbed.set(&last, "maintenance-mode=true")?;
-                testbed.run(&last, "systemctl stop pacemaker; systemctl restart corosync")?;
-                let losses = testbed.read_trace()?.losses(&last);
-                others
-                    .iter()
-                    .try_for_each(|node| testbed.run(node, "systemctl start pacemaker").map(drop))?;
-                testbed.until_fenced(&last, losses)?;
-                testbed.until_online()?;
-                testbed.run(&last, "crm_attribute -n maintenance-mode -v false").map(drop)
-            },
-        )
-        .systole_only(),
-        Case::new(
             "rolling-restart",
             "each machine is shut down and booted, one after the other",
             |testbed| {
