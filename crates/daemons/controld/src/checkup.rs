@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Examines the machine: whether its disk takes writes, and which timeouts its SBD and Corosync have.
+//! Examines the machine: whether its disk takes writes, whether memory has run out, and which timeouts its SBD and Corosync have.
 
 use crate::core::{Checkup, SbdTimeouts};
 use messages::fencer::SbdState;
@@ -33,6 +33,7 @@ impl Examiner {
     pub async fn examine(&mut self) -> Checkup {
         Checkup {
             disk_problem: self.disk_problem().await,
+            oom_kills: oom_kills(),
             sbd: if self.has_sbd { self.sbd_timeouts().await } else { None },
         }
     }
@@ -67,6 +68,12 @@ impl Examiner {
             uncertainty_s: u32::try_from(uncertainty.as_millis().div_ceil(1000)).ok()?,
         })
     }
+}
+
+/// Linux counts them since 4.13, including those for a cgroup's limit (`mm/oom_kill.c`).
+fn oom_kills() -> Option<u64> {
+    let counters = std::fs::read_to_string("/proc/vmstat").ok()?;
+    counters.lines().find_map(|line| line.strip_prefix("oom_kill ")?.parse().ok())
 }
 
 /// Writes one block to a file without a name.

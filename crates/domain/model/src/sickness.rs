@@ -5,6 +5,9 @@
 /// The disk with the node's state hangs, is full or is read-only.
 pub const DISK_PROBLEM: &str = "#disk-problem";
 
+/// The node's kernel has recently killed a process for lack of memory.
+pub const MEMORY_PROBLEM: &str = "#memory-problem";
+
 /// The node's clock differs from the DC's.
 pub const CLOCK_PROBLEM: &str = "#clock-problem";
 

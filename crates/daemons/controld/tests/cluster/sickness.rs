@@ -19,7 +19,8 @@ fn a_wrong_clock_and_a_hung_disk_are_reported_until_they_are_repaired() {
     ] {
         world.attributes.clear();
         world.clock_leads_s.insert(follower, lead_s);
-        let event = Event::Checkup(Checkup { disk_problem: disk_problem.map(str::to_owned), sbd: None });
+        let event =
+            Event::Checkup(Checkup { disk_problem: disk_problem.map(str::to_owned), ..Checkup::default() });
         world.input(follower, Input::Done { effect: EffectId(1), event });
         let updates: Vec<_> =
             world.attributes.iter().map(|(_, name, value)| format!("{name}={value}")).collect();

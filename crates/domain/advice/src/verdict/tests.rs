@@ -80,6 +80,7 @@ fn node_attributes_that_hinder_recovery_are_warnings() {
     for (agent, attribute, expected) in [
         ("x", "#health_disk=red", &[Kind::NodeHealth][..]),
         ("x", "#disk-problem=hang", &[Kind::NodeHealth]),
+        ("x", "#memory-problem=killed", &[Kind::NodeHealth]),
         ("x", "#clock-problem=ahead", &[Kind::NodeHealth]),
         ("x", "#sbd-problem=short", &[Kind::SbdTimeouts]),
         ("x", "#health_disk=green", &[]),

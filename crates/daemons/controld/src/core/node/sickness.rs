@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Reports a sick disk, a wrong clock and unsafe SBD timeouts, in the log and as node attributes. No decision depends on them.
+//! Reports a sick disk, exhausted memory, a wrong clock and unsafe SBD timeouts, in the log and as node attributes.
+//! No decision depends on them.
 
 use crate::core::context::SicknessReporter;
 use crate::core::daemons::Attribute;
 use messages::controller::Envelope;
 use messages::core::Level;
 use model::sbd::reset_within_s;
-use model::sickness::{CLOCK_PROBLEM, DISK_PROBLEM, SBD_PROBLEM};
+use model::sickness::{CLOCK_PROBLEM, DISK_PROBLEM, MEMORY_PROBLEM, SBD_PROBLEM};
 use model::{Instant, Now, lenient};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,11 +21,15 @@ const ROUND_TRIP_MAX: Duration = Duration::from_secs(1);
 const SKEW_STEP_S: u64 = 5;
 /// The error from the round trip and from whole seconds.
 const SKEW_ERROR_S: u64 = 2;
+/// How long an OOM kill is reported: two of the 5-minute checks that monitoring systems make by default.
+const OOM_REPORT_MINUTES: u64 = 10;
 
 /// The condition of the machine.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Checkup {
     pub disk_problem: Option<String>,
+    /// The kernel's count since the boot.
+    pub oom_kills: Option<u64>,
     /// `None` without SBD, or if a value cannot be read.
     pub sbd: Option<SbdTimeouts>,
 }
@@ -66,6 +71,21 @@ pub(in crate::core) struct Sickness {
     asked: Option<(String, Instant)>,
     /// The reported lead of the local clock.
     lead_s: i64,
+    oom_kills: Option<u64>,
+    /// When that count was last seen to rise.
+    oom_killed_at: Option<Instant>,
+}
+
+impl Sickness {
+    /// Kills before the first checkup have no known age, and are not reported.
+    fn memory_problem(&mut self, oom_kills: Option<u64>, now: Instant) -> Option<String> {
+        if self.oom_kills.is_some() && oom_kills > self.oom_kills {
+            self.oom_killed_at = Some(now);
+        }
+        self.oom_kills = oom_kills.or(self.oom_kills);
+        (now.since(self.oom_killed_at?).as_secs() < OOM_REPORT_MINUTES * 60)
+            .then(|| format!("the OOM killer has ended a process in the last {OOM_REPORT_MINUTES} minutes"))
+    }
 }
 
 /// Adds this node's time to a reply, if the request asks for it.
@@ -81,6 +101,8 @@ impl SicknessReporter<'_> {
             return;
         }
         self.publish(DISK_PROBLEM, checkup.disk_problem);
+        let memory_problem = self.sickness.memory_problem(checkup.oom_kills, self.io.now.instant);
+        self.publish(MEMORY_PROBLEM, memory_problem);
         if let Some(sbd) = checkup.sbd {
             self.publish(SBD_PROBLEM, sbd.problem(self.view.options.watchdog_timeout.as_deref()));
         }
@@ -141,6 +163,21 @@ impl SicknessReporter<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_new_oom_kill_is_reported_and_only_for_a_while() {
+        let mut sickness = Sickness::default();
+        for (at_s, kills, is_reported) in [
+            (0, Some(3), false),
+            (30, None, false),
+            (60, Some(4), true),
+            (630, Some(4), true),
+            (660, Some(4), false),
+        ] {
+            let now = Instant::default() + Duration::from_secs(at_s);
+            assert_eq!(sickness.memory_problem(kills, now).is_some(), is_reported, "at {at_s} s");
+        }
+    }
 
     #[test]
     fn the_wait_must_cover_the_watchdog_and_the_loss_of_quorum() {

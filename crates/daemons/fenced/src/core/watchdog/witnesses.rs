@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Which peers will not count on the local watchdog when they next start (rule F4).
+//! Tracks the peers that will not count on the local watchdog when they next start (rule F4).
 
 use std::collections::BTreeMap;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Knowledge {
-    /// It holds an announcement by which a wait counts as fencing.
+    /// The peer holds an announcement by which a wait counts as fencing.
     Trusting,
-    /// It has stopped, and marked this node as unobserved.
+    /// The peer has stopped, and marked this node as unobserved.
     Wary,
-    /// It holds the withdrawal.
+    /// The peer holds the withdrawal.
     Informed,
 }
 
@@ -17,7 +17,7 @@ enum Knowledge {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Witnesses {
     peers: BTreeMap<String, Knowledge>,
-    /// One of them has left while it was trusting.
+    /// A peer has left while it was trusting.
     is_trust_abroad: bool,
 }
 
@@ -39,7 +39,7 @@ impl Witnesses {
 
     pub fn left(&mut self, peer: &str) {
         if self.peers.get(peer) == Some(&Knowledge::Trusting) {
-            // Its announcement is newer than the marks of those that left before, and will replace them.
+            // The peer's announcement is newer than the marks of those that left before, and will replace them.
             self.peers.retain(|_, known| *known != Knowledge::Wary);
             self.is_trust_abroad = true;
         }
