@@ -10,7 +10,7 @@ const ALLOWED: &[(&str, &str)] = &[
     // domain
     ("model", ""),
     ("shell-quoting", ""),
-    ("xml", "model"),
+    ("xml", ""),
     ("rules", "model xml"),
     ("merge", "xml model"),
     ("cib", "model xml rules merge"),
@@ -28,7 +28,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("archive", ""),
     ("agents", "model xml sys"),
     ("triggers", "model messages agents"),
-    ("address", "model sys agents"),
+    ("address", "model sys"),
     ("ipc", "model xml messages sys compat"),
     ("remote", "model xml messages sys"),
     ("cluster", "model xml messages ipc"),
@@ -42,44 +42,40 @@ const ALLOWED: &[(&str, &str)] = &[
     ("execd", "model xml messages agents triggers remote runtime"),
     ("fenced", "model xml rules messages scheduler fencing-topology history agents runtime"),
     ("pacemakerd", "model xml messages sys compat ipc cluster runtime"),
-    ("sbd", "model xml cib messages scheduler sys ipc cluster runtime"),
+    ("sbd", "model xml cib messages scheduler sys ipc cluster runtime compat"),
     ("schedulerd", "model rules xml cib graph messages scheduler agents runtime"),
-    // ui: `watch`, `web` and `top` must not depend on `tools`
-    ("output", "model xml rules shell-quoting diagnostics"),
-    ("status", "model xml messages scheduler cib-client output"),
-    ("progress", "model xml messages scheduler advice ipc cib-client output"),
-    ("dry-run", "model xml graph scheduler diagnostics output status"),
+    // ui: none depends on `tools`, `admin` or a daemon
+    ("output", "model xml rules shell-quoting diagnostics compat"),
+    ("status", "model xml messages scheduler cib-client output diagnostics graph"),
     (
         "reports",
-        "model xml cib scheduler advice shell-quoting agents diagnostics cib-client output status progress dry-run cluster ipc merge",
+        "model xml cib scheduler advice shell-quoting agents diagnostics cib-client output status cluster \
+         ipc merge messages",
     ),
     (
         "operations",
-        "model xml cib merge messages scheduler advice diagnostics cib-client output status dry-run reports",
+        "model xml cib merge messages scheduler advice diagnostics cib-client output status reports",
     ),
     (
         "tools",
-        "model xml cib rules graph messages scheduler advice shell-quoting compat agents ipc diagnostics \
-         cib-client output status progress dry-run reports operations",
+        "model xml cib rules graph messages scheduler shell-quoting compat agents ipc diagnostics \
+         cib-client output status operations",
     ),
     (
-        "migrate",
-        "model rules advice xml cib graph scheduler compat archive agents runtime cib-client output tools",
+        "admin",
+        "model xml cib merge messages advice diagnostics cib-client output reports operations agents \
+         archive cluster compat graph history ipc rules runtime scheduler shell-quoting status sys watch",
     ),
-    ("admin", "model xml cib merge messages advice diagnostics cib-client output reports operations tools"),
-    ("tune", "model xml messages sys compat ipc cluster runtime diagnostics cib-client output tools"),
-    ("timeline", "model xml cib history archive cib-client tools"),
     (
         "watch",
-        "model xml cib messages scheduler advice shell-quoting sys ipc cib-client output status progress reports",
+        "model xml cib messages scheduler advice shell-quoting sys ipc cib-client output status reports",
     ),
-    ("web", "model xml messages agents remote cib-client sbd status reports watch advice merge"),
-    ("top", "model watch"),
+    ("web", "model xml messages agents remote cib-client status reports watch advice merge compat"),
     ("demo", "model xml shell-quoting ipc watch web"),
     (
         "systole",
-        "model sys agents address cluster diagnostics attrd based controld execd fenced pacemakerd sbd schedulerd \
-         output tools admin migrate timeline tune web top demo",
+        "model sys agents address cluster diagnostics attrd based controld execd fenced pacemakerd sbd \
+         schedulerd output tools admin web demo",
     ),
     // testing and development
     ("workspace-hack", ""),
@@ -89,7 +85,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("checker", "xml rng"),
     ("lab", "xml checker dev-support rng"),
     ("bench", "model xml cib scheduler tools dev-support lab"),
-    ("conformance", "model xml cib scheduler tools migrate dev-support rng"),
+    ("conformance", "model xml cib scheduler tools dev-support rng admin"),
     (
         "simulator",
         "model xml cib messages sys agents cluster runtime attrd based controld execd fenced pacemakerd \

@@ -75,27 +75,27 @@ pub const ALL: &[Program] = &[
     tool("fence_lab", "fence agent for the demo's power switch", agents::fence_lab::main),
     agent(address::NAME, "a floating IP address, with the parameters of IPaddr2", address::main),
     agent(
-        tools::advice::drill::inspect::NAME,
+        admin::advice::drill::inspect::NAME,
         "checks a node for a drill",
-        tools::advice::drill::inspect::main,
+        admin::advice::drill::inspect::main,
     ),
-    inner("status", "say whether the cluster is healthy, for monitoring", tools::advice::verdict::main)
-        .documented(tools::advice::verdict::command)
+    inner("status", "say whether the cluster is healthy, for monitoring", admin::advice::verdict::main)
+        .documented(admin::advice::verdict::command)
         .with_page("systole-status"),
-    inner("explain", "explain a resource's placement and how to change it", tools::advice::explain::main)
-        .documented(tools::advice::explain::command)
+    inner("explain", "explain a resource's placement and how to change it", admin::advice::explain::main)
+        .documented(admin::advice::explain::command)
         .with_page("systole-explain"),
-    inner("plan", "preview the effect of a configuration change", tools::advice::plan::main)
-        .documented(tools::advice::plan::command)
+    inner("plan", "preview the effect of a configuration change", admin::advice::plan::main)
+        .documented(admin::advice::plan::command)
         .with_page("systole-plan"),
-    inner("drill", "say whether the cluster would survive each fault", tools::advice::drill::main)
-        .documented(tools::advice::drill::command)
+    inner("drill", "say whether the cluster would survive each fault", admin::advice::drill::main)
+        .documented(admin::advice::drill::command)
         .with_page("systole-drill"),
-    inner("history", "show incidents, downtime and configuration changes", timeline::main)
-        .documented(timeline::command)
+    inner("history", "show incidents, downtime and configuration changes", admin::timeline::main)
+        .documented(admin::timeline::command)
         .with_page("systole-history"),
-    inner("lint", "find risky settings in a configuration", tools::advice::lint::main)
-        .documented(tools::advice::lint::command)
+    inner("lint", "find risky settings in a configuration", admin::advice::lint::main)
+        .documented(admin::advice::lint::command)
         .with_page("systole-lint"),
     inner("config", "list, undo, apply, back up and restore configurations", admin::config::main)
         .documented(admin::config::command)
@@ -110,29 +110,29 @@ pub const ALL: &[Program] = &[
         .documented(admin::node::command)
         .with_page("systole-node"),
     inner(admin::WORKER, "carry out a restart, move or drain", admin::worker),
-    inner("compat-level", "show or raise the compatibility level", tools::compat_level::main)
-        .documented(tools::compat_level::command)
+    inner("compat-level", "show or raise the compatibility level", admin::compat_level::main)
+        .documented(admin::compat_level::command)
         .with_page("systole-compat-level"),
-    inner("rehearse", "test whether each node can be fenced", tools::advice::rehearse::main)
-        .documented(tools::advice::rehearse::command)
+    inner("rehearse", "test whether each node can be fenced", admin::advice::rehearse::main)
+        .documented(admin::advice::rehearse::command)
         .with_page("systole-rehearse"),
-    inner("tune", "recommend Corosync timeouts from measurements", tune::main)
-        .documented(tune::command)
+    inner("tune", "recommend Corosync timeouts from measurements", admin::tune::main)
+        .documented(admin::tune::command)
         .with_page("systole-tune"),
-    inner("commands", "print commands that create or change a configuration", tools::advice::commands::main)
-        .documented(tools::advice::commands::command)
+    inner("commands", "print commands that create or change a configuration", admin::advice::commands::main)
+        .documented(admin::advice::commands::command)
         .with_page("systole-commands"),
-    inner("migrate", "check a Pacemaker cluster before migration", migrate::main)
-        .documented(migrate::command)
+    inner("migrate", "check a Pacemaker cluster before migration", admin::migrate::main)
+        .documented(admin::migrate::command)
         .with_page("systole-migrate"),
-    inner("validate", "validate CIB files against the schema", tools::validate::main)
-        .documented(tools::validate::command)
+    inner("validate", "validate CIB files against the schema", admin::validate::main)
+        .documented(admin::validate::command)
         .with_page("systole-validate"),
     inner("web", "serve the web UI, API and metrics", web::main)
         .documented(web::command)
         .with_page("systole-web"),
-    inner("top", "show live cluster status in the terminal", top::main)
-        .documented(top::command)
+    inner("top", "show live cluster status in the terminal", admin::top::main)
+        .documented(admin::top::command)
         .with_page("systole-top"),
     inner("as-user", "run a tool as a local user, for the web UI", web::as_user),
     inner("demo", "demonstrate failover in a local three-node cluster", demo::demo::main)

@@ -4,10 +4,10 @@
 //! `fence_sbd` of ClusterLabs' fence-agents refuses to fence as soon as one of its disks has failed. This agent needs
 //! only a majority of the disks, as the nodes do.
 
-use crate::configured_disks;
 use crate::core::disk::MessageType;
-use crate::core::settings::disks;
+use compat::sbd_disks;
 use model::ExitCode;
+use model::sbd::disks;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io::{Read as _, Write as _};
@@ -59,7 +59,7 @@ impl Agent {
         let given = text(&["devices", "sbd_device"]).map(|line| disks(&line.replace(',', ";")));
         let agent = Agent {
             node: text(&["plug", "port", "nodename", "n"]).cloned(),
-            disks: given.unwrap_or_else(configured_disks),
+            disks: given.unwrap_or_else(sbd_disks),
             action,
         };
         if agent.disks.is_empty() && !matches!(agent.action.as_str(), "metadata" | "meta-data") {

@@ -17,20 +17,16 @@ mod work;
 mod workers;
 
 use crate::core::disk::Timeouts;
-use crate::core::settings::{CommandLine, FILE_BYTES_MAX, Settings, disks, read_file};
+use crate::core::settings::{CommandLine, Settings};
 use clap::Parser as _;
 use ipc::ClientOptions;
 use model::{ExitCode, Level, Now};
 use role::Role;
 use runtime::{Environment, Log};
-use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::io::{Read as _, Write as _};
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use work::Task;
-
-/// Locations of the settings file, which differ between distributions.
-const FILES: [&str; 2] = ["etc/default/sbd", "etc/sysconfig/sbd"];
 
 /// The configuration and environment of every SBD process.
 #[derive(Clone, Debug)]
@@ -100,7 +96,7 @@ pub fn main(arguments: Vec<OsString>) -> ExitCode {
 fn context(line: CommandLine) -> Result<Context, String> {
     let mut environment = Environment::load("sbd");
     let root = environment.paths.root.clone();
-    let file = settings_file(&root);
+    let file = compat::Host::new(&root).sbd_settings();
     let settings = Settings::new(&line, |name| match std::env::var(name) {
         Ok(value) => Some((value, false)),
         Err(_) => file.get(name).map(|value| (value.clone(), true)),
@@ -133,21 +129,6 @@ fn context(line: CommandLine) -> Result<Context, String> {
         node,
         log,
     })
-}
-
-/// Returns the disks in this node's settings file (`SBD_DEVICE`).
-pub fn configured_disks() -> Vec<String> {
-    settings_file(Path::new("")).get("SBD_DEVICE").map(|line| disks(line)).unwrap_or_default()
-}
-
-fn settings_file(root: &Path) -> BTreeMap<String, String> {
-    let root = if root.as_os_str().is_empty() { Path::new("/") } else { root };
-    let read = |name: &&str| {
-        let mut text = String::new();
-        let file = std::fs::File::open(root.join(name)).ok()?;
-        file.take(FILE_BYTES_MAX).read_to_string(&mut text).ok().map(|_length| text)
-    };
-    FILES.iter().find_map(read).map(|text| read_file(&text)).unwrap_or_default()
 }
 
 fn perform(mut context: Context, role: Role) -> Result<(), String> {

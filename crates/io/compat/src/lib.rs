@@ -17,7 +17,7 @@ mod sbd;
 
 pub use neighbours::{Neighbour, Problem, Severity};
 pub use pin::{PIN_VARIABLE, Pin, parse_pin, pinned_level};
-pub use sbd::{RunningSbd, SbdFiles};
+pub use sbd::{RunningSbd, SbdFiles, sbd_disks};
 
 use model::CompatLevel;
 use std::fs::File;

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Finds the SBD that runs on a host, and distinguishes Systole's from ClusterLabs'.
+//! Finds the SBD that runs on a host and its settings, and distinguishes Systole's from ClusterLabs'.
 
 use crate::Host;
+use model::sbd::{disks, parse_settings};
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -27,7 +29,18 @@ pub struct SbdFiles {
     is_proc_shared: bool,
 }
 
+/// Returns the disks in this machine's `SBD_DEVICE`.
+pub fn sbd_disks() -> Vec<String> {
+    Host::new(Path::new("/")).sbd_settings().get("SBD_DEVICE").map(|line| disks(line)).unwrap_or_default()
+}
+
 impl Host {
+    /// Reads the variables of SBD's settings file, whose location differs between distributions.
+    pub fn sbd_settings(&self) -> BTreeMap<String, String> {
+        let text = self.text("etc/default/sbd").or_else(|| self.text("etc/sysconfig/sbd"));
+        parse_settings(&text.unwrap_or_default())
+    }
+
     /// A root without `proc` is a node in a directory (`SYSTOLE_ROOT`), which shares the machine's process table.
     pub fn sbd_files(&self) -> SbdFiles {
         let proc = self.path("proc");

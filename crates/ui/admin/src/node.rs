@@ -3,10 +3,12 @@
 
 use crate::operate::{OperationOptions, operate};
 use clap::Parser;
+use diagnostics::Failure;
 use model::ExitCode;
 use operations::Operation;
+use output::Output;
+use output::command_line::{self, CommonOptions, Tool};
 use std::ffi::OsString;
-use tools::cli::{self, CommonOptions, Failure, Output, Tool};
 
 /// Drain a node, return it to service, or restart nodes one at a time
 ///
@@ -59,12 +61,12 @@ impl Tool for Options {
 
 /// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
-    cli::main(&args, work)
+    command_line::main(&args, work)
 }
 
 /// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
-    cli::documentation::<Options>()
+    command_line::documentation::<Options>()
 }
 
 fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {

@@ -6,10 +6,10 @@ use cib_client::CibLocation;
 use diagnostics::Failure;
 use model::ExitCode;
 use operations::{Event, Follow, Job, Operation, listed};
+use output::command_line::CommonOptions;
 use output::{Entry, Output, style};
 use reports::plan::Prediction;
 use std::time::Duration;
-use tools::cli::CommonOptions;
 
 /// The options that all operations have.
 #[derive(Clone, Debug, clap::Args)]

@@ -4,6 +4,7 @@
 //! A tool passes each [`Message`] to an [`Output`]. Text is written immediately, with errors on standard error. The
 //! other formats collect one report, which [`Output::finish`] writes with the exit status.
 
+pub mod command_line;
 pub mod date;
 mod entry;
 pub mod fold;

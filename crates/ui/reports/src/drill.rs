@@ -48,7 +48,7 @@ impl Report {
         let row = |(done, fault): (usize, &Fault)| {
             progress(done, faults.len());
             let prediction = drill.predict(fault, &mut |cluster, graph, cib| {
-                dry_run::executed(cluster, graph, cib, cluster.now)
+                status::dry_run::executed(cluster, graph, cib, cluster.now)
             });
             Row {
                 kind: fault.kind(),

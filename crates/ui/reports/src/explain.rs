@@ -6,6 +6,7 @@ use super::sandbox::Sandbox;
 use super::waiting::Waiting;
 pub use super::waiting::{Knowledge, Watched};
 use super::{misspelt, overview};
+use crate::progress::Prospect;
 use advice::explain::{
     self, ActionView, Budget, Explanation, NodeView, Place, Question, Search, SearchRequest, Term, Verdict,
 };
@@ -15,7 +16,6 @@ use diagnostics::Failure;
 use diagnostics::names::unknown;
 use model::{ExitCode, Score};
 use output::{Entry, Message, Output, Style};
-use progress::Prospect;
 use scheduler::{Cluster, ResourceId, Variant};
 use status::find::{base_name, find_all, in_order};
 use std::fmt::Write as _;

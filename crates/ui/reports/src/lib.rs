@@ -14,6 +14,7 @@ mod misspelt;
 mod overview;
 pub mod plan;
 pub mod probe;
+pub mod progress;
 mod sandbox;
 pub mod verdict;
 mod waiting;

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The report of `systole explain` without a resource: resources that are stopped or about to change, and why.
 
+use crate::progress::Prospect;
 use crate::waiting::Waiting;
 use crate::{misspelt, verdict};
 use ::advice::explain::{Item, Outlook, Overview, Place};
 use ::advice::verdict::{Concern, Kind, Level, Subject};
 use output::{Entry, Message, Style};
-use progress::Prospect;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 

@@ -2,12 +2,12 @@
 //! The report of `systole status`, and the forms of the verdict that other reports share.
 
 use crate::effective_time;
+use crate::progress::{Answer, Line, Observation};
 use crate::waiting::{Knowledge, Waiting};
 use advice::explain::overview;
 use advice::health::bundle_of;
 use advice::verdict::{Concern, Kind, Level, Sight, Subject, Verdict};
 use output::{Entry, Message, Style, printable};
-use progress::{Answer, Line, Observation};
 use std::fmt::Write as _;
 use xml::Element;
 

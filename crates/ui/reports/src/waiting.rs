@@ -2,10 +2,10 @@
 //! The part of `systole explain` that says what the cluster is waiting for.
 
 use crate::probe::probe_local;
+use crate::progress::{Answer, Evidence, Observation, Progress, Prospect, due_actions};
 use crate::verdict::{controller_concern, wait_concern};
 use advice::verdict::{Probes, Sight, Verdict};
 use output::{Entry, Style};
-use progress::{Answer, Evidence, Observation, Progress, Prospect, due_actions};
 use scheduler::{Cluster, Schedule};
 use std::fmt::Write as _;
 
@@ -97,6 +97,6 @@ impl<'a> Waiting<'a> {
         let Some(progress) = &self.progress else { return entry };
         let part =
             Entry::new("progress").attr("source", progress.source()).attr_opt("note", progress.note.as_ref());
-        entry.child(part.items(progress.lines.iter().map(progress::Line::entry)))
+        entry.child(part.items(progress.lines.iter().map(crate::progress::Line::entry)))
     }
 }

@@ -23,6 +23,7 @@ mod bans;
 mod brief;
 mod bundle;
 mod clone;
+pub mod dry_run;
 mod failures;
 pub mod fencing;
 mod filter;

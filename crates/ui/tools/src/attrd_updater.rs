@@ -2,11 +2,11 @@
 //! `attrd_updater`: queries and updates node attributes through the attribute manager.
 
 use crate::attributes;
-use crate::command_line::{self, CommonOptions, Group, Order, Tool};
 use clap::Parser;
 use diagnostics::Failure;
 use messages::attrd::{Body, INSTANCE_ATTRIBUTES, QueryReply, SyncPoint, UTILIZATION, Update, UpdateKind};
 use model::ExitCode;
+use output::command_line::{self, CommonOptions, Group, Order, Tool};
 use output::{Entry, Message, Output};
 use std::ffi::OsString;
 use xml::Element;

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `crm_diff`: creates and applies CIB patchsets.
 
-use crate::command_line::{self, CommonOptions, Group, Order, Tool};
 use ::cib::patch::{self, AttributeOrder, PatchError};
 use cib_client::{DocumentError, read_file_or_stdin, read_pipe};
 use clap::Parser;
 use diagnostics::Failure;
 use model::ExitCode;
 use output::Output;
+use output::command_line::{self, CommonOptions, Group, Order, Tool};
 use std::ffi::OsString;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `crm_error`: names and descriptions of legacy, standard and exit codes.
 
-use crate::command_line::{self, CommonOptions, Order, Tool};
 use clap::Parser;
 use diagnostics::Failure;
 use model::{ExitCode, LegacyRc, StandardRc};
+use output::command_line::{self, CommonOptions, Order, Tool};
 use output::{Entry, Message, Output};
 use std::ffi::OsString;
 use std::num::IntErrorKind;

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `crm_failcount`: sums a resource's fail counts on a node, or clears them through `crm_resource --cleanup`.
 
-use crate::command_line::{self, CommonOptions, Group, Order, Tool};
 use crate::crm_attribute::{ToolEnvironment, transient_attributes, with_surroundings};
 use crate::crm_resource;
 use crate::node_attribute;
 use clap::Parser;
 use diagnostics::Failure;
 use model::{ExitCode, Interval, Score, WallTime, lenient};
+use output::command_line::{self, CommonOptions, Group, Order, Tool};
 use output::{Entry, Message, Output};
 use std::ffi::OsString;
 use std::time::SystemTime;

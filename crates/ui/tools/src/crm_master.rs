@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `crm_master`: the deprecated form of `crm_attribute --promotion`. The score is permanent unless a lifetime is given.
 
-use crate::command_line::{self, CommonOptions, Group, Order, Tool};
 use crate::crm_attribute::{ToolEnvironment, perform};
 use crate::node_attribute::{self, NodeAttributeOptions};
 use clap::Parser;
 use diagnostics::Failure;
 use model::ExitCode;
 use output::Output;
+use output::command_line::{self, CommonOptions, Group, Order, Tool};
 use std::ffi::OsString;
 
 /// crm_master - Query, update, or delete a resource's promotion score

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `crm_rule`: checks whether rules are in effect at a given time.
 
-use crate::command_line::{self, CommonOptions, Group, Tool};
 use crate::iso8601::said_by;
 use cib_client::{AccessError, CibAccess, DocumentError, Format, as_cib, read_bytes_or_stdin};
 use clap::Parser;
@@ -9,6 +8,7 @@ use diagnostics::Failure;
 use diagnostics::log::{Level, Log, Source};
 use messages::cib::{Command, option};
 use model::{ExitCode, LegacyRc};
+use output::command_line::{self, CommonOptions, Group, Tool};
 use output::{Entry, Message, Output};
 use rules::{Checked, Checker, DateTime, Verdict};
 use std::ffi::OsString;

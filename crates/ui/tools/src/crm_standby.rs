@@ -2,13 +2,13 @@
 //! `crm_standby`: manages a node's `standby` attribute. Without a lifetime, the permanent attribute takes precedence
 //! over the transient one.
 
-use crate::command_line::{self, CommonOptions, Group, Order, Tool};
 use crate::crm_attribute::{Command, Request, ToolEnvironment, perform};
 use crate::node_attribute::{self, NodeAttributeOptions};
 use clap::Parser;
 use diagnostics::Failure;
 use model::ExitCode;
 use output::Output;
+use output::command_line::{self, CommonOptions, Group, Order, Tool};
 use std::ffi::OsString;
 
 /// crm_standby - Query, enable, or disable standby mode for a node

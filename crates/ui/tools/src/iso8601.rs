@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `iso8601`: parses and prints dates, durations and periods.
 
-use crate::command_line::{self, CommonOptions, Group, Order, Tool};
 use clap::Parser;
 use diagnostics::Failure;
 use diagnostics::log::{Level, Log, Source};
 use model::{Duration, ExitCode};
+use output::command_line::{self, CommonOptions, Group, Order, Tool};
 use output::{Entry, Message, Output};
 use rules::{DateForm, DateTime, Period, TimeError};
 use std::ffi::OsString;

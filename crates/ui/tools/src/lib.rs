@@ -1,17 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The command-line tools, one module per program.
+//! Pacemaker's command-line tools, one module per program.
 //!
 //! Each parses its options, sends requests to a daemon or edits a CIB file (`cib_client`), and prints the result
 //! (`output`). The daemons check privileges and make all cluster decisions.
 
-pub mod advice;
 pub mod attrd_updater;
 mod attributes;
 pub mod cibadmin;
 pub mod cibsecret;
-pub mod cli;
-mod command_line;
-pub mod compat_level;
 mod controller;
 pub mod crm_attribute;
 pub mod crm_diff;
@@ -32,4 +28,3 @@ pub mod iso8601;
 mod node_attribute;
 mod option_list;
 pub mod stonith_admin;
-pub mod validate;

@@ -2,11 +2,11 @@
 //! Options and commands shared by the tools that manage one node attribute. Each tool overrides the help through
 //! [`Tool::WORDS`].
 
-use crate::command_line::{self, Group, Order, Tool};
 use crate::crm_attribute::{Command, Request, ToolEnvironment, with_surroundings};
 use diagnostics::Failure;
 use model::ExitCode;
 use output::Output;
+use output::command_line::{self, Group, Order, Tool};
 use std::ffi::OsString;
 
 /// The option groups in help.

@@ -5,6 +5,7 @@
 mod at_rest;
 mod crm_mon;
 mod crm_simulate;
+mod options;
 #[allow(dead_code, reason = "the scheduler's tests use the rest")]
 #[path = "../../../domain/scheduler/tests/random_cib/mod.rs"]
 mod random_cib;

@@ -5,7 +5,7 @@ use crate::findings::Findings;
 use crate::summary::{Summary, Tone, collective, node, primitive};
 use crate::verdict::{Fact, headline, lasting_waits, troubles};
 use advice::verdict::{Concern, Probes, RedisPrimary, Sight, Subject, Verdict};
-use progress::{Answer, Progress};
+use reports::progress::{Answer, Progress};
 use reports::verdict::{controller_concern, wait_concern};
 use serde_json::{Value, json};
 use status::json::Status;

@@ -4,7 +4,7 @@
 
 use crate::source::Source;
 use messages::activity::{Activity, cib_version};
-use progress::{Answer, Asker, due_actions};
+use reports::progress::{Answer, Asker, due_actions};
 use std::time::Duration;
 use tokio::sync::watch::{Receiver, Sender};
 use tokio::time::{sleep, timeout};

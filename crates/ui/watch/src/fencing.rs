@@ -22,7 +22,7 @@ pub async fn follow(place: &Source, history: &Sender<Fencing>) {
     let mut has_published = false;
     loop {
         if let Some(mut client) = timeout(TIMEOUT, connected(place)).await.ok().flatten() {
-            while let Some(entries) = progress::fencing_history(&mut client, TIMEOUT).await {
+            while let Some(entries) = reports::progress::fencing_history(&mut client, TIMEOUT).await {
                 history.send_replace(Some(entries));
                 has_published = true;
                 if client.next_event().await.is_err() {

@@ -4,7 +4,7 @@
 use crate::summary::{Tone, list};
 use advice::verdict::{Concern, Kind, Level, Subject, Verdict};
 use messages::activity::{Action, Wait};
-use progress::{Line, Progress};
+use reports::progress::{Line, Progress};
 use reports::verdict::concern_entry;
 use serde_json::{Value, json};
 use std::time::Duration;

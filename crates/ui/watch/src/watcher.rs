@@ -14,7 +14,7 @@ use ipc::Client;
 use messages::activity::Activity;
 use messages::cib::{self, Notification};
 use model::WallTime;
-use progress::Answer;
+use reports::progress::Answer;
 use std::cell::Cell;
 use std::path::Path;
 use std::pin::pin;

@@ -3,14 +3,12 @@
 
 use super::disk::Timeouts;
 use super::inquisitor::PanicAction;
+use model::sbd::disks;
 use model::{lenient, parse_bool};
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// Limit on the number of shared disks.
 pub const DISKS_MAX: usize = 3;
-/// Limit on the bytes read from a settings file.
-pub const FILE_BYTES_MAX: u64 = 1 << 20;
 
 /// Fence nodes through shared disks and watchdogs.
 ///
@@ -165,27 +163,6 @@ pub struct Settings {
     pub leaves_control_group: Option<bool>,
 }
 
-/// Parses the `NAME="value"` lines of a settings file, and ignores all others.
-pub fn read_file(text: &str) -> BTreeMap<String, String> {
-    let lines = text.lines().map(str::trim).filter(|line| !line.starts_with('#'));
-    let pairs = lines.filter_map(|line| line.strip_prefix("export ").unwrap_or(line).split_once('='));
-    let unquoted = |value: &str| {
-        let value = value.trim();
-        for quote in ['"', '\''] {
-            if let Some(inner) = value.strip_prefix(quote) {
-                return inner.split(quote).next().unwrap_or_default().to_owned();
-            }
-        }
-        value.split(" #").next().unwrap_or_default().trim().to_owned()
-    };
-    pairs.map(|(name, value)| (name.trim().to_owned(), unquoted(value))).collect()
-}
-
-/// The disks of `SBD_DEVICE`: separated by semicolons.
-pub fn disks(line: &str) -> Vec<String> {
-    line.split(';').map(str::trim).filter(|disk| !disk.is_empty()).map(str::to_owned).collect()
-}
-
 impl Settings {
     /// Merges options and variables, and fails on an invalid value. `lookup` returns the value of an `SBD_*` variable,
     /// and whether it came from a file.
@@ -329,7 +306,7 @@ mod tests {
     fn settings(line: &str, file: &str) -> Result<Settings, String> {
         let words = std::iter::once("sbd").chain(line.split_whitespace());
         let line = CommandLine::try_parse_from(words).map_err(|error| error.to_string())?;
-        let file = read_file(file);
+        let file = model::sbd::parse_settings(file);
         Settings::new(&line, |name| Some((file.get(name)?.clone(), true)))
     }
 

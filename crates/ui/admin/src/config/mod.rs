@@ -15,13 +15,15 @@ mod statements;
 use crate::confirm::Consent;
 use change::Change;
 use clap::Parser;
+use diagnostics::Failure;
 use model::ExitCode;
 use operations::Connection;
+use output::command_line::{self, CommonOptions, Tool};
+use output::{Output, style};
 use revisions::Revisions;
 use statements::Syntax;
 use std::ffi::OsString;
 use std::path::PathBuf;
-use tools::cli::{self, CommonOptions, Failure, Output, Tool, style};
 
 /// List, compare, undo, apply, back up and restore configurations
 ///
@@ -100,12 +102,12 @@ impl Tool for Options {
 
 /// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
-    cli::main(&args, work)
+    command_line::main(&args, work)
 }
 
 /// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
-    cli::documentation::<Options>()
+    command_line::documentation::<Options>()
 }
 
 fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {

@@ -69,7 +69,9 @@ impl Snapshot {
             if !schedule.actions.iter().any(|it| is_due(it) && it.task != Task::ClearFailcount) {
                 break;
             }
-            let Some(next) = dry_run::executed(&cluster, schedule.graph, cib.clone(), now) else { break };
+            let Some(next) = status::dry_run::executed(&cluster, schedule.graph, cib.clone(), now) else {
+                break;
+            };
             cib = next;
             cluster = scheduler::unpack(&cib, now).0;
         }

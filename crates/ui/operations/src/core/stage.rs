@@ -52,7 +52,7 @@ impl Change {
     fn plan(&self, now: WallTime) -> &Plan {
         self.plan.get_or_init(|| {
             advice::plan::plan(&self.old, &self.new, now, &mut |cluster, graph, cib| {
-                dry_run::executed(cluster, graph, cib, now)
+                status::dry_run::executed(cluster, graph, cib, now)
             })
         })
     }

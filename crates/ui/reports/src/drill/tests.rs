@@ -30,7 +30,7 @@ fn cluster(edit: (&str, &str)) -> Cluster {
         (xml::parse(&text.replace(edit.0, edit.1)).unwrap(), model::WallTime::from_secs(1_800_000_000));
     cib_client::status::assume_online(&mut cib);
     (0..3).fold(scheduler::unpack(&cib, now).0, |it, _| {
-        scheduler::unpack(&dry_run::after_transition(&it, now), now).0
+        scheduler::unpack(&status::dry_run::after_transition(&it, now), now).0
     })
 }
 

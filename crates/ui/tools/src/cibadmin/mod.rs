@@ -7,7 +7,6 @@ mod options;
 #[cfg(test)]
 pub(crate) mod tests;
 
-use crate::command_line;
 use ::cib::upgrade::Severity;
 use cib_client::upgrade::report_events;
 use cib_client::{Answer, CibAccess, Text, issue_line, masked_values, read_text_or_stdin, schema_errors};
@@ -16,6 +15,7 @@ use diagnostics::names;
 use messages::cib::{Command, option};
 use model::{ExitCode, LegacyRc};
 use options::{Action, Options};
+use output::command_line;
 use output::{Entry, Message, Output, release};
 use std::ffi::OsString;
 use std::io::{self, IsTerminal, Read};
@@ -27,6 +27,17 @@ use xml::{Element, digest_v1, digest_v2};
 pub fn main(args: Vec<OsString>) -> ExitCode {
     // Do not lock stdin: `CIB_file=-` reads it elsewhere.
     command_line::main(&args, |options, out| work(options, || open(options), &mut io::stdin(), out))
+}
+
+/// Runs `cibadmin` on the CIB from `open`, with the given streams.
+pub fn run(
+    args: &[OsString],
+    open: impl FnOnce() -> Result<CibAccess, Failure>,
+    stdin: &mut dyn Read,
+    out: &mut dyn io::Write,
+    err: &mut dyn io::Write,
+) -> ExitCode {
+    command_line::run(args, out, err, |options, out| work(options, open, stdin, out))
 }
 
 /// Returns the command-line definition, for the man page and completion.

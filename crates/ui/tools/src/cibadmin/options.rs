@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The command line.
 
-use crate::command_line::{CommonOptions, Group, Order, Tool, integer};
 use clap::{Parser, ValueEnum};
+use output::command_line::{CommonOptions, Group, Order, Tool, integer};
 use std::path::PathBuf;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

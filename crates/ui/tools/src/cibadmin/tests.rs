@@ -4,19 +4,10 @@
 use super::*;
 
 fn cibadmin(line: &[&str], stdin: &str) -> (i32, String, String) {
-    cibadmin_on(|| Ok(CibAccess::open("cibadmin")?), line, stdin)
-}
-
-/// Runs `cibadmin` on the CIB from `open`. Returns the exit code, stdout and stderr.
-pub(crate) fn cibadmin_on(
-    open: impl FnOnce() -> Result<CibAccess, Failure>,
-    line: &[&str],
-    stdin: &str,
-) -> (i32, String, String) {
     let args: Vec<OsString> = ["cibadmin"].iter().chain(line).map(OsString::from).collect();
     let (mut out, mut err) = (Vec::new(), Vec::new());
     let stdin = &mut stdin.as_bytes();
-    let code = command_line::run(&args, &mut out, &mut err, |options, out| work(options, open, stdin, out));
+    let code = run(&args, || Ok(CibAccess::open("cibadmin")?), stdin, &mut out, &mut err);
     (code.value(), String::from_utf8(out).unwrap(), String::from_utf8(err).unwrap())
 }
 

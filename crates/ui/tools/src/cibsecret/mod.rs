@@ -7,12 +7,12 @@
 mod parameter;
 mod peers;
 
-use crate::command_line::{self, CommonOptions, Tool};
 use agents::secrets::{MAGIC, Secrets, is_name, md5};
 use cib_client::CibSession;
 use clap::Parser;
 use diagnostics::{Failure, os_error_text};
 use model::ExitCode;
+use output::command_line::{self, CommonOptions, Tool};
 use output::{Entry, Output};
 use parameter::Parameter;
 use peers::Peers;

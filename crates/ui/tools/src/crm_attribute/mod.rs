@@ -14,12 +14,12 @@ mod tests;
 pub(crate) use perform::{ToolEnvironment, perform, transient_attributes, with_surroundings};
 pub(crate) use request::{Command, Request};
 
-use crate::command_line::{self, Tool};
 use crate::option_list::OptionList;
 use diagnostics::Failure;
 use model::ExitCode;
 use options::Options;
 use output::Output;
+use output::command_line::{self, Tool};
 use std::ffi::OsString;
 
 /// Runs the program; the first argument is its name.

@@ -2,9 +2,9 @@
 //! The command line.
 
 use super::request::{Command, Request};
-use crate::command_line::{CommonOptions, Group, Order, Tool};
 use clap::Parser;
 use messages::attrd::SyncPoint;
+use output::command_line::{CommonOptions, Group, Order, Tool};
 
 /// crm_attribute - query and update Pacemaker cluster options and node attributes
 #[derive(Clone, Debug, Parser)]

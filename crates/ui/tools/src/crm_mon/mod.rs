@@ -12,12 +12,12 @@ mod simple;
 mod source;
 mod updates;
 
-use crate::command_line::{self, Tool, quoted};
 use cib_client::CibLocation;
 use diagnostics::{Failure, os_error_text};
 use model::{ExitCode, WallTime};
 use options::Options;
 use output::Page;
+use output::command_line::{self, Tool, quoted};
 use output::terminal;
 use settings::{Form, Mode, Settings};
 use show::{Frame, Streams};

@@ -2,10 +2,10 @@
 //! The command line, and the display settings that result from the options in their order.
 
 use super::settings::{FenceLevel, Form, Mode, Settings};
-use crate::command_line::{CommonOptions, Group, Order, PageOptions, Tool};
 use clap::Parser;
 use diagnostics::Failure;
 use model::{ExitCode, Interval};
+use output::command_line::{CommonOptions, Group, Order, PageOptions, Tool};
 use status::{Sections, Show};
 use std::path::{Path, PathBuf};
 

@@ -3,9 +3,9 @@
 
 use super::settings::{FenceLevel, Form, Settings};
 use super::source::{Answer, Snapshot, Wants};
-use crate::command_line::Version;
 use diagnostics::Failure;
 use model::{ExitCode, WallTime};
+use output::command_line::Version;
 use output::date;
 use output::fold::hanging;
 use output::terminal::exit_code_after_write;

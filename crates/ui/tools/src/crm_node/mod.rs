@@ -3,11 +3,11 @@
 
 mod remove;
 
-use crate::command_line::{self, CommonOptions, Group, IntegerError, Order, Tool};
 use crate::controller::{Controller, REPLY_TIMEOUT};
 use clap::Parser;
 use diagnostics::Failure;
 use model::ExitCode;
+use output::command_line::{self, CommonOptions, Group, IntegerError, Order, Tool};
 use output::{Entry, Message, Output};
 use remove::Forgotten;
 use std::cmp::Ordering;

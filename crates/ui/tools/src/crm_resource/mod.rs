@@ -26,11 +26,11 @@ mod why;
 #[cfg(test)]
 mod tests;
 
-use crate::command_line::{self, Tool};
 use cib_client::CibSession;
 use diagnostics::Failure;
 use model::{ExitCode, StandardRc, WallTime};
 use options::{Command, Options};
+use output::command_line::{self, Tool};
 use output::terminal::with_stdout;
 use output::{Entry, Message, Output};
 use site::Site;

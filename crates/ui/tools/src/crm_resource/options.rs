@@ -2,9 +2,9 @@
 //! The command line, and the prerequisites of each command.
 #![allow(rustdoc::bare_urls)] // these are the words of --help, which knows no links
 
-use crate::command_line::{CommonOptions, Group, NotUnderstood, Order, Tool};
 use clap::{ArgAction, Parser};
 use model::lenient::timeout_ms;
+use output::command_line::{CommonOptions, Group, NotUnderstood, Order, Tool};
 use status::find::NameMatch;
 
 /// crm_resource - perform tasks related to Pacemaker cluster resources
@@ -641,7 +641,7 @@ impl Options {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::command_line::parsed;
+    use output::command_line::parsed;
     use std::ffi::OsString;
 
     fn options(args: &[&str]) -> Options {
@@ -666,7 +666,7 @@ mod tests {
 
     #[test]
     fn every_command_can_be_given() {
-        let definition = crate::command_line::definition::<Options>();
+        let definition = output::command_line::definition::<Options>();
         for (name, _) in COMMANDS {
             assert!(definition.get_arguments().any(|arg| arg.get_id() == name), "{name}");
         }

@@ -4,7 +4,6 @@
 mod options;
 mod session;
 
-use crate::command_line;
 use ::cib::Operation;
 use ::cib::patch::{self, AttributeOrder};
 use cib_client::{
@@ -15,6 +14,7 @@ use diagnostics::{Failure, os_error_text};
 use messages::cib::{Command as Request, option};
 use model::{ExitCode, LegacyRc};
 use options::{Command, Options};
+use output::command_line;
 use output::{Entry, Message, Output};
 use session::ToolEnvironment;
 use std::ffi::OsString;

@@ -3,14 +3,14 @@
 
 use super::options::Options;
 use diagnostics::Failure;
-use dry_run::execute::{Recording, fail_count};
-use dry_run::histories::Histories;
-use dry_run::reporter::Reporter;
-use dry_run::status_edit::{self, AgentRef, Membership, OperationResult};
 use model::options::cluster as option;
 use model::{ExitCode, OcfCode, OpKey};
 use output::Entry;
 use scheduler::Cluster;
+use status::dry_run::execute::{Recording, fail_count};
+use status::dry_run::histories::Histories;
+use status::dry_run::reporter::Reporter;
+use status::dry_run::status_edit::{self, AgentRef, Membership, OperationResult};
 use xml::Element;
 
 /// Applies and reports the requested events.

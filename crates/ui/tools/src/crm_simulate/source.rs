@@ -9,9 +9,9 @@ use cib_client::{
     CibLocation, DocumentError, bytes_for, bytes_of, read_file, read_pipe, replace_file, with_status,
 };
 use diagnostics::{Failure, os_error_text};
-use dry_run::reporter::Reporter;
 use graph::TransitionGraph;
 use model::{ExitCode, LegacyRc};
+use status::dry_run::reporter::Reporter;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use xml::Element;

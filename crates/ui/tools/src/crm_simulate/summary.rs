@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Outputs the transition summary (`scheduler::Summary`).
 
-use dry_run::reporter::Reporter;
 use model::Role;
 use output::{Entry, release};
 use scheduler::{Cluster, Movement, ResourceChange, Schedule, Summary};
+use status::dry_run::reporter::Reporter;
 
 /// Outputs the node and resource actions.
 pub(super) fn tell(reporter: &mut Reporter<'_, '_>, cluster: &Cluster, schedule: &Schedule) {

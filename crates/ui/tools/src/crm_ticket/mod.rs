@@ -6,13 +6,13 @@ mod options;
 mod show;
 mod tickets;
 
-use crate::command_line::{self, Tool};
 use cib_client::upgrade::acceptable;
 use cib_client::{CibSession, as_cib, read_file};
 use diagnostics::Failure;
 use model::{ExitCode, StandardRc, WallTime};
 use options::{Command, Detail, Options};
 use output::Output;
+use output::command_line::{self, Tool};
 use show::{Attribute, Constraints, List, States};
 use std::ffi::OsString;
 use std::time::SystemTime;

@@ -6,7 +6,6 @@ mod options;
 #[cfg(test)]
 mod tests;
 
-use crate::command_line::{self, Tool};
 use ::cib::Operation;
 use ::cib::schema::SchemaVersion;
 use cib_client::upgrade::acceptable;
@@ -20,6 +19,7 @@ use messages::cib::{Command, option};
 use model::{CompatLevel, ExitCode, FeatureSet, WallTime};
 use options::Options;
 use output::Output;
+use output::command_line::{self, Tool};
 use scheduler::{About, ConfigIssue, ScoreLine, Severity};
 use std::ffi::OsString;
 use std::io::{self, Read};

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The command line.
 
-use crate::command_line::{CommonOptions, Group, Tool};
 use clap::Parser;
+use output::command_line::{CommonOptions, Group, Tool};
 use std::path::PathBuf;
 
 /// Check a Pacemaker configuration for errors

@@ -7,13 +7,13 @@ mod options;
 mod report;
 mod session;
 
-use crate::command_line;
 use agents::Finder;
 use diagnostics::Failure;
 use messages::fencer::{self, ActionResult, Device, Event, Fence, LevelTarget, OpState, QueryReply, Request};
 use model::{ExecStatus, ExitCode};
 use options::{Action, Options, OptionsError};
 use output::Output;
+use output::command_line;
 use report::{LastFenced, List};
 use session::{CONNECT_TRIES, GRACE, Session, failed};
 use status::fencing;

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The options of `stonith_admin`, and which of its commands they ask for.
 
-use crate::command_line::{CommonOptions, Group, PageOptions, Tool, integer};
 use clap::Parser;
 use messages::execd::Parameters;
 use messages::fencer::{Level, LevelTarget};
 use model::{Interval, lenient};
+use output::command_line::{CommonOptions, Group, PageOptions, Tool, integer};
 
 /// stonith_admin - Access the Pacemaker fencing API
 #[derive(Clone, Debug, Parser)]
@@ -312,7 +312,7 @@ mod tests {
     fn parsed(line: &str) -> Result<Action, OptionsError> {
         let args: Vec<_> =
             std::iter::once("stonith_admin").chain(line.split_whitespace()).map(Into::into).collect();
-        crate::command_line::parsed::<Options>(&args).unwrap().action()
+        output::command_line::parsed::<Options>(&args).unwrap().action()
     }
 
     #[test]

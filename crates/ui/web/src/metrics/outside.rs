@@ -41,7 +41,7 @@ impl Outside {
             !all.quorum.is_empty() && !all.links.is_empty()
         });
         let sbd = Scrape::of("sbd", || {
-            all.devices = sbd::configured_disks().into_iter().map(on_it).collect();
+            all.devices = compat::sbd_disks().into_iter().map(on_it).collect();
             true
         });
         let drbd = Scrape::of("drbd", || {

@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Command line of `systole drill`. `advice::drill` predicts, from the evidence that is gathered here.
+
+mod evidence;
+pub mod inspect;
+
+use ::advice::drill::{Evidence, Fault};
+use ::advice::verdict::Sight;
+use cib_client::CibLocation;
+use clap::Parser;
+use diagnostics::{Failure, names};
+use messages::inspection::TIMEOUT_MAX_S;
+use model::ExitCode;
+use output::command_line::{self, CommonOptions, Tool};
+use output::{Output, style};
+use reports::drill::Report;
+use scheduler::Cluster;
+use std::ffi::OsString;
+use std::io::{self, IsTerminal, Write};
+use std::path::PathBuf;
+
+/// Say whether the cluster would survive each single fault
+///
+/// Simulates the failure of each node, resource, fence device, Corosync link and quorum device. On a running cluster, it also
+/// counts the votes, queries the fence devices, and has each node check the resources that it may have to start. Nothing is
+/// stopped, fenced or reconfigured.
+///
+/// Exit codes: 0 if the cluster is ready for all faults; 2 if it is not ready for one; 3 if a result is unknown, as most are for
+/// a file; 64 for a usage error; 102 if the cluster is not running on this node; 105 for an unknown name.
+#[derive(Clone, Debug, Parser)]
+#[command(after_help = "Examples:
+
+Show the faults that need attention:
+
+\tsystole drill --quiet
+
+What happens if node2 loses power?
+
+\tsystole drill node2")]
+struct Options {
+    #[command(flatten)]
+    common: CommonOptions,
+    /// Read the CIB from this file, plain or compressed, or from a report ("-" for stdin)
+    #[arg(short = 'x', long, value_name = "FILE")]
+    xml_file: Option<PathBuf>,
+    /// Leave out a kind of fault (repeatable, or comma-separated)
+    #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = Fault::KINDS)]
+    skip: Vec<String>,
+    /// Add the loss of each pair of nodes
+    #[arg(long)]
+    pairs: bool,
+    /// Add the loss of each site: of the nodes that share a value of this node attribute
+    #[arg(long, value_name = "ATTRIBUTE")]
+    sites: Option<String>,
+    /// Timeout for the nodes' checks, and for each test of a fence device, in seconds
+    #[arg(short = 't', long, value_name = "S", default_value_t = 20, value_parser = clap::value_parser!(u32).range(1..=TIMEOUT_MAX_S.cast_signed()))]
+    timeout: u32,
+    /// Leave out the faults that the cluster is ready for
+    #[arg(short = 'q', long)]
+    quiet: bool,
+    /// Drill only the faults of these nodes, primitives, fence devices or sites
+    #[arg(value_name = "NAME")]
+    names: Vec<String>,
+}
+
+impl Tool for Options {
+    const NAME: &'static str = "drill";
+    const CALL: &'static str = "systole drill";
+    const USAGE: &'static str = "[OPTION...] [NAME...]";
+
+    fn common(&self) -> &CommonOptions {
+        &self.common
+    }
+
+    fn is_quiet(&self) -> bool {
+        self.quiet
+    }
+}
+
+/// Runs the program; the first argument is its name.
+pub fn main(args: Vec<OsString>) -> ExitCode {
+    command_line::main(&args, work)
+}
+
+/// Returns the command-line definition, for the man page and completion.
+pub fn command() -> clap::Command {
+    command_line::documentation::<Options>()
+}
+
+fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
+    let style = style(out, options.common.is_to_file());
+    let (cib, sight) = super::baseline(options.xml_file.as_deref(), &mut io::stdin())?;
+    let report = if sight == Sight::Filtered {
+        Report::impossible(inspect::HIDDEN.to_owned(), style)
+    } else {
+        let cib = reports::usable(&cib, out)?;
+        let cluster = scheduler::unpack(&cib, reports::effective_time(&cib)).0;
+        let evidence =
+            match options.xml_file.is_none() && CibLocation::from_environment() == Ok(CibLocation::Live) {
+                true => evidence::gather(&cluster, options.timeout),
+                false => Evidence::missing("that needs a node of the running cluster"),
+            };
+        show_progress("");
+        let faults = select(options, &cluster, &evidence)?;
+        Report::of(&cluster, &evidence, faults, style, |done, all| {
+            show_progress(&format!("{done} of {all} faults"))
+        })
+    };
+    show_progress("");
+    out.emit(&report)?;
+    Ok(ExitCode::new(report.readiness().level().code()))
+}
+
+fn select(options: &Options, cluster: &Cluster, evidence: &Evidence) -> Result<Vec<Fault>, Failure> {
+    let mut faults = Fault::singles(cluster, evidence);
+    if options.pairs {
+        faults.extend(Fault::pairs(cluster));
+    }
+    if let Some(attribute) = &options.sites {
+        let sites = Fault::sites(cluster, attribute);
+        if sites.is_empty() {
+            return Err(Failure::new(
+                ExitCode::NOSUCH,
+                format_args!("no online node has the attribute '{attribute}'"),
+            ));
+        }
+        faults.extend(sites);
+    }
+    let known: Vec<String> = faults.iter().map(|fault| fault.name(cluster)).collect();
+    if let Some(name) = options.names.iter().find(|name| !known.contains(name)) {
+        let hint = names::suggestion(name, &Vec::from_iter(known.iter().map(String::as_str)));
+        let hint = hint.map(|hint| format!(": {hint}")).unwrap_or_default();
+        return Err(Failure::new(
+            ExitCode::NOSUCH,
+            format_args!("'{name}' is no online node, running primitive, fence device or site{hint}"),
+        ));
+    }
+    faults.retain(|fault| options.names.is_empty() || options.names.contains(&fault.name(cluster)));
+    faults.retain(|fault| !options.skip.iter().any(|kind| kind == fault.kind()));
+    Ok(faults)
+}
+
+/// Replaces the last line of a terminal.
+fn show_progress(text: &str) {
+    if io::stderr().is_terminal() {
+        // The result does not depend on it.
+        let _ = write!(io::stderr(), "\r{text:32}\r");
+    }
+}

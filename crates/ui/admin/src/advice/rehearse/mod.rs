@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! `systole rehearse`: tests whether nodes can be fenced. `advice::rehearse` selects the tests and evaluates their
+//! results.
+
+mod real;
+mod report;
+mod stage;
+
+use ::advice::drill::FenceTests;
+use ::advice::lint::{self, Agents, Severity};
+use ::advice::rehearse::{self, Device, Outcome, TargetPlan, Trial, WATCHDOG};
+use cib_client::live;
+use clap::Parser;
+use diagnostics::Failure;
+use model::{ExitCode, WallTime};
+use output::Output;
+use output::command_line::{self, CommonOptions, Tool};
+use output::style;
+use report::Report;
+use reports::now;
+use stage::Stage;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
+use xml::Element;
+
+/// Exit code if fencing would work but there are warnings.
+const WARNINGS: ExitCode = ExitCode::new(1);
+/// Exit code if any node could not be fenced.
+const DANGERS: ExitCode = ExitCode::new(2);
+
+/// Cluster-wide fencing lint rules. The device tests cover the other fencing rules.
+const RULES: [&str; 6] = ["SL001", "SL002", "SL005", "SL007", "SL008", "SL009"];
+
+/// Test whether nodes can be fenced
+///
+/// Every node that may need a fence device queries it for the target's status, at each topology level. This finds wrong
+/// addresses, passwords and plugs, devices that only their own target can reach, and timeouts that are too short. No
+/// node is fenced.
+///
+/// With --for-real, one node is fenced. It must be in standby with no active resources. The other nodes verify that it
+/// is off, and it is then powered on again. The date is recorded in the node's CIB entry, and 'systole lint' reports
+/// when the last test is too old.
+///
+/// Exit codes: 0 if there are no problems; 1 if fencing would work, with warnings; 2 if a node could not be fenced; 64
+/// for a usage error; 102 if the cluster is not running on this node.
+#[derive(Clone, Debug, Parser)]
+#[command(after_help = "Examples:
+
+Test the fence devices of all nodes:
+
+\tsystole rehearse
+
+Fence node3 as a test:
+
+\tcrm_standby --node node3 --update on
+\tsystole rehearse --for-real node3
+\tcrm_standby --node node3 --delete")]
+struct Options {
+    #[command(flatten)]
+    common: CommonOptions,
+    /// Fence the node, which must be in standby, and verify that it is off
+    #[arg(long)]
+    for_real: bool,
+    /// Timeout for each device test, in seconds
+    #[arg(short = 't', long, value_name = "S", default_value_t = 20)]
+    timeout: u32,
+    /// Print only problems
+    #[arg(short = 'q', long)]
+    quiet: bool,
+    /// Test only this node
+    #[arg(value_name = "NODE")]
+    node: Option<String>,
+}
+
+impl Tool for Options {
+    const NAME: &'static str = "rehearse";
+    const CALL: &'static str = "systole rehearse";
+    const USAGE: &'static str = "[OPTION...] [NODE]";
+
+    fn common(&self) -> &CommonOptions {
+        &self.common
+    }
+
+    fn is_quiet(&self) -> bool {
+        self.quiet
+    }
+}
+
+/// Runs the program; the first argument is its name.
+pub fn main(args: Vec<OsString>) -> ExitCode {
+    command_line::main(&args, work)
+}
+
+/// Returns the command-line definition, for the man page and completion.
+pub fn command() -> clap::Command {
+    command_line::documentation::<Options>()
+}
+
+fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
+    let cib = live::query_cib().map_err(|error| Failure::new(error.exit_code(), error))?;
+    let now = now();
+    let parts = rehearse::target_plans(&cib, now, options.node.as_deref());
+    if let (Some(node), true) = (&options.node, parts.is_empty()) {
+        return Err(Failure::new(ExitCode::NOSUCH, format_args!("unknown node {node}")));
+    }
+    let mut stage = Stage::open(options.timeout)?;
+    if options.for_real {
+        let node = options.node.as_deref();
+        let node = node.ok_or_else(|| Failure::usage("--for-real requires NODE"))?;
+        return real::fence(&mut stage, &cib, now, node, &parts, out);
+    }
+    let trials = try_all(&mut stage, &parts, &rehearse::hosts(&cib, now))?;
+    let report = judged(&cib, now, parts, trials, style(out, options.common.is_to_file()));
+    let code = match report.worst() {
+        Some(Severity::Danger) => DANGERS,
+        Some(Severity::Warning) => WARNINGS,
+        Some(Severity::Notice) | None => ExitCode::OK,
+    };
+    out.emit(&report)?;
+    Ok(code)
+}
+
+/// Tests the devices of all nodes for a drill. A node that is `silent` would cost a timeout for each of its tests.
+pub(super) fn tests(cib: &Element, timeout_s: u32, silent: Vec<String>) -> Result<FenceTests, Failure> {
+    let (parts, mut hosts) = (rehearse::target_plans(cib, now(), None), rehearse::hosts(cib, now()));
+    hosts.retain(|host| !silent.contains(host));
+    let trials = try_all(&mut Stage::open(timeout_s)?, &parts, &hosts)?;
+    Ok(FenceTests { trials, addresses: addresses(&parts), silent })
+}
+
+fn judged(
+    cib: &Element,
+    now: WallTime,
+    parts: Vec<TargetPlan>,
+    trials: Vec<Trial>,
+    style: output::Style,
+) -> Report {
+    let remarks = rehearse::evaluate(cib, now, &parts, &trials, &addresses(&parts));
+    let findings = lint::lint(cib, now, &Agents::default(), &BTreeSet::new());
+    let findings = findings.into_iter().filter(|finding| RULES.contains(&finding.rule.id)).collect();
+    Report { parts, trials, remarks, findings, style }
+}
+
+/// Tests each device from every node that might use it. Tests from the target itself only if no other node can use the
+/// device, or it is the watchdog.
+fn try_all(stage: &mut Stage, parts: &[TargetPlan], hosts: &[String]) -> Result<Vec<Trial>, Failure> {
+    let mut trials = Vec::new();
+    for part in parts {
+        let (own, others): (Vec<&String>, Vec<&String>) =
+            hosts.iter().partition(|host| host.eq_ignore_ascii_case(&part.target));
+        let mut tried = BTreeSet::new();
+        for device in part.steps.iter().flat_map(|step| &step.devices) {
+            if !tried.insert(&device.id) {
+                continue;
+            }
+            let mut can = false;
+            let asked: &[&String] = if device.id == WATCHDOG { &own } else { &others };
+            for host in asked {
+                let trial = one(stage, &part.target, device, host)?;
+                can |= trial.outcome == Outcome::Works;
+                trials.push(trial);
+            }
+            if !can && device.id != WATCHDOG {
+                for host in &own {
+                    trials.push(one(stage, &part.target, device, host)?);
+                }
+            }
+        }
+    }
+    Ok(trials)
+}
+
+fn one(stage: &mut Stage, target: &str, device: &Device, host: &str) -> Result<Trial, Failure> {
+    let (outcome, took_ms) = stage.try_device(host, device, target)?;
+    let (target, device, host) = (target.to_owned(), device.id.clone(), host.to_owned());
+    Ok(Trial { target, device, host, took_ms, outcome })
+}
+
+/// Returns each node's names and addresses from `/etc/hosts`, without DNS lookups.
+fn addresses(parts: &[TargetPlan]) -> BTreeMap<String, BTreeSet<String>> {
+    let hosts = std::fs::read_to_string("/etc/hosts").unwrap_or_default();
+    let lines: Vec<Vec<String>> = hosts
+        .lines()
+        .map(|line| line.split('#').next().unwrap_or_default().to_lowercase())
+        .map(|line| line.split_whitespace().map(str::to_owned).collect())
+        .collect();
+    let known = |node: &str| {
+        let name = node.to_lowercase();
+        let of_node = lines.iter().filter(|line| line.iter().skip(1).any(|word| *word == name));
+        let loopback = |word: &&String| word.starts_with("127.") || *word == "::1" || *word == "localhost";
+        let all = of_node.flatten().filter(|word| !loopback(word)).cloned();
+        all.chain(std::iter::once(name.clone())).collect()
+    };
+    parts.iter().map(|part| (part.target.clone(), known(&part.target))).collect()
+}
