@@ -11,17 +11,18 @@ const ALLOWED: &[(&str, &str)] = &[
     ("model", ""),
     ("shell-quoting", ""),
     ("xml", ""),
+    ("node-state", "model xml"),
     ("rules", "model xml"),
     ("merge", "xml model"),
     ("cib", "model xml rules merge"),
     ("graph", "model xml"),
     ("messages", "model xml"),
-    ("scheduler", "model xml rules graph shell-quoting"),
+    ("scheduler", "model xml rules graph shell-quoting node-state"),
     ("election", "model messages"),
-    ("history", "model xml merge messages"),
+    ("history", "model xml merge messages node-state"),
     ("alerts", "model xml rules messages"),
     ("fencing-topology", "model xml rules messages"),
-    ("advice", "model xml cib rules graph scheduler fencing-topology shell-quoting merge"),
+    ("advice", "model xml cib rules graph scheduler fencing-topology shell-quoting merge node-state"),
     // io
     ("sys", ""),
     ("compat", "model"),
@@ -34,23 +35,30 @@ const ALLOWED: &[(&str, &str)] = &[
     ("cluster", "model xml messages ipc"),
     ("runtime", "model xml messages sys compat ipc cluster"),
     ("diagnostics", "model xml scheduler ipc"),
-    ("cib-client", "model rules xml cib messages scheduler compat archive ipc remote diagnostics merge"),
+    (
+        "cib-client",
+        "model rules xml cib messages scheduler compat archive ipc remote diagnostics merge node-state",
+    ),
     // daemons: none depends on another
-    ("attrd", "model xml cib rules messages election alerts runtime"),
-    ("based", "model xml cib messages history agents ipc remote runtime merge"),
-    ("controld", "model xml rules merge graph messages scheduler election alerts agents ipc remote runtime"),
+    ("attrd", "model xml cib rules messages election alerts runtime node-state"),
+    ("based", "model xml cib messages history agents ipc remote runtime merge node-state"),
+    (
+        "controld",
+        "model xml rules merge graph messages scheduler election alerts agents ipc remote runtime \
+         node-state",
+    ),
     ("execd", "model xml messages agents triggers remote runtime"),
-    ("fenced", "model xml rules messages scheduler fencing-topology history agents runtime"),
+    ("fenced", "model xml rules messages scheduler fencing-topology history agents runtime node-state"),
     ("pacemakerd", "model xml messages sys compat ipc cluster runtime"),
     ("sbd", "model xml cib messages scheduler sys ipc cluster runtime compat"),
     ("schedulerd", "model rules xml cib graph messages scheduler agents runtime"),
     // ui: none depends on `tools`, `admin` or a daemon
     ("output", "model xml rules shell-quoting diagnostics compat"),
-    ("status", "model xml messages scheduler cib-client output diagnostics graph"),
+    ("status", "model xml messages scheduler cib-client output diagnostics graph node-state"),
     (
         "reports",
         "model xml cib scheduler advice shell-quoting agents diagnostics cib-client output status cluster \
-         ipc merge messages",
+         ipc merge messages node-state",
     ),
     (
         "operations",
@@ -59,19 +67,21 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "tools",
         "model xml cib rules graph messages scheduler shell-quoting compat agents ipc diagnostics \
-         cib-client output status operations",
+         cib-client output status operations node-state",
     ),
     (
         "admin",
         "model xml cib merge messages advice diagnostics cib-client output reports operations agents \
-         archive cluster compat graph history ipc rules runtime scheduler shell-quoting status sys watch",
+         archive cluster compat graph history ipc rules runtime scheduler shell-quoting status sys watch \
+         node-state",
     ),
     (
         "watch",
-        "model xml cib messages scheduler advice shell-quoting sys ipc cib-client output status reports",
+        "model xml cib messages scheduler advice shell-quoting sys ipc cib-client output status reports \
+         node-state",
     ),
     ("web", "model xml messages agents remote cib-client status reports watch advice merge compat"),
-    ("demo", "model xml shell-quoting ipc watch web"),
+    ("demo", "model xml shell-quoting ipc watch web node-state"),
     (
         "systole",
         "model sys agents address cluster diagnostics attrd based controld execd fenced pacemakerd sbd \

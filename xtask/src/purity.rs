@@ -12,6 +12,7 @@ const PURE: &[(&str, &[&str])] = &[
     ("crates/domain/xml/src", &["tests"]),
     ("crates/domain/cib/src", &["store"]),
     ("crates/domain/merge/src", &[]),
+    ("crates/domain/node-state/src", &[]),
     ("crates/domain/rules/src", &[]),
     ("crates/domain/shell-quoting/src", &["tests"]),
     ("crates/domain/graph/src", &[]),

@@ -168,14 +168,10 @@ pub(crate) fn with_node_up(cib: &Element, node_id: &str) -> Option<Element> {
         cib.descend(&["configuration", "nodes"])?.child_with_id("node", node_id)?.attr("uname")?.to_owned();
     let status = cib.child_mut("status")?;
     if status.child_with_id("node_state", node_id).is_none() {
-        status.push(Element::new("node_state").with_attr("id", node_id).with_attr("uname", name));
+        status.push(node_state::new(node_id).with_attr("uname", name));
     }
     let state = status.elements_mut().find(|state| state.id() == Some(node_id))?;
-    for (attribute, value) in
-        [("in_ccm", "true"), ("crmd", "online"), ("join", "member"), ("expected", "member")]
-    {
-        state.set_attr(attribute, value);
-    }
+    node_state::Entry::ONLINE.write(state, false);
     if let Some(attributes) = state.child_mut("transient_attributes") {
         for set in attributes.elements_mut() {
             set.remove_elements(|pair| matches!(pair.attr("name"), Some("shutdown" | "terminate")));

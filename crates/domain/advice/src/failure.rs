@@ -106,8 +106,8 @@ pub fn missing_agent(cluster: &Cluster, id: ResourceId) -> Option<MissingAgent> 
     suspects.find_map(|failed| {
         let agent = cluster.resource(cluster.resource_named(&failed.resource)?).agent.as_ref()?;
         let name = base_name(&failed.resource);
-        let states = cluster.cib.child("status")?.elements_named("node_state");
-        let lists = states.filter_map(|state| state.descend(&["lrm", "lrm_resources"]));
+        let lists =
+            node_state::all(&cluster.cib).filter_map(|state| state.descend(&["lrm", "lrm_resources"]));
         let mut histories =
             lists.flat_map(Element::elements).filter(|history| history.id().map(base_name) == Some(name));
         // After the name is corrected, the history still has the old one for a moment.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Interprets values in the CIB's status section, so that all components draw the same conclusions.
 
-use crate::{Interval, OcfCode, lenient};
+use crate::{Interval, OcfCode};
 
 /// The attribute of a `<node_state>` in which the DC gives its reason to fence the node. No decision depends on it.
 pub const FENCE_REASON: &str = "systole-fence-reason";
@@ -24,20 +24,6 @@ pub const PARK: &str = "systole-park";
 /// The attribute of an `<lrm>` that is `true` if the node was parked, and has been sent no action since.
 pub const PARKED: &str = "systole-parked";
 
-/// Parses the `crmd` attribute: the Unix time since which the controller has been online, or 0 if it is offline.
-/// Returns 1 for `online`, which Pacemaker wrote before 2.1.7.
-pub fn online_since(crmd: &str) -> i64 {
-    if crmd.eq_ignore_ascii_case("online") {
-        return 1;
-    }
-    lenient::integer(crmd).unwrap_or(0).max(0)
-}
-
-/// Whether a node's `join` and `expected` attributes are both `down`.
-pub fn is_recorded_down(join: Option<&str>, expected: Option<&str>) -> bool {
-    [join, expected] == [Some("down"); 2]
-}
-
 /// Whether an action starts, promotes or migrates a resource.
 pub fn brings_up(action: &str) -> bool {
     matches!(action, "start" | "promote" | "migrate_to" | "migrate_from")
@@ -57,14 +43,6 @@ pub fn may_run_after(action: &str, interval: Interval, rc: OcfCode) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn controllers_are_there_by_word_or_by_time() {
-        for (crmd, since) in [("online", 1), ("offline", 0), ("0", 0), ("1765432100", 1_765_432_100), ("", 0)]
-        {
-            assert_eq!(online_since(crmd), since, "{crmd:?}");
-        }
-    }
 
     #[test]
     fn what_was_not_seen_to_end_may_run() {

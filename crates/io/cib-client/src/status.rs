@@ -24,10 +24,8 @@ pub fn assume_online(cib: &mut Element) {
     let nodes =
         cib.descend(&["configuration", "nodes"]).into_iter().flat_map(|nodes| nodes.elements_named("node"));
     let state = |node: &Element| {
-        let names = [("id", node.id()?), ("uname", node.attr("uname")?)];
-        let online = [("in_ccm", "true"), ("crmd", "online"), ("join", "member"), ("expected", "member")];
-        let mut state = Element::new("node_state");
-        state.set_attrs(names.into_iter().chain(online));
+        let mut state = node_state::new(node.id()?).with_attr("uname", node.attr("uname")?);
+        node_state::Entry::ONLINE.write(&mut state, false);
         Some(state)
     };
     // A remote node is online once its connection resource has started.

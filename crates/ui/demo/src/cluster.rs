@@ -7,7 +7,6 @@ use crate::switch::{Outlets, Switch};
 use crate::trace::Trace;
 use anyhow::{Context, Result, bail};
 use model::ExitCode;
-use model::status::online_since;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io::{Read, Write};
@@ -199,13 +198,11 @@ impl Cluster {
     pub fn joined(&self, node: &str) -> Result<Option<()>> {
         let Some(dc) = self.dc() else { return Ok(None) };
         let cib = self.cib(&dc)?;
-        let mut states =
-            cib.child("status").into_iter().flat_map(|status| status.elements_named("node_state"));
-        let joined = states.any(|state| {
+        let joined = node_state::all(&cib).any(|state| {
             state.attr("uname") == Some(node)
                 && state.attr("join") == Some("member")
                 && state.attr("expected") == Some("member")
-                && state.attr("crmd").is_some_and(|crmd| online_since(crmd) > 0)
+                && node_state::Entry::read(state).is_online()
         });
         Ok((joined && self.is_up(node)).then_some(()))
     }

@@ -25,8 +25,7 @@ struct Record<'a> {
 fn of_nodes<'a>(view: View<'a>) -> impl Iterator<Item = (NodeId, Vec<Record<'a>>)> {
     let by_id: BTreeMap<&str, NodeId> =
         nodes::shown(view).filter(|(_, node)| node.state.online).map(|(id, node)| (&*node.id, id)).collect();
-    let states = view.cluster.cib.child("status").into_iter().flat_map(|s| s.elements_named("node_state"));
-    states.filter_map(move |state| {
+    node_state::all(&view.cluster.cib).filter_map(move |state| {
         let node = *by_id.get(state.id()?)?;
         let resources = state.descend(&["lrm", "lrm_resources"]).into_iter();
         let histories = resources.flat_map(|list| list.elements_named("lrm_resource"));

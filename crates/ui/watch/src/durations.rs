@@ -16,10 +16,7 @@ pub struct Durations {
 /// Returns durations by resource ID. Clone instances share their base name.
 pub fn durations(cib: &Element) -> BTreeMap<String, Durations> {
     let mut last: BTreeMap<(String, bool), (i64, u64)> = BTreeMap::new();
-    let resources = cib
-        .child("status")
-        .into_iter()
-        .flat_map(|status| status.elements_named("node_state"))
+    let resources = node_state::all(cib)
         .filter_map(|state| state.descend(&["lrm", "lrm_resources"]))
         .flat_map(|list| list.elements_named("lrm_resource"));
     for resource in resources {

@@ -34,7 +34,7 @@ pub(super) fn node_state(attribute: &Attribute, value: &str, node_id: &str, ids:
         .with_attr("value", value);
     let set = Element::new(attribute.set_type.clone()).with_attr("id", &ids.set).with_child(nvpair);
     let transient = Element::new("transient_attributes").with_attr("id", node_id).with_child(set);
-    Element::new("node_state").with_attr("id", node_id).with_child(transient)
+    node_state::new(node_id).with_child(transient)
 }
 
 /// The command that brings one value into the CIB, or removes it.

@@ -14,7 +14,6 @@ use ::cib::{CallOptions, Context, Operation, Outcome, Refusal, Request, Version,
 use merge::state::Author;
 use messages::cib::Reply;
 use messages::core::{EffectId, Level};
-use model::status::online_since;
 use model::{CompatLevel, FeatureSet, LegacyRc, Now};
 use xml::Element;
 
@@ -315,7 +314,7 @@ impl Based {
 /// A Systole release without compatibility levels looks the same in the CIB, and counts every change. Its epoch can
 /// then be ahead by one, with the same configuration, until the next digest check.
 fn has_pacemaker_peers(cib: &Element) -> bool {
-    let is_online = |state: &&Element| state.attr("crmd").is_some_and(|crmd| online_since(crmd) > 0);
+    let is_online = |state: &&Element| node_state::Entry::read(state).is_online();
     let is_ours = |state: &Element| {
         let mut pairs = state.child("transient_attributes").into_iter().flat_map(Element::descendants);
         pairs.any(|pair| pair.attr("name") == Some(CompatLevel::HIGHEST_ATTRIBUTE))

@@ -121,8 +121,7 @@ impl View {
 
     /// Returns a cluster node's `<node_state>` with these attributes.
     pub fn peer_state(&self, peer: &Peer, entry: Entry, origin: &str) -> Element {
-        let mut state =
-            Element::new("node_state").with_attr("id", peer.id()).with_attr("uname", &**peer.name());
+        let mut state = node_state::new(peer.id()).with_attr("uname", &**peer.name());
         entry.write(&mut state, self.has_state_timestamps());
         state.with_attr("crm-debug-origin", origin)
     }

@@ -14,7 +14,6 @@ use messages::fencer::{ActionResult, Command, QueryReply, Request, is_fencing_ac
 use model::ExecStatus;
 use std::collections::BTreeMap;
 use std::time::Duration;
-use xml::Element;
 
 /// The time that a request waits for the CIB manager. Well below the default `fencing-timeout`, which leaves time for
 /// other peers.
@@ -135,8 +134,7 @@ impl Gate<'_> {
         };
         let by_number = request.command.options & options::TARGET_IS_NODE_ID != 0;
         let id = self.nodes.id_of(if by_number { self.nodes.name_of(node) } else { node.to_owned() });
-        let state =
-            Element::new("node_state").with_attr("id", id).with_attr("node_fenced", self.io.now.wall.secs);
+        let state = node_state::new(id).with_attr("node_fenced", self.io.now.wall.secs);
         let call = self.cib.try_status_change(self.io, self.nodes.local_name(), user, state);
         self.admission.waiting.insert(number, (request, Awaits::AclCheck(call)));
         None

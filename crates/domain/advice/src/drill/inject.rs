@@ -8,7 +8,7 @@ use scheduler::{Cluster, NodeId, ResourceId};
 use xml::Element;
 
 fn state<'c>(cib: &'c mut Element, cluster: &Cluster, node: NodeId) -> Option<&'c mut Element> {
-    cib.child_mut("status")?.child_with_id_mut("node_state", &cluster.node(node).id)
+    node_state::find_mut(cib, &cluster.node(node).id)
 }
 
 /// Fails if the loss of a remote node would go unnoticed.

@@ -21,10 +21,6 @@ pub struct Service {
 /// The top-level resource and the nodes of each service that runs, by its name and role.
 pub(super) type Placement = BTreeMap<(String, bool), (String, BTreeSet<String>)>;
 
-pub(super) fn root_of(cluster: &Cluster, id: ResourceId) -> ResourceId {
-    std::iter::successors(Some(id), |&it| cluster.resource(it).parent).last().unwrap_or(id)
-}
-
 /// `None` for what serves only the cluster: fence devices, connections, and the addresses of containers.
 pub(super) fn name(cluster: &Cluster, id: ResourceId) -> Option<&str> {
     let resource = cluster.resource(id);
@@ -44,7 +40,7 @@ pub(super) fn placement(cluster: &Cluster) -> Placement {
         let nodes = resource.state.active_on.iter().map(|&node| cluster.node(node));
         for node in nodes.filter(|node| node.state.online && !node.state.unclean) {
             for is_promoted in BTreeSet::from([false, resource.state.role == Role::Promoted]) {
-                let new = || (cluster.resource(root_of(cluster, id)).id.to_string(), BTreeSet::new());
+                let new = || (cluster.resource(cluster.root_of(id)).id.to_string(), BTreeSet::new());
                 placement
                     .entry((name.to_owned(), is_promoted))
                     .or_insert_with(new)

@@ -57,8 +57,7 @@ impl View<'_> {
 
     /// Returns the reason that the DC has recorded for fencing a node.
     fn dc_fence_reason(&self, node: NodeId) -> Option<&str> {
-        let state =
-            self.cluster.cib.child("status")?.child_with_id("node_state", &self.cluster.node(node).id)?;
+        let state = node_state::find(&self.cluster.cib, &self.cluster.node(node).id)?;
         state.attr(model::status::FENCE_REASON).filter(|reason| !reason.is_empty())
     }
 

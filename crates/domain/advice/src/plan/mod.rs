@@ -244,8 +244,7 @@ fn record_changed_agents(view: View<'_>, cib: &mut Element) {
     for action in view.schedule.actions.iter().filter(|action| action.in_graph && *action.task == *"delete") {
         let (Some(resource), Some(node)) = (action.resource, action.node) else { continue };
         let (resource, node) = (view.cluster.resource(resource), view.cluster.node(node));
-        let state =
-            cib.child_mut("status").and_then(|status| status.child_with_id_mut("node_state", &node.id));
+        let state = node_state::find_mut(cib, &node.id);
         let histories = state.and_then(|state| state.child_mut("lrm")?.child_mut("lrm_resources"));
         let id = resource.history_id.as_ref().unwrap_or(&resource.id);
         if let Some(history) = histories.and_then(|all| all.child_with_id_mut("lrm_resource", id)) {

@@ -48,11 +48,8 @@ pub fn without_status_changes(mut patch: Element) -> Element {
 /// Adds the cluster members that `<nodes>` lacks, as the DC does at once, and returns their names. The scheduler ignores
 /// the history of a node without an entry, so it would plan starts where the cluster moves resources.
 pub fn restore_members(cib: &mut Element) -> Vec<String> {
-    let is_member = |state: &&Element| {
-        let is_true =
-            |text: &str| model::parse_bool(text).unwrap_or_else(|| text.parse().is_ok_and(|at: i64| at > 0));
-        state.attr("in_ccm").is_some_and(is_true) && !state.attr("remote_node").is_some_and(is_true)
-    };
+    let is_member =
+        |state: &&Element| node_state::Entry::read(state).is_member() && !node_state::is_remote(state);
     let status = cib.child("status").cloned();
     let Some(nodes) = cib.child_mut("configuration").and_then(|part| part.child_mut("nodes")) else {
         return Vec::new();

@@ -26,7 +26,7 @@ impl Sight {
     /// Whether ACLs may hide where resources run: they do not show each node with its membership, or no history.
     pub fn hides_status(self, cib: &Element) -> bool {
         let is_shown = |node: &Element| {
-            let state = node.id().and_then(|id| cib.child("status")?.child_with_id("node_state", id));
+            let state = node.id().and_then(|id| node_state::find(cib, id));
             node.attr("uname").is_some() && state.is_some_and(|state| state.attr("uname").is_some())
         };
         let nodes = cib.descend(&["configuration", "nodes"]).into_iter().flat_map(Element::elements);

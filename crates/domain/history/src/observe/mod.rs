@@ -89,8 +89,9 @@ pub fn checkpoint(cib: &Element, partition: Partition<'_>, emit: Emit<'_>) {
     if let Some(configuration) = cib.child("configuration") {
         intents::changes(&Element::new("configuration"), configuration, emit);
     }
-    let states = cib.child("status").into_iter().flat_map(|status| status.elements_named("node_state"));
-    for state in states.filter(|state| nodes::is_member(state, partition) && nodes::is_online(state)) {
+    for state in
+        node_state::all(cib).filter(|state| nodes::is_member(state, partition) && nodes::is_online(state))
+    {
         nodes::state_change(None, state, partition, emit);
         let change = nodes::mode(cib, state.id().unwrap_or_default());
         emit(Fact::Node { name: nodes::name(state), change });

@@ -4,7 +4,7 @@
 use super::{Emit, Partition, changed_children, is_true, value_in};
 use crate::secrets::Secrets;
 use crate::{Attribute, Fact, Loss, NodeChange};
-use model::status::online_since;
+use node_state::{Entry, is_remote};
 use xml::Element;
 
 /// Returns the name in a `<node_state>`.
@@ -12,37 +12,24 @@ pub(super) fn name(state: &Element) -> &str {
     state.attr("uname").or_else(|| state.id()).unwrap_or_default()
 }
 
-fn is_remote(state: &Element) -> bool {
-    is_true(state.attr("remote_node"))
-}
-
-/// Reads `in_ccm`, which is a boolean or a time.
-fn is_in_ccm(state: &Element) -> bool {
-    state.attr("in_ccm").is_some_and(|text| model::parse_bool(text).unwrap_or_else(|| online_since(text) > 0))
-}
-
-fn has_controller(state: &Element) -> bool {
-    state.attr("crmd").is_some_and(|crmd| online_since(crmd) > 0)
-}
-
 /// Whether the node is in the partition. The entries of other nodes are guesses, or leftovers.
 pub(super) fn is_member(state: &Element, partition: Partition<'_>) -> bool {
     match partition.members {
         _ if is_remote(state) => true,
         Some(members) => members.iter().any(|member| member.eq_ignore_ascii_case(name(state))),
-        None => is_in_ccm(state),
+        None => Entry::read(state).is_member(),
     }
 }
 
 pub(super) fn is_online(state: &Element) -> bool {
     match is_remote(state) {
-        true => is_in_ccm(state),
-        false => has_controller(state) && state.attr("join") == Some("member"),
+        true => Entry::read(state).is_member(),
+        false => Entry::read(state).is_online() && state.attr("join") == Some("member"),
     }
 }
 
 fn is_down(state: &Element) -> bool {
-    !has_controller(state) && state.attr("expected") == Some("down")
+    !Entry::read(state).is_online() && state.attr("expected") == Some("down")
 }
 
 /// Emits a change of a node's liveness, and returns whether it has come online.
@@ -55,7 +42,11 @@ pub(super) fn state_change(
     let (name, was) = (name(new), |test: fn(&Element) -> bool| old.is_some_and(test));
     let has_joined = is_online(new) && !was(is_online) && is_member(new, partition);
     let has_witness = partition.members.is_none_or(|members| members.len() > 1) || is_remote(new);
-    if partition.members.is_none() && !is_remote(new) && was(is_in_ccm) && !is_in_ccm(new) {
+    if partition.members.is_none()
+        && !is_remote(new)
+        && was(|old| Entry::read(old).is_member())
+        && !Entry::read(new).is_member()
+    {
         emit(Fact::Loss(Loss {
             observer: "",
             is_quorate: partition.is_quorate,
@@ -72,7 +63,10 @@ pub(super) fn state_change(
         NodeChange::Disconnected
     } else if is_down(new) && old.is_some() && !was(is_down) {
         NodeChange::Offline
-    } else if was(has_controller) && !has_controller(new) && is_member(new, partition) {
+    } else if was(|state| Entry::read(state).is_online())
+        && !Entry::read(new).is_online()
+        && is_member(new, partition)
+    {
         NodeChange::ControllerDown
     } else {
         return false;
@@ -83,7 +77,7 @@ pub(super) fn state_change(
 
 pub(super) fn dc_change(old: &Element, new: &Element, emit: Emit<'_>) {
     let id = new.attr("dc-uuid").filter(|id| old.attr("dc-uuid") != Some(id));
-    if let Some(state) = id.and_then(|id| new.child("status")?.child_with_id("node_state", id)) {
+    if let Some(state) = id.and_then(|id| node_state::find(new, id)) {
         emit(Fact::Node { name: name(state), change: NodeChange::Dc });
     }
 }
@@ -92,7 +86,7 @@ pub(super) fn dc_change(old: &Element, new: &Element, emit: Emit<'_>) {
 pub(super) fn mode(cib: &Element, id: &str) -> NodeChange {
     let permanent =
         cib.descend(&["configuration", "nodes"]).and_then(|nodes| nodes.child_with_id("node", id));
-    let state = cib.child("status").and_then(|status| status.child_with_id("node_state", id));
+    let state = node_state::find(cib, id);
     let holders = [state.and_then(|state| state.child("transient_attributes")), permanent];
     // A hold overrides a `standby` in an earlier set.
     let is_held = |name| {

@@ -115,8 +115,7 @@ impl Cluster {
 
     /// The `lrm_resource`s of a node.
     pub fn node_history(&self, node_name: &str) -> impl Iterator<Item = &Element> {
-        let states = self.cib.child("status").into_iter().flat_map(|s| s.elements_named("node_state"));
-        let states = states.filter(move |state| state.attr("uname") == Some(node_name));
+        let states = node_state::all(&self.cib).filter(move |state| state.attr("uname") == Some(node_name));
         let lists = states.filter_map(|state| state.descend(&["lrm", "lrm_resources"]));
         lists.flat_map(|list| list.elements_named("lrm_resource"))
     }

@@ -15,7 +15,7 @@ impl Cluster {
     }
 
     /// Returns the top-level resource that `id` belongs to, which may be a bundle.
-    pub(crate) fn root_of(&self, mut id: ResourceId) -> ResourceId {
+    pub fn root_of(&self, mut id: ResourceId) -> ResourceId {
         while let Some(parent) = self.resource(id).parent {
             id = parent;
         }

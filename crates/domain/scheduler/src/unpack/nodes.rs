@@ -161,9 +161,8 @@ impl<'a> NodeReader<'a> {
         }
         ids.extend(remote.early.iter().cloned());
         ids.extend(remote.late.iter().map(|(name, _)| name.clone()));
-        let states =
-            self.cluster.cib.child("status").into_iter().flat_map(|s| s.elements_named("node_state"));
-        let lists = states.filter_map(|state| state.descend(&["lrm", "lrm_resources"]));
+        let lists =
+            node_state::all(&self.cluster.cib).filter_map(|state| state.descend(&["lrm", "lrm_resources"]));
         for entry in lists.flat_map(|list| list.elements_named("lrm_resource")) {
             if let Some(id) = entry.id()
                 && is_connection(entry)

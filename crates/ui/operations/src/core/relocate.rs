@@ -37,7 +37,7 @@ pub(crate) fn prepare(
     let cluster = &snapshot.cluster;
     let [to, from] = [to, from].map(|node| node.map(|node| snapshot.node_name(node)).transpose());
     let (to, from) = (to?, from?);
-    let id = snapshot.root_of(snapshot.resource(name)?);
+    let id = snapshot.cluster.root_of(snapshot.resource(name)?);
     let root = cluster.resource(id).id.to_string();
     let promoted_on = snapshot.hosts(&root, true);
     let is_promoted = from.as_ref().map_or(!promoted_on.is_empty(), |from| promoted_on.contains(from));
@@ -136,8 +136,10 @@ fn rely_on_new_scores(stage: &mut Stage, snapshot: &Snapshot, root: &str, source
 /// Describes where a resource would go after the move, and the constraints that draw it there.
 fn return_warning(snapshot: &Snapshot, root: &str, source: &str, finally: &BTreeSet<String>) -> String {
     let cluster = &snapshot.cluster;
-    let own =
-        cluster.locations.iter().filter(|it| *cluster.resource(snapshot.root_of(it.resource)).id == *root);
+    let own = cluster
+        .locations
+        .iter()
+        .filter(|it| *cluster.resource(snapshot.cluster.root_of(it.resource)).id == *root);
     let attracting = own.filter(|location| {
         location
             .nodes

@@ -66,7 +66,7 @@ pub(crate) fn roll(
 
 /// Returns the restart of a resource on each of its nodes, with the promoted instances last, so that they move once.
 pub(crate) fn instance_steps(snapshot: &Snapshot, resource: &str) -> Result<Vec<Restart>, Failure> {
-    let root = &snapshot.cluster.resource(snapshot.root_of(snapshot.resource(resource)?)).id;
+    let root = &snapshot.cluster.resource(snapshot.cluster.root_of(snapshot.resource(resource)?)).id;
     let promoted = snapshot.hosts(root, true);
     let mut nodes: Vec<Option<String>> = snapshot.hosts(root, false).into_iter().map(Some).collect();
     nodes.sort_by_key(|node| node.as_ref().is_some_and(|node| promoted.contains(node)));

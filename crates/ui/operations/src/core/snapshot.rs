@@ -126,7 +126,7 @@ impl Snapshot {
             if resource.variant != Variant::Primitive || !filter(resource) {
                 continue;
             }
-            let root = cluster.resource(self.root_of(id));
+            let root = cluster.resource(self.cluster.root_of(id));
             for &node in &resource.state.active_on {
                 let place = Place {
                     primitive: primitive_name(resource).to_owned(),
@@ -159,7 +159,7 @@ impl Snapshot {
             let migration = ["migrate_to", "migrate_from"].into_iter().filter(|_| resource.state.migratable);
             let timeouts_ms =
                 roles.chain(migration).chain(["stop", "start"]).map(|task| cluster.timeout_ms_of(id, task));
-            let total_ms = totals_ms.entry(self.root_of(id)).or_default();
+            let total_ms = totals_ms.entry(self.cluster.root_of(id)).or_default();
             *total_ms = timeouts_ms.fold(*total_ms, u64::saturating_add);
         }
         Duration::from_millis(totals_ms.into_values().max().unwrap_or(0))
@@ -176,15 +176,7 @@ impl Snapshot {
         // The search is linear, so the index comes first.
         let indexed = cluster.resource_named(name).or_else(|| cluster.resource_named(&format!("{name}:0")));
         let id = indexed.or_else(|| find(cluster, name, NameMatch::Base))?;
-        Some(&self.cluster.resource(self.root_of(id)).id)
-    }
-
-    /// Returns the top-level resource that `id` belongs to, which may be a bundle.
-    pub fn root_of(&self, mut id: ResourceId) -> ResourceId {
-        while let Some(parent) = self.cluster.resource(id).parent {
-            id = parent;
-        }
-        id
+        Some(&self.cluster.resource(self.cluster.root_of(id)).id)
     }
 
     /// Returns the nodes on which a top-level resource is active or promoted. A bundle's container counts as its host.

@@ -19,7 +19,7 @@ pub(crate) struct Work {
 impl Work {
     pub fn of(snapshot: &Snapshot) -> Work {
         let (cluster, mut work) = (&snapshot.cluster, Work::default());
-        let root = |id| &*cluster.resource(snapshot.root_of(id)).id;
+        let root = |id| &*cluster.resource(snapshot.cluster.root_of(id)).id;
         for action in scheduler::schedule(cluster, &scheduler::Options::default())
             .actions
             .iter()

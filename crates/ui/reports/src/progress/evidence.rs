@@ -47,8 +47,7 @@ impl Evidence {
             // A guest node is fenced by recovering its resource.
             let needs_fencing =
                 state.unclean && node.kind != NodeKind::Guest && cluster.can_fence(NodeId::new(index));
-            let entry =
-                cluster.cib.child("status").and_then(|status| status.child_with_id("node_state", &node.id));
+            let entry = node_state::find(&cluster.cib, &node.id);
             let pending = entry.filter(|_| state.online).map(|entry| pending(&node.name, entry));
             let evidence = NodeEvidence {
                 needs_fencing,

@@ -59,7 +59,7 @@ pub fn node_state<'a>(
             // A `node_state` may have only an ID until the node's name is known.
             match status.child_with_id_mut("node_state", &id) {
                 Some(state) => state.set_attr("uname", name),
-                None => status.push(Element::new("node_state").with_attr("id", id).with_attr("uname", name)),
+                None => status.push(node_state::new(id).with_attr("uname", name)),
             }
         });
         at = find(cib);

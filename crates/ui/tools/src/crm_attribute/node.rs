@@ -78,9 +78,8 @@ fn find(cib: &Element, name: &str) -> Option<Node> {
             return Some(node(guest, true));
         }
     }
-    let left = children(&["status"]).find(|state| {
-        state.name() == "node_state" && state.attr("remote_node") == Some("true") && is(state.id())
-    })?;
+    let left = children(&["status"])
+        .find(|state| state.name() == "node_state" && node_state::is_remote(state) && is(state.id()))?;
     Some(node(left.attr("uname")?, true))
 }
 

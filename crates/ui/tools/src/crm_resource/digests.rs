@@ -55,8 +55,7 @@ fn interval_of(operation: &Element) -> u64 {
 }
 
 fn best(site: &Site<'_>, resource: &str, node: &str) -> Option<Element> {
-    let mut states = site.cluster.cib.child("status")?.elements_named("node_state");
-    let state = states.find(|state| state.attr("uname") == Some(node))?;
+    let state = node_state::all(&site.cluster.cib).find(|state| state.attr("uname") == Some(node))?;
     let mut histories = state.descend(&["lrm", "lrm_resources"])?.elements_named("lrm_resource");
     let history = histories.find(|history| history.id() == Some(resource))?;
     let mut best: Option<Candidate<'_>> = None;

@@ -62,8 +62,7 @@ fn being_probed(cluster: &Cluster, id: ResourceId) -> Vec<&str> {
             || operation.attr("transition-magic").is_some_and(|magic| magic.starts_with("-1:"));
         is_probe && is_pending
     };
-    let states =
-        cluster.cib.child("status").into_iter().flat_map(|status| status.elements_named("node_state"));
+    let states = node_state::all(&cluster.cib);
     let probes = |state: &&Element| {
         let list = state.descend(&["lrm", "lrm_resources"]).into_iter().flat_map(Element::elements);
         let mut operations = list.filter(is_it).flat_map(Element::elements).peekable();

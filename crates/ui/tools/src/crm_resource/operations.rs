@@ -36,9 +36,7 @@ fn find<'s>(site: &'s Site<'_>, only_active: bool) -> Vec<Done<'s>> {
     let cluster = &site.cluster;
     let wanted_node = site.node.map(|node| site.node_name(node));
     let mut all = Vec::new();
-    for state in
-        cluster.cib.child("status").into_iter().flat_map(|status| status.elements_named("node_state"))
-    {
+    for state in node_state::all(&cluster.cib) {
         let Some(name) = state.attr("uname") else { continue };
         let Some(node) = cluster.node_named(name) else { continue };
         let is_wanted = wanted_node.is_none_or(|wanted| wanted.eq_ignore_ascii_case(name));

@@ -87,8 +87,7 @@ fn tell_pending(last: Option<&(Cluster, Schedule)>, out: &mut Output<'_>) -> Res
 
 /// Returns whether any operation is pending. Ignores failed recurring monitors, which stay recorded as pending.
 fn is_anything_under_way(cib: &Element) -> bool {
-    let states = cib.child("status").into_iter().flat_map(|status| status.elements_named("node_state"));
-    let lists = states.filter_map(|state| state.descend(&["lrm", "lrm_resources"]));
+    let lists = node_state::all(cib).filter_map(|state| state.descend(&["lrm", "lrm_resources"]));
     let histories = lists.flat_map(|list| list.elements_named("lrm_resource"));
     let all: Vec<&Element> = histories.flat_map(|history| history.elements_named("lrm_rsc_op")).collect();
     let is_failure = |operation: &&&Element| operation.id().is_some_and(|id| id.ends_with("_last_failure_0"));

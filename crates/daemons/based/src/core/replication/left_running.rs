@@ -8,8 +8,9 @@
 
 use super::unmanaged::Unmanaged;
 use messages::cib::CibMetadata;
-use model::status::{is_recorded_down, may_run_after, online_since};
+use model::status::may_run_after;
 use model::{Interval, OcfCode};
+use node_state::{Entry, Fields};
 use std::collections::BTreeMap;
 use xml::Element;
 
@@ -111,11 +112,8 @@ fn by_node(note: Option<&Element>) -> BTreeMap<String, Element> {
 
 /// Whether a `node_state` shows a node as cleanly down, with or without resources left running.
 pub fn is_down(state: &Element) -> bool {
-    is_recorded_down(state.attr("join"), state.attr("expected")) && is_without_controller(state)
-}
-
-fn is_without_controller(state: &Element) -> bool {
-    state.attr("crmd").is_some_and(|crmd| online_since(crmd) == 0)
+    let entry = Entry::read(state);
+    entry.join.is_some() && entry.is_down() && entry.is_offline()
 }
 
 /// Reduces a `node_state` to the resources that the node has left, or would leave, running; `None` if there are none.
@@ -124,7 +122,7 @@ fn is_without_controller(state: &Element) -> bool {
 fn left_by(state: &Element, unmanaged: &Unmanaged) -> Option<Element> {
     let lrm = state.child("lrm")?;
     let resources = lrm.child("lrm_resources")?;
-    let is_gone = is_without_controller(state);
+    let is_gone = Entry::read(state).is_offline();
     if !is_gone && unmanaged.is_empty() {
         return None;
     }
@@ -139,19 +137,11 @@ fn left_by(state: &Element, unmanaged: &Unmanaged) -> Option<Element> {
     let resources = resources.without_children().with_children(running);
     let lrm = lrm.without_children().with_child(resources);
     // The machine may be off by the time this is read.
-    let offline = offline_values(state.attr("crmd")?);
-    let mut state = state.without_children().with_attr("in_ccm", offline.0);
-    if !is_gone {
-        let gone = [("crmd", offline.1), ("join", "down"), ("expected", "down")];
-        gone.into_iter().for_each(|(name, value)| state.set_attr(name, value));
-    }
+    let fields = if is_gone { Fields { member: true, ..Fields::NONE } } else { Fields::ALL };
+    let has_timestamps = state.attr("crmd")?.bytes().all(|byte| byte.is_ascii_digit());
+    let mut state = state.without_children();
+    Entry::DOWN.only(fields).write(&mut state, has_timestamps);
     Some(state.with_child(lrm))
-}
-
-/// The values of `in_ccm` and `crmd` for an offline node, in the format of the given `crmd` value (timestamps since
-/// Pacemaker 2.1.7).
-fn offline_values(crmd: &str) -> (&'static str, &'static str) {
-    if crmd.bytes().all(|byte| byte.is_ascii_digit()) { ("0", "0") } else { ("false", "offline") }
 }
 
 /// Whether a resource may be active, judging by its last non-recurring operation.

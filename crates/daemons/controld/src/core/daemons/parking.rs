@@ -40,7 +40,7 @@ impl CibClient<'_> {
     /// Sets a node's series, unless that is `None`, and whether its next fencing parks it. An update cannot remove an attribute at
     /// every compatibility level, so an outdated one becomes empty.
     pub fn write_fence_series(&mut self, node_id: &str, series: Option<&str>, parks: bool) {
-        let mut state = Element::new("node_state").with_attr("id", node_id);
+        let mut state = node_state::new(node_id);
         state.set_attr_opt(FENCE_SERIES, series);
         state.set_attr(PARK, if parks { "true" } else { "" });
         self.modify("status", state, Purpose::Parking);
@@ -53,9 +53,7 @@ impl CibClient<'_> {
         }
         let (Some(name), Some(id)) = (quotable(node), self.history_id(node)) else { return };
         let history = Element::new("lrm").with_attr("id", &id).with_attr(PARKED, true);
-        let state = Element::new("node_state")
-            .with_attr("id", id)
-            .with_child(history.with_child(Element::new("lrm_resources")));
+        let state = node_state::new(id).with_child(history.with_child(Element::new("lrm_resources")));
         self.modify_matches(
             &format!("//node_state[@uname='{name}' and @{PARK}='true']"),
             state,

@@ -13,7 +13,7 @@ use xml::Element;
 /// Replaces the history of each such guest in `cib` by unprobed entries (rule L9). Returns the guests with those entries.
 pub(super) fn mark_unconnected(cib: &mut Element, now: WallTime) -> Vec<(String, Vec<Element>)> {
     let Some(status) = cib.child("status") else { return Vec::new() };
-    let remotes = status.elements_named("node_state").filter(|state| state.attr("remote_node").is_some());
+    let remotes = status.elements_named("node_state").filter(|state| node_state::is_remote(state));
     let mut guests: Vec<(String, Vec<Element>)> = remotes
         .filter(|state| entries(state).any(|entry| entry.elements().next().is_some()))
         .filter_map(|state| Some((state.id()?.to_owned(), PossiblyActive::read(Some(state)).entries(None))))
@@ -50,7 +50,7 @@ fn has_connection_history(status: &Element, name: &str) -> bool {
 }
 
 fn mark(cib: &mut Element, guest: &str, active: &[Element], now: WallTime) {
-    let state = cib.child_mut("status").and_then(|status| status.child_with_id_mut("node_state", guest));
+    let state = node_state::find_mut(cib, guest);
     let Some(resources) = state.and_then(|state| state.child_mut("lrm")?.child_mut("lrm_resources")) else {
         return;
     };

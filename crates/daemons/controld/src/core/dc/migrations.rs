@@ -117,7 +117,7 @@ impl Migrations {
         unfinished: &BTreeSet<UnfinishedAction>,
         input: &mut Element,
     ) {
-        let states = input.child("status").into_iter().flat_map(|status| status.elements_named("node_state"));
+        let states = node_state::all(input);
         let listed = |state: &Element| {
             Some((state.id()?.to_owned(), state.attr(INCOMING).unwrap_or_default().to_owned()))
         };
@@ -156,7 +156,7 @@ impl Migrations {
 
     /// An update cannot remove an attribute at every compatibility level, so the list becomes empty.
     fn write(&self, cib: &mut CibClient<'_>, target: &str, purpose: Purpose) {
-        let state = Element::new("node_state").with_attr("id", target).with_attr(INCOMING, self.list(target));
+        let state = node_state::new(target).with_attr(INCOMING, self.list(target));
         cib.modify("status", state, purpose);
     }
 }

@@ -12,7 +12,7 @@ use xml::Element;
 /// Returns whether the CIB is being changed, so that the scheduler needs a new copy.
 pub(super) fn erase_shutdowns(cx: &mut Context, cib: &Element) -> bool {
     let outdated = cx.view.peers.iter().filter(|peer| peer.is_outdated()).filter_map(|peer| {
-        let state = cib.child("status")?.child_with_id("node_state", &peer.id().to_string())?;
+        let state = node_state::find(cib, &peer.id().to_string())?;
         (Entry::read(state).expected == Some(Expected::Down)).then(|| (peer.clone(), state))
     });
     let outdated: Vec<_> = outdated.collect();

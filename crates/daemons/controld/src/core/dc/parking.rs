@@ -22,7 +22,7 @@ impl Parking {
     /// Reads a scheduler input, logs the changes, and removes marks and series that have lapsed.
     pub fn read(&mut self, cx: &mut Context, cib: &Element) {
         let before = std::mem::take(self).parked;
-        for state in cib.child("status").into_iter().flat_map(|status| status.elements_named("node_state")) {
+        for state in node_state::all(cib) {
             let (Some(id), Some(name)) = (state.id(), state.attr("uname")) else { continue };
             cx.view.park_due.read(state);
             if let Some(series) = FenceSeries::parking(cib, state) {

@@ -13,9 +13,8 @@ use xml::Element;
 /// Returns the names of those nodes, given the scheduler's input. A node that may have active resources is left out: the
 /// scheduler fences it, which erases the request too.
 pub(super) fn stale_requests(input: &Element, now: WallTime) -> Vec<String> {
-    let states = input.child("status").into_iter().flat_map(|status| status.elements_named("node_state"));
-    let mut names: Vec<String> = states
-        .filter(|state| state.attr("remote_node").is_some() && Recorded::read(state).requests_shutdown)
+    let mut names: Vec<String> = node_state::all(input)
+        .filter(|state| node_state::is_remote(state) && Recorded::read(state).requests_shutdown)
         .filter(|state| PossiblyActive::read(Some(state)).entries(None).is_empty())
         .filter_map(|state| state.id().map(str::to_owned))
         .collect();

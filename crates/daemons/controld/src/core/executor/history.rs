@@ -181,7 +181,7 @@ pub(in crate::core) fn with_entries(node_id: &str, node: &str, entries: Vec<Elem
     let lrm = Element::new("lrm")
         .with_attr("id", node_id)
         .with_child(Element::new("lrm_resources").with_children(entries));
-    let mut state = Element::new("node_state").with_attr("id", node_id).with_attr("uname", node);
+    let mut state = node_state::new(node_id).with_attr("uname", node);
     if matches!(NodeId::from(node_id), NodeId::Named(_)) {
         state.set_attr("remote_node", true);
     }

@@ -5,18 +5,19 @@
 //! [`verdict()`]. Nothing here logs, sends or reads a clock, so the model checker drives this code directly.
 //! The rules are L1 to L8 of `docs/protocol.md`.
 
-mod entry;
 mod grace;
 mod node_list;
 mod peer;
 mod peers;
+mod recorded;
 mod takeover;
 mod verdict;
 
 pub use super::node_id::NodeId;
-pub use entry::{Entry, Expected, FEATURE_SET, Fields, Join, Recorded, Since};
 pub use node_list::cluster_node;
+pub use node_state::{Entry, Expected, Fields, Join, Since};
 pub use peer::{Change, Event, JoinPhase, KnownOff, Peer};
 pub use peers::Peers;
+pub use recorded::{FEATURE_SET, Recorded};
 pub use takeover::{JoinReports, Takeover, last_term};
 pub use verdict::{FenceReason, Situation, Verdict, WaitReason, verdict};

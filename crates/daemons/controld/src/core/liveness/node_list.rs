@@ -36,8 +36,7 @@ impl NodeList {
 
 /// Returns the cluster node of a `<node>` or `<node_state>`; `None` for a remote node.
 pub fn cluster_node(entry: &Element) -> Option<ClusterNode> {
-    let is_remote = entry.attr("type") == Some("remote")
-        || entry.attr("remote_node").and_then(model::parse_bool) == Some(true);
+    let is_remote = entry.attr("type") == Some("remote") || node_state::is_remote(entry);
     let NodeId::Cluster(id) = NodeId::from(entry.id()?) else { return None };
     (!is_remote).then_some(ClusterNode { id, name: entry.attr("uname")?.into() })
 }

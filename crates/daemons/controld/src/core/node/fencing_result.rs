@@ -13,7 +13,6 @@ use messages::core::Level;
 use messages::fencer::{ActionResult, FenceNotice};
 use model::{ExitCode, Instant};
 use std::time::Duration;
-use xml::Element;
 
 impl Context {
     /// Handles the notification of a fencing or unfencing, successful or not.
@@ -153,7 +152,7 @@ impl Context {
         let fields = Fields { member: never_seen, controller: false, ..Fields::ALL };
         let state = self.view.node_state(target, fields, ORIGIN).unwrap_or_else(|| {
             // Only the configuration knows this node.
-            let mut state = Element::new("node_state").with_attr("id", target_id).with_attr("uname", target);
+            let mut state = node_state::new(target_id).with_attr("uname", target);
             let (member, join, expected) = (Some(Since::No), Some(Join::Down), Some(Expected::Down));
             Entry { member, controller: None, join, expected }
                 .write(&mut state, self.view.has_state_timestamps());

@@ -9,6 +9,7 @@ use crate::core::executor::{PossiblyActive, quotable};
 use crate::core::liveness::Fields;
 use messages::core::Level;
 use model::{Flaw, flaw};
+use node_state::{Entry, Since};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use xml::Element;
@@ -34,10 +35,9 @@ enum Membership {
 impl Membership {
     /// Reads `in_ccm` of a `<node_state>`, which is a time or a boolean.
     fn of(state: &Element) -> Membership {
-        let text = state.attr("in_ccm").unwrap_or_default();
-        match (model::parse_bool(text), text.parse::<i64>()) {
-            (Some(true), _) => Membership::Member { since: None },
-            (None, Ok(since)) if since > 0 => Membership::Member { since: Some(since) },
+        match Entry::read(state).member {
+            Some(Since::Yes) => Membership::Member { since: None },
+            Some(Since::At(since)) => Membership::Member { since: Some(since) },
             _ => Membership::Lost,
         }
     }
@@ -98,8 +98,7 @@ impl RemoteTable {
 
     /// Adds the remote nodes in `<status>` that are not known yet.
     pub fn read_status(&mut self, status: &Element) {
-        let is_remote =
-            |state: &&Element| state.attr("remote_node").and_then(model::parse_bool) == Some(true);
+        let is_remote = |state: &&Element| node_state::is_remote(state);
         for state in status.elements_named("node_state").filter(is_remote) {
             let Some(name) = state.attr("uname").or(state.id()) else { continue };
             let node = Node { name: Arc::from(name), membership: Membership::of(state) };

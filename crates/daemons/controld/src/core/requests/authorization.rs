@@ -118,7 +118,7 @@ impl Controld {
             );
             let id = id.map_or_else(|| id_of(name.unwrap_or(&local)), str::to_owned);
             let removal = format!("/cib/configuration/nodes/node{which}|/cib/status/node_state{which}");
-            return Some((status(marked(Element::new("node_state").with_attr("id", id))), Some(removal)));
+            return Some((status(marked(node_state::new(id))), Some(removal)));
         }
         let data = request.payload.as_ref();
         let named = data.and_then(|data| data.attr("on_node"));
@@ -142,7 +142,7 @@ impl Controld {
             }
             None => lrm = marked(lrm),
         }
-        let state = Element::new("node_state").with_attr("id", id).with_child(lrm);
+        let state = node_state::new(id).with_child(lrm);
         Some((status(state), (request.task != "lrm_fail").then_some(removal)))
     }
 

@@ -96,8 +96,7 @@ fn primaries(cluster: &Cluster, root: ResourceId) -> Vec<ResourceId> {
             .into_iter()
             .chain([id])
             .flat_map(|it| cluster.colocations_as_dependent(it));
-        let roots =
-            colocations.filter(|it| it.score > Score::ZERO).map(|it| services::root_of(cluster, it.primary));
+        let roots = colocations.filter(|it| it.score > Score::ZERO).map(|it| cluster.root_of(it.primary));
         open.extend(roots.filter(|&it| seen.insert(it)));
     }
     seen.into_iter().filter(|&id| id != root).flat_map(|id| primitives(cluster, id)).collect()

@@ -19,7 +19,8 @@ use crate::resolve::Resolver;
 use crate::{Cluster, ConfigIssue, FenceReason, NodeId, NodeKind, QuorumPolicy, ResourceId, Ticket, Variant};
 use model::Score;
 use model::options::meta;
-use model::status::{UNPROBED, online_since};
+use model::status::UNPROBED;
+use node_state::{Entry, Since};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use xml::Element;
@@ -36,12 +37,10 @@ struct Membership<'a> {
 
 impl<'a> Membership<'a> {
     fn read(state: &'a Element, now: i64) -> Membership<'a> {
-        let member = state.attr("in_ccm").and_then(|text| match parse_bool(text) {
-            Some(true) => Some(now.max(1)),
-            Some(false) => Some(0),
-            None => integer(text).filter(|&when| when >= 0),
-        });
-        let online = state.attr("crmd").map_or(0, online_since);
+        let entry = Entry::read(state);
+        let member =
+            entry.member.map(|since| if since == Since::Yes { now.max(1) } else { since.as_number() });
+        let online = entry.controller.map_or(0, Since::as_number);
         Membership { member, online, join: state.attr("join"), expected: state.attr("expected") }
     }
 

@@ -36,8 +36,7 @@ impl StatusReader<'_> {
             cluster.resource(resource).parent.filter(|&id| cluster.resource(id).variant == Variant::Bundle);
         let Some(id) = cluster.resource(bundle.unwrap_or(resource)).xml.id() else { return };
         let failure = operation.attr("transition-key").unwrap_or_default().replace(' ', "");
-        let state =
-            cluster.cib.child("status").and_then(|s| s.child_with_id("node_state", &cluster.node(node).id));
+        let state = node_state::find(&cluster.cib, &cluster.node(node).id);
         let last = state.and_then(|state| FenceSeries::recorded(&cluster.cib, state));
         let last = last.filter(|last| last.resource == id);
         let continues = last.is_some();

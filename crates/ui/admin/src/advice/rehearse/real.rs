@@ -128,11 +128,7 @@ fn witness(
 /// Returns whether the node is a member at the cluster layer.
 fn is_member(node: &str) -> Result<bool, Failure> {
     let cib = live::query_cib().map_err(|error| Failure::new(error.exit_code(), error))?;
-    let is_it = |state: &&Element| state.attr("uname").is_some_and(|name| name.eq_ignore_ascii_case(node));
-    let state = cib.child("status").and_then(|status| status.elements_named("node_state").find(is_it));
-    // Newer CIBs store the join time, or 0 for a non-member.
-    let is_there = |value: &str| !matches!(value, "" | "0" | "false");
-    Ok(state.and_then(|state| state.attr("in_ccm")).is_some_and(is_there))
+    Ok(node_state::named(&cib, node).is_some_and(|state| node_state::Entry::read(state).is_member()))
 }
 
 /// Records the time of the test in a permanent node attribute.

@@ -109,9 +109,7 @@ fn cluster_level(cib: &Element, findings: &mut Vec<Finding>) -> Option<CompatLev
 fn check_feature_sets(cib: &Element, facts: &Facts, level: CompatLevel, findings: &mut Vec<Finding>) {
     let mut nodes: BTreeMap<FeatureSet, Vec<&str>> = BTreeMap::new();
     // Controllers record this attribute since Pacemaker 2.1.5.
-    let states = cib.child("status").into_iter().flat_map(|status| status.elements_named("node_state"));
-    let running =
-        states.filter(|state| state.attr("crmd") != Some("offline") && state.attr("crmd") != Some("0"));
+    let running = node_state::all(cib).filter(|state| !node_state::Entry::read(state).is_offline());
     let running = running.filter_map(|state| {
         let (_, value) = pairs(state).find(|(name, _)| *name == "#feature-set")?;
         Some((value.parse().ok()?, state.attr("uname")?))

@@ -90,13 +90,16 @@ fn prepare_direct(snapshot: &Snapshot, request: &Restart, kept: &[Hold]) -> Resu
     let (cluster, name) = (&snapshot.cluster, request.resource.as_str());
     let node = request.node.as_deref().map(|node| snapshot.node_name(node)).transpose()?;
     let id = snapshot.resource(name)?;
-    let (resource, root) = (cluster.resource(id), cluster.resource(snapshot.root_of(id)));
+    let (resource, root) = (cluster.resource(id), cluster.resource(snapshot.cluster.root_of(id)));
     let is_collective = matches!(root.variant, Variant::Clone | Variant::Bundle);
     let is_demotion = request.is_demotion && is_collective && node.is_some();
 
     // A bundled resource stands for its bundle.
-    let named =
-        if root.variant == Variant::Bundle { vec![snapshot.root_of(id)] } else { find_all(cluster, name) };
+    let named = if root.variant == Variant::Bundle {
+        vec![snapshot.cluster.root_of(id)]
+    } else {
+        find_all(cluster, name)
+    };
     let is_on_node = |place: &Place| node.as_ref().is_none_or(|node| place.node == *node);
     let on_node = |filter: fn(&Resource) -> bool| -> Places {
         snapshot.places(named.iter().copied(), filter).into_iter().filter(is_on_node).collect()

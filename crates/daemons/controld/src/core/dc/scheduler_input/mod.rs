@@ -43,13 +43,9 @@ pub(super) fn reason_updates(cib: &Element, reasons: &FenceReasons) -> Vec<Eleme
         let id = state.id()?;
         let reason = reasons.get(&id.into()).map(ToString::to_string).unwrap_or_default();
         let is_outdated = state.attr(FENCE_REASON).unwrap_or_default() != reason;
-        is_outdated.then(|| Element::new("node_state").with_attr("id", id).with_attr(FENCE_REASON, reason))
+        is_outdated.then(|| node_state::new(id).with_attr(FENCE_REASON, reason))
     };
-    cib.child("status")
-        .into_iter()
-        .flat_map(|status| status.elements_named("node_state"))
-        .filter_map(update)
-        .collect()
+    node_state::all(cib).filter_map(update).collect()
 }
 
 /// Adjusts the copy.
@@ -127,7 +123,7 @@ pub(super) fn entries(state: &Element) -> impl Iterator<Item = &Element> {
 }
 
 pub(super) fn state_mut<'a>(cib: &'a mut Element, node: &str) -> Option<&'a mut Element> {
-    cib.child_mut("status")?.child_with_id_mut("node_state", node)
+    node_state::find_mut(cib, node)
 }
 
 pub(super) fn history_mut<'a>(state: &'a mut Element, resource: &str) -> Option<&'a mut Element> {

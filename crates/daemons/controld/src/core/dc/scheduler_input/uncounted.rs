@@ -6,7 +6,7 @@
 //! would stay failed. So the failure keeps the current time for as long as it is the latest result.
 
 use super::{has_failure_timeout, history_mut, is_reachable, number, state_mut};
-use crate::core::liveness::{Entry, Since};
+use crate::core::liveness::Entry;
 use model::WallTime;
 use xml::Element;
 
@@ -32,7 +32,7 @@ fn is_counted(state: &Element, resource: &str) -> bool {
 
 /// Whether a `<node_state>` is that of a connected remote or guest node, which has neither a controller nor a join state.
 fn is_connected_remote(state: &Element) -> bool {
-    state.attr("remote_node").is_some() && Entry::read(state).member.is_some_and(|since| since != Since::No)
+    node_state::is_remote(state) && Entry::read(state).is_member()
 }
 
 /// Sets the time of such failures to now.

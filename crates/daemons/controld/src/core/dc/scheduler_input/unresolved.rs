@@ -7,7 +7,6 @@
 //! because the scheduler logs that time.
 
 use super::{has_failure_timeout, history_mut, is_reachable, number, state_mut};
-use model::status::online_since;
 use model::{OcfCode, WallTime};
 use xml::Element;
 
@@ -59,7 +58,7 @@ fn is_unresolved(resource: &Element) -> bool {
 
 /// Sets the time of unresolved failures to now.
 pub(super) fn keep_failures_current(cib: &mut Element, now: WallTime) {
-    let states = cib.child("status").map(|status| status.elements_named("node_state")).into_iter().flatten();
+    let states = node_state::all(cib);
     let resources = |state: &Element| state.descend(&["lrm", "lrm_resources"]).cloned();
     let mut found = Vec::new();
     for state in states.filter(|state| !is_reachable(state)) {
@@ -92,7 +91,7 @@ pub(super) fn show_unfinished_as_active(cib: &mut Element) {
         _ => None,
     };
     for state in cib.child_mut("status").into_iter().flat_map(Element::elements_mut) {
-        let is_gone = state.attr("crmd").is_some_and(|crmd| online_since(crmd) == 0);
+        let is_gone = node_state::Entry::read(state).is_offline();
         if !is_gone || state.descendants().all(|element| undoes(element).is_none()) {
             continue;
         }

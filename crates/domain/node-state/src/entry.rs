@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The liveness attributes of a `<node_state>` as typed values: what the DC writes, and what it finds there.
+//! The liveness attributes of a `<node_state>` as typed values.
 
-use model::status::online_since;
+use model::{lenient, parse_bool};
 use xml::Element;
-
-/// The node attribute that every controller sets when it joins.
-pub const FEATURE_SET: &str = "#feature-set";
 
 /// The value of `in_ccm` or `crmd`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -133,15 +130,34 @@ pub struct Entry {
 }
 
 impl Entry {
+    /// A node that has joined.
+    pub const ONLINE: Entry = Entry {
+        member: Some(Since::Yes),
+        controller: Some(Since::Yes),
+        join: Some(Join::Member),
+        expected: Some(Expected::Member),
+    };
+    /// A node that has shut down.
+    pub const DOWN: Entry = Entry {
+        member: Some(Since::No),
+        controller: Some(Since::No),
+        join: Some(Join::Down),
+        expected: Some(Expected::Down),
+    };
+
     /// Reads a `<node_state>`.
     pub fn read(state: &Element) -> Entry {
-        let member = |text: &str| match model::parse_bool(text) {
+        let member = |text: &str| match parse_bool(text) {
             Some(is_member) => Some(if is_member { Since::Yes } else { Since::No }),
-            None => text.parse().ok().map(Since::of_number),
+            None => lenient::integer(text).filter(|secs| *secs >= 0).map(Since::of_number),
+        };
+        let controller = |text: &str| match text.eq_ignore_ascii_case("online") {
+            true => Since::Yes,
+            false => lenient::integer(text).map_or(Since::No, Since::of_number),
         };
         Entry {
             member: state.attr("in_ccm").and_then(member),
-            controller: state.attr("crmd").map(|text| Since::of_number(online_since(text))),
+            controller: state.attr("crmd").map(controller),
             join: Join::ALL.into_iter().find(|join| state.attr("join") == Some(join.as_str())),
             expected: Expected::ALL.into_iter().find(|known| state.attr("expected") == Some(known.as_str())),
         }
@@ -181,42 +197,45 @@ impl Entry {
         self.controller.is_some_and(|since| since != Since::No)
     }
 
+    /// Whether the node's controller is recorded as offline. A remote node is neither that nor online.
+    pub fn is_offline(self) -> bool {
+        self.controller == Some(Since::No)
+    }
+
     /// Whether the node is recorded as cleanly down. An entry that a membership change created has no `join`.
     pub fn is_down(self) -> bool {
         self.join.is_none_or(|join| join == Join::Down) && self.expected == Some(Expected::Down)
     }
 }
 
-/// The parts of a `<node_state>` that bear on liveness.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Recorded {
-    /// The attributes.
-    pub entry: Entry,
-    /// There is an `<lrm>`: the node's resource history.
-    pub has_history: bool,
-    /// The node attribute `shutdown` is set.
-    pub requests_shutdown: bool,
-    /// The node attribute `#feature-set` is set, so a controller has joined there since the attribute manager started.
-    pub had_controller: bool,
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-impl Recorded {
-    /// Reads a `<node_state>`.
-    pub fn read(state: &Element) -> Recorded {
-        let attribute = |name: &str| {
-            let mut pairs = state.child("transient_attributes")?.descendants();
-            pairs.find(|pair| pair.attr("name") == Some(name))?.attr("value")
-        };
-        Recorded {
-            entry: Entry::read(state),
-            has_history: state.child("lrm").is_some(),
-            requests_shutdown: attribute("shutdown").is_some_and(model::requests_shutdown),
-            had_controller: attribute(FEATURE_SET).is_some(),
+    #[test]
+    fn words_and_timestamps_are_read() {
+        for (in_ccm, crmd, member, controller) in [
+            ("true", "online", Some(Since::Yes), Since::Yes),
+            ("false", "offline", Some(Since::No), Since::No),
+            ("0", "0", Some(Since::No), Since::No),
+            ("1", "1", Some(Since::Yes), Since::Yes),
+            ("1765432100", "1765432101", Some(Since::At(1_765_432_100)), Since::At(1_765_432_101)),
+            ("-5", "-5", None, Since::No),
+            ("", "", None, Since::No),
+        ] {
+            let entry = Entry::read(&crate::new(1).with_attr("in_ccm", in_ccm).with_attr("crmd", crmd));
+            assert_eq!((entry.member, entry.controller), (member, Some(controller)), "{in_ccm:?}");
         }
     }
 
-    /// Reads a node's entry in `<status>`; `None` if it has none.
-    pub fn find(status: &Element, node: &super::NodeId) -> Option<Recorded> {
-        status.child_with_id("node_state", &node.to_string()).map(Recorded::read)
+    #[test]
+    fn both_formats_round_trip() {
+        for entry in [Entry::default(), Entry::ONLINE, Entry::DOWN] {
+            for as_timestamps in [false, true] {
+                let mut state = crate::new(1);
+                entry.write(&mut state, as_timestamps);
+                assert_eq!(Entry::read(&state), entry);
+            }
+        }
     }
 }

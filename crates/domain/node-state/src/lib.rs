@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Finds, reads and writes the `<node_state>` elements of the CIB's status section.
+//!
+//! This is not part of the crate `cib`, so that the scheduler and the controller do not depend on its store and schemas.
+
+mod entry;
+
+pub use entry::{Entry, Expected, Fields, Join, Since};
+use xml::Element;
+
+const TAG: &str = "node_state";
+
+/// Creates a state that has only an ID.
+pub fn new(node_id: impl ToString) -> Element {
+    Element::new(TAG).with_attr("id", node_id)
+}
+
+/// Iterates over the states of a CIB, which may lack the status section.
+pub fn all(cib: &Element) -> impl Iterator<Item = &Element> {
+    cib.child("status").into_iter().flat_map(|status| status.elements_named(TAG))
+}
+
+/// Looks a node up by its ID.
+pub fn find<'c>(cib: &'c Element, node_id: &str) -> Option<&'c Element> {
+    cib.child("status")?.child_with_id(TAG, node_id)
+}
+
+/// Like [`find`], for a change.
+pub fn find_mut<'c>(cib: &'c mut Element, node_id: &str) -> Option<&'c mut Element> {
+    cib.child_mut("status")?.child_with_id_mut(TAG, node_id)
+}
+
+/// Looks a node up by its name, ignoring case.
+pub fn named<'c>(cib: &'c Element, name: &str) -> Option<&'c Element> {
+    all(cib).find(|state| state.attr("uname").is_some_and(|uname| uname.eq_ignore_ascii_case(name)))
+}
+
+/// Whether the state is that of a remote or guest node.
+pub fn is_remote(state: &Element) -> bool {
+    state.attr("remote_node").and_then(model::parse_bool) == Some(true)
+}
