@@ -27,8 +27,6 @@ pub(super) struct Context {
     pub sickness: Sickness,
     pub candidacy: Candidacy,
     pub transition_uuid: TransitionUuid,
-    /// The number of the last join that this node led.
-    pub join_id: i32,
 }
 
 impl Context {
@@ -49,7 +47,6 @@ impl Context {
             heartbeat: Heartbeat::default(),
             sickness: Sickness::default(),
             candidacy: Candidacy::default(),
-            join_id: 0,
         }
     }
 }
@@ -79,11 +76,13 @@ macro_rules! handlers {
 handlers! {
     /// Sends requests to the CIB manager.
     CibClient { mut [io: Io, cib: CibCalls], [view: View] }
-        as cib for Context, Follower<'_>, Operations<'_>, Connections<'_>, RemoteNodes<'_>;
+        as cib for Context, Follower<'_>, Operations<'_>, Connections<'_>, RemoteNodes<'_>,
+            Dispatcher<'_>, NodeRecorder<'_>, Planner<'_>, ResultRecorder<'_>, Roster<'_>, StatusWriter<'_>;
 
     /// Sends requests to the attribute manager.
     AttrdClient { mut [io: Io, attrd: AttrdQueue], [view: View] }
-        as attrd for Context, Follower<'_>, RemoteNodes<'_>, Proxy<'_>, RemoteWatchdogs<'_>, SicknessReporter<'_>;
+        as attrd for Context, Follower<'_>, RemoteNodes<'_>, Proxy<'_>, RemoteWatchdogs<'_>, SicknessReporter<'_>,
+            NodeRecorder<'_>, Planner<'_>, ResultRecorder<'_>, StatusWriter<'_>;
 
     /// Publishes trouble with this machine.
     SicknessReporter { mut [io: Io, attrd: AttrdQueue, sickness: Sickness], [view: View] }
@@ -103,7 +102,7 @@ handlers! {
 
     /// Records the membership of remote nodes.
     RemoteNodes { mut [io: Io, view: View, cib: CibCalls, attrd: AttrdQueue, executor: Executor], [alerts: Alerts] }
-        as remote_nodes for Context, Connections<'_>;
+        as remote_nodes for Context, Connections<'_>, NodeRecorder<'_>;
 
     /// Passes on the SBD state of remote nodes.
     RemoteWatchdogs { mut [io: Io, attrd: AttrdQueue, remotes: Remotes], [view: View, fencer: Fencer] }
@@ -120,7 +119,7 @@ handlers! {
             remotes: Remotes, clients: Clients
         ],
         [alerts: Alerts, fencer: Fencer]
-    } as operations for Context, Connections<'_>;
+    } as operations for Context, Dispatcher<'_>, Connections<'_>;
 
     /// Implements the resource agent of remote connections.
     Connections {
@@ -129,5 +128,38 @@ handlers! {
             remotes: Remotes, clients: Clients
         ],
         [alerts: Alerts, fencer: Fencer]
-    } as connections for Context, Operations<'_>;
+    } as connections for Context, Dispatcher<'_>, Operations<'_>;
+
+    /// As DC: leads the join, and records the nodes' membership.
+    Roster { mut [io: Io, view: View, cib: CibCalls], [] }
+        as roster for Context, Dispatcher<'_>, Planner<'_>;
+
+    /// As DC: records a node's departure, which also ends its transient attributes.
+    StatusWriter { mut [io: Io, view: View, cib: CibCalls, attrd: AttrdQueue], [] }
+        as status_writer for Context;
+
+    /// As DC: matches results with actions, and counts failures.
+    ResultRecorder { mut [io: Io, cib: CibCalls, attrd: AttrdQueue], [view: View, transition_uuid: TransitionUuid] }
+        as result_recorder for Context;
+
+    /// As DC: runs the scheduler, and begins transitions.
+    Planner {
+        mut [io: Io, view: View, cib: CibCalls, attrd: AttrdQueue, fencer: Fencer, transition_uuid: TransitionUuid],
+        [candidacy: Candidacy, throttle: Throttle]
+    } as planner for Context;
+
+    /// Records that a node was fenced, or has confirmed its join.
+    NodeRecorder {
+        mut [io: Io, view: View, cib: CibCalls, attrd: AttrdQueue, fencer: Fencer, executor: Executor],
+        [alerts: Alerts]
+    } as node_recorder for Context;
+
+    /// As DC: initiates actions, and runs those of this node.
+    Dispatcher {
+        mut [
+            io: Io, view: View, cib: CibCalls, attrd: AttrdQueue, fencer: Fencer, executor: Executor,
+            watch_policies: WatchPolicies, remotes: Remotes, clients: Clients
+        ],
+        [alerts: Alerts]
+    } as dispatcher for Context;
 }

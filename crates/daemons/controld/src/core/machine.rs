@@ -61,14 +61,14 @@ impl Controld {
             // The join has to begin again.
             Signal::ElectionWon => {
                 self.enter_phase(self.integration(), name);
-                self.as_dc(Dc::offer_all);
+                self.as_dc(|dc, cx| dc.offer_all(&mut cx.roster()));
             }
             Signal::NodeJoin(asking) => {
                 if !matches!(dc.phase, Phase::Integration { .. }) {
                     self.enter_phase(self.integration(), name);
                 }
                 self.as_dc(|dc, cx| {
-                    dc.offer_one(cx, asking.as_deref());
+                    dc.offer_one(&mut cx.io, &mut cx.view, asking.as_deref());
                     if !joining {
                         dc.abort(&mut cx.io, Score::INFINITY.value(), Next::Wait, "Peer halt", None);
                     }
@@ -76,33 +76,35 @@ impl Controld {
             }
             Signal::JoinRequest(request) => {
                 if matches!(dc.phase, Phase::Integration { .. }) {
-                    dc.process_request(&mut self.cx, &request);
-                } else if !Dc::is_repeated_request(&mut self.cx, &request) {
+                    dc.process_request(&mut self.cx.io, &mut self.cx.view, &request);
+                } else if !Dc::is_repeated_request(&mut self.cx.io, &self.cx.view, &request) {
                     self.enter_phase(self.integration(), name);
-                    self.as_dc(|dc, cx| dc.offer_one(cx, request.src.as_deref()));
+                    self.as_dc(|dc, cx| dc.offer_one(&mut cx.io, &mut cx.view, request.src.as_deref()));
                 }
             }
             Signal::JoinResult(result) if joining => self.confirm_join(&result, true),
-            Signal::JoinConfirm(confirmation) => Dc::process_confirmation(&mut self.cx, &confirmation),
+            Signal::JoinConfirm(confirmation) => {
+                Dc::process_confirmation(&mut self.cx.node_recorder(), &confirmation)
+            }
             Signal::Integrated if matches!(dc.phase, Phase::Integration { .. }) => {
                 let deadline = self.cx.io.now.instant + self.cx.view.options.join_finalization_timeout;
                 self.enter_phase(Phase::FinalizeJoin { deadline, stalled: false }, name);
-                self.as_dc(Dc::finalize);
+                self.as_dc(|dc, cx| dc.finalize(&mut cx.cib()));
             }
             Signal::Finalized if matches!(dc.phase, Phase::FinalizeJoin { .. }) => {
                 self.enter_phase(Phase::PolicyEngine(Scheduling::WaitingForUpdates), name);
-                self.as_dc(Dc::complete_join);
+                self.as_dc(|dc, cx| dc.complete_join(&mut cx.roster()));
                 self.shutdown.repeat_request(&mut self.cx, "we are the DC");
             }
             Signal::PeCalc if !joining => {
                 if !matches!(dc.phase, Phase::PolicyEngine(_)) {
                     self.enter_phase(Phase::PolicyEngine(Scheduling::WaitingForUpdates), name);
                 }
-                self.as_dc(Dc::schedule);
+                self.as_dc(|dc, cx| dc.schedule(&mut cx.planner()));
             }
             Signal::PeSuccess(answer) if dc.awaits(&answer.reference) => {
                 self.enter_phase(Phase::TransitionEngine, name);
-                self.as_dc(|dc, cx| dc.begin_transition(cx, &answer));
+                self.as_dc(|dc, cx| dc.begin_transition(&mut cx.planner(), &answer));
             }
             Signal::TeSuccess if matches!(dc.phase, Phase::TransitionEngine) => self.become_idle(),
             _ => self.ignore(name),
@@ -261,13 +263,13 @@ impl Controld {
 
     fn become_dc(&mut self) {
         let from = self.state.name();
-        let mut dc = self.take_dc().unwrap_or_else(|| Box::new(Dc::new(&mut self.cx)));
+        let mut dc = self.take_dc().unwrap_or_else(|| Box::new(Dc::new(&self.cx.io, &mut self.cx.view)));
         dc.phase = self.integration();
         self.state = State::Dc(dc);
         self.record_transition(from, StateName::Integration, "I_ELECTION_DC");
         self.require_daemons();
-        self.as_dc(Dc::take_over);
-        self.as_dc(Dc::offer_all);
+        self.as_dc(|dc, cx| dc.take_over(&mut cx.node_recorder()));
+        self.as_dc(|dc, cx| dc.offer_all(&mut cx.roster()));
     }
 
     fn confirm_join(&mut self, result: &Envelope, is_dc: bool) {
@@ -295,7 +297,7 @@ impl Controld {
 
     fn become_idle(&mut self) {
         let State::Dc(dc) = &self.state else { return };
-        let recheck_at = dc.recheck_at(&self.cx);
+        let recheck_at = dc.recheck_at(&self.cx.io, &self.cx.view);
         let awaits_retry = dc.fencing_retry.deadline().is_some();
         self.enter_phase(Phase::Idle { recheck_at }, "I_TE_SUCCESS");
         self.cx.candidacy.reset_dc_timeouts();

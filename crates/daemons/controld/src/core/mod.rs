@@ -161,8 +161,8 @@ impl Controld {
                 None => {
                     let outputs = self.cx.io.output_count();
                     if let Some(dc) = self.state.dc().filter(|_| self.quorum_known) {
-                        dc.advance(&mut self.cx);
-                        dc.query_when_settled(&mut self.cx);
+                        dc.advance(&mut self.cx.dispatcher());
+                        dc.query_when_settled(&mut self.cx.planner());
                     }
                     self.exit_when_idle();
                     if !self.cx.io.has_internal() && outputs == self.cx.io.output_count() {

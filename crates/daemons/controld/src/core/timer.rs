@@ -5,7 +5,6 @@
 //! are in [`super::options`].
 
 use super::Controld;
-use super::dc::Dc;
 use super::state::State;
 use election::Election;
 use model::Instant;
@@ -207,7 +206,7 @@ impl Controld {
             Timer::TransitionBackoff => self.as_dc(|dc, _| dc.backoff.expire(now.instant)),
             Timer::FailCount => self.as_dc(|dc, _| dc.fail_counts.expire()),
             Timer::TransitionDelay => self.as_dc(|dc, _| dc.end_delay()),
-            Timer::FencingRetry => self.as_dc(Dc::retry_fencing),
+            Timer::FencingRetry => self.as_dc(|dc, cx| dc.retry_fencing(&mut cx.io)),
             Timer::QuorumGained => self.as_dc(|dc, cx| dc.restart(&mut cx.io, "Quorum gained", None)),
             Timer::HoldLease => self.as_dc(|dc, cx| {
                 dc.holds.clear_deadline();

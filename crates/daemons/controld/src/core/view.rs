@@ -39,6 +39,8 @@ pub(super) struct View {
     pub shutting_down: bool,
     /// This controller has completed a join.
     pub has_joined: bool,
+    /// The number of the last join that this node led.
+    pub join_id: i32,
     pub park_due: ParkDue,
 }
 
@@ -57,6 +59,7 @@ impl View {
             state: StateName::Starting,
             shutting_down: false,
             has_joined: false,
+            join_id: 0,
             park_due: ParkDue::default(),
         }
     }

@@ -55,8 +55,8 @@ impl Controld {
             self.cx.io.raise_first(Signal::Election);
         }
         if let Some(dc) = self.state.dc() {
-            correct_quorum(&mut self.cx);
-            dc.cib_changed(&mut self.cx, notification, diff);
+            correct_quorum(&mut self.cx.cib());
+            dc.cib_changed(&mut self.cx.result_recorder(), notification, diff);
         }
     }
 
@@ -84,11 +84,15 @@ impl Controld {
             (Purpose::RemoteState { node }, _) => cx.connections().node_state_read(&node, &reply),
             (Purpose::Generation { join_id }, _) => cx.follower().send_request(&join_id, &reply),
             (Purpose::History { operation }, _) => self.history_recorded(&operation, &reply),
-            (Purpose::Schedule, Some(dc)) => dc.invoke_scheduler(cx, reply),
-            (Purpose::Migration(key), Some(dc)) => dc.migration_recorded(cx, &key, rc.is_ok()),
-            (Purpose::Sync { from }, Some(dc)) => dc.synced(cx, &from, rc),
-            (Purpose::Expectations, Some(dc)) => dc.read_expectations(cx, &reply),
-            (Purpose::JoinHistory { node }, Some(dc)) => dc.history_written(cx, &node, &reply),
+            (Purpose::Schedule, Some(dc)) => dc.invoke_scheduler(&mut cx.planner(), reply),
+            (Purpose::Migration(key), Some(dc)) => {
+                dc.migration_recorded(&mut cx.dispatcher(), &key, rc.is_ok())
+            }
+            (Purpose::Sync { from }, Some(dc)) => dc.synced(&mut cx.roster(), &from, rc),
+            (Purpose::Expectations, Some(dc)) => dc.read_expectations(&mut cx.roster(), &reply),
+            (Purpose::JoinHistory { node }, Some(dc)) => {
+                dc.history_written(&mut cx.io, &cx.view, &node, &reply)
+            }
             (Purpose::NodeUpdate | Purpose::Quorum | Purpose::Takeover, _) if !rc.is_ok() => {
                 cx.io.raise(Signal::Error(format!("Update {call} of the CIB failed: {}", rc.text())));
             }

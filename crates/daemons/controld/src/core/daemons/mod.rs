@@ -61,7 +61,7 @@ impl Controld {
                 cx.io.log(Level::Error, "Lost fencer connection (will attempt to reconnect)");
                 let calls = cx.fencer.disconnected();
                 if let Some(dc) = self.state.dc() {
-                    dc.fencer_lost(cx, calls);
+                    dc.fencer_lost(&mut cx.io, &cx.view, &cx.fencer, calls);
                 }
             }
             Service::Attrd => cx.attrd.disconnected(),
@@ -106,7 +106,7 @@ impl Controld {
                 if let Some(call) = self.cx.fencer.take_call(reply.call_id) {
                     self.fencing_answered(reply.call_id, &call, &reply.result);
                 } else if let Some(dc) = self.state.dc() {
-                    dc.device_checks.answered(&mut self.cx, &reply, message);
+                    dc.device_checks.answered(&mut self.cx.io, &self.cx.view, &reply, message);
                 }
             }
             Some(Event::Timeout { call_id, timeout_s }) => {
@@ -128,7 +128,7 @@ impl Controld {
 
     fn fencing_answered(&mut self, id: i32, call: &FenceCall, result: &ActionResult) {
         match self.state.dc() {
-            Some(dc) => dc.fencing_answered(&mut self.cx, id, call, result),
+            Some(dc) => dc.fencing_answered(&mut self.cx.node_recorder(), id, call, result),
             None => {
                 let text = format!("Result of fence operation {id}: {} | key={}", describe(result), call.key);
                 self.cx.io.log(Level::Notice, text);

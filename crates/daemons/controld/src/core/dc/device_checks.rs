@@ -5,8 +5,9 @@
 //! devices for its status after each failure. One that answered both before and after an attempt was within reach, and may have
 //! acted. A single answer shows only that the device is back.
 
-use crate::core::Context;
+use crate::core::daemons::Fencer;
 use crate::core::timer::{DEVICE_CHECK_TIMEOUT, FENCER_TIMEOUT_MARGIN, FENCING_BOOT_PAUSE};
+use crate::core::{Io, View};
 use messages::core::{Level, Service};
 use messages::fencer::{Command, QueryReply, Reply, Request, SupportFlags, WATCHDOG_ID};
 use model::{ExecStatus, Flaw, Instant, flaw};
@@ -52,31 +53,31 @@ pub(in crate::core) struct DeviceChecks {
 
 impl DeviceChecks {
     /// Begins the check of a target whose failure has just been counted.
-    pub(super) fn begin(&mut self, cx: &mut Context, target: &str) {
-        if !cx.fencer.is_connected() || flaw::has(Flaw::RetryResetsBootingNode) {
+    pub(super) fn begin(&mut self, io: &mut Io, fencer: &Fencer, target: &str) {
+        if !fencer.is_connected() || flaw::has(Flaw::RetryResetsBootingNode) {
             return;
         }
-        let failure = cx.fencer.failures.of(target).map_or(0, |series| series.count);
+        let failure = fencer.failures.of(target).map_or(0, |series| series.count);
         let was_in_reach = self.by_target.get(target).is_some_and(|last| {
             matches!(last.progress, Progress::Answered) && last.failure.checked_add(1) == Some(failure)
         });
         let query = Request::Query { target: Some(target.to_owned()), action: Some("reboot".to_owned()) };
-        let progress = Progress::Listing { call: ask(cx, query), deadline: answer_due(cx) };
-        let check = Check { failure, failed_at: cx.io.now.instant, was_in_reach, progress };
+        let progress = Progress::Listing { call: ask(io, query), deadline: answer_due(io) };
+        let check = Check { failure, failed_at: io.now.instant, was_in_reach, progress };
         self.by_target.insert(target.to_owned(), check);
     }
 
     /// Handles a reply of the fencer, if it belongs to a check.
-    pub fn answered(&mut self, cx: &mut Context, reply: &Reply, message: &Element) {
+    pub fn answered(&mut self, io: &mut Io, view: &View, reply: &Reply, message: &Element) {
         for (target, check) in &mut self.by_target {
-            let Some(next) = check.progress.after(cx, target, reply, message) else { continue };
+            let Some(next) = check.progress.after(io, view, target, reply, message) else { continue };
             if matches!(next, Progress::Answered) && check.was_in_reach {
                 self.boot_deadline = self.boot_deadline.max(Some(check.failed_at + FENCING_BOOT_PAUSE));
                 let text = format!(
                     "Postponing the next attempt to fence {target} by {} minutes: its device may have reset it despite the failure",
                     FENCING_BOOT_PAUSE.as_secs() / 60
                 );
-                cx.io.log(Level::Warning, text);
+                io.log(Level::Warning, text);
             }
             check.progress = next;
         }
@@ -117,14 +118,15 @@ impl Progress {
     /// Returns the next state, if a reply leads to one.
     fn after(
         &mut self,
-        cx: &mut Context,
+        io: &mut Io,
+        view: &View,
         target: &str,
         reply: &Reply,
         message: &Element,
     ) -> Option<Progress> {
         match self {
             Progress::Listing { call, .. } if *call == reply.call_id => {
-                Some(ask_devices(cx, target, message))
+                Some(ask_devices(io, view, target, message))
             }
             Progress::Asking { calls, .. } if calls.contains(&reply.call_id) => {
                 calls.remove(&reply.call_id);
@@ -140,30 +142,30 @@ impl Progress {
 }
 
 /// Asks the devices that the fencer has listed.
-fn ask_devices(cx: &mut Context, target: &str, listing: &Element) -> Progress {
+fn ask_devices(io: &mut Io, view: &View, target: &str, listing: &Element) -> Progress {
     let devices = QueryReply::from_xml(listing).map(|reply| reply.devices).unwrap_or_default();
-    if devices.is_empty() && cx.view.options.watchdog_timeout.is_none() {
+    if devices.is_empty() && view.options.watchdog_timeout.is_none() {
         // Only another node can use the device, so nothing shows that it has not acted. A watchdog resets no node that is booting.
         return Progress::Answered;
     }
-    let host = cx.view.local_name().to_string();
+    let host = view.local_name().to_string();
     let mut calls = BTreeSet::new();
     for device in devices.into_iter().filter(|device| device.id != WATCHDOG_ID) {
         let action = if device.flags.has(SupportFlags::STATUS) { "status" } else { "monitor" }.to_owned();
         let (host, target) = (host.clone(), target.to_owned());
-        calls.insert(ask(cx, Request::Rehearse { host, device: device.id, action, target }));
+        calls.insert(ask(io, Request::Rehearse { host, device: device.id, action, target }));
     }
-    if calls.is_empty() { Progress::Unanswered } else { Progress::Asking { calls, deadline: answer_due(cx) } }
+    if calls.is_empty() { Progress::Unanswered } else { Progress::Asking { calls, deadline: answer_due(io) } }
 }
 
 /// Sends a request whose reply comes as an event, and returns the call's number.
-fn ask(cx: &mut Context, request: Request) -> i32 {
-    let call = cx.io.next_call();
+fn ask(io: &mut Io, request: Request) -> i32 {
+    let call = io.next_call();
     let timeout_s = u32::try_from(DEVICE_CHECK_TIMEOUT.as_secs()).unwrap_or(u32::MAX);
-    cx.io.call_numbered(Service::Fenced, call, false, Command::new(request, call, 0, timeout_s).to_xml());
+    io.call_numbered(Service::Fenced, call, false, Command::new(request, call, 0, timeout_s).to_xml());
     call
 }
 
-fn answer_due(cx: &Context) -> Instant {
-    cx.io.now.instant + DEVICE_CHECK_TIMEOUT + FENCER_TIMEOUT_MARGIN
+fn answer_due(io: &Io) -> Instant {
+    io.now.instant + DEVICE_CHECK_TIMEOUT + FENCER_TIMEOUT_MARGIN
 }

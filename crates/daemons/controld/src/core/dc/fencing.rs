@@ -2,10 +2,12 @@
 //! The DC's fencing actions: the request to the fencer, and its result.
 
 use super::{Dc, parking};
-use crate::core::Context;
+use crate::core::context::{Dispatcher, NodeRecorder};
+use crate::core::daemons::Fencer;
 use crate::core::daemons::{Attribute, FenceCall, describe};
 use crate::core::liveness::{JoinPhase, NodeId, Peer};
 use crate::core::timer::FENCER_TIMEOUT_MARGIN;
+use crate::core::{Io, View};
 use graph::Action;
 use graph::walk::Next;
 use messages::core::Level;
@@ -16,7 +18,12 @@ use std::time::Duration;
 
 impl Dc {
     /// Requests a fencing action. Returns false if it names no target or no operation.
-    pub(super) fn run_fencing(&mut self, cx: &mut Context, key: &TransitionKey, action: &Action) -> bool {
+    pub(super) fn run_fencing(
+        &mut self,
+        cx: &mut Dispatcher<'_>,
+        key: &TransitionKey,
+        action: &Action,
+    ) -> bool {
         let (Some(node), Some(operation)) = (&action.identity.node, action.meta("stonith_action")) else {
             return false;
         };
@@ -32,7 +39,7 @@ impl Dc {
             node.name
         );
         cx.io.log(Level::Notice, text);
-        let failure = parking::count_fencing(cx, &node.id, action)
+        let failure = parking::count_fencing(&mut cx.cib(), &node.id, action)
             .map(|series| format!("{} failed there", series.resource));
         let verdict = self.fence_reasons.get(&NodeId::from(&*node.id)).filter(|_| operation != "on");
         let reason = verdict.map(ToString::to_string).or(failure);
@@ -61,12 +68,18 @@ impl Dc {
             deadline: now + Duration::from_secs(limit_s) + FENCER_TIMEOUT_MARGIN,
             is_notified: false,
         };
-        cx.fencer.request(&mut cx.io, command, call);
+        cx.fencer.request(cx.io, command, call);
         true
     }
 
     /// Handles the fencer's reply to the call with this ID.
-    pub fn fencing_answered(&mut self, cx: &mut Context, id: i32, call: &FenceCall, result: &ActionResult) {
+    pub fn fencing_answered(
+        &mut self,
+        cx: &mut NodeRecorder<'_>,
+        id: i32,
+        call: &FenceCall,
+        result: &ActionResult,
+    ) {
         let (key, target) = (&call.key, call.target.as_str());
         if self.transitions.walk(key).is_none() {
             let text = format!("Ignoring fence operation {id} result: Not from current transition");
@@ -81,7 +94,7 @@ impl Dc {
         // Without a device an immediate retry is pointless.
         let next = if result.status == ExecStatus::NoFenceDevice {
             let retries = cx.fencer.failures.of(target).map_or(0, |series| series.count.saturating_sub(1));
-            let then = match self.fencing_retry.schedule(cx, call.requested_at, retries) {
+            let then = match self.fencing_retry.schedule(cx.io, cx.view, call.requested_at, retries) {
                 Some(pause) => retrying(pause),
                 None => "giving up for now".to_owned(),
             };
@@ -89,40 +102,42 @@ impl Dc {
             Next::Wait
         } else {
             cx.io.log(Level::Notice, format!("{failure} (aborting transition)"));
-            let next = self.next_after_failure(cx, Some(target), call.requested_at);
-            if next == Next::Wait && self.fencing_retry.deadline().is_some() && self.may_be_booting(cx, call)
+            let next = self.next_after_failure(cx.io, cx.view, cx.fencer, Some(target), call.requested_at);
+            if next == Next::Wait
+                && self.fencing_retry.deadline().is_some()
+                && self.may_be_booting(cx.view, call)
             {
-                self.device_checks.begin(cx, target);
+                self.device_checks.begin(cx.io, cx.fencer, target);
             }
             next
         };
-        self.abort_for_fencing_failure(cx, next);
+        self.abort_for_fencing_failure(cx.io, next);
         self.confirm(key, false);
     }
 
     /// Whether a failed call was a reboot, and its target is not known to be up.
-    fn may_be_booting(&self, cx: &Context, call: &FenceCall) -> bool {
+    fn may_be_booting(&self, view: &View, call: &FenceCall) -> bool {
         let action = self.transitions.walk(&call.key).and_then(|walk| walk.action(call.key.action));
         action.is_some_and(|action| action.meta("stonith_action") == Some("reboot"))
-            && !cx.view.peers.by_name(&call.target).is_some_and(Peer::is_member)
+            && !view.peers.by_name(&call.target).is_some_and(Peer::is_member)
     }
 
     /// Fails the calls that were open when the fencer exited.
-    pub fn fencer_lost(&mut self, cx: &mut Context, mut calls: Vec<FenceCall>) {
+    pub fn fencer_lost(&mut self, io: &mut Io, view: &View, fencer: &Fencer, mut calls: Vec<FenceCall>) {
         self.device_checks.fencer_lost();
         calls.retain(|call| self.transitions.walk(&call.key).is_some());
         for FenceCall { key, target, .. } in &calls {
             let text = format!("Failing action {} (fencing of {target}): fencer terminated", key.action);
-            cx.io.log(Level::Notice, text);
+            io.log(Level::Notice, text);
             self.confirm(key, false);
         }
         if !calls.is_empty() {
-            let next = self.next_after_failure(cx, None, cx.io.now.instant);
-            self.abort_for_fencing_failure(cx, next);
+            let next = self.next_after_failure(io, view, fencer, None, io.now.instant);
+            self.abort_for_fencing_failure(io, next);
         }
     }
 
-    fn fencing_succeeded(&mut self, cx: &mut Context, call: &FenceCall) {
+    fn fencing_succeeded(&mut self, cx: &mut NodeRecorder<'_>, call: &FenceCall) {
         let action = self.transitions.walk(&call.key).and_then(|walk| walk.action(call.key.action));
         let Some(action) = action.cloned() else { return };
         if !self.confirm(&call.key, true) {
@@ -144,17 +159,26 @@ impl Dc {
     }
 
     /// Decides whether an attempt that began at `began` is repeated at once. After `fencing-max-attempts` failures it is not.
-    fn next_after_failure(&mut self, cx: &mut Context, target: Option<&str>, began: Instant) -> Next {
-        let limit = cx.view.options.fencing_max_attempts;
-        let Some((name, count)) = cx.fencer.failures.exhausted(target, limit) else { return Next::Restart };
-        let then =
-            self.fencing_retry.schedule(cx, began, count - limit).map_or("giving up".to_owned(), retrying);
-        cx.io.log(Level::Warning, format!("Too many failures ({count}) to fence {name}, {then}"));
+    fn next_after_failure(
+        &mut self,
+        io: &mut Io,
+        view: &View,
+        fencer: &Fencer,
+        target: Option<&str>,
+        began: Instant,
+    ) -> Next {
+        let limit = view.options.fencing_max_attempts;
+        let Some((name, count)) = fencer.failures.exhausted(target, limit) else { return Next::Restart };
+        let then = self
+            .fencing_retry
+            .schedule(io, view, began, count - limit)
+            .map_or("giving up".to_owned(), retrying);
+        io.log(Level::Warning, format!("Too many failures ({count}) to fence {name}, {then}"));
         Next::Wait
     }
 
-    fn abort_for_fencing_failure(&mut self, cx: &mut Context, next: Next) {
-        self.abort(&mut cx.io, Score::INFINITY.value(), next, "Stonith failed", None);
+    fn abort_for_fencing_failure(&mut self, io: &mut Io, next: Next) {
+        self.abort(io, Score::INFINITY.value(), next, "Stonith failed", None);
     }
 }
 

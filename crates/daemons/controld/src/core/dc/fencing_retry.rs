@@ -2,8 +2,9 @@
 //! The retries of fencing that has failed too often to be repeated at once (rule F6).
 
 use super::{Dc, Phase};
-use crate::core::Context;
+use crate::core::daemons::Fencer;
 use crate::core::timer::{FENCING_RETRY_MIN, FENCING_RETRY_PAUSE_MIN};
+use crate::core::{Io, View};
 use model::{Flaw, Instant, flaw};
 use std::time::Duration;
 
@@ -32,9 +33,15 @@ impl FencingRetry {
 
     /// Schedules the retry of an attempt that began at `began`, after so many earlier retries. Returns the time until then; `None`
     /// if retries are turned off.
-    pub(super) fn schedule(&mut self, cx: &Context, began: Instant, retries: u32) -> Option<Duration> {
-        let longest = cx.view.options.fencing_retry_interval.filter(|_| !flaw::has(Flaw::FencingGivesUp))?;
-        let now = cx.io.now.instant;
+    pub(super) fn schedule(
+        &mut self,
+        io: &Io,
+        view: &View,
+        began: Instant,
+        retries: u32,
+    ) -> Option<Duration> {
+        let longest = view.options.fencing_retry_interval.filter(|_| !flaw::has(Flaw::FencingGivesUp))?;
+        let now = io.now.instant;
         let pause = FENCING_RETRY_MIN.saturating_mul(1 << retries.min(20)).min(longest);
         let at = (began + pause).max(now + FENCING_RETRY_PAUSE_MIN);
         // One scheduler run serves all targets.
@@ -78,20 +85,20 @@ impl Dc {
     }
 
     /// Runs the scheduler, which asks for the fencing again if it is still needed.
-    pub fn retry_fencing(&mut self, cx: &mut Context) {
+    pub fn retry_fencing(&mut self, io: &mut Io) {
         let is_idle = matches!(self.phase, Phase::Idle { .. });
-        self.restart(&mut cx.io, "Fencing retry", None);
+        self.restart(io, "Fencing retry", None);
         self.fencing_retry = if is_idle { FencingRetry::Scheduling } else { FencingRetry::None };
     }
 
     /// Returns the fencings of the latest plan whose last attempt has failed.
-    pub fn failed_fencings(&self, cx: &Context) -> Vec<FailedFencing> {
+    pub fn failed_fencings(&self, fencer: &Fencer) -> Vec<FailedFencing> {
         let actions = self.transitions.latest().into_iter().flat_map(|latest| latest.walk.actions());
         let failed = actions.filter(|(action, _)| action.is_fencing()).filter_map(|(action, _)| {
             let target = &action.identity.node.as_ref()?.name;
-            let series = cx.fencer.failures.of(target)?;
+            let series = fencer.failures.of(target)?;
             let next = match self.fencing_retry.deadline() {
-                _ if cx.fencer.has_call(target) => NextAttempt::InProgress,
+                _ if fencer.has_call(target) => NextAttempt::InProgress,
                 Some(at) => NextAttempt::At(self.device_checks.boot_deadline().map_or(at, |end| end.max(at))),
                 None if matches!(self.phase, Phase::Idle { .. }) => NextAttempt::GivenUp,
                 None => NextAttempt::InProgress,

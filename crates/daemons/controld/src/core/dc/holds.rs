@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Ends the holds of operations whose worker is lost, by this node's monotonic clock alone (rule O1).
 
-use crate::core::Context;
+use crate::core::context::CibClient;
 use crate::core::daemons::Purpose;
 use crate::core::timer::DATED_HOLD_LEASE;
 use merge::hold;
@@ -30,7 +30,7 @@ impl Holds {
     }
 
     /// Deletes the expired holds from the CIB and from the scheduler's copy, in which the others lose their dates.
-    pub fn review(&mut self, cx: &mut Context, cib: &mut Element) {
+    pub fn review(&mut self, cx: &mut CibClient<'_>, cib: &mut Element) {
         if flaw::has(Flaw::HoldsEndByDate) {
             return;
         }
@@ -42,11 +42,11 @@ impl Holds {
                 let Some(id) = hold.id().filter(|id| expired.contains(*id)) else { continue };
                 cx.io.log(Level::Warning, format!("Deleting {id}: its operation no longer renews it"));
                 let section = if hold.name() == "rsc_location" { "constraints" } else { "nodes" };
-                cx.cib().delete(section, hold.without_children(), Purpose::Erase { what: id.to_owned() });
+                cx.delete(section, hold.without_children(), Purpose::Erase { what: id.to_owned() });
             }
             // After the deletion, since these may have had the same IDs in the holds.
             for node in new_attributes(cib, &released) {
-                cx.cib().modify("nodes", node, Purpose::Unimportant);
+                cx.modify("nodes", node, Purpose::Unimportant);
             }
         }
         *cib = released;

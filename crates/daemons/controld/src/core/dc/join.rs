@@ -2,10 +2,11 @@
 //! The DC's side of the join: offers, requests, the sync of the best CIB, and every node's history (rules J1 and J2).
 
 use super::{Dc, Phase};
+use crate::core::context::{CibClient, NodeRecorder, Roster};
 use crate::core::daemons::{CibReply, ParkMark, Purpose};
 use crate::core::liveness::{Event, Fields, JoinPhase, JoinReports, Peer, Peers};
 use crate::core::state::Signal;
-use crate::core::{Context, Io, View};
+use crate::core::{Io, View};
 use graph::walk::Next;
 use messages::cib::{CibMetadata, best_cib};
 use messages::controller::Envelope;
@@ -91,9 +92,9 @@ impl Join {
 
 impl Dc {
     /// Begins a new join, in which every node has to take part.
-    pub fn offer_all(&mut self, cx: &mut Context) {
-        cx.join_id = cx.join_id.wrapping_add(1).max(1);
-        cx.io.log(Level::Debug, format!("Starting new join round join-{}", cx.join_id));
+    pub fn offer_all(&mut self, cx: &mut Roster<'_>) {
+        cx.view.join_id = cx.view.join_id.wrapping_add(1).max(1);
+        cx.io.log(Level::Debug, format!("Starting new join round join-{}", cx.view.join_id));
         cx.view.peers.apply_where(|_| true, Event::JoinReset);
         self.join.best = None;
         self.join.candidates.clear();
@@ -101,97 +102,98 @@ impl Dc {
         self.join.have_cib = false;
         cx.cib.forget_syncs();
         cx.view.dc = None;
-        for name in names(cx) {
-            self.offer(cx, &name, false);
+        for name in names(cx.view) {
+            self.offer(cx.io, cx.view, &name, false);
         }
-        log_outstanding(cx);
+        log_outstanding(cx.io, cx.view);
     }
 
     /// Makes an offer to the node that has announced itself, or else to all nodes that have none.
-    pub fn offer_one(&mut self, cx: &mut Context, announced: Option<&str>) {
+    pub fn offer_one(&mut self, io: &mut Io, view: &mut View, announced: Option<&str>) {
         let Some(announced) = announced else {
             let text = format!(
                 "Making join-{} offers to any unconfirmed nodes because an unknown node joined",
-                cx.join_id
+                view.join_id
             );
-            cx.io.log(Level::Info, text);
+            io.log(Level::Info, text);
             let is_new = |peer: &Peer| peer.is_active() && peer.join() == JoinPhase::None;
-            let has_new = cx.view.peers.iter().any(|peer| !cx.view.is_local(peer.name()) && is_new(peer));
-            for name in names(cx) {
-                let again = has_new && self.join.must_report_again(&cx.view, &name);
-                self.offer(cx, &name, !again);
+            let has_new = view.peers.iter().any(|peer| !view.is_local(peer.name()) && is_new(peer));
+            for name in names(view) {
+                let again = has_new && self.join.must_report_again(view, &name);
+                self.offer(io, view, &name, !again);
             }
-            self.check_join(&mut cx.io, &cx.view.peers);
+            self.check_join(io, &view.peers);
             return;
         };
-        self.offer(cx, announced, false);
-        for name in names(cx).iter().filter(|name| !name.eq_ignore_ascii_case(announced)) {
-            if self.join.must_report_again(&cx.view, name) {
-                self.offer(cx, name, false);
+        self.offer(io, view, announced, false);
+        for name in names(view).iter().filter(|name| !name.eq_ignore_ascii_case(announced)) {
+            if self.join.must_report_again(view, name) {
+                self.offer(io, view, name, false);
             }
         }
-        self.restart(&mut cx.io, "Node join", None);
-        log_outstanding(cx);
+        self.restart(io, "Node join", None);
+        log_outstanding(io, view);
     }
 
-    fn offer(&mut self, cx: &mut Context, name: &str, only_new: bool) {
-        let (id, generation) = (cx.join_id, cx.view.peers.generation());
-        let Some(peer) = cx.view.peers.by_name(name) else { return };
+    fn offer(&mut self, io: &mut Io, view: &mut View, name: &str, only_new: bool) {
+        let (id, generation) = (view.join_id, view.peers.generation());
+        let Some(peer) = view.peers.by_name(name) else { return };
         if !peer.is_active() {
-            return cx.io.log(Level::Info, format!("Not making join-{id} offer to inactive node {name}"));
+            return io.log(Level::Info, format!("Not making join-{id} offer to inactive node {name}"));
         }
         if std::mem::replace(&mut self.join.membership, generation) != generation {
-            cx.io.log(Level::Info, format!("Making join-{id} offers based on membership event {generation}"));
+            io.log(Level::Info, format!("Making join-{id} offers based on membership event {generation}"));
         }
         if only_new && peer.join() > JoinPhase::None {
             let text =
                 format!("Not making join-{id} offer to already known node {name} ({})", peer.join().as_str());
-            return cx.io.log(Level::Info, text);
+            return io.log(Level::Info, text);
         }
-        cx.io.log(Level::Info, format!("Sending join-{id} offer to {name}"));
-        let offer = join_message(cx, "join_offer", name).with_extra("crm_feature_set", cx.view.feature_set());
-        cx.io.send(&offer, "join_make_offer");
-        cx.view.peers.apply(name, Event::JoinOffered);
+        io.log(Level::Info, format!("Sending join-{id} offer to {name}"));
+        let offer =
+            join_message(io, view, "join_offer", name).with_extra("crm_feature_set", view.feature_set());
+        io.send(&offer, "join_make_offer");
+        view.peers.apply(name, Event::JoinOffered);
     }
 
     /// Whether a request repeats one that was accepted. A node answers each of several offers, and one acknowledgement serves all.
-    pub fn is_repeated_request(cx: &mut Context, request: &Envelope) -> bool {
-        let (from, id) = (request.src.as_deref().unwrap_or_default(), cx.join_id);
+    pub fn is_repeated_request(io: &mut Io, view: &View, request: &Envelope) -> bool {
+        let (from, id) = (request.src.as_deref().unwrap_or_default(), view.join_id);
         let is_repeated = request.extra("join_id") == Some(id.to_string().as_str())
-            && cx.view.peers.join_phase(from) >= JoinPhase::Integrated;
+            && view.peers.join_phase(from) >= JoinPhase::Integrated;
         if is_repeated {
-            cx.io.log(Level::Debug, format!("Ignoring repeated join-{id} request from {from}"));
+            io.log(Level::Debug, format!("Ignoring repeated join-{id} request from {from}"));
         }
         is_repeated
     }
 
     /// Handles `join_request`.
-    pub fn process_request(&mut self, cx: &mut Context, request: &Envelope) {
-        let (id, Some(from)) = (cx.join_id, request.src.as_deref()) else { return };
+    pub fn process_request(&mut self, io: &mut Io, view: &mut View, request: &Envelope) {
+        let (id, Some(from)) = (view.join_id, request.src.as_deref()) else { return };
         let requested = request.extra("join_id").unwrap_or("?");
         if requested != id.to_string() {
             let text = format!("Ignoring join-{requested} request from {from} because we are on join-{id}");
-            cx.io.log(Level::Debug, text);
-            self.check_join(&mut cx.io, &cx.view.peers);
+            io.log(Level::Debug, text);
+            self.check_join(io, &view.peers);
             return;
         }
-        if let Some(reason) = self.join.reason_to_reject(&cx.view, from, request) {
+        if let Some(reason) = self.join.reason_to_reject(view, from, request) {
             let text =
                 format!("Rejecting join-{id} request from node {from} {reason} | ref={}", request.reference);
-            cx.io.log(Level::Error, text);
-            cx.view.observe(&mut cx.io, from, Event::JoinRejected);
+            io.log(Level::Error, text);
+            view.observe(io, from, Event::JoinRejected);
         } else {
-            cx.io.log(Level::Debug, format!("Accepting join-{id} request from {from}"));
+            io.log(Level::Debug, format!("Accepting join-{id} request from {from}"));
             if let Some(version) = &request.payload {
                 let text =
                     format!("CIB of {from} in join-{id}: {}{}", numbers(version), CibMetadata::of(version));
-                cx.io.log(Level::Debug, text);
-                self.join.consider(from, version, &cx.view.local_name());
+                io.log(Level::Debug, text);
+                self.join.consider(from, version, &view.local_name());
             }
-            cx.view.observe(&mut cx.io, from, Event::JoinAccepted);
+            view.observe(io, from, Event::JoinAccepted);
         }
-        if !self.check_join(&mut cx.io, &cx.view.peers) {
-            log_outstanding(cx);
+        if !self.check_join(io, &view.peers) {
+            log_outstanding(io, view);
         }
     }
 
@@ -224,7 +226,7 @@ impl Dc {
     }
 
     /// Restarts the join if a lost node had the best CIB, and the DC has not received it.
-    pub fn restart_join_without(&mut self, cx: &mut Context, name: &str) {
+    pub fn restart_join_without(&mut self, cx: &mut CibClient<'_>, name: &str) {
         self.join.drop_candidate(name);
         if self.phase.is_joining() && !self.join.have_cib && self.join.is_best(name) {
             self.join.best = None;
@@ -234,16 +236,16 @@ impl Dc {
     }
 
     /// Syncs the best CIB to all nodes, once all requests are in.
-    pub fn finalize(&mut self, cx: &mut Context) {
-        let (id, peers) = (cx.join_id, &cx.view.peers);
+    pub fn finalize(&mut self, cx: &mut CibClient<'_>) {
+        let (id, peers) = (cx.view.join_id, &cx.view.peers);
         if peers.count(JoinPhase::Welcomed) > 0 {
             return;
         }
         let count = peers.count(JoinPhase::Integrated) + peers.count(JoinPhase::Nack);
         if count == 0 {
             cx.io.log(Level::Debug, format!("Finalization not needed for join-{id} at the current time"));
-            self.shorten_finalization(cx);
-            self.check_join(&mut cx.io, &cx.view.peers);
+            self.shorten_finalization(cx.io, cx.view);
+            self.check_join(cx.io, &cx.view.peers);
             return;
         }
         // Without a best CIB the join is about to restart.
@@ -258,14 +260,14 @@ impl Dc {
         }
         self.join.have_cib = is_own;
         if !self.transitions.allow_join(cx.io.now.instant, &cx.view.options) {
-            self.abort(&mut cx.io, Score::INFINITY.value(), Next::Wait, "Peer halt", None);
+            self.abort(cx.io, Score::INFINITY.value(), Next::Wait, "Peer halt", None);
             cx.io
                 .log(Level::Warning, format!("Delaying join-{id} finalization while transition in progress"));
             if let Phase::FinalizeJoin { stalled, .. } = &mut self.phase
                 && !std::mem::replace(stalled, true)
             {
                 // The wait can take minutes, and configuration changes are only safe in a CIB that all nodes share.
-                cx.cib().sync_from(&from);
+                cx.sync_from(&from);
             }
             return;
         }
@@ -278,12 +280,12 @@ impl Dc {
             attr("crm_feature_set")
         );
         cx.io.log(Level::Notice, text);
-        cx.cib().sync_from(&from);
+        cx.sync_from(&from);
     }
 
     /// Handles the result of that sync.
-    pub fn synced(&mut self, cx: &mut Context, from: &str, rc: LegacyRc) {
-        let id = cx.join_id;
+    pub fn synced(&mut self, cx: &mut Roster<'_>, from: &str, rc: LegacyRc) {
+        let id = cx.view.join_id;
         if !rc.is_ok() {
             let level = if rc == LegacyRc::OLD_DATA { Level::Warning } else { Level::Error };
             cx.io.log(level, format!("Could not sync CIB from {from} in join-{id}: {}", rc.text()));
@@ -304,23 +306,23 @@ impl Dc {
         }
         self.join.have_cib = true;
         cx.cib().query_status(Purpose::Expectations);
-        self.shorten_finalization(cx);
-        if !self.check_join(&mut cx.io, &cx.view.peers) {
-            for name in names(cx) {
+        self.shorten_finalization(cx.io, cx.view);
+        if !self.check_join(cx.io, &cx.view.peers) {
+            for name in names(cx.view) {
                 acknowledge(cx, &name);
             }
         }
     }
 
     /// After the sync only the nodes' confirmations are missing, and they have nothing to wait for.
-    fn shorten_finalization(&mut self, cx: &Context) {
+    fn shorten_finalization(&mut self, io: &Io, view: &View) {
         if let Phase::FinalizeJoin { deadline, .. } = &mut self.phase {
-            *deadline = (cx.io.now.instant + cx.view.options.join_integration_timeout).min(*deadline);
+            *deadline = (io.now.instant + view.options.join_integration_timeout).min(*deadline);
         }
     }
 
     /// Handles `join_confirm`: the node's history replaces the CIB's, except for shutdown locks.
-    pub fn process_confirmation(cx: &mut Context, confirmation: &Envelope) {
+    pub fn process_confirmation(cx: &mut NodeRecorder<'_>, confirmation: &Envelope) {
         let Some(from) = confirmation.src.as_deref() else { return };
         let (phase, id) = (cx.view.peers.join_phase(from), confirmation.extra("join_id").unwrap_or("?"));
         if phase != JoinPhase::Finalized {
@@ -330,17 +332,17 @@ impl Dc {
             );
             return cx.io.log(Level::Info, text);
         }
-        if id != cx.join_id.to_string() {
+        if id != cx.view.join_id.to_string() {
             let text = format!(
                 "Rejecting join-{id} confirmation from {from} because currently on join-{}",
-                cx.join_id
+                cx.view.join_id
             );
             cx.io.log(Level::Error, text);
             return cx.view.peers.apply(from, Event::JoinMismatched);
         }
         cx.view.peers.apply(from, Event::JoinConfirmed);
         cx.fencer.target_joined(from);
-        let own = if cx.view.is_local(from) { cx.executor.node_state(&cx.view) } else { None };
+        let own = if cx.view.is_local(from) { cx.executor.node_state(cx.view) } else { None };
         let state = own.or_else(|| confirmation.payload.clone()).filter(|state| state.name() == "node_state");
         let is_untouched = confirmation.extra("systole_untouched") == Some("true");
         let parked = if is_untouched { ParkMark::Keep } else { ParkMark::Erase };
@@ -351,21 +353,21 @@ impl Dc {
     }
 
     /// Handles the result of writing a node's history.
-    pub fn history_written(&mut self, cx: &mut Context, node: &str, reply: &CibReply) {
-        let update = format!("join-{} node history update for node {node}", cx.join_id);
+    pub fn history_written(&mut self, io: &mut Io, view: &View, node: &str, reply: &CibReply) {
+        let update = format!("join-{} node history update for node {node}", view.join_id);
         if reply.rc.is_ok() {
-            cx.io.log(Level::Debug, format!("{update} complete"));
-            self.check_join(&mut cx.io, &cx.view.peers);
+            io.log(Level::Debug, format!("{update} complete"));
+            self.check_join(io, &view.peers);
         } else {
             let text = format!("{update} failed: {}", reply.rc.text());
-            cx.io.log(Level::Critical, text.clone());
-            cx.io.raise(Signal::Error(text));
+            io.log(Level::Critical, text.clone());
+            io.raise(Signal::Error(text));
         }
     }
 
     /// Records the outcome of the join, and triggers the first transition.
-    pub fn complete_join(&mut self, cx: &mut Context) {
-        cx.io.log(Level::Debug, format!("join-{}: Complete", cx.join_id));
+    pub fn complete_join(&mut self, cx: &mut Roster<'_>) {
+        cx.io.log(Level::Debug, format!("join-{}: Complete", cx.view.join_id));
         cx.cib().write_nodes(Fields::ALL, "do_state_transition");
         cx.cib().write_cluster_name();
         let peers = &cx.view.peers;
@@ -389,12 +391,12 @@ impl Dc {
             }
         }
         self.write_quorum(cx, cx.view.peers.is_quorate());
-        self.restart(&mut cx.io, "Peer cancelled", None);
+        self.restart(cx.io, "Peer cancelled", None);
     }
 }
 
 /// Sends `join_ack_nack` to a node whose request was accepted or rejected.
-fn acknowledge(cx: &mut Context, name: &str) {
+fn acknowledge(cx: &mut Roster<'_>, name: &str) {
     let Some(peer) = cx.view.peers.by_name(name) else { return };
     let (phase, is_active) = (peer.join(), peer.is_active());
     let is_accepted = phase == JoinPhase::Integrated;
@@ -405,36 +407,36 @@ fn acknowledge(cx: &mut Context, name: &str) {
     cx.cib().create("nodes", entry, Purpose::NodeUpdate);
     if !is_active {
         // It will send another request when it is back; a rejection would only keep it down.
-        return cx.view.observe(&mut cx.io, name, Event::JoinAbandoned);
+        return cx.view.observe(cx.io, name, Event::JoinAbandoned);
     }
     let ids = |selects: fn(&Peer) -> bool| {
         let ids = cx.view.peers.iter().filter(|peer| selects(peer)).map(|peer| peer.id().to_string());
         ids.collect::<Vec<_>>().join(" ")
     };
     let (unresponsive, unobserved) = (ids(Peer::is_unresponsive), ids(Peer::is_unobserved));
-    let answer = join_message(cx, "join_ack_nack", name)
+    let answer = join_message(cx.io, cx.view, "join_ack_nack", name)
         .with_extra("join_ack_nack", is_accepted)
         .with_extra("dc-silent", unresponsive)
         .with_extra("dc-unwatched", unobserved);
     if is_accepted {
-        cx.view.observe(&mut cx.io, name, Event::JoinAcknowledged);
+        cx.view.observe(cx.io, name, Event::JoinAcknowledged);
     }
     cx.io.send(&answer, "finalize_join_for");
 }
 
-fn names(cx: &Context) -> Vec<Arc<str>> {
-    cx.view.peers.iter().map(|peer| Arc::clone(peer.name())).collect()
+fn names(view: &View) -> Vec<Arc<str>> {
+    view.peers.iter().map(|peer| Arc::clone(peer.name())).collect()
 }
 
-fn join_message(cx: &mut Context, task: &str, to: &str) -> Envelope {
-    let message = cx.io.request(task, "crmd", "dc").to_host(to);
-    message.with_extra("join_id", cx.join_id).with_extra("dc-leaving", cx.view.shutting_down)
+fn join_message(io: &mut Io, view: &View, task: &str, to: &str) -> Envelope {
+    let message = io.request(task, "crmd", "dc").to_host(to);
+    message.with_extra("join_id", view.join_id).with_extra("dc-leaving", view.shutting_down)
 }
 
-fn log_outstanding(cx: &mut Context) {
-    let (id, count) = (cx.join_id, cx.view.peers.count(JoinPhase::Welcomed));
+fn log_outstanding(io: &mut Io, view: &View) {
+    let (id, count) = (view.join_id, view.peers.count(JoinPhase::Welcomed));
     let plural = if count == 1 { "" } else { "s" };
-    cx.io.log(Level::Info, format!("Waiting on join-{id} requests from {count} outstanding node{plural}"));
+    io.log(Level::Info, format!("Waiting on join-{id} requests from {count} outstanding node{plural}"));
 }
 
 /// Formats a CIB version for the log.

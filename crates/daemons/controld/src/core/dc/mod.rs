@@ -26,11 +26,12 @@ mod transition;
 mod transition_uuid;
 mod transitions;
 
-use super::Context;
+use super::context::{CibClient, NodeRecorder, Roster};
 use super::daemons::Purpose;
 use super::liveness::{Event, NodeId};
 use super::state::StateName;
 use super::timer::STARTUP_GRACE;
+use super::{Io, View};
 use backoff::Backoff;
 use device_checks::DeviceChecks;
 use fail_counts::PendingFailCounts;
@@ -125,10 +126,10 @@ pub(super) struct Dc {
 }
 
 impl Dc {
-    pub fn new(cx: &mut Context) -> Dc {
-        cx.view.peers.cancel_grace();
+    pub fn new(io: &Io, view: &mut View) -> Dc {
+        view.peers.cancel_grace();
         Dc {
-            phase: Phase::Integration { deadline: cx.io.now.instant },
+            phase: Phase::Integration { deadline: io.now.instant },
             join: Join::default(),
             transitions: Transitions::default(),
             recheck_by: None,
@@ -154,7 +155,7 @@ impl Dc {
     }
 
     /// Prepares for the join after a won election.
-    pub fn take_over(&mut self, cx: &mut Context) {
+    pub fn take_over(&mut self, cx: &mut NodeRecorder<'_>) {
         cx.io.log(Level::Info, "Taking over DC status for this partition");
         let peers = &mut cx.view.peers;
         self.join.has_expectations = false;
@@ -184,11 +185,11 @@ impl Dc {
             Purpose::Takeover,
         );
         cib.read_options();
-        correct_quorum(cx);
+        correct_quorum(&mut cx.cib());
     }
 
     /// Writes `have-quorum` and `dc-uuid`, and reacts to the quorum state.
-    pub fn write_quorum(&mut self, cx: &mut Context, had_quorum: bool) {
+    pub fn write_quorum(&mut self, cx: &mut Roster<'_>, had_quorum: bool) {
         let quorate = cx.view.peers.is_quorate();
         let update = Element::new("cib")
             .with_attr("have-quorum", u8::from(quorate))
@@ -196,7 +197,7 @@ impl Dc {
         cx.io.log(Level::Debug, format!("Updating quorum status to {quorate}"));
         cx.cib().modify("cib", update, Purpose::Quorum);
         if !quorate {
-            return self.restart(&mut cx.io, "Quorum lost", None);
+            return self.restart(cx.io, "Quorum lost", None);
         }
         let until = cx.io.now.instant + STARTUP_GRACE;
         self.quorum_recheck = Some(until);
@@ -207,9 +208,9 @@ impl Dc {
 }
 
 /// Reverts a loss of quorum that another partition's DC or CIB has brought into this one (rule Q4).
-pub(super) fn correct_quorum(cx: &mut Context) {
+pub(super) fn correct_quorum(cx: &mut CibClient<'_>) {
     if cx.view.peers.is_quorate() && cx.cib.take_quorum_loss() {
         cx.io.log(Level::Info, "Correcting the CIB's quorum status: this partition has quorum");
-        cx.cib().modify("cib", Element::new("cib").with_attr("have-quorum", 1), Purpose::Quorum);
+        cx.modify("cib", Element::new("cib").with_attr("have-quorum", 1), Purpose::Quorum);
     }
 }

@@ -2,18 +2,19 @@
 //! The DC's reaction to nodes that come, go or stop answering: liveness events, status updates and aborts.
 
 use super::Dc;
+use crate::core::context::{Roster, StatusWriter};
 use crate::core::daemons::{Attribute, CibReply, Purpose};
 use crate::core::liveness::{Change, Event, Expected, Fields, JoinPhase, JoinReports, Peer, Takeover};
 use crate::core::state::Signal;
 use crate::core::timer::PEER_PING_TIMEOUT;
-use crate::core::{Context, Io};
+use crate::core::{Io, View};
 use messages::core::Level;
 use model::{Flaw, flaw};
 use std::sync::Arc;
 
 impl Dc {
     /// Handles a membership change of one node. `peer` is its state right after that change.
-    pub fn peer_changed(&mut self, cx: &mut Context, peer: &Peer, change: &Change) {
+    pub fn peer_changed(&mut self, cx: &mut StatusWriter<'_>, peer: &Peer, change: &Change) {
         let (name, now) = (peer.name(), cx.io.now.instant);
         let appeared = change.member == Some(true) || change.online == Some(true);
         self.join.forget_failed_sync(name);
@@ -45,23 +46,23 @@ impl Dc {
     }
 
     /// Handles the loss of a node or its controller, and adds the attributes that have to be written.
-    fn peer_left(&mut self, cx: &mut Context, peer: &Peer, fields: &mut Fields) {
+    fn peer_left(&mut self, cx: &mut StatusWriter<'_>, peer: &Peer, fields: &mut Fields) {
         let (id, name) = (peer.id().to_string(), peer.name());
         self.backoff.node_lost(cx.io.now.instant);
-        self.restart_join_without(cx, name);
+        self.restart_join_without(&mut cx.cib(), name);
         match self.down_action(&id) {
             // Recorded when the fencer reports it.
             Some("stonith") => {}
             Some("do_shutdown") => {
                 *fields = Fields::ALL;
-                cx.view.observe(&mut cx.io, name, Event::ShutdownCompleted);
+                cx.view.observe(cx.io, name, Event::ShutdownCompleted);
                 // Normally the attribute goes with the node's attribute manager. If that died earlier, the attribute would stay
                 // until the node reboots, and make an outdated status section look like a clean shutdown.
                 cx.attrd().set(&[Attribute::unset(name, "shutdown")]);
                 let progress =
                     if peer.is_member() || peer.has_controller() { "in progress" } else { "complete" };
                 cx.io.log(Level::Notice, format!("do_shutdown of peer {name} is {progress}"));
-                self.check_join(&mut cx.io, &cx.view.peers);
+                self.check_join(cx.io, &cx.view.peers);
             }
             _ => {
                 let (level, text) =
@@ -73,11 +74,11 @@ impl Dc {
                 cx.io.log(level, format!("Fencing/shutdown of node {name} {text}"));
                 cx.view.peers.apply(name, Event::JoinReset);
                 if self.phase.is_joining() {
-                    self.check_join(&mut cx.io, &cx.view.peers);
+                    self.check_join(cx.io, &cx.view.peers);
                 }
-                self.restart(&mut cx.io, "Node failure", None);
-                self.fail_actions_on(&mut cx.io, &id, name);
-                fields.expected = self.account_for_loss(cx, name);
+                self.restart(cx.io, "Node failure", None);
+                self.fail_actions_on(cx.io, &id, name);
+                fields.expected = self.account_for_loss(cx.io, cx.view, name);
                 if flaw::has(Flaw::LostIsDown) {
                     cx.view.peers.apply(name, Event::ShutdownCompleted);
                     *fields = Fields::ALL;
@@ -87,12 +88,12 @@ impl Dc {
     }
 
     /// Fails the actions of all inactive nodes, and continues the join without them.
-    pub fn reap_inactive(&mut self, cx: &mut Context) {
-        for peer in cx.view.peers.iter().filter(|peer| !peer.is_active()) {
-            self.fail_actions_on(&mut cx.io, &peer.id().to_string(), peer.name());
+    pub fn reap_inactive(&mut self, io: &mut Io, view: &View) {
+        for peer in view.peers.iter().filter(|peer| !peer.is_active()) {
+            self.fail_actions_on(io, &peer.id().to_string(), peer.name());
         }
         if self.phase.is_joining() {
-            self.check_join(&mut cx.io, &cx.view.peers);
+            self.check_join(io, &view.peers);
         }
     }
 
@@ -109,18 +110,18 @@ impl Dc {
     }
 
     /// Sets `expected` for a lost node that has none, once the takeover has read the CIB's. Returns whether it did.
-    fn account_for_loss(&self, cx: &mut Context, name: &str) -> bool {
-        let is_unknown = cx.view.peers.by_name(name).is_some_and(|peer| peer.expected().is_none());
+    fn account_for_loss(&self, io: &mut Io, view: &mut View, name: &str) -> bool {
+        let is_unknown = view.peers.by_name(name).is_some_and(|peer| peer.expected().is_none());
         let is_due = is_unknown && (self.join.has_expectations || flaw::has(Flaw::LostWithDc));
         if is_due {
-            let startup_fencing = cx.view.options.startup_fencing;
-            cx.view.observe(&mut cx.io, name, Event::LostUnaccounted { startup_fencing });
+            let startup_fencing = view.options.startup_fencing;
+            view.observe(io, name, Event::LostUnaccounted { startup_fencing });
         }
         is_due
     }
 
     /// Handles the status section of the CIB that the join has synced.
-    pub fn read_expectations(&mut self, cx: &mut Context, reply: &CibReply) {
+    pub fn read_expectations(&mut self, cx: &mut Roster<'_>, reply: &CibReply) {
         let Some(status) = reply.data.as_ref().filter(|_| reply.rc.is_ok()) else {
             return cx
                 .io
@@ -134,7 +135,7 @@ impl Dc {
             is_foreign: reports.source.is_some_and(|source| !cx.view.is_local(source)),
             quorate: cx.view.peers.is_quorate(),
             startup_fencing: cx.view.options.startup_fencing,
-            now: cx.view.known_off(&cx.io),
+            now: cx.view.known_off(cx.io),
         };
         for state in takeover.histories_to_restore(&cx.view.peers) {
             let resources = state.descendants().filter(|element| element.name() == "lrm_resource");
@@ -152,27 +153,26 @@ impl Dc {
     }
 
     /// Treats the nodes that are still in this join phase as unresponsive, and returns whether there are any (rule L4).
-    pub fn drop_from_join(&mut self, cx: &mut Context, phase: JoinPhase) -> bool {
-        let late =
-            cx.view.peers.iter().filter(|peer| peer.join() == phase && !flaw::has(Flaw::SilentHoldsJoin));
+    pub fn drop_from_join(&mut self, io: &mut Io, view: &mut View, phase: JoinPhase) -> bool {
+        let late = view.peers.iter().filter(|peer| peer.join() == phase && !flaw::has(Flaw::SilentHoldsJoin));
         let late: Vec<Arc<str>> = late.map(|peer| Arc::clone(peer.name())).collect();
         for name in &late {
-            if cx.view.is_local(name) {
+            if view.is_local(name) {
                 // Without its own request the DC has no CIB to compare the others with.
-                cx.io.raise_first(Signal::Election);
+                io.raise_first(Signal::Election);
             } else {
-                self.give_up_on(cx, name, &format!("join-{} phase={}", cx.join_id, phase.as_str()));
+                self.give_up_on(io, view, name, &format!("join-{} phase={}", view.join_id, phase.as_str()));
             }
         }
         if !late.is_empty() {
-            self.check_join(&mut cx.io, &cx.view.peers);
+            self.check_join(io, &view.peers);
         }
         !late.is_empty()
     }
 
     /// Handles a missing result: pings the node, and gives up on it if the ping is still unanswered at the next one. Otherwise
     /// actions whose failure is not recorded would be repeated forever (rule L4).
-    pub fn suspect(&mut self, cx: &mut Context, name: &str) {
+    pub fn suspect(&mut self, cx: &mut Roster<'_>, name: &str) {
         let now = cx.io.now.instant;
         let Some(peer) =
             cx.view.peers.by_name(name).filter(|peer| peer.is_active() && !cx.view.is_local(name))
@@ -187,22 +187,22 @@ impl Dc {
             }
             Some(since) if now.since(since) < PEER_PING_TIMEOUT => {}
             Some(_) => {
-                self.give_up_on(cx, name, "ping");
+                self.give_up_on(cx.io, cx.view, name, "ping");
                 if let Some(state) = cx.view.node_state(name, Fields::ALL, "action_lost") {
                     cx.cib().modify("status", state, Purpose::NodeUpdate);
                 }
-                self.restart(&mut cx.io, "Node failure", None);
+                self.restart(cx.io, "Node failure", None);
             }
         }
     }
 
-    fn give_up_on(&mut self, cx: &mut Context, name: &str, awaited: &str) {
+    fn give_up_on(&mut self, io: &mut Io, view: &mut View, name: &str, awaited: &str) {
         let text = format!("Node {name} has not answered in time and is treated as lost | {awaited}");
-        cx.io.log(Level::Error, text);
-        cx.view.observe(&mut cx.io, name, Event::TimedOut);
-        self.account_for_loss(cx, name);
-        self.backoff.node_lost(cx.io.now.instant);
-        let id = cx.view.peers.id_of(name).map(|id| id.to_string()).unwrap_or_default();
-        self.fail_actions_on(&mut cx.io, &id, name);
+        io.log(Level::Error, text);
+        view.observe(io, name, Event::TimedOut);
+        self.account_for_loss(io, view, name);
+        self.backoff.node_lost(io.now.instant);
+        let id = view.peers.id_of(name).map(|id| id.to_string()).unwrap_or_default();
+        self.fail_actions_on(io, &id, name);
     }
 }

@@ -2,7 +2,7 @@
 //! Erases what the status section says of a node that another partition may have used since (rule L6).
 
 use super::scheduler_input::entries;
-use crate::core::Context;
+use crate::core::context::Roster;
 use crate::core::daemons::Purpose;
 use crate::core::executor::may_be_active;
 use crate::core::liveness::{Entry, Event, Expected, Fields};
@@ -10,7 +10,7 @@ use messages::core::Level;
 use xml::Element;
 
 /// Returns whether the CIB is being changed, so that the scheduler needs a new copy.
-pub(super) fn erase_shutdowns(cx: &mut Context, cib: &Element) -> bool {
+pub(super) fn erase_shutdowns(cx: &mut Roster<'_>, cib: &Element) -> bool {
     let outdated = cx.view.peers.iter().filter(|peer| peer.is_outdated()).filter_map(|peer| {
         let state = node_state::find(cib, &peer.id().to_string())?;
         (Entry::read(state).expected == Some(Expected::Down)).then(|| (peer.clone(), state))
@@ -22,10 +22,10 @@ pub(super) fn erase_shutdowns(cx: &mut Context, cib: &Element) -> bool {
             Level::Notice,
             format!("Node {name} must be probed again: another partition may have used it"),
         );
-        cx.view.observe(&mut cx.io, name, Event::ShutdownErased);
+        cx.view.observe(cx.io, name, Event::ShutdownErased);
         if !peer.is_member() {
             let startup_fencing = cx.view.options.startup_fencing;
-            cx.view.observe(&mut cx.io, name, Event::LostUnaccounted { startup_fencing });
+            cx.view.observe(cx.io, name, Event::LostUnaccounted { startup_fencing });
         }
         let active =
             Element::new("lrm_resources").with_children(entries(old).filter(|it| may_be_active(it)).cloned());

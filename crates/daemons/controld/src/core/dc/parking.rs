@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The DC's part in parking nodes: it records the scheduler's count, and removes what no longer holds (rules P1, P2 and P4).
 
-use crate::core::Context;
+use crate::core::context::{CibClient, Roster};
 use graph::{Action, ActionKind, TransitionGraph};
 use messages::core::Level;
 use model::status::{FENCE_SERIES, PARK, PARKED};
@@ -20,7 +20,7 @@ pub(super) struct Parking {
 
 impl Parking {
     /// Reads a scheduler input, logs the changes, and removes marks and series that have lapsed.
-    pub fn read(&mut self, cx: &mut Context, cib: &Element) {
+    pub fn read(&mut self, cx: &mut Roster<'_>, cib: &Element) {
         let before = std::mem::take(self).parked;
         for state in node_state::all(cib) {
             let (Some(id), Some(name)) = (state.id(), state.attr("uname")) else { continue };
@@ -52,7 +52,7 @@ impl Parking {
     }
 
     /// Releases the parked nodes that a new transition uses, and spares those that it no longer fences.
-    pub fn follow_plan(&mut self, cx: &mut Context, graph: &TransitionGraph) {
+    pub fn follow_plan(&mut self, cx: &mut CibClient<'_>, graph: &TransitionGraph) {
         if self.parked.is_empty() && self.due.is_empty() {
             return;
         }
@@ -66,20 +66,20 @@ impl Parking {
                 let text =
                     format!("Releasing parked node {name}: a service needs it, or parking is turned off");
                 cx.io.log(Level::Notice, text);
-                cx.cib().unpark(&node.id);
+                cx.unpark(&node.id);
                 self.due.insert(node.id.clone());
             }
         }
         for id in std::mem::take(&mut self.due) {
-            cx.cib().write_fence_series(&id, None, false);
+            cx.write_fence_series(&id, None, false);
         }
     }
 }
 
 /// Records the series of a fencing action that is about to be requested, and returns it; `None` if no resource's failure is its
 /// cause.
-pub(super) fn count_fencing(cx: &mut Context, node_id: &str, action: &Action) -> Option<FenceSeries> {
+pub(super) fn count_fencing(cx: &mut CibClient<'_>, node_id: &str, action: &Action) -> Option<FenceSeries> {
     let series = action.meta(FENCE_SERIES_META)?;
-    cx.cib().write_fence_series(node_id, Some(series), action.meta(PARK_META) == Some("true"));
+    cx.write_fence_series(node_id, Some(series), action.meta(PARK_META) == Some("true"));
     FenceSeries::parse(series)
 }

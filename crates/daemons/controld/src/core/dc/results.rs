@@ -5,9 +5,10 @@
 
 use super::Dc;
 use super::record::{Record, effective};
-use crate::core::Context;
+use crate::core::context::ResultRecorder;
 use crate::core::daemons::{Attribute, failcount_name, lastfailure_name};
 use crate::core::executor::is_lock_cleared;
+use crate::core::{Io, View};
 use graph::walk::Next;
 use messages::controller::Envelope;
 use messages::core::Level;
@@ -17,7 +18,7 @@ use xml::Element;
 
 impl Dc {
     /// Handles a diff notification.
-    pub fn cib_changed(&mut self, cx: &mut Context, notification: &Element, diff: &Element) {
+    pub fn cib_changed(&mut self, cx: &mut ResultRecorder<'_>, notification: &Element, diff: &Element) {
         let rc = notification.attr("cib_rc").and_then(|text| text.parse::<i32>().ok()).unwrap_or(0);
         // The end of a join triggers a transition in any case.
         if rc < 0 || (self.is_complete() && self.phase.is_joining()) {
@@ -39,7 +40,7 @@ impl Dc {
         self.external_events.clear();
     }
 
-    fn change(&mut self, cx: &mut Context, change: &Element) -> Seen {
+    fn change(&mut self, cx: &mut ResultRecorder<'_>, change: &Element) -> Seen {
         let (Some(operation), Some(path)) = (change.attr("operation"), change.attr("path")) else {
             return Seen::More;
         };
@@ -53,19 +54,19 @@ impl Dc {
         let name = result.map(Element::name).unwrap_or_default();
         let by = describe(operation, path, result);
         if path.contains("/cib/configuration") {
-            self.restart(&mut cx.io, "Configuration change", Some(&by));
+            self.restart(cx.io, "Configuration change", Some(&by));
             return Seen::Enough;
         }
         if path.contains("/tickets") || name == "tickets" {
-            self.restart(&mut cx.io, "Ticket attribute change", Some(&by));
+            self.restart(cx.io, "Ticket attribute change", Some(&by));
             return Seen::Enough;
         }
         if path.contains("/transient_attributes[") || name == "transient_attributes" {
-            self.abort_unless_down(cx, operation, path, "Transient attribute change", &by);
+            self.abort_unless_down(cx.io, cx.view, operation, path, "Transient attribute change", &by);
             return Seen::Enough;
         }
         if operation == "delete" {
-            self.deletion(cx, path, &by);
+            self.deletion(cx.io, cx.view, path, &by);
             return Seen::More;
         }
         let Some(result) = result else { return Seen::More };
@@ -76,7 +77,7 @@ impl Dc {
                     self.status_change(cx, status);
                 }
                 if result.child("configuration").is_some() {
-                    self.restart(&mut cx.io, "Non-status-only change", Some(&by));
+                    self.restart(cx.io, "Non-status-only change", Some(&by));
                 }
             }
             "status" => self.status_change(cx, result),
@@ -92,22 +93,22 @@ impl Dc {
         Seen::More
     }
 
-    fn status_change(&mut self, cx: &mut Context, status: &Element) {
+    fn status_change(&mut self, cx: &mut ResultRecorder<'_>, status: &Element) {
         for state in status.elements_named("node_state") {
             self.node_state_change(cx, state);
         }
     }
 
-    fn node_state_change(&mut self, cx: &mut Context, state: &Element) {
+    fn node_state_change(&mut self, cx: &mut ResultRecorder<'_>, state: &Element) {
         let resources = state.descend(&["lrm", "lrm_resources"]);
         self.resources_change(cx, state.id().unwrap_or_default(), resources);
     }
 
-    fn resources_change(&mut self, cx: &mut Context, node: &str, resources: Option<&Element>) {
+    fn resources_change(&mut self, cx: &mut ResultRecorder<'_>, node: &str, resources: Option<&Element>) {
         let Some(resources) = resources else { return };
         // An action changes one resource. Several are a node's whole history.
         if self.is_complete() && resources.elements().nth(1).is_some() {
-            self.restart(&mut cx.io, "History refresh", None);
+            self.restart(cx.io, "History refresh", None);
             return;
         }
         for resource in resources.elements_named("lrm_resource") {
@@ -115,48 +116,56 @@ impl Dc {
         }
     }
 
-    fn resource_change(&mut self, cx: &mut Context, node: &str, resource: &Element) {
+    fn resource_change(&mut self, cx: &mut ResultRecorder<'_>, node: &str, resource: &Element) {
         for operation in resource.elements_named("lrm_rsc_op") {
             self.event(cx, operation, node, false);
         }
         if is_lock_cleared(resource) {
             // Resources that are colocated with it may now move as well.
             let by = format!("{} on {node}", resource.id().unwrap_or_default());
-            self.restart(&mut cx.io, "Shutdown lock cleared", Some(&by));
+            self.restart(cx.io, "Shutdown lock cleared", Some(&by));
         }
     }
 
-    fn deletion(&mut self, cx: &mut Context, path: &str, by: &str) {
+    fn deletion(&mut self, io: &mut Io, view: &View, path: &str, by: &str) {
         if path.contains("/lrm_rsc_op[") {
             let key = path.rsplit('\'').nth(1).unwrap_or_default();
             let node = in_path(path, "node_state").unwrap_or_default();
-            if !self.confirm_cancellation(cx, key, &node) {
-                self.restart(&mut cx.io, "Resource operation removal", Some(by));
+            if !self.confirm_cancellation(io, key, &node) {
+                self.restart(io, "Resource operation removal", Some(by));
             }
         } else if path.contains("/lrm[") {
-            self.abort_unless_down(cx, "delete", path, "Resource state removal", by);
+            self.abort_unless_down(io, view, "delete", path, "Resource state removal", by);
         } else if path.contains("/node_state[") {
-            self.abort_unless_down(cx, "delete", path, "Node state removal", by);
+            self.abort_unless_down(io, view, "delete", path, "Node state removal", by);
         }
     }
 
     /// Aborts, unless the deletion belongs to a node that this transition takes down.
-    fn abort_unless_down(&mut self, cx: &mut Context, operation: &str, path: &str, reason: &str, by: &str) {
+    fn abort_unless_down(
+        &mut self,
+        io: &mut Io,
+        view: &View,
+        operation: &str,
+        path: &str,
+        reason: &str,
+        by: &str,
+    ) {
         let node = in_path(path, "node_state")
             .filter(|node| operation == "delete" && self.down_action(node).is_some());
         match node {
-            None => self.restart(&mut cx.io, reason, Some(by)),
+            None => self.restart(io, reason, Some(by)),
             // A remote node never rejoins by itself: without its `shutdown` attribute the connection is due to start again. Priority 0
             // lets the transition finish first.
-            Some(node) if cx.view.remote_nodes.is_known(&node) && path.contains("/transient_attributes[") => {
-                self.abort(&mut cx.io, 0, Next::Restart, reason, Some(by));
+            Some(node) if view.remote_nodes.is_known(&node) && path.contains("/transient_attributes[") => {
+                self.abort(io, 0, Next::Restart, reason, Some(by));
             }
             Some(_) => {}
         }
     }
 
     /// Confirms the `cancel` action of a recurring operation whose history entry is gone. Returns false if there is none.
-    fn confirm_cancellation(&mut self, cx: &mut Context, key: &str, node: &str) -> bool {
+    fn confirm_cancellation(&mut self, io: &mut Io, key: &str, node: &str) -> bool {
         let found = self.transitions.iter().flat_map(|transition| {
             transition.walk.actions().filter_map(move |(action, _)| {
                 let identity = &action.identity;
@@ -177,13 +186,13 @@ impl Dc {
         let Some((_, action, on)) = found.min_by_key(|(is_in_flight, ..)| !is_in_flight) else {
             return false;
         };
-        cx.io.log(Level::Info, format!("Cancellation of {key} on {on} confirmed (action {})", action.action));
+        io.log(Level::Info, format!("Cancellation of {key} on {on} confirmed (action {})", action.action));
         self.confirm(&action, true);
         true
     }
 
     /// Handles results that an executor acknowledges directly, without recording them.
-    pub fn direct_result(&mut self, cx: &mut Context, message: &Envelope) {
+    pub fn direct_result(&mut self, cx: &mut ResultRecorder<'_>, message: &Envelope) {
         if message.task != "lrm_invoke" || message.sys_from != "lrmd" {
             let text = format!(
                 "Received invalid transition request: '{}' from '{}'",
@@ -202,7 +211,7 @@ impl Dc {
     }
 
     /// Handles a new or changed `lrm_rsc_op`.
-    fn event(&mut self, cx: &mut Context, event: &Element, node: &str, is_direct: bool) {
+    fn event(&mut self, cx: &mut ResultRecorder<'_>, event: &Element, node: &str, is_direct: bool) {
         let number = |name| event.attr(name).and_then(|text| text.parse::<i32>().ok());
         let Some(key) = event.attr("transition-key") else { return };
         let status = ExecStatus::from_value(number("op-status").unwrap_or(-1));
@@ -214,30 +223,30 @@ impl Dc {
         let Ok(key) = key.parse::<TransitionKey>() else {
             let text = format!("Can't process action {operation} result: invalid transition key '{key}'");
             cx.io.log(Level::Error, text);
-            self.restart(&mut cx.io, "Bad event", Some(&by));
+            self.restart(cx.io, "Bad event", Some(&by));
             return;
         };
         let rc = effective(OcfCode::new(number("rc-code").unwrap_or(-1)));
         let seen = Record { element: event, node, operation: &operation, key: &key, rc, status, is_direct };
         if key.transition == -1 {
             if self.external_events.insert(key.action) {
-                self.restart(&mut cx.io, "Unexpected event", Some(&by));
+                self.restart(cx.io, "Unexpected event", Some(&by));
                 self.unplanned(cx, &seen, "initiated outside of the cluster");
             }
         } else if key.action >= 0 && self.transitions.walk(&key).is_some() {
             self.planned(cx, &seen, &by);
         } else if key.action < 0 || key.uuid != cx.transition_uuid.get() {
-            self.restart(&mut cx.io, "Foreign event", Some(&by));
+            self.restart(cx.io, "Foreign event", Some(&by));
             self.unplanned(cx, &seen, "initiated by a different DC");
         } else {
             self.late(cx, &seen, &by);
         }
     }
 
-    fn late(&mut self, cx: &mut Context, seen: &Record<'_>, by: &str) {
+    fn late(&mut self, cx: &mut ResultRecorder<'_>, seen: &Record<'_>, by: &str) {
         let recurs = seen.recurs();
         if recurs && seen.status == ExecStatus::Cancelled {
-            self.confirm_cancellation(cx, seen.operation, seen.node);
+            self.confirm_cancellation(cx.io, seen.operation, seen.node);
             return;
         }
         let (reason, text) = if recurs {
@@ -248,17 +257,17 @@ impl Dc {
         } else {
             ("Inactive graph", "arrived late")
         };
-        self.restart(&mut cx.io, reason, Some(by));
+        self.restart(cx.io, reason, Some(by));
         self.unplanned(cx, seen, text);
     }
 
-    fn planned(&mut self, cx: &mut Context, seen: &Record<'_>, by: &str) {
+    fn planned(&mut self, cx: &mut ResultRecorder<'_>, seen: &Record<'_>, by: &str) {
         let id = seen.key.action;
         let Some(walk) = self.transitions.walk(seen.key) else { return };
         let Some(action) =
             walk.action(id).filter(|action| seen.is_result_of(action) || flaw::has(Flaw::OldResultsConfirm))
         else {
-            self.restart(&mut cx.io, "Unknown event", Some(by));
+            self.restart(cx.io, "Unknown event", Some(by));
             self.unplanned(cx, seen, "unknown");
             return;
         };
@@ -273,13 +282,7 @@ impl Dc {
         if seen.status == ExecStatus::Cancelled && !seen.recurs() {
             // A clean-up cancelled it while it was queued, so it never ran, whatever its exit code.
             self.confirm(seen.key, false);
-            self.abort(
-                &mut cx.io,
-                priority.saturating_add(1),
-                Next::Restart,
-                "Operation cancelled",
-                Some(by),
-            );
+            self.abort(cx.io, priority.saturating_add(1), Next::Restart, "Operation cancelled", Some(by));
             return;
         }
         let ignored = action.meta("on_fail").is_some_and(|value| value.eq_ignore_ascii_case("ignore"));
@@ -295,25 +298,25 @@ impl Dc {
         self.confirm(seen.key, !failed);
         if failed || was_unprobed {
             let reason = if failed { "Event failed" } else { "Resource probed again" };
-            self.abort(&mut cx.io, priority.saturating_add(1), Next::Restart, reason, Some(by));
+            self.abort(cx.io, priority.saturating_add(1), Next::Restart, reason, Some(by));
         }
         if seen.status == ExecStatus::Invalid {
-            seen.log_not_attempted(&mut cx.io);
+            seen.log_not_attempted(cx.io);
         } else if is_expected {
             let text = format!("{} confirmed: {} | {}", seen.title(), seen.rc, seen.codes());
             cx.io.log(Level::Info, text);
         } else {
             self.count_failure(cx, seen, ignored);
-            seen.log_unexpected(&mut cx.io, None);
+            seen.log_unexpected(cx.io, None);
         }
     }
 
     /// Handles a result that belongs to no pending action.
-    fn unplanned(&mut self, cx: &mut Context, seen: &Record<'_>, why: &str) {
+    fn unplanned(&mut self, cx: &mut ResultRecorder<'_>, seen: &Record<'_>, why: &str) {
         if seen.status == ExecStatus::Invalid {
-            seen.log_not_attempted(&mut cx.io);
+            seen.log_not_attempted(cx.io);
         } else if self.count_failure(cx, seen, false) {
-            seen.log_unexpected(&mut cx.io, Some(why));
+            seen.log_unexpected(cx.io, Some(why));
         } else {
             let text = format!("{}: {why} | {}", seen.title(), seen.codes());
             cx.io.log(Level::Info, text);
@@ -321,7 +324,7 @@ impl Dc {
     }
 
     /// Updates the fail count where the operation has one. Returns whether the result is a failure.
-    fn count_failure(&mut self, cx: &mut Context, seen: &Record<'_>, only_time: bool) -> bool {
+    fn count_failure(&mut self, cx: &mut ResultRecorder<'_>, seen: &Record<'_>, only_time: bool) -> bool {
         let (rc, target) = (seen.rc, seen.key.target_rc);
         if rc == target || seen.element.attr("crm-debug-origin") == Some("build_active_RAs") {
             return false;

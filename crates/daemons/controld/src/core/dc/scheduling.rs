@@ -2,12 +2,13 @@
 //! The DC's call to the scheduler: when it is made, and which answer counts.
 
 use super::{Dc, FencingRetry, Phase, guest_history, remote_shutdown, scheduler_input, starvation};
+use crate::core::context::Planner;
 use crate::core::daemons::{CibReply, Locks, ParkMark, Purpose};
 use crate::core::liveness::JoinPhase;
 use crate::core::options::Options;
 use crate::core::state::{Signal, State};
 use crate::core::timer::SCHEDULER_TIMEOUT;
-use crate::core::{Context, Controld, Io};
+use crate::core::{Controld, Io, View};
 use graph::UnfinishedAction;
 use messages::activity::Wait;
 use messages::controller::{Direction, Envelope};
@@ -42,14 +43,14 @@ pub(super) struct Unanswered {
 
 impl Dc {
     /// Begins a scheduler run, and abandons any that is in progress.
-    pub fn schedule(&mut self, cx: &mut Context) {
+    pub fn schedule(&mut self, cx: &mut Planner<'_>) {
         self.starvation.take_deferred();
         self.phase = Phase::PolicyEngine(Scheduling::WaitingForUpdates);
         self.query_when_settled(cx);
     }
 
     /// Queries the CIB once it shows everything that this DC knows.
-    pub fn query_when_settled(&mut self, cx: &mut Context) {
+    pub fn query_when_settled(&mut self, cx: &mut Planner<'_>) {
         if !matches!(self.phase, Phase::PolicyEngine(Scheduling::WaitingForUpdates)) {
             return;
         }
@@ -81,7 +82,7 @@ impl Dc {
     }
 
     /// Handles the reply to that query: sends the CIB to the scheduler.
-    pub fn invoke_scheduler(&mut self, cx: &mut Context, reply: CibReply) {
+    pub fn invoke_scheduler(&mut self, cx: &mut Planner<'_>, reply: CibReply) {
         let unfinished = match &self.phase {
             Phase::PolicyEngine(Scheduling::Querying { call, unfinished }) if *call == reply.call => {
                 unfinished.clone()
@@ -92,17 +93,17 @@ impl Dc {
             return cx.io.raise(Signal::Error(format!("Could not retrieve the CIB: {}", reply.rc.text())));
         };
         reconcile(cx, &mut cib);
-        let is_current = !super::outdated::erase_shutdowns(cx, &cib);
-        let Some(reasons) = scheduler_input::fence_reasons(&cx.view, &cib).filter(|_| is_current) else {
+        let is_current = !super::outdated::erase_shutdowns(&mut cx.roster(), &cib);
+        let Some(reasons) = scheduler_input::fence_reasons(cx.view, &cib).filter(|_| is_current) else {
             self.phase = Phase::PolicyEngine(Scheduling::WaitingForUpdates);
             return;
         };
         for update in scheduler_input::reason_updates(&cib, &reasons) {
             cx.cib().modify("status", update, Purpose::Unimportant);
         }
-        self.holds.review(cx, &mut cib);
-        self.parking.read(cx, &cib);
-        scheduler_input::prepare(&cx.view, &reasons, &unfinished, cx.io.now.wall, &mut cib);
+        self.holds.review(&mut cx.cib(), &mut cib);
+        self.parking.read(&mut cx.roster(), &cib);
+        scheduler_input::prepare(cx.view, &reasons, &unfinished, cx.io.now.wall, &mut cib);
         self.migrations.review(&mut cx.cib(), &unfinished, &mut cib);
         // Otherwise the input may lack a connection that another partition has, or that is being started.
         if cx.view.peers.is_quorate() && unfinished.is_empty() {
@@ -162,16 +163,16 @@ impl Dc {
     }
 
     /// Returns the time of the next recheck: the earlier of `cluster-recheck-interval` and the scheduler's own.
-    pub fn recheck_at(&self, cx: &Context) -> Option<Instant> {
-        let now = cx.io.now;
+    pub fn recheck_at(&self, io: &Io, view: &View) -> Option<Instant> {
+        let now = io.now;
         let left_s = |at: i64| u64::try_from(at.saturating_sub(now.wall.secs)).unwrap_or(0).saturating_add(1);
         let planned = self.recheck_by.map(|at| Duration::from_secs(left_s(at)));
-        Some(now.instant + cx.view.options.recheck_interval.into_iter().chain(planned).min()?)
+        Some(now.instant + view.options.recheck_interval.into_iter().chain(planned).min()?)
     }
 }
 
 /// Updates the controller from a fresh copy of the CIB, and repairs both the copy and the CIB where they are outdated.
-fn reconcile(cx: &mut Context, cib: &mut Element) {
+fn reconcile(cx: &mut Planner<'_>, cib: &mut Element) {
     if CompatLevel::of_attribute(cib.attr("crm_feature_set")).is_none() {
         cx.cib().write_level();
         cib.set_attr("crm_feature_set", cx.view.feature_set());
@@ -215,11 +216,11 @@ impl Controld {
         match &mut dc.phase {
             Phase::Integration { deadline } => {
                 *deadline = cx.io.now.instant + cx.view.options.join_integration_timeout;
-                dc.drop_from_join(cx, JoinPhase::Welcomed);
+                dc.drop_from_join(&mut cx.io, &mut cx.view, JoinPhase::Welcomed);
                 cx.io.raise(Signal::Integrated);
             }
             Phase::FinalizeJoin { .. } => {
-                if !(dc.join.have_cib && dc.drop_from_join(cx, JoinPhase::Finalized)) {
+                if !(dc.join.have_cib && dc.drop_from_join(&mut cx.io, &mut cx.view, JoinPhase::Finalized)) {
                     cx.io.log(Level::Error, "The join did not complete in time");
                     cx.io.raise(Signal::Election);
                 }
@@ -227,7 +228,7 @@ impl Controld {
             Phase::PolicyEngine(Scheduling::Asked { .. }) => {
                 // Pacemaker's controller exits for good here, and takes its node out of the cluster.
                 cx.io.log(Level::Error, "The scheduler did not answer in time");
-                dc.schedule(cx);
+                dc.schedule(&mut cx.planner());
                 self.scheduler_absent();
             }
             Phase::Idle { .. } => {

@@ -3,11 +3,13 @@
 //! actions; [`super::results`] and [`super::fencing`] confirm them.
 
 use super::{Dc, FencingRetry, Phase, Scheduling, guest_fencing};
-use crate::core::Context;
+use crate::core::context::{CibClient, Dispatcher, Planner, Roster};
 use crate::core::daemons::Purpose;
 use crate::core::executor::{is_recordable, status_update};
 use crate::core::liveness::Event;
+use crate::core::node::Throttle;
 use crate::core::state::Signal;
+use crate::core::{Io, View};
 use graph::walk::{Ending, Limits, Next, Output, Walk};
 use graph::{Action, ActionKind, TransitionGraph};
 use messages::controller::Envelope;
@@ -18,12 +20,12 @@ use std::sync::Arc;
 
 impl Dc {
     /// Begins the transition in the scheduler's answer.
-    pub fn begin_transition(&mut self, cx: &mut Context, answer: &Envelope) {
+    pub fn begin_transition(&mut self, cx: &mut Planner<'_>, answer: &Envelope) {
         self.starvation.run_finished();
         let Some(plan) = &answer.payload else {
             cx.io.log(Level::Error, "The scheduler's answer has no transition graph");
             if self.is_complete() {
-                self.phase = Phase::Idle { recheck_at: self.recheck_at(cx) };
+                self.phase = Phase::Idle { recheck_at: self.recheck_at(cx.io, cx.view) };
             }
             return;
         };
@@ -41,14 +43,14 @@ impl Dc {
                 );
                 self.recheck_by = graph.options.recheck_by;
                 if !self.is_complete() {
-                    hold_conflicts(cx, &mut graph);
+                    hold_conflicts(cx.io, &mut graph);
                 }
-                self.parking.follow_plan(cx, &graph);
+                self.parking.follow_plan(&mut cx.cib(), &graph);
                 let walk = Walk::new(graph, Limits::default()).without_held();
                 self.fencing_retry = FencingRetry::None;
                 self.device_checks.transition_began();
                 self.transitions.begin(walk, cx.transition_uuid.get(), source);
-                self.limit_transition(cx);
+                self.limit_transition(cx.view, cx.throttle);
                 self.backoff.begin(cx.io.now.instant);
                 cx.fencer.transition_began();
             }
@@ -62,13 +64,13 @@ impl Dc {
     }
 
     /// Initiates every action that is ready, and handles timeouts and the end of transitions.
-    pub fn advance(&mut self, cx: &mut Context) {
+    pub fn advance(&mut self, cx: &mut Dispatcher<'_>) {
         let now = cx.io.now.instant;
         for index in 0..self.transitions.iter().count() {
             self.advance_transition(cx, index);
         }
         if !matches!(self.phase, Phase::PolicyEngine(_)) && self.starvation.take_deferred() {
-            self.restart(&mut cx.io, "CIB changed during the scheduler run", None);
+            self.restart(cx.io, "CIB changed during the scheduler run", None);
         }
         if matches!(self.phase, Phase::TransitionEngine) && self.transitions.take_outdated(now) {
             cx.io.raise(Signal::PeCalc);
@@ -77,24 +79,24 @@ impl Dc {
             && self.transitions.allow_join(now, &cx.view.options)
         {
             *stalled = false;
-            self.finalize(cx);
+            self.finalize(&mut cx.cib());
         }
         self.transitions.reset_drain_deadline(now);
     }
 
-    fn advance_transition(&mut self, cx: &mut Context, index: usize) {
+    fn advance_transition(&mut self, cx: &mut Dispatcher<'_>, index: usize) {
         self.transitions.share_limits_with(index);
         while let Some(transition) = self.transitions.get_mut(index)
             && let Some(output) = transition.walk.poll(cx.io.now.instant)
         {
             let id = match output {
                 Output::Passed(id) | Output::Run(id) | Output::Lost(id) => id,
-                Output::Finished(ending) => return self.transition_ended(cx, index, ending),
+                Output::Finished(ending) => return self.transition_ended(cx.io, cx.view, index, ending),
             };
             let Some(action) = transition.walk.action(id).cloned() else { continue };
             let key = transition.key(id, target_rc(&action));
             match output {
-                Output::Lost(_) => self.action_lost(cx, &key, &action),
+                Output::Lost(_) => self.action_lost(&mut cx.roster(), &key, &action),
                 Output::Run(_) => {
                     transition.mark_initiated(id, cx.io.now.instant);
                     self.run_action(cx, &key, &action);
@@ -115,18 +117,18 @@ impl Dc {
     }
 
     /// Applies the throttle's limits to all transitions.
-    pub fn limit_transition(&mut self, cx: &Context) {
+    pub fn limit_transition(&mut self, view: &View, throttle: &Throttle) {
         for walk in self.transitions.walks_mut() {
-            cx.throttle.limit(walk, &cx.view.peers);
+            throttle.limit(walk, &view.peers);
         }
     }
 
-    fn run_action(&mut self, cx: &mut Context, key: &TransitionKey, action: &Action) {
+    fn run_action(&mut self, cx: &mut Dispatcher<'_>, key: &TransitionKey, action: &Action) {
         let operation = action.identity.operation.as_str();
         let sent = match action.identity.kind {
             ActionKind::Pseudo => true,
             ActionKind::Resource if self.migrations.defers(action) => {
-                return self.withdraw(cx, key, "Interrupted migration");
+                return self.withdraw(cx.io, key, "Interrupted migration");
             }
             ActionKind::Resource if self.migrations.record(&mut cx.cib(), key, action) => true,
             ActionKind::Resource => self.run_resource_action(cx, key, action),
@@ -137,7 +139,7 @@ impl Dc {
                 }
                 is_asked
             }
-            ActionKind::Cluster => self.run_cluster_action(cx, key, action),
+            ActionKind::Cluster => self.run_cluster_action(cx.io, cx.view, key, action),
         };
         if !sent {
             let (id, name) = (key.action, &action.identity.operation_key);
@@ -149,7 +151,7 @@ impl Dc {
     }
 
     /// Initiates a migration that has waited for its record in the CIB.
-    pub fn migration_recorded(&mut self, cx: &mut Context, key: &TransitionKey, is_written: bool) {
+    pub fn migration_recorded(&mut self, cx: &mut Dispatcher<'_>, key: &TransitionKey, is_written: bool) {
         let Some(walk) = self.transitions.walk(key).filter(|walk| walk.is_in_flight(key.action)) else {
             return;
         };
@@ -157,17 +159,17 @@ impl Dc {
         let is_shared = is_written && (cx.view.peers.is_quorate() || !walk.is_aborted());
         let action = walk.action(key.action).cloned().filter(|_| is_shared);
         if !action.is_some_and(|action| self.run_resource_action(cx, key, &action)) {
-            self.withdraw(cx, key, "Migration not recorded");
+            self.withdraw(cx.io, key, "Migration not recorded");
         }
     }
 
     /// Leaves an action that has not been sent to the next transition.
-    fn withdraw(&mut self, cx: &mut Context, key: &TransitionKey, reason: &str) {
-        self.restart(&mut cx.io, reason, None);
+    fn withdraw(&mut self, io: &mut Io, key: &TransitionKey, reason: &str) {
+        self.restart(io, reason, None);
         self.confirm(key, false);
     }
 
-    fn run_resource_action(&mut self, cx: &mut Context, key: &TransitionKey, action: &Action) -> bool {
+    fn run_resource_action(&mut self, cx: &mut Dispatcher<'_>, key: &TransitionKey, action: &Action) -> bool {
         let Some(node) = &action.identity.node else { return false };
         let router = action.identity.router_node.as_deref().unwrap_or(&node.name);
         let id = key.action;
@@ -200,40 +202,45 @@ impl Dc {
         true
     }
 
-    fn run_cluster_action(&mut self, cx: &mut Context, key: &TransitionKey, action: &Action) -> bool {
+    fn run_cluster_action(
+        &mut self,
+        io: &mut Io,
+        view: &mut View,
+        key: &TransitionKey,
+        action: &Action,
+    ) -> bool {
         let Some(node) = &action.identity.node else { return false };
         let (id, operation) = (key.action, action.identity.operation.as_str());
         let only_cib = operation == "lrm_delete" && action.identity.mode.as_deref() == Some("cib");
-        let local = cx.view.local_name();
+        let local = view.local_name();
         let default = if only_cib { &*local } else { node.name.as_str() };
         let router = action.identity.router_node.as_deref().unwrap_or(default).to_owned();
-        let is_local = cx.view.is_local(&router);
+        let is_local = view.is_local(&router);
         let text = format!(
             "Handling controller request '{id}' ({operation} on {}){}{}",
             node.name,
             if is_local { " locally" } else { "" },
             if waits(action) { "" } else { " without waiting" }
         );
-        cx.io.log(Level::Info, text);
+        io.log(Level::Info, text);
         if operation == "do_shutdown" {
             if is_local {
                 // The DC exits only after all other actions.
-                cx.io.log(Level::Info, format!("Controller request '{id}' is a local shutdown"));
+                io.log(Level::Info, format!("Controller request '{id}' is a local shutdown"));
                 if let Some(walk) = self.transitions.walk_mut(key) {
                     walk.abort(0, Next::Shutdown, "local shutdown");
                 }
                 self.confirm(key, true);
                 return true;
             }
-            cx.view.observe(&mut cx.io, &router, Event::ShutdownRequested);
+            view.observe(io, &router, Event::ShutdownRequested);
         }
-        let request = cx
-            .io
+        let request = io
             .request(operation, "crmd", "tengine")
             .to_host(&router)
             .with_extra("transition-key", key)
             .with_payload(action.to_xml());
-        cx.io.send(&request, "execute_cluster_action");
+        io.send(&request, "execute_cluster_action");
         true
     }
 
@@ -243,7 +250,7 @@ impl Dc {
         self.transitions.walk_mut(key).is_some_and(|walk| walk.confirm(key.action, outcome))
     }
 
-    fn action_lost(&mut self, cx: &mut Context, key: &TransitionKey, action: &Action) {
+    fn action_lost(&mut self, cx: &mut Roster<'_>, key: &TransitionKey, action: &Action) {
         let node = action.identity.node.as_ref().map_or("", |node| node.name.as_str());
         let via = action.identity.router_node.as_deref().unwrap_or("controller");
         let text = format!(
@@ -251,16 +258,16 @@ impl Dc {
             action.identity.operation
         );
         cx.io.log(Level::Error, text);
-        self.log_abort(&mut cx.io, Level::Notice, "Action lost", None);
-        self.restart_silently(&mut cx.io, "Action lost");
+        self.log_abort(cx.io, Level::Notice, "Action lost", None);
+        self.restart_silently(cx.io, "Action lost");
         if action.identity.kind == ActionKind::Resource && is_recordable(&action.identity.operation) {
-            self.record_lost(cx, key, action);
+            self.record_lost(&mut cx.cib(), key, action);
         }
         self.suspect(cx, action.identity.router_node.as_deref().unwrap_or(node));
     }
 
     /// Records a timeout on behalf of the node that should have sent a result.
-    fn record_lost(&mut self, cx: &mut Context, key: &TransitionKey, action: &Action) {
+    fn record_lost(&mut self, cx: &mut CibClient<'_>, key: &TransitionKey, action: &Action) {
         let identity = &action.identity;
         let (Some(node), Some(resource)) = (&identity.node, &action.resource) else { return };
         let text = format!("rsc_op {}: {} on {} timed out", key.action, identity.operation_key, node.name);
@@ -304,10 +311,10 @@ impl Dc {
         let origin = "controld_record_action_event";
         let update = status_update(&node.id, &node.name, &agent, &result, None, version, origin);
         let operation = OpKey::new(&result.resource, &result.action, result.interval).to_string();
-        cx.cib().modify("status", update, Purpose::History { operation });
+        cx.modify("status", update, Purpose::History { operation });
     }
 
-    fn transition_ended(&mut self, cx: &mut Context, index: usize, ending: Ending) {
+    fn transition_ended(&mut self, io: &mut Io, view: &View, index: usize, ending: Ending) {
         let Some(transition) = self.transitions.iter().nth(index) else { return };
         let (walk, counts) = (&transition.walk, transition.walk.counts());
         let (id, next) = (walk.transition_id(), walk.next());
@@ -320,17 +327,17 @@ impl Dc {
             transition.source,
             ending.as_str()
         );
-        cx.io.log(if ending == Ending::Terminated { Level::Warning } else { Level::Notice }, text);
+        io.log(if ending == Ending::Terminated { Level::Warning } else { Level::Notice }, text);
         let reason = walk.abort_reason().unwrap_or("unspecified reason");
         let text = format!("Transition {id} status: {} - {reason}", next.as_str());
-        cx.io.log(Level::Debug, text);
+        io.log(Level::Debug, text);
         let has_failed = walk.actions().any(|(action, _)| walk.has_failed(action.identity.id));
         if has_failed {
             self.backoff.count_failure();
         }
-        if self.backoff.end(cx.io.now.instant) {
+        if self.backoff.end(io.now.instant) {
             let text = "Actions keep failing: backing off between transitions";
-            cx.io.log(Level::Warning, text);
+            io.log(Level::Warning, text);
         }
         // The scheduler has yet to plan what it held because of this transition, or the probe of a migration's target.
         let ends_migration = next == Next::Done
@@ -339,18 +346,18 @@ impl Dc {
                 .any(|(action, is_confirmed)| is_confirmed && self.migrations.is_ended_by(action));
         let next = if transition.is_overlapped() || ends_migration { next.max(Next::Restart) } else { next };
         if next == Next::Restart {
-            self.restarted_at = Some(cx.io.now.instant);
+            self.restarted_at = Some(io.now.instant);
         }
         match (next, &self.phase) {
             (Next::Done | Next::Wait, Phase::TransitionEngine) if self.is_complete() => {
-                cx.io.raise(Signal::TeSuccess);
+                io.raise(Signal::TeSuccess);
             }
             (Next::Restart, Phase::PolicyEngine(Scheduling::WaitingForUpdates)) => {}
-            (Next::Restart, Phase::TransitionEngine | Phase::PolicyEngine(_)) => cx.io.raise(Signal::PeCalc),
-            (Next::Shutdown, _) if cx.view.shutting_down => cx.io.raise(Signal::Stop),
+            (Next::Restart, Phase::TransitionEngine | Phase::PolicyEngine(_)) => io.raise(Signal::PeCalc),
+            (Next::Shutdown, _) if view.shutting_down => io.raise(Signal::Stop),
             (Next::Shutdown, _) => {
                 let why = "We didn't ask to be shut down, yet the scheduler is telling us to";
-                cx.io.raise(Signal::Error(why.into()));
+                io.raise(Signal::Error(why.into()));
             }
             _ => {}
         }
@@ -358,7 +365,7 @@ impl Dc {
 }
 
 /// Prepares a graph to run beside earlier transitions (rule T7).
-fn hold_conflicts(cx: &mut Context, graph: &mut TransitionGraph) {
+fn hold_conflicts(io: &mut Io, graph: &mut TransitionGraph) {
     // A scheduler of an earlier release, still running after an upgrade, has not looked for conflicts.
     let actions = graph.synapses.iter().flat_map(|synapse| &synapse.actions);
     let held =
@@ -366,7 +373,7 @@ fn hold_conflicts(cx: &mut Context, graph: &mut TransitionGraph) {
     let (id, total) = (graph.options.transition_id, graph.synapses.len());
     let text =
         format!("Transition {id} runs beside earlier ones: {held} of its {total} actions wait for them");
-    cx.io.log(Level::Notice, text);
+    io.log(Level::Notice, text);
 }
 
 fn waits(action: &Action) -> bool {

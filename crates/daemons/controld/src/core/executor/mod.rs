@@ -223,14 +223,12 @@ impl Operations<'_> {
         call
     }
 
-    /// Runs an action with a remote node's executor in the place of the local one. Without a connection, that is a disconnected
-    /// executor, which is discarded afterwards.
-    pub fn at_remote<T>(&mut self, name: &str, act: impl FnOnce(&mut Self) -> T) -> T {
+    /// Runs an action on a remote node's executor. Without a connection, that is a disconnected one,
+    /// which is discarded afterwards.
+    pub fn at_remote<T>(&mut self, name: &str, act: impl FnOnce(&mut Operations<'_>) -> T) -> T {
         let mut remote = self.remotes.executor_mut(name).map(std::mem::take).unwrap_or_default();
         remote.site = Site { id: NodeId::Named(Arc::from(name)), name: Arc::from(name) };
-        let local = std::mem::replace(self.executor, remote);
-        let result = act(self);
-        let remote = std::mem::replace(self.executor, local);
+        let result = act(&mut Operations { executor: &mut remote, ..self.connections().operations() });
         if let Some(executor) = self.remotes.executor_mut(name) {
             *executor = remote;
         }

@@ -103,7 +103,7 @@ impl Operations<'_> {
         policies.config = Some(config);
         self.send_watch_policy();
         for name in self.remotes.connected() {
-            self.at_remote(&name, Operations::send_watch_policy);
+            self.at_remote(&name, |remote| remote.send_watch_policy());
         }
     }
 

@@ -5,6 +5,7 @@
 //! then would start its resources a second time, so a fencing counts only for the controller that ran when it began (rule L3).
 
 use crate::core::Context;
+use crate::core::context::NodeRecorder;
 use crate::core::daemons::{Purpose, describe};
 use crate::core::dc::Dc;
 use crate::core::liveness::{Entry, Event, Expected, Fields, Join, JoinPhase, Peer, Since};
@@ -13,6 +14,60 @@ use messages::core::Level;
 use messages::fencer::{ActionResult, FenceNotice};
 use model::{ExitCode, Instant};
 use std::time::Duration;
+
+impl NodeRecorder<'_> {
+    /// Counts a failure, or resets the count on success.
+    pub fn count_fencing_result(&mut self, target: &str, result: &ActionResult) {
+        if result.is_ok() {
+            self.fencer.failures.forget(target);
+        } else {
+            self.fencer.failures.count(target, describe(result), self.io.now.instant, &self.view.options);
+        }
+    }
+
+    /// Whether the target's current controller started after the fencing was requested.
+    pub fn has_restarted(&self, target: &str, requested_at: Instant) -> bool {
+        let is_back = |peer: &Peer| peer.has_controller() && peer.has_started_since(requested_at);
+        self.view.peers.by_name(target).is_some_and(is_back)
+    }
+
+    /// Parks a node that is due for it, and whose controller was back before the DC's own fencing of it succeeded. No join ends
+    /// during a fencing, so the node has been sent no action, and its history is that of its previous boot (rule P2).
+    pub fn park_restarted(&mut self, target: &str) {
+        if self.view.park_due.contains(target) && self.view.peers.join_phase(target) < JoinPhase::Finalized {
+            self.cib().erase_node_history(target);
+            self.cib().park_if_due(target);
+        }
+    }
+
+    /// Records a fenced node as down, and erases its history and transient attributes.
+    pub fn record_fenced(&mut self, target: &str, target_id: &str) {
+        const ORIGIN: &str = "update_node_state_after_fencing";
+        if self.view.remote_nodes.is_known(target) {
+            return self.remote_nodes().record_fenced(target);
+        }
+        if target_id.is_empty() {
+            // The node was purged meanwhile. An entry without an ID would hide its history if it is added again.
+            return;
+        }
+        let never_seen = self.view.peers.by_name(target).is_none_or(|peer| !peer.is_known());
+        let off = self.view.known_off(self.io);
+        self.view.observe(self.io, target, Event::FencingRecorded(off));
+        let fields = Fields { member: never_seen, controller: false, ..Fields::ALL };
+        let state = self.view.node_state(target, fields, ORIGIN).unwrap_or_else(|| {
+            // Only the configuration knows this node.
+            let mut state = node_state::new(target_id).with_attr("uname", target);
+            let (member, join, expected) = (Some(Since::No), Some(Join::Down), Some(Expected::Down));
+            Entry { member, controller: None, join, expected }
+                .write(&mut state, self.view.has_state_timestamps());
+            state.with_attr("crm-debug-origin", ORIGIN)
+        });
+        self.cib().create("status", state, Purpose::Fenced { target: target.to_owned() });
+        self.cib().erase_node_history(target);
+        self.cib().park_if_due(target);
+        self.attrd().purge(target);
+    }
+}
 
 impl Context {
     /// Handles the notification of a fencing or unfencing, successful or not.
@@ -35,7 +90,7 @@ impl Context {
             return self.local_node_fenced(notice, by);
         }
         if dc.is_none() {
-            self.count_fencing_result(target, &notice.result);
+            self.node_recorder().count_fencing_result(target, &notice.result);
         }
         let text = format!(
             "Peer {target} was{} terminated ({action}) by {by} on behalf of {client}@{origin}: {outcome} | event={}",
@@ -47,30 +102,6 @@ impl Context {
         let is_awaited = dc.is_some() && self.fencer.is_own(notice);
         if succeeded && (is_awaited || !self.has_come_and_gone(notice)) {
             self.apply_fencing(notice, dc);
-        }
-    }
-
-    /// Counts a failure, or resets the count on success.
-    pub fn count_fencing_result(&mut self, target: &str, result: &ActionResult) {
-        if result.is_ok() {
-            self.fencer.failures.forget(target);
-        } else {
-            self.fencer.failures.count(target, describe(result), self.io.now.instant, &self.view.options);
-        }
-    }
-
-    /// Whether the target's current controller started after the fencing was requested.
-    pub fn has_restarted(&self, target: &str, requested_at: Instant) -> bool {
-        let is_back = |peer: &Peer| peer.has_controller() && peer.has_started_since(requested_at);
-        self.view.peers.by_name(target).is_some_and(is_back)
-    }
-
-    /// Parks a node that is due for it, and whose controller was back before the DC's own fencing of it succeeded. No join ends
-    /// during a fencing, so the node has been sent no action, and its history is that of its previous boot (rule P2).
-    pub fn park_restarted(&mut self, target: &str) {
-        if self.view.park_due.contains(target) && self.view.peers.join_phase(target) < JoinPhase::Finalized {
-            self.cib().erase_node_history(target);
-            self.cib().park_if_due(target);
         }
     }
 
@@ -100,7 +131,8 @@ impl Context {
         let Some(id) = self.view.peers.id_of(target).map(|id| id.to_string()).or(remote) else { return };
         let is_own = self.fencer.is_own(notice);
         let requested_at = if is_own { self.fencer.mark_notified(target) } else { None };
-        if self.has_restarted(target, requested_at.unwrap_or_else(|| self.requested_at(notice))) {
+        let requested_at = requested_at.unwrap_or_else(|| self.requested_at(notice));
+        if self.node_recorder().has_restarted(target, requested_at) {
             self.io.log(Level::Notice, format!("Node {target} was fenced and has already rejoined"));
             // It may have rebooted by itself before the device acted, and be about to disappear.
             if dc.is_some() && self.view.peers.join_phase(target) != JoinPhase::Confirmed {
@@ -114,9 +146,9 @@ impl Context {
         }
         match dc {
             Some(_) if is_own && self.fencer.take_recorded(target) => {}
-            Some(_) if is_own => self.record_fenced(target, &id),
+            Some(_) if is_own => self.node_recorder().record_fenced(target, &id),
             Some(dc) => {
-                self.record_fenced(target, &id);
+                self.node_recorder().record_fenced(target, &id);
                 let client = notice.client_name.as_deref().unwrap_or("a client");
                 self.io.log(Level::Info, format!("External fencing operation from {client} fenced {target}"));
                 dc.restart(&mut self.io, "External Fencing Operation", None);
@@ -126,7 +158,7 @@ impl Context {
                 self.io.log(Level::Notice, format!("Fencing target {target} {verb} our DC"));
                 // One node records it now. The next DC does so again, because its join may replace the CIB.
                 if notice.delegate.as_deref().is_some_and(|by| self.view.is_local(by)) {
-                    self.record_fenced(target, &id);
+                    self.node_recorder().record_fenced(target, &id);
                 }
                 self.fencer.fenced_without_dc(target);
             }
@@ -134,34 +166,6 @@ impl Context {
         }
         let off = self.view.known_off(&self.io);
         self.view.observe(&mut self.io, target, Event::Fenced(off));
-    }
-
-    /// Records a fenced node as down, and erases its history and transient attributes.
-    pub fn record_fenced(&mut self, target: &str, target_id: &str) {
-        const ORIGIN: &str = "update_node_state_after_fencing";
-        if self.view.remote_nodes.is_known(target) {
-            return self.remote_nodes().record_fenced(target);
-        }
-        if target_id.is_empty() {
-            // The node was purged meanwhile. An entry without an ID would hide its history if it is added again.
-            return;
-        }
-        let never_seen = self.view.peers.by_name(target).is_none_or(|peer| !peer.is_known());
-        let off = self.view.known_off(&self.io);
-        self.view.observe(&mut self.io, target, Event::FencingRecorded(off));
-        let fields = Fields { member: never_seen, controller: false, ..Fields::ALL };
-        let state = self.view.node_state(target, fields, ORIGIN).unwrap_or_else(|| {
-            // Only the configuration knows this node.
-            let mut state = node_state::new(target_id).with_attr("uname", target);
-            let (member, join, expected) = (Some(Since::No), Some(Join::Down), Some(Expected::Down));
-            Entry { member, controller: None, join, expected }
-                .write(&mut state, self.view.has_state_timestamps());
-            state.with_attr("crm-debug-origin", ORIGIN)
-        });
-        self.cib().create("status", state, Purpose::Fenced { target: target.to_owned() });
-        self.cib().erase_node_history(target);
-        self.cib().park_if_due(target);
-        self.attrd().purge(target);
     }
 
     /// The peers treat this node as off, so it must not go on, unless the notification is about an earlier boot.

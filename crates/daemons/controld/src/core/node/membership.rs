@@ -52,7 +52,7 @@ impl Controld {
         changes.iter().for_each(|change| self.peer_changed(change));
         self.cx.view.peers.apply_where(|peer| !peer.is_active(), Event::JoinReset);
         if let Some(dc) = self.state.dc() {
-            dc.reap_inactive(&mut self.cx);
+            dc.reap_inactive(&mut self.cx.io, &self.cx.view);
             self.cx.cib().write_nodes(Fields { join: false, ..Fields::ALL }, "post_cache_update");
         }
         self.shorten_dc_deadtime();
@@ -80,7 +80,7 @@ impl Controld {
             cx.apply_fencing(&notice, self.state.dc());
         }
         if let Some(dc) = self.state.dc() {
-            dc.peer_changed(cx, &peer, change);
+            dc.peer_changed(&mut cx.status_writer(), &peer, change);
         }
     }
 
@@ -96,7 +96,7 @@ impl Controld {
             _ => return,
         }
         if let Some(dc) = self.state.dc() {
-            dc.write_quorum(cx, had_quorum);
+            dc.write_quorum(&mut cx.roster(), had_quorum);
         }
     }
 }

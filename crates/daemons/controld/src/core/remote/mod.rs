@@ -61,7 +61,7 @@ struct Remote {
     link: Link,
     agent: Agent,
     watchdog: Option<Watchdog>,
-    /// Swapped with the local executor during `Operations::at_remote`.
+    /// Lent to the action of `Operations::at_remote`, and empty meanwhile.
     executor: Executor,
 }
 

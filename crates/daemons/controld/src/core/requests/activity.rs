@@ -93,7 +93,7 @@ fn waits(dc: &Dc, cx: &Context) -> Vec<Wait> {
 /// Lists the fencings that have failed or are in flight, one for each target.
 fn fencings(dc: &Dc, cx: &Context, in_flight: &[(&graph::Action, Instant)]) -> Vec<Fencing> {
     let now = cx.io.now.instant;
-    let failed = dc.failed_fencings(cx).into_iter().map(|failed: FailedFencing| Fencing {
+    let failed = dc.failed_fencings(&cx.fencer).into_iter().map(|failed: FailedFencing| Fencing {
         node: failed.target,
         is_unfencing: failed.action == "on",
         failures: failed.failures,

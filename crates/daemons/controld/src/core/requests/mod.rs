@@ -76,7 +76,7 @@ impl Controld {
             "throttle" => {
                 self.cx.throttle.peer_announced(&mut self.cx.io, &self.cx.view, &message);
                 if let Some(dc) = self.state.dc() {
-                    dc.limit_transition(&self.cx);
+                    dc.limit_transition(&self.cx.view, &self.cx.throttle);
                 }
             }
             "remote_state" => self.remote_state(&message),

@@ -126,7 +126,7 @@ impl Controld {
         if self.state.is_dc() {
             if message.sys_to == "tengine" {
                 if let Some(dc) = self.state.dc() {
-                    dc.direct_result(&mut self.cx, &message);
+                    dc.direct_result(&mut self.cx.result_recorder(), &message);
                 }
             } else {
                 self.handle(message, from);
