@@ -4,8 +4,8 @@
 //! The fencer relies on the scheduler for this, because a second interpretation of rules, scores or references could
 //! power off the wrong machine. Only the relevant part of the configuration is unpacked, and nothing is assigned.
 
+use crate::handler::handler;
 use crate::plan::{ConfigCache, Placement, Plan, Report, Status};
-use crate::resolve::Resolver;
 use crate::stage::scores::NodeScorer;
 use crate::{Cluster, NodeId, Parameters, ResourceId, Variant};
 use model::options::{cluster as option, fencing, meta};
@@ -93,25 +93,18 @@ pub fn static_targets<'a>(parameter: impl Fn(&str) -> Option<&'a str>) -> Option
     Some(words(list).chain(mapped).filter(|node| !node.is_empty()).map(str::to_lowercase).collect())
 }
 
-pub(crate) struct DeviceCollector<'a> {
-    cluster: &'a Cluster,
-    status: &'a Status,
-    placement: &'a Placement,
-    cache: &'a mut ConfigCache,
-    report: &'a mut Report,
-}
-
-impl<'a> DeviceCollector<'a> {
-    pub(crate) fn new(
+handler! {
+    struct DeviceCollector {
         cluster: &'a Cluster,
         status: &'a Status,
         placement: &'a Placement,
         cache: &'a mut ConfigCache,
         report: &'a mut Report,
-    ) -> Self {
-        Self { cluster, status, placement, cache, report }
     }
+    uses resolver
+}
 
+impl DeviceCollector<'_> {
     fn collect_devices(&mut self, id: ResourceId, local: NodeId, found: &mut FenceDevices) {
         let resource = self.cluster.resource(id);
         let children = resource.children.clone();
@@ -162,10 +155,6 @@ impl<'a> DeviceCollector<'a> {
             .filter(|id| self.cluster.resource(*id).variant == Variant::Group)?;
         let score = preference(group).filter(|score| *score < Score::ZERO)?;
         Some(format!("local node has preference {score} for its group"))
-    }
-
-    fn resolver(&mut self) -> Resolver<'_> {
-        Resolver::new(self.cluster, self.status, self.placement, self.cache, self.report)
     }
 }
 

@@ -37,6 +37,7 @@
 mod action;
 mod cluster;
 mod devices;
+mod handler;
 mod inspect;
 mod issue;
 mod parking;

@@ -2,8 +2,8 @@
 //! Clone notifications before and after instances start, stop, promote or demote (Pacemaker Administration, "Clone
 //! Notifications").
 
-use super::factory::ActionFactory;
 use super::relation;
+use crate::handler::handler;
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::{ActionId, Cluster, MetaKey, NodeId, ResourceId, Task};
 use model::{Role, Score};
@@ -76,27 +76,19 @@ fn join<'a>(items: impl Iterator<Item = &'a str>) -> String {
     if items.is_empty() { " ".to_owned() } else { items.join(" ") }
 }
 
-pub(crate) struct Notifier<'a> {
-    cluster: &'a Cluster,
-    status: &'a mut Status,
-    placement: &'a Placement,
-    actions: &'a mut ActionGraph,
-    cache: &'a mut ConfigCache,
-    report: &'a mut Report,
-}
-
-impl<'a> Notifier<'a> {
-    pub(crate) fn new(
+handler! {
+    struct Notifier {
         cluster: &'a Cluster,
         status: &'a mut Status,
         placement: &'a Placement,
         actions: &'a mut ActionGraph,
         cache: &'a mut ConfigCache,
         report: &'a mut Report,
-    ) -> Self {
-        Self { cluster, status, placement, actions, cache, report }
     }
+    uses factory
+}
 
+impl Notifier<'_> {
     pub(crate) fn create_start_stop_notices(
         &mut self,
         clone: ResourceId,
@@ -475,9 +467,5 @@ impl<'a> Notifier<'a> {
         let connection = self.actions[action].node.and_then(|node| self.cluster.node(node).connection);
         let start = connection.and_then(|id| self.actions.find_first_action(id, &Task::Start, None));
         start.is_some_and(|start| !self.actions[start].runnable)
-    }
-
-    fn factory(&mut self) -> ActionFactory<'_> {
-        ActionFactory::new(self.cluster, self.status, self.placement, self.actions, self.cache, self.report)
     }
 }

@@ -4,6 +4,7 @@
 use super::placement::colocations::{Colocation, ColocationId};
 use super::{ActionGraph, Placement, Report, Status};
 use crate::action::relation;
+use crate::handler::handler;
 use crate::parse::insert_ordered;
 use crate::{Cluster, ConfigIssue, ResourceId, Task};
 use model::{Role, Score};
@@ -28,25 +29,17 @@ fn role(text: Option<&str>) -> Option<Role> {
     }
 }
 
-pub(crate) struct ColocationBuilder<'a> {
-    cluster: &'a Cluster,
-    status: &'a Status,
-    placement: &'a mut Placement,
-    actions: &'a mut ActionGraph,
-    report: &'a mut Report,
-}
-
-impl<'a> ColocationBuilder<'a> {
-    pub(crate) fn new(
+handler! {
+    struct ColocationBuilder {
         cluster: &'a Cluster,
         status: &'a Status,
         placement: &'a mut Placement,
         actions: &'a mut ActionGraph,
         report: &'a mut Report,
-    ) -> Self {
-        Self { cluster, status, placement, actions, report }
     }
+}
 
+impl ColocationBuilder<'_> {
     pub(crate) fn add_colocation(
         &mut self,
         dependent: ResourceId,

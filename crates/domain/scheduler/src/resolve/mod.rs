@@ -4,6 +4,7 @@
 pub(crate) mod digest;
 pub(crate) mod operation;
 
+use crate::handler::handler;
 use crate::parse::RuleEffects;
 use crate::plan::cache::OperationConfig;
 use crate::plan::{ConfigCache, Placement, Report, Status};
@@ -19,25 +20,17 @@ fn is_unconditional(holder: &Element, block: &str) -> bool {
 /// The placeholder address of a connection that goes to its container's host.
 const HOST_ADDRESS: &str = "#uname";
 
-pub(crate) struct Resolver<'a> {
-    cluster: &'a Cluster,
-    status: &'a Status,
-    placement: &'a Placement,
-    cache: &'a mut ConfigCache,
-    report: &'a mut Report,
-}
-
-impl<'a> Resolver<'a> {
-    pub(crate) fn new(
+handler! {
+    struct Resolver {
         cluster: &'a Cluster,
         status: &'a Status,
         placement: &'a Placement,
         cache: &'a mut ConfigCache,
         report: &'a mut Report,
-    ) -> Self {
-        Self { cluster, status, placement, cache, report }
     }
+}
 
+impl Resolver<'_> {
     /// Returns an operation's evaluated configuration. Cached, except for fence devices, where it depends on the
     /// node.
     pub(crate) fn resolve_operation(

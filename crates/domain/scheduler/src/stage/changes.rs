@@ -1,40 +1,31 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Detects changed definitions, and schedules restarts, reloads, cancellations and history deletions.
 
-use crate::action::factory::ActionFactory;
 use crate::action::relation;
+use crate::handler::handler;
 use crate::parse::number;
 use crate::plan::actions::orderings::Side;
 use crate::plan::actions::{CheckKind, DeferredCheck};
 use crate::plan::failcount::FailCountScope;
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
-use crate::resolve::Resolver;
 use crate::resolve::digest::DigestVerdict;
 use crate::unpack::status::history::{active_range, sorted_operations};
 use crate::{Cluster, FenceReason, MetaKey, NodeId, Reason, ResourceId, ScoreLine, Task, Variant};
 use xml::Element;
 
-pub(crate) struct ChangeDetector<'a> {
-    cluster: &'a Cluster,
-    status: &'a mut Status,
-    placement: &'a Placement,
-    actions: &'a mut ActionGraph,
-    cache: &'a mut ConfigCache,
-    report: &'a mut Report,
-}
-
-impl<'a> ChangeDetector<'a> {
-    pub(crate) fn new(
+handler! {
+    struct ChangeDetector {
         cluster: &'a Cluster,
         status: &'a mut Status,
         placement: &'a Placement,
         actions: &'a mut ActionGraph,
         cache: &'a mut ConfigCache,
         report: &'a mut Report,
-    ) -> Self {
-        Self { cluster, status, placement, actions, cache, report }
     }
+    uses resolver, factory
+}
 
+impl ChangeDetector<'_> {
     pub(super) fn handle_definition_changes(&mut self) {
         let Some(status) = self.cluster.cib.child("status") else { return };
         let owners = self.placement.history_owners(self.cluster);
@@ -290,13 +281,5 @@ impl<'a> ChangeDetector<'a> {
         );
         let action = self.factory().resource_action(id, task, interval, Some(node), true);
         self.actions[action].reschedule = true;
-    }
-
-    fn factory(&mut self) -> ActionFactory<'_> {
-        ActionFactory::new(self.cluster, self.status, self.placement, self.actions, self.cache, self.report)
-    }
-
-    fn resolver(&mut self) -> Resolver<'_> {
-        Resolver::new(self.cluster, self.status, self.placement, self.cache, self.report)
     }
 }

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Schedules the fencing and shutdown of nodes, and orders resource actions against them.
 
-use crate::action::factory::ActionFactory;
-use crate::action::notify::Notifier;
 use crate::action::{Requires, relation};
+use crate::handler::handler;
 use crate::plan::actions::orderings::Side;
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::{
@@ -12,27 +11,19 @@ use crate::{
 };
 use model::{Flaw, flaw};
 
-pub(crate) struct FencingPlanner<'a> {
-    cluster: &'a Cluster,
-    status: &'a mut Status,
-    placement: &'a Placement,
-    actions: &'a mut ActionGraph,
-    cache: &'a mut ConfigCache,
-    report: &'a mut Report,
-}
-
-impl<'a> FencingPlanner<'a> {
-    pub(crate) fn new(
+handler! {
+    struct FencingPlanner {
         cluster: &'a Cluster,
         status: &'a mut Status,
         placement: &'a Placement,
         actions: &'a mut ActionGraph,
         cache: &'a mut ConfigCache,
         report: &'a mut Report,
-    ) -> Self {
-        Self { cluster, status, placement, actions, cache, report }
     }
+    uses factory, notifier
+}
 
+impl FencingPlanner<'_> {
     pub(super) fn schedule_fencing_and_shutdowns(&mut self, counts_fencings: bool) {
         let have_managed = self.status.has_managed_resources(self.cluster);
         if !have_managed {
@@ -296,13 +287,5 @@ impl<'a> FencingPlanner<'a> {
                 self.actions.order_actions(probe, fencing, relation::ORDERED | relation::GUEST_ALLOWED);
             }
         }
-    }
-
-    fn factory(&mut self) -> ActionFactory<'_> {
-        ActionFactory::new(self.cluster, self.status, self.placement, self.actions, self.cache, self.report)
-    }
-
-    fn notifier(&mut self) -> Notifier<'_> {
-        Notifier::new(self.cluster, self.status, self.placement, self.actions, self.cache, self.report)
     }
 }

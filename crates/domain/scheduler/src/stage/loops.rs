@@ -6,6 +6,7 @@
 //! action is dropped instead.
 
 use crate::action::relation;
+use crate::handler::handler;
 use crate::plan::{ActionGraph, Report};
 use crate::{ActionId, Cluster, ConfigIssue, ResourceId, Task};
 use graph::TransitionGraph;
@@ -24,17 +25,15 @@ struct Edge {
     rank: Rank,
 }
 
-pub(crate) struct LoopBreaker<'a> {
-    cluster: &'a Cluster,
-    actions: &'a mut ActionGraph,
-    report: &'a mut Report,
+handler! {
+    struct LoopBreaker {
+        cluster: &'a Cluster,
+        actions: &'a mut ActionGraph,
+        report: &'a mut Report,
+    }
 }
 
-impl<'a> LoopBreaker<'a> {
-    pub(crate) fn new(cluster: &'a Cluster, actions: &'a mut ActionGraph, report: &'a mut Report) -> Self {
-        Self { cluster, actions, report }
-    }
-
+impl LoopBreaker<'_> {
     /// Removes orderings and actions until the graph can run to completion.
     pub(super) fn repair(&mut self, graph: &mut TransitionGraph) {
         let stuck = stuck(graph, &self.places(graph));

@@ -1,35 +1,27 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Orders actions on remote and guest nodes against their connections and launchers.
 
-use crate::action::factory::ActionFactory;
 use crate::action::relation;
+use crate::handler::handler;
 use crate::plan::actions::orderings::Side;
 use crate::plan::status::ConnectionState;
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::{ActionId, Cluster, FenceReason, NodeId, NodeKind, RelationKind, ResourceId, Task};
 use model::Role;
 
-pub(crate) struct RemoteOrderer<'a> {
-    cluster: &'a Cluster,
-    status: &'a mut Status,
-    placement: &'a Placement,
-    actions: &'a mut ActionGraph,
-    cache: &'a mut ConfigCache,
-    report: &'a mut Report,
-}
-
-impl<'a> RemoteOrderer<'a> {
-    pub(crate) fn new(
+handler! {
+    struct RemoteOrderer {
         cluster: &'a Cluster,
         status: &'a mut Status,
         placement: &'a Placement,
         actions: &'a mut ActionGraph,
         cache: &'a mut ConfigCache,
         report: &'a mut Report,
-    ) -> Self {
-        Self { cluster, status, placement, actions, cache, report }
     }
+    uses factory
+}
 
+impl RemoteOrderer<'_> {
     pub(super) fn order_remote_actions(&mut self) {
         if !self.cluster.nodes.iter().any(|node| node.kind != NodeKind::Cluster) {
             return;
@@ -167,9 +159,5 @@ impl<'a> RemoteOrderer<'a> {
             _ if recurs => {}
             _ => self.order_after_start(connection, id, relation::NONE),
         }
-    }
-
-    fn factory(&mut self) -> ActionFactory<'_> {
-        ActionFactory::new(self.cluster, self.status, self.placement, self.actions, self.cache, self.report)
     }
 }

@@ -2,34 +2,26 @@
 //! Computes node scores before assignment, from tickets, shutdown locks, location constraints, stickiness and fail
 //! counts.
 
-use crate::action::factory::ActionFactory;
 use crate::cluster::{LossPolicy, TicketConstraint};
+use crate::handler::handler;
 use crate::parse::{integer, whole_seconds};
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::{Cause, Cluster, Discovery, FenceReason, Location, NodeId, ResourceId, Task, Variant};
 use model::{Role, Score};
 
-pub(crate) struct NodeScorer<'a> {
-    cluster: &'a Cluster,
-    status: &'a mut Status,
-    placement: &'a mut Placement,
-    actions: &'a mut ActionGraph,
-    cache: &'a mut ConfigCache,
-    report: &'a mut Report,
-}
-
-impl<'a> NodeScorer<'a> {
-    pub(crate) fn new(
+handler! {
+    struct NodeScorer {
         cluster: &'a Cluster,
         status: &'a mut Status,
         placement: &'a mut Placement,
         actions: &'a mut ActionGraph,
         cache: &'a mut ConfigCache,
         report: &'a mut Report,
-    ) -> Self {
-        Self { cluster, status, placement, actions, cache, report }
     }
+    uses factory
+}
 
+impl NodeScorer<'_> {
     /// Applies the loss policies of missing tickets. Not part of unpacking, because status displays omit their
     /// effects.
     pub(crate) fn apply_tickets(&mut self) {
@@ -288,9 +280,5 @@ impl<'a> NodeScorer<'a> {
                 || Cause::ShutdownLock { to: locked },
             );
         }
-    }
-
-    fn factory(&mut self) -> ActionFactory<'_> {
-        ActionFactory::new(self.cluster, self.status, self.placement, self.actions, self.cache, self.report)
     }
 }

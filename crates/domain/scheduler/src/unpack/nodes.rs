@@ -6,6 +6,7 @@
 
 use super::resources::bundles::{node_names, replicas_max};
 use super::resources::connections::{guest_connection, is_connection};
+use crate::handler::handler;
 use crate::parse::{RuleEffects, compare_names, rule_input, score_attr, unpack_blocks};
 use crate::plan::{Report, Status};
 use crate::{Cluster, ConfigIssue, Node, NodeId, NodeKind, NodeState, Parameters};
@@ -24,17 +25,15 @@ pub(super) struct RemoteNodes {
     pub implicit: Vec<Element>,
 }
 
-pub(crate) struct NodeReader<'a> {
-    cluster: &'a mut Cluster,
-    status: &'a mut Status,
-    report: &'a mut Report,
+handler! {
+    struct NodeReader {
+        cluster: &'a mut Cluster,
+        status: &'a mut Status,
+        report: &'a mut Report,
+    }
 }
 
-impl<'a> NodeReader<'a> {
-    pub(crate) fn new(cluster: &'a mut Cluster, status: &'a mut Status, report: &'a mut Report) -> Self {
-        Self { cluster, status, report }
-    }
-
+impl NodeReader<'_> {
     /// Unpacks configured and resource-defined nodes. Returns the implicit connection resources.
     pub(super) fn unpack_nodes(&mut self, excluded: &BTreeSet<String>) -> Vec<Element> {
         let mut found: Vec<(Node, Option<Element>)> = Vec::new();

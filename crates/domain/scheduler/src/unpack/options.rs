@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Unpacks and validates `crm_config`.
 
+use crate::handler::handler;
 use crate::parse::{RuleEffects, integer, number, parse_bool, parse_score, rule_input, unpack_blocks_after};
 use crate::plan::Report;
 use crate::{Cluster, ClusterOptions, ConfigIssue, Parameters, QuorumPolicy};
@@ -87,16 +88,14 @@ fn is_valid(info: &OptionInfo, value: &str) -> bool {
     }
 }
 
-pub(crate) struct OptionReader<'a> {
-    cluster: &'a mut Cluster,
-    report: &'a mut Report,
+handler! {
+    struct OptionReader {
+        cluster: &'a mut Cluster,
+        report: &'a mut Report,
+    }
 }
 
-impl<'a> OptionReader<'a> {
-    pub(crate) fn new(cluster: &'a mut Cluster, report: &'a mut Report) -> Self {
-        Self { cluster, report }
-    }
-
+impl OptionReader<'_> {
     pub(super) fn unpack_options(&mut self) {
         let mut values = Parameters::new();
         let mut effects = RuleEffects::default();

@@ -7,9 +7,9 @@
 mod fencing;
 
 use super::Requires;
+use crate::handler::handler;
 use crate::parse::op_key;
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
-use crate::resolve::Resolver;
 use crate::{
     Action, ActionId, ActionMeta, Cluster, FenceReason, MetaKey, NodeId, NodeKind, QuorumPolicy, Reason,
     ResourceId, Task,
@@ -17,27 +17,19 @@ use crate::{
 use model::{Interval, Role};
 use std::sync::Arc;
 
-pub(crate) struct ActionFactory<'a> {
-    cluster: &'a Cluster,
-    status: &'a mut Status,
-    placement: &'a Placement,
-    actions: &'a mut ActionGraph,
-    cache: &'a mut ConfigCache,
-    report: &'a mut Report,
-}
-
-impl<'a> ActionFactory<'a> {
-    pub(crate) fn new(
+handler! {
+    struct ActionFactory {
         cluster: &'a Cluster,
         status: &'a mut Status,
         placement: &'a Placement,
         actions: &'a mut ActionGraph,
         cache: &'a mut ConfigCache,
         report: &'a mut Report,
-    ) -> Self {
-        Self { cluster, status, placement, actions, cache, report }
     }
+    uses resolver
+}
 
+impl ActionFactory<'_> {
     /// Returns a resource's action, creating it if needed. Requesting an optional action as required makes it
     /// required.
     pub(crate) fn resource_action(
@@ -265,9 +257,5 @@ impl<'a> ActionFactory<'a> {
         action.set_meta(MetaKey::Operation, task.as_str());
         action.set_meta(MetaKey::Interval, interval.to_string());
         cancel
-    }
-
-    fn resolver(&mut self) -> Resolver<'_> {
-        Resolver::new(self.cluster, self.status, self.placement, self.cache, self.report)
     }
 }

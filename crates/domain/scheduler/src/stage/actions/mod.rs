@@ -6,37 +6,30 @@ mod migration;
 mod primitive;
 mod recurring;
 
-use crate::action::factory::ActionFactory;
-use crate::action::notify::Notifier;
 use crate::action::relation;
+use crate::handler::handler;
 use crate::plan::actions::orderings::Side;
 use crate::plan::failcount::FailCountScope;
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::{ActionId, Cluster, RelationKind, ResourceId, Task, Variant};
 
-pub(crate) struct ActionPlanner<'a> {
-    cluster: &'a Cluster,
-    status: &'a mut Status,
-    placement: &'a Placement,
-    actions: &'a mut ActionGraph,
-    cache: &'a mut ConfigCache,
-    report: &'a mut Report,
-    /// The actions being created belong to a primitive's restart.
-    restarting: bool,
-}
-
-impl<'a> ActionPlanner<'a> {
-    pub(crate) fn new(
+handler! {
+    struct ActionPlanner {
         cluster: &'a Cluster,
         status: &'a mut Status,
         placement: &'a Placement,
         actions: &'a mut ActionGraph,
         cache: &'a mut ConfigCache,
         report: &'a mut Report,
-    ) -> Self {
-        Self { cluster, status, placement, actions, cache, report, restarting: false }
     }
+    owns {
+        /// The actions being created belong to a primitive's restart.
+        restarting: bool = false,
+    }
+    uses factory, notifier
+}
 
+impl ActionPlanner<'_> {
     pub(super) fn create_all(&mut self) {
         self.clear_removed_fail_counts();
         for &resource in &self.placement.top {
@@ -91,14 +84,6 @@ impl<'a> ActionPlanner<'a> {
         let first = Side::action(self.actions, clear);
         let then = Side::operation(self.cluster, resource, &Task::Stop);
         self.actions.add_ordering(self.cluster, self.status, first, then, relation::ORDERED);
-    }
-
-    fn factory(&mut self) -> ActionFactory<'_> {
-        ActionFactory::new(self.cluster, self.status, self.placement, self.actions, self.cache, self.report)
-    }
-
-    fn notifier(&mut self) -> Notifier<'_> {
-        Notifier::new(self.cluster, self.status, self.placement, self.actions, self.cache, self.report)
     }
 
     fn order(

@@ -14,7 +14,7 @@ mod primitive;
 mod promotion;
 mod utilization;
 
-use crate::plan::colocate::ColocationBuilder;
+use crate::handler::handler;
 use crate::plan::{ActionGraph, Placement, Report, Status};
 use crate::{Cluster, NodeId, ResourceId, ScoreLine, Variant};
 use chains::Chains;
@@ -25,36 +25,23 @@ use std::sync::Arc;
 /// The longest colocation chain that is assigned recursively.
 const ASSIGN_DEPTH_MAX: usize = 100;
 
-pub(crate) struct Assigner<'a> {
-    cluster: &'a Cluster,
-    status: &'a mut Status,
-    placement: &'a mut Placement,
-    actions: &'a mut ActionGraph,
-    report: &'a mut Report,
-    /// Remaining budget for following colocation chains.
-    colocation_budget: usize,
-    chains: Chains,
-}
-
-impl<'a> Assigner<'a> {
-    pub(crate) fn new(
+handler! {
+    struct Assigner {
         cluster: &'a Cluster,
         status: &'a mut Status,
         placement: &'a mut Placement,
         actions: &'a mut ActionGraph,
         report: &'a mut Report,
-    ) -> Self {
-        Self {
-            cluster,
-            status,
-            placement,
-            actions,
-            report,
-            colocation_budget: COLOCATION_BUDGET,
-            chains: Chains::default(),
-        }
     }
+    owns {
+        /// Remaining budget for following colocation chains.
+        colocation_budget: usize = COLOCATION_BUDGET,
+        chains: Chains = Chains::default(),
+    }
+    uses colocations
+}
 
+impl Assigner<'_> {
     pub(super) fn assign_resources(&mut self) {
         self.read_capacities();
         self.sort_resources();
@@ -153,9 +140,5 @@ impl<'a> Assigner<'a> {
         for child in self.placement.resource(id).children.clone() {
             self.record_scores(child, by);
         }
-    }
-
-    fn colocations(&mut self) -> ColocationBuilder<'_> {
-        ColocationBuilder::new(self.cluster, self.status, self.placement, self.actions, self.report)
     }
 }

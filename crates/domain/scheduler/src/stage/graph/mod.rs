@@ -4,10 +4,9 @@
 
 mod attributes;
 
-use crate::action::notify::Notifier;
+use crate::handler::handler;
 use crate::parse::{integer, op_key};
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
-use crate::resolve::Resolver;
 use crate::{
     Action, ActionId, Cluster, ConfigIssue, MetaKey, NodeId, NodeKind, Options, QuorumPolicy, Relation,
     ResourceId, Task, Variant,
@@ -29,27 +28,19 @@ struct PartialGraph {
     all_unmanaged: bool,
 }
 
-pub(crate) struct GraphBuilder<'a> {
-    cluster: &'a Cluster,
-    status: &'a mut Status,
-    placement: &'a Placement,
-    actions: &'a mut ActionGraph,
-    cache: &'a mut ConfigCache,
-    report: &'a mut Report,
-}
-
-impl<'a> GraphBuilder<'a> {
-    pub(crate) fn new(
+handler! {
+    struct GraphBuilder {
         cluster: &'a Cluster,
         status: &'a mut Status,
         placement: &'a Placement,
         actions: &'a mut ActionGraph,
         cache: &'a mut ConfigCache,
         report: &'a mut Report,
-    ) -> Self {
-        Self { cluster, status, placement, actions, cache, report }
     }
+    uses resolver, notifier
+}
 
+impl GraphBuilder<'_> {
     pub(super) fn create_graph(&mut self, options: &Options) -> TransitionGraph {
         let mut partial = PartialGraph {
             synapses: Vec::new(),
@@ -374,14 +365,6 @@ impl<'a> GraphBuilder<'a> {
         let before =
             matches!(task, Task::Cancel | Task::Stop | Task::Demote | Task::MigrateFrom | Task::MigrateTo);
         if before && !half_migrated { began } else { ended }
-    }
-
-    fn notifier(&mut self) -> Notifier<'_> {
-        Notifier::new(self.cluster, self.status, self.placement, self.actions, self.cache, self.report)
-    }
-
-    fn resolver(&mut self) -> Resolver<'_> {
-        Resolver::new(self.cluster, self.status, self.placement, self.cache, self.report)
     }
 }
 

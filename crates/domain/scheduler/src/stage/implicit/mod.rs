@@ -6,32 +6,23 @@ mod clone;
 mod group;
 mod primitive;
 
-use crate::action::factory::ActionFactory;
-use crate::plan::colocate::ColocationBuilder;
+use crate::handler::handler;
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::{Cluster, RelationKind, ResourceId, Task, Variant};
 
-pub(crate) struct ImplicitConstraints<'a> {
-    cluster: &'a Cluster,
-    status: &'a mut Status,
-    placement: &'a mut Placement,
-    actions: &'a mut ActionGraph,
-    cache: &'a mut ConfigCache,
-    report: &'a mut Report,
-}
-
-impl<'a> ImplicitConstraints<'a> {
-    pub(crate) fn new(
+handler! {
+    struct ImplicitConstraints {
         cluster: &'a Cluster,
         status: &'a mut Status,
         placement: &'a mut Placement,
         actions: &'a mut ActionGraph,
         cache: &'a mut ConfigCache,
         report: &'a mut Report,
-    ) -> Self {
-        Self { cluster, status, placement, actions, cache, report }
     }
+    uses factory, colocations
+}
 
+impl ImplicitConstraints<'_> {
     pub(super) fn add_all(&mut self) {
         for &resource in &self.cluster.top {
             self.add_internal_constraints(resource);
@@ -45,14 +36,6 @@ impl<'a> ImplicitConstraints<'a> {
             Variant::Clone => self.add_clone_constraints(id),
             Variant::Bundle => self.add_bundle_constraints(id),
         }
-    }
-
-    fn factory(&mut self) -> ActionFactory<'_> {
-        ActionFactory::new(self.cluster, self.status, self.placement, self.actions, self.cache, self.report)
-    }
-
-    fn colocations(&mut self) -> ColocationBuilder<'_> {
-        ColocationBuilder::new(self.cluster, self.status, self.placement, self.actions, self.report)
     }
 
     fn order(

@@ -11,8 +11,8 @@ mod propagate;
 mod restarts;
 
 use super::assign::Assigner;
-use crate::action::factory::ActionFactory;
 use crate::action::relation;
+use crate::handler::handler;
 use crate::parse::{op_key, parse_op_key};
 use crate::plan::actions::orderings::Ordering;
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
@@ -23,45 +23,28 @@ use model::Role;
 use propagate::DeferredUpdate;
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(crate) struct Orderer<'a> {
-    cluster: &'a Cluster,
-    status: &'a mut Status,
-    placement: &'a mut Placement,
-    actions: &'a mut ActionGraph,
-    cache: &'a mut ConfigCache,
-    report: &'a mut Report,
-    /// Current recursion depth of action updates.
-    update_depth: usize,
-    /// Updates deferred because the depth limit was reached.
-    deferred: Vec<DeferredUpdate>,
-    derived: Derived,
-    /// How far each top-level resource's start (true) or promotion is known to be blocked.
-    blocked: BTreeMap<(ResourceId, bool), Blocked>,
-}
-
-impl<'a> Orderer<'a> {
-    pub(crate) fn new(
+handler! {
+    struct Orderer {
         cluster: &'a Cluster,
         status: &'a mut Status,
         placement: &'a mut Placement,
         actions: &'a mut ActionGraph,
         cache: &'a mut ConfigCache,
         report: &'a mut Report,
-    ) -> Self {
-        Self {
-            cluster,
-            status,
-            placement,
-            actions,
-            cache,
-            report,
-            update_depth: 0,
-            deferred: Vec::new(),
-            derived: Derived::default(),
-            blocked: BTreeMap::new(),
-        }
     }
+    owns {
+        /// Current recursion depth of action updates.
+        update_depth: usize = 0,
+        /// Updates deferred because the depth limit was reached.
+        deferred: Vec<DeferredUpdate> = Vec::new(),
+        derived: Derived = Derived::default(),
+        /// How far each top-level resource's start (true) or promotion is known to be blocked.
+        blocked: BTreeMap<(ResourceId, bool), Blocked> = BTreeMap::new(),
+    }
+    uses factory
+}
 
+impl Orderer<'_> {
     pub(super) fn apply_orderings(&mut self) {
         for index in 0..self.actions.orderings.len() {
             let ordering = self.actions.orderings[index].clone();
@@ -244,10 +227,6 @@ impl<'a> Orderer<'a> {
             open.extend((0..self.actions[input].before.len()).map(|at| (input, at)));
         }
         false
-    }
-
-    fn factory(&mut self) -> ActionFactory<'_> {
-        ActionFactory::new(self.cluster, self.status, self.placement, self.actions, self.cache, self.report)
     }
 
     fn assigner(&mut self) -> Assigner<'_> {

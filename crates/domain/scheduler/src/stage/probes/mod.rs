@@ -6,8 +6,8 @@
 
 mod unprobed;
 
-use crate::action::factory::ActionFactory;
 use crate::action::relation;
+use crate::handler::handler;
 use crate::plan::actions::orderings::Side;
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::{
@@ -16,27 +16,19 @@ use crate::{
 use model::Role;
 use model::status::UNPROBED_META;
 
-pub(crate) struct Prober<'a> {
-    cluster: &'a Cluster,
-    status: &'a mut Status,
-    placement: &'a mut Placement,
-    actions: &'a mut ActionGraph,
-    cache: &'a mut ConfigCache,
-    report: &'a mut Report,
-}
-
-impl<'a> Prober<'a> {
-    pub(crate) fn new(
+handler! {
+    struct Prober {
         cluster: &'a Cluster,
         status: &'a mut Status,
         placement: &'a mut Placement,
         actions: &'a mut ActionGraph,
         cache: &'a mut ConfigCache,
         report: &'a mut Report,
-    ) -> Self {
-        Self { cluster, status, placement, actions, cache, report }
     }
+    uses factory
+}
 
+impl Prober<'_> {
     pub(super) fn schedule_probes(&mut self) {
         if !self.cluster.options.startup_probes {
             return;
@@ -276,9 +268,5 @@ impl<'a> Prober<'a> {
             self.actions[probe].set_meta(MetaKey::OpTargetRc, rc);
         }
         probe
-    }
-
-    fn factory(&mut self) -> ActionFactory<'_> {
-        ActionFactory::new(self.cluster, self.status, self.placement, self.actions, self.cache, self.report)
     }
 }

@@ -7,32 +7,23 @@ mod order;
 mod sets;
 mod ticket;
 
-use crate::plan::colocate::ColocationBuilder;
+use crate::handler::handler;
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
-use crate::resolve::Resolver;
 use crate::{Cluster, ConfigIssue, RelationKind, ResourceId, Task};
 
-pub(crate) struct ConstraintReader<'a> {
-    cluster: &'a mut Cluster,
-    status: &'a Status,
-    placement: &'a mut Placement,
-    actions: &'a mut ActionGraph,
-    cache: &'a mut ConfigCache,
-    report: &'a mut Report,
-}
-
-impl<'a> ConstraintReader<'a> {
-    pub(crate) fn new(
+handler! {
+    struct ConstraintReader {
         cluster: &'a mut Cluster,
         status: &'a Status,
         placement: &'a mut Placement,
         actions: &'a mut ActionGraph,
         cache: &'a mut ConfigCache,
         report: &'a mut Report,
-    ) -> Self {
-        Self { cluster, status, placement, actions, cache, report }
     }
+    uses resolver, colocations
+}
 
+impl ConstraintReader<'_> {
     pub(super) fn unpack_constraints(&mut self) {
         let Some(section) = self.cluster.section("constraints") else { return };
         for element in section.elements() {
@@ -82,14 +73,6 @@ impl<'a> ConstraintReader<'a> {
     fn report_unknown(&mut self, name: &str) {
         let issue = format!("No resource, template, or tag named '{name}'");
         self.report.add_issue(ConfigIssue::warning(issue).logged_by("find_constraint_tag"));
-    }
-
-    fn colocations(&mut self) -> ColocationBuilder<'_> {
-        ColocationBuilder::new(self.cluster, self.status, self.placement, self.actions, self.report)
-    }
-
-    fn resolver(&mut self) -> Resolver<'_> {
-        Resolver::new(self.cluster, self.status, self.placement, self.cache, self.report)
     }
 
     fn order(

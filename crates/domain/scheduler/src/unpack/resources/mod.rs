@@ -6,11 +6,11 @@ mod clones;
 pub(crate) mod connections;
 
 use crate::cluster::MultiplyActive;
+use crate::handler::handler;
 use crate::parse::{RuleEffects, interval_ms, is_true, parse_score, resolve, rule_input, unpack_blocks};
 use crate::plan::actions::ResourceActions;
 use crate::plan::placement::{Allowed, NodeTable, ResourcePlacement};
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
-use crate::resolve::Resolver;
 use crate::{
     Agent, Cause, Cluster, ConfigIssue, InstanceLimits, NodeState, Parameters, QuorumPolicy, Resource,
     ResourceId, ResourceState, Variant,
@@ -93,29 +93,23 @@ fn validate_meta(meta: &Parameters, name: &str) -> Vec<ConfigIssue> {
     issues
 }
 
-pub(crate) struct ResourceReader<'a> {
-    cluster: &'a mut Cluster,
-    status: &'a mut Status,
-    placement: &'a mut Placement,
-    actions: &'a mut ActionGraph,
-    cache: &'a mut ConfigCache,
-    report: &'a mut Report,
-    /// Number of bundle replicas that may still be created.
-    replicas_left: usize,
-}
-
-impl<'a> ResourceReader<'a> {
-    pub(crate) fn new(
+handler! {
+    struct ResourceReader {
         cluster: &'a mut Cluster,
         status: &'a mut Status,
         placement: &'a mut Placement,
         actions: &'a mut ActionGraph,
         cache: &'a mut ConfigCache,
         report: &'a mut Report,
-    ) -> Self {
-        Self { cluster, status, placement, actions, cache, report, replicas_left: 0 }
     }
+    owns {
+        /// Number of bundle replicas that may still be created.
+        replicas_left: usize = 0,
+    }
+    uses resolver
+}
 
+impl ResourceReader<'_> {
     /// Unpacks all configured and implicit resources.
     pub(super) fn unpack_resources(&mut self, implicit: Vec<Element>) {
         self.replicas_left = replicas_max(&self.cluster.cib);
@@ -549,10 +543,6 @@ impl<'a> ResourceReader<'a> {
             self.status.resource_mut(id).managed = false;
         }
         Some(id)
-    }
-
-    fn resolver(&mut self) -> Resolver<'_> {
-        Resolver::new(self.cluster, self.status, self.placement, self.cache, self.report)
     }
 }
 

@@ -12,10 +12,9 @@ pub(crate) mod watchdog;
 
 use super::nodes::NodeReader;
 use super::resources::ResourceReader;
-use crate::action::factory::ActionFactory;
+use crate::handler::handler;
 use crate::parse::{integer, is_true, number, parse_bool, whole_seconds};
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
-use crate::resolve::Resolver;
 use crate::{Cluster, ConfigIssue, FenceReason, NodeId, NodeKind, QuorumPolicy, ResourceId, Ticket, Variant};
 use model::Score;
 use model::options::meta;
@@ -59,29 +58,23 @@ fn unprobed_resources(state: &Element) -> BTreeSet<Arc<str>> {
     unprobed.filter_map(Element::id).map(Arc::from).collect()
 }
 
-pub(crate) struct StatusReader<'a> {
-    cluster: &'a mut Cluster,
-    status: &'a mut Status,
-    placement: &'a mut Placement,
-    actions: &'a mut ActionGraph,
-    cache: &'a mut ConfigCache,
-    report: &'a mut Report,
-    /// Bundle containers to stop because their connection failed.
-    stop_needed: Vec<ResourceId>,
-}
-
-impl<'a> StatusReader<'a> {
-    pub(crate) fn new(
+handler! {
+    struct StatusReader {
         cluster: &'a mut Cluster,
         status: &'a mut Status,
         placement: &'a mut Placement,
         actions: &'a mut ActionGraph,
         cache: &'a mut ConfigCache,
         report: &'a mut Report,
-    ) -> Self {
-        Self { cluster, status, placement, actions, cache, report, stop_needed: Vec::new() }
     }
+    owns {
+        /// Bundle containers to stop because their connection failed.
+        stop_needed: Vec<ResourceId> = Vec::new(),
+    }
+    uses resolver, factory
+}
 
+impl StatusReader<'_> {
     pub(super) fn unpack_status(&mut self) {
         let Some(status) = self.cluster.cib.child("status").cloned() else { return };
         self.unpack_tickets(&status);
@@ -313,16 +306,8 @@ impl<'a> StatusReader<'a> {
         }
     }
 
-    fn factory(&mut self) -> ActionFactory<'_> {
-        ActionFactory::new(self.cluster, self.status, self.placement, self.actions, self.cache, self.report)
-    }
-
     fn node_reader(&mut self) -> NodeReader<'_> {
         NodeReader::new(self.cluster, self.status, self.report)
-    }
-
-    fn resolver(&mut self) -> Resolver<'_> {
-        Resolver::new(self.cluster, self.status, self.placement, self.cache, self.report)
     }
 
     fn resource_reader(&mut self) -> ResourceReader<'_> {

@@ -3,6 +3,7 @@
 
 mod deprecated;
 
+use crate::handler::handler;
 use crate::parse::{integer, is_true, parse_score};
 use crate::plan::Report;
 use crate::{Cluster, ConfigIssue, NodeKind};
@@ -14,16 +15,14 @@ const LEVELS: std::ops::RangeInclusive<i64> = 1..=9;
 /// The deprecated node attribute that disables probes.
 const DISCOVERY: &str = "resource-discovery-enabled";
 
-pub(crate) struct Validator<'a> {
-    cluster: &'a Cluster,
-    report: &'a mut Report,
+handler! {
+    struct Validator {
+        cluster: &'a Cluster,
+        report: &'a mut Report,
+    }
 }
 
-impl<'a> Validator<'a> {
-    pub(crate) fn new(cluster: &'a Cluster, report: &'a mut Report) -> Self {
-        Self { cluster, report }
-    }
-
+impl Validator<'_> {
     /// Validates the fencing topology for `crm_verify`. Only the fencer uses it.
     pub(super) fn check_fencing_levels(&mut self) {
         for level in
