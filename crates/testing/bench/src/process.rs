@@ -39,20 +39,16 @@ impl Outcome {
 /// The maximum number of runs.
 const TIMES_MAX: usize = 5;
 
-fn target_folder() -> PathBuf {
-    std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| dev_support::root().join("target"), PathBuf::from)
-}
-
 /// Builds Systole for release, and returns the program.
 pub fn release_program() -> Result<PathBuf> {
     let build = ["build", "--quiet", "--release", "--locked", "--package", "systole"];
     dev_support::check(dev_support::cargo().args(build))?;
-    Ok(target_folder().join("release/systole"))
+    Ok(dev_support::target_dir().join("release/systole"))
 }
 
 /// Creates a folder below `target`. Inputs stay there, for a profiler.
 pub fn input_folder(name: &str) -> Result<PathBuf> {
-    let folder = target_folder().join(name);
+    let folder = dev_support::target_dir().join(name);
     std::fs::create_dir_all(&folder).with_context(|| format!("cannot create {}", folder.display()))?;
     Ok(folder.canonicalize()?)
 }

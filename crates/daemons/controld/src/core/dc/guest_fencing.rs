@@ -23,7 +23,7 @@ pub(super) fn order_after_container_probes(graph: &mut TransitionGraph) {
         let probes: Vec<_> = actions()
             .filter(|action| resource(action) == Some(container))
             .map(|action| Arc::clone(&action.identity))
-            .filter(|action| action.operation_key.ends_with("_monitor_0") && !later.contains(&action.id))
+            .filter(|action| action.is_probe() && !later.contains(&action.id))
             .collect();
         graph.synapses[index].inputs.extend(probes);
     }
