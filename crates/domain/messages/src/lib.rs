@@ -25,6 +25,7 @@ pub mod core;
 pub mod execd;
 pub mod failures;
 pub mod fencer;
+mod handlers;
 pub mod ids;
 pub mod inspection;
 pub mod pacemakerd;

@@ -8,12 +8,13 @@
 //! A query returns the values whose `nvpair` the user can read in the CIB. A private or unwritten value has none there,
 //! so it needs the right to write one.
 
+use super::HELD_MAX;
 use super::cib::Purpose;
 use super::clients::Request;
+use super::handlers::ClientServer;
 use super::ids::ValueIds;
 use super::table::{Attribute, key};
 use super::write::node_state;
-use super::{Attrd, HELD_MAX};
 use messages::attrd::{Body, INSTANCE_ATTRIBUTES, PROTOCOL_ATTRIBUTE, QueryReply, UTILIZATION, Update};
 use messages::cib::{Command, option};
 use messages::core::{ClientId, Level};
@@ -54,12 +55,12 @@ fn dry_run(status: Element) -> Command {
     Command::new("cib_modify", 0, option::CAN_CREATE | option::DRY_RUN).section("status").data(status)
 }
 
-impl Attrd {
+impl ClientServer<'_> {
     /// Returns the user whose ACLs apply to a client's message; `None` if it is unrestricted. A privileged client may
     /// act for another user, as the controller does for clients on remote nodes.
     pub(super) fn restricted_user(&self, client: ClientId, message: &Element) -> Option<String> {
         match self.clients.get(&client) {
-            _ if self.config.stand_alone => None,
+            _ if self.view.config.stand_alone => None,
             Some(credentials) if credentials.privileged => {
                 let mut users =
                     [message].into_iter().chain(message.elements()).filter_map(|e| e.attr("attr_user"));
@@ -101,7 +102,12 @@ impl Attrd {
     fn ask(&mut self, now: Now, command: Command, check: Check) {
         let (call_id, user) = (self.cib.next_call(), self.acl.queue.front().map(|(user, _)| user.clone()));
         self.acl.in_progress = Some(check);
-        self.cib_call(now, call_id, Purpose::AclCheck, Command { call_id, user, ..command }.to_xml());
+        self.cib_writer().cib_call(
+            now,
+            call_id,
+            Purpose::AclCheck,
+            Command { call_id, user, ..command }.to_xml(),
+        );
     }
 
     pub(super) fn acl_checked(&mut self, now: Now, rc: LegacyRc, data: Option<&Element>) {
@@ -134,7 +140,7 @@ impl Attrd {
             .values
             .iter()
             .cloned()
-            .partition(|(node, _)| node_ids.contains(&**self.ids.of(node).unwrap_or(node)));
+            .partition(|(node, _)| node_ids.contains(&**self.view.ids.of(node).unwrap_or(node)));
         if unread.is_empty() {
             return self.answer_first(&reply);
         }
@@ -157,7 +163,8 @@ impl Attrd {
             }
         } else if let Some((user, request)) = self.acl.queue.pop_front() {
             let task = request.body.task();
-            self.log(Level::Warning, format!("Rejecting {task} request from user {user}: {}", rc.text()));
+            self.outbox
+                .log(Level::Warning, format!("Rejecting {task} request from user {user}: {}", rc.text()));
             self.acknowledge(request.answer, rc.exit_code());
         }
     }
@@ -186,7 +193,7 @@ impl Attrd {
                     self.existing(clear.host.as_deref(), |attribute| is_failure(&attribute.name, clear));
             }
             Body::PeerRemove { host, host_id, .. } => {
-                if let Some(node) = self.node_to_remove(host.clone(), host_id.as_deref()) {
+                if let Some(node) = self.view.node_to_remove(host.clone(), host_id.as_deref()) {
                     updates = self.existing(Some(&node), |_| true);
                     // The node's entry in the CIB is erased even if no value is known here.
                     updates.push(Update::unset(PROTOCOL_ATTRIBUTE).on(&node));
@@ -220,12 +227,12 @@ impl Attrd {
             Attribute::new(&Update { set_type: Some(set_type.to_owned()), ..update.clone() }, name).ok()?;
         let attribute = self.attributes.get(name).filter(|known| !known.is_private).unwrap_or(&new);
         // The ID of a remote node is its name.
-        let id = self.ids.of(node).unwrap_or(node);
+        let id = self.view.ids.of(node).unwrap_or(node);
         Some(node_state(
             attribute,
             PROBE_VALUE,
             id,
-            &ValueIds::new(attribute, id, self.config.compat.level()),
+            &ValueIds::new(attribute, id, self.view.config.compat.level()),
         ))
     }
 }

@@ -5,6 +5,7 @@
 
 use super::Attrd;
 use super::cib::Purpose;
+use super::handlers::{Alerter, CibWriter};
 use alerts::{Alerts, Event, EventKind, LocalTime};
 use messages::cib::{Command, option};
 use messages::core::{Level, Output, Service};
@@ -28,7 +29,9 @@ impl Attrd {
         self.alerts.local_time = local_time;
         self
     }
+}
 
+impl Alerter<'_> {
     pub(super) fn executor_up(&mut self) {
         self.alerts.executor_is_up = true;
         let register = execd::Request::Register {
@@ -46,7 +49,7 @@ impl Attrd {
     fn executor_call(&mut self, request: execd::Request) {
         self.alerts.last_call = self.alerts.last_call.checked_add(1).unwrap_or(1);
         let (call, message) = (self.alerts.last_call, execd::Command::new(request).to_xml());
-        self.outputs.push_back(Output::Call { service: Service::Execd, call, respond: true, message });
+        self.outbox.push(Output::Call { service: Service::Execd, call, respond: true, message });
     }
 
     /// Logs an executor reply if it is an error.
@@ -55,21 +58,14 @@ impl Attrd {
             && reply.rc < 0
         {
             let text = format!("The executor refuses to send alerts: {}", LegacyRc::new(reply.rc).text());
-            self.log(Level::Error, text);
+            self.outbox.log(Level::Error, text);
         }
-    }
-
-    /// Queries the alert configuration.
-    pub(super) fn read_alerts(&mut self, now: Now) {
-        let call = self.cib.next_call();
-        let query = Command::new("cib_query", call, option::XPATH).section("/cib/configuration/alerts");
-        self.cib_call(now, call, Purpose::Alerts, query.to_xml());
     }
 
     pub(super) fn alerts_read(&mut self, now: Now, rc: LegacyRc, found: Option<&Element>) {
         let AlertLink { configured, local_time, .. } = &mut self.alerts;
         for issue in configured.reload(rc, found, now.wall, local_time) {
-            self.log(Level::Warning, issue);
+            self.outbox.log(Level::Warning, issue);
         }
     }
 
@@ -82,17 +78,26 @@ impl Attrd {
         let mut alerts = Vec::new();
         for value in attribute.values.values() {
             // A value without a node ID was not written.
-            let Some(id) = self.ids.of_value(value) else { continue };
+            let Some(id) = self.view.ids.of_value(value) else { continue };
             let id = id.parse().ok().filter(|_| !value.is_remote).unwrap_or(0);
             let kind = EventKind::Attribute { id, name, value: value.current.as_deref() };
             let event = Event { node: &value.node, kind };
-            let (local_time, compat) = (&self.alerts.local_time, self.config.compat.level());
+            let (local_time, compat) = (&self.alerts.local_time, self.view.config.compat.level());
             alerts.extend(self.alerts.configured.of(&event, now.wall, local_time, compat));
         }
         for alert in alerts {
             let recipient = alert.variables.get("CRM_alert_recipient").map_or("", String::as_str);
-            self.log(Level::Info, format!("Sending attribute alert via {} to {recipient}", alert.id));
+            self.outbox.log(Level::Info, format!("Sending attribute alert via {} to {recipient}", alert.id));
             self.executor_call(execd::Request::Alert(alert));
         }
+    }
+}
+
+impl CibWriter<'_> {
+    /// Queries the alert configuration.
+    pub(super) fn read_alerts(&mut self, now: Now) {
+        let call = self.cib.next_call();
+        let query = Command::new("cib_query", call, option::XPATH).section("/cib/configuration/alerts");
+        self.cib_call(now, call, Purpose::Alerts, query.to_xml());
     }
 }

@@ -2,6 +2,7 @@
 //! The connection to the CIB manager, and its pending calls.
 
 use super::Attrd;
+use super::handlers::CibWriter;
 use super::write::Scope;
 use messages::cib;
 use messages::core::{Level, Output, Service};
@@ -95,35 +96,32 @@ pub(super) fn xpath_string(text: &str) -> Option<String> {
     }
 }
 
-impl Attrd {
+impl CibWriter<'_> {
     /// Sends a command, and records it as pending under its call ID.
     pub(super) fn cib_call(&mut self, now: Now, call: i32, purpose: Purpose, message: Element) {
         self.cib.calls.insert(call, Call { purpose, deadline: now.instant + CALL_TIMEOUT });
-        self.outputs.push_back(Output::Call { service: Service::Based, call, respond: false, message });
+        self.outbox.push(Output::Call { service: Service::Based, call, respond: false, message });
     }
+}
 
+impl Attrd {
     pub(super) fn cib_connected(&mut self, now: Now) {
-        if self.config.stand_alone {
+        if self.view.config.stand_alone {
             return;
         }
         let call = self.cib.next_call();
         let register = cib::register("attrd", call);
-        self.outputs.push_back(Output::Call {
-            service: Service::Based,
-            call,
-            respond: true,
-            message: register,
-        });
+        self.outbox.push(Output::Call { service: Service::Based, call, respond: true, message: register });
         let call = self.cib.next_call();
         let message = cib::subscribe(cib::DIFF_NOTIFY, true);
-        self.outputs.push_back(Output::Call { service: Service::Based, call, respond: true, message });
+        self.outbox.push(Output::Call { service: Service::Based, call, respond: true, message });
         self.cib.is_up = true;
-        self.log(Level::Info, "CIB connection active".into());
-        self.read_alerts(now);
-        if !self.is_started {
+        self.outbox.log(Level::Info, "CIB connection active".into());
+        self.cib_writer().read_alerts(now);
+        if !self.view.is_started {
             return self.start_if_ready(now);
         }
-        self.check_next(now);
+        self.client_server().check_next(now);
         for node in std::mem::take(&mut self.cib.unsent_erasures) {
             // A node that has come back since has values again, which must stay.
             let has_values = self
@@ -131,12 +129,12 @@ impl Attrd {
                 .values()
                 .any(|attribute| !attribute.is_private && attribute.value(&node).is_some());
             if !has_values {
-                self.erase(now, &node);
+                self.cib_writer().erase(now, &node);
             }
         }
-        if self.is_writer() {
+        if self.writership.is_writer() {
             // Writes that were in flight may have been lost.
-            self.write_all(now, Scope::All, false);
+            self.cib_writer().write_all(now, Scope::All, false);
         }
     }
 
@@ -145,9 +143,10 @@ impl Attrd {
         if !std::mem::replace(&mut self.cib.is_up, false) {
             return;
         }
-        self.begin_cib_outage(now);
-        if !self.is_shutting_down {
-            self.log(Level::Warning, "Lost connection to the CIB manager, waiting to reconnect".into());
+        self.voter().begin_cib_outage(now);
+        if !self.view.is_shutting_down {
+            self.outbox
+                .log(Level::Warning, "Lost connection to the CIB manager, waiting to reconnect".into());
         }
         for (_, call) in std::mem::take(&mut self.cib.calls) {
             match call.purpose {

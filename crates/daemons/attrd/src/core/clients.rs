@@ -1,18 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Client requests. An update is expanded here, broadcast to all attribute managers, and applied on delivery.
 
+use super::handlers::ClientServer;
 use super::session::SESSION_ATTRIBUTE;
-use super::table::{incremented, is_increment, key};
+use super::table::{incremented, is_increment};
 use super::waiting::Answer;
 use super::write::Scope;
-use super::{Attrd, HELD_MAX, Held};
-use messages::attrd::{
-    Body, Message, PROTOCOL_CONFIRM, PROTOCOL_MULTIPLE, QueryReply, SyncPoint, Update, UpdateKind, ack,
-};
+use super::{HELD_MAX, Held};
+use messages::attrd::{Body, Message, PROTOCOL_MULTIPLE, QueryReply, SyncPoint, Update, UpdateKind, ack};
 use messages::core::{ClientId, Level, Output};
 use model::{ExitCode, Now};
 use rules::Pattern;
-use std::collections::BTreeSet;
 use xml::Element;
 
 /// An invalid update. The client receives the exit code, and the text is logged.
@@ -47,7 +45,7 @@ pub(super) struct Request {
     pub body: Body,
 }
 
-impl Attrd {
+impl ClientServer<'_> {
     pub(super) fn client_message(
         &mut self,
         now: Now,
@@ -57,10 +55,10 @@ impl Attrd {
         message: &Element,
     ) {
         let answer = wants_response.then_some(Answer { client, request });
-        if self.is_shutting_down {
+        if self.view.is_shutting_down {
             return;
         }
-        if !self.is_started {
+        if !self.view.is_started {
             if self.held.len() < HELD_MAX {
                 self.held.push_back(Held { client, request, wants_response, message: message.clone() });
             } else {
@@ -73,7 +71,7 @@ impl Attrd {
             Ok(message) => message,
             Err(error) => {
                 let text = format!("Ignoring IPC request from {}: {error}", self.client_name(client, None));
-                self.log(Level::Error, text);
+                self.outbox.log(Level::Error, text);
                 self.acknowledge(answer, ExitCode::PROTOCOL);
                 return;
             }
@@ -96,13 +94,13 @@ impl Attrd {
                 self.answer_query(client, answer, &self.query(attribute, host));
             }
             Body::Query { name: None, .. } => {
-                self.log(Level::Warning, "Ignoring malformed query (no attribute name given)".into());
+                self.outbox.log(Level::Warning, "Ignoring malformed query (no attribute name given)".into());
                 self.acknowledge(answer, ExitCode::DATAERR);
             }
             Body::Refresh => {
-                self.log(Level::Info, "Updating all attributes".into());
+                self.outbox.log(Level::Info, "Updating all attributes".into());
                 self.acknowledge(answer, ExitCode::INDETERMINATE);
-                self.write_all(now, Scope::All, true);
+                self.cib_writer().write_all(now, Scope::All, true);
             }
             Body::PeerRemove { host, host_id, reap } => {
                 self.acknowledge(answer, ExitCode::INDETERMINATE);
@@ -110,7 +108,7 @@ impl Attrd {
             }
             Body::SyncResponse(_) | Body::Confirm => {
                 let text = format!("Unknown IPC request {} from client {name}", body.task());
-                self.log(Level::Error, text);
+                self.outbox.log(Level::Error, text);
                 self.acknowledge(answer, ExitCode::PROTOCOL);
             }
         }
@@ -126,7 +124,7 @@ impl Attrd {
     pub(super) fn respond(&mut self, answer: Answer, status: ExitCode) {
         let message = ack("attrd_send_ack", status);
         let Answer { client, request } = answer;
-        self.outputs.push_back(Output::Respond { client, request, message });
+        self.outbox.push(Output::Respond { client, request, message });
     }
 
     /// Notifies a client that its sync point has been reached.
@@ -137,7 +135,7 @@ impl Attrd {
             SyncPoint::Local => "local",
             SyncPoint::Cluster => "cluster",
         };
-        self.log(Level::Notice, format!("Alerting client {name} for reached {point} sync point"));
+        self.outbox.log(Level::Notice, format!("Alerting client {name} for reached {point} sync point"));
         self.respond(answer, ExitCode::INDETERMINATE);
     }
 
@@ -163,7 +161,7 @@ impl Attrd {
                     }
                     _ => format!("Ignoring update from client {client}: {error}"),
                 };
-                self.log(Level::Warning, text);
+                self.outbox.log(Level::Warning, text);
                 self.acknowledge(answer, error.exit_code());
                 return;
             }
@@ -173,9 +171,9 @@ impl Attrd {
             self.acknowledge(answer, ExitCode::INDETERMINATE);
             return;
         }
-        let by_level = self.config.compat.level().has_multiple_attribute_updates();
+        let by_level = self.view.config.compat.level().has_multiple_attribute_updates();
         let can_take_several =
-            self.peers.values().all(|peer| peer.protocol.map_or(by_level, |v| v >= PROTOCOL_MULTIPLE));
+            self.view.peers.values().all(|peer| peer.protocol.map_or(by_level, |v| v >= PROTOCOL_MULTIPLE));
         if complete.len() > 1 && !can_take_several {
             // Older peers accept one update per message, and no sync point that spans several.
             self.acknowledge(answer, ExitCode::INDETERMINATE);
@@ -200,7 +198,7 @@ impl Attrd {
         };
         for name in names.into_iter().filter(|name| name != SESSION_ATTRIBUTE) {
             let mut update = Update { name: Some(name.clone()), pattern: None, ..update.clone() };
-            if let (None, Some(local)) = (&update.host, &self.local) {
+            if let (None, Some(local)) = (&update.host, &self.view.local) {
                 update.host = Some(local.name.to_string());
                 update.host_id = Some(local.id.to_string());
             }
@@ -223,7 +221,7 @@ impl Attrd {
         let call_id = match (answer, point) {
             (Some(answer), Some(SyncPoint::Local)) => Some(self.waiting.for_local(answer)),
             (Some(answer), Some(SyncPoint::Cluster)) => {
-                let confirming = self.confirming_peers();
+                let confirming = self.view.confirming_peers();
                 Some(self.waiting.for_cluster(answer, confirming, now.instant))
             }
             (answer, _) => {
@@ -233,19 +231,12 @@ impl Attrd {
         };
         let confirm = call_id.is_some() && point == Some(SyncPoint::Cluster);
         let message = Message { src, body, version: None, writer: None, confirm, call_id };
-        self.send(None, message, "attrd_client_update");
-    }
-
-    /// The peers that will confirm a message; this node among them.
-    fn confirming_peers(&self) -> BTreeSet<String> {
-        let able = self.peers.iter().filter(|(_, peer)| peer.protocol.is_some_and(|v| v >= PROTOCOL_CONFIRM));
-        let own = self.local.iter().map(|local| key(&local.name));
-        able.map(|(key, _)| key.clone()).chain(own).collect()
+        self.sender().send(None, message, "attrd_client_update");
     }
 
     /// Returns an attribute's value on one node, or on all.
     pub(super) fn query(&self, name: String, host: Option<String>) -> QueryReply {
-        let host = host.map(|host| match &self.local {
+        let host = host.map(|host| match &self.view.local {
             Some(local) if host.eq_ignore_ascii_case("localhost") => local.name.to_string(),
             _ => host,
         });
@@ -265,18 +256,10 @@ impl Attrd {
 
     pub(super) fn answer_query(&mut self, client: ClientId, answer: Option<Answer>, reply: &QueryReply) {
         let message = reply.to_xml();
-        self.outputs.push_back(match answer {
+        self.outbox.push(match answer {
             Some(Answer { client, request }) => Output::Respond { client, request, message },
             None => Output::Event { client, message },
         });
-    }
-
-    /// The node that a removal request names, by name or else by ID.
-    pub(super) fn node_to_remove(&self, host: Option<String>, host_id: Option<&str>) -> Option<String> {
-        host.or_else(|| {
-            let id: u32 = host_id?.parse().ok()?;
-            self.peers.values().find(|peer| peer.node.id == id).map(|peer| peer.node.name.to_string())
-        })
     }
 
     fn client_peer_remove(
@@ -287,16 +270,17 @@ impl Attrd {
         host_id: Option<&str>,
         reap: Option<bool>,
     ) {
-        let Some(host) = self.node_to_remove(host, host_id) else {
+        let Some(host) = self.view.node_to_remove(host, host_id) else {
             let text = format!(
                 "Ignoring request by client {client} to remove all peer values without specifying peer"
             );
-            self.log(Level::Info, text);
+            self.outbox.log(Level::Info, text);
             return;
         };
-        self.log(Level::Info, format!("Client {client} is requesting all values for {host} be removed"));
+        self.outbox
+            .log(Level::Info, format!("Client {client} is requesting all values for {host} be removed"));
         let body = Body::PeerRemove { host: Some(host), host_id: None, reap };
         let message = Message { src, body, version: None, writer: None, confirm: false, call_id: None };
-        self.send(None, message, "attrd_client_peer_remove");
+        self.sender().send(None, message, "attrd_client_peer_remove");
     }
 }

@@ -6,24 +6,28 @@ use super::{Attrd, HELD_MAX};
 
 impl Attrd {
     pub(super) fn check_state(&self) -> Result<(), String> {
-        self.election.as_ref().map_or(Ok(()), election::Election::check_invariants)?;
-        if self.election.is_some() != self.local.is_some() || self.is_started && self.local.is_none() {
+        self.writership.election.as_ref().map_or(Ok(()), election::Election::check_invariants)?;
+        if self.writership.election.is_some() != self.view.local.is_some()
+            || self.view.is_started && self.view.local.is_none()
+        {
             return Err("the election and the start must follow the cluster connection".into());
         }
-        if self.is_started && !self.held.is_empty() || self.held.len() > HELD_MAX {
+        if self.view.is_started && !self.held.is_empty() || self.held.len() > HELD_MAX {
             return Err(format!(
                 "{} client requests are held (started: {})",
                 self.held.len(),
-                self.is_started
+                self.view.is_started
             ));
         }
-        if self.is_writer() && !self.writer.as_ref().is_some_and(|writer| self.is_local(writer)) {
-            return Err(format!("the election is won, but the writer is {:?}", self.writer));
+        if self.writership.is_writer()
+            && !self.writership.writer.as_ref().is_some_and(|writer| self.view.is_local(writer))
+        {
+            return Err(format!("the election is won, but the writer is {:?}", self.writership.writer));
         }
-        if self.is_writer() && self.sessions.is_recovering() {
+        if self.writership.is_writer() && self.sessions.is_recovering() {
             return Err("the writer has not ended its recovery".into());
         }
-        if let Some(peer) = self.peers.keys().find(|peer| self.sessions.is_absent(peer)) {
+        if let Some(peer) = self.view.peers.keys().find(|peer| self.sessions.is_absent(peer)) {
             return Err(format!("{peer} is a peer, and also awaited after a respawn"));
         }
         self.cib.check_invariants()?;

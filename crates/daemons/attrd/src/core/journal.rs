@@ -52,7 +52,7 @@ impl Attrd {
         let changed = std::mem::take(&mut journal.changed);
         let rewrite = std::mem::take(&mut journal.needs_rewrite)
             || journal.appended_bytes > journal.compacted_bytes.max(COMPACTION_BYTES);
-        if self.config.stand_alone || self.is_shutting_down {
+        if self.view.config.stand_alone || self.view.is_shutting_down {
             return;
         }
         let effect = if rewrite {
@@ -74,7 +74,7 @@ impl Attrd {
 
     pub(super) fn journal_effect(&mut self, effect: Effect) {
         self.journal.last_effect += 1;
-        self.outputs.push_front(Output::Effect { id: EffectId(self.journal.last_effect), effect });
+        self.outbox.push_first(Output::Effect { id: EffectId(self.journal.last_effect), effect });
     }
 
     /// Returns `None` if none of the values belongs in the journal.
@@ -82,13 +82,15 @@ impl Attrd {
         let values = values
             // The successor announces its own protocol version.
             .filter(|(attribute, _)| attribute.name != PROTOCOL_ATTRIBUTE)
-            .filter(|(_, value)| self.is_local(&value.node) || !self.machines.contains_key(&key(&value.node)))
-            .map(|(attribute, value)| attribute.update(value, self.ids.of(&value.node)));
+            .filter(|(_, value)| {
+                self.view.is_local(&value.node) || !self.view.machines.contains_key(&key(&value.node))
+            })
+            .map(|(attribute, value)| attribute.update(value, self.view.ids.of(&value.node)));
         let values: Vec<Update> = values.collect();
         if values.is_empty() {
             return None;
         }
-        let message = self.body(Body::SyncResponse(values)).to_xml("journal");
+        let message = self.view.body(Body::SyncResponse(values)).to_xml("journal");
         Some(xml::write_compact(&message) + "\n")
     }
 }

@@ -9,15 +9,18 @@ mod acl;
 mod alerts;
 mod cib;
 mod clients;
+mod handlers;
 mod handover;
 mod ids;
 mod invariants;
 mod journal;
 mod notifications;
+mod outbox;
 mod peers;
 mod session;
 mod sync;
 mod table;
+mod view;
 mod voting;
 mod waiting;
 mod write;
@@ -28,14 +31,14 @@ mod tests;
 use alerts::AlertLink;
 use cib::CibLink;
 use election::{Election, ElectionState};
-use ids::NodeIds;
-use messages::attrd::{Body, Message};
 use messages::core::{ClientId, ClusterNode, Core, Credentials, Input, Level, Output, Service};
 use model::{ExitCode, Instant, MachineState, NodeCompat, Now};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::sync::Arc;
+use outbox::Outbox;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
-use table::Attribute;
+use table::{Attribute, Attributes};
+use view::View;
+use voting::Writership;
 use waiting::Waiting;
 use xml::Element;
 
@@ -90,64 +93,36 @@ struct Held {
 /// The attribute manager of one node.
 #[derive(Debug)]
 pub struct Attrd {
-    config: Config,
-    local: Option<ClusterNode>,
-    /// Whether start-up is complete and the protocol version has been announced.
-    is_started: bool,
-    is_shutting_down: bool,
-    attributes: BTreeMap<String, Attribute>,
-    ids: NodeIds,
-    peers: BTreeMap<String, Peer>,
-    /// The cluster members, by [`table::key`], with or without an attribute manager.
-    machines: BTreeMap<String, Arc<str>>,
-    election: Option<Election>,
-    /// The node that writes to the CIB; `None` if unknown.
-    writer: Option<String>,
-    /// The deadline for an announcement, while `writer` is only the last node that this one conceded to.
-    presumed_until: Option<Instant>,
-    /// Nodes whose attributes were dropped here, and which the next writer must erase from the CIB.
-    removed: BTreeMap<String, String>,
-    /// The peers, by [`table::key`], that have joined during this node's candidacy, and so do not know `removed`.
-    newcomers: BTreeSet<String>,
+    view: View,
+    writership: Writership,
+    attributes: Attributes,
     sessions: session::Sessions,
     journal: journal::Journal,
     acl: acl::AclChecks,
     cib: CibLink,
-    cib_outage: Option<handover::CibOutage>,
     alerts: AlertLink,
     clients: BTreeMap<ClientId, Credentials>,
     held: VecDeque<Held>,
     waiting: Waiting,
-    outputs: VecDeque<Output<Effect>>,
+    outbox: Outbox,
 }
 
 impl Attrd {
     /// Creates an attribute manager without attributes.
     pub fn new(config: Config) -> Attrd {
         Attrd {
-            config,
-            local: None,
-            is_started: false,
-            is_shutting_down: false,
+            view: View { config, ..View::default() },
+            writership: Writership::default(),
             attributes: BTreeMap::new(),
-            ids: NodeIds::default(),
-            peers: BTreeMap::new(),
-            machines: BTreeMap::new(),
-            election: None,
-            writer: None,
-            presumed_until: None,
-            removed: BTreeMap::new(),
-            newcomers: BTreeSet::new(),
             sessions: session::Sessions::new(""),
             journal: journal::Journal::default(),
             acl: acl::AclChecks::default(),
             cib: CibLink::default(),
-            cib_outage: None,
             alerts: AlertLink::default(),
             clients: BTreeMap::new(),
             held: VecDeque::new(),
             waiting: Waiting::default(),
-            outputs: VecDeque::new(),
+            outbox: Outbox::default(),
         }
     }
 
@@ -159,72 +134,78 @@ impl Attrd {
 
     /// The value of an attribute of a node, as known here.
     pub fn value(&self, attribute: &str, node: &str) -> Option<&str> {
-        self.attributes.get(attribute)?.value(node)
+        table::value_of(&self.attributes, attribute, node)
     }
 
     /// The node that writes to the CIB; `None` if unknown.
     pub fn writer(&self) -> Option<&str> {
-        self.writer.as_deref()
-    }
-
-    fn is_local(&self, node: &str) -> bool {
-        self.local.as_ref().is_some_and(|local| local.name.eq_ignore_ascii_case(node))
+        self.writership.writer.as_deref()
     }
 
     fn joined(&mut self, now: Now, local: ClusterNode) {
-        self.log(Level::Info, "Cluster connection active".into());
-        self.ids.learn(&local.name, &local.id.to_string());
-        let mut election = Election::new("attrd", local.clone(), self.config.compat.level().feature_set());
+        self.outbox.log(Level::Info, "Cluster connection active".into());
+        self.view.ids.learn(&local.name, &local.id.to_string());
+        let mut election =
+            Election::new("attrd", local.clone(), self.view.config.compat.level().feature_set());
         election.set_timeout(ELECTION_TIMEOUT);
-        self.election = Some(election);
-        self.local = Some(local.clone());
-        self.open_session(now, &local);
-        self.begin_cib_outage(now);
+        self.writership.election = Some(election);
+        self.view.local = Some(local.clone());
+        self.replicator().open_session(now, &local);
+        self.voter().begin_cib_outage(now);
         self.start_if_ready(now);
     }
 
     /// Completes start-up once the cluster layer and the CIB are connected. A new session must leave no earlier value
     /// of this node in the CIB: peers usually erase those, but may have missed the end of the session.
     fn start_if_ready(&mut self, now: Now) {
-        let Some(local) = self.local.clone() else { return };
-        if self.is_started || self.is_shutting_down || !(self.config.stand_alone || self.cib.is_up()) {
+        let Some(local) = self.view.local.clone() else { return };
+        if self.view.is_started
+            || self.view.is_shutting_down
+            || !(self.view.config.stand_alone || self.cib.is_up())
+        {
             return;
         }
-        self.is_started = true;
+        self.view.is_started = true;
         if self.sessions.is_new() {
-            self.erase(now, &local.name);
+            self.cib_writer().erase(now, &local.name);
         }
-        self.announce_protocol(None);
+        self.sender().announce_protocol(None);
         while let Some(held) = self.held.pop_front() {
-            self.client_message(now, held.client, held.request, held.wants_response, &held.message);
+            self.client_server().client_message(
+                now,
+                held.client,
+                held.request,
+                held.wants_response,
+                &held.message,
+            );
         }
     }
 
     fn cluster_lost(&mut self) {
-        self.log(Level::Critical, "Lost connection to Corosync process group, shutting down".into());
+        self.outbox.log(Level::Critical, "Lost connection to Corosync process group, shutting down".into());
         // The node has left the cluster, which ends its session.
-        if !self.config.stand_alone {
+        if !self.view.config.stand_alone {
             self.journal_effect(Effect::DiscardJournal);
         }
-        self.is_shutting_down = true;
-        self.outputs.push_back(Output::Exit { code: ExitCode::DISCONNECT });
+        self.view.is_shutting_down = true;
+        self.outbox.push(Output::Exit { code: ExitCode::DISCONNECT });
     }
 
     fn shutdown(&mut self) {
-        self.log(Level::Info, "Shutting down attribute manager".into());
-        self.is_shutting_down = true;
-        self.outputs.push_back(Output::Exit { code: ExitCode::OK });
+        self.outbox.log(Level::Info, "Shutting down attribute manager".into());
+        self.view.is_shutting_down = true;
+        self.outbox.push(Output::Exit { code: ExitCode::OK });
     }
 
     fn tick(&mut self, now: Now) {
-        if let Some(election) = &mut self.election {
+        if let Some(election) = &mut self.writership.election {
             election.tick(now);
         }
-        self.drain_election(now);
-        self.expire_presumed_writer(now);
-        self.yield_if_due(now);
+        self.voter().drain_election(now);
+        self.voter().expire_presumed_writer(now);
+        self.voter().yield_if_due(now);
         self.cib_timeouts(now);
-        self.expire_absences(now);
+        self.replicator().expire_absences(now);
         let due = |attribute: &Attribute| attribute.write_at.is_some_and(|at| at <= now.instant);
         let names: Vec<String> =
             self.attributes.values().filter(|attribute| due(attribute)).map(|a| a.name.clone()).collect();
@@ -232,27 +213,11 @@ impl Attrd {
             if let Some(attribute) = self.attributes.get_mut(&name) {
                 attribute.write_at = None;
             }
-            self.write_or_elect(now, &name);
+            self.voter().write_or_elect(now, &name);
         }
         for answer in self.waiting.expire(now.instant) {
-            self.respond(answer, ExitCode::TIMEOUT);
+            self.client_server().respond(answer, ExitCode::TIMEOUT);
         }
-    }
-
-    /// Sends a message to one peer or all, adding the protocol version and the writer state.
-    fn send(&mut self, to: Option<&str>, mut message: Message, origin: &'static str) {
-        message.version = Some(messages::attrd::PROTOCOL);
-        message.writer = Some(self.writer_state());
-        let message = message.to_xml(origin);
-        self.outputs.push_back(Output::Send { to: to.map(Arc::from), message });
-    }
-
-    fn body(&self, body: Body) -> Message {
-        Message::new(self.local.as_ref().map_or("pacemaker-attrd", |local| &local.name), body)
-    }
-
-    fn log(&mut self, level: Level, text: String) {
-        self.outputs.push_back(Output::Log { level, text });
     }
 }
 
@@ -266,7 +231,7 @@ impl Core for Attrd {
                 self.clients.insert(client, credentials);
             }
             Input::ClientMessage { client, request, wants_response, message } => {
-                self.client_message(now, client, request, wants_response, &message);
+                self.client_server().client_message(now, client, request, wants_response, &message);
             }
             Input::ClientGone { client } => {
                 self.clients.remove(&client);
@@ -277,11 +242,11 @@ impl Core for Attrd {
             Input::ServiceResponse { service: Service::Based, message, .. }
             | Input::ServiceEvent { service: Service::Based, message } => self.cib_message(now, &message),
             Input::ServiceDown { service: Service::Based } => self.cib_lost(now),
-            Input::ServiceUp { service: Service::Execd } => self.executor_up(),
+            Input::ServiceUp { service: Service::Execd } => self.alerter().executor_up(),
             Input::ServiceResponse { service: Service::Execd, message, .. } => {
-                self.executor_answered(&message);
+                self.alerter().executor_answered(&message);
             }
-            Input::ServiceDown { service: Service::Execd } => self.executor_down(),
+            Input::ServiceDown { service: Service::Execd } => self.alerter().executor_down(),
             Input::ClusterJoined { local } => self.joined(now, local),
             Input::ClusterNamed { .. } | Input::QuorumUnknown => {}
             Input::Membership(membership) => self.membership(now, &membership),
@@ -304,18 +269,25 @@ impl Core for Attrd {
     }
 
     fn poll(&mut self) -> Option<Output<Effect>> {
-        self.outputs.pop_front()
+        self.outbox.pop()
     }
 
     fn next_timeout(&self) -> Option<Instant> {
         let writes = self.attributes.values().filter_map(|attribute| attribute.write_at).min();
-        let election = self.election.as_ref().and_then(Election::next_timeout);
-        let outage = self.cib_outage.map(|outage| outage.yield_at);
-        [writes, election, outage, self.presumed_until, self.cib.next_timeout(), self.waiting.next_timeout()]
-            .into_iter()
-            .chain([self.sessions.next_timeout()])
-            .flatten()
-            .min()
+        let election = self.writership.election.as_ref().and_then(Election::next_timeout);
+        let outage = self.writership.cib_outage.map(|outage| outage.yield_at);
+        [
+            writes,
+            election,
+            outage,
+            self.writership.presumed_until,
+            self.cib.next_timeout(),
+            self.waiting.next_timeout(),
+        ]
+        .into_iter()
+        .chain([self.sessions.next_timeout()])
+        .flatten()
+        .min()
     }
 
     fn states(&self) -> Vec<MachineState> {
@@ -325,6 +297,6 @@ impl Core for Attrd {
             ElectionState::Won => MachineState::WriterWon,
             ElectionState::Lost => MachineState::WriterLost,
         };
-        self.election.iter().map(state).collect()
+        self.writership.election.iter().map(state).collect()
     }
 }

@@ -17,7 +17,7 @@ impl Attrd {
         let Ok(reply) = Reply::from_xml(message) else { return };
         if let Some(purpose) = self.cib.take(reply.call_id) {
             self.cib_result(now, reply.call_id, purpose, reply.rc, reply.data.as_ref());
-            self.cib_has_answered(now);
+            self.voter().cib_has_answered(now);
         }
     }
 
@@ -25,24 +25,26 @@ impl Attrd {
     fn cib_notification(&mut self, now: Now, message: &Element) {
         let notification = match Notification::from_xml(message) {
             Ok(notification) => notification,
-            Err(error) => return self.log(Level::Warning, format!("Ignoring CIB notification: {error}")),
+            Err(error) => {
+                return self.outbox.log(Level::Warning, format!("Ignoring CIB notification: {error}"));
+            }
         };
         let patchset = &notification.patch;
         if notification.rc.is_ok()
-            && self.config.compat.follow(messages::cib::feature_set_after(patchset))
-            && let Some(election) = &mut self.election
+            && self.view.config.compat.follow(messages::cib::feature_set_after(patchset))
+            && let Some(election) = &mut self.writership.election
         {
-            election.set_feature_set(self.config.compat.level().feature_set());
+            election.set_feature_set(self.view.config.compat.level().feature_set());
         }
         if notification.rc.is_ok() && changes(patchset, "/cib/configuration", "alerts") {
-            self.read_alerts(now);
+            self.cib_writer().read_alerts(now);
         }
-        if !notification.rc.is_ok() || !self.is_writer() {
+        if !notification.rc.is_ok() || !self.writership.is_writer() {
             return;
         }
         if self.is_trusted(&notification) {
             if matches!(notification.client_name.as_deref(), Some("attrd" | "pacemaker-attrd")) {
-                erased_nodes(patchset).for_each(|id| self.write_node(now, id));
+                erased_nodes(patchset).for_each(|id| self.cib_writer().write_node(now, id));
             }
             return;
         }
@@ -50,8 +52,8 @@ impl Attrd {
             let client = notification.client_name.or(notification.client_id);
             let client = client.as_deref().unwrap_or("unidentified client");
             let text = format!("Updating all attributes after cib_diff_notify event triggered by {client}");
-            self.log(Level::Notice, text);
-            self.write_all(now, Scope::All, false);
+            self.outbox.log(Level::Notice, text);
+            self.cib_writer().write_all(now, Scope::All, false);
         }
     }
 
@@ -62,7 +64,7 @@ impl Attrd {
         }
         match &notification.client_name {
             Some(client) => SAFE_CLIENTS.contains(&client.as_str()),
-            None if self.config.compat.level().names_client_in_notifications() => false,
+            None if self.view.config.compat.level().names_client_in_notifications() => false,
             // Older CIB managers do not name the client, so any replacement or erasure is suspect.
             None => !matches!(&*notification.op, "cib_replace" | "cib_erase"),
         }

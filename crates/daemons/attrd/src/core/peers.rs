@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Messages from peers, and membership changes.
 
+use super::handlers::{ClientServer, Replicator, Voter};
 use super::session::SESSION_ATTRIBUTE;
+use super::table::value_of;
 use super::table::{Attribute, Value, key, logged_value, readable};
 use super::write::Scope;
 use super::{Attrd, Peer};
@@ -28,15 +30,15 @@ impl Attrd {
     pub(super) fn cluster_message(&mut self, now: Now, from: &ClusterNode, message: &Element) {
         if message.attr("crm_task").is_some() {
             // Votes count even while shutting down: others may need this node's.
-            return self.election_message(now, from, message);
+            return self.voter().election_message(now, from, message);
         }
-        if self.is_shutting_down {
+        if self.view.is_shutting_down {
             return;
         }
         let message = match Message::from_xml(message) {
             Ok(message) => message,
             Err(error) => {
-                self.log(Level::Error, format!("Ignoring message from peer {}: {error}", from.name));
+                self.outbox.log(Level::Error, format!("Ignoring message from peer {}: {error}", from.name));
                 return;
             }
         };
@@ -49,7 +51,7 @@ impl Attrd {
                         || update.host.as_ref().is_some_and(|host| host.eq_ignore_ascii_case(peer))
                 };
                 let updates: Vec<Update> = updates.iter().filter(is_allowed).cloned().collect();
-                self.peer_updates(now, peer, &updates, false);
+                self.replicator().peer_updates(now, peer, &updates, false);
             }
             Body::ClearFailure(clear) => {
                 let matching = self.attributes.keys().filter(|name| is_failure(name, clear));
@@ -60,42 +62,90 @@ impl Attrd {
                     ..Update::unset(name)
                 });
                 let updates: Vec<Update> = updates.collect();
-                self.peer_updates(now, peer, &updates, false);
+                self.replicator().peer_updates(now, peer, &updates, false);
             }
             Body::PeerRemove { host: Some(host), reap, .. } => {
-                self.remove_node(now, host, reap.unwrap_or(true), Removal::Request { peer });
+                self.replicator().remove_node(now, host, reap.unwrap_or(true), Removal::Request { peer });
             }
-            Body::SyncResponse(values) => self.sync_response(now, peer, message.writer, values),
+            Body::SyncResponse(values) => self.replicator().sync_response(now, peer, message.writer, values),
             Body::Confirm => {
                 let answer = message.call_id.and_then(|call| self.waiting.confirmed(call, &key(peer)));
-                self.reached(answer, SyncPoint::Cluster);
+                self.client_server().reached(answer, SyncPoint::Cluster);
                 return;
             }
             Body::Query { .. } | Body::Refresh | Body::PeerRemove { host: None, .. } => {
                 let text = format!("Unknown CPG request {} from peer {peer}", message.body.task());
-                self.log(Level::Error, text);
+                self.outbox.log(Level::Error, text);
             }
         }
-        self.answer_sync_points(peer, &message);
+        self.client_server().answer_sync_points(peer, &message);
     }
 
+    pub(super) fn membership(&mut self, now: Now, membership: &Membership) {
+        let before = std::mem::take(&mut self.view.peers);
+        for node in membership.peers() {
+            let protocol = before.get(&key(&node.name)).and_then(|peer| peer.protocol);
+            self.view.peers.insert(key(&node.name), Peer { node: node.clone(), protocol });
+        }
+        let names = |of: &BTreeMap<String, Peer>, than: &BTreeMap<String, Peer>| -> Vec<Arc<str>> {
+            let new = of.iter().filter(|(key, _)| !than.contains_key(*key));
+            new.map(|(_, peer)| Arc::clone(&peer.node.name)).collect()
+        };
+        let lost = names(&before, &self.view.peers);
+        let joined = names(&self.view.peers, &before);
+        for member in &membership.nodes {
+            self.replicator().learn_id(now, &member.node.name, &member.node.id.to_string());
+        }
+        for node in lost.iter().filter(|node| !self.view.is_local(node)).cloned().collect::<Vec<_>>() {
+            self.outbox.log(Level::Debug, format!("Node {node} is no longer a peer"));
+            self.replicator().manager_left(now, &node, membership);
+            for answer in self.waiting.gone(&key(&node)) {
+                self.client_server().reached(Some(answer), SyncPoint::Cluster);
+            }
+        }
+        self.replicator().forget_lost_machines(now, membership);
+        self.voter().voters_changed(now, &lost);
+        for node in joined.iter().filter(|node| !self.view.is_local(node)).cloned().collect::<Vec<_>>() {
+            if self.writership.is_electing() {
+                self.writership.newcomers.insert(key(&node));
+            }
+            let is_back = self.sessions.end_absence(&node);
+            if !self.view.is_started {
+                continue;
+            }
+            self.outbox.log(Level::Debug, format!("Node {node} is now a peer"));
+            // A respawned manager may be elected writer, so it cannot wait for a writer's sync.
+            if self.writership.is_writer() || is_back && !self.sessions.is_recovering() {
+                self.voter().sync_peers(Some(&node));
+            }
+            if !self.writership.is_writer() {
+                // The new peer needs this node's protocol version.
+                self.sender().announce_protocol(Some(&node));
+            }
+        }
+    }
+}
+
+impl ClientServer<'_> {
     /// Confirms an applied message to the peer that requested that, and answers a waiting local client.
     fn answer_sync_points(&mut self, peer: &str, message: &Message) {
         if message.confirm {
-            let confirmation = Message { call_id: message.call_id, ..self.body(Body::Confirm) };
-            self.send(Some(peer), confirmation, "attrd_confirmation");
+            let confirmation = Message { call_id: message.call_id, ..self.view.body(Body::Confirm) };
+            self.sender().send(Some(peer), confirmation, "attrd_confirmation");
         }
-        if self.is_local(peer) {
+        if self.view.is_local(peer) {
             let answer = message.call_id.and_then(|call| self.waiting.done_here(call));
             self.reached(answer, SyncPoint::Local);
         }
     }
+}
 
+impl Replicator<'_> {
     pub(super) fn peer_updates(&mut self, now: Now, peer: &str, updates: &[Update], filter: bool) {
         for update in &self.check_sessions(now, peer, updates) {
             if let Some(host) = update.host.as_ref().filter(|_| update.is_remote) {
                 // Not every client marks a remote node as such. A remote node's ID is its name.
-                self.ids.learn(host, host);
+                self.view.ids.learn(host, host);
             }
             self.peer_update(now, peer, update, filter);
         }
@@ -104,7 +154,7 @@ impl Attrd {
     /// Applies one update. With `filter`, this node's own values take priority over the peer's.
     fn peer_update(&mut self, now: Now, peer: &str, update: &Update, filter: bool) {
         let Some(name) = &update.name else {
-            self.log(Level::Warning, "Could not update attribute: peer did not specify name".into());
+            self.outbox.log(Level::Warning, "Could not update attribute: peer did not specify name".into());
             return;
         };
         if !self.attributes.contains_key(name) {
@@ -116,7 +166,7 @@ impl Attrd {
                 Ok(attribute) => {
                     self.attributes.insert(name.clone(), attribute);
                 }
-                Err(text) => return self.log(Level::Warning, text),
+                Err(text) => return self.outbox.log(Level::Warning, text),
             }
         }
         if update.kind != UpdateKind::Value {
@@ -140,7 +190,7 @@ impl Attrd {
         }
         // A sync response has the versions of all nodes, not only its sender's.
         if name == PROTOCOL_ATTRIBUTE
-            && let Some(peer) = self.peers.get_mut(&key(update.host.as_deref().unwrap_or(peer)))
+            && let Some(peer) = self.view.peers.get_mut(&key(update.host.as_deref().unwrap_or(peer)))
         {
             peer.protocol = update.value.as_deref().and_then(|value| value.parse().ok());
         }
@@ -151,11 +201,11 @@ impl Attrd {
     fn update_delay(&mut self, now: Now, name: &str, dampening: Option<&str>) -> bool {
         let Some(text) = dampening else {
             let text = format!("Could not update {name}: peer did not specify value for delay");
-            self.log(Level::Warning, text);
+            self.outbox.log(Level::Warning, text);
             return false;
         };
         let Ok(delay) = text.parse::<Interval>() else {
-            self.log(Level::Warning, format!("Could not update {name}: invalid delay value ({text})"));
+            self.outbox.log(Level::Warning, format!("Could not update {name}: invalid delay value ({text})"));
             return false;
         };
         let Some(attribute) = self.attributes.get_mut(name).filter(|attribute| attribute.delay != delay)
@@ -169,17 +219,17 @@ impl Attrd {
             true => format!("Update attribute {name} to remove delay"),
             false => format!("Update attribute {name} delay to {delay} ({text})"),
         };
-        self.log(Level::Info, text);
-        self.write_or_elect(now, name);
+        self.outbox.log(Level::Info, text);
+        self.voter().write_or_elect(now, name);
         true
     }
 
     fn update_value(&mut self, now: Now, peer: &str, name: &str, host: &str, update: &Update, filter: bool) {
         // During an election there may have been no writer to erase the old values.
-        if !self.is_electing() {
-            self.removed.remove(&key(host));
+        if !self.writership.is_electing() {
+            self.writership.removed.remove(&key(host));
         }
-        let is_local = self.is_local(host);
+        let is_local = self.view.is_local(host);
         let Some(attribute) = self.attributes.get_mut(name) else { return };
         // During recovery, a value that the journal lacks was set while no manager ran.
         let unset = || Value { is_provisional: self.sessions.is_recovering(), ..Value::unset(host) };
@@ -197,7 +247,7 @@ impl Attrd {
             (Some(old), Some(new)) => old.eq_ignore_ascii_case(new),
             (old, new) => old.is_none() && new.is_none(),
         };
-        let id = update.host_id.clone().or_else(|| self.ids.of(host).cloned());
+        let id = update.host_id.clone().or_else(|| self.view.ids.of(host).cloned());
         if is_same {
             if update.force_write && !attribute.delay.is_zero() {
                 attribute.force_write = true;
@@ -210,9 +260,9 @@ impl Attrd {
             );
             let own = value.clone();
             let own = attribute.update(&own, id.as_ref());
-            self.log(Level::Notice, text);
-            let message = self.body(Body::Update(vec![own]));
-            self.send(None, message, "attrd_broadcast_value");
+            self.outbox.log(Level::Notice, text);
+            let message = self.view.body(Body::Update(vec![own]));
+            self.sender().send(None, message, "attrd_broadcast_value");
         } else {
             let text = format!(
                 "Setting {name}[{host}] in {}: {} -> {} | from {peer} with {} write delay and node XML ID {}",
@@ -230,9 +280,9 @@ impl Attrd {
             if is_delayed {
                 attribute.delay_write(now.instant);
             }
-            self.log(Level::Notice, text);
+            self.outbox.log(Level::Notice, text);
             if !is_delayed {
-                self.write_or_elect(now, name);
+                self.voter().write_or_elect(now, name);
             }
         }
         if let Some(id) = &update.host_id {
@@ -242,8 +292,8 @@ impl Attrd {
 
     /// Records a node's ID, and writes the values that were waiting for it.
     fn learn_id(&mut self, now: Now, node: &str, id: &str) {
-        if self.ids.learn(node, id) && self.is_writer() {
-            self.write_all(now, Scope::Changed, false);
+        if self.view.ids.learn(node, id) && self.writership.is_writer() {
+            self.cib_writer().write_all(now, Scope::Changed, false);
         }
     }
 
@@ -253,112 +303,71 @@ impl Attrd {
             Removal::Loss => ("loss", true),
             // The node erases its old values itself; a second erasure could overtake its new ones.
             Removal::Restart => ("restart", false),
-            Removal::Request { peer } => (peer, self.is_local(peer)),
+            Removal::Request { peer } => (peer, self.view.is_local(peer)),
         };
-        let erases = self.is_writer() || is_own_duty && self.writer_never_erases();
+        let erases = self.writership.is_writer() || is_own_duty && self.writer_never_erases();
         let reaping = if reap { "and" } else { "without" };
         let text =
             format!("Removing all {node} attributes for node {source} | {reaping} reaping node from cache");
-        self.log(Level::Notice, text);
+        self.outbox.log(Level::Notice, text);
         for attribute in self.attributes.values_mut() {
             attribute.values.remove(&key(node));
         }
         self.sessions.forget(node);
         self.journal.invalidate();
         if erases {
-            self.erase(now, node);
+            self.cib_writer().erase(now, node);
         } else {
             // If the writer is lost before it erases them, or there is none, the next writer does.
-            self.removed.insert(key(node), node.to_owned());
-            self.elect_if_needed(now);
+            self.writership.removed.insert(key(node), node.to_owned());
+            self.voter().elect_if_needed(now);
         }
         if reap {
-            self.ids.forget(node);
+            self.view.ids.forget(node);
         }
     }
 
     /// Whether the writer is Pacemaker's, of a release that leaves the erasure of removed nodes to controllers. Our
     /// controllers leave it to attribute managers.
     pub(super) fn writer_never_erases(&self) -> bool {
-        let is_pacemaker = |writer: &String| self.value(SESSION_ATTRIBUTE, writer).is_none();
-        !self.config.compat.level().writer_erases_removed_nodes()
-            && self.writer.as_ref().is_some_and(is_pacemaker)
-    }
-
-    /// Erases the nodes that were removed while no writer would do it.
-    pub(super) fn erase_removed(&mut self, now: Now) {
-        for node in std::mem::take(&mut self.removed).values() {
-            self.erase(now, node);
-        }
-    }
-
-    /// Settles who erases the removed nodes, when this node concedes an election (rule A2).
-    pub(super) fn hand_over_removed(&mut self, now: Now, candidate: &str) {
-        let is_newcomer = std::mem::take(&mut self.newcomers).contains(&key(candidate));
-        // Unlike ours, Pacemaker's writer would not restore new values that the erasure overtakes.
-        if is_newcomer && self.value(SESSION_ATTRIBUTE, candidate).is_some() {
-            return self.erase_removed(now);
-        }
-        // The candidate erases the nodes that have values again. A later erasure would hide those for a moment.
-        let attributes = &self.attributes;
-        self.removed
-            .retain(|node, _| attributes.values().all(|attribute| !attribute.values.contains_key(node)));
+        let is_pacemaker = |writer: &String| value_of(self.attributes, SESSION_ATTRIBUTE, writer).is_none();
+        !self.view.config.compat.level().writer_erases_removed_nodes()
+            && self.writership.writer.as_ref().is_some_and(is_pacemaker)
     }
 
     /// Removes the values of lost members that had no attribute manager, such as a shutdown request.
     fn forget_lost_machines(&mut self, now: Now, membership: &Membership) {
         let present = membership.nodes.iter().filter(|member| member.is_member());
         let present = present.map(|member| (key(&member.node.name), Arc::clone(&member.node.name))).collect();
-        let before = std::mem::replace(&mut self.machines, present);
+        let before = std::mem::replace(&mut self.view.machines, present);
         for (key, node) in before {
             let has_values = || self.attributes.values().any(|attribute| attribute.values.contains_key(&key));
-            if !self.machines.contains_key(&key) && !self.is_local(&node) && has_values() {
+            if !self.view.machines.contains_key(&key) && !self.view.is_local(&node) && has_values() {
                 self.remove_node(now, &node, false, Removal::Loss);
             }
         }
     }
+}
 
-    pub(super) fn membership(&mut self, now: Now, membership: &Membership) {
-        let before = std::mem::take(&mut self.peers);
-        for node in membership.peers() {
-            let protocol = before.get(&key(&node.name)).and_then(|peer| peer.protocol);
-            self.peers.insert(key(&node.name), Peer { node: node.clone(), protocol });
+impl Voter<'_> {
+    /// Erases the nodes that were removed while no writer would do it.
+    pub(super) fn erase_removed(&mut self, now: Now) {
+        for node in std::mem::take(&mut self.writership.removed).values() {
+            self.cib_writer().erase(now, node);
         }
-        let names = |of: &BTreeMap<String, Peer>, than: &BTreeMap<String, Peer>| -> Vec<Arc<str>> {
-            let new = of.iter().filter(|(key, _)| !than.contains_key(*key));
-            new.map(|(_, peer)| Arc::clone(&peer.node.name)).collect()
-        };
-        let lost = names(&before, &self.peers);
-        let joined = names(&self.peers, &before);
-        for member in &membership.nodes {
-            self.learn_id(now, &member.node.name, &member.node.id.to_string());
+    }
+
+    /// Settles who erases the removed nodes, when this node concedes an election (rule A2).
+    pub(super) fn hand_over_removed(&mut self, now: Now, candidate: &str) {
+        let is_newcomer = std::mem::take(&mut self.writership.newcomers).contains(&key(candidate));
+        // Unlike ours, Pacemaker's writer would not restore new values that the erasure overtakes.
+        if is_newcomer && value_of(self.attributes, SESSION_ATTRIBUTE, candidate).is_some() {
+            return self.erase_removed(now);
         }
-        for node in lost.iter().filter(|node| !self.is_local(node)).cloned().collect::<Vec<_>>() {
-            self.log(Level::Debug, format!("Node {node} is no longer a peer"));
-            self.manager_left(now, &node, membership);
-            for answer in self.waiting.gone(&key(&node)) {
-                self.reached(Some(answer), SyncPoint::Cluster);
-            }
-        }
-        self.forget_lost_machines(now, membership);
-        self.voters_changed(now, &lost);
-        for node in joined.iter().filter(|node| !self.is_local(node)).cloned().collect::<Vec<_>>() {
-            if self.is_electing() {
-                self.newcomers.insert(key(&node));
-            }
-            let is_back = self.sessions.end_absence(&node);
-            if !self.is_started {
-                continue;
-            }
-            self.log(Level::Debug, format!("Node {node} is now a peer"));
-            // A respawned manager may be elected writer, so it cannot wait for a writer's sync.
-            if self.is_writer() || is_back && !self.sessions.is_recovering() {
-                self.sync_peers(Some(&node));
-            }
-            if !self.is_writer() {
-                // The new peer needs this node's protocol version.
-                self.announce_protocol(Some(&node));
-            }
-        }
+        // The candidate erases the nodes that have values again. A later erasure would hide those for a moment.
+        let attributes = &self.attributes;
+        self.writership
+            .removed
+            .retain(|node, _| attributes.values().all(|attribute| !attribute.values.contains_key(node)));
     }
 }

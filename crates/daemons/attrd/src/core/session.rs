@@ -15,9 +15,11 @@
 //! Pacemaker and earlier releases treat the session as an ordinary private attribute, and drop a node's values as
 //! soon as its manager leaves. Rule 4 gives them back.
 
+use super::handlers::{Replicator, Voter};
+use super::journal;
 use super::peers::Removal;
+use super::table::value_of;
 use super::table::{Attribute, Value, key};
-use super::{Attrd, journal};
 use messages::attrd::{Body, Update};
 use messages::core::{ClusterNode, Level, Membership};
 use model::{Instant, Now};
@@ -106,18 +108,18 @@ fn session_of(update: &Update) -> Option<(&str, &str)> {
     update.host.as_deref().zip(update.value.as_deref()).filter(|_| is_session)
 }
 
-impl Attrd {
+impl Replicator<'_> {
     /// Resumes or begins the local session, and announces it (rule 1).
     pub(super) fn open_session(&mut self, now: Now, local: &ClusterNode) {
         let Local::Pending(saved) = std::mem::replace(&mut self.sessions.local, Local::New) else { return };
-        if self.config.stand_alone {
+        if self.view.config.stand_alone {
             return;
         }
-        let resumed = saved.iter().filter_map(session_of).find(|(node, _)| self.is_local(node));
+        let resumed = saved.iter().filter_map(session_of).find(|(node, _)| self.view.is_local(node));
         if resumed.is_some() {
             saved.iter().for_each(|update| self.restore(now, update, true));
             self.sessions.local = Local::Recovering;
-            self.log(Level::Notice, "Restored node attributes after respawn".into());
+            self.outbox.log(Level::Notice, "Restored node attributes after respawn".into());
         }
         let session = resumed.map_or_else(|| now.wall.to_string(), |(_, session)| session.to_owned());
         let update = Update {
@@ -127,8 +129,8 @@ impl Attrd {
         };
         self.restore(now, &update, false);
         self.journal.invalidate();
-        let message = self.body(Body::Update(vec![update]));
-        self.send(None, message, "attrd_send_session");
+        let message = self.view.body(Body::Update(vec![update]));
+        self.sender().send(None, message, "attrd_send_session");
     }
 
     fn restore(&mut self, now: Now, update: &Update, is_provisional: bool) {
@@ -143,8 +145,8 @@ impl Attrd {
         attribute
             .values
             .insert(key(node), Value { current, is_remote, is_provisional, ..Value::unset(node) });
-        if let Some(id) = update.host_id.as_ref().filter(|_| !self.is_local(node)) {
-            self.ids.learn(node, id);
+        if let Some(id) = update.host_id.as_ref().filter(|_| !self.view.is_local(node)) {
+            self.view.ids.learn(node, id);
         }
     }
 
@@ -154,8 +156,8 @@ impl Attrd {
             membership.nodes.iter().any(|m| m.is_member() && m.node.name.eq_ignore_ascii_case(node));
         // Pacemakerd respawns nothing during shutdown.
         let is_leaving = self.sessions.leaving.contains(&key(node));
-        if is_member && !is_leaving && self.value(SESSION_ATTRIBUTE, node).is_some() {
-            self.log(
+        if is_member && !is_leaving && value_of(self.attributes, SESSION_ATTRIBUTE, node).is_some() {
+            self.outbox.log(
                 Level::Notice,
                 format!("Keeping {node} attributes while its attribute manager respawns"),
             );
@@ -176,10 +178,10 @@ impl Attrd {
     pub(super) fn check_sessions(&mut self, now: Now, peer: &str, updates: &[Update]) -> Vec<Update> {
         let mut obsolete = BTreeSet::new();
         for (node, session) in updates.iter().filter_map(session_of) {
-            if self.value(SESSION_ATTRIBUTE, node).is_none_or(|known| known == session) {
+            if value_of(self.attributes, SESSION_ATTRIBUTE, node).is_none_or(|known| known == session) {
                 continue;
             }
-            if node.eq_ignore_ascii_case(peer) && !self.is_local(node) {
+            if node.eq_ignore_ascii_case(peer) && !self.view.is_local(node) {
                 self.remove_node(now, node, false, Removal::Restart);
             } else {
                 obsolete.insert(key(node));
@@ -192,21 +194,23 @@ impl Attrd {
 
     /// Returns whether a sync comes from a peer that kept this node's values; such a sync is complete.
     pub(super) fn has_local_session(&self, values: &[Update]) -> bool {
-        values.iter().filter_map(session_of).any(|(node, _)| self.is_local(node))
+        values.iter().filter_map(session_of).any(|(node, _)| self.view.is_local(node))
     }
 
     /// Ends recovery after a complete sync (rule 4): all local values become due for a broadcast.
     pub(super) fn recover_from_sync(&mut self) {
-        let local = self.local.as_ref().map(|local| key(&local.name));
+        let local = self.view.local.as_ref().map(|local| key(&local.name));
         for attribute in self.attributes.values_mut() {
             // A remote node that the peer has no values for was purged in the meantime.
             attribute.values.retain(|node, value| !value.is_provisional || Some(node) == local.as_ref());
             attribute.values.values_mut().for_each(|value| value.is_from_peer = false);
         }
         self.journal.invalidate();
-        self.end_recovery();
+        self.voter().end_recovery();
     }
+}
 
+impl Voter<'_> {
     /// Makes the restored values authoritative.
     pub(super) fn end_recovery(&mut self) {
         if self.sessions.is_recovering() {

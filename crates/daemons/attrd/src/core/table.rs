@@ -6,6 +6,13 @@ use model::{Instant, Interval, Score};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+/// All attributes, by name.
+pub(super) type Attributes = BTreeMap<String, Attribute>;
+
+pub(super) fn value_of<'a>(attributes: &'a Attributes, name: &str, node: &str) -> Option<&'a str> {
+    attributes.get(name)?.value(node)
+}
+
 /// The delay before a failed write of an attribute without dampening is retried.
 const RETRY: Duration = Duration::from_secs(2);
 

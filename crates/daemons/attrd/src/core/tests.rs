@@ -8,10 +8,11 @@ mod pacemaker;
 mod respawn;
 
 use super::*;
-use messages::attrd::{QueryReply, SyncPoint, Update, UpdateKind};
+use messages::attrd::{Body, Message, QueryReply, SyncPoint, Update, UpdateKind};
 use messages::core::{Member, Membership};
 use model::CompatLevel;
 use model::{LegacyRc, WallTime};
+use std::sync::Arc;
 use std::time::Duration;
 
 const CLIENT: ClientId = ClientId(1);

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The election of the writer: when to call one, and which node is the writer meanwhile (rule E5).
 
-use super::Attrd;
+use super::handlers::Voter;
 use super::write::Scope;
 use election::ElectionState;
 use messages::controller::Envelope;
 use messages::core::{ClusterNode, Level, Output};
-use model::{Flaw, Now, flaw};
+use model::{Flaw, Instant, Now, flaw};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use xml::Element;
@@ -19,7 +20,22 @@ pub(super) const WRITER: i32 = 3;
 /// could keep it from winning.
 const ANNOUNCEMENT_TIMEOUT: Duration = election::DEFAULT_TIMEOUT.saturating_add(Duration::from_secs(15));
 
-impl Attrd {
+/// The choice of the writer, and the work that is left for the next one.
+#[derive(Debug, Default)]
+pub(super) struct Writership {
+    pub election: Option<election::Election>,
+    /// The node that writes to the CIB; `None` if unknown.
+    pub writer: Option<String>,
+    /// The deadline for an announcement, while `writer` is only the last node that this one conceded to.
+    pub presumed_until: Option<Instant>,
+    /// Nodes whose attributes were dropped here, and which the next writer must erase from the CIB.
+    pub removed: BTreeMap<String, String>,
+    /// The peers, by [`super::table::key`], that have joined during this node's candidacy, and so do not know `removed`.
+    pub newcomers: BTreeSet<String>,
+    pub cib_outage: Option<super::handover::CibOutage>,
+}
+
+impl Writership {
     /// Whether this node writes to the CIB.
     pub(super) fn is_writer(&self) -> bool {
         self.election.as_ref().is_some_and(|election| election.state() == ElectionState::Won)
@@ -37,121 +53,129 @@ impl Attrd {
             Some(ElectionState::Won) => WRITER,
         }
     }
+}
 
+impl Voter<'_> {
     /// Calls an election unless there is a writer or an election in progress.
     pub(super) fn elect_if_needed(&mut self, now: Now) {
-        if self.writer.is_some() || self.is_shutting_down || self.is_electing() {
+        if self.writership.writer.is_some() || self.view.is_shutting_down || self.writership.is_electing() {
             return;
         }
-        let Some(election) = &mut self.election else { return };
+        let Some(election) = &mut self.writership.election else { return };
         election.start(now);
-        self.log(Level::Info, "Starting an election to determine the writer".into());
+        self.outbox.log(Level::Info, "Starting an election to determine the writer".into());
         self.drain_election(now);
     }
 
     pub(super) fn election_message(&mut self, now: Now, from: &ClusterNode, message: &Element) {
-        let Some(election) = &mut self.election else { return };
+        let Some(election) = &mut self.writership.election else { return };
         let envelope = match Envelope::from_xml(message) {
             Ok(envelope) => envelope,
             Err(error) => {
-                self.log(Level::Warning, format!("Ignoring election op from {}: {error}", from.name));
+                self.outbox.log(Level::Warning, format!("Ignoring election op from {}: {error}", from.name));
                 return;
             }
         };
-        election.on_message(now, &from.name, &envelope, !self.is_shutting_down);
+        election.on_message(now, &from.name, &envelope, !self.view.is_shutting_down);
         self.drain_election(now);
     }
 
     /// Calls an election if the presumed writer has not announced itself: two Pacemaker nodes can each lose to the
     /// other.
     pub(super) fn expire_presumed_writer(&mut self, now: Now) {
-        let is_over = self.presumed_until.take_if(|until| *until <= now.instant).is_some();
-        let has_lost = self.election.as_ref().is_some_and(|election| election.state() == ElectionState::Lost);
+        let is_over = self.writership.presumed_until.take_if(|until| *until <= now.instant).is_some();
+        let has_lost =
+            self.writership.election.as_ref().is_some_and(|election| election.state() == ElectionState::Lost);
         if !is_over || !has_lost {
             return;
         }
-        if let Some(writer) = self.writer.take() {
-            self.log(Level::Warning, format!("Node {writer} has not announced itself as attribute writer"));
+        if let Some(writer) = self.writership.writer.take() {
+            self.outbox
+                .log(Level::Warning, format!("Node {writer} has not announced itself as attribute writer"));
         }
         self.elect_if_needed(now);
     }
 
     /// Carries out the election's outputs.
     pub(super) fn drain_election(&mut self, now: Now) {
-        let version = self.config.compat.level().feature_set();
-        while let Some(output) = self.election.as_mut().and_then(election::Election::poll) {
+        let version = self.view.config.compat.level().feature_set();
+        while let Some(output) = self.writership.election.as_mut().and_then(election::Election::poll) {
             match output {
                 election::Output::Broadcast(envelope) => {
                     let message = envelope.to_xml("election_vote", version);
-                    self.outputs.push_back(Output::Send { to: None, message });
+                    self.outbox.push(Output::Send { to: None, message });
                 }
                 election::Output::Send { to, message } => {
                     let message = message.to_xml("send_no_vote", version);
-                    self.outputs.push_back(Output::Send { to: Some(to), message });
+                    self.outbox.push(Output::Send { to: Some(to), message });
                 }
                 election::Output::Challenged => {
-                    self.writer = None;
-                    if let Some(election) = &mut self.election {
+                    self.writership.writer = None;
+                    if let Some(election) = &mut self.writership.election {
                         election.start(now);
                     }
                 }
                 election::Output::Won => self.won(now),
                 election::Output::Lost { to } => self.presume_writer(now, &to),
-                election::Output::Log { level, text } => self.log(level, text),
+                election::Output::Log { level, text } => self.outbox.log(level, text),
             }
         }
     }
 
     /// Treats the latest candidate as the writer until a writer announces itself, so that its loss starts an election.
     fn presume_writer(&mut self, now: Now, candidate: &str) {
-        self.log(Level::Debug, format!("Election lost, presuming {candidate} is writer for now"));
-        self.writer = Some(candidate.to_owned());
+        self.outbox.log(Level::Debug, format!("Election lost, presuming {candidate} is writer for now"));
+        self.writership.writer = Some(candidate.to_owned());
         self.hand_over_removed(now, candidate);
-        self.presumed_until.get_or_insert(now.instant + ANNOUNCEMENT_TIMEOUT);
+        self.writership.presumed_until.get_or_insert(now.instant + ANNOUNCEMENT_TIMEOUT);
     }
 
     /// Takes over as the writer: sends all values to the peers, and writes them to the CIB.
     fn won(&mut self, now: Now) {
-        let Some(name) = self.local.as_ref().map(|local| local.name.to_string()) else { return };
-        let before = self.writer.replace(name);
+        let Some(name) = self.view.local.as_ref().map(|local| local.name.to_string()) else { return };
+        let before = self.writership.writer.replace(name);
         let before = before.as_deref().unwrap_or("unset");
-        self.log(Level::Notice, format!("Recorded local node as attribute writer (was {before})"));
-        self.newcomers.clear();
+        self.outbox.log(Level::Notice, format!("Recorded local node as attribute writer (was {before})"));
+        self.writership.newcomers.clear();
         self.end_recovery();
         self.sync_peers(None);
         self.erase_removed(now);
-        self.write_all(now, Scope::All, false);
+        self.cib_writer().write_all(now, Scope::All, false);
     }
 
     /// Handles a writer's announcement.
     pub(super) fn peer_is_writer(&mut self, now: Now, peer: &str) {
-        self.presumed_until = None;
-        if self.is_writer() && !self.is_local(peer) {
+        self.writership.presumed_until = None;
+        if self.writership.is_writer() && !self.view.is_local(peer) {
             let text = format!("Detected another attribute writer ({peer}), starting new election");
-            self.log(Level::Notice, text);
-            if let Some(election) = &mut self.election {
+            self.outbox.log(Level::Notice, text);
+            if let Some(election) = &mut self.writership.election {
                 election.start(now);
             }
             self.drain_election(now);
-        } else if !self.writer.as_ref().is_some_and(|writer| writer.eq_ignore_ascii_case(peer)) {
-            let before = self.writer.replace(peer.to_owned());
+        } else if !self.writership.writer.as_ref().is_some_and(|writer| writer.eq_ignore_ascii_case(peer)) {
+            let before = self.writership.writer.replace(peer.to_owned());
             let before = before.as_deref().unwrap_or("unset");
-            self.log(Level::Notice, format!("Recorded new attribute writer: {peer} (was {before})"));
+            self.outbox.log(Level::Notice, format!("Recorded new attribute writer: {peer} (was {before})"));
         }
     }
 
     /// Handles a change of the peers. If the writer is lost, every node calls an election: a redundant one costs less
     /// than unwritten updates.
     pub(super) fn voters_changed(&mut self, now: Now, lost: &[Arc<str>]) {
-        let members: Vec<ClusterNode> = self.peers.values().map(|peer| peer.node.clone()).collect();
-        if let Some(election) = &mut self.election {
+        let members: Vec<ClusterNode> = self.view.peers.values().map(|peer| peer.node.clone()).collect();
+        if let Some(election) = &mut self.writership.election {
             election.set_members(&members);
         }
-        let writer = self.writer.clone().filter(|writer| lost.iter().any(|n| n.eq_ignore_ascii_case(writer)));
+        let writer = self
+            .writership
+            .writer
+            .clone()
+            .filter(|writer| lost.iter().any(|n| n.eq_ignore_ascii_case(writer)));
         if let Some(writer) = writer.filter(|_| !flaw::has(Flaw::WriterStays)) {
-            self.writer = None;
-            self.log(Level::Notice, format!("Lost attribute writer {writer}"));
-            if let Some(election) = &mut self.election {
+            self.writership.writer = None;
+            self.outbox.log(Level::Notice, format!("Lost attribute writer {writer}"));
+            if let Some(election) = &mut self.writership.election {
                 election.clear_dampening();
             }
             self.elect_if_needed(now);

@@ -6,6 +6,7 @@
 
 use super::Attrd;
 use super::cib::{Purpose, xpath_string};
+use super::handlers::{CibWriter, Voter};
 use super::ids::ValueIds;
 use super::table::{Attribute, Value, logged_value};
 use messages::cib::{Command, option, transaction};
@@ -78,16 +79,18 @@ fn value_changes(
     std::iter::once(change(attribute, value, node_id, &ids)).chain(outdated).collect()
 }
 
-impl Attrd {
+impl Voter<'_> {
     /// Writes an attribute if this node is the writer, and otherwise calls an election if needed.
     pub(super) fn write_or_elect(&mut self, now: Now, name: &str) {
-        if self.is_writer() {
-            self.write(now, name, false);
+        if self.writership.is_writer() {
+            self.cib_writer().write(now, name, false);
         } else {
             self.elect_if_needed(now);
         }
     }
+}
 
+impl CibWriter<'_> {
     /// Writes all attributes in the scope. `no_delay` skips the dampening.
     pub(super) fn write_all(&mut self, now: Now, scope: Scope, no_delay: bool) {
         let names: Vec<String> = self.attributes.keys().cloned().collect();
@@ -104,7 +107,7 @@ impl Attrd {
     /// Writes the attributes that have a value for the node with this ID.
     pub(super) fn write_node(&mut self, now: Now, id: &str) {
         let is_set =
-            |value: &Value| value.current.is_some() && self.ids.of_value(value).as_deref() == Some(id);
+            |value: &Value| value.current.is_some() && self.view.ids.of_value(value).as_deref() == Some(id);
         let attributes = self.attributes.values().filter(|a| !a.is_private && a.values.values().any(is_set));
         for name in attributes.map(|attribute| attribute.name.clone()).collect::<Vec<_>>() {
             self.write(now, &name, false);
@@ -114,20 +117,20 @@ impl Attrd {
     /// Writes one attribute, unless that has to wait: it stays marked as changed then.
     fn write(&mut self, now: Now, name: &str, no_delay: bool) {
         let Some(attribute) = self.attributes.get_mut(name) else { return };
-        if attribute.is_private || self.config.stand_alone {
+        if attribute.is_private || self.view.config.stand_alone {
             attribute.is_changed = false;
             attribute.force_write = false;
             let (count, set) = (attribute.values.len(), attribute.set_name());
             let text = format!("Processed {count} private change{} for {name} (set {set})", plural(count));
-            return self.log(Level::Info, text);
+            return self.outbox.log(Level::Info, text);
         }
         attribute.is_changed = true;
         if let Some(call) = attribute.write_call {
             let text = format!("Write out of '{name}' delayed: update {call} in progress");
-            return self.log(Level::Info, text);
+            return self.outbox.log(Level::Info, text);
         }
         if attribute.write_at.is_some() && !no_delay {
-            return self.log(Level::Info, format!("Delaying write of '{name}'"));
+            return self.outbox.log(Level::Info, format!("Delaying write of '{name}'"));
         }
         attribute.write_at = None;
         if !self.cib.is_up() {
@@ -138,7 +141,7 @@ impl Attrd {
         attribute.is_node_unknown = false;
         let (changes, unknown) = self.changes(name);
         for text in unknown {
-            self.log(Level::Notice, text);
+            self.outbox.log(Level::Notice, text);
         }
         if !changes.is_empty() {
             self.send_changes(now, name, changes);
@@ -148,18 +151,18 @@ impl Attrd {
     /// Returns the commands that write an attribute, and log messages for the values that cannot be written yet.
     fn changes(&mut self, name: &str) -> (Vec<Command>, Vec<String>) {
         let (mut changes, mut unknown) = (Vec::new(), Vec::new());
-        let level = self.config.compat.level();
+        let level = self.view.config.compat.level();
         let Some(attribute) = self.attributes.get_mut(name) else { return (changes, unknown) };
         // A value under a renamed node's former name would overwrite the current one in the CIB (rule A3).
         let is_renamed = |name: &str, id: &str| {
-            let mut nodes = self.peers.values().map(|peer| &peer.node);
+            let mut nodes = self.view.peers.values().map(|peer| &peer.node);
             nodes.any(|node| id.parse() == Ok(node.id) && !node.name.eq_ignore_ascii_case(name))
         };
         attribute
             .values
-            .retain(|_, value| !self.ids.of_value(value).is_some_and(|id| is_renamed(&value.node, &id)));
+            .retain(|_, value| !self.view.ids.of_value(value).is_some_and(|id| is_renamed(&value.node, &id)));
         let ids: Vec<Option<String>> =
-            attribute.values.values().map(|value| self.ids.of_value(value)).collect();
+            attribute.values.values().map(|value| self.view.ids.of_value(value)).collect();
         for (value, id) in attribute.values.values().zip(&ids) {
             match id {
                 Some(id) => changes.extend(value_changes(attribute, value.current.as_deref(), id, level)),
@@ -185,7 +188,7 @@ impl Attrd {
         for change in &mut changes {
             change.call_id = self.cib.next_call();
         }
-        if self.config.compat.level().has_cib_transactions() {
+        if self.view.config.compat.level().has_cib_transactions() {
             let mut commit = Command::new("cib_commit_transact", self.cib.next_call(), option::NONE);
             commit.user = user;
             commit.data = Some(transaction(changes));
@@ -205,13 +208,13 @@ impl Attrd {
         }
         let text =
             format!("Sent CIB request {call} with {count} change{} for {name} (set {set})", plural(count));
-        self.log(Level::Info, text);
-        self.send_alerts(now, name);
+        self.outbox.log(Level::Info, text);
+        self.alerter().send_alerts(now, name);
     }
 
     /// Erases all of a node's transient attributes from the CIB.
     pub(super) fn erase(&mut self, now: Now, node: &str) {
-        if self.config.stand_alone {
+        if self.view.config.stand_alone {
             return;
         }
         if !self.cib.is_up() {
@@ -220,10 +223,10 @@ impl Attrd {
         }
         let Some(name) = xpath_string(node) else {
             let text = format!("Cannot erase the attributes of {node}: the name cannot be quoted in XPath");
-            return self.log(Level::Error, text);
+            return self.outbox.log(Level::Error, text);
         };
         let xpath = format!("//node_state[@uname={name}]/transient_attributes");
-        self.log(
+        self.outbox.log(
             Level::Debug,
             format!("Clearing transient node attributes for {node} from CIB using {xpath}"),
         );
@@ -232,40 +235,11 @@ impl Attrd {
         self.cib_call(now, call, Purpose::Erase(node.to_owned()), command.to_xml());
     }
 
-    /// Handles the result or the timeout of a CIB call.
-    pub(super) fn cib_result(
-        &mut self,
-        now: Now,
-        call: i32,
-        purpose: Purpose,
-        rc: LegacyRc,
-        data: Option<&Element>,
-    ) {
-        match purpose {
-            Purpose::Alerts => self.alerts_read(now, rc, data),
-            Purpose::AclCheck => self.acl_checked(now, rc, data),
-            Purpose::Erase(node) if rc.is_ok() => {
-                self.log(Level::Info, format!("Cleared transient node attributes for {node} from CIB"));
-            }
-            Purpose::Erase(node) => {
-                let text =
-                    format!("Unable to clear transient node attributes for {node} from CIB: {}", rc.text());
-                self.log(Level::Error, text);
-            }
-            Purpose::PartOfWrite(_) if rc.is_ok() => {}
-            Purpose::PartOfWrite(name) => {
-                self.log(Level::Error, format!("CIB update {call} result for {name}: {}", rc.text()));
-                if let Some(attribute) = self.attributes.get_mut(&name) {
-                    attribute.is_changed = true;
-                }
-            }
-            Purpose::Write(name) => self.written(now, call, &name, rc),
-        }
-    }
-
     fn written(&mut self, now: Now, call: i32, name: &str, rc: LegacyRc) {
         let Some(attribute) = self.attributes.get_mut(name).filter(|a| a.write_call == Some(call)) else {
-            return self.log(Level::Info, format!("Attribute {name} no longer waits for CIB update {call}"));
+            return self
+                .outbox
+                .log(Level::Info, format!("Attribute {name} no longer waits for CIB update {call}"));
         };
         attribute.write_call = None;
         // These errors are transient: a CIB sync or a DC election is in progress.
@@ -294,11 +268,45 @@ impl Attrd {
         }
         let write_now = rc.is_ok() && attribute.is_changed;
         for line in lines {
-            self.log(level, line);
+            self.outbox.log(level, line);
         }
-        if write_now && self.is_writer() {
-            self.log(Level::Debug, format!("Pending update for {name} can be written now"));
+        if write_now && self.writership.is_writer() {
+            self.outbox.log(Level::Debug, format!("Pending update for {name} can be written now"));
             self.write(now, name, false);
+        }
+    }
+}
+
+impl Attrd {
+    /// Handles the result or the timeout of a CIB call.
+    pub(super) fn cib_result(
+        &mut self,
+        now: Now,
+        call: i32,
+        purpose: Purpose,
+        rc: LegacyRc,
+        data: Option<&Element>,
+    ) {
+        match purpose {
+            Purpose::Alerts => self.alerter().alerts_read(now, rc, data),
+            Purpose::AclCheck => self.client_server().acl_checked(now, rc, data),
+            Purpose::Erase(node) if rc.is_ok() => {
+                self.outbox
+                    .log(Level::Info, format!("Cleared transient node attributes for {node} from CIB"));
+            }
+            Purpose::Erase(node) => {
+                let text =
+                    format!("Unable to clear transient node attributes for {node} from CIB: {}", rc.text());
+                self.outbox.log(Level::Error, text);
+            }
+            Purpose::PartOfWrite(_) if rc.is_ok() => {}
+            Purpose::PartOfWrite(name) => {
+                self.outbox.log(Level::Error, format!("CIB update {call} result for {name}: {}", rc.text()));
+                if let Some(attribute) = self.attributes.get_mut(&name) {
+                    attribute.is_changed = true;
+                }
+            }
+            Purpose::Write(name) => self.cib_writer().written(now, call, &name, rc),
         }
     }
 }

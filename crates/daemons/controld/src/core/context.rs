@@ -8,6 +8,7 @@ use super::node::{Alerts, Heartbeat, Sickness, Throttle};
 use super::remote::Remotes;
 use super::requests::Clients;
 use super::{Config, Io, View};
+use messages::handlers;
 use model::Now;
 
 /// Everything that outlives the states of the state machine.
@@ -49,28 +50,6 @@ impl Context {
             candidacy: Candidacy::default(),
         }
     }
-}
-
-/// Defines a handler as a set of borrowed components, and gives each listed owner a method that lends them.
-macro_rules! handlers {
-    ($($(#[$doc:meta])* $name:ident $fields:tt as $method:ident for $($owner:ty),+;)+) => {$(
-        handlers!(@define $(#[$doc])* $name $fields);
-        $(handlers!(@lend $name $fields $method $owner);)+
-    )+};
-    (@define $(#[$doc:meta])* $name:ident { mut [$($rw:ident: $rw_type:ty),*], [$($ro:ident: $ro_type:ty),*] }) => {
-        $(#[$doc])*
-        pub(super) struct $name<'a> {
-            $(pub $rw: &'a mut $rw_type,)*
-            $(pub $ro: &'a $ro_type,)*
-        }
-    };
-    (@lend $name:ident { mut [$($rw:ident: $rw_type:ty),*], [$($ro:ident: $ro_type:ty),*] } $method:ident $owner:ty) => {
-        impl $owner {
-            pub fn $method(&mut self) -> $name<'_> {
-                $name { $($rw: &mut self.$rw,)* $($ro: &self.$ro,)* }
-            }
-        }
-    };
 }
 
 handlers! {
