@@ -56,7 +56,7 @@ pub(super) static ALL: [Sickness; 10] = [
         cure: None,
         outage_max_s: 60,
     },
-    Sickness { name: "memory", course: Course::Fatal("tail /dev/zero || pkill -KILL socat"), report: Some("out of memory"), cure: Some(""), outage_max_s: 60 },
+    Sickness { name: "memory", course: Course::Fatal("tail /dev/zero || pkill -KILL socat || true"), report: Some("out of memory"), cure: Some(""), outage_max_s: 60 },
     Sickness {
         name: "processes",
         course: Course::Fatal(
