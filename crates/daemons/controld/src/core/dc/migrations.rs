@@ -4,7 +4,7 @@
 //! Until then, only the source's history shows that the resource may run on the target, and a fencing, a clean-up or a restart of the
 //! source erases that. So the DC records each migration in the target's `<node_state>` before it initiates it.
 
-use super::scheduler_input::{history_mut, number, state_mut};
+use super::scheduler_input::{history_mut, number};
 use crate::core::context::CibClient;
 use crate::core::daemons::Purpose;
 use crate::core::executor::may_be_active;
@@ -172,7 +172,7 @@ fn instances<'a>(cluster: &'a Cluster, id: &'a str) -> impl Iterator<Item = &'a 
 
 /// The `migrate_from` of an earlier visit would make the open migration look complete. Without it, the scheduler continues that.
 fn hide_earlier_arrival(input: &mut Element, target: &str, resource: &str) {
-    let entry = state_mut(input, target).and_then(|state| history_mut(state, resource));
+    let entry = node_state::find_mut(input, target).and_then(|state| history_mut(state, resource));
     if let Some(entry) = entry.filter(|entry| !may_be_active(entry)) {
         entry.remove_elements(|op| op.attr("operation") == Some("migrate_from"));
     }
@@ -190,7 +190,7 @@ fn may_be_migrating(cluster: &Cluster, resource: &str, source: &str) -> bool {
 /// Marks the target's entry as unprobed, if the scheduler would take the resource for stopped there. Returns false if the target's
 /// own history rules that mistake out.
 fn mark_target(cluster: &Cluster, resource: &str, target: &str, now: WallTime, input: &mut Element) -> bool {
-    let entry = state_mut(input, target).and_then(|state| history_mut(state, resource));
+    let entry = node_state::find_mut(input, target).and_then(|state| history_mut(state, resource));
     let is_configured = instances(cluster, resource).next().is_some();
     let Some(entry) = entry.filter(|entry| is_configured && !may_be_active(entry)) else { return false };
     let mut active_on = instances(cluster, resource).flat_map(|it| &it.state.active_on);

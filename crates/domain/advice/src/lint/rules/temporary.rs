@@ -91,7 +91,7 @@ pub(super) const RULES: &[Rule] = &[
 
 /// Reports a `maintenance` node attribute that is transient only.
 fn transient_maintenance(facts: &Facts<'_>, found: &mut Vec<Found>) {
-    for state in node_state::all(&facts.cib) {
+    for state in node_state::all(facts.cib) {
         let sets = state.child("transient_attributes").into_iter().flat_map(Element::elements);
         let pairs = sets.flat_map(Element::elements).filter(|pair| pair.attr("name") == Some("maintenance"));
         let node = state.attr("uname").or(state.id()).unwrap_or_default();

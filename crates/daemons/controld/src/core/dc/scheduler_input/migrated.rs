@@ -4,7 +4,7 @@
 //! The source keeps its `migrate_to` for good. Without the target's `migrate_from`, the scheduler would read the migration as
 //! unfinished, and restart a healthy resource.
 
-use super::{entries, history_mut, number, state_mut};
+use super::{entries, history_mut, number};
 use crate::core::executor::may_be_active;
 use xml::Element;
 
@@ -23,7 +23,8 @@ pub(super) fn hide_completed(cib: &mut Element) {
             let is_completed = entry.elements().any(is_later_stop)
                 && target.flat_map(entries).any(|there| there.id() == entry.id() && may_be_active(there));
             let ids = state.id().zip(entry.id()).filter(|_| is_completed);
-            if let Some(entry) = ids.and_then(|(node, resource)| history_mut(state_mut(cib, node)?, resource))
+            if let Some(entry) =
+                ids.and_then(|(node, resource)| history_mut(node_state::find_mut(cib, node)?, resource))
             {
                 entry.remove_elements(is_migration);
             }

@@ -60,7 +60,7 @@ pub(super) fn prepare(
     // `node-pending-timeout` needs the time of membership, for which the status format of older levels has no room.
     let needs_times = view.options.has_pending_timeout && !view.has_state_timestamps();
     for peer in peers.iter() {
-        let Some(state) = state_mut(cib, &peer.id().to_string()) else { continue };
+        let Some(state) = node_state::find_mut(cib, &peer.id().to_string()) else { continue };
         apply_verdict(view, peer, reasons.get(peer.id()).copied(), state);
         if needs_times && peer.member_since() != Since::No && state.attr("in_ccm") == Some("true") {
             state.set_attr("in_ccm", peer.member_since().as_number());
@@ -120,10 +120,6 @@ fn force_have_watchdog(cib: &mut Element, have_watchdog: bool) {
 /// Returns the `<lrm_resource>` entries of a `<node_state>`.
 pub(super) fn entries(state: &Element) -> impl Iterator<Item = &Element> {
     state.descend(&["lrm", "lrm_resources"]).into_iter().flat_map(Element::elements)
-}
-
-pub(super) fn state_mut<'a>(cib: &'a mut Element, node: &str) -> Option<&'a mut Element> {
-    node_state::find_mut(cib, node)
 }
 
 pub(super) fn history_mut<'a>(state: &'a mut Element, resource: &str) -> Option<&'a mut Element> {

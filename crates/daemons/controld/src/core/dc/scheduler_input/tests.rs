@@ -29,7 +29,7 @@ fn cib_with(entry: Entry, has_history: bool, attribute: &str) -> Element {
         if has_history { "<lrm id='2'/>" } else { "" }
     );
     let mut cib = xml::parse(&text).unwrap();
-    entry.write(state_mut(&mut cib, "2").unwrap(), true);
+    entry.write(node_state::find_mut(&mut cib, "2").unwrap(), true);
     cib
 }
 
@@ -91,7 +91,7 @@ fn a_reason_is_written_once_and_cleared_once() {
     ] {
         let update = reason_updates(&cib, reasons).pop();
         assert_eq!(update.as_ref().and_then(|update| update.attr(FENCE_REASON)), written.as_deref());
-        state_mut(&mut cib, "2").unwrap().set_attr_opt(FENCE_REASON, written);
+        node_state::find_mut(&mut cib, "2").unwrap().set_attr_opt(FENCE_REASON, written);
     }
     assert_eq!(reason_updates(&cib, &FenceReasons::new()), []);
 }

@@ -5,7 +5,7 @@
 //! Without a count it only ignores the failure, as Pacemaker's does, and a monitor reports nothing but changes. The resource
 //! would stay failed. So the failure keeps the current time for as long as it is the latest result.
 
-use super::{has_failure_timeout, history_mut, is_reachable, number, state_mut};
+use super::{has_failure_timeout, history_mut, is_reachable, number};
 use crate::core::liveness::Entry;
 use model::WallTime;
 use xml::Element;
@@ -57,7 +57,7 @@ pub(super) fn keep_failures_current(cib: &mut Element, now: WallTime) {
 }
 
 fn record<'a>(cib: &'a mut Element, [node, resource, id]: &[String; 3]) -> Option<&'a mut Element> {
-    history_mut(state_mut(cib, node)?, resource)?.child_with_id_mut("lrm_rsc_op", id)
+    history_mut(node_state::find_mut(cib, node)?, resource)?.child_with_id_mut("lrm_rsc_op", id)
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@
 //! unreachable node cannot be probed, so its failures must not expire. They are redated only if the option is set somewhere,
 //! because the scheduler logs that time.
 
-use super::{has_failure_timeout, history_mut, is_reachable, number, state_mut};
+use super::{has_failure_timeout, history_mut, is_reachable, number};
 use model::{OcfCode, WallTime};
 use xml::Element;
 
@@ -73,7 +73,7 @@ pub(super) fn keep_failures_current(cib: &mut Element, now: WallTime) {
         return;
     }
     for (node, resource) in found {
-        let Some(state) = state_mut(cib, &node) else { continue };
+        let Some(state) = node_state::find_mut(cib, &node) else { continue };
         renew_last_failures(state, &resource, now);
         let Some(resource) = history_mut(state, &resource) else { continue };
         for operation in resource.elements_mut().filter(|operation| leaves_unknown_state(operation)) {
