@@ -77,7 +77,7 @@ struct Activity<'a> {
 impl Activity<'_> {
     /// Whether any is active on the node; `None` if the status has no history of it.
     fn any_on(&self, node: &str) -> Option<bool> {
-        node_state::named(&self.cib, node)?.child("lrm")?;
+        node_state::named(self.cib, node)?.child("lrm")?;
         Some(self.cluster.possibly_active_on(self.cluster.node_named(node)?).next().is_some())
     }
 
