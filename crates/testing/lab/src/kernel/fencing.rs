@@ -8,9 +8,11 @@ use crate::vm_pair::Quorum;
 use anyhow::{Result, ensure};
 
 const WATCHDOG_S: u32 = 20;
-/// Rule F9 for that watchdog and the token, without and with the quorum device.
+/// Without disks, SBD arms only if this exceeds the quorum device's `sync_timeout` of 30 s.
+const DISKLESS_WATCHDOG_S: u32 = 35;
+/// Rule F9 for those watchdogs and the token, without and with the quorum device.
 const MSGWAIT_S: u32 = 50;
-const WATCHDOG_WAIT_S: u32 = 80;
+const WATCHDOG_WAIT_S: u32 = 100;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Fencing {
@@ -94,7 +96,7 @@ impl Fencing {
                 start_sbd("SBD_DEVICE=/dev/mapper/sbd")
             }
             Fencing::SbdDiskless => {
-                start_sbd(&format!("SBD_WATCHDOG_TIMEOUT={WATCHDOG_S}"))?;
+                start_sbd(&format!("SBD_WATCHDOG_TIMEOUT={DISKLESS_WATCHDOG_S}"))?;
                 set("stonith-watchdog-timeout", WATCHDOG_WAIT_S)
             }
         }
