@@ -14,7 +14,6 @@ mod holds;
 mod join;
 mod migrations;
 mod nodes;
-mod outdated;
 mod parking;
 mod record;
 mod remote_shutdown;

@@ -93,8 +93,7 @@ impl Dc {
             return cx.io.raise(Signal::Error(format!("Could not retrieve the CIB: {}", reply.rc.text())));
         };
         reconcile(cx, &mut cib);
-        let is_current = !super::outdated::erase_shutdowns(&mut cx.roster(), &cib);
-        let Some(reasons) = scheduler_input::fence_reasons(cx.view, &cib).filter(|_| is_current) else {
+        let Some(reasons) = scheduler_input::fence_reasons(cx.view, &cib) else {
             self.phase = Phase::PolicyEngine(Scheduling::WaitingForUpdates);
             return;
         };

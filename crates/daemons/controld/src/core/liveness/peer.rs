@@ -82,8 +82,6 @@ enum Departure {
     Requested,
     /// The node runs nothing (rule L3).
     Fenced(KnownOff),
-    /// The node was unobserved, and has returned without a controller. Its last known shutdown proves nothing (rule L6).
-    Outdated,
     /// There is evidence that overrules a request, a fencing or the status section.
     Unclean(FenceReason),
 }
@@ -143,8 +141,6 @@ pub enum Event {
     Responded(WallTime),
     /// The DC has reported the node as unobserved (`dc-unwatched`).
     ReportedUnobserved,
-    /// The DC has erased the outdated record of the node's shutdown.
-    ShutdownErased,
 }
 
 /// The effect of a new membership on one node.
@@ -249,7 +245,6 @@ impl Peer {
                 self.adopt_expected(self.expected);
             }
             Event::Responded(now) => self.respond(Since::at(now.secs)),
-            Event::ShutdownErased => self.expected = None,
             Event::ReportedUnobserved => self.set_unobserved(true),
         }
     }
@@ -317,18 +312,6 @@ impl Peer {
     pub(super) fn mark_unclean(&mut self, reason: FenceReason) {
         (self.departure, self.expected) = (Departure::Unclean(reason), Some(Expected::Member));
         self.become_known();
-    }
-
-    /// Voids the known shutdown of a member without a controller.
-    pub(super) fn mark_outdated(&mut self) {
-        if self.is_controller_down() && !matches!(self.departure, Departure::Unclean(_)) {
-            self.departure = Departure::Outdated;
-        }
-    }
-
-    /// Whether the node may have run resources since the shutdown that the status section shows.
-    pub fn is_outdated(&self) -> bool {
-        self.departure == Departure::Outdated
     }
 
     /// Moves the time at which a fenced node was known to be off.

@@ -146,11 +146,6 @@ impl Peers {
 
     /// Applies a membership, and returns the changes.
     pub fn update(&mut self, membership: &Membership, now: Now) -> Vec<Change> {
-        // Without quorum, a fencing does not keep the node from booting into another partition.
-        let unobserved = self
-            .iter()
-            .filter(|peer| peer.is_unobserved() || (peer.was_out_of_sight() && !self.was_ever_quorate()));
-        let unobserved: Vec<NodeId> = unobserved.map(|peer| peer.id().clone()).collect();
         self.generation = membership.generation;
         self.quorum = match self.quorum {
             _ if membership.quorate => Quorum::Held,
@@ -183,23 +178,20 @@ impl Peers {
         }
         let is_changed = |id: &NodeId| changes.iter().any(|change| change.id == *id);
         self.nodes.retain(|id, peer| self.list.has(peer) || peer.may_have_resources() || is_changed(id));
-        self.mark_unobserved(membership, &unobserved);
+        self.mark_unobserved(membership);
         changes
     }
 
     /// Rule L6. Once this node has had quorum, others fence it before they start anything. Until then it may count as down, and
     /// another partition may use the absent nodes. A majority of controllers includes one that would know; a quorum that depends
     /// on the votes of nodes without a controller does not.
-    fn mark_unobserved(&mut self, membership: &Membership, before: &[NodeId]) {
+    fn mark_unobserved(&mut self, membership: &Membership) {
         let is_active =
             |member: &Member| self.by_id(&NodeId::from(&member.node)).is_some_and(Peer::is_active);
         let is_vouched_for = membership.quorate && membership.has_daemon_majority(is_active);
         let is_blind = !self.was_ever_quorate();
         for peer in self.iter_mut() {
             peer.set_unobserved(!is_vouched_for && (peer.was_out_of_sight() || is_blind));
-            if !is_vouched_for && before.contains(peer.id()) {
-                peer.mark_outdated();
-            }
         }
     }
 
