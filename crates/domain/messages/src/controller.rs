@@ -64,9 +64,11 @@ pub enum EnvelopeError {
 const SERVERS: [Service; 4] = [Service::Controld, Service::Pacemakerd, Service::Schedulerd, Service::Attrd];
 
 /// The additional attributes that parsing preserves.
-const EXTRA: [&str; 22] = [
+const EXTRA: [&str; 24] = [
     "systole_retry",
+    "systole_doubts",
     "systole_untouched",
+    "systole_witnesses",
     "election-owner",
     "election-id",
     "election-age-sec",

@@ -5,7 +5,7 @@
 use xml::Element;
 
 /// Attributes, on any element of a message outside a CIB.
-const ATTRIBUTES: [&str; 16] = [
+const ATTRIBUTES: [&str; 18] = [
     "cib_agreed",
     "cib_partial",
     "cib_census",
@@ -21,7 +21,9 @@ const ATTRIBUTES: [&str; 16] = [
     "st_lasted_ms",
     "systole_config",
     "systole_reason",
+    "systole_doubts",
     "systole_untouched",
+    "systole_witnesses",
 ];
 
 /// The fencers' announcements.

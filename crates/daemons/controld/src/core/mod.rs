@@ -146,6 +146,7 @@ impl Controld {
             cx.io.log(Level::Notice, "Pacemaker controller successfully started and accepting connections");
             cx.throttle.measure(&mut cx.io);
             cx.attrd().clear_stale_shutdown();
+            cx.attrd().restore_witness();
             self.step(Signal::Pending);
         }
     }
@@ -190,8 +191,12 @@ impl Core for Controld {
     fn handle(&mut self, now: Now, input: Input<Event>) {
         self.cx.io.now = now;
         if !matches!(self.state, State::Terminate) {
+            let was_witness = self.cx.view.peers.is_witness();
             self.dispatch(input);
             self.settle();
+            if !was_witness && self.cx.view.peers.is_witness() {
+                self.cx.attrd().store_witness();
+            }
             self.cx.view.state = self.state.name();
         }
     }

@@ -14,6 +14,18 @@ pub enum NodeId {
     Named(Arc<str>),
 }
 
+impl NodeId {
+    /// Parses a message attribute that lists IDs.
+    pub fn read_list(text: &str) -> Vec<NodeId> {
+        text.split_whitespace().map(NodeId::from).collect()
+    }
+
+    /// Formats such an attribute.
+    pub fn write_list<'a>(ids: impl IntoIterator<Item = &'a NodeId>) -> String {
+        ids.into_iter().map(NodeId::to_string).collect::<Vec<_>>().join(" ")
+    }
+}
+
 impl From<&ClusterNode> for NodeId {
     fn from(node: &ClusterNode) -> NodeId {
         NodeId::Cluster(node.id)

@@ -29,6 +29,8 @@ pub(super) struct Options {
     pub freezes_without_quorum: bool,
     /// `no-quorum-policy=fence`, or `suicide`.
     pub fences_without_quorum: bool,
+    /// `fencing-enabled`.
+    pub fencing_enabled: bool,
     /// `startup-fencing`.
     pub startup_fencing: bool,
     /// `fencing-reaction=panic`.
@@ -101,6 +103,7 @@ impl Options {
                 value(option::NO_QUORUM_POLICY.name()),
                 Some("fence" | "suicide")
             ),
+            fencing_enabled: option::FENCING_ENABLED.get(&cluster.options),
             startup_fencing: option::STARTUP_FENCING.get(&cluster.options),
             panic_when_fenced: value(option::FENCING_REACTION.name()) == Some("panic"),
             load_threshold: value(option::LOAD_THRESHOLD.name())

@@ -62,6 +62,11 @@ impl Attribute {
         Attribute(Update::set(name, value).on(node))
     }
 
+    /// An attribute that is not written to the CIB.
+    pub fn private(node: &str, name: &str, value: &str) -> Attribute {
+        Attribute(Update { is_private: true, ..Update::set(name, value).on(node) })
+    }
+
     pub fn unset(node: &str, name: &str) -> Attribute {
         Attribute(Update::unset(name).on(node))
     }
@@ -84,6 +89,13 @@ impl AttrdClient<'_> {
             .iter()
             .map(|Attribute(update)| Update { is_remote: is_remote(update), ..update.clone() });
         self.request(Body::Update(updates.collect()));
+    }
+
+    pub fn query_local(&mut self, name: &str) {
+        self.request(Body::Query {
+            name: Some(name.to_owned()),
+            host: Some(self.view.local_name().to_string()),
+        });
     }
 
     /// Sets a node's `shutdown` attribute, which makes the scheduler stop its resources.

@@ -10,6 +10,7 @@ mod parking;
 mod status;
 
 use super::Controld;
+use super::node::witness;
 use super::state::{Signal, State};
 pub(super) use attrd::{AttrdQueue, Attribute, failcount_name, lastfailure_name};
 pub(super) use cib::{CibCalls, CibReply, Purpose};
@@ -79,7 +80,10 @@ impl Controld {
                     self.cx.remote_watchdogs().targets_listed(call, message);
                 }
             }
-            Service::Attrd => self.cx.attrd.answered(call, self.cx.io.now.instant),
+            Service::Attrd => {
+                self.cx.attrd.answered(call, self.cx.io.now.instant);
+                witness::read_attribute(&mut self.cx.view.peers, message);
+            }
             // Only acknowledgements; results come as events.
             Service::Schedulerd | Service::Pacemakerd | Service::Controld => {}
         }

@@ -4,9 +4,10 @@
 use super::{Dc, Phase};
 use crate::core::context::{CibClient, NodeRecorder, Roster};
 use crate::core::daemons::{CibReply, ParkMark, Purpose};
-use crate::core::liveness::{Event, Fields, JoinPhase, JoinReports, Peer, Peers};
+use crate::core::liveness::{Event, Fields, JoinPhase, JoinReports, Peer, Peers, last_term};
+use crate::core::node::witness;
 use crate::core::state::Signal;
-use crate::core::{Io, View};
+use crate::core::{Io, NodeId, View};
 use graph::walk::Next;
 use messages::cib::{CibMetadata, best_cib};
 use messages::controller::Envelope;
@@ -35,6 +36,8 @@ pub(in crate::core) struct Join {
     failed_syncs: BTreeMap<String, i32>,
     /// The takeover has read the status section.
     pub has_expectations: bool,
+    /// Nodes have joined since the last announcement of witnesses (rule L6).
+    has_newcomers: bool,
 }
 
 impl Join {
@@ -44,6 +47,21 @@ impl Join {
 
     pub fn forget_failed_sync(&mut self, node: &str) {
         self.failed_syncs.remove(&node.to_ascii_lowercase());
+    }
+
+    /// Makes witnesses of the nodes that have joined, once their quorum leaves no node to be fenced (rule L6).
+    pub fn announce_witnesses(&mut self, io: &mut Io, peers: &mut Peers) {
+        if std::mem::take(&mut self.has_newcomers) {
+            peers.become_witness();
+            let joined = peers.iter().filter(|peer| peer.join() == JoinPhase::Confirmed);
+            witness::announce(io, &joined.map(|peer| peer.id().clone()).collect::<Vec<_>>());
+        }
+    }
+
+    /// Whether a node's sync group had quorum less recently than the DC's.
+    fn is_from_minority(&self, node: &str, dc: &str) -> bool {
+        let term = |node| self.metadata.get(node).map(last_term);
+        term(node) < term(dc)
     }
 
     fn is_best(&self, node: &str) -> bool {
@@ -190,6 +208,7 @@ impl Dc {
                 io.log(Level::Debug, text);
                 self.join.consider(from, version, &view.local_name());
             }
+            witness::compare_doubts(&mut view.peers, request);
             view.observe(io, from, Event::JoinAccepted);
         }
         if !self.check_join(io, &view.peers) {
@@ -265,8 +284,10 @@ impl Dc {
                 .log(Level::Warning, format!("Delaying join-{id} finalization while transition in progress"));
             if let Phase::FinalizeJoin { stalled, .. } = &mut self.phase
                 && !std::mem::replace(stalled, true)
+                && !self.join.is_from_minority(&from, &cx.view.local_name())
             {
-                // The wait can take minutes, and configuration changes are only safe in a CIB that all nodes share.
+                // The wait can take minutes, and configuration changes are only safe in a CIB that a quorum shares.
+                // A minority's CIB shows the others as pending, for which their SBD would reset them (rule J1).
                 cx.sync_from(&from);
             }
             return;
@@ -370,6 +391,7 @@ impl Dc {
         cx.io.log(Level::Debug, format!("join-{}: Complete", cx.view.join_id));
         cx.cib().write_nodes(Fields::ALL, "do_state_transition");
         cx.cib().write_cluster_name();
+        self.join.has_newcomers = true;
         let peers = &cx.view.peers;
         let (active, confirmed) = (peers.active().count(), peers.count(JoinPhase::Confirmed));
         if confirmed > active {
@@ -410,8 +432,7 @@ fn acknowledge(cx: &mut Roster<'_>, name: &str) {
         return cx.view.observe(cx.io, name, Event::JoinAbandoned);
     }
     let ids = |selects: fn(&Peer) -> bool| {
-        let ids = cx.view.peers.iter().filter(|peer| selects(peer)).map(|peer| peer.id().to_string());
-        ids.collect::<Vec<_>>().join(" ")
+        NodeId::write_list(cx.view.peers.iter().filter(|peer| selects(peer)).map(Peer::id))
     };
     let (unresponsive, unobserved) = (ids(Peer::is_unresponsive), ids(Peer::is_unobserved));
     let answer = join_message(cx.io, cx.view, "join_ack_nack", name)
@@ -421,7 +442,7 @@ fn acknowledge(cx: &mut Roster<'_>, name: &str) {
     if is_accepted {
         cx.view.observe(cx.io, name, Event::JoinAcknowledged);
     }
-    cx.io.send(&answer, "finalize_join_for");
+    cx.io.send(&witness::with_doubts(answer, &cx.view.peers), "finalize_join_for");
 }
 
 fn names(view: &View) -> Vec<Arc<str>> {

@@ -14,6 +14,7 @@ mod holds;
 mod join;
 mod migrations;
 mod nodes;
+mod outdated;
 mod parking;
 mod record;
 mod remote_shutdown;

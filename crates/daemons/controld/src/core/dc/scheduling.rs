@@ -93,10 +93,14 @@ impl Dc {
             return cx.io.raise(Signal::Error(format!("Could not retrieve the CIB: {}", reply.rc.text())));
         };
         reconcile(cx, &mut cib);
-        let Some(reasons) = scheduler_input::fence_reasons(cx.view, &cib) else {
+        let is_current = !super::outdated::erase_shutdowns(&mut cx.roster(), &cib);
+        let Some(reasons) = scheduler_input::fence_reasons(cx.view, &cib).filter(|_| is_current) else {
             self.phase = Phase::PolicyEngine(Scheduling::WaitingForUpdates);
             return;
         };
+        if cx.view.peers.is_quorate() && (reasons.is_empty() || !cx.view.options.fencing_enabled) {
+            self.join.announce_witnesses(cx.io, &mut cx.view.peers);
+        }
         for update in scheduler_input::reason_updates(&cib, &reasons) {
             cx.cib().modify("status", update, Purpose::Unimportant);
         }

@@ -231,6 +231,10 @@ impl Operations<'_> {
         self.log_result(&result, over && known.is_some());
         self.alerter().operation(&result);
         if ends_deletion {
+            // During a shutdown the deletion writes the last result back, which has to be this one (rule L2).
+            if let Some(op) = &known {
+                self.track_activity(&op.agent, &result);
+            }
             self.deletion_complete(&result.resource);
         }
         if let Some(agent) = agent {

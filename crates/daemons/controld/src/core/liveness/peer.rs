@@ -49,13 +49,8 @@ pub struct KnownOff {
 /// The node's relation to the cluster layer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Membership {
-    /// `unobserved`: another partition may have started resources there without the local node's knowledge (rule L6).
-    NeverSeen {
-        unobserved: bool,
-    },
-    Lost {
-        unobserved: bool,
-    },
+    NeverSeen,
+    Lost,
     /// `returned`: it was lost before, and has not joined since.
     Member {
         since: Since,
@@ -141,6 +136,10 @@ pub enum Event {
     Responded(WallTime),
     /// The DC has reported the node as unobserved (`dc-unwatched`).
     ReportedUnobserved,
+    /// Another controller knows that no other partition has used the node (rule L6).
+    VouchedFor,
+    /// The DC has erased the outdated record of the node's shutdown.
+    ShutdownErased,
 }
 
 /// The effect of a new membership on one node.
@@ -169,6 +168,8 @@ pub struct Peer {
     controller_seen: Option<Instant>,
     /// The history may lack active resources, so the node's shutdown request alone does not make it clean (rule L2).
     history_incomplete: bool,
+    /// The node was absent while other partitions may have counted the local node as down (rule L6).
+    out_of_sight: bool,
 }
 
 impl Peer {
@@ -176,13 +177,14 @@ impl Peer {
         Peer {
             id,
             name,
-            membership: Membership::NeverSeen { unobserved: false },
+            membership: Membership::NeverSeen,
             controller: Controller::Down { unrecorded: false },
             departure: Departure::None,
             join: JoinPhase::None,
             expected: None,
             controller_seen: None,
             history_incomplete: false,
+            out_of_sight: false,
         }
     }
 
@@ -213,10 +215,12 @@ impl Peer {
             Event::HistoryReported { is_incomplete } => self.history_incomplete = is_incomplete,
             Event::Fenced(off) => {
                 (self.join, self.departure) = (JoinPhase::None, Departure::Fenced(off));
+                self.out_of_sight = false;
                 self.expect_down();
             }
             Event::FencingRecorded(off) => {
                 self.departure = Departure::Fenced(self.known_off().unwrap_or(off));
+                self.out_of_sight = false;
                 self.record_down();
             }
             Event::LeftWithoutDc => {
@@ -245,7 +249,11 @@ impl Peer {
                 self.adopt_expected(self.expected);
             }
             Event::Responded(now) => self.respond(Since::at(now.secs)),
-            Event::ReportedUnobserved => self.set_unobserved(true),
+            Event::ReportedUnobserved => self.lose_sight(),
+            Event::VouchedFor => self.out_of_sight = false,
+            Event::ShutdownErased => {
+                (self.expected, self.departure, self.out_of_sight) = (None, Departure::None, false)
+            }
         }
     }
 
@@ -288,16 +296,21 @@ impl Peer {
         }
     }
 
-    pub(super) fn set_unobserved(&mut self, new: bool) {
-        if let Membership::NeverSeen { unobserved } | Membership::Lost { unobserved } = &mut self.membership {
-            *unobserved = new;
+    pub(super) fn lose_sight(&mut self) {
+        self.out_of_sight = !self.has_controller();
+    }
+
+    /// Keeps of a fencing only that the node went down. It may boot into another partition.
+    pub(super) fn forget_fencing(&mut self) {
+        if self.known_off().is_some() {
+            self.departure = Departure::Requested;
         }
     }
 
     /// Turns a node that was never seen into a lost one, so that it gets a status entry.
     pub(super) fn become_known(&mut self) {
-        if let Membership::NeverSeen { unobserved } = self.membership {
-            self.membership = Membership::Lost { unobserved };
+        if !self.is_known() {
+            self.membership = Membership::Lost;
         }
     }
 
@@ -336,10 +349,9 @@ impl Peer {
         self.membership = match (before, presence) {
             (Membership::Member { .. }, Presence::Member) => before,
             (_, Presence::Member) => Membership::Member { since, returned: self.is_known() },
-            (Membership::Member { .. }, _) => Membership::Lost { unobserved: false },
-            (Membership::NeverSeen { unobserved }, Presence::Lost) => Membership::Lost { unobserved },
+            (Membership::Member { .. }, _) | (Membership::NeverSeen, Presence::Lost) => Membership::Lost,
             // The cluster layer may have forgotten a node that this controller knows to be lost.
-            (Membership::NeverSeen { .. } | Membership::Lost { .. }, _) => before,
+            (Membership::NeverSeen | Membership::Lost, _) => before,
         };
         let member = (self.membership != before).then_some(self.is_member());
         let went = self.process().is_some_and(|old| Some(old) != process);
@@ -348,6 +360,7 @@ impl Peer {
             self.controller = Controller::Up { process, since, suspected: None };
             (self.join, self.departure) = (JoinPhase::None, Departure::None);
             (self.controller_seen, self.history_incomplete) = (Some(now.instant), false);
+            self.out_of_sight = false;
         } else if went {
             self.lose_controller();
         }
@@ -394,7 +407,7 @@ impl Peer {
     pub fn member_since(&self) -> Since {
         match self.membership {
             Membership::Member { since, .. } => since,
-            Membership::NeverSeen { .. } | Membership::Lost { .. } => Since::No,
+            Membership::NeverSeen | Membership::Lost => Since::No,
         }
     }
 
@@ -405,7 +418,7 @@ impl Peer {
 
     /// Whether the node is a member or is known to be lost.
     pub fn is_known(&self) -> bool {
-        !matches!(self.membership, Membership::NeverSeen { .. })
+        !matches!(self.membership, Membership::NeverSeen)
     }
 
     /// Whether the node is a member with a responsive controller.
@@ -433,9 +446,19 @@ impl Peer {
         matches!(self.departure, Departure::Requested | Departure::Fenced(_))
     }
 
-    /// Whether another partition may have started resources on the node since it was last known to be clean.
+    /// Whether another partition may have started resources on this absent node since it was last known to be clean.
     pub fn is_unobserved(&self) -> bool {
-        self.was_out_of_sight() && self.known_off().is_none()
+        self.out_of_sight && !self.is_member() && self.known_off().is_none()
+    }
+
+    /// The same for a member without a controller: its last known shutdown or fencing proves nothing.
+    pub fn is_outdated(&self) -> bool {
+        self.out_of_sight && self.is_member() && !matches!(self.departure, Departure::Unclean(_))
+    }
+
+    /// Whether the local controller cannot vouch for the node.
+    pub fn is_in_doubt(&self) -> bool {
+        self.is_unobserved() || self.is_outdated()
     }
 
     /// Whether a controller of the node first appeared after this time.
@@ -456,13 +479,6 @@ impl Peer {
             Controller::Up { process, .. } | Controller::Unresponsive { process } => Some(process),
             Controller::Down { .. } => None,
         }
-    }
-
-    pub(super) fn was_out_of_sight(&self) -> bool {
-        matches!(
-            self.membership,
-            Membership::NeverSeen { unobserved: true } | Membership::Lost { unobserved: true }
-        )
     }
 
     pub(super) fn known_off(&self) -> Option<KnownOff> {
@@ -493,9 +509,9 @@ impl Peer {
         match (self.departure, self.membership, self.controller) {
             (Departure::Unclean(reason), _, _) => reason,
             (_, _, Controller::Unresponsive { .. }) => FenceReason::Unresponsive,
-            (_, Membership::NeverSeen { .. }, _) => FenceReason::NeverSeen,
+            (_, Membership::NeverSeen, _) => FenceReason::NeverSeen,
             (_, Membership::Member { returned: false, .. }, _) => FenceReason::ControllerDown,
-            (_, Membership::Lost { .. } | Membership::Member { .. }, _) => FenceReason::Lost,
+            (_, Membership::Lost | Membership::Member { .. }, _) => FenceReason::Lost,
         }
     }
 

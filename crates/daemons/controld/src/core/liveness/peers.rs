@@ -19,6 +19,8 @@ pub struct Peers {
     list: NodeList,
     generation: u64,
     quorum: Quorum,
+    has_daemon_majority: bool,
+    standing: Standing,
     grace: Grace,
 }
 
@@ -30,6 +32,18 @@ enum Quorum {
     Never,
     Held,
     Lost,
+}
+
+/// Whether other partitions would fence the local node before they start anything (rule L6).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+enum Standing {
+    /// They may count it as down.
+    #[default]
+    New,
+    /// The same, beside a controller that reports no doubts. The first quorum has to do.
+    Mixed,
+    /// It has been in a quorum that left no node to be fenced.
+    Witness,
 }
 
 impl Peers {
@@ -146,6 +160,9 @@ impl Peers {
 
     /// Applies a membership, and returns the changes.
     pub fn update(&mut self, membership: &Membership, now: Now) -> Vec<Change> {
+        let was_quorate = self.is_quorate();
+        let members: Vec<NodeId> =
+            self.iter().filter(|peer| peer.is_member()).map(|peer| peer.id().clone()).collect();
         self.generation = membership.generation;
         self.quorum = match self.quorum {
             _ if membership.quorate => Quorum::Held,
@@ -178,20 +195,55 @@ impl Peers {
         }
         let is_changed = |id: &NodeId| changes.iter().any(|change| change.id == *id);
         self.nodes.retain(|id, peer| self.list.has(peer) || peer.may_have_resources() || is_changed(id));
-        self.mark_unobserved(membership);
+        let is_active =
+            |member: &Member| self.by_id(&NodeId::from(&member.node)).is_some_and(Peer::is_active);
+        self.has_daemon_majority = membership.has_daemon_majority(is_active);
+        // While quorum lasts, no other partition starts anything.
+        if !(self.is_witness() || (was_quorate && self.is_quorate())) {
+            for peer in self.iter_mut().filter(|peer| !peer.is_member() || !members.contains(peer.id())) {
+                peer.lose_sight();
+                if was_quorate {
+                    peer.forget_fencing();
+                }
+            }
+        }
+        self.trust_majority();
         changes
     }
 
-    /// Rule L6. Once this node has had quorum, others fence it before they start anything. Until then it may count as down, and
-    /// another partition may use the absent nodes. A majority of controllers includes one that would know; a quorum that depends
-    /// on the votes of nodes without a controller does not.
-    fn mark_unobserved(&mut self, membership: &Membership) {
-        let is_active =
-            |member: &Member| self.by_id(&NodeId::from(&member.node)).is_some_and(Peer::is_active);
-        let is_vouched_for = membership.quorate && membership.has_daemon_majority(is_active);
-        let is_blind = !self.was_ever_quorate();
-        for peer in self.iter_mut() {
-            peer.set_unobserved(!is_vouched_for && (peer.was_out_of_sight() || is_blind));
+    /// Whether other partitions fence the local node before they start anything (rule L6).
+    pub fn is_witness(&self) -> bool {
+        self.standing == Standing::Witness
+    }
+
+    /// Notes that the local node is or was in a quorum that left no node to be fenced.
+    pub fn become_witness(&mut self) {
+        self.standing = Standing::Witness;
+        self.apply_where(|_| true, Event::VouchedFor);
+    }
+
+    /// Returns the nodes that the local controller cannot vouch for.
+    pub fn doubts(&self) -> Vec<NodeId> {
+        self.iter().filter(|peer| peer.is_in_doubt()).map(|peer| peer.id().clone()).collect()
+    }
+
+    /// Keeps only the doubts that another controller shares. `None`: it is of Pacemaker or an earlier release, and reports none.
+    pub fn compare_doubts(&mut self, theirs: Option<&[NodeId]>) {
+        match theirs {
+            Some(theirs) => self.apply_where(|peer| !theirs.contains(peer.id()), Event::VouchedFor),
+            None if self.standing == Standing::New => self.standing = Standing::Mixed,
+            None => {}
+        }
+        self.trust_majority();
+    }
+
+    /// In a mixed cluster, a majority of controllers counts as including a witness.
+    fn trust_majority(&mut self) {
+        if self.standing != Standing::New && self.is_quorate() {
+            self.standing = Standing::Witness;
+            if self.has_daemon_majority {
+                self.become_witness();
+            }
         }
     }
 
@@ -271,38 +323,41 @@ mod tests {
         changes.into_iter().map(|change| (change.member, change.online)).collect()
     }
 
-    #[test]
-    fn absent_nodes_are_unobserved_until_a_majority_of_controllers_has_quorum() {
-        let mut peers = Peers::default();
-        let mut unobserved = |active: &[u32], members: &[u32], quorate: bool| {
-            let member = |id| {
-                let node = ClusterNode { id, name: format!("n{id}").into() };
-                Member::new(node, members.contains(&id), active.contains(&id))
-            };
-            let nodes = (1..=5).map(member).collect();
-            let membership = Membership { generation: 1, ring: 0, quorate, nodes };
-            peers.update(&membership, Now::default());
-            let found = peers.iter().filter(|peer| peer.is_unobserved()).map(|peer| peer.id().to_string());
-            found.collect::<Vec<_>>().join(" ")
+    /// Applies a membership of five nodes, and returns the doubts.
+    fn meet(peers: &mut Peers, active: &[u32], members: &[u32]) -> String {
+        let member = |id| {
+            let node = ClusterNode { id, name: format!("n{id}").into() };
+            Member::new(node, members.contains(&id), active.contains(&id))
         };
-        assert_eq!(unobserved(&[1, 2], &[1, 2], false), "3 4 5");
-        assert_eq!(unobserved(&[1, 2], &[1, 2, 3], true), "4 5", "node 3 only votes");
-        assert_eq!(unobserved(&[1], &[1, 2, 3], true), "4 5", "the loss of node 2 is observed");
-        assert_eq!(unobserved(&[1, 2, 3], &[1, 2, 3], true), "", "one of them knows");
-        assert_eq!(unobserved(&[1, 2], &[1, 2], false), "", "others fence this one first");
-        assert_eq!(unobserved(&[1, 2], &[1, 2, 3], true), "");
+        let nodes = (1..=5).map(member).collect();
+        peers.update(
+            &Membership { generation: 1, ring: 0, quorate: members.len() > 2, nodes },
+            Now::default(),
+        );
+        NodeId::write_list(&peers.doubts())
     }
 
     #[test]
-    fn quorum_by_a_device_or_tie_breaker_counts_if_every_member_has_a_controller() {
-        let mut peers = Peers::default();
-        for quorate in [false, true] {
-            let member = |id| Member::new(ClusterNode { id, name: format!("n{id}").into() }, id < 3, id < 3);
-            let membership =
-                Membership { generation: 1, ring: 0, quorate, nodes: (1..=4).map(member).collect() };
-            peers.update(&membership, Now::default());
-            assert_eq!(peers.iter().any(|peer| peer.is_unobserved()), !quorate);
-        }
+    fn doubts_last_until_a_witness_vouches() {
+        let peers = &mut Peers::default();
+        assert_eq!(meet(peers, &[1, 2], &[1, 2]), "3 4 5");
+        assert_eq!(meet(peers, &[1, 2], &[1, 2, 3]), "3 4 5", "node 3 only votes");
+        assert_eq!(meet(peers, &[1, 2, 3], &[1, 2, 3]), "4 5", "node 3 may have voted elsewhere");
+        peers.compare_doubts(Some(&NodeId::read_list("5")));
+        assert_eq!(meet(peers, &[1, 3], &[1, 2, 3]), "5", "the stop of node 2 is observed");
+        assert_eq!(meet(peers, &[1, 3], &[1, 3]), "2 4 5", "others may count this node as down");
+        peers.become_witness();
+        assert_eq!(meet(peers, &[1], &[1]), "", "others fence this node first");
+    }
+
+    #[test]
+    fn a_daemon_majority_vouches_in_a_mixed_cluster() {
+        let peers = &mut Peers::default();
+        meet(peers, &[1, 2], &[1, 2]);
+        peers.compare_doubts(None);
+        assert_eq!(meet(peers, &[1, 2], &[1, 2, 3]), "3 4 5");
+        assert_eq!(meet(peers, &[1, 2, 3], &[1, 2, 3]), "");
+        assert_eq!(meet(peers, &[1], &[1]), "");
     }
 
     #[test]

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A node's side of the join: announcement, request and confirmation.
 
+use super::witness;
+use crate::core::NodeId;
 use crate::core::context::Follower;
 use crate::core::daemons::{CibReply, Purpose};
 use crate::core::liveness::{Event, Peer, last_term};
@@ -109,7 +111,7 @@ impl Follower<'_> {
             .with_extra("join_id", join_id)
             .with_extra("crm_feature_set", self.view.config.compat.feature_set_for(dc.version))
             .with_payload(tuple);
-        self.io.send(&request, "join_query_callback");
+        self.io.send(&witness::with_doubts(request, &self.view.peers), "join_query_callback");
     }
 
     /// Handles `join_ack_nack`: sends `join_confirm` with this node's history, or exits if the DC has rejected the node.
@@ -159,13 +161,14 @@ impl Follower<'_> {
     /// the former all over again, and trust the status entries of the latter (rules L4 and L6).
     fn adopt_suspicions(&mut self, result: &Envelope) {
         let lists = |list: &str, peer: &Peer| {
-            result.extra(list).unwrap_or_default().split_whitespace().any(|id| *peer.id() == id.into())
+            NodeId::read_list(result.extra(list).unwrap_or_default()).contains(peer.id())
         };
         let local = self.view.local_name();
         let is_unresponsive =
             |peer: &Peer| peer.is_active() && *peer.name() != local && lists("dc-silent", peer);
         self.view.peers.apply_where(is_unresponsive, Event::Unresponsive);
         self.view.peers.apply_where(|peer| lists("dc-unwatched", peer), Event::ReportedUnobserved);
+        witness::compare_doubts(&mut self.view.peers, result);
     }
 
     /// Applies `PCMK_node_start_state` at the first join.

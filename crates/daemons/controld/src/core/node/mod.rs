@@ -10,6 +10,7 @@ mod membership;
 mod shutdown;
 mod sickness;
 mod throttle;
+pub(super) mod witness;
 
 pub(super) use alerts::Alerts;
 pub(super) use heartbeat::Heartbeat;

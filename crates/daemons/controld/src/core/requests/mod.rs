@@ -8,7 +8,7 @@ mod routing;
 
 use super::executor::quotable;
 use super::liveness::{Event, Expected, JoinPhase, Peer};
-use super::node::Shutdown;
+use super::node::{Shutdown, witness};
 use super::state::{Signal, State};
 use super::{Controld, NodeId};
 pub(super) use authorization::{Check, is_privileged};
@@ -81,7 +81,8 @@ impl Controld {
             }
             "remote_state" => self.remote_state(&message),
             "maintenance_nodes" => self.maintenance_nodes(&message),
-            "noop" | "join_announce" | "join_request" | "join_confirm" => {}
+            "noop" => witness::read_announcement(&mut self.cx.view, &message),
+            "join_announce" | "join_request" | "join_confirm" => {}
             other => {
                 let what = if self.state.is_dc() { "the DC" } else { "non-DC node" };
                 self.cx.io.log(Level::Error, format!("Unexpected request ({other}) sent to {what}"));

@@ -62,6 +62,7 @@ struct Daemons {
     /// The last term in which a DC with quorum wrote this copy; `None` until a join has supplied one.
     written: Option<u64>,
     had_controller: bool,
+    is_witness: bool,
     requests_shutdown: bool,
 }
 
@@ -228,6 +229,22 @@ impl World {
             Action::Stop(dc, node) => self.operate(dc, node, false),
             Action::Approve(dc, node) => self.approve_shutdown(dc, node),
         }
+        ALL.into_iter().for_each(|dc| self.announce_witnesses(dc));
+    }
+
+    fn announce_witnesses(&mut self, dc: usize) {
+        let is_unclean = |node| matches!(self.verdict(dc, node), Verdict::Fence(_));
+        if self.may_schedule(dc) && self.is_quorate(dc) && !ALL.into_iter().any(is_unclean) {
+            for node in self.controllers(dc) {
+                self.controller(node).peers.become_witness();
+                self.nodes[node].daemons.as_mut().unwrap().is_witness = true;
+            }
+        }
+    }
+
+    fn compare_doubts(&mut self, local: usize, sender: usize) {
+        let doubts = self.peers(sender).doubts();
+        self.controller(local).peers.compare_doubts(Some(&doubts));
     }
 
     // --- queries ------------------------------------------------------------------------------------------------
@@ -366,6 +383,9 @@ impl World {
             quorate_term: record.0,
         });
         daemons.get_or_insert_default().requests_shutdown = false;
+        if self.daemons(node).is_witness {
+            self.controller(node).peers.become_witness();
+        }
         self.announce(None);
     }
 
@@ -449,6 +469,7 @@ impl World {
         let joining = self.controllers(dc);
         self.controller(dc).peers.apply_where(|_| true, Event::JoinReset);
         self.controller(dc).peers.apply_where(Peer::is_active, Event::JoinAccepted);
+        joining.iter().for_each(|&node| self.compare_doubts(dc, node));
         let metadata = |&node: &usize| {
             let (term, listed) = self.nodes[node].record;
             let nodes = ALL.into_iter().filter(|&node| listed[node]).map(id).collect();
@@ -496,12 +517,8 @@ impl World {
 
     /// Acknowledgements, histories, and the DC's write of all nodes.
     fn confirm(&mut self, dc: usize) {
-        let unobserved = self.peers(dc).iter().filter(|peer| peer.is_unobserved());
-        let unobserved: Vec<NodeId> = unobserved.map(|peer| peer.id().clone()).collect();
         for node in self.controllers(dc) {
-            self.controller(node)
-                .peers
-                .apply_where(|peer| unobserved.contains(peer.id()), Event::ReportedUnobserved);
+            self.compare_doubts(node, dc);
             self.nodes[node].daemons.as_mut().unwrap().had_controller = true;
             self.controller(dc).peers.apply(NAMES[node], Event::JoinAcknowledged);
             self.controller(dc).peers.apply(NAMES[node], Event::JoinConfirmed);
