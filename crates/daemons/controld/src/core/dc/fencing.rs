@@ -143,6 +143,9 @@ impl Dc {
         if !self.confirm(&call.key, true) {
             return;
         }
+        if self.replans_after_fencing {
+            self.restart(cx.io, "A member has not been probed", None);
+        }
         if action.meta("stonith_action").is_some_and(|operation| operation.eq_ignore_ascii_case("on")) {
             let mut updates =
                 vec![Attribute::set(&call.target, "#node-unfenced", &cx.io.now.wall.to_string())];

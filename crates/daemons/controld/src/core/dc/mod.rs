@@ -107,6 +107,8 @@ pub(super) struct Dc {
     recheck_by: Option<i64>,
     /// The verdicts against nodes in the last scheduler input, by node ID.
     fence_reasons: FenceReasons,
+    /// The plan may recover a resource from outdated history, without the probe of a member that may run it (rule L6).
+    replans_after_fencing: bool,
     /// `None` unless the scheduler owes an answer.
     unanswered: Option<scheduling::Unanswered>,
     pub backoff: Backoff,
@@ -134,6 +136,7 @@ impl Dc {
             transitions: Transitions::default(),
             recheck_by: None,
             fence_reasons: FenceReasons::new(),
+            replans_after_fencing: false,
             unanswered: None,
             backoff: Backoff::default(),
             holds: holds::Holds::default(),

@@ -4,7 +4,7 @@
 use super::{Dc, FencingRetry, Phase, guest_history, remote_shutdown, scheduler_input, starvation};
 use crate::core::context::Planner;
 use crate::core::daemons::{CibReply, Locks, ParkMark, Purpose};
-use crate::core::liveness::JoinPhase;
+use crate::core::liveness::{JoinPhase, Peer};
 use crate::core::options::Options;
 use crate::core::state::{Signal, State};
 use crate::core::timer::SCHEDULER_TIMEOUT;
@@ -93,12 +93,18 @@ impl Dc {
             return cx.io.raise(Signal::Error(format!("Could not retrieve the CIB: {}", reply.rc.text())));
         };
         reconcile(cx, &mut cib);
+        if !cx.view.options.fencing_enabled || !cx.view.options.startup_fencing {
+            cx.view.peers.assume_witness();
+        }
         let is_current = !super::outdated::erase_shutdowns(&mut cx.roster(), &cib);
         let Some(reasons) = scheduler_input::fence_reasons(cx.view, &cib).filter(|_| is_current) else {
             self.phase = Phase::PolicyEngine(Scheduling::WaitingForUpdates);
             return;
         };
-        if cx.view.peers.is_quorate() && (reasons.is_empty() || !cx.view.options.fencing_enabled) {
+        let has_outdated = cx.view.peers.iter().any(Peer::is_outdated);
+        self.replans_after_fencing =
+            has_outdated && (reasons.is_empty() || cx.view.peers.iter().any(Peer::is_unobserved));
+        if cx.view.peers.is_quorate() && reasons.is_empty() && !has_outdated {
             self.join.announce_witnesses(cx.io, &mut cx.view.peers);
         }
         for update in scheduler_input::reason_updates(&cib, &reasons) {

@@ -251,9 +251,7 @@ impl Peer {
             Event::Responded(now) => self.respond(Since::at(now.secs)),
             Event::ReportedUnobserved => self.lose_sight(),
             Event::VouchedFor => self.out_of_sight = false,
-            Event::ShutdownErased => {
-                (self.expected, self.departure, self.out_of_sight) = (None, Departure::None, false)
-            }
+            Event::ShutdownErased => (self.expected, self.departure) = (None, Departure::None),
         }
     }
 

@@ -40,8 +40,8 @@ enum Standing {
     /// They may count it as down.
     #[default]
     New,
-    /// The same, beside a controller that reports no doubts. The first quorum has to do.
-    Mixed,
+    /// The same, but the first quorum has to do: a peer reports no doubts, or unseen nodes are not fenced.
+    Assumed,
     /// It has been in a quorum that left no node to be fenced.
     Witness,
 }
@@ -229,15 +229,18 @@ impl Peers {
 
     /// Keeps only the doubts that another controller shares. `None`: it is of Pacemaker or an earlier release, and reports none.
     pub fn compare_doubts(&mut self, theirs: Option<&[NodeId]>) {
-        match theirs {
-            Some(theirs) => self.apply_where(|peer| !theirs.contains(peer.id()), Event::VouchedFor),
-            None if self.standing == Standing::New => self.standing = Standing::Mixed,
-            None => {}
+        let Some(theirs) = theirs else { return self.assume_witness() };
+        self.apply_where(|peer| !theirs.contains(peer.id()), Event::VouchedFor);
+    }
+
+    /// Lets a majority of controllers count as including a witness.
+    pub fn assume_witness(&mut self) {
+        if self.standing == Standing::New {
+            self.standing = Standing::Assumed;
         }
         self.trust_majority();
     }
 
-    /// In a mixed cluster, a majority of controllers counts as including a witness.
     fn trust_majority(&mut self) {
         if self.standing != Standing::New && self.is_quorate() {
             self.standing = Standing::Witness;

@@ -35,7 +35,9 @@ pub(in crate::core) fn announce(io: &mut Io, nodes: &[NodeId]) {
 pub(in crate::core) fn read_announcement(view: &mut View, message: &Envelope) {
     // An announcement from before the join is for an earlier controller.
     if view.has_joined
-        && message.extra(WITNESSES).is_some_and(|ids| NodeId::read_list(ids).contains(&view.local_id().as_str().into()))
+        && message
+            .extra(WITNESSES)
+            .is_some_and(|ids| NodeId::read_list(ids).contains(&view.local_id().as_str().into()))
     {
         view.peers.become_witness();
     }
