@@ -2,7 +2,8 @@
 //! In-memory upgrade of a CIB to the current schema, for clients that schedule or display it.
 
 use ::cib::schema;
-use ::cib::upgrade::{self, Event, Severity, Unacceptable};
+pub use ::cib::upgrade::Unacceptable;
+use ::cib::upgrade::{self, Event, Severity};
 use diagnostics::log::{Log, Source};
 use model::CompatLevel;
 use xml::Element;

@@ -8,29 +8,17 @@
 //! 4. A duplicate member name gets `_` appended until it is unique.
 
 use super::entry::{Content, Entry, Value};
+use serde::{Serialize, Serializer};
 
 /// Returns indented JSON with a trailing newline.
 pub(super) fn write(report: &Entry) -> String {
-    let mut out = String::new();
-    render(&of(report), 0, &mut out);
-    out.push('\n');
-    out
+    // serde_json leaves DEL and the C1 controls as they are.
+    format!("{}\n", crate::printable(&serde_json::to_string_pretty(&of(report)).unwrap_or_default()))
 }
 
 /// Converts an element to a JSON value, with members sorted by name.
 pub fn value(entry: &Entry) -> serde_json::Value {
-    valued(of(entry))
-}
-
-fn valued(json: Json<'_>) -> serde_json::Value {
-    match json {
-        Json::Value(Value::Text(text)) => text.as_str().into(),
-        Json::Value(Value::Number(number)) => (*number).into(),
-        Json::Value(Value::Flag(flag)) => (*flag).into(),
-        Json::Text(text) => text.into(),
-        Json::Array(values) => values.into_iter().map(valued).collect(),
-        Json::Object(members) => members.into_iter().map(|(name, value)| (name, valued(value))).collect(),
-    }
+    serde_json::to_value(of(entry)).unwrap_or_default()
 }
 
 enum Json<'a> {
@@ -93,52 +81,17 @@ fn free_name(members: &[(String, Json<'_>)], wanted: &str) -> String {
     name
 }
 
-fn render(json: &Json<'_>, depth: usize, out: &mut String) {
-    match json {
-        Json::Value(Value::Text(text)) => quote(text, out),
-        Json::Value(value) => out.push_str(&value.to_text()),
-        Json::Text(text) => quote(text, out),
-        Json::Array(values) => {
-            let values = values.iter().map(|value| (None, value));
-            list(('[', ']'), values, depth, out);
-        }
-        Json::Object(members) => {
-            let members = members.iter().map(|(name, value)| (Some(name.as_str()), value));
-            list(('{', '}'), members, depth, out);
+impl Serialize for Json<'_> {
+    fn serialize<S: Serializer>(&self, out: S) -> Result<S::Ok, S::Error> {
+        match self {
+            Json::Value(Value::Text(text)) => out.serialize_str(text),
+            Json::Value(Value::Number(number)) => out.serialize_i64(*number),
+            Json::Value(Value::Flag(flag)) => out.serialize_bool(*flag),
+            Json::Text(text) => out.serialize_str(text),
+            Json::Array(values) => out.collect_seq(values),
+            Json::Object(members) => out.collect_map(members.iter().map(|(name, value)| (name, value))),
         }
     }
-}
-
-fn list<'a>(
-    marks: (char, char),
-    members: impl ExactSizeIterator<Item = (Option<&'a str>, &'a Json<'a>)>,
-    depth: usize,
-    out: &mut String,
-) {
-    out.push(marks.0);
-    let count = members.len();
-    for (at, (name, value)) in members.enumerate() {
-        out.push('\n');
-        out.push_str(&"  ".repeat(depth + 1));
-        if let Some(name) = name {
-            quote(name, out);
-            out.push_str(": ");
-        }
-        render(value, depth + 1, out);
-        if at + 1 < count {
-            out.push(',');
-        }
-    }
-    if count > 0 {
-        out.push('\n');
-        out.push_str(&"  ".repeat(depth));
-    }
-    out.push(marks.1);
-}
-
-fn quote(text: &str, out: &mut String) {
-    // serde_json leaves DEL and the C1 controls as they are.
-    out.push_str(&crate::printable(&serde_json::Value::from(text).to_string()));
 }
 
 #[cfg(test)]

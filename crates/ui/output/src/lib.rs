@@ -13,6 +13,7 @@ mod json;
 mod lists;
 pub mod outline;
 mod printable;
+mod record;
 mod release;
 pub mod request;
 mod style;

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A plan's caveats: new lint findings, lost redundancy, and uncertain outcomes.
 
+use crate::records;
 use advice::lint::Finding;
 use advice::plan::Plan;
-use output::{Entry, Style};
+use output::Style;
 use std::fmt::Write as _;
 
 /// Limits the lines of one kind in text.
@@ -83,7 +84,7 @@ impl Caveats {
         }
     }
 
-    pub fn entries(&self) -> impl Iterator<Item = Entry> {
-        self.0.iter().map(|(kind, text)| Entry::new("caveat").attr("kind", kind.as_str()).text(text))
+    pub fn records(&self) -> Vec<records::Caveat> {
+        self.0.iter().cloned().map(|(kind, text)| records::Caveat { kind: kind.as_str(), text }).collect()
     }
 }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The report of `systole drill`.
 
+use crate::records;
 use advice::drill::{Drill, Estimate, Evidence, Fault, Finding, Prediction, Readiness, Service};
 use advice::verdict::{Level, Sight, Verdict};
 use model::Interval;
 use output::{Entry, Message, Style, printable};
 use scheduler::Cluster;
-use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 /// Limits the crashes that are simulated. Each costs as much as the loss of a node.
@@ -138,39 +138,37 @@ impl Row {
         )
     }
 
-    fn entry(&self) -> Entry {
+    fn record(&self) -> records::Fault {
         let Prediction { quorum, fencing, services, estimate, findings } = &self.prediction;
-        let service = |it: &Service| {
-            let nodes = |tag: &str, all: &BTreeSet<String>| {
-                Vec::from_iter(all.iter().map(|node| Entry::new(tag).attr("node", node)))
-            };
-            let entry = Entry::new("service")
-                .attr("id", &it.name)
-                .attr("promoted", it.is_promoted)
-                .attr("down", it.to.is_empty());
-            entry.items(nodes("from", &it.from)).items(nodes("to", &it.to))
-        };
-        let number = |ms: u64| i64::try_from(ms).unwrap_or(i64::MAX);
-        Entry::new("fault")
-            .attr("kind", self.kind)
-            .attr("name", &self.name)
-            .attr_opt("node", self.node.as_ref())
-            .attr("result", self.prediction.readiness().as_str())
-            .attr_opt("quorum", quorum.map(Readiness::as_str))
-            .attr_opt("fencing", fencing.map(Readiness::as_str))
-            .attr_opt("detection_ms", estimate.and_then(|it| it.detection_ms).map(number))
-            .attr_opt("recovery_ms", estimate.and_then(|it| it.recovery_ms).map(number))
-            .attr_opt("limit_ms", estimate.map(|it| number(it.limit_ms)))
-            .items(services.iter().map(service))
-            .items(findings.iter().map(finding_entry))
+        let services = services.iter().map(|it| records::Service {
+            id: it.name.clone(),
+            promoted: it.is_promoted,
+            down: it.to.is_empty(),
+            from: records::nodes(&it.from),
+            to: records::nodes(&it.to),
+        });
+        records::Fault {
+            kind: self.kind,
+            name: self.name.clone(),
+            node: self.node.clone(),
+            result: self.prediction.readiness().as_str(),
+            quorum: quorum.map(Readiness::as_str),
+            fencing: fencing.map(Readiness::as_str),
+            detection_ms: estimate.and_then(|it| it.detection_ms),
+            recovery_ms: estimate.and_then(|it| it.recovery_ms),
+            limit_ms: estimate.map(|it| it.limit_ms),
+            service: services.collect(),
+            finding: findings.iter().map(finding_record).collect(),
+        }
     }
 }
 
-fn finding_entry(it: &Finding) -> Entry {
-    Entry::new("finding")
-        .attr("result", it.readiness.as_str())
-        .attr("reason", &it.text)
-        .attr_opt("remedy", it.remedy.as_ref())
+fn finding_record(it: &Finding) -> records::DrillFinding {
+    records::DrillFinding {
+        result: it.readiness.as_str(),
+        reason: it.text.clone(),
+        remedy: it.remedy.clone(),
+    }
 }
 
 fn service_line(Service { name, is_promoted, from, to, .. }: &Service) -> String {
@@ -210,8 +208,9 @@ impl Message for Report {
     }
 
     fn entry(&self) -> Option<Entry> {
-        let entry = Entry::new("drill").attr("result", self.readiness().as_str());
-        Some(entry.items(self.rows.iter().map(Row::entry)).items(self.gaps.iter().map(finding_entry)))
+        let fault = self.rows.iter().map(Row::record).collect();
+        let finding = self.gaps.iter().map(finding_record).collect();
+        Some(Entry::of("drill", &records::Drill { result: self.readiness().as_str(), fault, finding }))
     }
 }
 

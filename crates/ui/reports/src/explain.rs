@@ -7,6 +7,7 @@ use super::waiting::Waiting;
 pub use super::waiting::{Knowledge, Watched};
 use super::{misspelt, overview};
 use crate::progress::Prospect;
+use crate::records;
 use advice::explain::{
     self, ActionView, Budget, Explanation, NodeView, Place, Question, Search, SearchRequest, Term, Verdict,
 };
@@ -198,14 +199,15 @@ impl Message for Report<'_> {
     }
 
     fn entry(&self) -> Option<Entry> {
-        let cause = self.search.as_ref().and_then(|search| search.causes.first());
-        let entry =
-            report_entry("explanation", &self.explanation, cause).attr_opt("hint", self.hint.as_ref());
-        let mut entry = self.waiting.add_to(entry);
-        if let Some(search) = &self.search {
-            entry = entry.child(search_entry(search));
-        }
-        Some(entry)
+        let record = records::Explanation {
+            cause: self.search.as_ref().and_then(|search| search.causes.first().cloned()),
+            hint: self.hint.clone(),
+            prospect: Some(self.waiting.prospect.as_str()),
+            progress: self.waiting.record(),
+            changes: self.search.clone().map(search_record),
+            ..record(self.explanation.clone())
+        };
+        Some(Entry::of("explanation", &record))
     }
 }
 
@@ -450,67 +452,62 @@ fn interval(ms: u64) -> String {
     if ms.is_multiple_of(1000) { format!("{} s", ms / 1000) } else { format!("{ms} ms") }
 }
 
-// XML and JSON output.
-
-fn report_entry(name: &str, what: &Explanation, cause: Option<&String>) -> Entry {
-    let place =
-        |name: &str, place: &Place| Entry::new(name).attr("node", &place.node).attr("role", &place.role);
-    let mut entry = Entry::new(name).attr("resource", &what.resource).attr("kind", &what.kind);
-    entry = entry.attr_opt("within", what.within.as_ref()).attr_opt("cause", cause);
-    if let Some(choice) = &what.choice {
-        entry = entry.attr("choice", choice);
+fn record(what: Explanation) -> records::Explanation {
+    let terms = |terms: &[Term]| {
+        let term =
+            |it: Term| records::Term { cause: it.kind, value: it.value, source: it.source, text: it.text };
+        counting(terms).iter().cloned().map(term).collect()
+    };
+    let nodes = what.nodes.into_iter().map(|it| records::Candidate {
+        name: it.node,
+        verdict: it.verdict.as_str(),
+        score: it.score,
+        reason: it.reasons,
+        term: terms(&it.terms),
+    });
+    let actions = what.actions.into_iter().map(
+        |ActionView { task, interval_ms, node, possible, why, waits, .. }| {
+            let waits = waits.into_iter();
+            let after = waits.map(|it| records::Input {
+                action: it.action,
+                cause: it.cause,
+                constraint: it.constraint,
+            });
+            records::Action { task, interval_ms, node, possible, why, after: after.collect() }
+        },
+    );
+    records::Explanation {
+        resource: what.resource,
+        kind: what.kind,
+        within: what.within,
+        choice: what.choice,
+        now: records::locations(&what.now),
+        next: records::locations(&what.next),
+        note: [what.notes, what.failures].concat(),
+        node: nodes.collect(),
+        promotion: what.promotion.map(|(score, of)| records::Promotion { score, term: terms(&of) }),
+        action: actions.collect(),
+        part: what.parts.into_iter().map(record).collect(),
+        ..Default::default()
     }
-    entry = entry.items(what.now.iter().map(|at| place("now", at)));
-    entry = entry.items(what.next.iter().map(|at| place("next", at)));
-    entry = entry.items(what.notes.iter().chain(&what.failures).map(|note| Entry::new("note").text(note)));
-    entry = entry.items(what.nodes.iter().map(node_entry));
-    if let Some((score, terms)) = &what.promotion {
-        let promotion = Entry::new("promotion").attr("score", *score);
-        entry = entry.child(promotion.items(counting(terms).iter().map(term_entry)));
+}
+
+fn search_record(search: Search) -> records::Search {
+    let changes = search.changes.into_iter().map(|it| records::Suggestion {
+        text: it.text,
+        to: it.to,
+        role: it.promotion.then_some("Promoted"),
+        amount: it.amount,
+        command: it.command,
+        also: it.side_effects,
+    });
+    records::Search {
+        runs: search.runs,
+        complete: !search.budget_exhausted && search.untried == 0,
+        other_cause: search.causes.into_iter().skip(1).collect(),
+        change: changes.collect(),
+        barred: search.barred.into_iter().map(|(node, reason)| records::Barred { node, reason }).collect(),
     }
-    entry = entry.items(what.actions.iter().map(action_entry));
-    entry.items(what.parts.iter().map(|part| report_entry("part", part, None)))
-}
-
-fn node_entry(node: &NodeView) -> Entry {
-    let entry = Entry::new("node").attr("name", &node.node).attr("verdict", node.verdict.as_str());
-    let entry = entry.attr_opt("score", node.score);
-    let entry = entry.items(node.reasons.iter().map(|reason| Entry::new("reason").text(reason)));
-    entry.items(counting(&node.terms).iter().map(term_entry))
-}
-
-fn term_entry(term: &Term) -> Entry {
-    let entry = Entry::new("term").attr("cause", term.kind).attr("value", term.value);
-    entry.attr_opt("source", term.source.as_ref()).text(&term.text)
-}
-
-fn action_entry(action: &ActionView) -> Entry {
-    let entry = Entry::new("action").attr("task", &action.task);
-    let interval = i64::try_from(action.interval_ms).unwrap_or(i64::MAX);
-    let entry = entry.attr("interval-ms", interval).attr_opt("node", action.node.as_ref());
-    let entry = entry.attr("possible", action.possible).attr("why", &action.why);
-    entry.items(action.waits.iter().map(|wait| {
-        let entry = Entry::new("after").attr("action", &wait.action).attr("cause", &wait.cause);
-        entry.attr_opt("constraint", wait.constraint.as_ref())
-    }))
-}
-
-fn search_entry(search: &Search) -> Entry {
-    let entry = Entry::new("changes")
-        .attr("runs", search.runs)
-        .attr("complete", !search.budget_exhausted && search.untried == 0);
-    let side_effects = search.causes.iter().skip(1);
-    let entry = entry.items(side_effects.map(|cause| Entry::new("other-cause").text(cause)));
-    let entry = entry.items(search.changes.iter().map(|change| {
-        let entry = Entry::new("change").attr("text", &change.text).attr_opt("to", change.to.as_ref());
-        let entry = entry.attr_opt("role", change.promotion.then_some("Promoted"));
-        let entry = entry.attr_opt("amount", change.amount).attr_opt("command", change.command.as_ref());
-        entry.items(change.side_effects.iter().map(|side_effects| Entry::new("also").text(side_effects)))
-    }));
-    entry.items(search.barred.iter().map(|(node, reasons)| {
-        let entry = Entry::new("barred").attr("node", node);
-        entry.items(reasons.iter().map(|reason| Entry::new("reason").text(reason)))
-    }))
 }
 
 fn more_nodes(count: usize) -> String {

@@ -15,6 +15,7 @@ mod overview;
 pub mod plan;
 pub mod probe;
 pub mod progress;
+pub mod records;
 mod sandbox;
 pub mod verdict;
 mod waiting;

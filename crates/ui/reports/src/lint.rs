@@ -2,6 +2,7 @@
 //! The report of `systole lint`, with file positions and exit codes. The rules are in `advice::lint`.
 
 use super::{Document, agents, effective_time};
+use crate::records;
 use advice::lint::{self, Finding, Rule, Severity};
 use advice::verdict::Sight;
 use cib::upgrade;
@@ -188,27 +189,27 @@ impl Message for Report {
     }
 
     fn entry(&self) -> Option<Entry> {
-        let mut entry = Entry::new("lint")
-            .attr("dangers", self.count(Severity::Danger))
-            .attr("warnings", self.count(Severity::Warning))
-            .attr("notices", self.count(Severity::Notice));
-        entry = entry.attr_opt("file", self.name.as_ref());
-        for (finding, at) in self.findings.iter().zip(&self.places) {
-            let rule = finding.rule;
-            let item = Entry::new("finding")
-                .attr("rule", rule.id)
-                .attr("name", rule.name)
-                .attr("severity", rule.severity.as_str())
-                .attr("element", &finding.element)
-                .attr_opt("id", finding.id.as_ref())
-                .attr_opt("line", at.map(|at| at.line))
-                .attr_opt("column", at.map(|at| at.column))
-                .attr("text", &finding.text)
-                .attr("consequence", rule.consequence)
-                .attr("remedy", rule.remedy);
-            entry = entry.item(item);
-        }
-        Some(entry.items(self.unchecked.iter().map(|agent| Entry::new("unchecked").attr("agent", agent))))
+        let findings = self.findings.iter().zip(&self.places).map(|(it, at)| records::LintFinding {
+            rule: it.rule.id,
+            name: it.rule.name,
+            severity: it.rule.severity.as_str(),
+            element: it.element.clone(),
+            id: it.id.clone(),
+            line: at.map(|at| at.line),
+            column: at.map(|at| at.column),
+            text: it.text.clone(),
+            consequence: it.rule.consequence,
+            remedy: it.rule.remedy,
+        });
+        let record = records::Lint {
+            dangers: self.count(Severity::Danger),
+            warnings: self.count(Severity::Warning),
+            notices: self.count(Severity::Notice),
+            file: self.name.clone(),
+            finding: findings.collect(),
+            unchecked: self.unchecked.iter().cloned().map(|agent| records::Unchecked { agent }).collect(),
+        };
+        Some(Entry::of("lint", &record))
     }
 }
 

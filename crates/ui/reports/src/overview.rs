@@ -2,6 +2,7 @@
 //! The report of `systole explain` without a resource: resources that are stopped or about to change, and why.
 
 use crate::progress::Prospect;
+use crate::records;
 use crate::waiting::Waiting;
 use crate::{misspelt, verdict};
 use ::advice::explain::{Item, Outlook, Overview, Place};
@@ -46,7 +47,7 @@ impl Report<'_> {
         match (outlook.change(), self.waiting.prospect) {
             (Some(change), Prospect::Waiting) => format!("is waiting to {change}"),
             (Some(change), Prospect::Stalled) => format!("should {change}, but the cluster is not acting"),
-            (None, _) | (_, Prospect::Proceeding) => outlook.as_str().to_owned(),
+            (None, _) | (_, Prospect::Proceeding) => outlook.to_string(),
         }
     }
 
@@ -135,31 +136,28 @@ impl Message for Report<'_> {
     }
 
     fn entry(&self) -> Option<Entry> {
-        let place = |name: &str, at: &Place| Entry::new(name).attr("node", &at.node).attr("role", &at.role);
-        let entry = Entry::new("overview").attr("well", self.overview.healthy);
-        let entry = self.waiting.add_to(entry.attr("healthy", self.overview.verdict.level() == Level::Ok));
-
-        let entry = entry.items(self.overview.items.iter().map(|item| {
-            let entry = Entry::new("resource").attr("id", &item.resource);
-            let entry =
-                entry.attr("fortune", self.outlook(item.outlook)).attr_opt("cause", item.why.as_ref());
-            let entry =
-                entry.attr_opt("problem", item.problem.as_ref()).attr_opt("failure", item.failure.as_ref());
-            let entry = entry.attr_opt("hint", item.missing_agent.as_ref().map(misspelt::hint));
-            let entry = entry.items(item.now.iter().map(|at| place("now", at)));
-            entry.items(item.next.iter().map(|at| place("next", at)))
-        }));
-        let blockers = self.overview.blockers.iter().map(|line| Entry::new("held-up").text(line));
-        Some(
-            entry
-                .items(blockers)
-                .items(
-                    self.overview
-                        .nodes
-                        .iter()
-                        .map(|(node, why)| Entry::new("node").attr("name", node).attr("reason", why)),
-                )
-                .child(verdict::entry(&self.overview.verdict)),
-        )
+        let Overview { items, healthy, verdict, blockers, nodes } = self.overview.clone();
+        let resources = items.into_iter().map(|item| records::Outlook {
+            id: item.resource,
+            fortune: self.outlook(item.outlook),
+            cause: item.why,
+            problem: item.problem,
+            failure: item.failure,
+            hint: item.missing_agent.as_ref().map(misspelt::hint),
+            outlook: item.outlook.code(),
+            now: records::locations(&item.now),
+            next: records::locations(&item.next),
+        });
+        let record = records::Overview {
+            well: healthy,
+            healthy: verdict.level() == Level::Ok,
+            prospect: self.waiting.prospect.as_str(),
+            progress: self.waiting.record(),
+            resource: resources.collect(),
+            held_up: blockers,
+            node: nodes.into_iter().map(|(name, reason)| records::UnusableNode { name, reason }).collect(),
+            health: verdict::record(&verdict),
+        };
+        Some(Entry::of("overview", &record))
     }
 }

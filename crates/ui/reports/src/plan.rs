@@ -3,6 +3,7 @@
 
 use super::caveats::Caveats;
 use super::{agents, effective_time, invalid, usable};
+use crate::records;
 use advice::plan::{self, Effect, Fenced, Outcome, Plan};
 use advice::verdict::Sight;
 use cib::patch;
@@ -357,35 +358,36 @@ impl Message for Prediction {
 
     fn entry(&self) -> Option<Entry> {
         let plan = &self.plan;
-        let causes = |entry: Entry, causes: &[String], in_baseline: bool| {
-            let entry = entry.attr("anyway", in_baseline);
-            entry.items(causes.iter().map(|cause| Entry::new("cause").text(cause)))
+        let fenced = plan.fenced.iter().cloned().map(|it| records::Fenced {
+            node: it.node,
+            reason: it.reason,
+            anyway: it.in_baseline,
+            cause: it.causes,
+        });
+        let outcomes = plan.outcomes.iter().cloned().map(|it| records::Outcome {
+            interrupts: it.interrupts(),
+            id: it.resource,
+            fate: it.effect.as_str(),
+            instead: it.instead,
+            anyway: it.in_baseline,
+            cause: it.causes,
+            from: records::nodes(&it.from),
+            to: records::nodes(&it.to),
+        });
+        let no_status = (self.sight == Sight::NoStatus).then(|| NO_STATUS.to_owned());
+        let record = records::Plan {
+            complete: plan.complete,
+            rounds: plan.rounds,
+            interrupts: plan.interrupts() || plan.fences(),
+            certain: self.is_certain(),
+            caveat: self.caveats.records(),
+            difference: records::differences(&plan.differences),
+            held_back: plan.blockers.clone(),
+            note: self.notes.iter().cloned().chain(no_status).collect(),
+            step: plan.steps.clone(),
+            fenced: fenced.collect(),
+            resource: outcomes.collect(),
         };
-        let entry = Entry::new("plan").attr("complete", plan.complete).attr("rounds", plan.rounds);
-        let entry = entry.attr("interrupts", plan.interrupts() || plan.fences());
-        let entry = entry.attr("certain", self.is_certain()).items(self.caveats.entries());
-        let entry = entry.items(plan.differences.iter().map(|difference| {
-            let entry = Entry::new("difference").attr("kind", difference.kind.as_str());
-            let entry = entry.attr("element", &difference.element).attr_opt("id", difference.id.as_ref());
-            entry.text(&difference.text)
-        }));
-        let entry = entry.items(plan.blockers.iter().map(|why| Entry::new("held-back").text(why)));
-        let notes =
-            self.notes.iter().map(String::as_str).chain((self.sight == Sight::NoStatus).then_some(NO_STATUS));
-        let entry = entry.items(notes.map(|note| Entry::new("note").text(note)));
-        let entry = entry.items(plan.steps.iter().map(|step| Entry::new("step").text(step)));
-        let entry = entry.items(plan.fenced.iter().map(|fenced| {
-            let entry = Entry::new("fenced").attr("node", &fenced.node).attr("reason", &fenced.reason);
-            causes(entry, &fenced.causes, fenced.in_baseline)
-        }));
-        Some(entry.items(plan.outcomes.iter().map(|outcome| {
-            let entry =
-                Entry::new("resource").attr("id", &outcome.resource).attr("fate", outcome.effect.as_str());
-            let entry = entry.attr("interrupts", outcome.interrupts());
-            let entry = entry.attr_opt("instead", outcome.instead.as_ref());
-            let entry = causes(entry, &outcome.causes, outcome.in_baseline);
-            let entry = entry.items(outcome.from.iter().map(|node| Entry::new("from").attr("node", node)));
-            entry.items(outcome.to.iter().map(|node| Entry::new("to").attr("node", node)))
-        })))
+        Some(Entry::of("plan", &record))
     }
 }

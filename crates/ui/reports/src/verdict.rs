@@ -3,6 +3,7 @@
 
 use crate::effective_time;
 use crate::progress::{Answer, Line, Observation};
+use crate::records;
 use crate::waiting::{Knowledge, Waiting};
 use advice::explain::overview;
 use advice::health::bundle_of;
@@ -31,25 +32,20 @@ pub fn controller_concern(answer: &Answer) -> Option<Concern> {
     )
 }
 
-pub fn concern_entry(concern: &Concern) -> Entry {
-    let entry = Entry::new("concern")
-        .attr("level", concern.kind.level().as_str())
-        .attr("kind", concern.kind.as_str());
-    let entry = match &concern.subject {
-        Subject::Cluster => entry,
-        Subject::Node(name) => entry.attr("node", name),
-        Subject::Resource(id) => entry.attr("resource", id),
+pub fn concern_record(concern: &Concern) -> records::Concern {
+    let Concern { kind, subject, title, detail, command, .. } = concern.clone();
+    let (node, resource) = match subject {
+        Subject::Cluster => (None, None),
+        Subject::Node(name) => (Some(name), None),
+        Subject::Resource(id) => (None, Some(id)),
     };
-    entry
-        .attr("title", &concern.title)
-        .attr_opt("detail", concern.detail.as_ref())
-        .attr_opt("command", concern.command.as_ref())
+    let (level, kind) = (kind.level().as_str(), kind.as_str());
+    records::Concern { level, kind, node, resource, title, detail, command }
 }
 
-pub(crate) fn entry(verdict: &Verdict) -> Entry {
-    Entry::new("health")
-        .attr("level", verdict.level().as_str())
-        .items(verdict.concerns().iter().map(concern_entry))
+pub(crate) fn record(verdict: &Verdict) -> records::Health {
+    let concern = verdict.concerns().iter().map(concern_record).collect();
+    records::Health { level: verdict.level().as_str(), concern }
 }
 
 fn coloured(style: Style, level: Level, text: &str) -> String {
@@ -174,7 +170,8 @@ impl Message for Status {
     }
 
     fn entry(&self) -> Option<Entry> {
-        let entry = entry(&self.verdict).attr_opt("cluster", self.cluster_name.as_ref());
+        let entry =
+            Entry::of("health", &record(&self.verdict)).attr_opt("cluster", self.cluster_name.as_ref());
         let entry = entry.attr("summary", self.summary()).attr("ignored", self.ignored);
         let Some(counts) = &self.counts else { return Some(entry) };
         let entry = entry.attr("nodes", counts.nodes).attr("online", counts.online);

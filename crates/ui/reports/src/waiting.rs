@@ -3,9 +3,10 @@
 
 use crate::probe::probe_local;
 use crate::progress::{Answer, Evidence, Observation, Progress, Prospect, due_actions};
+use crate::records;
 use crate::verdict::{controller_concern, wait_concern};
 use advice::verdict::{Probes, Sight, Verdict};
-use output::{Entry, Style};
+use output::Style;
 use scheduler::{Cluster, Schedule};
 use std::fmt::Write as _;
 
@@ -92,11 +93,9 @@ impl<'a> Waiting<'a> {
         }
     }
 
-    pub fn add_to(&self, entry: Entry) -> Entry {
-        let entry = entry.attr("prospect", self.prospect.as_str());
-        let Some(progress) = &self.progress else { return entry };
-        let part =
-            Entry::new("progress").attr("source", progress.source()).attr_opt("note", progress.note.as_ref());
-        entry.child(part.items(progress.lines.iter().map(crate::progress::Line::entry)))
+    pub fn record(&self) -> Option<records::Progress> {
+        let progress = self.progress.as_ref()?;
+        let wait = progress.lines.iter().map(crate::progress::Line::record).collect();
+        Some(records::Progress { source: progress.source(), note: progress.note.clone(), wait })
     }
 }

@@ -13,14 +13,14 @@ fn is_internal(name: &str) -> bool {
 }
 
 /// An attribute and its expected value, if known.
-struct Attribute<'a> {
-    name: &'a str,
-    value: &'a str,
+pub(super) struct Attribute<'a> {
+    pub name: &'a str,
+    pub value: &'a str,
     expected: Option<i32>,
 }
 
 /// The nodes that are online and have attributes.
-fn shown(view: View<'_>) -> impl Iterator<Item = (NodeId, &Node, Vec<Attribute<'_>>)> {
+pub(super) fn shown(view: View<'_>) -> impl Iterator<Item = (NodeId, &Node, Vec<Attribute<'_>>)> {
     nodes::shown(view).filter(|(_, node)| node.state.online).filter_map(move |(id, node)| {
         let all = node.attributes.iter().map(|(name, value)| (&**name, &**value));
         let mut shown = all.filter(|(name, _)| !is_internal(name)).peekable();

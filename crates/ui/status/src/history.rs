@@ -12,17 +12,17 @@ use std::collections::BTreeMap;
 use xml::Element;
 
 /// A resource's history on one node.
-struct Record<'a> {
+pub struct Record<'a> {
     /// The display name.
-    name: &'a str,
-    threshold: i32,
-    count: i32,
+    pub name: &'a str,
+    pub threshold: i32,
+    pub count: i32,
     last_failure: i64,
     operations: Vec<Element>,
 }
 
 /// The nodes that are online and have a state, with their histories, in the order of the status section.
-fn of_nodes<'a>(view: View<'a>) -> impl Iterator<Item = (NodeId, Vec<Record<'a>>)> {
+pub(super) fn of_nodes<'a>(view: View<'a>) -> impl Iterator<Item = (NodeId, Vec<Record<'a>>)> {
     let by_id: BTreeMap<&str, NodeId> =
         nodes::shown(view).filter(|(_, node)| node.state.online).map(|(id, node)| (&*node.id, id)).collect();
     node_state::all(&view.cluster.cib).filter_map(move |state| {

@@ -30,7 +30,7 @@ mod filter;
 pub mod find;
 mod group;
 mod history;
-pub mod json;
+pub mod live;
 mod nodes;
 mod primitive;
 mod resources;
@@ -74,6 +74,8 @@ pub struct View<'a> {
     pub daemons: &'a Daemons,
     /// The fencing history, if it was requested.
     pub fencing: Option<&'a FencingHistory>,
+    /// Adds to the report entry of each primitive.
+    pub annotate: fn(&Cluster, ResourceId, Entry) -> Entry,
 }
 
 impl<'a> View<'a> {
@@ -89,6 +91,7 @@ impl<'a> View<'a> {
             ban_prefix: "",
             daemons: &Daemons::UNKNOWN,
             fencing: None,
+            annotate: |_, _, entry| entry,
         }
     }
 

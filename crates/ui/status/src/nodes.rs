@@ -34,7 +34,7 @@ pub(super) fn heading(view: View<'_>, id: NodeId) -> String {
 
 /// Node health, from the `#health` attributes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Health {
+pub enum Health {
     Red,
     Yellow,
     Green,
@@ -51,7 +51,7 @@ impl Health {
 }
 
 /// The worst of a node's health attributes, if a health strategy is set.
-pub(super) fn health(cluster: &Cluster, node: &Node) -> Health {
+pub fn health(cluster: &Cluster, node: &Node) -> Health {
     let strategy = option::NODE_HEALTH_STRATEGY.text(&cluster.options);
     if strategy == "none" {
         return Health::Green;
@@ -271,12 +271,16 @@ pub(super) fn entry(view: View<'_>) -> Entry {
     Entry::new("nodes").items(shown(view).map(|(id, node)| node_entry(view, id, node)))
 }
 
-fn node_entry(view: View<'_>, id: NodeId, node: &Node) -> Entry {
-    let state = &node.state;
-    let kind = match node.kind {
+/// Returns the node's `type`.
+pub fn kind(node: &Node) -> &'static str {
+    match node.kind {
         NodeKind::Cluster => "member",
         NodeKind::Remote | NodeKind::Guest => "remote",
-    };
+    }
+}
+
+pub(super) fn node_entry(view: View<'_>, id: NodeId, node: &Node) -> Entry {
+    let state = &node.state;
     let launcher: Option<ResourceId> = match node.kind {
         NodeKind::Guest => view.cluster.launcher_of(id),
         NodeKind::Cluster | NodeKind::Remote => None,
@@ -296,7 +300,7 @@ fn node_entry(view: View<'_>, id: NodeId, node: &Node) -> Entry {
         .attr("expected_up", state.expected_up)
         .attr("is_dc", view.cluster.dc == Some(id))
         .attr("resources_running", state.running.len())
-        .attr("type", kind)
+        .attr("type", kind(node))
         .attr_opt("id_as_resource", launcher.map(|id| &*view.cluster.resource(id).id));
     if !view.show.by_node {
         return entry;

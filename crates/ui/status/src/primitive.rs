@@ -10,7 +10,7 @@ use output::{Entry, release};
 use scheduler::{Cluster, NodeId, Resource, ResourceId};
 
 /// Started instances of promotable clones are shown as unpromoted.
-fn displayed_role(cluster: &Cluster, id: ResourceId) -> Role {
+pub fn displayed_role(cluster: &Cluster, id: ResourceId) -> Role {
     match cluster.resource(id).state.role {
         Role::Started if cluster.is_promotable(id) => Role::Unpromoted,
         // An unknown role is displayed as stopped.
@@ -20,7 +20,7 @@ fn displayed_role(cluster: &Cluster, id: ResourceId) -> Role {
 }
 
 /// Returns the label of a pending action that changes the role.
-fn pending_state(resource: &Resource) -> Option<&'static str> {
+pub fn pending_state(resource: &Resource) -> Option<&'static str> {
     match resource.state.pending_action.as_deref()? {
         "start" => Some("Starting"),
         "stop" => Some("Stopping"),
@@ -32,12 +32,12 @@ fn pending_state(resource: &Resource) -> Option<&'static str> {
 }
 
 /// Returns the label of any other pending action.
-fn pending_action(resource: &Resource, show: Show) -> Option<&'static str> {
+pub(super) fn pending_action(resource: &Resource, show: Show) -> Option<&'static str> {
     let monitors = resource.state.pending_action.as_deref() == Some("monitor");
     (show.pending && monitors).then_some("Monitoring")
 }
 
-fn displayed_state(view: View<'_>, id: ResourceId) -> &'static str {
+pub(super) fn displayed_state(view: View<'_>, id: ResourceId) -> &'static str {
     let pending = if view.show.pending { pending_state(view.cluster.resource(id)) } else { None };
     pending.unwrap_or(release().role(displayed_role(view.cluster, id)))
 }
@@ -207,13 +207,13 @@ pub(super) fn entry(view: View<'_>, id: ResourceId) -> Option<Entry> {
         .attr_opt("pending", pending_action(resource, view.show))
         .attr_opt("locked_to", state.lock_node.map(|node| &*cluster.node(node).name))
         .attr_opt("description", description(view, id));
-    Some(entry.items(nodes.map(|node| {
+    Some((view.annotate)(cluster, id, entry).items(nodes.map(|node| {
         Entry::new("node").attr("name", &*node.name).attr("id", &*node.id).attr("cached", node.state.online)
     })))
 }
 
 /// Formats an agent with its configured provider, regardless of class.
-fn configured_agent(resource: &Resource) -> String {
+pub fn configured_agent(resource: &Resource) -> String {
     let word = |name| resource.xml.attr(name);
     let (class, kind) = (word("class").unwrap_or("unknown"), word("type").unwrap_or("unknown"));
     match word("provider") {

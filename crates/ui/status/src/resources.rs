@@ -10,7 +10,7 @@ use scheduler::{Cluster, NodeId, Resource, ResourceId, Variant};
 use std::collections::BTreeSet;
 
 /// Returns the display name. Anonymous clone instances use their base name.
-pub(super) fn printable_id(resource: &Resource) -> &str {
+pub fn printable_id(resource: &Resource) -> &str {
     if resource.state.unique { &resource.id } else { resource.xml.id().unwrap_or(&resource.id) }
 }
 
@@ -113,7 +113,7 @@ impl Counts {
 }
 
 /// Returns the resources to list: never inactive removed ones, and other inactive ones only on request.
-fn listed(view: View<'_>) -> impl Iterator<Item = ResourceId> {
+pub(super) fn listed(view: View<'_>) -> impl Iterator<Item = ResourceId> {
     let cluster = view.cluster;
     cluster.top.iter().copied().filter(move |&id| {
         let all_active = is_active(cluster, id, true);

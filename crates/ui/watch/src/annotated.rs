@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The status elements with their summaries, which are kept up to date one element at a time.
 
-use crate::findings::Findings;
-use crate::summary::{Summary, Tone, collective, node, primitive};
-use crate::verdict::{Fact, headline, lasting_waits, troubles};
+use crate::fencing::Fencing;
+use crate::items::{self, NodeItem, ResourceItem};
+use crate::summary::Tone;
+use crate::verdict::{Counts, Headline, Trouble, lasting_waits, troubles};
 use advice::verdict::{Concern, Probes, RedisPrimary, Sight, Subject, Verdict};
+use output::Entry;
 use reports::progress::{Answer, Progress};
 use reports::verdict::{controller_concern, wait_concern};
-use serde_json::{Value, json};
-use status::json::Status;
+use scheduler::Cluster;
+use status::live;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -26,8 +28,13 @@ pub const RESOURCE_SECTIONS: [&str; 4] = ["resource", "group", "clone", "bundle"
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct AnnotatedStatus {
     pub items: StatusItems,
-
-    facts: BTreeMap<Key, Fact>,
+    pub nodes: BTreeMap<Key, Arc<NodeItem>>,
+    pub resources: BTreeMap<Key, Arc<ResourceItem>>,
+    pub cluster_name: Option<String>,
+    /// `None` if the cluster is not reachable.
+    pub headline: Option<Headline>,
+    pub troubles: Vec<Trouble>,
+    is_hidden: bool,
     progress: Progress,
     /// The part of the verdict that follows from the CIB.
     of_cib: Verdict,
@@ -37,61 +44,49 @@ pub struct AnnotatedStatus {
 }
 
 impl AnnotatedStatus {
-    /// Takes the elements out of `found`, and adds their summaries. [`AnnotatedStatus::conclude`] completes the result.
-    pub fn new(found: &mut Status, sight: Sight) -> AnnotatedStatus {
-        let findings = Findings::of(&found.cluster);
-        let is_hidden = sight.hides_status(&found.cluster.cib);
+    /// [`AnnotatedStatus::conclude`] completes the result.
+    pub(crate) fn new(
+        cluster: &Cluster,
+        sight: Sight,
+        node: Option<&str>,
+        fencing: Fencing,
+    ) -> AnnotatedStatus {
+        let (health, is_hidden) = (advice::health::health(cluster, &[]), sight.hides_status(&cluster.cib));
         let mut status = AnnotatedStatus {
-            of_cib: Verdict::of(&found.cluster, &findings.health, sight),
+            cluster_name: cluster.options.cluster_name.as_deref().map(str::to_owned),
+            of_cib: Verdict::of(cluster, &health, sight),
+            is_hidden,
             lacks_status: is_hidden || sight == Sight::NoStatus,
             ..AnnotatedStatus::default()
         };
-        let hidden = |_: &Value| (Tone::Off, "state hidden by ACLs".to_owned());
-        for ((section, name), mut piece) in std::mem::take(&mut found.items) {
-            let (is_resource, mut fact) = (RESOURCE_SECTIONS.contains(&section.as_str()), None);
-            if is_hidden && (is_resource || section == "node") {
-                piece["hidden"] = true.into();
-                annotate_members(&mut piece, hidden);
-                summarize(&mut piece, hidden(&Value::Null));
-            } else if section == "node" {
-                let summary = node(&piece);
-                let summary = findings.node(&name, &mut piece, summary);
-                summarize(&mut piece, summary);
-                let state = if piece["online"] == true { Fact::OnlineNode } else { Fact::OfflineNode };
-                // A container counts as part of its bundle.
-                fact = piece.get("bundle").is_none().then_some(state);
-            } else if is_resource {
-                let summary =
-                    if section == "resource" { primitive(&piece) } else { collective(&section, &piece) };
-                let summary = findings.resource(&name, &mut piece, summary);
-                let is_device =
-                    piece["resource_agent"].as_str().is_some_and(|agent| agent.starts_with("stonith:"));
-                fact = (matches!(summary.0, Tone::Good | Tone::Warn) && !is_device)
-                    .then_some(Fact::RunningResource);
-                annotate_members(&mut piece, primitive);
-                summarize(&mut piece, summary);
-            } else if section == "summary"
-                && name == "cluster_options"
-                && let Some(cluster_name) = found.cluster.options.cluster_name.as_deref()
-            {
-                piece["cluster-name"] = cluster_name.into();
-            }
-            // IDs of removed resources may repeat; keep both.
-            let mut key = (section, name);
-            while status.items.contains_key(&key) {
-                key.1.push('\'');
-            }
-            status.facts.extend(fact.map(|fact| (key.clone(), fact)));
-            status.items.insert(key, piece.to_string().into());
+        for (item, entry) in live::nodes(cluster).map(|(id, _)| items::node(cluster, id, is_hidden)) {
+            let key = status.add((entry.name().into(), item.name.clone()), &entry);
+            status.nodes.insert(key, Arc::new(item));
+        }
+        let health = Some(&health).filter(|_| !is_hidden);
+        for (item, entry) in live::resources(cluster).filter_map(|id| items::resource(cluster, id, health)) {
+            let key = status.add((entry.name().into(), item.id.clone()), &entry);
+            status.resources.insert(key, Arc::new(item));
+        }
+        for (key, entry) in live::other_entries(cluster, node, fencing) {
+            let name = status.cluster_name.clone().filter(|_| entry.name() == "cluster_options");
+            status.add(key, &entry.attr_opt("cluster-name", name));
         }
         status
     }
 
-    /// Returns a copy in which the elements selected by `is_about` are replaced by those in `found`.
-    pub fn with(&self, found: &mut Status, is_about: impl Fn(&Key) -> bool) -> AnnotatedStatus {
-        let part = AnnotatedStatus::new(found, Sight::Whole);
+    fn add(&mut self, mut key: Key, entry: &Entry) -> Key {
+        // IDs of removed resources may repeat; keep both.
+        while self.items.contains_key(&key) {
+            key.1.push('\'');
+        }
+        self.items.insert(key.clone(), output::value(entry).to_string().into());
+        key
+    }
+
+    /// Returns a copy in which the elements selected by `is_about` are replaced by those in `part`.
+    pub(crate) fn with(&self, part: AnnotatedStatus, is_about: impl Fn(&Key) -> bool) -> AnnotatedStatus {
         let mut all = self.clone();
-        all.items.retain(|key, _| !is_about(key));
         let is_renewed = |concern: &Concern| match &concern.subject {
             Subject::Cluster => true,
             Subject::Node(name) => is_about(&("node".to_owned(), name.clone())),
@@ -101,9 +96,10 @@ impl AnnotatedStatus {
             .of_cib
             .without(is_renewed)
             .with(part.of_cib.concerns().iter().filter(|it| is_renewed(it)).cloned());
-        all.facts.retain(|key, _| !is_about(key));
-        all.items.extend(part.items.into_iter().filter(|(key, _)| is_about(key)));
-        all.facts.extend(part.facts.into_iter().filter(|(key, _)| is_about(key)));
+        renew(&mut all.items, part.items, &is_about);
+        renew(&mut all.nodes, part.nodes, &is_about);
+        renew(&mut all.resources, part.resources, &is_about);
+        all.cluster_name = part.cluster_name;
         all
     }
 
@@ -127,43 +123,30 @@ impl AnnotatedStatus {
         let waits = lasting_waits(&progress);
         let of_dc = waits.iter().map(|line| wait_concern(line)).chain(controller_concern(answer));
         self.verdict = self.of_cib.clone().with_probes(probes).with(of_dc);
-        let troubles = troubles(&self.verdict, &waits);
-        let verdict = headline(&self.verdict, &troubles, self.facts.values());
+        self.troubles = troubles(&self.verdict, &waits);
+        let headline = Headline::new(&self.verdict, &self.troubles, self.counts());
         self.items.retain(|(section, _), _| section != "trouble");
-        for (number, trouble) in troubles.into_iter().enumerate() {
-            self.items.insert(("trouble".into(), number.to_string()), trouble.into_json().to_string().into());
+        for (number, trouble) in self.troubles.iter().enumerate() {
+            self.items.insert(("trouble".into(), number.to_string()), trouble.to_json().into());
         }
-        let mut summary = json!({"source": progress.source(), "prospect": progress.prospect.as_str()});
-        if let Some(note) = &progress.note {
-            summary["note"] = note.as_str().into();
+        let of_dc =
+            Entry::new("progress").attr("source", progress.source()).attr_opt("note", progress.note.as_ref());
+        for entry in [of_dc.attr("prospect", progress.prospect.as_str()), Entry::of("verdict", &headline)] {
+            self.items
+                .insert(("summary".into(), entry.name().into()), output::value(&entry).to_string().into());
         }
-        self.items.insert(("summary".into(), "progress".into()), summary.to_string().into());
-        self.items.insert(("summary".into(), "verdict".into()), verdict.to_string().into());
-        self.progress = progress;
+        (self.progress, self.headline) = (progress, Some(headline));
+    }
+
+    fn counts(&self) -> Counts {
+        let nodes = || self.nodes.values().filter(|node| !self.is_hidden && !node.is_in_bundle);
+        let services = self.resources.values().filter(|it| !it.is_device);
+        let running = services.filter(|it| matches!(it.summary.0, Tone::Good | Tone::Warn)).count();
+        Counts { nodes: nodes().count(), online: nodes().filter(|node| node.is_online).count(), running }
     }
 }
 
-fn summarize(piece: &mut Value, (tone, words): Summary) {
-    piece["tone"] = tone.as_str().into();
-    piece["words"] = words.into();
-}
-
-/// Adds summaries to nested primitives.
-fn annotate_members(piece: &mut Value, summary_of: fn(&Value) -> Summary) {
-    for inner in ["resource", "group", "replica"] {
-        for part in piece[inner].as_array_mut().into_iter().flatten() {
-            if part["resource_agent"].is_string() {
-                let summary = summary_of(part);
-                summarize(part, summary);
-            } else {
-                annotate_members(part, summary_of);
-            }
-        }
-        // Mutable indexing inserts a missing member.
-        if piece[inner].is_null()
-            && let Some(members) = piece.as_object_mut()
-        {
-            members.remove(inner);
-        }
-    }
+fn renew<T>(all: &mut BTreeMap<Key, T>, part: BTreeMap<Key, T>, is_about: impl Fn(&Key) -> bool) {
+    all.retain(|key, _| !is_about(key));
+    all.extend(part.into_iter().filter(|(key, _)| is_about(key)));
 }

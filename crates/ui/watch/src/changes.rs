@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Differences between snapshots, and a bounded log of them so that a reconnecting client can catch up.
 
-use crate::annotated::StatusItems;
-use std::collections::VecDeque;
-use std::fmt::Write as _;
+use crate::annotated::{Key, StatusItems};
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::value::RawValue;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 /// Maximum number of changes in the log.
@@ -11,44 +13,61 @@ const KEPT_MAX: usize = 256;
 /// Maximum total size of the log.
 const BYTES_MAX: usize = 4 << 20;
 
-/// Returns the JSON members `set` (new and changed elements, by section and name) and `gone` (removed names), or `None`
-/// if nothing changed.
-pub fn difference(old: &StatusItems, new: &StatusItems) -> Option<String> {
-    let set = new.iter().filter(|(key, piece)| old.get(*key) != Some(piece));
-    let set = sections(set.map(|((section, name), piece)| {
-        (section.as_str(), format!("{}:{piece}", serde_json::Value::from(name.as_str())))
-    }));
-    let gone = old.keys().filter(|key| !new.contains_key(*key));
-    let gone = sections(
-        gone.map(|(section, name)| (section.as_str(), serde_json::Value::from(name.as_str()).to_string())),
-    );
-    if set.is_empty() && gone.is_empty() {
-        return None;
-    }
-    let object = |list: Vec<(&str, String)>, (open, close): (char, char)| {
-        let mut text = String::new();
-        for (section, members) in list {
-            let comma = if text.is_empty() { "" } else { "," };
-            let _ = write!(text, "{comma}{}:{open}{members}{close}", serde_json::Value::from(section));
-        }
-        text
-    };
-    Some(format!("\"set\":{{{}}},\"gone\":{{{}}}", object(set, ('{', '}')), object(gone, ('[', ']'))))
+/// A snapshot as clients receive it.
+#[derive(Serialize, JsonSchema)]
+pub struct Update<'a, T> {
+    pub revision: &'a str,
+    /// Seconds since the epoch.
+    pub taken: i64,
+    pub configuration: String,
+    pub trouble: Option<&'a str>,
+    #[serde(flatten)]
+    pub content: T,
 }
 
-/// Members that follow each other, joined by section.
-fn sections<'a>(members: impl Iterator<Item = (&'a str, String)>) -> Vec<(&'a str, String)> {
-    let mut all: Vec<(&str, String)> = Vec::new();
-    for (section, member) in members {
-        match all.last_mut() {
-            Some((same, text)) if *same == section => {
-                text.push(',');
-                text.push_str(&member);
-            }
-            _ => all.push((section, member)),
+/// Elements by section and name.
+type Sections<'a> = BTreeMap<&'a str, BTreeMap<&'a str, &'a RawValue>>;
+
+#[derive(Serialize, JsonSchema)]
+pub struct State<'a> {
+    state: Sections<'a>,
+}
+
+impl<'a> State<'a> {
+    pub(crate) fn of(items: impl IntoIterator<Item = (&'a Key, &'a Arc<str>)>) -> State<'a> {
+        let mut state = Sections::new();
+        for ((section, name), json) in items {
+            state
+                .entry(section)
+                .or_default()
+                .insert(name, serde_json::from_str(json).unwrap_or(RawValue::NULL));
+        }
+        State { state }
+    }
+}
+
+/// The new and changed elements, and the names of the removed ones.
+#[derive(Serialize)]
+pub struct Difference<'a> {
+    set: Sections<'a>,
+    gone: BTreeMap<&'a str, Vec<&'a str>>,
+}
+
+impl<'a> Difference<'a> {
+    pub fn between(old: &'a StatusItems, new: &'a StatusItems) -> Difference<'a> {
+        let mut gone: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        for (section, name) in old.keys().filter(|key| !new.contains_key(*key)) {
+            gone.entry(section).or_default().push(name);
+        }
+        Difference {
+            set: State::of(new.iter().filter(|(key, json)| old.get(*key) != Some(json))).state,
+            gone,
         }
     }
-    all
+
+    pub fn is_empty(&self) -> bool {
+        self.set.is_empty() && self.gone.is_empty()
+    }
 }
 
 /// The last changes.
@@ -97,9 +116,8 @@ mod tests {
     fn only_what_has_changed_is_told() {
         let old = items(&[("node", "a", "1"), ("node", "b", "1"), ("resource", "\"", "1")]);
         let new = items(&[("node", "a", "1"), ("node", "b", "2"), ("node", "c", "3"), ("x", "y", "0")]);
-        assert_eq!(difference(&old, &old), None);
-        let told = format!("{{{}}}", difference(&old, &new).unwrap());
-        let told: serde_json::Value = serde_json::from_str(&told).unwrap();
+        assert!(Difference::between(&old, &old).is_empty());
+        let told = serde_json::to_value(Difference::between(&old, &new)).unwrap();
         let expected = serde_json::json!({
             "set": {"node": {"b": 2, "c": 3}, "x": {"y": 0}}, "gone": {"resource": ["\""]},
         });

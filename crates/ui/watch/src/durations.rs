@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use xml::Element;
 
 /// The durations of one resource; `None` if the history has no such operation.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, schemars::JsonSchema)]
+#[serde(rename_all = "kebab-case")]
 pub struct Durations {
     /// The last stop, in milliseconds.
     pub stop_ms: Option<u64>,

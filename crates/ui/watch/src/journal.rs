@@ -12,9 +12,10 @@ use std::path::Path;
 const TAIL_BYTES: u64 = 512 << 10;
 
 /// A parsed log entry.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, schemars::JsonSchema)]
 pub struct Line {
     /// Milliseconds since the epoch.
+    #[serde(rename = "at")]
     pub at_ms: i64,
     pub node: String,
     pub program: String,

@@ -14,9 +14,10 @@ const INPUT_BYTES_MAX: u64 = model::limits::DOCUMENT_BYTES_MAX as u64;
 const FOLDER: &str = "var/lib/pacemaker/pengine";
 
 /// A saved scheduler input.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, schemars::JsonSchema)]
 pub struct SavedInput {
     /// Milliseconds since the epoch.
+    #[serde(rename = "at")]
     pub at_ms: u64,
     /// `INDEX.FILE`: the index in [`Sources::places`], and the file name without `.bz2`.
     pub name: String,

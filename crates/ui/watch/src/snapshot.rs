@@ -3,6 +3,7 @@
 //! name.
 
 use crate::annotated::{AnnotatedStatus, StatusItems};
+use crate::changes::{Difference, State, Update};
 use crate::dc::DcState;
 use crate::excerpt::{ResourceIndex, excerpt};
 use crate::fencing::Fencing;
@@ -75,15 +76,16 @@ impl Snapshot {
         node: Option<&str>,
         fencing: Fencing,
     ) -> (Snapshot, Option<Cluster>) {
-        let found = status::json::status(&cib, taken, node, fencing.clone());
+        let found = status::live::unpack(&cib, taken);
         let snapshot = Snapshot { taken, cib: Some(cib), fencing, sight, ..Snapshot::default() };
         match found {
-            Ok(mut status) => {
-                let annotated = Arc::new(AnnotatedStatus::new(&mut status, sight));
-                let evidence = Arc::new(Evidence::of(&status.cluster));
-                (Snapshot { annotated, evidence, ..snapshot }.concluded(taken), Some(status.cluster))
+            Ok(cluster) => {
+                let annotated =
+                    Arc::new(AnnotatedStatus::new(&cluster, sight, node, snapshot.fencing.clone()));
+                let evidence = Arc::new(Evidence::of(&cluster));
+                (Snapshot { annotated, evidence, ..snapshot }.concluded(taken), Some(cluster))
             }
-            Err(why) => (Snapshot { trouble: Some(why), ..snapshot }, None),
+            Err(why) => (Snapshot { trouble: Some(why.to_string()), ..snapshot }, None),
         }
     }
 
@@ -139,11 +141,11 @@ impl Snapshot {
     ) -> Option<Snapshot> {
         let before = self.cib.as_ref().filter(|_| self.trouble.is_none())?;
         let excerpt = excerpt(places, before, cib)?;
-        let mut status = status::json::status(&excerpt.cib, taken, node, fencing.clone()).ok()?;
-        let annotated = Arc::new(self.annotated.with(&mut status, |key| excerpt.is_about(key)));
-        let evidence = Arc::new(
-            self.evidence.updated(Evidence::of(&status.cluster), |node| excerpt.nodes.contains(node)),
-        );
+        let cluster = status::live::unpack(&excerpt.cib, taken).ok()?;
+        let part = AnnotatedStatus::new(&cluster, Sight::Whole, node, fencing.clone());
+        let annotated = Arc::new(self.annotated.with(part, |key| excerpt.is_about(key)));
+        let evidence =
+            Arc::new(self.evidence.updated(Evidence::of(&cluster), |node| excerpt.nodes.contains(node)));
         Some(
             Snapshot { taken, cib: Some(cib.clone()), fencing, annotated, evidence, ..Snapshot::default() }
                 .concluded(taken),
@@ -153,6 +155,10 @@ impl Snapshot {
     /// Returns the status elements.
     pub fn items(&self) -> &StatusItems {
         &self.annotated.items
+    }
+
+    pub fn status(&self) -> &AnnotatedStatus {
+        &self.annotated
     }
 
     pub fn scope(&self) -> &Scope {
@@ -212,41 +218,23 @@ impl Snapshot {
         format!("{}.{}", number("admin_epoch"), number("epoch"))
     }
 
-    /// Builds a change event from the result of [`crate::difference`].
-    pub fn change(&self, revision: &str, changes: &str) -> String {
-        format!(
-            "{{\"revision\":{},\"taken\":{},\"configuration\":{},\"trouble\":{},{changes}}}",
-            serde_json::Value::from(revision),
-            self.taken.secs,
-            serde_json::Value::from(self.version()),
-            serde_json::Value::from(self.trouble.as_deref()),
-        )
+    /// Serializes the update from `before`; `None` if a client would see no difference.
+    pub fn change_since(&self, before: &Snapshot, revision: &str) -> Option<String> {
+        let difference = Difference::between(before.items(), self.items());
+        let is_same =
+            difference.is_empty() && before.trouble == self.trouble && before.version() == self.version();
+        (!is_same).then(|| self.serialize(revision, difference))
     }
 
-    /// Serializes the full state, by section and name.
+    /// Serializes the full state.
     pub fn to_json(&self, revision: &str) -> String {
-        let mut text = format!(
-            "{{\"revision\":{},\"taken\":{},\"configuration\":{},\"trouble\":{}",
-            serde_json::Value::from(revision),
-            self.taken.secs,
-            serde_json::Value::from(self.version()),
-            serde_json::Value::from(self.trouble.as_deref()),
-        );
-        text.push_str(",\"state\":{");
-        let mut open: Option<&str> = None;
-        for ((section, name), piece) in self.items() {
-            match open {
-                Some(same) if same == section => text.push(','),
-                before => {
-                    text.push_str(if before.is_some() { "}," } else { "" });
-                    text.push_str(&format!("{}:{{", serde_json::Value::from(section.as_str())));
-                    open = Some(section);
-                }
-            }
-            text.push_str(&format!("{}:{piece}", serde_json::Value::from(name.as_str())));
-        }
-        text.push_str(if open.is_some() { "}}}" } else { "}}" });
-        text
+        self.serialize(revision, State::of(self.items()))
+    }
+
+    fn serialize(&self, revision: &str, content: impl serde::Serialize) -> String {
+        let (taken, configuration, trouble) = (self.taken.secs, self.version(), self.trouble.as_deref());
+        serde_json::to_string(&Update { revision, taken, configuration, trouble, content })
+            .unwrap_or_default()
     }
 }
 

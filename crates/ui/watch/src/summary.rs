@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! One-line summaries and severities of nodes and resources, shared by `web` and `top`.
 
-use serde_json::Value;
+use model::Role;
+use model::options::meta;
+use scheduler::{Cluster, Node, ResourceId, Variant};
+use status::live::{self, Health, displayed_role, printable_id};
 use std::collections::BTreeSet;
 
 /// Severity, most severe first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Tone {
     /// Failed or unavailable.
     Bad,
@@ -30,12 +34,6 @@ impl Tone {
             Tone::Off => "off",
         }
     }
-
-    /// Parses an API name; unknown names are `Off`.
-    pub fn named(word: &str) -> Tone {
-        let all = [Tone::Bad, Tone::Busy, Tone::Warn, Tone::Good];
-        all.into_iter().find(|tone| tone.as_str() == word).unwrap_or(Tone::Off)
-    }
 }
 
 /// A severity and its text.
@@ -53,175 +51,155 @@ pub fn list<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
     }
 }
 
-fn array<'a>(piece: &'a Value, name: &str) -> impl Iterator<Item = &'a Value> {
-    piece[name].as_array().into_iter().flatten()
-}
-
 /// The nodes a primitive is on.
-pub fn nodes_of(piece: &Value) -> Vec<&str> {
-    array(piece, "node").filter_map(|node| node["name"].as_str()).collect()
+pub fn nodes_of(cluster: &Cluster, id: ResourceId) -> impl Iterator<Item = &str> {
+    cluster.resource(id).state.active_on.iter().map(|&node| &*cluster.node(node).name)
 }
 
-/// Returns the primitives of a resource, in order.
-pub fn primitives(piece: &Value) -> Vec<&Value> {
-    if piece["resource_agent"].is_string() {
-        return vec![piece];
-    }
-    // Recursion is bounded: a clone of a group in a bundle is as deep as it gets.
-    ["resource", "group", "replica"]
-        .into_iter()
-        .flat_map(|inner| array(piece, inner))
-        .flat_map(primitives)
-        .collect()
+fn is_disabled(cluster: &Cluster, id: ResourceId) -> bool {
+    cluster
+        .resource(id)
+        .meta
+        .get(meta::TARGET_ROLE.name())
+        .is_some_and(|role| role.parse() == Ok(Role::Stopped))
 }
 
-fn is_promoted(piece: &Value) -> bool {
-    piece["role"] == "Promoted"
+/// Whether a primitive is stopped, and neither failed nor starting.
+fn is_idle(cluster: &Cluster, id: ResourceId) -> bool {
+    let resource = cluster.resource(id);
+    displayed_role(cluster, id) == Role::Stopped
+        && !resource.state.failed
+        && live::pending_state(resource).is_none()
 }
 
-/// Whether the configuration wants it stopped.
-fn is_disabled(piece: &Value) -> bool {
-    piece["target_role"].as_str().is_some_and(|role| role.eq_ignore_ascii_case("stopped"))
-        || piece["disabled"] == true
+fn stopped(is_disabled: bool) -> Summary {
+    if is_disabled { (Tone::Off, "stopped (disabled)".into()) } else { (Tone::Bad, "not running".into()) }
 }
 
-const DISABLED: &str = "stopped (disabled)";
-
-/// Summarizes a primitive.
-pub fn primitive(piece: &Value) -> Summary {
-    let on = nodes_of(piece);
-    let place = if on.is_empty() { String::new() } else { format!(" on {}", list(on.iter().copied())) };
+pub fn primitive(cluster: &Cluster, id: ResourceId) -> Summary {
+    let state = &cluster.resource(id).state;
+    let place = if state.active_on.is_empty() {
+        String::new()
+    } else {
+        format!(" on {}", list(nodes_of(cluster, id)))
+    };
     // A node that is lost may still run it.
-    let lost = array(piece, "node").any(|node| node["cached"] == false);
-    let doing = piece["pending"].as_str().filter(|pending| *pending != "Monitoring");
-    match piece["role"].as_str().unwrap_or_default() {
-        _ if piece["blocked"] == true => (Tone::Bad, format!("blocked{place}")),
-        _ if lost => (Tone::Bad, format!("was{place}, which is lost")),
-        _ if piece["failed"] == true => (Tone::Bad, format!("failed{place}")),
-        _ if doing.is_some() => (Tone::Busy, format!("{}{place}", doing.unwrap_or_default().to_lowercase())),
-        "Stopped" if is_disabled(piece) => (Tone::Off, DISABLED.to_owned()),
-        "Stopped" => (Tone::Bad, "not running".to_owned()),
-        _ if on.len() > 1 => (Tone::Bad, format!("multiply active{place}")),
-        _ if piece["managed"] == false => (Tone::Warn, format!("unmanaged{place}")),
-        "Promoted" => (Tone::Good, format!("promoted{place}")),
-        role if role.ends_with("ing") => (Tone::Busy, format!("{}{place}", role.to_lowercase())),
-        _ => (Tone::Good, format!("running{place}")),
+    let is_lost = state.active_on.iter().any(|&node| !cluster.node(node).state.online);
+    match live::pending_state(cluster.resource(id)) {
+        _ if state.blocked => (Tone::Bad, format!("blocked{place}")),
+        _ if is_lost => (Tone::Bad, format!("was{place}, which is lost")),
+        _ if state.failed => (Tone::Bad, format!("failed{place}")),
+        _ if is_idle(cluster, id) => stopped(is_disabled(cluster, id)),
+        _ if state.active_on.len() > 1 => (Tone::Bad, format!("multiply active{place}")),
+        _ if !state.managed => (Tone::Warn, format!("unmanaged{place}")),
+        Some(pending) => (Tone::Busy, format!("{}{place}", pending.to_lowercase())),
+        None if state.role == Role::Promoted => (Tone::Good, format!("promoted{place}")),
+        None => (Tone::Good, format!("running{place}")),
     }
 }
 
-/// Summarizes a group, clone or bundle. A stopped clone instance is not a fault in itself.
-pub fn collective(kind: &str, piece: &Value) -> Summary {
-    let all = primitives(piece);
-    let active: Vec<&Value> =
-        all.iter().copied().filter(|one| one["role"] != "Stopped" || one["failed"] == true).collect();
-    if active.is_empty() {
-        let doing = all.iter().map(|one| primitive(one)).find(|(tone, _)| *tone == Tone::Busy);
-        let disabled = is_disabled(piece) || all.iter().any(|one| is_disabled(one));
-        return match doing {
-            Some(doing) => doing,
-            None if disabled => (Tone::Off, DISABLED.to_owned()),
-            None => (Tone::Bad, "not running".to_owned()),
-        };
+/// Summarizes any resource. A stopped clone instance is not a fault in itself.
+pub fn resource(cluster: &Cluster, id: ResourceId) -> Summary {
+    let variant = cluster.resource(id).variant;
+    if variant == Variant::Primitive {
+        return primitive(cluster, id);
     }
-    let counts = if kind == "group" { &all } else { &active };
-    let worst = counts.iter().map(|one| (primitive(one), *one)).min_by_key(|((tone, _), _)| *tone);
-    let names: BTreeSet<&str> = active.iter().flat_map(|one| nodes_of(one)).collect();
-    let promoted: BTreeSet<&str> =
-        active.iter().filter(|one| is_promoted(one)).flat_map(|one| nodes_of(one)).collect();
-    match worst {
-        Some(((tone @ (Tone::Bad | Tone::Busy), words), one)) => {
-            (tone, format!("{} {words}", one["id"].as_str().unwrap_or_default()))
-        }
-        Some(((tone, _), _)) if promoted.is_empty() => {
-            let word = if tone == Tone::Warn { "unmanaged" } else { "running" };
-            (tone, format!("{word} on {}", list(names)))
-        }
-        Some(((tone, _), _)) => {
-            let others = list(names.difference(&promoted).copied());
-            let others = if others.is_empty() { String::new() } else { format!(", also on {others}") };
-            (tone, format!("promoted on {}{others}", list(promoted)))
-        }
-        None => (Tone::Off, String::new()),
-    }
+    let all = live::primitives(cluster, id);
+    let active: Vec<ResourceId> = all.iter().copied().filter(|&it| !is_idle(cluster, it)).collect();
+    let counted = if variant == Variant::Group && !active.is_empty() { &all } else { &active };
+    let worst = counted.iter().map(|&it| (primitive(cluster, it), it)).min_by_key(|((tone, _), _)| *tone);
+    let Some(((tone, words), worst)) = worst else {
+        return stopped(live::is_disabled(cluster, id) || all.iter().any(|&it| is_disabled(cluster, it)));
+    };
+    let nodes: BTreeSet<&str> = active.iter().flat_map(|&it| nodes_of(cluster, it)).collect();
+    let promoted = active.iter().filter(|&&it| displayed_role(cluster, it) == Role::Promoted);
+    let promoted: BTreeSet<&str> = promoted.flat_map(|&it| nodes_of(cluster, it)).collect();
+    let others = list(nodes.difference(&promoted).copied());
+    let words = match tone {
+        Tone::Bad | Tone::Busy => format!("{} {words}", printable_id(cluster.resource(worst))),
+        Tone::Warn if promoted.is_empty() => format!("unmanaged on {others}"),
+        _ if promoted.is_empty() => format!("running on {others}"),
+        _ if others.is_empty() => format!("promoted on {}", list(promoted)),
+        _ => format!("promoted on {}, also on {others}", list(promoted)),
+    };
+    (tone, words)
 }
 
-/// Summarizes a node.
-pub fn node(piece: &Value) -> Summary {
-    let is = |name: &str| piece[name] == true;
-    let (tone, word) = match () {
-        () if is("unclean") && !is("online") => (Tone::Bad, "lost"),
-        () if is("unclean") => (Tone::Bad, "unclean"),
-        () if !is("online") => (Tone::Off, "offline"),
-        () if is("pending") => (Tone::Busy, "joining"),
-        () if is("shutdown") => (Tone::Busy, "shutting down"),
-        () if is("maintenance") => (Tone::Warn, "maintenance"),
-        () if is("standby") || is("standby_onfail") => (Tone::Warn, "standby"),
-        () => match piece["health"].as_str() {
-            Some("red") => (Tone::Warn, "health red"),
-            Some("yellow") => (Tone::Warn, "health yellow"),
-            _ => (Tone::Good, "online"),
-        },
+pub fn node(cluster: &Cluster, node: &Node) -> Summary {
+    let state = &node.state;
+    let (tone, word) = match live::health(cluster, node) {
+        _ if state.unclean && !state.online => (Tone::Bad, "lost"),
+        _ if state.unclean => (Tone::Bad, "unclean"),
+        _ if !state.online => (Tone::Off, "offline"),
+        _ if state.parked.is_some() => (Tone::Warn, "parked"),
+        _ if state.pending => (Tone::Busy, "joining"),
+        _ if state.shutdown => (Tone::Busy, "shutting down"),
+        _ if state.maintenance => (Tone::Warn, "maintenance"),
+        _ if state.standby || state.standby_on_fail => (Tone::Warn, "standby"),
+        Health::Red => (Tone::Warn, "health red"),
+        Health::Yellow => (Tone::Warn, "health yellow"),
+        Health::Green => (Tone::Good, "online"),
     };
     (tone, word.to_owned())
 }
 
 #[cfg(test)]
+#[allow(clippy::unwrap_used)] // a test may
 mod tests {
     use super::*;
-    use serde_json::json;
 
-    fn one(id: &str, role: &str, on: &[&str]) -> Value {
-        let nodes: Vec<Value> = on.iter().map(|name| json!({"name": name, "cached": true})).collect();
-        json!({"id": id, "resource_agent": "ocf:x:y", "role": role, "managed": true, "node": nodes})
-    }
-
-    fn with(mut piece: Value, name: &str, value: Value) -> Value {
-        piece[name] = value;
-        piece
+    /// Summarizes a resource around the primitive `a`, whose last operations on n1 and n2 are `TASK RC STATUS`.
+    fn summary(tag: &str, option: &str, operations: &[&str]) -> String {
+        let (name, value) = option.split_once('=').unwrap_or(("x", "y"));
+        let meta = format!(
+            "<meta_attributes id='m'><nvpair id='v' name='{name}' value='{value}'/></meta_attributes>"
+        );
+        let agent = "class='ocf' provider='p' type='t'";
+        let resources = match tag {
+            "primitive" => format!("<primitive id='a' {agent}>{meta}</primitive>"),
+            "group" => {
+                format!("<group id='g'><primitive id='a' {agent}/><primitive id='b' {agent}/></group>")
+            }
+            _ => format!("<clone id='c'>{meta}<primitive id='a' {agent}/></clone>"),
+        };
+        let state = |(id, operation): (u8, &&str)| {
+            let [task, rc, status] = operation.split(' ').collect::<Vec<_>>().try_into().unwrap();
+            format!(
+                "<node_state id='{id}' uname='n{id}' in_ccm='{}' crmd='online' join='member' expected='member'><lrm>\
+                 <lrm_resources><lrm_resource id='a' {agent}><lrm_rsc_op id='a_last_0' operation='{task}' call-id='2' \
+                 transition-key='1:1:0:u' rc-code='{rc}' op-status='{status}' interval='0'/></lrm_resource>\
+                 </lrm_resources></lrm></node_state>",
+                option != "lost"
+            )
+        };
+        let cib = format!(
+            "<cib have-quorum='1'><configuration><nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes>\
+             <resources>{resources}</resources></configuration><status>{}</status></cib>",
+            (1..).zip(operations).map(state).collect::<String>()
+        );
+        let cluster = scheduler::unpack(&xml::parse(&cib).unwrap(), model::WallTime::from_secs(9)).0;
+        let (tone, words) = resource(&cluster, cluster.top[0]);
+        format!("{}: {words}", tone.as_str())
     }
 
     #[test]
-    fn a_resource_is_told_in_a_few_words() {
-        let says = |piece: &Value| {
-            let (tone, words) = primitive(piece);
-            format!("{}: {words}", tone.as_str())
-        };
-        let runs = one("a", "Started", &["n1"]);
-        assert_eq!(says(&runs), "good: running on n1");
-        assert_eq!(says(&one("a", "Promoted", &["n1"])), "good: promoted on n1");
-        assert_eq!(says(&one("a", "Stopped", &[])), "bad: not running");
+    fn summaries_name_the_worst_state() {
+        let up = "start 0 0";
+        assert_eq!(summary("primitive", "", &[up]), "good: running on n1");
+        assert_eq!(summary("primitive", "", &[]), "bad: not running");
+        assert_eq!(summary("primitive", "target-role=stopped", &[]), "off: stopped (disabled)");
+        assert_eq!(summary("primitive", "", &["start 193 -1"]), "busy: starting on n1");
+        assert_eq!(summary("primitive", "", &["start 1 0"]), "bad: failed on n1");
+        assert_eq!(summary("primitive", "is-managed=false", &[up]), "warn: unmanaged on n1");
+        assert_eq!(summary("primitive", "lost", &[up]), "bad: was on n1, which is lost");
+        assert_eq!(summary("primitive", "", &[up, up]), "bad: multiply active on n1 and n2");
+        assert_eq!(summary("group", "", &[up]), "bad: b not running");
+        assert_eq!(summary("clone", "", &[up]), "good: running on n1");
+        assert_eq!(summary("clone", "", &[]), "bad: not running");
         assert_eq!(
-            says(&with(one("a", "Stopped", &[]), "target_role", json!("stopped"))),
-            "off: stopped (disabled)"
+            summary("clone", "promotable=true", &[up, "promote 0 0"]),
+            "good: promoted on n2, also on n1"
         );
-        assert_eq!(says(&with(one("a", "Stopped", &[]), "pending", json!("Starting"))), "busy: starting");
-        assert_eq!(says(&with(runs.clone(), "pending", json!("Monitoring"))), "good: running on n1");
-        assert_eq!(says(&with(runs.clone(), "failed", json!(true))), "bad: failed on n1");
-        assert_eq!(says(&with(runs.clone(), "managed", json!(false))), "warn: unmanaged on n1");
-        assert_eq!(
-            says(&with(runs, "node", json!([{"name": "n1", "cached": false}]))),
-            "bad: was on n1, which is lost"
-        );
-        assert_eq!(says(&one("a", "Started", &["n1", "n2"])), "bad: multiply active on n1 and n2");
-    }
-
-    #[test]
-    fn what_is_made_of_several_is_told_as_one() {
-        let group = |parts: Vec<Value>| json!({"id": "g", "resource": parts});
-        let says = |kind: &str, piece: Value| {
-            let (tone, words) = collective(kind, &piece);
-            format!("{}: {words}", tone.as_str())
-        };
-        let (up, down) = (one("a", "Started", &["n1"]), one("b", "Stopped", &[]));
-        assert_eq!(
-            says("group", group(vec![up.clone(), one("b", "Started", &["n1"])])),
-            "good: running on n1"
-        );
-        assert_eq!(says("group", group(vec![up.clone(), down.clone()])), "bad: b not running");
-        assert_eq!(says("clone", group(vec![up, down.clone()])), "good: running on n1");
-        assert_eq!(says("clone", group(vec![down])), "bad: not running");
-        let promotable = vec![one("a", "Unpromoted", &["n1"]), one("a", "Promoted", &["n2"])];
-        assert_eq!(says("clone", group(promotable)), "good: promoted on n2, also on n1");
     }
 
     #[test]

@@ -4,9 +4,9 @@
 use crate::summary::{Tone, list};
 use advice::verdict::{Concern, Kind, Level, Subject, Verdict};
 use messages::activity::{Action, Wait};
+use output::Entry;
 use reports::progress::{Line, Progress};
-use reports::verdict::concern_entry;
-use serde_json::{Value, json};
+use reports::verdict::concern_record;
 use std::time::Duration;
 
 /// The age from which an action is listed. Most take less, and would only make the list flicker.
@@ -14,12 +14,12 @@ const SLOW_ACTION: Duration = Duration::from_secs(2);
 /// Limits the listed problems of one kind.
 const SHOWN_PER_KIND: usize = 5;
 
-/// One element's contribution to the counts below the headline.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fact {
-    OnlineNode,
-    OfflineNode,
-    RunningResource,
+/// The counts below the headline.
+pub struct Counts {
+    pub nodes: usize,
+    pub online: usize,
+    /// Resources other than fence devices.
+    pub running: usize,
 }
 
 /// Returns the DC's waits, without those that are over in a moment.
@@ -59,27 +59,31 @@ fn name(concern: &Concern) -> &str {
 }
 
 /// An entry of the list of problems.
+#[derive(Clone, Debug, PartialEq)]
 pub struct Trouble {
-    tone: Tone,
-    title: String,
+    pub tone: Tone,
+    pub title: String,
+    pub text: String,
+    /// `None` for a wait of the DC.
+    pub level: Option<Level>,
     /// The action that the page offers.
     action: Option<&'static str>,
     /// The other members in the API.
-    details: Value,
+    details: Entry,
 }
 
 impl Trouble {
     fn of_wait(line: &Line) -> Trouble {
         let tone = if line.is_fault() { Tone::Bad } else { Tone::Busy };
-        Trouble { tone, title: line.title(), action: None, details: output::value(&line.entry()) }
+        let details = Entry::of("wait", &line.record());
+        Trouble { tone, title: line.title(), text: line.details(), level: None, action: None, details }
     }
 
     fn of(concern: &Concern) -> Trouble {
         let detail = concern.detail.clone().unwrap_or_default();
         // Other titles and details may begin with a name.
         let is_general = concern.subject == Subject::Cluster;
-        let mut details = output::value(&concern_entry(concern));
-        details["text"] = match (&concern.command, concern.kind) {
+        let text = match (&concern.command, concern.kind) {
             (Some(command), Kind::Parked) => format!("{detail}; fix that, and release it with: {command}"),
             (Some(command), _) if detail.is_empty() => format!("Fix the cause, and run: {command}"),
             (Some(command), _) => format!("{detail}; fix that, and run: {command}"),
@@ -87,13 +91,14 @@ impl Trouble {
                 capitalized(&detail) + "."
             }
             (None, _) => detail,
-        }
-        .into();
+        };
         Trouble {
             tone: tone(concern.kind),
             title: if is_general { capitalized(&concern.title) } else { concern.title.clone() },
             action: (is_general && concern.kind == Kind::Maintenance).then_some("ready-all"),
-            details,
+            text,
+            level: Some(concern.kind.level()),
+            details: Entry::of("concern", &concern_record(concern)),
         }
     }
 
@@ -118,12 +123,13 @@ impl Trouble {
         }
     }
 
-    pub fn into_json(self) -> Value {
-        let mut json = self.details;
-        (json["tone"], json["title"]) = (self.tone.as_str().into(), self.title.into());
+    pub(crate) fn to_json(&self) -> String {
+        let mut json = output::value(&self.details);
+        json["text"] = self.text.as_str().into();
+        (json["tone"], json["title"]) = (self.tone.as_str().into(), self.title.as_str().into());
         // `deed` is a released alias of `action`.
         (json["action"], json["deed"]) = (self.action.into(), self.action.into());
-        json
+        json.to_string()
     }
 }
 
@@ -167,28 +173,32 @@ fn title(verdict: &Verdict, troubles: &[Trouble], (online, nodes): (usize, usize
     }
 }
 
-/// Returns the summary's element `verdict`.
-pub fn headline<'f>(
-    verdict: &Verdict,
-    troubles: &[Trouble],
-    facts: impl Iterator<Item = &'f Fact> + Clone,
-) -> Value {
-    let count = |wanted| facts.clone().filter(|fact| **fact == wanted).count();
-    let online = count(Fact::OnlineNode);
-    let nodes = online + count(Fact::OfflineNode);
-    let services = match count(Fact::RunningResource) {
-        0 => "No resources are running".to_owned(),
-        1 => "1 resource is running".to_owned(),
-        many => format!("{many} resources are running"),
-    };
-    let facts = match nodes {
-        0 => "The state of nodes and resources is unknown".to_owned(),
-        1 => format!("{services}, {online} of 1 node is online"),
-        _ => format!("{services}, {online} of {nodes} nodes are online"),
-    };
-    let tone = verdict.concerns().first().map_or(Tone::Good, |first| tone(first.kind));
-    let title = title(verdict, troubles, (online, nodes));
-    json!({ "tone": tone.as_str(), "level": verdict.level().as_str(), "title": title, "facts": facts })
+/// The summary's element `verdict`.
+#[derive(Clone, Debug, PartialEq, serde::Serialize)]
+pub struct Headline {
+    pub tone: Tone,
+    level: &'static str,
+    pub title: String,
+    pub facts: String,
+}
+
+impl Headline {
+    pub(crate) fn new(verdict: &Verdict, troubles: &[Trouble], counts: Counts) -> Headline {
+        let Counts { nodes, online, running } = counts;
+        let services = match running {
+            0 => "No resources are running".to_owned(),
+            1 => "1 resource is running".to_owned(),
+            many => format!("{many} resources are running"),
+        };
+        let facts = match nodes {
+            0 => "The state of nodes and resources is unknown".to_owned(),
+            1 => format!("{services}, {online} of 1 node is online"),
+            _ => format!("{services}, {online} of {nodes} nodes are online"),
+        };
+        let tone = verdict.concerns().first().map_or(Tone::Good, |first| tone(first.kind));
+        let title = title(verdict, troubles, (online, nodes));
+        Headline { tone, level: verdict.level().as_str(), title, facts }
+    }
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 //! Follows the CIB manager, the fencer and the DC, and publishes snapshots. One thread and one connection per daemon
 //! serve all viewers.
 
-use crate::changes::{ChangeLog, difference};
+use crate::changes::ChangeLog;
 use crate::dc::{self, DcState};
 use crate::fencing;
 use crate::follow::Follower;
@@ -148,14 +148,9 @@ impl Watch {
 
     fn publish(&self, mut snapshot: Snapshot) {
         let before = self.snapshot();
-        let changes = match difference(before.items(), snapshot.items()) {
-            None if before.trouble == snapshot.trouble && before.version() == snapshot.version() => None,
-            changed => Some(changed.unwrap_or_else(|| "\"set\":{},\"gone\":{}".into())),
-        };
         snapshot.number = before.number;
-        if let Some(changes) = changes {
+        if let Some(change) = snapshot.change_since(&before, &self.revision(before.number + 1)) {
             snapshot.number += 1;
-            let change = snapshot.change(&self.revision(snapshot.number), &changes);
             self.change_log().add(snapshot.number, change);
         }
         self.snapshots.send_replace(Arc::new(snapshot));

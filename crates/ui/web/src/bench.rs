@@ -2,7 +2,7 @@
 //! The demo's power and network controls.
 
 /// A demo machine.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, schemars::JsonSchema)]
 pub struct Machine {
     pub node: String,
     /// The machine is powered on.

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The changes that the API accepts, and the commands that preview and apply each.
 
+use crate::bodies::ChangeRequest;
 use crate::reply::ApiError;
 use crate::session::Visitor;
 use crate::tool;
-use serde_json::Value;
 use std::io::Write;
 use tempfile::NamedTempFile;
 use watch::{Action, KINDS, RunAs};
@@ -49,47 +49,63 @@ struct Edit {
 impl Change {
     /// Parses a request body; 400 if it is incomplete. `is_offered` accepts the lines of the action `command`.
     pub fn parse(
-        body: &Value,
+        body: &ChangeRequest,
         visitor: &Visitor,
         is_offered: impl Fn(&str) -> bool,
     ) -> Result<Change, ApiError> {
-        let word = |name: &str| body[name].as_str();
-        // `deed` is a released alias.
-        let name = word("action").or(word("deed")).unwrap_or_default();
-        let required = |field: &str| match word(field).filter(|text| !text.is_empty()) {
-            Some(text) if text.contains('\0') => {
-                Err(ApiError::bad_request(format!("'{field}' contains a NUL character")))
-            }
-            Some(text) => Ok(text.to_owned()),
-            None => Err(ApiError::bad_request(format!("'{name}' needs a '{field}'"))),
-        };
-        let from = word("from").filter(|_| name == "relocate").map(|_| required("from")).transpose()?;
+        let name = body.action.as_deref().or(body.deed.as_deref()).unwrap_or_default();
+        let required =
+            |field: &str, value: &Option<String>| match value.as_deref().filter(|it| !it.is_empty()) {
+                Some(text) if text.contains('\0') => {
+                    Err(ApiError::bad_request(format!("'{field}' contains a NUL character")))
+                }
+                Some(text) => Ok(text.to_owned()),
+                None => Err(ApiError::bad_request(format!("'{name}' needs a '{field}'"))),
+            };
+        let from = body
+            .from
+            .as_deref()
+            .filter(|_| name == "relocate")
+            .map(|_| required("from", &body.from))
+            .transpose()?;
         let planned = |subcommand, operands, is_detached, edit| {
             Ok(Change::Planned(PlannedCommand { subcommand, operands, from, is_detached, edit }))
         };
         if let Some((_, subcommand, fields)) = OPERATIONS.iter().find(|(known, ..)| *known == name) {
-            let operands = fields.iter().map(|field| required(field)).collect::<Result<_, _>>()?;
+            let operands = [("resource", &body.resource), ("node", &body.node)]
+                .into_iter()
+                .filter(|(it, _)| fields.contains(it));
+            let operands = operands.map(|(field, value)| required(field, value)).collect::<Result<_, _>>()?;
             return planned(*subcommand, operands, true, None);
         }
         let action = match name {
-            "undo" => return planned(&["config", "undo"], vec![required("revision")?], false, None),
+            "undo" => {
+                return planned(
+                    &["config", "undo"],
+                    vec![required("revision", &body.revision)?],
+                    false,
+                    None,
+                );
+            }
             "edit" => {
-                let text = word("text")
+                let text = body
+                    .text
+                    .as_deref()
                     .ok_or_else(|| ApiError::bad_request("'edit' needs the configuration as 'text'"))?
                     .to_owned();
-                if let Some(base) = word("base") {
+                if let Some(base) = body.base.as_deref() {
                     let base = private_file(base, &visitor.acts_as).map_err(tool::not_run)?;
                     return planned(&["config", "apply"], vec!["-".into()], false, Some(Edit { base, text }));
                 }
                 Action::edit(text)
             }
-            "command" if !is_offered(&required("command")?) => {
+            "command" if !is_offered(&required("command", &body.command)?) => {
                 Err("only commands offered by an explanation can be run: request the explanation again"
                     .into())
             }
-            "command" => Action::of_command(&required("command")?),
+            "command" => Action::of_command(&required("command", &body.command)?),
             _ if KINDS.iter().any(|kind| kind.name == name) => {
-                Action::new(name, word("resource"), word("node"))
+                Action::new(name, body.resource.as_deref(), body.node.as_deref())
             }
             _ => {
                 let known = KINDS.iter().map(|kind| kind.name).chain(OPERATIONS.map(|(name, ..)| name));
@@ -100,7 +116,7 @@ impl Change {
         let action = action.map_err(ApiError::bad_request)?;
         let stand_in = if name == "fence" {
             // A copy has no fencer, but its scheduler fences a node that has this attribute.
-            let node = format!("--node={}", required("node")?);
+            let node = format!("--node={}", required("node", &body.node)?);
             Action::of_words(&["crm_attribute", &node, "--name=terminate", "--update=true"])
         } else {
             action.clone()
@@ -166,9 +182,10 @@ fn private_file(text: &str, user: &RunAs) -> std::io::Result<NamedTempFile> {
 #[allow(clippy::unwrap_used)] // a test may
 mod tests {
     use super::*;
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     fn parse(body: &Value) -> Result<Change, ApiError> {
+        let body = &serde_json::from_value(body.clone()).unwrap();
         Change::parse(body, &Visitor { name: "root".into(), acts_as: RunAs::CurrentUser }, |_| false)
     }
 

@@ -7,6 +7,7 @@
 mod api;
 mod app;
 mod bench;
+mod bodies;
 mod change;
 mod guard;
 mod metrics;
@@ -18,7 +19,6 @@ mod reply;
 mod routes;
 mod server;
 mod session;
-mod shape;
 mod tls;
 mod tool;
 mod view;

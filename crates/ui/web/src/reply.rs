@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! HTTP responses: complete bodies, streams and errors.
 
+use crate::bodies::Refusal;
 use hyper::body::{Body, Bytes, Frame, SizeHint};
 use hyper::header::{CACHE_CONTROL, CONTENT_TYPE, HeaderName, HeaderValue, SET_COOKIE};
 use hyper::{Response, StatusCode};
@@ -69,6 +70,10 @@ impl Reply {
         Reply::whole(JSON, text)
     }
 
+    pub fn of(body: &impl serde::Serialize) -> Reply {
+        Reply::json(serde_json::to_string(body).unwrap_or_default())
+    }
+
     pub fn into_response(self) -> Response<Content> {
         let is_stream = matches!(self.content, Content::Stream(_));
         let mut response = Response::new(self.content);
@@ -127,7 +132,6 @@ impl ApiError {
 
 impl From<ApiError> for Reply {
     fn from(refusal: ApiError) -> Reply {
-        let text = serde_json::json!({ "error": refusal.why }).to_string();
-        Reply { status: refusal.status, ..Reply::json(text) }
+        Reply { status: refusal.status, ..Reply::of(&Refusal { error: refusal.why, question: None }) }
     }
 }

@@ -5,6 +5,7 @@
 //! knows the cluster. So no route can get past the ACLs, neither directly nor through a result cached for another user.
 
 use crate::app::{App, lock};
+use crate::bodies::Report;
 use crate::reply::ApiError;
 use crate::session::Visitor;
 use hyper::StatusCode;
@@ -159,14 +160,13 @@ impl View {
 
     /// Records the commands that an explanation suggests. The `command` action accepts only these.
     pub fn offer(&self, explanation: &str) {
-        let Ok(report) = serde_json::from_str::<serde_json::Value>(explanation) else { return };
-        let changes = report["explanation"]["changes"]["change"].as_array().into_iter().flatten();
+        let changes = Report::read(explanation).explanation.changes.change;
         let mut offered = lock(&self.shared.offered);
-        for command in changes.filter_map(|change| change["command"].as_str()) {
+        for command in changes.into_iter().filter_map(|change| change.command) {
             if offered.len() >= OFFERED_MAX {
                 offered.clear();
             }
-            offered.insert((self.user.clone(), command.to_owned()));
+            offered.insert((self.user.clone(), command));
         }
     }
 

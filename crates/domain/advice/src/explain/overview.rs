@@ -43,29 +43,39 @@ pub enum Outlook {
 }
 
 impl Outlook {
-    /// Returns the phrase used in reports.
-    pub const fn as_str(self) -> &'static str {
+    /// Returns the code in reports, and a predicate: for a scheduled change, its infinitive.
+    const fn words(self) -> (&'static str, &'static str) {
         match self {
-            Outlook::Down => "does not run",
-            Outlook::Blocked => "is blocked",
-            Outlook::Lost => "cannot be recovered",
-            Outlook::Stops => "will be stopped",
-            Outlook::Shrinks => "will run on fewer nodes",
-            Outlook::Moves => "will move",
-            Outlook::Migrates => "will move live",
-            Outlook::Restarts => "will be restarted",
-            Outlook::Starts => "will be started",
-            Outlook::Changes => "will change its role",
-            Outlook::Unpromoted => "has no promoted instance",
-            Outlook::Incomplete => "is incomplete",
-            Outlook::Failed => "needs attention",
-            Outlook::InTransition => "is in transition",
+            Outlook::Down => ("down", "does not run"),
+            Outlook::Blocked => ("blocked", "is blocked"),
+            Outlook::Lost => ("lost", "cannot be recovered"),
+            Outlook::Stops => ("stops", "be stopped"),
+            Outlook::Shrinks => ("shrinks", "run on fewer nodes"),
+            Outlook::Moves => ("moves", "move"),
+            Outlook::Migrates => ("migrates", "move live"),
+            Outlook::Restarts => ("restarts", "be restarted"),
+            Outlook::Starts => ("starts", "be started"),
+            Outlook::Changes => ("changes-role", "change its role"),
+            Outlook::Unpromoted => ("unpromoted", "has no promoted instance"),
+            Outlook::Incomplete => ("incomplete", "is incomplete"),
+            Outlook::Failed => ("failed", "needs attention"),
+            Outlook::InTransition => ("in-transition", "is in transition"),
         }
+    }
+
+    pub const fn code(self) -> &'static str {
+        self.words().0
     }
 
     /// Returns the change that is scheduled, as a verb; `None` if the outlook is a state.
     pub fn change(self) -> Option<&'static str> {
-        self.as_str().strip_prefix("will ")
+        (Outlook::Stops..=Outlook::Changes).contains(&self).then_some(self.words().1)
+    }
+}
+
+impl std::fmt::Display for Outlook {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}{}", self.change().map_or("", |_| "will "), self.words().1)
     }
 }
 

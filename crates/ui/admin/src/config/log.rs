@@ -11,6 +11,7 @@ use diagnostics::Failure;
 use merge::state::{Changed, Nature};
 use model::ExitCode;
 use output::{Entry, Output, printable};
+use reports::records;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
@@ -118,21 +119,21 @@ pub(super) fn show(
     out: &mut Output<'_>,
 ) -> Result<ExitCode, Failure> {
     let (mut entries, mut lines, mut undo) = (Vec::new(), Vec::new(), None);
-    let is_full = |entries: &Vec<Entry>| limit != 0 && entries.len() >= limit;
+    let is_full = |entries: &Vec<_>| limit != 0 && entries.len() >= limit;
     walk(revisions, |revisions, step| {
         undo = undo.or(step.is_undoable.then_some(step.revision.id));
         if !is_full(&entries) && (limit == 0 || !step.is_by_agents()) {
             let differences = revisions.differences(&step.before, &step.after);
             lines.push(heading(&step));
             lines.extend(described(&differences).map(|text| format!("  {text}")));
-            entries.push(entry(&step).items(differences.iter().map(difference_entry)));
+            entries.push(record(&step, &differences));
         }
         !is_full(&entries) || undo.is_none()
     })?;
     if lines.is_empty() {
         lines.push("No changes are stored".to_owned());
     }
-    out.add_once(Entry::new("log").attr_opt("undo", undo.map(|id| id.to_string())).items(entries));
+    out.add_once(Entry::of("log", &records::Log { undo: undo.map(|id| id.to_string()), revision: entries }));
     lines.iter().try_for_each(|line| out.info(printable(line))).map(|()| ExitCode::OK)
 }
 
@@ -154,24 +155,20 @@ fn heading(step: &Step) -> String {
     }
 }
 
-fn entry(step: &Step) -> Entry {
-    let attr = |name| step.revision.root.attr(name);
-    Entry::new("revision")
-        .attr("id", step.revision.id.to_string())
-        .attr_opt("time", attr("cib-last-written"))
-        .attr_opt("user", attr("update-user"))
-        .attr_opt("node", attr("update-origin"))
-        .attr_opt("client", step.client())
-        .attr("state", step.is_state())
-        .attr("changes", step.changes)
-        .attr("undone", step.is_undone)
-        .attr_opt("undoes", step.undoes.map(|id| id.to_string()))
-}
-
-fn difference_entry(difference: &Difference) -> Entry {
-    let entry =
-        Entry::new("difference").attr("kind", difference.kind.as_str()).attr("element", &difference.element);
-    entry.attr_opt("id", difference.id.as_ref()).text(&difference.text)
+fn record(step: &Step, differences: &[Difference]) -> records::Revision {
+    let attr = |name| step.revision.root.attr(name).map(str::to_owned);
+    records::Revision {
+        id: step.revision.id.to_string(),
+        time: attr("cib-last-written"),
+        user: attr("update-user"),
+        node: attr("update-origin"),
+        client: step.client().map(str::to_owned),
+        state: step.is_state(),
+        changes: step.changes,
+        undone: step.is_undone,
+        undoes: step.undoes.map(|id| id.to_string()),
+        difference: records::differences(differences),
+    }
 }
 
 /// Describes the differences of two documents that are not the same.
@@ -196,9 +193,8 @@ pub(super) fn diff(
         None => revisions.current_document(),
     };
     let differences = revisions.differences(&from, &to);
-    out.add_once(
-        Entry::new("diff").attr("equal", from.is_same(&to)).items(differences.iter().map(difference_entry)),
-    );
+    let entries = records::differences(&differences).into_iter().map(|it| Entry::of("difference", &it));
+    out.add_once(Entry::new("diff").attr("equal", from.is_same(&to)).items(entries));
     let statements =
         if syntax == Syntax::Crm { revisions.changed_statements(&from, &to)? } else { Vec::new() };
     match from.is_same(&to) {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Builds the header and the node and resource rows from a snapshot.
 
-use serde_json::Value;
+use advice::verdict::Level;
 use std::collections::BTreeMap;
-use watch::{RESOURCE_SECTIONS, Snapshot, Tone, nodes_of, primitives};
+use watch::{Snapshot, Tone};
 
 /// The subject of a row.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,123 +38,59 @@ pub struct Head {
     pub note: Option<String>,
 }
 
-fn word<'a>(piece: &'a Value, name: &str) -> &'a str {
-    piece[name].as_str().unwrap_or_default()
-}
-
-/// Returns the elements of a section, with their names.
-fn section<'a>(snapshot: &'a Snapshot, section: &'a str) -> impl Iterator<Item = (&'a String, Value)> + 'a {
-    let of_section = snapshot.items().iter().filter(move |((known, _), _)| known == section);
-    of_section.filter_map(|((_, name), piece)| Some((name, serde_json::from_str(piece).ok()?)))
-}
-
-fn items<'a>(snapshot: &'a Snapshot, name: &'a str) -> impl Iterator<Item = Value> + 'a {
-    section(snapshot, name).map(|(_, piece)| piece)
-}
-
 /// Builds the header.
 pub fn head(snapshot: &Snapshot) -> Head {
-    let summary = |name: &str| {
-        let piece = snapshot.items().get(&("summary".to_owned(), name.to_owned()));
-        piece.and_then(|piece| serde_json::from_str::<Value>(piece).ok()).unwrap_or_default()
+    let status = snapshot.status();
+    let (tone, title, facts) = match (&snapshot.trouble, status.headline.clone()) {
+        (Some(trouble), _) => (Some(Tone::Bad), "The cluster is not reachable".into(), trouble.clone()),
+        (None, Some(headline)) => (Some(headline.tone), headline.title, headline.facts),
+        (None, None) => Default::default(),
     };
-    let verdict = summary("verdict");
-    let tone = |piece: &Value| piece["tone"].as_str().map(Tone::named);
-    let name = match word(&summary("cluster_options"), "cluster-name") {
-        "" => "Cluster".to_owned(),
-        name => name.to_owned(),
-    };
-    let mut head = Head {
-        name,
-        tone: tone(&verdict),
-        title: word(&verdict, "title").into(),
-        facts: word(&verdict, "facts").into(),
-        ..Head::default()
-    };
-    if let Some(trouble) = &snapshot.trouble {
-        head = Head {
-            tone: Some(Tone::Bad),
-            title: "The cluster is not reachable".into(),
-            facts: trouble.clone(),
-            ..head
-        };
-    }
-    let mut troubles: Vec<(&String, Value)> = section(snapshot, "trouble").collect();
-    troubles.sort_by_key(|(number, _)| (number.len(), *number));
-    let has_waits = troubles.iter().any(|(_, piece)| piece["level"].is_null());
-    for (_, piece) in &troubles {
-        let (title, text) = (word(piece, "title"), word(piece, "text"));
+    let troubles = status.troubles.iter().filter_map(|it| {
         // The text of a critical concern is a general explanation, or is repeated in a row.
-        let details = Some(text).filter(|text| piece["level"] != "critical" && !text.is_empty());
-        let line = match (title == head.title, details) {
-            (true, None) => continue,
-            (true, Some(details)) => details.to_owned(),
-            (false, None) => title.to_owned(),
-            (false, Some(details)) => format!("{title}: {details}"),
+        let details = Some(&it.text).filter(|text| it.level != Some(Level::Critical) && !text.is_empty());
+        let line = match details {
+            _ if it.title == title => details?.clone(),
+            None => it.title.clone(),
+            Some(details) => format!("{}: {details}", it.title),
         };
-        head.troubles.push((tone(piece), line));
-    }
-    head.note = summary("progress")["note"].as_str().filter(|_| has_waits).map(|note| format!("({note})"));
-    head
+        Some((Some(it.tone), line))
+    });
+    let has_waits = status.troubles.iter().any(|it| it.level.is_none());
+    let note = status.progress().note.as_ref().filter(|_| has_waits).map(|note| format!("({note})"));
+    let name =
+        status.cluster_name.clone().filter(|name| !name.is_empty()).unwrap_or_else(|| "Cluster".into());
+    Head { troubles: troubles.collect(), name, tone, title, facts, note }
 }
 
 /// Returns all rows, nodes first, in natural order; resources with problems come first. A bundle's containers are not nodes.
 pub fn rows(snapshot: &Snapshot) -> Vec<Row> {
-    let mut things: Vec<(&str, Value)> = RESOURCE_SECTIONS
-        .iter()
-        .flat_map(|kind| items(snapshot, kind).map(move |piece| (*kind, piece)))
-        .collect();
-    things.sort_by(|(_, a), (_, b)| {
-        let rank = |piece: &Value| match word(piece, "tone") {
-            "bad" => 0,
-            "warn" => 1,
-            _ => 2,
-        };
-        let device = |piece: &Value| word(piece, "resource_agent").starts_with("stonith:");
-        rank(a)
-            .cmp(&rank(b))
-            .then(device(a).cmp(&device(b)))
-            .then_with(|| in_order(word(a, "id"), word(b, "id")))
-    });
-    let mut running: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for (_, piece) in &things {
-        for node in primitives(piece).into_iter().flat_map(nodes_of) {
-            let there = running.entry(node.to_owned()).or_default();
-            let id = word(piece, "id");
-            if there.last().is_none_or(|last| last != id) {
-                there.push(id.to_owned());
-            }
-        }
+    let mut resources = Vec::from_iter(snapshot.status().resources.values());
+    resources.sort_by(|a, b| in_order(&a.id, &b.id));
+    resources.sort_by_key(|it| (it.summary.0 != Tone::Bad, it.summary.0 != Tone::Warn, it.is_device));
+    let mut running: BTreeMap<&String, Vec<&str>> = BTreeMap::new();
+    for resource in &resources {
+        resource.nodes.iter().for_each(|node| running.entry(node).or_default().push(&resource.id));
     }
-    let mut nodes: Vec<Value> = items(snapshot, "node").filter(|node| node["bundle"].is_null()).collect();
-    nodes.sort_by(|a, b| in_order(word(a, "name"), word(b, "name")));
+    let mut nodes = Vec::from_iter(snapshot.status().nodes.values().filter(|node| !node.is_in_bundle));
+    nodes.sort_by(|a, b| in_order(&a.name, &b.name));
     let nodes = nodes.iter().map(|node| Row {
-        about: About::Node { standby: node["standby"] == true },
-        name: word(node, "name").into(),
-        tone: Tone::named(word(node, "tone")),
-        words: format!("{}{}", word(node, "words"), if node["is_dc"] == true { ", DC" } else { "" }),
-        more: running.get(word(node, "name")).map(|there| there.join(" ")).unwrap_or_default(),
+        about: About::Node { standby: node.is_in_standby },
+        name: node.name.clone(),
+        tone: node.summary.0,
+        words: format!("{}{}", node.summary.1, if node.is_dc { ", DC" } else { "" }),
+        more: running.get(&node.name).map(|there| there.join(" ")).unwrap_or_default(),
         failure: None,
     });
-    let things = things.iter().map(|(kind, piece)| Row {
-        about: About::Resource {
-            stopped: word(piece, "tone") == "off",
-            lacks_agent: piece["missing_agent"] == true,
-        },
-        name: word(piece, "id").into(),
-        tone: Tone::named(word(piece, "tone")),
-        words: word(piece, "words").into(),
-        failure: piece["failure"].as_str().map(str::to_owned),
-        more: match *kind {
-            "resource" => word(piece, "resource_agent").into(),
-            kind => {
-                let mut names: Vec<&str> = primitives(piece).iter().map(|part| word(part, "id")).collect();
-                names.dedup();
-                format!("{kind}: {}", names.join(" "))
-            }
-        },
+    let resources = resources.iter().map(|it| Row {
+        about: About::Resource { stopped: it.summary.0 == Tone::Off, lacks_agent: it.lacks_agent },
+        name: it.id.clone(),
+        tone: it.summary.0,
+        words: it.summary.1.clone(),
+        more: it.content.clone(),
+        failure: it.failure.clone(),
     });
-    nodes.chain(things).collect()
+    nodes.chain(resources).collect()
 }
 
 /// `n2` before `n10`: runs of digits count as numbers.

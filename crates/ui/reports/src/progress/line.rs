@@ -2,10 +2,10 @@
 //! The wording of each wait, and its form in XML and JSON.
 
 use crate::progress::ask::ANSWER_TIMEOUT;
+use crate::records;
 use advice::failure::one_line;
 use messages::activity::{Action, Attempt, Fencing, Wait};
 use model::Interval;
-use output::Entry;
 use std::fmt;
 use std::time::Duration;
 
@@ -142,32 +142,28 @@ impl Line {
         parts.join("; ")
     }
 
-    /// Returns the element for XML and JSON reports.
-    pub fn entry(&self) -> Entry {
-        let secs = |span: Option<Duration>| span.and_then(|span| i64::try_from(span.as_secs()).ok());
-        let entry = Entry::new("wait")
-            .attr("kind", self.kind())
-            .attr("title", self.title())
-            .attr("text", self.details());
-        let Line::Wait(wait) = self else { return entry };
-        let entry = entry.attr_opt("node", wait.node());
-        match wait {
-            Wait::Action(action) => entry
-                .attr_opt("resource", action.resource.as_ref())
-                .attr("task", &action.task)
-                .attr_opt("age_s", secs(action.age))
-                .attr_opt("timeout_s", secs(action.timeout)),
-            Wait::Fencing(fencing) => {
-                let entry = entry.attr("failures", i64::from(fencing.failures));
-                let entry = entry.attr_opt("error", fencing.last_error.as_deref().map(one_line));
-                match fencing.attempt {
-                    Attempt::InProgress { age } => entry.attr_opt("age_s", secs(age)),
-                    Attempt::After(left) => entry.attr_opt("next_try_s", secs(Some(left))),
-                    Attempt::GivenUp | Attempt::Unknown => entry,
-                }
+    pub fn record(&self) -> records::Wait {
+        let secs = |span: Option<Duration>| span.map(|span| span.as_secs());
+        let mut it = records::Wait {
+            kind: self.kind(),
+            title: self.title(),
+            text: self.details(),
+            ..Default::default()
+        };
+        let Line::Wait(wait) = self else { return it };
+        it.node = wait.node().map(str::to_owned);
+        if let Wait::Action(action) = wait {
+            (it.resource, it.task) = (action.resource.clone(), Some(action.task.clone()));
+            (it.age_s, it.timeout_s) = (secs(action.age), secs(action.timeout));
+        } else if let Wait::Fencing(fencing) = wait {
+            (it.failures, it.error) = (Some(fencing.failures), fencing.last_error.as_deref().map(one_line));
+            match fencing.attempt {
+                Attempt::InProgress { age } => it.age_s = secs(age),
+                Attempt::After(left) => it.next_try_s = Some(left.as_secs()),
+                Attempt::GivenUp | Attempt::Unknown => {}
             }
-            _ => entry,
         }
+        it
     }
 }
 

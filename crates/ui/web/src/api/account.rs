@@ -3,63 +3,62 @@
 
 use super::ApiRequest;
 use crate::app::{App, lock};
+use crate::bodies::{Credentials, Done, LoggedIn, Question, Refusal, Session};
 use crate::guard::LOGINS;
 use crate::password::Progress;
 use crate::reply::{ApiError, Reply};
 use crate::session::{Login, by_key};
 use hyper::StatusCode;
 use remote::login::Prompt;
-use serde_json::json;
 use std::sync::Arc;
 use std::time::Instant;
 
 /// Returns the logged-in user and the server's capabilities.
 pub async fn whoami(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
-    let answer = json!({
-        "user": request.visitor()?.name,
-        "read-only": request.view()?.read_only_reason().is_some(),
-        "denied": request.view()?.read(watch::Gate::denials).await?,
-        "bench": app.bench.is_some(),
-        "version": env!("CARGO_PKG_VERSION"),
-    });
-    Ok(Reply::json(answer.to_string()))
+    Ok(Reply::of(&Session {
+        user: request.visitor()?.name.clone(),
+        read_only: request.view()?.read_only_reason().is_some(),
+        denied: request.view()?.read(watch::Gate::denials).await?,
+        bench: app.bench.is_some(),
+        version: env!("CARGO_PKG_VERSION"),
+    }))
 }
 
 pub async fn log_in(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
-    let given = request.object()?;
-    let word = |name: &str| given[name].as_str().unwrap_or_default().to_owned();
+    let given: Credentials = request.object()?;
+    let word = Option::unwrap_or_default;
     // Rate-limit first, so that even a correct guess is rejected over the limit.
     lock(&app.logins).take(request.address, LOGINS, Instant::now())?;
     let (visitor, proof) = match &app.login {
-        Login::Key(key) => (by_key(key, &word("key"))?, None),
+        Login::Key(key) => (by_key(key, &word(given.key))?, None),
         Login::Pam(logins) => {
-            let progress = match given["login"].as_str() {
-                Some(token) => logins.answer(token, word("answer")).await?,
-                None => logins.begin(word("user"), word("password"), request.address).await?,
+            let progress = match &given.login {
+                Some(token) => logins.answer(token, word(given.answer)).await?,
+                None => logins.begin(word(given.user), word(given.password), request.address).await?,
             };
             match progress {
                 Progress::Done(proof) => (proof.visitor(), Some(proof)),
-                Progress::Asked { prompt, token } => return Ok(question(&prompt, &token)),
+                Progress::Asked { prompt, token } => return Ok(question(prompt, token)),
             }
         }
     };
-    let answer = json!({ "user": visitor.name }).to_string();
+    let answer = LoggedIn { user: visitor.name.clone() };
     let token = lock(&app.sessions).begin(visitor, proof, Instant::now())?;
-    Ok(Reply { cookie: Some(cookie(&app, &request, &token, None)), ..Reply::json(answer) })
+    Ok(Reply { cookie: Some(cookie(&app, &request, &token, None)), ..Reply::of(&answer) })
 }
 
 /// Passes a prompt on. To a client that knows nothing of prompts, this is a failed login.
-fn question(Prompt { notes, text, is_secret }: &Prompt, token: &str) -> Reply {
+fn question(Prompt { notes, text, is_secret }: Prompt, login: String) -> Reply {
     let error = format!("the login needs a further answer: {}", text.trim());
-    let body = json!({ "error": error, "login": token, "prompt": text, "secret": is_secret, "notes": notes });
-    Reply { status: StatusCode::UNAUTHORIZED, ..Reply::json(body.to_string()) }
+    let question = Some(Question { login, prompt: text, secret: is_secret, notes });
+    Reply { status: StatusCode::UNAUTHORIZED, ..Reply::of(&Refusal { error, question }) }
 }
 
 pub async fn log_out(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
     if let Some(token) = &request.token {
         lock(&app.sessions).end(token);
     }
-    Ok(Reply { cookie: Some(cookie(&app, &request, "", Some(0))), ..Reply::json("{\"ok\":true}") })
+    Ok(Reply { cookie: Some(cookie(&app, &request, "", Some(0))), ..Reply::of(&Done { ok: true }) })
 }
 
 /// The name of our cookie. Browsers send cookies to all ports of a host (RFC 6265, 8.5), so the name has the port.

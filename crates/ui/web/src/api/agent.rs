@@ -5,31 +5,16 @@
 
 use super::ApiRequest;
 use crate::app::App;
+use crate::bodies::{Agent, AgentAction, Agents, MetaAttributes, Parameter};
 use crate::reply::{ApiError, Reply};
 use crate::tool;
 use crate::view::View;
 use agents::{Description, Standard};
 use hyper::StatusCode;
 use model::options::{Audience, FENCING_PARAMETERS, OptionInfo, PRIMITIVE_META_ATTRIBUTES, meta};
-use serde_json::{Value, json};
 use std::sync::Arc;
 use watch::Action;
 use xml::Element;
-
-macro_rules! parameters {
-    () => {
-        "[{name: text, type: text, required: flag, advanced: flag, deprecated: flag, secret: flag, default: text|null, \
-         values: [text], summary: text|null, description: text|null}]"
-    };
-}
-/// The response of [`describe`].
-pub const AGENT: &str = concat!(
-    "{name: text, summary: text|null, description: text|null, parameters: ",
-    parameters!(),
-    ", actions: [{name: text, timeout: text|null, interval: text|null, role: text|null}]}"
-);
-/// The response of [`meta_attributes`], by the name of the resource's element.
-pub const META_ATTRIBUTES: &str = concat!("{*: ", parameters!(), "}");
 
 pub async fn list(_: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
     let view = request.view()?;
@@ -41,7 +26,7 @@ pub async fn list(_: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
         let names = listing(view, &format!("--list-agents={prefix}")).await?;
         agents.extend(names.iter().map(|name| format!("{prefix}:{name}")));
     }
-    Ok(Reply::json(json!({ "agents": agents }).to_string()))
+    Ok(Reply::of(&Agents { agents }))
 }
 
 /// Returns the names that `crm_resource` lists. It fails if there are none.
@@ -78,60 +63,71 @@ pub async fn describe(_: Arc<App>, request: ApiRequest) -> Result<Reply, ApiErro
         _ => Err(outcome.output.trim().to_owned()),
     };
     let description = description.map_err(|why| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, why))?;
-    Ok(Reply::json(agent_json(name, class, &description).to_string()))
+    Ok(Reply::of(&of_agent(name, class, &description)))
 }
 
-fn agent_json(name: &str, class: Standard, agent: &Description) -> Value {
+fn of_agent(name: &str, class: Standard, agent: &Description) -> Agent {
     let elements = |outer: &str| agent.xml.child(outer).into_iter().flat_map(Element::elements);
-    let mut parameters: Vec<Value> = elements("parameters").filter_map(parameter_json).collect();
+    let mut parameters: Vec<_> = elements("parameters").filter_map(of_parameter).collect();
     if class == Standard::Stonith {
         // The fencer supplies the action; Pacemaker Explained advises against configuring it.
-        parameters.retain(|parameter| parameter["name"] != "action");
-        parameters.extend(FENCING_PARAMETERS.iter().map(option_json));
+        parameters.retain(|parameter| parameter.name != "action");
+        parameters.extend(FENCING_PARAMETERS.iter().map(of_option));
     }
     let action = |action: &Element| {
-        let [timeout, interval, role] = ["timeout", "interval", "role"].map(|name| action.attr(name));
-        Some(json!({ "name": action.attr("name")?, "timeout": timeout, "interval": interval, "role": role }))
+        let [timeout, interval, role] =
+            ["timeout", "interval", "role"].map(|name| action.attr(name).map(str::to_owned));
+        Some(AgentAction { name: action.attr("name")?.into(), timeout, interval, role })
     };
-    let actions: Vec<Value> = elements("actions").filter_map(action).collect();
-    json!({ "name": name, "summary": agent.short, "description": agent.long, "parameters": parameters, "actions": actions })
+    let actions = elements("actions").filter_map(action).collect();
+    let (summary, description) = (agent.short.clone(), agent.long.clone());
+    Agent { name: name.into(), summary, description, parameters, actions }
 }
 
 /// Reads a `<parameter>` of the OCF Resource Agent API 1.1 (`ra-api.rng`), where deprecation is a child element. Fence
 /// agents have it as an attribute.
-fn parameter_json(parameter: &Element) -> Option<Value> {
+fn of_parameter(parameter: &Element) -> Option<Parameter> {
     let flag = |name| parameter.attr(name).and_then(model::parse_bool) == Some(true);
     let text = |name| {
         parameter.child(name).map(|child| child.text().trim().to_owned()).filter(|text| !text.is_empty())
     };
     let content = parameter.child("content");
     let options = content.into_iter().flat_map(|content| content.elements_named("option"));
-    let values: Vec<&str> = options.filter_map(|option| option.attr("value")).collect();
     let kind = content.and_then(|content| content.attr("type")).unwrap_or("string");
-    let default = content.and_then(|content| content.attr("default")).filter(|text| !text.is_empty());
-    let is_deprecated = flag("deprecated") || parameter.child("deprecated").is_some();
-    let is_secret = kind != "boolean" && (flag("private") || model::is_secret(parameter.attr("name")?));
-    Some(json!({
-        "name": parameter.attr("name")?, "type": kind, "required": flag("required"), "advanced": flag("advanced"),
-        "deprecated": is_deprecated, "secret": is_secret, "default": default, "values": values,
-        "summary": text("shortdesc"), "description": text("longdesc"),
-    }))
+    Some(Parameter {
+        name: parameter.attr("name")?.into(),
+        r#type: kind.into(),
+        required: flag("required"),
+        advanced: flag("advanced"),
+        deprecated: flag("deprecated") || parameter.child("deprecated").is_some(),
+        secret: kind != "boolean" && (flag("private") || model::is_secret(parameter.attr("name")?)),
+        default: content.and_then(|it| it.attr("default")).filter(|text| !text.is_empty()).map(str::to_owned),
+        values: options.filter_map(|option| option.attr("value")).map(str::to_owned).collect(),
+        summary: text("shortdesc"),
+        description: text("longdesc"),
+    })
 }
 
-fn option_json(option: &OptionInfo) -> Value {
-    json!({
-        "name": option.name, "type": option.kind.as_str(), "required": false, "secret": false,
-        "advanced": option.audience == Audience::Advanced, "deprecated": option.audience == Audience::Deprecated,
-        "default": option.default, "values": option.kind.values(), "summary": option.short, "description": option.long,
-    })
+fn of_option(option: &OptionInfo) -> Parameter {
+    Parameter {
+        name: option.name.into(),
+        r#type: option.kind.as_str().into(),
+        required: false,
+        advanced: option.audience == Audience::Advanced,
+        deprecated: option.audience == Audience::Deprecated,
+        secret: false,
+        default: option.default.map(str::to_owned),
+        values: option.kind.values().iter().map(|&value| value.into()).collect(),
+        summary: Some(option.short.into()),
+        description: option.long.map(str::to_owned),
+    }
 }
 
 pub async fn meta_attributes(_: Arc<App>, _: ApiRequest) -> Result<Reply, ApiError> {
     // Members inherit a collective resource's meta-attributes, but only a primitive can be a guest node.
     let inherited = || PRIMITIVE_META_ATTRIBUTES.iter().filter(|option| !option.name.starts_with("remote-"));
-    let with_inherited = |own: &[OptionInfo]| {
-        own.iter().map(option_json).chain(inherited().map(option_json)).collect::<Value>()
-    };
+    let with_inherited =
+        |own: &[OptionInfo]| own.iter().map(of_option).chain(inherited().map(of_option)).collect();
     let clone = [
         meta::PROMOTABLE.info,
         meta::CLONE_MAX.info,
@@ -144,17 +140,15 @@ pub async fn meta_attributes(_: Arc<App>, _: ApiRequest) -> Result<Reply, ApiErr
         meta::CLONE_ORDERED.info,
         meta::GLOBALLY_UNIQUE.info,
     ];
-    let primitive: Value = PRIMITIVE_META_ATTRIBUTES.iter().map(option_json).collect();
-    let (clone, inherited) = (with_inherited(&clone), with_inherited(&[]));
-    let all = json!({ "primitive": primitive, "group": inherited, "clone": clone, "bundle": inherited });
-    Ok(Reply::json(all.to_string()))
+    let primitive = PRIMITIVE_META_ATTRIBUTES.iter().map(of_option).collect();
+    let [clone, group, bundle] = [&clone[..], &[], &[]].map(with_inherited);
+    Ok(Reply::of(&MetaAttributes { primitive, group, clone, bundle }))
 }
 
 #[cfg(test)]
 #[allow(clippy::unwrap_used)] // a test may
 mod tests {
     use super::*;
-    use crate::shape::{misfit, schema};
 
     #[test]
     fn a_fence_agent_gets_the_fencers_parameters_instead_of_action() {
@@ -164,16 +158,10 @@ mod tests {
              <parameter name='ipaddr' deprecated='1'/><parameter name='old'><deprecated/></parameter></parameters>\
              <actions><action name='monitor' timeout='20s'/></actions></resource-agent>",
         );
-        let agent = agent_json("stonith:fence_x", Standard::Stonith, &agent.unwrap());
-        assert_eq!(misfit(&agent, &schema(AGENT).unwrap(), ""), None);
-        let [auth, ipaddr, old, fencers @ ..] = agent["parameters"].as_array().unwrap().as_slice() else {
-            panic!()
-        };
-        assert_eq!(
-            (&auth["required"], &auth["values"], &auth["default"]),
-            (&json!(true), &json!(["md5"]), &Value::Null)
-        );
-        assert!(ipaddr["deprecated"] == true && old["deprecated"] == true);
-        assert!(fencers.iter().any(|parameter| parameter["name"] == "pcmk_host_list"));
+        let agent = of_agent("stonith:fence_x", Standard::Stonith, &agent.unwrap());
+        let [auth, ipaddr, old, fencers @ ..] = agent.parameters.as_slice() else { panic!() };
+        assert!(auth.required && auth.values == ["md5"] && auth.default.is_none());
+        assert!(ipaddr.deprecated && old.deprecated);
+        assert!(fencers.iter().any(|parameter| parameter.name == "pcmk_host_list"));
     }
 }

@@ -5,22 +5,21 @@
 use super::ApiRequest;
 use super::state::{cib, schedulable};
 use crate::app::App;
+use crate::bodies::{Applied, ChangeRequest, Preview, Report};
 use crate::change::Change;
 use crate::reply::{ApiError, Reply};
 use crate::tool;
 use hyper::StatusCode;
 use model::secret::MASK;
-use serde_json::{Value, json};
+use serde::Deserialize;
 use std::sync::Arc;
 use watch::{Gate, Scope};
 
 /// Returns the request's body, with the values that the user may read in place of the masks in its configurations.
-async fn unmasked(request: &ApiRequest) -> Result<Value, ApiError> {
-    let mut body = request.object()?;
-    for field in ["base", "text"] {
-        let Some(text) = body[field].as_str().filter(|text| text.contains(MASK)).map(str::to_owned) else {
-            continue;
-        };
+async fn unmasked(request: &ApiRequest) -> Result<ChangeRequest, ApiError> {
+    let mut body: ChangeRequest = request.object()?;
+    for field in [&mut body.base, &mut body.text] {
+        let Some(text) = field.take_if(|text| text.contains(MASK)) else { continue };
         let fill = move |gate: &Gate| {
             // The command reports a syntax error.
             let (Ok(mut copy), Some(cib)) = (xml::parse(&text), &gate.snapshot().cib) else {
@@ -33,7 +32,7 @@ async fn unmasked(request: &ApiRequest) -> Result<Value, ApiError> {
                 None => Ok(xml::write_indented(&copy)),
             }
         };
-        body[field] =
+        *field =
             request.view()?.read(fill).await?.map_err(|why| ApiError::new(StatusCode::CONFLICT, why))?.into();
     }
     Ok(body)
@@ -54,7 +53,7 @@ pub async fn plan(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError>
                 gate.apply_to_copy(&stand_in, &old).map(|new| reports::json::plan(&old, new, is_filtered))
             });
             let refused = |why: String| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, why);
-            (planned.await?.map_err(refused)?, Vec::new())
+            (serde_json::from_str(&planned.await?.map_err(refused)?).unwrap_or_default(), Vec::new())
         }
         Change::Planned(_) if at.is_some() => {
             return Err(ApiError::bad_request(
@@ -63,35 +62,21 @@ pub async fn plan(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError>
         }
         Change::Planned(command) => split_notes(tool::report(view, command.dry_run()).await?)?,
     };
-    let took: serde_json::Map<String, Value> = app
-        .run_blocking(move || watch::durations(&old))
-        .await?
-        .into_iter()
-        .map(|(id, took)| (id, json!({ "stop-ms": took.stop_ms, "start-ms": took.start_ms })))
-        .collect();
-    // Embed the report verbatim.
-    let text = format!(
-        "{{\"command\":{},\"configuration\":{},\"took\":{},\"notes\":{},\"report\":{}}}",
-        Value::from(command),
-        Value::from(snapshot.version()),
-        Value::Object(took),
-        Value::from(notes),
-        report.trim()
-    );
-    Ok(Reply::json(text))
+    let took = app.run_blocking(move || watch::durations(&old)).await?;
+    Ok(Reply::of(&Preview { command, configuration: snapshot.version(), took, notes, report }))
 }
 
 /// Splits the report of a dry run into that of `systole plan` and the command's notes; 422 if there is nothing to do.
-fn split_notes(mut report: Value) -> Result<(String, Vec<String>), ApiError> {
-    let results = ["change", "operation"].map(|name| report.as_object_mut().and_then(|all| all.remove(name)));
-    let notes: Vec<String> =
-        results.iter().flatten().flat_map(|result| tool::texts(&result["note"])).collect();
-    if report["plan"].is_null() {
+fn split_notes(mut report: tool::Members) -> Result<(tool::Members, Vec<String>), ApiError> {
+    let Report { change, operation, plan, .. } = Report::deserialize(&report).unwrap_or_default();
+    report.retain(|name, _| name != "change" && name != "operation");
+    let notes = [change.note, operation.note].concat();
+    if plan.is_none() {
         let why =
             ["There is nothing to do.".to_owned()].into_iter().chain(notes).collect::<Vec<_>>().join("\n");
         return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, why));
     }
-    Ok((report.to_string(), notes))
+    Ok((report, notes))
 }
 
 pub async fn apply(_: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
@@ -106,7 +91,7 @@ pub async fn apply(_: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> 
     if *snapshot.scope() != Scope::Nothing {
         cib(&snapshot)?;
     }
-    let planned_for = given["configuration"].as_str().unwrap_or_default();
+    let planned_for = given.configuration.unwrap_or_default();
     if !planned_for.is_empty() && planned_for != snapshot.version() {
         let why = "the configuration has changed since this was planned: preview the change again";
         return Err(ApiError::new(StatusCode::CONFLICT, why));
@@ -115,7 +100,5 @@ pub async fn apply(_: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> 
     let gate = view.gate().clone();
     let done = tokio::task::spawn_blocking(move || gate.perform(&change.action()));
     let outcome = done.await.map_err(tool::not_run)?.map_err(tool::not_run)?;
-    let ok = outcome.code == Some(0);
-    let answer = json!({ "command": command, "ok": ok, "code": outcome.code, "said": outcome.output });
-    Ok(Reply::json(answer.to_string()))
+    Ok(Reply::of(&Applied { command, ok: outcome.code == Some(0), code: outcome.code, said: outcome.output }))
 }

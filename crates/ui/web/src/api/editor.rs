@@ -4,27 +4,27 @@
 use super::ApiRequest;
 use super::state::cib;
 use crate::app::App;
+use crate::bodies::{Draft, LocatedError, Validation};
 use crate::reply::{ApiError, Reply};
-use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use xml::{Element, Position};
 
-/// The response; lines and columns count from 1.
-pub const ERRORS: &str = "{errors: [{line: number|null, column: number|null, text: text}]}";
-
 pub async fn validate(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
-    let missing = || ApiError::bad_request("the configuration is missing: send it as 'text'");
-    let text = request.object()?["text"].as_str().ok_or_else(missing)?.to_owned();
+    let Draft { text } = request.object()?;
     let snapshot = request.view()?.snapshot(None).await?;
     let current = cib(&snapshot)?.clone();
     let errors = app.run_blocking(move || errors(&current, &text)).await?;
-    Ok(Reply::json(json!({ "errors": errors }).to_string()))
+    Ok(Reply::of(&Validation { errors }))
 }
 
 /// Returns the errors that `text` would add to the user's view of the CIB.
-fn errors(current: &Element, text: &str) -> Vec<Value> {
-    let error = |at: Option<Position>, text: String| json!({ "line": at.map(|at| at.line), "column": at.map(|at| at.column), "text": text });
+fn errors(current: &Element, text: &str) -> Vec<LocatedError> {
+    let error = |at: Option<Position>, text: String| LocatedError {
+        line: at.map(|at| at.line),
+        column: at.map(|at| at.column),
+        text,
+    };
     let configuration = match xml::parse(text) {
         Ok(root) if root.name() == "configuration" => root,
         Ok(root) => {

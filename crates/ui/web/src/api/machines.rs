@@ -4,9 +4,9 @@
 use super::ApiRequest;
 use crate::app::App;
 use crate::bench::Bench;
+use crate::bodies::{Done, Machines, Switch};
 use crate::reply::{ApiError, Reply};
 use hyper::StatusCode;
-use serde_json::{Value, json};
 use std::sync::Arc;
 
 fn bench(app: &App) -> Result<Arc<dyn Bench>, ApiError> {
@@ -19,19 +19,13 @@ pub async fn list(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError>
     request.visitor()?;
     let bench = bench(&app)?;
     let (served_by, machines) = app.run_blocking(move || (bench.served_by(), bench.machines())).await?;
-    let machines: Vec<Value> = machines
-        .into_iter()
-        .map(|machine| json!({ "node": machine.node, "power": machine.power, "cable": machine.cable }))
-        .collect();
-    Ok(Reply::json(json!({ "served-by": served_by, "machines": machines }).to_string()))
+    Ok(Reply::of(&Machines { served_by, machines }))
 }
 
 pub async fn change(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
     request.visitor()?;
     let bench = bench(&app)?;
-    let given = request.object()?;
-    let node = given["node"].as_str().unwrap_or_default().to_owned();
-    let (power, cable) = (given["power"].as_bool(), given["cable"].as_bool());
+    let Switch { node, power, cable } = request.object()?;
     let changed = app.run_blocking(move || {
         let known: Vec<String> = bench.machines().into_iter().map(|machine| machine.node).collect();
         if !known.contains(&node) {
@@ -41,5 +35,5 @@ pub async fn change(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiErro
         cable.map_or(Ok(()), |plugged| bench.set_cable(&node, plugged))
     });
     changed.await?.map_err(ApiError::bad_request)?;
-    Ok(Reply::json("{\"ok\":true}"))
+    Ok(Reply::of(&Done { ok: true }))
 }

@@ -16,8 +16,7 @@ use crate::app::App;
 use crate::reply::{ApiError, Reply};
 use crate::session::Visitor;
 use crate::view::View;
-use hyper::StatusCode;
-use serde_json::Value;
+use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -66,17 +65,16 @@ impl ApiRequest {
         })
     }
 
-    /// Parses the body as a JSON object; 400 otherwise.
-    pub fn object(&self) -> Result<Value, ApiError> {
-        let wrong =
-            |why: String| ApiError::bad_request(format!("the request body is not a JSON object: {why}"));
-        let value: Value = serde_json::from_slice(&self.body).map_err(|error| wrong(error.to_string()))?;
-        if value.is_object() { Ok(value) } else { Err(wrong("expected {\"name\": value, ...}".into())) }
+    /// Parses the body, a JSON object; 400 otherwise.
+    pub fn object<T: DeserializeOwned>(&self) -> Result<T, ApiError> {
+        let wrong = |what, why| ApiError::bad_request(format!("the request body is {what}: {why}"));
+        let members: serde_json::Map<_, _> =
+            serde_json::from_slice(&self.body).map_err(|why| wrong("not a JSON object", why))?;
+        T::deserialize(members).map_err(|why| wrong("not as /api/v1/openapi.json describes it", why))
     }
 }
 
 /// The API's description.
 pub async fn describe(_: Arc<App>, _: ApiRequest) -> Result<Reply, ApiError> {
-    let failed = |why| ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, why);
-    crate::routes::description().map(|text| Reply::json(text.to_string())).map_err(failed)
+    Ok(Reply::of(&crate::routes::description()))
 }

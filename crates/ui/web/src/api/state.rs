@@ -3,6 +3,7 @@
 
 use super::ApiRequest;
 use crate::app::App;
+use crate::bodies::Configuration;
 use crate::reply::{ApiError, Reply};
 use hyper::StatusCode;
 use merge::secrets::SecretNames;
@@ -68,8 +69,7 @@ pub async fn configuration(app: Arc<App>, request: ApiRequest) -> Result<Reply, 
         Some(xml::write_indented(&configuration))
     };
     let configuration = app.run_blocking(write).await?.unwrap_or_default();
-    let answer = serde_json::json!({ "configuration": snapshot.version(), "text": configuration });
-    Ok(Reply::json(answer.to_string()))
+    Ok(Reply::of(&Configuration { configuration: snapshot.version(), text: configuration }))
 }
 
 /// Returns the snapshot's CIB, or 503 if there is none.

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 use tokio::sync::mpsc::{Sender, channel};
-use watch::{Snapshot, difference};
+use watch::Snapshot;
 
 /// Maximum number of concurrent streams.
 const LISTENERS_MAX: usize = 500;
@@ -105,11 +105,8 @@ async fn send_difference(
     now: &Snapshot,
     to: &Sender<Bytes>,
 ) -> Option<()> {
-    let changes = match difference(before.items(), now.items()) {
-        None if before.trouble == now.trouble && before.version() == now.version() => return Some(()),
-        changes => changes.unwrap_or_else(|| "\"set\":{},\"gone\":{}".into()),
-    };
-    send(to, event("change", revision, &now.change(revision, &changes))).await
+    let Some(change) = now.change_since(before, revision) else { return Some(()) };
+    send(to, event("change", revision, &change)).await
 }
 
 /// An event. JSON has no line ends outside of strings and writes those within as `\n`, so it is one line.

@@ -4,25 +4,12 @@
 use super::Family;
 use advice::verdict::{Kind, Verdict};
 use model::Score;
-use serde_json::Value;
+use scheduler::{Cluster, ResourceId, Variant};
+use status::live;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 use watch::Snapshot;
 use xml::Element;
-
-/// Node states: the status field and the exporter's label.
-const NODE: [(&str, &str); 9] = [
-    ("online", "online"),
-    ("standby", "standby"),
-    ("standby_onfail", "standby_onfail"),
-    ("maintenance", "maintenance"),
-    ("pending", "pending"),
-    ("unclean", "unclean"),
-    ("shutdown", "shutdown"),
-    ("expected_up", "expected_up"),
-    ("is_dc", "dc"),
-];
-const RESOURCE: [&str; 5] = ["active", "orphaned", "blocked", "failed", "failure_ignored"];
 
 fn flag(value: bool) -> f64 {
     f64::from(u8::from(value))
@@ -42,52 +29,35 @@ pub fn families(snapshot: &Snapshot) -> Vec<Family> {
     let up = Family::gauge("systole_cluster_up", "Whether the cluster is reachable")
         .with(&[], flag(snapshot.cib.is_some()));
     let Some(cib) = snapshot.schedulable.as_ref().or(snapshot.cib.as_ref()) else { return vec![up] };
-    let items = |section: &'static str| {
-        let of_section = snapshot.items().iter().filter(move |((known, _), _)| known == section);
-        of_section.filter_map(|(_, piece)| serde_json::from_str::<Value>(piece).ok())
-    };
-    let mut nodes =
-        Family::gauge("ha_cluster_pacemaker_nodes", "The status of each node: one line for each status");
-    for node in items("node") {
-        let name = node["name"].as_str().unwrap_or_default();
-        for (ours, theirs) in NODE {
-            let labels =
-                [("node", name), ("status", theirs), ("type", node["type"].as_str().unwrap_or("member"))];
-            nodes.add(&labels, flag(node[ours] == true));
-        }
-    }
+    let begun = Instant::now();
+    let Ok(cluster) = &live::unpack(cib, snapshot.taken) else { return vec![up, constraints(cib)] };
+    let planning = begun.elapsed() + watch::planning_time(cluster);
     let mut resources = Family::gauge(
         "ha_cluster_pacemaker_resources",
         "The status of each resource: one line for each status",
     );
-    for section in ["resource", "group", "clone", "bundle"] {
-        items(section).for_each(|piece| add_resources(&mut resources, section, &piece, Parents::default()));
+    for id in live::resources(cluster).flat_map(|id| live::primitives(cluster, id)) {
+        add_primitive(&mut resources, cluster, id);
     }
-    let summary = |name: &str| {
-        let piece = snapshot.items().get(&("summary".to_owned(), name.to_owned()));
-        piece.and_then(|piece| serde_json::from_str::<Value>(piece).ok()).unwrap_or_default()
-    };
-    let fencing = summary("cluster_options")["stonith-enabled"] == true;
-    let maintenance = summary("cluster_options")["maintenance-mode"] == true;
     let mut all = vec![
         up,
-        nodes,
+        nodes(cluster),
         resources,
         Family::gauge("ha_cluster_pacemaker_stonith_enabled", "Whether fencing is enabled")
-            .with(&[], flag(fencing)),
+            .with(&[], flag(cluster.options.fencing_enabled)),
         Family::gauge(
             "ha_cluster_pacemaker_maintenance_mode_enabled",
             "Whether the whole cluster is in maintenance",
         )
-        .with(&[], flag(maintenance)),
-        node_attributes(items("attributes")),
+        .with(&[], flag(cluster.options.maintenance_mode)),
+        node_attributes(cluster),
         constraints(cib),
     ];
     if let Some(at) = cib.attr("cib-last-written").and_then(written) {
         let help = "Time of the last configuration change, in seconds since the epoch";
         all.push(Family::gauge("ha_cluster_pacemaker_config_last_change", help).with(&[], at));
     }
-    all.extend(ours(snapshot, cib));
+    all.extend(ours(snapshot, cib, cluster, planning));
     all
 }
 
@@ -101,72 +71,65 @@ pub fn health(verdict: &Verdict) -> [Family; 2] {
     [level.with(&[], f64::from(verdict.level().code())), concerns]
 }
 
-/// Leaves out secrets, because the metrics port has no login.
-fn node_attributes(nodes: impl Iterator<Item = Value>) -> Family {
+fn nodes(cluster: &Cluster) -> Family {
     let mut family =
-        Family::gauge("ha_cluster_pacemaker_node_attributes", "Node attributes, one series each");
-    let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-    for node in nodes {
-        for attribute in node["attribute"].as_array().into_iter().flatten() {
-            let [node, name, value] = [&node["name"], &attribute["name"], &attribute["value"]].map(text);
-            if !model::is_secret(&name) {
-                family.add(
-                    &[
-                        ("name", &name),
-                        ("node", &node),
-                        ("value", &model::secret::mask_by_form(&value, &['='])),
-                    ],
-                    1.0,
-                );
-            }
+        Family::gauge("ha_cluster_pacemaker_nodes", "The status of each node: one line for each status");
+    for (id, node) in live::nodes(cluster) {
+        for (status, holds) in [
+            ("online", node.state.online),
+            ("standby", node.state.standby),
+            ("standby_onfail", node.state.standby_on_fail),
+            ("maintenance", node.state.maintenance),
+            ("pending", node.state.pending),
+            ("unclean", node.state.unclean),
+            ("shutdown", node.state.shutdown),
+            ("expected_up", node.state.expected_up),
+            ("dc", cluster.dc == Some(id)),
+        ] {
+            family.add(&[("node", &node.name), ("status", status), ("type", live::kind(node))], flag(holds));
         }
     }
     family
 }
 
-/// The IDs of the group and the clone that contain a resource; empty if there is none.
-#[derive(Clone, Copy, Default)]
-struct Parents<'a> {
-    group: &'a str,
-    clone: &'a str,
+/// Leaves out secrets, because the metrics port has no login.
+fn node_attributes(cluster: &Cluster) -> Family {
+    let mut family =
+        Family::gauge("ha_cluster_pacemaker_node_attributes", "Node attributes, one series each");
+    for [node, name, value] in live::attributes(cluster).filter(|[_, name, _]| !model::is_secret(name)) {
+        let value = model::secret::mask_by_form(value, &['=']);
+        family.add(&[("name", name), ("node", node), ("value", &value)], 1.0);
+    }
+    family
 }
 
-/// Adds the series of a primitive, or of all members of a group, clone or bundle.
-fn add_resources<'a>(family: &mut Family, kind: &str, piece: &'a Value, mut parents: Parents<'a>) {
-    // An instance of a cloned group has its number appended.
-    let name = piece["id"].as_str().and_then(|id| id.split(':').next()).unwrap_or_default();
-    match kind {
-        "group" => parents.group = name,
-        "clone" => parents.clone = name,
-        _ => {}
-    }
-    // Children are under `resource`, `group` (cloned groups) or `replica` (bundles).
-    for inner in ["resource", "group", "replica"] {
-        piece[inner]
-            .as_array()
-            .into_iter()
-            .flatten()
-            .for_each(|piece| add_resources(family, inner, piece, parents));
-    }
-    let Some(agent) = piece["resource_agent"].as_str() else { return };
-    let role = piece["pending"].as_str().or(piece["role"].as_str()).unwrap_or("stopped").to_lowercase();
-    let managed = if piece["managed"] == true { "true" } else { "false" };
-    let on = piece["node"].as_array().into_iter().flatten().filter_map(|node| node["name"].as_str());
-    let on: Vec<&str> = on.collect();
-    for node in if on.is_empty() { vec![""] } else { on } {
-        for status in RESOURCE {
-            let id = piece["id"].as_str().unwrap_or_default();
+fn add_primitive(family: &mut Family, cluster: &Cluster, id: ResourceId) {
+    let (resource, state) = (cluster.resource(id), &cluster.resource(id).state);
+    let top = Some(cluster.resource(cluster.top_of(id)));
+    let clone = top.filter(|it| it.variant == Variant::Clone).map_or("", |it| &it.id);
+    let group = resource.parent.map(|id| cluster.resource(id)).filter(|it| it.variant == Variant::Group);
+    let (agent, role) = (live::configured_agent(resource), live::activity(cluster, id).to_lowercase());
+    let states = [
+        ("active", cluster.is_active(id, true)),
+        ("orphaned", state.removed),
+        ("blocked", state.blocked),
+        ("failed", state.failed),
+        ("failure_ignored", state.failure_ignored),
+    ];
+    let nodes = state.active_on.iter().map(|&node| &*cluster.node(node).name);
+    for node in nodes.chain(state.active_on.is_empty().then_some("")) {
+        for (status, holds) in states {
             let labels = [
-                ("agent", agent),
-                ("clone", parents.clone),
-                ("group", parents.group),
-                ("managed", managed),
+                ("agent", &*agent),
+                ("clone", clone),
+                ("group", group.map_or("", |it| status::find::base_name(&it.id))),
+                ("managed", if state.managed { "true" } else { "false" }),
                 ("node", node),
-                ("resource", id),
+                ("resource", live::printable_id(resource)),
                 ("role", &role),
                 ("status", status),
             ];
-            family.add(&labels, flag(piece[status] == true));
+            family.add(&labels, flag(holds));
         }
     }
 }
@@ -193,12 +156,8 @@ fn written(text: &str) -> Option<f64> {
     watch::written(text).map(|secs| secs as f64)
 }
 
-/// Returns fail counts and Systole's own metrics, which need the unpacked cluster.
-fn ours(snapshot: &Snapshot, cib: &Element) -> Vec<Family> {
-    let begun = Instant::now();
-    let Ok(status) = status::json::status(cib, snapshot.taken, None, None) else { return Vec::new() };
-    let unpacked = begun.elapsed();
-    let planned = watch::planning_time(&status.cluster);
+/// Returns fail counts and Systole's own metrics.
+fn ours(snapshot: &Snapshot, cib: &Element, cluster: &Cluster, planning: Duration) -> Vec<Family> {
     // promtool reserves `_count` for histograms unless the metric is untyped; the name predates that rule.
     let mut fail_counts = Family {
         kind: "untyped",
@@ -208,25 +167,18 @@ fn ours(snapshot: &Snapshot, cib: &Element) -> Vec<Family> {
         "ha_cluster_pacemaker_migration_threshold",
         "Number of failures after which a resource is banned from a node",
     );
-    let histories = status::json::histories(&status.cluster);
-    let histories = histories.unwrap_or_default();
-    for node in histories["node"].as_array().into_iter().flatten() {
-        for resource in node["resource_history"].as_array().into_iter().flatten() {
-            let labels = [
-                ("node", node["name"].as_str().unwrap_or_default()),
-                ("resource", resource["id"].as_str().unwrap_or_default()),
-            ];
-            let number = |name: &str| resource[name].as_f64().unwrap_or(0.0);
-            let failures = number("fail-count");
+    for (node, records) in live::histories(cluster) {
+        for record in records {
+            let labels = [("node", &*cluster.node(node).name), ("resource", record.name)];
+            let failures = f64::from(record.count.max(0));
             fail_counts.add(&labels, if failures < 1e6 { failures } else { f64::INFINITY });
-            thresholds.add(&labels, number("migration-threshold"));
+            thresholds.add(&labels, record.threshold.into());
         }
     }
     let mut all = vec![fail_counts, thresholds];
-    let seconds = |span: Duration| span.as_secs_f64();
     all.push(
         Family::gauge("systole_planning_seconds", "Duration of a local scheduler run on the current CIB")
-            .with(&[], seconds(unpacked + planned)),
+            .with(&[], planning.as_secs_f64()),
     );
     all.push(
         Family::gauge("systole_cib_bytes", "Size of the serialized CIB")

@@ -4,18 +4,18 @@
 use super::Family;
 use crate::api::drill::command;
 use crate::app::lock;
+use crate::bodies::{Drill, Report};
 use advice::drill::Readiness;
-use serde_json::Value;
 use std::sync::Mutex;
 use std::time::Duration;
 use watch::Gate;
 
-/// The last report, which is null if the command has failed.
-static LAST: Mutex<Option<Value>> = Mutex::new(None);
+/// The last report, which is empty if the command has failed.
+static LAST: Mutex<Option<Drill>> = Mutex::new(None);
 
 pub fn repeat(gate: &Gate, interval: Duration) -> ! {
     loop {
-        let report = gate.query(&command()).ok().and_then(|(text, _)| serde_json::from_str(&text).ok());
+        let report = gate.query(&command()).map(|(text, _)| Report::read(&text).drill);
         *lock(&LAST) = Some(report.unwrap_or_default());
         std::thread::sleep(interval);
     }
@@ -25,22 +25,18 @@ pub(super) fn last() -> Vec<Family> {
     lock(&LAST).iter().flat_map(families).collect()
 }
 
-fn families(report: &Value) -> [Family; 2] {
-    let code =
-        |it: &Value| f64::from(Readiness::named(it["result"].as_str().unwrap_or_default()).level().code());
+fn families(drill: &Drill) -> [Family; 2] {
+    let code = |result| f64::from(Readiness::named(result).level().code());
     let mut faults = Family::gauge(
         "systole_drill_fault",
         "The last drill's result for a fault: 0 ready, 2 not ready, 3 unknown",
     );
-    for fault in report["drill"]["fault"].as_array().into_iter().flatten() {
-        faults.add(
-            &["kind", "name", "node"].map(|label| (label, fault[label].as_str().unwrap_or_default())),
-            code(fault),
-        );
+    for it in &drill.fault {
+        faults.add(&[("kind", &it.kind), ("name", &it.name), ("node", &it.node)], code(&it.result));
     }
     [
         Family::gauge("systole_drill", "The last drill's result: 0 ready, 2 not ready, 3 unknown")
-            .with(&[], code(&report["drill"])),
+            .with(&[], code(&drill.result)),
         faults,
     ]
 }
@@ -53,14 +49,14 @@ mod tests {
 
     #[test]
     fn a_failed_drill_is_unknown() {
-        assert!(write(&families(&Value::Null)).ends_with("\nsystole_drill 3\n"));
+        assert!(write(&families(&Report::read("").drill)).ends_with("\nsystole_drill 3\n"));
     }
 
     #[test]
     fn the_shipped_rules_alert_on_these_metrics() {
         let fault = |name, result| json!({"kind": "node", "name": name, "result": result});
         let report = json!({"drill": {"result": "unknown", "fault": [fault("n1", "ready"), fault("n2", "not-ready")]}});
-        let text = write(&families(&report))
+        let text = write(&families(&Report::read(&report.to_string()).drill))
             + "systole_health{instance=\"a\"} 0\nsystole_health{instance=\"b\"} 2\n";
         let samples =
             text.lines().filter(|line| !line.starts_with('#')).filter_map(|line| line.rsplit_once(' '));

@@ -71,7 +71,7 @@ const pieceOf = (id) => lookUp(id).piece;
 function drawCause(cause, items) {
   const pieces = items.slice(0, 6).map((item) => pieceOf(item.id)).filter(Boolean);
   const misspelt = pieces.filter((piece) => piece.missing_agent);
-  const title = `${list(items.map((item) => item.id), 4)} ${items.length > 1 ? items[0].fortune.replace(/^does /, "do ").replace(/^is /, "are ").replace(/^has /, "have ").replace(/^needs /, "need ") : items[0].fortune}`;
+  const title = `${list(items.map((item) => item.id), 4)} ${items.length > 1 ? BROKEN[items[0].outlook] : items[0].fortune}`;
   // A clean-up does not install an agent.
   const fixes = misspelt.length ? [] : seen.fixes[cause] || [];
   const failed = pieces.filter((piece) => piece.failure && !cause.includes(piece.failure.split(": ").at(-1)));

@@ -31,20 +31,21 @@ async function loadPast(older) {
   }
 }
 
+const PLANNED = { starts: "to be started", moves: "to be moved", stops: "to be stopped", restarts: "to be restarted", migrates: "to be moved live", shrinks: "to run on fewer nodes", "changes-role": "to change its role" };
+
 // What was to be done at a moment, in lines.
 function story(overview) {
   // These nodes could run nothing, for whatever reason; fencing itself is in the fencer's history.
   const nodes = (overview.node || []).map((node) => ["off", `Node ${node.name}: ${node.reason}`]);
   const groups = new Map();
   for (const item of overview.resource || []) {
-    if (!item.fortune.startsWith("will ")) continue;
-    const key = JSON.stringify([item.fortune, where(item.now), where(item.next), item.cause || ""]);
+    if (!(item.outlook in PLANNED)) continue;
+    const key = JSON.stringify([PLANNED[item.outlook], where(item.now), where(item.next), item.cause || ""]);
     groups.set(key, [...(groups.get(key) || []), item.id]);
   }
   return [...nodes, ...[...groups].map(([key, names]) => {
-    const [fortune, from, to, cause] = JSON.parse(key);
+    const [verb, from, to, cause] = JSON.parse(key);
     const way = from === to ? (to === "nowhere" ? "" : ` on ${to}`) : from === "nowhere" ? ` on ${to}` : to === "nowhere" ? ` on ${from}` : ` from ${from} to ${to}`;
-    const verb = { "will be started": "to be started", "will move": "to be moved", "will be stopped": "to be stopped", "will be restarted": "to be restarted", "will move live": "to be moved live" }[fortune] || fortune.replace(/^will /, "to ");
     return ["busy", `${list(names)} ${names.length > 1 ? "were" : "was"} ${verb}${way}`, cause];
   })];
 }

@@ -37,8 +37,9 @@ const isPromoted = (piece) => piece.role === "Promoted";
 const RANK = ["bad", "busy", "warn", "good", "off"];
 const worst = (tones) => RANK.find((tone) => tones.includes(tone)) || "off";
 
-const BROKEN = ["does not run", "is blocked", "cannot be recovered", "has no promoted instance", "is incomplete", "needs attention"];
-const isWrong = (item) => BROKEN.includes(item.fortune);
+// The outlooks that are problems, worded for several resources.
+const BROKEN = { down: "do not run", blocked: "are blocked", lost: "cannot be recovered", unpromoted: "have no promoted instance", incomplete: "are incomplete", failed: "need attention" };
+const isWrong = (item) => item.outlook in BROKEN;
 
 // What is wrong with the cluster as a whole.
 const troubles = () => [...(seen.trouble ? [{ tone: "bad", title: "The cluster is not reachable", text: seen.trouble }] : []), ...sorted(seen.state.trouble)];

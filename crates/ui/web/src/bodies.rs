@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The bodies of the API's requests and responses. The OpenAPI description is generated from them.
+
+use crate::bench::Machine;
+use reports::records;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+macro_rules! bodies {
+    ($derives:tt $options:tt $($(#[$about:meta])* $name:ident { $($(#[$of:meta])* $field:ident: $type:ty),* $(,)? })*) => {$(
+        #[derive $derives]
+        #[serde $options]
+        $(#[$about])*
+        pub struct $name { $($(#[$of])* pub $field: $type),* }
+    )*};
+}
+
+// Requests. A handler names what is missing.
+bodies! {
+    (Deserialize, JsonSchema) ()
+    Credentials {
+        user: Option<String>, password: Option<String>, key: Option<String>, login: Option<String>, answer: Option<String>,
+    }
+    /// `deed` is an alias of `action`.
+    ChangeRequest {
+        action: Option<String>, deed: Option<String>, resource: Option<String>, node: Option<String>,
+        command: Option<String>, text: Option<String>, from: Option<String>, base: Option<String>,
+        revision: Option<String>, configuration: Option<String>,
+    }
+    Draft { text: String }
+    Switch { node: String, power: Option<bool>, cable: Option<bool> }
+}
+
+// Responses.
+bodies! {
+    (Serialize, JsonSchema) (rename_all = "kebab-case")
+    Refusal { error: String, #[serde(flatten)] question: Option<Question> }
+    Question { login: String, prompt: String, secret: bool, notes: Vec<String> }
+    Done { ok: bool }
+    LoggedIn { user: String }
+    Session { user: String, read_only: bool, denied: watch::Denials, bench: bool, version: &'static str }
+    Configuration { configuration: String, text: String }
+    Validation { errors: Vec<LocatedError> }
+    /// Lines and columns count from 1.
+    LocatedError { line: Option<usize>, column: Option<usize>, text: String }
+    Agents { agents: Vec<String> }
+    Agent {
+        name: String, summary: Option<String>, description: Option<String>, parameters: Vec<Parameter>,
+        actions: Vec<AgentAction>,
+    }
+    Parameter {
+        name: String, r#type: String, required: bool, advanced: bool, deprecated: bool, secret: bool,
+        default: Option<String>, values: Vec<String>, summary: Option<String>, description: Option<String>,
+    }
+    AgentAction { name: String, timeout: Option<String>, interval: Option<String>, role: Option<String> }
+    MetaAttributes { primitive: Vec<Parameter>, group: Vec<Parameter>, clone: Vec<Parameter>, bundle: Vec<Parameter> }
+    Preview {
+        command: String, configuration: String, took: BTreeMap<String, watch::Durations>, notes: Vec<String>,
+        #[schemars(schema_with = "plan_report")] report: crate::tool::Members,
+    }
+    Applied { command: String, ok: bool, code: Option<i32>, said: String }
+    Moments { moments: Vec<watch::SavedInput> }
+    Journal { lines: Vec<watch::Line> }
+    Machines { served_by: Option<String>, machines: Vec<Machine> }
+}
+
+// The parts of our commands' reports that the server acts on. It passes the rest on unread.
+bodies! {
+    (Default, Deserialize) (default)
+    Report {
+        status: Status, conflict: Vec<Conflict>, change: Notes, operation: Notes, plan: Option<serde::de::IgnoredAny>,
+        explanation: Explanation, drill: Drill,
+    }
+    Status { errors: Errors }
+    Errors { error: Vec<String> }
+    Conflict { text: String }
+    Notes { note: Vec<String> }
+    Explanation { changes: Search }
+    Search { change: Vec<Suggestion> }
+    Suggestion { command: Option<String> }
+    Drill { result: String, fault: Vec<Fault> }
+    Fault { kind: String, name: String, node: String, result: String }
+}
+
+impl Report {
+    /// The result is empty if the text is no report.
+    pub fn read(json: &str) -> Report {
+        serde_json::from_str(json).unwrap_or_default()
+    }
+}
+
+/// Returns the schema of a command's report, which has one of these records unless the command has failed.
+macro_rules! report {
+    ($($name:ident: $record:ident),*) => {
+        |generator: &mut schemars::SchemaGenerator| schemars::json_schema!({
+            "type": "object",
+            "required": ["api-version", "request", "status"],
+            "properties": {
+                "api-version": { "type": "string" },
+                "request": { "type": "string" },
+                "status": generator.subschema_for::<records::Status>(),
+                $((stringify!($name)): generator.subschema_for::<records::$record>()),*
+            },
+        })
+    };
+}
+pub(crate) use report;
+
+fn plan_report(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
+    report!(plan: Plan)(generator)
+}
