@@ -101,7 +101,8 @@ impl Dc {
             self.phase = Phase::PolicyEngine(Scheduling::WaitingForUpdates);
             return;
         };
-        let has_outdated = cx.view.peers.iter().any(Peer::is_outdated);
+        let has_outdated =
+            cx.view.peers.iter().any(|peer| peer.is_outdated() && !reasons.contains_key(peer.id()));
         self.replans_after_fencing =
             has_outdated && (reasons.is_empty() || cx.view.peers.iter().any(Peer::is_unobserved));
         if cx.view.peers.is_quorate() && reasons.is_empty() && !has_outdated {

@@ -90,10 +90,12 @@ impl Operations<'_> {
         // A fenced node may reboot into a frozen minority. The majority treats it as down, and would not fence it again (rule
         // T4).
         if operation == "start"
-            && !self.view.peers.was_ever_quorate()
+            && !(self.view.peers.is_quorate() || self.view.peers.is_witness())
             && self.view.options.freezes_without_quorum
         {
-            return Some("Not attempting start on a node that has not had quorum since it was started");
+            return Some(
+                "Not attempting start without quorum on a node that other partitions may count as down",
+            );
         }
         // A controller without an executor has not joined, so the request was meant for its predecessor.
         let is_able = self.executor.connected && (self.view.state.allows_operations() || operation == "stop");

@@ -456,7 +456,7 @@ impl Peer {
 
     /// Whether the local controller cannot vouch for the node.
     pub fn is_in_doubt(&self) -> bool {
-        self.is_unobserved() || self.is_outdated()
+        self.is_unobserved() || (self.out_of_sight && self.is_member())
     }
 
     /// Whether a controller of the node first appeared after this time.

@@ -5,7 +5,7 @@ use super::grace::Grace;
 use super::node_list::NodeList;
 use super::{Change, Event, JoinPhase, NodeId, Peer, Recorded, Situation, Verdict, verdict};
 use messages::core::{ClusterNode, Member, Membership, Presence};
-use model::{Instant, Now};
+use model::{Instant, Now, QuorumRecord};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use xml::Element;
@@ -160,7 +160,7 @@ impl Peers {
 
     /// Applies a membership, and returns the changes.
     pub fn update(&mut self, membership: &Membership, now: Now) -> Vec<Change> {
-        let was_quorate = self.is_quorate();
+        let (was_quorate, was_witness) = (self.is_quorate(), self.is_witness());
         let members: Vec<NodeId> =
             self.iter().filter(|peer| peer.is_member()).map(|peer| peer.id().clone()).collect();
         self.generation = membership.generation;
@@ -199,7 +199,7 @@ impl Peers {
             |member: &Member| self.by_id(&NodeId::from(&member.node)).is_some_and(Peer::is_active);
         self.has_daemon_majority = membership.has_daemon_majority(is_active);
         // While quorum lasts, no other partition starts anything.
-        if !(self.is_witness() || (was_quorate && self.is_quorate())) {
+        if !(was_witness || (was_quorate && self.is_quorate())) {
             for peer in self.iter_mut().filter(|peer| !peer.is_member() || !members.contains(peer.id())) {
                 peer.lose_sight();
                 if was_quorate {
@@ -207,13 +207,15 @@ impl Peers {
                 }
             }
         }
-        self.trust_majority();
+        if self.standing == Standing::Assumed {
+            self.assume_witness();
+        }
         changes
     }
 
     /// Whether other partitions fence the local node before they start anything (rule L6).
     pub fn is_witness(&self) -> bool {
-        self.standing == Standing::Witness
+        self.standing == Standing::Witness || (self.standing == Standing::Assumed && self.was_ever_quorate())
     }
 
     /// Notes that the local node is or was in a quorum that left no node to be fenced.
@@ -235,19 +237,18 @@ impl Peers {
 
     /// Lets a majority of controllers count as including a witness.
     pub fn assume_witness(&mut self) {
-        if self.standing == Standing::New {
+        if self.is_quorate() && self.has_daemon_majority {
+            self.become_witness();
+        } else if self.standing == Standing::New {
             self.standing = Standing::Assumed;
         }
-        self.trust_majority();
     }
 
-    fn trust_majority(&mut self) {
-        if self.standing != Standing::New && self.is_quorate() {
-            self.standing = Standing::Witness;
-            if self.has_daemon_majority {
-                self.become_witness();
-            }
-        }
+    /// Doubts the nodes that were active in this node's last quorum, unless this controller has seen them stop. A join may adopt a
+    /// status section that shows an earlier shutdown.
+    pub fn doubt_recorded(&mut self, record: &QuorumRecord) {
+        let is_listed = |peer: &Peer| matches!(peer.id(), NodeId::Cluster(id) if record.nodes.contains(id));
+        self.iter_mut().filter(|peer| is_listed(peer) && !peer.is_leaving()).for_each(Peer::lose_sight);
     }
 
     /// Returns the verdict on one of these nodes, given its status entry.

@@ -104,6 +104,9 @@ impl Follower<'_> {
         tuple.replace_attrs(cib);
         reply.metadata.write(&mut tuple);
         self.view.quorate_term = self.view.quorate_term.max(last_term(&reply.metadata));
+        if let Some(record) = &reply.metadata.quorum_record {
+            self.view.peers.doubt_recorded(record);
+        }
         let request = self
             .io
             .request("join_request", "dc", "crmd")

@@ -469,7 +469,6 @@ impl World {
         let joining = self.controllers(dc);
         self.controller(dc).peers.apply_where(|_| true, Event::JoinReset);
         self.controller(dc).peers.apply_where(Peer::is_active, Event::JoinAccepted);
-        joining.iter().for_each(|&node| self.compare_doubts(dc, node));
         let metadata = |&node: &usize| {
             let (term, listed) = self.nodes[node].record;
             let nodes = ALL.into_iter().filter(|&node| listed[node]).map(id).collect();
@@ -477,7 +476,14 @@ impl World {
             let is_partial = self.daemons(node).written.is_none();
             (NAMES[node].to_owned(), CibMetadata { quorum_record, is_partial, ..CibMetadata::default() })
         };
-        let by_node = joining.iter().map(metadata).collect();
+        let by_node: std::collections::BTreeMap<_, _> = joining.iter().map(metadata).collect();
+        for (&node, metadata) in joining.iter().zip(by_node.values()) {
+            metadata
+                .quorum_record
+                .iter()
+                .for_each(|record| self.controller(node).peers.doubt_recorded(record));
+        }
+        joining.iter().for_each(|&node| self.compare_doubts(dc, node));
         let source = *joining.iter().max_by_key(|&&node| (self.daemons(node).written, node == dc)).unwrap();
         let (Daemons { status, written, .. }, theirs) =
             (self.daemons(source).clone(), self.nodes[source].record);
