@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The types that pass between the controller's core and its shell.
 
-use super::{Checkup, Load};
+use super::Checkup;
 use messages::core::EffectId;
 use model::{CompatLevel, NodeCompat};
+use std::time::Duration;
 use xml::Element;
 
 /// The controller's settings, fixed at start.
@@ -92,6 +93,17 @@ pub enum Event {
         /// A retry would fail in the same way.
         is_permanent: bool,
     },
+}
+
+/// A measurement of the machine's load.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Load {
+    /// The number of processors.
+    pub cores: u32,
+    /// The one-minute load average, in hundredths; `None` if unknown.
+    pub average: Option<u32>,
+    /// The total processor time of the CIB manager. It is single-threaded, and can be saturated long before the machine is.
+    pub cib_time: Option<Duration>,
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 //! The time of the current input, and the queues of everything that handling it produces.
 
 use super::Effect;
-use super::state::Signal;
+use super::signal::Signal;
 use messages::controller::{Envelope, References};
 use messages::core::{Level, Output, Service};
 use model::{FeatureSet, Now};

@@ -3,7 +3,8 @@
 
 use super::dc::{Dc, Phase, Scheduling};
 use super::liveness::Peer;
-use super::state::{Signal, State, StateName};
+use super::signal::{Signal, StateName};
+use super::state::State;
 use super::timer::DC_REPLY_TIMEOUT;
 use super::{Context, Controld};
 use graph::walk::Next;

@@ -3,6 +3,8 @@
 //!
 //! A state machine (`state`, `machine`) with Pacemaker's states and inputs runs on a set of components (`context`).
 //!
+//! A component's state is in its `mod.rs`, and the handler that works on it in a file beside that, so imports form no circle.
+//!
 //! | module | role |
 //! |---|---|
 //! | [`liveness`] | whether a node may be running something |
@@ -28,11 +30,12 @@ mod node_id;
 mod options;
 mod remote;
 mod requests;
+mod signal;
 mod state;
 mod timer;
 mod view;
 
-pub use api::{Config, Effect, Event, RemoteEnd};
+pub use api::{Config, Effect, Event, Load, RemoteEnd};
 use context::Context;
 use election::Election;
 use executor::Site;
@@ -40,10 +43,11 @@ use io::{Internal, Io};
 use messages::core::{ClusterNode, Core, Input, Level, Output};
 use model::{ExitCode, Instant, MachineState, Now};
 use node::Shutdown;
-pub use node::{Checkup, Load, SbdTimeouts};
+pub use node::{Checkup, SbdTimeouts};
 use node_id::NodeId;
 use requests::Origin;
-use state::{Signal, State};
+use signal::Signal;
+use state::State;
 use std::sync::Arc;
 use view::View;
 

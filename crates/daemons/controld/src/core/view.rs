@@ -6,7 +6,7 @@ use super::daemons::ParkDue;
 use super::liveness::{Entry, Event, Expected, Fields, KnownOff, Peer, Peers};
 use super::options::Options;
 use super::remote::RemoteTable;
-use super::state::StateName;
+use super::signal::StateName;
 use super::{Io, NodeId};
 use messages::core::{ClusterNode, Level};
 use model::{CompatLevel, FeatureSet};

@@ -11,7 +11,8 @@ mod status;
 
 use super::Controld;
 use super::node::witness;
-use super::state::{Signal, State};
+use super::signal::Signal;
+use super::state::State;
 pub(super) use attrd::{AttrdQueue, Attribute, failcount_name, lastfailure_name};
 pub(super) use cib::{CibCalls, CibReply, Purpose};
 pub(super) use fencer::{FenceCall, Fencer, describe};

@@ -3,7 +3,7 @@
 
 use super::Dc;
 use crate::core::Io;
-use crate::core::state::Signal;
+use crate::core::signal::Signal;
 use graph::walk::Next;
 use messages::core::Level;
 use model::Score;

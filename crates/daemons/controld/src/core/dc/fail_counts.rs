@@ -4,7 +4,7 @@
 //! A transition that is planned without them is aborted by their arrival. If it fences a remote node, the next one puts the
 //! resources back on that node, and they wait for a connection that may never start.
 
-use super::results::in_path;
+use super::record::in_path;
 use crate::core::timer::FAIL_COUNT_TIMEOUT;
 use model::Instant;
 use std::collections::BTreeSet;

@@ -29,7 +29,7 @@ mod transitions;
 use super::context::{CibClient, NodeRecorder, Roster};
 use super::daemons::Purpose;
 use super::liveness::{Event, NodeId};
-use super::state::StateName;
+use super::signal::StateName;
 use super::timer::STARTUP_GRACE;
 use super::{Io, View};
 use backoff::Backoff;

@@ -5,7 +5,7 @@ use super::Dc;
 use crate::core::context::{Roster, StatusWriter};
 use crate::core::daemons::{Attribute, CibReply, Purpose};
 use crate::core::liveness::{Change, Event, Expected, Fields, JoinPhase, JoinReports, Peer, Takeover};
-use crate::core::state::Signal;
+use crate::core::signal::Signal;
 use crate::core::timer::PEER_PING_TIMEOUT;
 use crate::core::{Io, View};
 use messages::core::Level;

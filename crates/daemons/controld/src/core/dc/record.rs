@@ -99,6 +99,13 @@ pub(super) fn effective(rc: OcfCode) -> OcfCode {
     }
 }
 
+/// Returns the ID that an XPath gives for an element.
+pub(super) fn in_path(path: &str, element: &str) -> Option<String> {
+    let start = path.find(&format!("/{element}[@id='"))?;
+    let rest = path.get(start + element.len() + "/[@id='".len()..)?;
+    rest.split('\'').next().map(str::to_owned)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

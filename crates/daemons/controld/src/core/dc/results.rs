@@ -4,7 +4,7 @@
 //! A recordable result counts only when it appears in the DC's own CIB, because the next scheduler run reads it there (rule T2).
 
 use super::Dc;
-use super::record::{Record, effective};
+use super::record::{Record, effective, in_path};
 use crate::core::context::ResultRecorder;
 use crate::core::daemons::{Attribute, failcount_name, lastfailure_name};
 use crate::core::executor::is_lock_cleared;
@@ -373,13 +373,6 @@ impl Dc {
 enum Seen {
     Enough,
     More,
-}
-
-/// Returns the ID that an XPath gives for an element.
-pub(super) fn in_path(path: &str, element: &str) -> Option<String> {
-    let start = path.find(&format!("/{element}[@id='"))?;
-    let rest = path.get(start + element.len() + "/[@id='".len()..)?;
-    rest.split('\'').next().map(str::to_owned)
 }
 
 /// Describes a change for the log.

@@ -8,7 +8,7 @@ use crate::core::daemons::Purpose;
 use crate::core::executor::{is_recordable, status_update};
 use crate::core::liveness::Event;
 use crate::core::node::Throttle;
-use crate::core::state::Signal;
+use crate::core::signal::Signal;
 use crate::core::{Io, View};
 use graph::walk::{Ending, Limits, Next, Output, Walk};
 use graph::{Action, ActionKind, TransitionGraph};

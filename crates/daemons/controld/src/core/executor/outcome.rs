@@ -5,7 +5,7 @@ use super::{ActiveOp, Call, Deletion, Requested, Site, history, inspection, is_r
 use crate::core::context::Operations;
 use crate::core::daemons::Purpose;
 use crate::core::liveness::Fields;
-use crate::core::state::Signal;
+use crate::core::signal::Signal;
 use messages::controller::{Direction, Envelope};
 use messages::core::Level;
 use messages::execd::{self, Agent, Command, OpResult, ReplyBody, Request};

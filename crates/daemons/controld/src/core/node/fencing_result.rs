@@ -9,7 +9,7 @@ use crate::core::context::NodeRecorder;
 use crate::core::daemons::{Purpose, describe};
 use crate::core::dc::Dc;
 use crate::core::liveness::{Entry, Event, Expected, Fields, Join, JoinPhase, Peer, Since};
-use crate::core::state::Signal;
+use crate::core::signal::Signal;
 use messages::core::Level;
 use messages::fencer::{ActionResult, FenceNotice};
 use model::{ExitCode, Instant};

@@ -5,7 +5,7 @@
 //! it after a period of silence, and elect another DC if it does not answer. The new DC has it fenced.
 
 use crate::core::liveness::Event;
-use crate::core::state::Signal;
+use crate::core::signal::Signal;
 use crate::core::timer::{DC_HEARTBEAT_INTERVAL, DC_PING_TIMEOUT, STALL_THRESHOLD};
 use crate::core::{Io, View};
 use messages::core::Level;

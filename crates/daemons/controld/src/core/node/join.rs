@@ -6,7 +6,7 @@ use crate::core::NodeId;
 use crate::core::context::Follower;
 use crate::core::daemons::{CibReply, Purpose};
 use crate::core::liveness::{Event, Peer, last_term};
-use crate::core::state::Signal;
+use crate::core::signal::Signal;
 use crate::core::view::KnownDc;
 use messages::controller::Envelope;
 use messages::core::Level;

@@ -2,7 +2,8 @@
 //! Every controller's reaction to a new membership and to a change of quorum. The DC's part is in `dc::nodes`.
 
 use crate::core::liveness::{Change, Event, Fields};
-use crate::core::state::{Signal, State};
+use crate::core::signal::Signal;
+use crate::core::state::State;
 use crate::core::timer::HISTORY_SYNC_AFTER_JOIN;
 use crate::core::{Context, Controld, Io, View};
 use messages::core::{Level, Membership};

@@ -17,5 +17,4 @@ pub(super) use heartbeat::Heartbeat;
 pub(super) use shutdown::Shutdown;
 pub use sickness::{Checkup, SbdTimeouts};
 pub(super) use sickness::{Sickness, add_time};
-pub use throttle::Load;
 pub(super) use throttle::Throttle;

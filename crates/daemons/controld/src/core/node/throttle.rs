@@ -2,6 +2,7 @@
 //! Load throttling. Each controller announces its load and its job limit; the DC limits each node's jobs and the cluster's batch
 //! size accordingly. [`graph::walk`] holds the actions back, but never fencing.
 
+use crate::core::Load;
 use crate::core::liveness::Peers;
 use crate::core::timer::LOAD_INTERVAL;
 use crate::core::{Effect, Io, View};
@@ -11,17 +12,6 @@ use messages::core::{EffectId, Level, Output};
 use model::Instant;
 use std::collections::BTreeMap;
 use std::time::Duration;
-
-/// A measurement of the machine's load.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Load {
-    /// The number of processors.
-    pub cores: u32,
-    /// The one-minute load average, in hundredths; `None` if unknown.
-    pub average: Option<u32>,
-    /// The total processor time of the CIB manager. It is single-threaded, and can be saturated long before the machine is.
-    pub cib_time: Option<Duration>,
-}
 
 /// The throttle mode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

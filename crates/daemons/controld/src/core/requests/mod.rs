@@ -9,14 +9,14 @@ mod routing;
 use super::executor::quotable;
 use super::liveness::{Event, Expected, JoinPhase, Peer};
 use super::node::{Shutdown, witness};
-use super::state::{Signal, State};
+use super::signal::Signal;
+use super::state::State;
 use super::{Controld, NodeId};
-pub(super) use authorization::{Check, is_privileged};
+pub(super) use authorization::{Check, Origin, is_privileged};
 pub(super) use clients::Clients;
 use messages::controller::Envelope;
 use messages::core::Level;
 use model::Interval;
-pub(super) use routing::Origin;
 use routing::only_in_cib;
 use xml::Element;
 

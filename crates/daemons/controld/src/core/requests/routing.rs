@@ -3,24 +3,15 @@
 //!
 //! As in Pacemaker, a message for the DC is broadcast, and all others ignore it.
 
+use super::Origin;
 use crate::core::Controld;
 use crate::core::liveness::{Event, Peer};
-use crate::core::state::{Signal, State};
+use crate::core::signal::Signal;
+use crate::core::state::State;
 use messages::activity;
 use messages::controller::{Direction, Envelope};
 use messages::core::{ClusterNode, Level, Service};
 use xml::Element;
-
-/// The source of a message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::core) enum Origin {
-    /// A local client.
-    Client,
-    /// This controller itself.
-    Here,
-    /// A controller, through the cluster layer. It may be this one.
-    Cluster,
-}
 
 impl Controld {
     /// Handles a message from the cluster layer.

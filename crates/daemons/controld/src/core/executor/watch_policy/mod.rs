@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Keeps the local and remote executors informed of the resources that they may watch for events.
+//!
+//! Only executors that have announced the request receive it. The CIB is read only once there is such an executor.
+
+mod updates;
+
+use super::watch_config::WatchConfig;
+use messages::execd::WatchPolicy;
+use model::Instant;
+
+/// The source of all executors' policies.
+#[derive(Clone, Debug, Default)]
+pub(in crate::core) struct WatchPolicies {
+    /// `None` until the CIB has been read.
+    config: Option<WatchConfig>,
+    /// The call ID of the open query. One at a time is enough (rule T6).
+    query: Option<i32>,
+    /// The time of the next query that no change prompts.
+    deadline: Option<Instant>,
+}
+
+impl WatchPolicies {
+    pub fn next_timeout(&self) -> Option<Instant> {
+        self.deadline
+    }
+}
+
+/// An executor's support for the request.
+#[derive(Clone, Debug, Default)]
+pub(super) enum WatchSupport {
+    #[default]
+    Absent,
+    /// Announced, with the last policy sent.
+    Present(Option<WatchPolicy>),
+}

@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Reports a sick disk, exhausted memory, a wrong clock and unsafe SBD timeouts, in the log and as node attributes.
+//! No decision depends on them.
+
+mod reporter;
+
+use messages::controller::Envelope;
+use model::sbd::reset_within_s;
+use model::{Instant, Now, lenient};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use xml::Element;
+
+/// The payload of a `node-info` request that asks for the time, and the attribute of the reply.
+const TIME: &str = "systole_time";
+/// A slower reply says too little about the DC's clock.
+const ROUND_TRIP_MAX: Duration = Duration::from_secs(1);
+/// The least skew that is reported, and the least change of it: each new value aborts the transition.
+const SKEW_STEP_S: u64 = 5;
+/// The error from the round trip and from whole seconds.
+const SKEW_ERROR_S: u64 = 2;
+/// How long an OOM kill is reported: two of the 5-minute checks that monitoring systems make by default.
+const OOM_REPORT_MINUTES: u64 = 10;
+
+/// The condition of the machine.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Checkup {
+    pub disk_problem: Option<String>,
+    /// The kernel's count since the boot.
+    pub oom_kills: Option<u64>,
+    /// `None` without SBD, or if a value cannot be read.
+    pub sbd: Option<SbdTimeouts>,
+}
+
+/// The values in effect for [`reset_within_s`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SbdTimeouts {
+    pub watchdog_s: u32,
+    /// `None` without disks.
+    pub msgwait_s: Option<u32>,
+    pub uncertainty_s: u32,
+}
+
+impl SbdTimeouts {
+    /// `option` is `fencing-watchdog-timeout`.
+    fn problem(self, option: Option<&str>) -> Option<String> {
+        let SbdTimeouts { watchdog_s, msgwait_s, uncertainty_s } = self;
+        let (name, wait_s) = match msgwait_s {
+            Some(msgwait_s) => ("msgwait", msgwait_s.into()),
+            None => {
+                let configured_ms = u64::try_from(lenient::timeout_ms(option?)?);
+                (
+                    "stonith-watchdog-timeout",
+                    configured_ms.map_or(2 * u64::from(watchdog_s), |ms| ms.div_ceil(1000)),
+                )
+            }
+        };
+        let needed_s = reset_within_s(watchdog_s, uncertainty_s);
+        (wait_s < needed_s.into()).then(|| format!(
+            "{name} is {wait_s} s, but a reset can take {needed_s} s (watchdog: {watchdog_s} s, loss of quorum: {uncertainty_s} s)"))
+    }
+}
+
+#[derive(Debug, Default)]
+pub(in crate::core) struct Sickness {
+    /// By attribute name.
+    published: BTreeMap<&'static str, Option<String>>,
+    /// The reference and the time of the last request for the DC's clock.
+    asked: Option<(String, Instant)>,
+    /// The reported lead of the local clock.
+    lead_s: i64,
+    oom_kills: Option<u64>,
+    /// When that count was last seen to rise.
+    oom_killed_at: Option<Instant>,
+}
+
+impl Sickness {
+    /// Kills before the first checkup have no known age, and are not reported.
+    fn memory_problem(&mut self, oom_kills: Option<u64>, now: Instant) -> Option<String> {
+        if self.oom_kills.is_some() && oom_kills > self.oom_kills {
+            self.oom_killed_at = Some(now);
+        }
+        self.oom_kills = oom_kills.or(self.oom_kills);
+        (now.since(self.oom_killed_at?).as_secs() < OOM_REPORT_MINUTES * 60)
+            .then(|| format!("the OOM killer has ended a process in the last {OOM_REPORT_MINUTES} minutes"))
+    }
+}
+
+/// Adds this node's time to a reply, if the request asks for it.
+pub(in crate::core) fn add_time(request: &Envelope, reply: &mut Element, now: Now) {
+    if request.payload.as_ref().is_some_and(|payload| payload.name() == TIME) {
+        reply.set_attr(TIME, now.wall.secs);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_new_oom_kill_is_reported_and_only_for_a_while() {
+        let mut sickness = Sickness::default();
+        for (at_s, kills, is_reported) in [
+            (0, Some(3), false),
+            (30, None, false),
+            (60, Some(4), true),
+            (630, Some(4), true),
+            (660, Some(4), false),
+        ] {
+            let now = Instant::default() + Duration::from_secs(at_s);
+            assert_eq!(sickness.memory_problem(kills, now).is_some(), is_reported, "at {at_s} s");
+        }
+    }
+
+    #[test]
+    fn the_wait_must_cover_the_watchdog_and_the_loss_of_quorum() {
+        for (msgwait_s, option, is_safe) in [
+            (None, Some("18s"), false),
+            (None, Some("19s"), true),
+            (None, Some("-1"), false),
+            (None, None, true),
+            (Some(18), Some("60s"), false),
+            (Some(19), None, true),
+        ] {
+            let problem = SbdTimeouts { watchdog_s: 5, msgwait_s, uncertainty_s: 9 }.problem(option);
+            assert_eq!(problem.is_none(), is_safe, "{msgwait_s:?} {option:?}");
+        }
+    }
+}

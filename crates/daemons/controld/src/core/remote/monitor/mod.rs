@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Monitors and probes of a remote connection: each run pokes the remote executor and waits for its reply.
+
+mod runs;
+
+use super::op::Op;
+use model::Instant;
+
+#[derive(Clone, Debug)]
+pub(super) struct Monitor {
+    pub op: Op,
+    phase: Phase,
+    /// Only the first success is reported.
+    has_reported: bool,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Phase {
+    DueAt(Instant),
+    Poked { call: i32, deadline: Instant },
+}
+
+impl Monitor {
+    pub fn new(op: Op) -> Monitor {
+        Monitor { phase: Phase::DueAt(op.not_before), op, has_reported: false }
+    }
+
+    pub fn next_timeout(&self) -> Instant {
+        match self.phase {
+            Phase::DueAt(at) | Phase::Poked { deadline: at, .. } => at,
+        }
+    }
+}

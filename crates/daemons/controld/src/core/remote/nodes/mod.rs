@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The membership of remote nodes. They are not in the cluster layer, so the controller that hosts a connection broadcasts and
+//! records its changes.
+
+mod records;
+
+use node_state::{Entry, Since};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use xml::Element;
+
+#[derive(Clone, Debug)]
+struct Node {
+    name: Arc<str>,
+    membership: Membership,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Membership {
+    Lost,
+    /// `since`: when a connection was last started, in seconds since the epoch; `None` if the CIB had only a boolean.
+    Member {
+        since: Option<i64>,
+    },
+}
+
+impl Membership {
+    /// Reads `in_ccm` of a `<node_state>`, which is a time or a boolean.
+    fn of(state: &Element) -> Membership {
+        match Entry::read(state).member {
+            Some(Since::Yes) => Membership::Member { since: None },
+            Some(Since::At(since)) => Membership::Member { since: Some(since) },
+            _ => Membership::Lost,
+        }
+    }
+
+    fn is_member(self) -> bool {
+        self != Membership::Lost
+    }
+
+    fn since(self) -> Option<i64> {
+        match self {
+            Membership::Member { since } => since,
+            Membership::Lost => None,
+        }
+    }
+}
+
+/// A remote executor's reply to the controller's registration.
+#[derive(Clone, Debug)]
+pub(super) struct Registration {
+    /// `None` if the daemon does not report it, as Pacemaker 2.1.5 does not.
+    uptime_s: Option<i64>,
+    /// Its `PCMK_node_start_state`.
+    start_state: Option<String>,
+}
+
+impl Registration {
+    pub fn of(reply: &Element) -> Registration {
+        let uptime_s = reply.attr("uptime").and_then(|text| text.parse().ok());
+        Registration { uptime_s, start_state: reply.attr("node_start_state").map(str::to_owned) }
+    }
+}
+
+/// Reads `node_in_maintenance` of a `<node_state>`, or of a node in the scheduler's `maintenance_nodes` action.
+pub(super) fn is_in_maintenance(node: &Element) -> bool {
+    node.attr("node_in_maintenance").and_then(model::parse_bool) == Some(true)
+}
+
+/// All known remote nodes, by lowercase name.
+#[derive(Clone, Debug, Default)]
+pub(in crate::core) struct RemoteTable(BTreeMap<String, Node>);
+
+impl RemoteTable {
+    /// Returns a remote node's name as configured; `None` for any other node.
+    pub fn name_of(&self, name: &str) -> Option<Arc<str>> {
+        self.0.get(&name.to_ascii_lowercase()).map(|node| Arc::clone(&node.name))
+    }
+
+    /// Returns the name, and whether the node is a member.
+    pub fn find(&self, name: &str) -> Option<(Arc<str>, bool)> {
+        self.0
+            .get(&name.to_ascii_lowercase())
+            .map(|node| (Arc::clone(&node.name), node.membership.is_member()))
+    }
+
+    pub fn is_known(&self, name: &str) -> bool {
+        self.0.contains_key(&name.to_ascii_lowercase())
+    }
+
+    /// Adds the remote nodes in `<status>` that are not known yet.
+    pub fn read_status(&mut self, status: &Element) {
+        let is_remote = |state: &&Element| node_state::is_remote(state);
+        for state in status.elements_named("node_state").filter(is_remote) {
+            let Some(name) = state.attr("uname").or(state.id()) else { continue };
+            let node = Node { name: Arc::from(name), membership: Membership::of(state) };
+            self.0.entry(name.to_ascii_lowercase()).or_insert(node);
+        }
+    }
+
+    /// Forgets a removed node, so that its name can be given to a cluster node.
+    pub fn forget(&mut self, name: &str) {
+        self.0.remove(&name.to_ascii_lowercase());
+    }
+
+    /// Returns a remote node's `<node_state>`; `None` for any other node.
+    pub fn node_state(
+        &self,
+        name: &str,
+        with_membership: bool,
+        as_timestamps: bool,
+        origin: &str,
+    ) -> Option<Element> {
+        let node = self.0.get(&name.to_ascii_lowercase())?;
+        let mut state = Element::new("node_state")
+            .with_attr("remote_node", true)
+            .with_attr("id", &*node.name)
+            .with_attr("uname", &*node.name);
+        if with_membership {
+            if as_timestamps {
+                let unknown = i64::from(node.membership.is_member());
+                state.set_attr("in_ccm", node.membership.since().unwrap_or(unknown));
+            } else {
+                state.set_attr("in_ccm", node.membership.is_member());
+            }
+        }
+        state.set_attr("crm-debug-origin", origin);
+        Some(state)
+    }
+
+    /// Sets a node's membership, and returns whether it has joined or left by that.
+    fn update(&mut self, name: &str, membership: Membership) -> bool {
+        let node = self.0.entry(name.to_ascii_lowercase());
+        let node = node.or_insert_with(|| Node { name: Arc::from(name), membership: Membership::Lost });
+        std::mem::replace(&mut node.membership, membership).is_member() != membership.is_member()
+    }
+
+    /// When a node's connection was last started. The CIB's `state` serves a controller that has started since.
+    fn member_since(&self, name: &str, state: Option<&Element>) -> Option<i64> {
+        let known = self.0.get(&name.to_ascii_lowercase()).and_then(|node| node.membership.since());
+        known.max(state.and_then(|state| Membership::of(state).since()))
+    }
+}
