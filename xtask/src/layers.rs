@@ -16,7 +16,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("merge", "xml model"),
     ("cib", "model xml rules merge"),
     ("graph", "model xml"),
-    ("messages", "model xml"),
+    ("messages", "model xml node-state"),
     ("scheduler", "model xml rules graph shell-quoting node-state"),
     ("election", "model messages"),
     ("history", "model xml merge messages node-state"),
@@ -62,7 +62,8 @@ const ALLOWED: &[(&str, &str)] = &[
     ),
     (
         "operations",
-        "model xml cib merge messages scheduler advice diagnostics cib-client output status reports",
+        "model xml cib merge messages scheduler advice diagnostics cib-client output status reports \
+         node-state",
     ),
     (
         "tools",

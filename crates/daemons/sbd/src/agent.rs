@@ -6,8 +6,8 @@
 
 use crate::core::disk::MessageType;
 use compat::sbd_disks;
-use model::ExitCode;
 use model::sbd::disks;
+use model::{ExitCode, NodeName};
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io::{Read as _, Write as _};
@@ -78,8 +78,7 @@ impl Agent {
             "status" => {
                 let node = self.node()?;
                 let slots = self.slots()?;
-                let own: Vec<&Slot> =
-                    slots.iter().filter(|(name, _)| name.eq_ignore_ascii_case(node)).collect();
+                let own: Vec<&Slot> = slots.iter().filter(|(name, _)| NodeName::same(name, node)).collect();
                 if own.is_empty() {
                     return Err(format!("{node} has no slot: SBD has not run on that node yet"));
                 }

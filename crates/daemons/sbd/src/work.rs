@@ -5,6 +5,7 @@ use crate::core::disk::{self, Header, MessageType, SLOTS, slot_sector};
 use crate::core::settings::Settings;
 use crate::device::{Disk, DiskError};
 use crate::workers::Progress;
+use model::NodeName;
 use std::path::Path;
 use std::time::Duration;
 
@@ -114,7 +115,7 @@ fn find(
 ) -> Result<Option<u8>, DiskError> {
     for slot in 0..header.slots {
         progress.beat();
-        if disk.slot(slot)?.is_some_and(|known| known.eq_ignore_ascii_case(name)) {
+        if disk.slot(slot)?.is_some_and(|known| NodeName::same(&known, name)) {
             return Ok(Some(slot));
         }
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The node attributes in which well-known agents publish a measurement, for location rules to test.
 
-use crate::failure::base_name;
+use model::status::base_name;
 use scheduler::{Cluster, NodeId, ResourceId};
 
 /// An attribute that an agent sets while it runs, and deletes or resets when it stops.

@@ -2,6 +2,7 @@
 //! Small CIB edits for what-if scheduling. Each returns a copy that shares unchanged subtrees with the original, or
 //! `None` if the element to edit is missing.
 
+use model::status::base_name;
 use std::cell::LazyCell;
 use xml::{Element, Node};
 
@@ -167,7 +168,7 @@ pub(crate) fn with_node_up(cib: &Element, node_id: &str) -> Option<Element> {
     let name =
         cib.descend(&["configuration", "nodes"])?.child_with_id("node", node_id)?.attr("uname")?.to_owned();
     let status = cib.child_mut("status")?;
-    if status.child_with_id("node_state", node_id).is_none() {
+    if status.child_with_id(node_state::TAG, node_id).is_none() {
         status.push(node_state::new(node_id).with_attr("uname", name));
     }
     let state = status.elements_mut().find(|state| state.id() == Some(node_id))?;
@@ -201,7 +202,7 @@ fn node_state_mut<'a>(cib: &'a mut Element, node: &str) -> Option<&'a mut Elemen
 /// Erases a resource's fail counts and history on a node, like `crm_resource --cleanup`.
 pub(crate) fn without_failures(cib: &Element, resource: &str, node: &str) -> Option<Element> {
     let mut cib = cib.clone();
-    let base = resource.split(':').next().unwrap_or(resource);
+    let base = base_name(resource);
     let is_ours = |name: &str| {
         let rest = ["fail-count-", "last-failure-"].iter().find_map(|prefix| name.strip_prefix(prefix));
         let owner = rest.map(|rest| rest.split('#').next().unwrap_or(rest));

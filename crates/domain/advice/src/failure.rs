@@ -2,6 +2,7 @@
 //! Describes failed operations with the agent's exit reason, and recognizes an agent that is not installed.
 
 use crate::health::primitives;
+use model::status::base_name;
 use model::{ExecStatus, OcfCode};
 use scheduler::{Agent, Cluster, FailedOperation, ResourceId};
 use shell_quoting::quote;
@@ -15,11 +16,6 @@ const TEXT_CHARS_MAX: usize = 400;
 pub fn one_line(text: &str) -> String {
     let printable = text.trim().chars().map(|c| if c.is_control() { ' ' } else { c });
     printable.take(TEXT_CHARS_MAX).chain(text.chars().nth(TEXT_CHARS_MAX).map(|_| '…')).collect()
-}
-
-/// Returns an ID without its instance number.
-pub(crate) fn base_name(id: &str) -> &str {
-    id.split_once(':').map_or(id, |(name, _)| name)
 }
 
 fn number(operation: &Element, name: &str) -> Option<i32> {

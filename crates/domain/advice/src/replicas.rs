@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Whether the instances of a promotable clone or bundle could take over, by their agent's node attributes.
 
-use crate::failure::{base_name, one_line};
+use crate::failure::one_line;
 use crate::health::primitives;
+use model::status::base_name;
 use model::{Role, Score};
 use scheduler::{Cluster, NodeId, ResourceId};
 use std::collections::BTreeMap;

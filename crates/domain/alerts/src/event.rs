@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Alert events, and the `CRM_alert_*` variables that describe them.
 
-use crate::LocalTime;
 use crate::configured::Recipient;
-use crate::timestamp;
+use crate::{LocalTime, timestamp};
 use messages::execd::{OpResult, Parameters};
 use messages::fencer::FenceNotice;
 use model::{CompatLevel, ExecStatus, OcfCode, WallTime};
@@ -147,24 +146,7 @@ fn description(notice: &FenceNotice) -> String {
 
 /// The description of an agent's exit code, which differs between Pacemaker 2 and 3.
 fn code_text(rc: OcfCode, compat: CompatLevel) -> &'static str {
-    if !compat.has_legacy_alert_variables() {
-        return rc.as_str();
-    }
-    match rc {
-        OcfCode::OK => "ok",
-        OcfCode::UNKNOWN_ERROR => "error",
-        OcfCode::INVALID_PARAM => "invalid parameter",
-        OcfCode::UNIMPLEMENT_FEATURE => "unimplemented feature",
-        OcfCode::INSUFFICIENT_PRIV => "insufficient privileges",
-        OcfCode::NOT_INSTALLED => "not installed",
-        OcfCode::NOT_CONFIGURED => "not configured",
-        OcfCode::NOT_RUNNING => "not running",
-        OcfCode::RUNNING_PROMOTED => "promoted",
-        OcfCode::FAILED_PROMOTED => "promoted (failed)",
-        OcfCode::DEGRADED => "OCF_DEGRADED",
-        OcfCode::DEGRADED_PROMOTED => "promoted (degraded)",
-        _ => "unknown",
-    }
+    if compat.has_legacy_alert_variables() { rc.legacy_str() } else { rc.as_str() }
 }
 
 fn status_text(status: ExecStatus, compat: CompatLevel) -> &'static str {

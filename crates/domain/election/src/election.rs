@@ -6,7 +6,7 @@ use crate::storm::StormDetector;
 use crate::{ElectionState, Output, Vote, VoteKind};
 use messages::controller::{Envelope, References};
 use messages::core::{ClusterNode, Level};
-use model::{FeatureSet, Flaw, Instant, Now, flaw};
+use model::{FeatureSet, Flaw, Instant, NodeName, Now, flaw};
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::hash::{Hash, Hasher};
@@ -35,7 +35,7 @@ enum State {
     Won,
     Lost {
         /// The key of the peer whose vote was conceded to last, unless that loss is final (rule E3).
-        rival: Option<String>,
+        rival: Option<NodeName>,
     },
 }
 
@@ -47,7 +47,7 @@ struct Round {
     /// otherwise prolong the wait for an unresponsive peer for ever.
     deadline: Instant,
     /// Keys of the peers that have conceded, and of the local node once its own vote has been delivered.
-    supporters: BTreeSet<String>,
+    supporters: BTreeSet<NodeName>,
     /// The local vote has not been delivered yet, so all nodes receive it after the message that is being handled.
     is_vote_in_flight: bool,
 }
@@ -79,12 +79,12 @@ pub struct Election {
     timeout: Duration,
     is_ineligible: bool,
     /// Keys of the active peers, including the local node if it is one.
-    members: BTreeSet<String>,
+    members: BTreeSet<NodeName>,
     /// The number of the local node's latest round.
     round: u64,
     state: State,
     /// The time since which each member has owed an answer, across elections.
-    unanswered_since: BTreeMap<String, Instant>,
+    unanswered_since: BTreeMap<NodeName, Instant>,
     last_loss: Option<Instant>,
     age: CachedAge,
     storm: StormDetector,
@@ -125,11 +125,6 @@ impl Hash for Election {
         )
             .hash(hasher);
     }
-}
-
-/// Node names are compared without regard to case.
-fn key(name: &str) -> String {
-    name.to_ascii_lowercase()
 }
 
 impl Election {
@@ -182,7 +177,7 @@ impl Election {
 
     /// Sets the active peers, including the local node if it is one. A candidate wins if all of them have conceded.
     pub fn set_members<'a>(&mut self, members: impl IntoIterator<Item = &'a ClusterNode>) {
-        self.members = members.into_iter().map(|node| key(&node.name)).collect();
+        self.members = members.into_iter().map(|node| node.name.clone()).collect();
         self.unanswered_since.retain(|name, _| self.members.contains(name));
         if let State::InProgress(round) = &mut self.state {
             round.supporters.retain(|name| self.members.contains(name));
@@ -192,9 +187,9 @@ impl Election {
 
     /// Forgets a peer's answer, or the lack of one, because its process has exited or been replaced.
     pub fn forget_vote(&mut self, name: &str) {
-        self.unanswered_since.remove(&key(name));
+        self.unanswered_since.remove(&NodeName::from(name));
         if let State::InProgress(round) = &mut self.state {
-            round.supporters.remove(&key(name));
+            round.supporters.remove(&NodeName::from(name));
         }
     }
 
@@ -288,7 +283,7 @@ impl Election {
             return Err(format!("election: state {:?} without a vote", self.state()));
         }
         let State::InProgress(round) = &self.state else { return Ok(()) };
-        if round.is_vote_in_flight && round.supporters.contains(&key(&self.local.name)) {
+        if round.is_vote_in_flight && round.supporters.contains(&self.local.name) {
             return Err("election: the local vote is counted before its delivery".into());
         }
         if let Some(name) = round.supporters.difference(&self.members).next() {
@@ -304,7 +299,7 @@ impl Election {
     }
 
     fn on_vote(&mut self, now: Now, from: &str, vote: &Vote, can_win: bool) {
-        self.unanswered_since.remove(&key(from));
+        self.unanswered_since.remove(&NodeName::from(from));
         let is_own_round = vote.owner == self.local.id.to_string();
         if !can_win && vote.kind == VoteKind::NoVote {
             // Conceding to a no-vote would make two such nodes answer each other for ever.
@@ -363,12 +358,12 @@ impl Election {
         match &mut self.state {
             State::InProgress(round) => {
                 round.is_vote_in_flight &= vote.kind != VoteKind::Vote;
-                round.supporters.insert(key(from));
+                round.supporters.insert(NodeName::from(from));
                 self.log_processed(vote, from, "Recorded");
                 self.win_if_unanimous();
             }
             // The peer sent this after the vote that we conceded to, so it is no longer a candidate (rule E3).
-            State::Lost { rival: Some(rival) } if *rival == key(from) && !flaw::has(Flaw::MutualLoss) => {
+            State::Lost { rival: Some(rival) } if *rival == from && !flaw::has(Flaw::MutualLoss) => {
                 self.log(
                     Level::Info,
                     format!("Voting again because {from} and the local node conceded to each other"),
@@ -385,7 +380,7 @@ impl Election {
             return (self.feature_set < vote.version, Criterion::Version);
         }
         match self.age.get(now).cmp(&vote.age.unwrap_or_default()) {
-            Ordering::Equal => (key(&self.local.name) <= key(from), Criterion::HostName),
+            Ordering::Equal => (self.local.name.cmp(&from.into()).is_le(), Criterion::HostName),
             order => (order == Ordering::Greater, Criterion::Uptime),
         }
     }
@@ -446,7 +441,7 @@ impl Election {
 
     fn concede_revocably(&mut self, now: Now, vote: &Vote, from: &str, criterion: Criterion) {
         self.concede(now, vote, from, criterion.name());
-        self.state = State::Lost { rival: Some(key(from)) };
+        self.state = State::Lost { rival: Some(NodeName::from(from)) };
     }
 
     fn request(&mut self, now: Now, kind: VoteKind) -> Envelope {
@@ -455,11 +450,11 @@ impl Election {
     }
 
     fn is_local(&self, name: &str) -> bool {
-        name.eq_ignore_ascii_case(&self.local.name)
+        NodeName::same(name, &self.local.name)
     }
 
     fn is_member(&self, name: &str) -> bool {
-        self.members.contains(&key(name))
+        self.members.contains(&NodeName::from(name))
     }
 
     fn log_result(&mut self, result: &str, vote: &Vote, from: &str, reason: &str) {

@@ -4,6 +4,7 @@
 //! All devices of a level must succeed; otherwise the fencer tries the next level.
 
 use messages::fencer::{Level, LevelTarget};
+use model::NodeName;
 use rules::{Pattern, PatternError};
 use std::collections::BTreeMap;
 use xml::Element;
@@ -100,7 +101,7 @@ impl Topology {
     pub fn levels_for(&self, node: &str) -> Option<&Levels> {
         // Names are sorted before patterns, and those before attributes.
         let found = self.targets.iter().find(|(target, entry)| match target {
-            LevelTarget::Name(name) => name.eq_ignore_ascii_case(node),
+            LevelTarget::Name(name) => NodeName::same(name, node),
             LevelTarget::Pattern(_) => entry.pattern.as_ref().is_some_and(|pattern| pattern.is_match(node)),
             LevelTarget::Attribute { name, value } => self.has_attribute(node, name, value),
         });
@@ -108,7 +109,7 @@ impl Topology {
     }
 
     fn has_attribute(&self, node: &str, name: &str, value: &str) -> bool {
-        let own = self.attributes.iter().find(|(known, _)| known.eq_ignore_ascii_case(node));
+        let own = self.attributes.iter().find(|(known, _)| NodeName::same(known, node));
         own.and_then(|(_, own)| own.get(name)).is_some_and(|own| own == value)
     }
 

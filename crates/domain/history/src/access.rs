@@ -5,7 +5,8 @@
 //! the whole CIB and is denied nothing.
 
 use crate::line::{self, Line};
-use crate::{Change, Fact, Fencing, Loss, base_id};
+use crate::{Change, Fact, Fencing, Loss};
+use model::status::base_name;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use xml::Element;
@@ -41,10 +42,10 @@ impl<'a> Access<'a> {
             _ => None,
         };
         if let Some((id, is_readable)) = element.id().zip(is_readable) {
-            *self.resources.entry(base_id(id)).or_insert(true) &= is_readable;
+            *self.resources.entry(base_name(id)).or_insert(true) &= is_readable;
             return;
         }
-        if let Some(name) = element.attr("uname").filter(|_| element.name() == "node_state") {
+        if let Some(name) = element.attr("uname").filter(|_| element.name() == node_state::TAG) {
             self.nodes.insert(name, (element, seen));
         }
         for child in element.elements() {
@@ -77,7 +78,7 @@ impl<'a> Access<'a> {
             Fact::Attribute(attribute) => self.shows_part(attribute.node, "transient_attributes"),
             Fact::Fencing(fencing) => {
                 // A reason names a resource as its first word: "db failed there".
-                let subject = base_id(fencing.reason.split(' ').next().unwrap_or_default());
+                let subject = base_name(fencing.reason.split(' ').next().unwrap_or_default());
                 let names_resource =
                     self.resources.contains_key(subject) || fencing.reason.ends_with(" there");
                 let reason =
@@ -96,7 +97,7 @@ impl<'a> Access<'a> {
     }
 
     fn shows_resource(&self, id: &str) -> bool {
-        self.resources.get(base_id(id)) == Some(&true)
+        self.resources.get(base_name(id)) == Some(&true)
     }
 
     fn shows_history(&self, node: &str, resource: &str) -> bool {

@@ -256,8 +256,3 @@ pub enum ChangeKind {
     /// A difference that came to the node `origin` with a peer's CIB.
     Sync,
 }
-
-/// Returns a resource's ID without the instance number of a clone.
-pub fn base_id(resource: &str) -> &str {
-    resource.split_once(':').map_or(resource, |(base, _)| base)
-}

@@ -20,5 +20,5 @@ pub mod timeline;
 
 pub use fact::{
     Active, Attribute, Change, ChangeKind, Fact, Fencing, FencingStage, Intent, Loss, NodeChange, Operation,
-    Resource, base_id,
+    Resource,
 };

@@ -5,7 +5,7 @@
 //! those common to all daemons (IPC, cluster messages, logging, exit); each core adds its own `Event` and `Effect`
 //! types for the rest, such as running an agent.
 
-use model::{ExitCode, Instant, MachineState, Now};
+use model::{ExitCode, Instant, MachineState, NodeName, Now};
 use std::fmt;
 use std::sync::Arc;
 use xml::Element;
@@ -166,7 +166,7 @@ pub struct ClusterNode {
     /// The cluster-layer node ID. In decimal, this is also the node's ID in the CIB.
     pub id: u32,
     /// The node name, to be compared case-insensitively.
-    pub name: Arc<str>,
+    pub name: NodeName,
 }
 
 /// A node's membership state in the cluster layer.

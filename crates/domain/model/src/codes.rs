@@ -52,6 +52,25 @@ impl OcfCode {
     pub const fn as_str(self) -> &'static str {
         ExitCode(self.0).as_str()
     }
+
+    /// The description before Pacemaker 3.
+    pub const fn legacy_str(self) -> &'static str {
+        match self {
+            OcfCode::OK => "ok",
+            OcfCode::UNKNOWN_ERROR => "error",
+            OcfCode::INVALID_PARAM => "invalid parameter",
+            OcfCode::UNIMPLEMENT_FEATURE => "unimplemented feature",
+            OcfCode::INSUFFICIENT_PRIV => "insufficient privileges",
+            OcfCode::NOT_INSTALLED => "not installed",
+            OcfCode::NOT_CONFIGURED => "not configured",
+            OcfCode::NOT_RUNNING => "not running",
+            OcfCode::RUNNING_PROMOTED => "promoted",
+            OcfCode::FAILED_PROMOTED => "promoted (failed)",
+            OcfCode::DEGRADED => "OCF_DEGRADED",
+            OcfCode::DEGRADED_PROMOTED => "promoted (degraded)",
+            _ => "unknown",
+        }
+    }
 }
 
 impl fmt::Display for OcfCode {

@@ -55,6 +55,25 @@ impl Interval {
         text
     }
 
+    /// Like [`Interval::readable`], but without the digits that mean little in a measured time: `2.5s`, `3m10s`.
+    pub fn approximate(self) -> String {
+        match self.0 {
+            1000..60_000 => format!("{}s", (self.0 / 100) as f64 / 10.0),
+            ms @ 60_000.. => Interval::from_secs(ms / 1000).readable(),
+            _ => self.readable(),
+        }
+    }
+
+    /// Formats the interval in one unit, as it would be configured: `90 s`, `1500 ms`.
+    pub fn in_one_unit(self) -> String {
+        if self.0.is_multiple_of(1000) { self.in_seconds(0) } else { format!("{} ms", self.0) }
+    }
+
+    /// Formats the interval for comparison with others: `0.25 s`.
+    pub fn in_seconds(self, decimals: usize) -> String {
+        format!("{:.decimals$} s", self.0 as f64 / 1000.0)
+    }
+
     pub const fn is_zero(self) -> bool {
         self.0 == 0
     }

@@ -27,6 +27,7 @@ mod level;
 pub mod limits;
 mod machine_state;
 mod node_compat;
+mod node_name;
 mod op;
 pub mod options;
 pub mod printable;
@@ -50,6 +51,7 @@ pub use interval::{Interval, ParseIntervalError};
 pub use level::Level;
 pub use machine_state::MachineState;
 pub use node_compat::NodeCompat;
+pub use node_name::NodeName;
 pub use op::{OpKey, ParseKeyError, TransitionKey, TransitionMagic, is_meta};
 pub use quorum_record::QuorumRecord;
 pub use role::{ParseRoleError, Role};
@@ -74,4 +76,9 @@ pub fn parse_bool(text: &str) -> Option<bool> {
     } else {
         None
     }
+}
+
+/// Whether a user is exempt from ACLs.
+pub fn is_privileged(user: &str) -> bool {
+    matches!(user, "root" | "hacluster")
 }

@@ -40,6 +40,14 @@ pub fn may_run_after(action: &str, interval: Interval, rc: OcfCode) -> bool {
     !(has_ended || never_began || rc == OcfCode::NOT_RUNNING)
 }
 
+/// Returns a resource's ID without the number of a clone's instance.
+pub fn base_name(id: &str) -> &str {
+    match id.rsplit_once(':') {
+        Some((base, digits)) if !base.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit()) => base,
+        _ => id,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -130,6 +130,13 @@ pub struct Entry {
 }
 
 impl Entry {
+    pub const ATTRIBUTES: [&str; 4] = ["in_ccm", "crmd", "join", "expected"];
+
+    /// Whether a state has times in place of booleans; `None` if it does not show.
+    pub fn has_timestamps(state: &Element) -> Option<bool> {
+        Some(state.attr("crmd")?.bytes().all(|byte| byte.is_ascii_digit()))
+    }
+
     /// A node that has joined.
     pub const ONLINE: Entry = Entry {
         member: Some(Since::Yes),

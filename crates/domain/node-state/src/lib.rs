@@ -4,11 +4,13 @@
 //! This is not part of the crate `cib`, so that the scheduler and the controller do not depend on its store and schemas.
 
 mod entry;
+pub mod history;
 
 pub use entry::{Entry, Expected, Fields, Join, Since};
 use xml::Element;
 
-const TAG: &str = "node_state";
+/// The name of the element, for paths and patches.
+pub const TAG: &str = "node_state";
 
 /// Creates a state that has only an ID.
 pub fn new(node_id: impl ToString) -> Element {
@@ -17,7 +19,17 @@ pub fn new(node_id: impl ToString) -> Element {
 
 /// Iterates over the states of a CIB, which may lack the status section.
 pub fn all(cib: &Element) -> impl Iterator<Item = &Element> {
-    cib.child("status").into_iter().flat_map(|status| status.elements_named(TAG))
+    cib.child("status").into_iter().flat_map(in_status)
+}
+
+/// Iterates over the states of a status section.
+pub fn in_status(status: &Element) -> impl Iterator<Item = &Element> {
+    status.elements_named(TAG)
+}
+
+/// Whether a `<node>` or a state is that of the named node.
+pub fn is_named(element: &Element, name: &str) -> bool {
+    element.attr("uname").is_some_and(|uname| model::NodeName::same(uname, name))
 }
 
 /// Looks a node up by its ID.
@@ -32,7 +44,7 @@ pub fn find_mut<'c>(cib: &'c mut Element, node_id: &str) -> Option<&'c mut Eleme
 
 /// Looks a node up by its name, ignoring case.
 pub fn named<'c>(cib: &'c Element, name: &str) -> Option<&'c Element> {
-    all(cib).find(|state| state.attr("uname").is_some_and(|uname| uname.eq_ignore_ascii_case(name)))
+    all(cib).find(|state| is_named(state, name))
 }
 
 /// Whether the state is that of a remote or guest node.

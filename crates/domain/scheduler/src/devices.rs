@@ -5,9 +5,9 @@
 //! power off the wrong machine. Only the relevant part of the configuration is unpacked, and nothing is assigned.
 
 use crate::handler::handler;
-use crate::plan::{ConfigCache, Placement, Plan, Report, Status};
+use crate::plan::Plan;
 use crate::stage::scores::NodeScorer;
-use crate::{Cluster, NodeId, Parameters, ResourceId, Variant};
+use crate::{NodeId, Parameters, ResourceId, Variant};
 use model::options::{cluster as option, fencing, meta};
 use model::{Role, Score, WallTime};
 use std::collections::BTreeSet;
@@ -65,7 +65,7 @@ pub fn fence_devices(cib: &Element, now: WallTime, node: &str) -> FenceDevices {
     }
     found.watchdog_timeout = cluster.watchdog_timeout().map(str::to_owned);
     found.acls_are_enabled = option::ENABLE_ACL.get(&cluster.options);
-    found.attributes = cluster.nodes.iter().map(|n| (n.name.clone(), n.attributes.clone())).collect();
+    found.attributes = cluster.nodes.iter().map(|n| (n.name.clone().into(), n.attributes.clone())).collect();
     let has_date_spec = |section: &str| {
         let section = cluster.section(section);
         section.is_some_and(|section| section.descendants().any(|element| element.name() == "date_spec"))
@@ -94,13 +94,7 @@ pub fn static_targets<'a>(parameter: impl Fn(&str) -> Option<&'a str>) -> Option
 }
 
 handler! {
-    struct DeviceCollector {
-        cluster: &'a Cluster,
-        status: &'a Status,
-        placement: &'a Placement,
-        cache: &'a mut ConfigCache,
-        report: &'a mut Report,
-    }
+    struct DeviceCollector { cluster: &, status: &, placement: &, cache: &mut, report: &mut }
     uses resolver
 }
 
@@ -193,7 +187,7 @@ fn excerpt(configuration: &Element, node: &str) -> Element {
         excerpt.push(copy);
     }
     let nodes = excerpt.child_or_insert("nodes");
-    let is_it = |known: &Element| known.attr("uname").is_some_and(|name| name.eq_ignore_ascii_case(node));
+    let is_it = |known: &Element| node_state::is_named(known, node);
     if !nodes.elements().any(is_it) {
         nodes.push(Element::new("node").with_attr("id", node).with_attr("uname", node));
     }

@@ -6,24 +6,30 @@
 macro_rules! handler {
     (
         $(#[$doc:meta])*
-        struct $name:ident { $($part:ident: $borrow:ty,)+ }
+        struct $name:ident { $($part:ident: &$($access:ident)?),+ }
         $(owns { $($(#[$field_doc:meta])* $field:ident: $type:ty = $initial:expr,)+ })?
         $(uses $($method:ident),+)?
     ) => {
         $(#[$doc])*
         pub(crate) struct $name<'a> {
-            $($part: $borrow,)+
+            $($part: &'a $($access)? handler!(@type $part),)+
             $($($(#[$field_doc])* $field: $type,)+)?
         }
 
         impl<'a> $name<'a> {
-            pub(crate) fn new($($part: $borrow),+) -> Self {
+            pub(crate) fn new($($part: &'a $($access)? handler!(@type $part)),+) -> Self {
                 Self { $($part,)+ $($($field: $initial,)+)? }
             }
 
             $($(handler!(@$method);)+)?
         }
     };
+    (@type cluster) => { crate::Cluster };
+    (@type status) => { crate::plan::Status };
+    (@type placement) => { crate::plan::Placement };
+    (@type actions) => { crate::plan::ActionGraph };
+    (@type cache) => { crate::plan::ConfigCache };
+    (@type report) => { crate::plan::Report };
     (@resolver) => {
         handler!(@lend resolver, crate::resolve::Resolver<'_>, cluster status placement cache report);
     };

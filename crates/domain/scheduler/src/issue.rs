@@ -33,6 +33,7 @@ pub enum About {
 pub struct ConfigIssue {
     pub severity: Severity,
     pub about: About,
+    pub topic: Option<Topic>,
     /// The problem, its location, and the fallback applied.
     pub message: String,
     /// The Pacemaker function that logs this message, which scripts match on; `None` if not recorded.
@@ -43,9 +44,25 @@ pub struct ConfigIssue {
     pub planning: bool,
 }
 
+/// The issues that callers tell apart.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Topic {
+    /// A setting needs fencing, which is disabled.
+    FencingDisabled,
+    NoFenceDevice,
+    UnfenceableNode,
+    LegacyName,
+    DuplicateOperation,
+    UnknownReference,
+}
+
 impl ConfigIssue {
+    pub(crate) fn on(self, topic: impl Into<Option<Topic>>) -> ConfigIssue {
+        ConfigIssue { topic: topic.into(), ..self }
+    }
+
     const fn new(severity: Severity, about: About, message: String) -> ConfigIssue {
-        ConfigIssue { severity, about, message, function: None, once: false, planning: false }
+        ConfigIssue { severity, about, topic: None, message, function: None, once: false, planning: false }
     }
 
     /// Reports configuration that is ignored.

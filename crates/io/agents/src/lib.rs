@@ -87,10 +87,6 @@ fn verdict_without_code(kind: &str, invocation: &Invocation, outcome: &Outcome) 
                     verdict(OcfCode::NOT_INSTALLED, ExecStatus::NotInstalled, reason)
                 }
                 ErrorKind::PermissionDenied => verdict(OcfCode::INSUFFICIENT_PRIV, ExecStatus::Error, reason),
-                // `ErrorKind` has no variant for ENOEXEC: a file without `#!`, or for another architecture.
-                _ if message.contains("Exec format error") => {
-                    verdict(OcfCode::NOT_INSTALLED, ExecStatus::NotInstalled, reason)
-                }
                 _ => verdict(OcfCode::UNKNOWN_ERROR, ExecStatus::Error, reason),
             }
         }

@@ -114,7 +114,12 @@ pub async fn watch(
         Err(error) => {
             let message = error.to_string();
             let message = message.split(" (os error").next().unwrap_or_default().to_owned();
-            let end = End::NotStarted { kind: error.kind(), message };
+            // `ErrorKind` has no variant for ENOEXEC: a file without `#!`, or for another architecture.
+            let is_no_program = error.raw_os_error() == Some(nix::libc::ENOEXEC);
+            let end = End::NotStarted {
+                kind: if is_no_program { ErrorKind::InvalidInput } else { error.kind() },
+                message,
+            };
             return (Outcome { pid: None, end, stdout: String::new(), stderr: String::new() }, None);
         }
     };

@@ -13,6 +13,7 @@ use ::cib::{Context, Operation, Request, Version, acl, schema};
 use messages::cib::{Command, option};
 use model::WallTime;
 use model::options::cluster::ENABLE_ACL;
+use model::status::base_name;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use xml::{Element, Escaping};
@@ -102,11 +103,6 @@ pub fn schedulable(view: Element, now: WallTime) -> Element {
         }
     }
     view
-}
-
-/// Strips an instance's number from its ID.
-fn base_name(id: &str) -> &str {
-    id.split_once(':').map_or(id, |(name, _)| name)
 }
 
 /// Applies `user`'s ACLs to a CIB; hidden parameters do not count as definition changes. Fails if the user may read

@@ -10,8 +10,7 @@ pub const MISSING: &str =
 
 /// Returns whether a CIB has nodes, but the state of none. The scheduler treats them all as unclean.
 pub fn is_missing(cib: &Element) -> bool {
-    cib.descend(&["configuration", "nodes", "node"]).is_some()
-        && cib.descend(&["status", "node_state"]).is_none()
+    cib.descend(&["configuration", "nodes", "node"]).is_some() && node_state::all(cib).next().is_none()
 }
 
 /// Returns the hint for one of Pacemaker's tools, whose output scripts may compare: only if standard error is a terminal.

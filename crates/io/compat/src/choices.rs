@@ -11,7 +11,7 @@ impl Host {
     /// if it failed every tool, it would fail the agents that call them.
     pub fn choice<T>(&self, name: &str, expected: &str, parse: impl FnOnce(&str) -> Option<T>) -> Option<T> {
         let stored = || {
-            let value = setting(&self.text(FILE)?, name)?.to_owned();
+            let value = setting(&self.text(FILE)?, name)?;
             // The file is the package's; a program that was built or copied elsewhere does not follow it.
             let is_installed = || std::env::current_exe().is_ok_and(|program| program.starts_with("/usr"));
             (self.root != Path::new("/") || is_installed()).then_some(value)

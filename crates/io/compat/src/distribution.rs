@@ -48,13 +48,15 @@ const FAMILIES: [(&str, &[(Version, CompatLevel)]); 4] = [
 pub(crate) fn level(host: &Host) -> Option<CompatLevel> {
     // Places and fields: os-release(5).
     let text = host.text("etc/os-release").or_else(|| host.text("usr/lib/os-release"))?;
-    let family = match setting(&text, "ID")? {
+    let id = setting(&text, "ID")?;
+    let family = match id.as_str() {
         "sles" | "sles_sap" | "opensuse-leap" => "suse",
         "almalinux" | "rocky" | "ol" | "centos" => "rhel",
         id => id,
     };
     let (_, releases) = FAMILIES.iter().find(|(name, _)| *name == family)?;
-    let mut numbers = setting(&text, "VERSION_ID")?.split('.').map(str::parse::<u32>);
+    let version = setting(&text, "VERSION_ID")?;
+    let mut numbers = version.split('.').map(str::parse::<u32>);
     // Without a minor version, as in CentOS Stream, the newest one is meant.
     let version = (numbers.next()?.ok()?, numbers.next().and_then(Result::ok).unwrap_or(u32::MAX));
     Some(

@@ -105,9 +105,8 @@ fn read(path: &Path, limit: u64) -> Option<Vec<u8>> {
 }
 
 /// Returns the last value of a variable in a file of `NAME=value` lines, without quotes.
-fn setting<'a>(text: &'a str, name: &str) -> Option<&'a str> {
-    let mut values = text.lines().filter_map(|line| line.trim().strip_prefix(name)?.strip_prefix('='));
-    values.next_back().map(|value| value.trim().trim_matches(['"', '\'']))
+fn setting(text: &str, name: &str) -> Option<String> {
+    model::sbd::parse_settings(text).remove(name)
 }
 
 #[cfg(test)]

@@ -114,11 +114,12 @@ impl Host {
         let unit =
             ["usr/lib", "lib"].iter().find_map(|lib| self.text(&format!("{lib}/systemd/system/sbd.service")));
         let mut files = vec!["etc/sysconfig/sbd", "etc/default/sbd"];
-        if let Some(named) = unit.as_deref().and_then(|unit| setting(unit, "EnvironmentFile")) {
+        let named = unit.as_deref().and_then(|unit| setting(unit, "EnvironmentFile"));
+        if let Some(named) = &named {
             files = vec![named.trim_start_matches(['-', '/'])];
         }
         let settings = files.iter().filter_map(|file| self.text(file)).collect::<Vec<_>>().join("\n");
-        if setting(&settings, "SBD_PACEMAKER").and_then(model::parse_bool) == Some(false) {
+        if setting(&settings, "SBD_PACEMAKER").as_deref().and_then(model::parse_bool) == Some(false) {
             return Some(Neighbour::unlimited("sbd"));
         }
         // With disks, sbd arms on their majority; without, only on a healthy node (`inquisitor_child()` in

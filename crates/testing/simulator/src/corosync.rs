@@ -8,8 +8,8 @@ use crate::network::{Network, Seat};
 use crate::topology::{Feature, Topology};
 use cluster::corosync::{Listed, NODE_DOWN, NODE_UP, Process, QUORUM_LATE, Tracker};
 use messages::core::{ClusterNode, Input};
+use model::NodeName;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::time::Duration;
 
 /// A new ring has the greatest number that any of its members has stored, plus this (`memb_state_commit_token_create` in
@@ -41,7 +41,7 @@ struct Ring {
 struct Client {
     pid: u32,
     tracker: Tracker,
-    list: BTreeMap<u32, Arc<str>>,
+    list: BTreeMap<u32, NodeName>,
     ring: Option<Ring>,
     processes: BTreeMap<u32, u32>,
     quorum: Option<(u64, bool)>,
@@ -52,7 +52,7 @@ struct Client {
 pub(crate) struct Corosync {
     tie_rule: TieRule,
     /// The node list, which is reloaded on all nodes at once.
-    pub list: BTreeMap<u32, Arc<str>>,
+    pub list: BTreeMap<u32, NodeName>,
     /// The ring numbers on the nodes' disks.
     stored: BTreeMap<u32, u64>,
     rings: BTreeMap<u32, Ring>,
@@ -73,7 +73,7 @@ impl Corosync {
         };
         Corosync {
             tie_rule,
-            list: nodes.iter().map(|node| (node.id, Arc::clone(&node.name))).collect(),
+            list: nodes.iter().map(|node| (node.id, node.name.clone())).collect(),
             stored: BTreeMap::new(),
             rings: BTreeMap::new(),
             clients: BTreeMap::new(),
@@ -204,14 +204,14 @@ impl Corosync {
     }
 }
 
-fn listed(list: &BTreeMap<u32, Arc<str>>) -> Vec<Listed> {
+fn listed(list: &BTreeMap<u32, NodeName>) -> Vec<Listed> {
     list.iter()
         .map(|(id, name)| Listed { id: *id, name: Some(name.to_string()), ..Listed::default() })
         .collect()
 }
 
 impl Client {
-    fn new(node: u32, pid: u32, list: &BTreeMap<u32, Arc<str>>) -> Client {
+    fn new(node: u32, pid: u32, list: &BTreeMap<u32, NodeName>) -> Client {
         let (tracker, _) = Tracker::new(node, listed(list));
         Client { pid, tracker, list: list.clone(), ring: None, processes: BTreeMap::new(), quorum: None }
     }

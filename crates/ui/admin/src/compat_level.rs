@@ -12,9 +12,8 @@ use compat::{Host, Neighbour, Severity};
 use diagnostics::Failure;
 use messages::cib::{Command, option};
 use model::{CompatLevel, ExitCode, FeatureSet, WallTime};
-use output::command_line::{self, CommonOptions, Tool};
+use output::command_line::{CommonOptions, Tool};
 use output::{Entry, Message, Output};
-use std::ffi::OsString;
 use std::fmt::Write as _;
 use std::time::Duration;
 use xml::Element;
@@ -59,25 +58,10 @@ impl Tool for Options {
     const NAME: &'static str = "compat-level";
     const CALL: &'static str = "systole compat-level";
     const USAGE: &'static str = "[OPTION...]";
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
-
-    fn is_quiet(&self) -> bool {
-        self.quiet
-    }
+    output::shared_options!(common, quiet);
 }
 
-/// Runs the program; the first argument is its name.
-pub fn main(args: Vec<OsString>) -> ExitCode {
-    command_line::main(&args, |options, out| work(options, &Host::from_environment(), out))
-}
-
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!(|options, out| work(options, &Host::from_environment(), out));
 
 fn work(options: &Options, host: &Host, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let cib = match live::query_cib() {

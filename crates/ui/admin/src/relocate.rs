@@ -7,8 +7,7 @@ use diagnostics::Failure;
 use model::ExitCode;
 use operations::Operation;
 use output::Output;
-use output::command_line::{self, CommonOptions, Tool};
-use std::ffi::OsString;
+use output::command_line::Tool;
 
 /// Move a resource, and leave no constraint behind
 ///
@@ -49,21 +48,10 @@ impl Tool for Options {
     const NAME: &'static str = "move";
     const CALL: &'static str = "systole move";
     const USAGE: &'static str = "[OPTION...] RESOURCE [NODE]";
-
-    fn common(&self) -> &CommonOptions {
-        &self.operation.common
-    }
+    output::shared_options!(operation.common);
 }
 
-/// Runs the program; the first argument is its name.
-pub fn main(args: Vec<OsString>) -> ExitCode {
-    command_line::main(&args, work)
-}
-
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!(work);
 
 fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let resource = options.resource.clone().ok_or_else(|| Failure::usage("a resource is needed"))?;

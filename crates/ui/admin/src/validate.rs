@@ -6,9 +6,8 @@ use cib_client::{DocumentError, describe_root, read_bytes_or_stdin, with_status}
 use clap::Parser;
 use diagnostics::Failure;
 use model::ExitCode;
-use output::command_line::{self, CommonOptions, Tool};
+use output::command_line::{CommonOptions, Tool};
 use output::{Entry, Message, Output};
-use std::ffi::OsString;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use xml::{Limits, TextPolicy};
@@ -49,14 +48,7 @@ impl Tool for Options {
     const NAME: &'static str = "validate";
     const CALL: &'static str = "systole validate";
     const USAGE: &'static str = "[OPTION...] FILE...";
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
-
-    fn is_quiet(&self) -> bool {
-        self.quiet
-    }
+    output::shared_options!(common, quiet);
 }
 
 fn version(text: &str) -> Result<SchemaVersion, String> {
@@ -64,15 +56,7 @@ fn version(text: &str) -> Result<SchemaVersion, String> {
     known.map_err(|_: schema::UnknownSchema| schema::UnknownSchema(text.to_owned()).to_string())
 }
 
-/// Runs the program; the first argument is its name.
-pub fn main(args: Vec<OsString>) -> ExitCode {
-    command_line::main(&args, |options, out| work(options, &mut io::stdin(), out))
-}
-
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!(|options, out| work(options, &mut io::stdin(), out));
 
 fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     if options.files.is_empty() {

@@ -7,6 +7,7 @@ use crate::switch::{Outlets, Switch};
 use crate::trace::Trace;
 use anyhow::{Context, Result, bail};
 use model::ExitCode;
+use node_state::{Entry, Expected, Join};
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io::{Read, Write};
@@ -198,11 +199,8 @@ impl Cluster {
     pub fn joined(&self, node: &str) -> Result<Option<()>> {
         let Some(dc) = self.dc() else { return Ok(None) };
         let cib = self.cib(&dc)?;
-        let joined = node_state::all(&cib).any(|state| {
-            state.attr("uname") == Some(node)
-                && state.attr("join") == Some("member")
-                && state.attr("expected") == Some("member")
-                && node_state::Entry::read(state).is_online()
+        let joined = node_state::named(&cib, node).map(Entry::read).is_some_and(|it| {
+            it.is_online() && it.join == Some(Join::Member) && it.expected == Some(Expected::Member)
         });
         Ok((joined && self.is_up(node)).then_some(()))
     }

@@ -191,7 +191,7 @@ fn stamp(at_us: u64, failure: u64) -> String {
 }
 
 fn seconds(us: u64) -> String {
-    format!("{:.3} s", us as f64 / 1e6)
+    model::Interval::from_ms(us / 1000).in_seconds(3)
 }
 
 /// The transition summary of the first scheduler input that was saved after the failure and asked for fencing.

@@ -149,23 +149,7 @@ impl Release {
 
     /// The words for an agent's exit code.
     pub fn agent_result(self, code: OcfCode) -> String {
-        let words = match code {
-            _ if !self.is_2_1() => return code.to_string(),
-            OcfCode::OK => "ok",
-            OcfCode::UNKNOWN_ERROR => "error",
-            OcfCode::INVALID_PARAM => "invalid parameter",
-            OcfCode::UNIMPLEMENT_FEATURE => "unimplemented feature",
-            OcfCode::INSUFFICIENT_PRIV => "insufficient privileges",
-            OcfCode::NOT_INSTALLED => "not installed",
-            OcfCode::NOT_CONFIGURED => "not configured",
-            OcfCode::NOT_RUNNING => "not running",
-            OcfCode::RUNNING_PROMOTED => "promoted",
-            OcfCode::FAILED_PROMOTED => "promoted (failed)",
-            OcfCode::DEGRADED => "OCF_DEGRADED",
-            OcfCode::DEGRADED_PROMOTED => "promoted (degraded)",
-            _ => "unknown",
-        };
-        words.to_owned()
+        if self.is_2_1() { code.legacy_str().to_owned() } else { code.to_string() }
     }
 
     /// The words for the way in which an action ended.

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The report of `systole explain`: a resource's placement, its pending actions, and changes that would move it.
 
-use super::effective_time;
 use super::sandbox::Sandbox;
 use super::waiting::Waiting;
 pub use super::waiting::{Knowledge, Watched};
-use super::{misspelt, overview};
+use super::{effective_time, misspelt, overview};
 use crate::progress::Prospect;
 use crate::records;
 use advice::explain::{
@@ -15,10 +14,11 @@ use advice::failure::missing_agent;
 use advice::verdict::Sight;
 use diagnostics::Failure;
 use diagnostics::names::unknown;
+use model::status::base_name;
 use model::{ExitCode, Score};
 use output::{Entry, Message, Output, Style};
 use scheduler::{Cluster, ResourceId, Variant};
-use status::find::{base_name, find_all, in_order};
+use status::find::{find_all, in_order};
 use std::fmt::Write as _;
 use xml::Element;
 
@@ -444,12 +444,8 @@ fn action_name(action: &ActionView) -> String {
     match (action.task.as_str(), action.interval_ms) {
         ("monitor", 0) => format!("probe{node}"),
         (task, 0) => format!("{task}{node}"),
-        (task, every) => format!("{task} every {}{node}", interval(every)),
+        (task, every) => format!("{task} every {}{node}", model::Interval::from_ms(every).in_one_unit()),
     }
-}
-
-fn interval(ms: u64) -> String {
-    if ms.is_multiple_of(1000) { format!("{} s", ms / 1000) } else { format!("{ms} ms") }
 }
 
 fn record(what: Explanation) -> records::Explanation {

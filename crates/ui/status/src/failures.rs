@@ -47,7 +47,7 @@ pub(super) fn failed_probe(cluster: &Cluster, id: ResourceId, node: Option<NodeI
     let matches = |failed: &&FailedOperation| {
         let operation = &failed.operation;
         let Some(on_node) = operation.attr("on_node") else { return false };
-        let here = node.is_none_or(|node| cluster.node(node).name.eq_ignore_ascii_case(on_node));
+        let here = node.is_none_or(|node| cluster.node(node).name == on_node);
         let of_it = || key(operation)?.parse::<OpKey>().ok().map(|key| key.resource == wanted);
         here && is_masked_probe(operation) && of_it() == Some(true)
     };

@@ -3,7 +3,7 @@
 
 use super::{Sections, View};
 use messages::fencer::{HistoryEntry, OpState};
-use model::ExitCode;
+use model::{ExitCode, NodeName};
 use output::Entry;
 use output::date;
 use output::outline::Outline;
@@ -46,11 +46,11 @@ pub fn sort(history: &mut [HistoryEntry]) {
 
 fn is_of_a_kind(one: &HistoryEntry, other: &HistoryEntry) -> bool {
     let same = |a: &Option<String>, b: &Option<String>| match (a, b) {
-        (Some(a), Some(b)) => a.eq_ignore_ascii_case(b),
+        (Some(a), Some(b)) => NodeName::same(a, b),
         (None, None) => true,
         _ => false,
     };
-    one.target.eq_ignore_ascii_case(&other.target)
+    one.target == other.target
         && one.action == other.action
         && one.state == other.state
         && (one.state == OpState::Done || same(&one.delegate, &other.delegate))
@@ -60,7 +60,7 @@ fn is_of_a_kind(one: &HistoryEntry, other: &HistoryEntry) -> bool {
 pub fn later_success<'a>(entry: &HistoryEntry, newest_first: &'a [HistoryEntry]) -> Option<&'a str> {
     let later = newest_first.iter().take_while(|other| *other != entry).filter(|other| {
         other.state == OpState::Done
-            && other.target.eq_ignore_ascii_case(&entry.target)
+            && other.target == entry.target
             && other.action == entry.action
             && other.completed > entry.completed
     });

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Resource lookup by the names that users give.
 
+use model::status::base_name;
 use scheduler::{Cluster, Resource, ResourceId};
 
 /// The names that match a resource in addition to its ID.
@@ -48,12 +49,4 @@ fn fits(resource: &Resource, name: &str, naming: NameMatch) -> bool {
     &*resource.id == name
         || resource.history_id.as_deref() == Some(name)
         || (by_base && base_name(&resource.id) == name)
-}
-
-/// Strips the instance number from an ID.
-pub fn base_name(id: &str) -> &str {
-    match id.rsplit_once(':') {
-        Some((base, number)) if !number.is_empty() && number.bytes().all(|b| b.is_ascii_digit()) => base,
-        _ => id,
-    }
 }

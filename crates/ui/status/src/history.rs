@@ -4,6 +4,7 @@
 use super::resources::printable_id;
 use super::{Show, View, nodes};
 use model::{Interval, OcfCode};
+use node_state::history::{is_probe, number};
 use output::date;
 use output::outline::Outline;
 use output::{Entry, release};
@@ -144,14 +145,6 @@ fn operation_entry(operation: &Element, show: Show) -> Entry {
         .attr_opt("last-rc-change", (changed > 0).then(|| date::local(changed)))
         .attr_opt("exec-time", ms("exec-time"))
         .attr_opt("queue-time", ms("queue-time"))
-}
-
-fn number(operation: &Element, name: &str) -> i64 {
-    operation.attr(name).and_then(|text| text.parse().ok()).unwrap_or(0)
-}
-
-fn is_probe(operation: &Element) -> bool {
-    operation.attr("operation") == Some("monitor") && number(operation, "interval") == 0
 }
 
 fn task(operation: &Element) -> &str {

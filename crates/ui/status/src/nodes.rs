@@ -18,7 +18,7 @@ pub(super) fn display_name(view: View<'_>, id: NodeId) -> String {
         name.push('@');
         name.push_str(host.map_or("", |host| &cluster.node(host).name));
     }
-    if view.show.node_ids && !node.name.eq_ignore_ascii_case(&node.id) {
+    if view.show.node_ids && node.name != node.id {
         name.push_str(&format!(" ({})", node.id));
     }
     name

@@ -138,10 +138,7 @@ impl Tool for Options {
         },
         Group { option: "help-additional", heading: "Additional Options", about: "Show additional options" },
     ];
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
+    output::shared_options!(common);
 
     fn see(&mut self, order: &Order<'_>) {
         let last = order.last(&["update", "update_both", "update_delay", "query", "delete", "refresh"]);
@@ -164,10 +161,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     })
 }
 
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!();
 
 /// Returns the default node for a resource agent: the physical host with `container-attribute-target=host`, or else the
 /// node that it runs on. `None` outside an agent.

@@ -7,8 +7,7 @@ use clap::Parser;
 use diagnostics::Failure;
 use model::ExitCode;
 use output::Output;
-use output::command_line::{self, CommonOptions, Group, Order, Tool};
-use std::ffi::OsString;
+use output::command_line::{CommonOptions, Group, Order, Tool};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use xml::{Element, Escaping};
@@ -77,10 +76,7 @@ impl Tool for Options {
         Group { option: "help-operation", heading: "Operation", about: "Show operation options" },
         Group { option: "help-additional", heading: "Additional Options", about: "Show additional options" },
     ];
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
+    output::shared_options!(common);
 
     fn see(&mut self, order: &Order<'_>) {
         self.target = match order.last(&["new", "patch"]) {
@@ -90,15 +86,7 @@ impl Tool for Options {
     }
 }
 
-/// Runs the program; the first argument is its name.
-pub fn main(args: Vec<OsString>) -> ExitCode {
-    command_line::main(&args, |options, out| work(options, &mut io::stdin(), out))
-}
-
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!(|options, out| work(options, &mut io::stdin(), out));
 
 fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let patches = options.patch.is_some();

@@ -4,9 +4,8 @@
 use clap::Parser;
 use diagnostics::Failure;
 use model::{ExitCode, LegacyRc, StandardRc};
-use output::command_line::{self, CommonOptions, Order, Tool};
+use output::command_line::{CommonOptions, Order, Tool};
 use output::{Entry, Message, Output};
-use std::ffi::OsString;
 use std::num::IntErrorKind;
 
 /// crm_error - display name or description of a Pacemaker error code
@@ -38,10 +37,7 @@ struct Options {
 impl Tool for Options {
     const NAME: &'static str = "crm_error";
     const USAGE: &'static str = "[OPTION...] [-- <rc> [<rc>...]]";
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
+    output::shared_options!(common);
 
     fn see(&mut self, order: &Order<'_>) {
         self.language = match order.last(&["exit", "rc"]) {
@@ -90,15 +86,7 @@ struct Described {
     text: String,
 }
 
-/// Runs the program; the first argument is its name.
-pub fn main(args: Vec<OsString>) -> ExitCode {
-    command_line::main(&args, work)
-}
-
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!(work);
 
 fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let lists = options.list || options.codes.is_empty();

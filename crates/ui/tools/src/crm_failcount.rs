@@ -2,8 +2,7 @@
 //! `crm_failcount`: sums a resource's fail counts on a node, or clears them through `crm_resource --cleanup`.
 
 use crate::crm_attribute::{ToolEnvironment, transient_attributes, with_surroundings};
-use crate::crm_resource;
-use crate::node_attribute;
+use crate::{crm_resource, node_attribute};
 use clap::Parser;
 use diagnostics::Failure;
 use model::{ExitCode, Interval, Score, WallTime, lenient};
@@ -79,14 +78,7 @@ impl Tool for Options {
     const NAME: &'static str = "crm_failcount";
     const USAGE: &'static str = "<command> [OPTION...]";
     const GROUPS: &'static [Group] = node_attribute::GROUPS;
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
-
-    fn is_quiet(&self) -> bool {
-        self.quiet
-    }
+    output::shared_options!(common, quiet);
 
     fn see(&mut self, order: &Order<'_>) {
         let sets_zero = self.attr_value.as_deref() == Some("0");
@@ -105,10 +97,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     })
 }
 
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!();
 
 fn work(options: &Options, around: &ToolEnvironment<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     if options.attr_value.as_deref().is_some_and(|value| value != "0") {

@@ -7,7 +7,7 @@ use clap::Parser;
 use diagnostics::Failure;
 use model::ExitCode;
 use output::Output;
-use output::command_line::{self, CommonOptions, Group, Order, Tool};
+use output::command_line::{CommonOptions, Group, Order, Tool};
 use std::ffi::OsString;
 
 /// crm_master - Query, update, or delete a resource's promotion score
@@ -34,14 +34,7 @@ impl Tool for Options {
         ("delete", "Delete the promotion score"),
         ("lifetime", "Until when should the setting take effect: reboot or forever (the default)"),
     ];
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
-
-    fn is_quiet(&self) -> bool {
-        self.attribute.quiet
-    }
+    output::shared_options!(common, attribute.quiet);
 
     fn see(&mut self, order: &Order<'_>) {
         self.attribute.see(order);
@@ -53,10 +46,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     node_attribute::main(&args, work)
 }
 
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!();
 
 fn work(options: &Options, around: &ToolEnvironment<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let resource = options.resource.clone().or_else(|| (around.env)("OCF_RESOURCE_INSTANCE"));

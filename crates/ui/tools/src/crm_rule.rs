@@ -55,10 +55,7 @@ impl Tool for Options {
         Group { option: "help-data", heading: "Data", about: "Show data options" },
         Group { option: "help-additional", heading: "Additional Options", about: "Show additional options" },
     ];
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
+    output::shared_options!(common);
 }
 
 /// Runs the program; the first argument is its name.
@@ -68,10 +65,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     })
 }
 
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!();
 
 fn work(
     options: &Options,

@@ -8,7 +8,7 @@ use clap::Parser;
 use diagnostics::Failure;
 use model::ExitCode;
 use output::Output;
-use output::command_line::{self, CommonOptions, Group, Order, Tool};
+use output::command_line::{CommonOptions, Group, Order, Tool};
 use std::ffi::OsString;
 
 /// crm_standby - Query, enable, or disable standby mode for a node
@@ -33,14 +33,7 @@ impl Tool for Options {
         ("delete", "Let standby mode use default value"),
         ("id", "(Advanced) XML ID used to identify standby attribute"),
     ];
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
-
-    fn is_quiet(&self) -> bool {
-        self.attribute.quiet
-    }
+    output::shared_options!(common, attribute.quiet);
 
     fn see(&mut self, order: &Order<'_>) {
         self.attribute.see(order);
@@ -52,10 +45,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     node_attribute::main(&args, work)
 }
 
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!();
 
 fn work(options: &Options, around: &ToolEnvironment<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let options = &options.attribute;

@@ -13,7 +13,6 @@ use output::command_line::{self, CommonOptions, Group, Order, Tool};
 use output::date;
 use output::{Entry, Message, Output};
 use status::friendly_state;
-use std::ffi::OsString;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use xml::{Element, XPath};
 
@@ -95,14 +94,7 @@ impl Tool for Options {
         Group { option: "help-command", heading: "Commands", about: "Show command options" },
         Group { option: "help-additional", heading: "Additional Options", about: "Show additional options" },
     ];
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
-
-    fn is_quiet(&self) -> bool {
-        self.quiet
-    }
+    output::shared_options!(common, quiet);
 
     fn see(&mut self, order: &Order<'_>) {
         self.command = order.last(&["status", "pacemakerd", "dc_lookup", "nodes"]).map(|last| match last {
@@ -114,15 +106,7 @@ impl Tool for Options {
     }
 }
 
-/// Runs the program; the first argument is its name.
-pub fn main(args: Vec<OsString>) -> ExitCode {
-    command_line::main(&args, |options, out| work(options, &Daemons, out))
-}
-
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!(|options, out| work(options, &Daemons, out));
 
 /// The daemon queries, replaceable in tests.
 trait Cluster {
@@ -398,6 +382,7 @@ impl Message for PacemakerdHealth {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::ffi::OsString;
 
     /// A mock cluster with canned replies.
     #[derive(Default)]

@@ -5,10 +5,9 @@ use clap::Parser;
 use diagnostics::Failure;
 use diagnostics::log::{Level, Log, Source};
 use model::{Duration, ExitCode};
-use output::command_line::{self, CommonOptions, Group, Order, Tool};
+use output::command_line::{CommonOptions, Group, Order, Tool};
 use output::{Entry, Message, Output};
 use rules::{DateForm, DateTime, Period, TimeError};
-use std::ffi::OsString;
 
 /// DEPRECATED: This tool will be removed in a future release
 #[derive(Clone, Debug, Parser)]
@@ -58,10 +57,7 @@ impl Tool for Options {
         Group { option: "help-commands", heading: "Commands", about: "Show command options" },
         Group { option: "help-modifiers", heading: "Output modifiers", about: "Show output modifiers" },
     ];
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
+    output::shared_options!(common);
 
     fn see(&mut self, order: &Order<'_>) {
         // The last of `--now` and `--date` wins.
@@ -101,15 +97,7 @@ impl Form {
     }
 }
 
-/// Runs the program; the first argument is its name.
-pub fn main(args: Vec<OsString>) -> ExitCode {
-    command_line::main(&args, |options, out| work(options, &output::date::local_now(), out))
-}
-
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!(|options, out| work(options, &output::date::local_now(), out));
 
 fn work(options: &Options, now: &DateTime, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let log = Log::new(Options::NAME, options.common.verbose);

@@ -10,8 +10,6 @@ use xml::{Element, Node};
 
 /// A full update is used if more than one in this many resources is affected.
 const FULL_UPDATE_RATIO: usize = 3;
-/// The attributes of a `node_state` that decide whether the node is up.
-const MEMBERSHIP: [&str; 4] = ["in_ccm", "crmd", "join", "expected"];
 
 /// A partial CIB that yields the same status as the full CIB for the listed nodes and resources.
 #[derive(Clone, Debug)]
@@ -120,7 +118,7 @@ pub fn excerpt(index: &mut ResourceIndex, before: &Element, now: &Element) -> Op
     }
     for status in [old_status, new_status] {
         let of_them = |state: &&Element| state.attr("uname").is_some_and(|name| nodes.contains(name));
-        for history in status.elements_named("node_state").filter(of_them).flat_map(histories) {
+        for history in node_state::in_status(status).filter(of_them).flat_map(histories) {
             if has_activity(history) {
                 affected.insert(index.of_history(history)?);
             }
@@ -139,8 +137,7 @@ pub fn excerpt(index: &mut ResourceIndex, before: &Element, now: &Element) -> Op
         return None;
     }
     // A failure can lead to fencing, which affects every resource on the node.
-    let failed =
-        new_status.elements_named("node_state").flat_map(histories).filter(|history| has_failed(history));
+    let failed = node_state::in_status(new_status).flat_map(histories).filter(|history| has_failed(history));
     let mut context: BTreeSet<usize> = affected.union(&index.common).copied().collect();
     for history in failed {
         let position = index.of_history(history);
@@ -168,7 +165,7 @@ fn changed<'a>(old: &'a Element, new: &'a Element) -> Option<Vec<(usize, &'a Ele
         (Some(Node::Element(was)), Some(Node::Element(is))) => {
             let same = was.name() == is.name()
                 && was.id() == is.id()
-                && matches!(is.name(), "node" | "node_state" | "primitive" | "group" | "clone");
+                && matches!(is.name(), "node" | node_state::TAG | "primitive" | "group" | "clone");
             same.then_some((at, is, was != is))
         }
         _ => None,
@@ -179,7 +176,7 @@ fn changed<'a>(old: &'a Element, new: &'a Element) -> Option<Vec<(usize, &'a Ele
 
 /// Whether a change of a `node_state` may change whether the node is up. A failure can make it unclean.
 fn may_change_node(old: &Element, new: &Element) -> bool {
-    MEMBERSHIP.iter().any(|name| old.attr(name) != new.attr(name))
+    node_state::Entry::ATTRIBUTES.iter().any(|name| old.attr(name) != new.attr(name))
         || old.child("transient_attributes") != new.child("transient_attributes")
         || histories(old).chain(histories(new)).any(has_failed)
 }

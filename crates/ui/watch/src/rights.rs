@@ -13,7 +13,7 @@ pub type Denials = BTreeMap<&'static str, BTreeSet<String>>;
 
 const LOCATION: &str = "rsc_location";
 const HISTORY: &str = "lrm_resource";
-const STATE: &str = "node_state";
+const STATE: &str = node_state::TAG;
 
 /// Actions, with the settings or elements of which they need write access to one.
 type Needs = &'static [(&'static [&'static str], &'static [&'static str])];

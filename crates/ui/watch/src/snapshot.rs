@@ -372,7 +372,7 @@ mod tests {
     fn the_fencing_history_of_a_view_names_nothing_hidden() {
         let entry = |target: &str| HistoryEntry {
             remote_op: None,
-            target: target.to_owned(),
+            target: target.into(),
             action: "off".into(),
             origin: "hidden-origin".into(),
             delegate: Some("hidden-delegate".into()),

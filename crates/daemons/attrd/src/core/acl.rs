@@ -13,7 +13,7 @@ use super::cib::Purpose;
 use super::clients::Request;
 use super::handlers::ClientServer;
 use super::ids::ValueIds;
-use super::table::{Attribute, key};
+use super::table::Attribute;
 use super::write::node_state;
 use messages::attrd::{Body, INSTANCE_ATTRIBUTES, PROTOCOL_ATTRIBUTE, QueryReply, UTILIZATION, Update};
 use messages::cib::{Command, option};
@@ -208,11 +208,9 @@ impl ClientServer<'_> {
 
     /// Returns the values of the selected attributes, on one node or on all.
     fn existing(&self, node: Option<&str>, is_selected: impl Fn(&Attribute) -> bool) -> Vec<Update> {
-        let node = node.map(key);
         let mut updates = Vec::new();
         for attribute in self.attributes.values().filter(|attribute| is_selected(attribute)) {
-            let values =
-                attribute.values.iter().filter(|(of, _)| node.as_ref().is_none_or(|node| node == *of));
+            let values = attribute.values.iter().filter(|(of, _)| node.is_none_or(|node| *of == node));
             updates.extend(values.map(|(_, value)| attribute.update(value, None)));
         }
         updates

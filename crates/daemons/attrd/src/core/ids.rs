@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Node ids, and the ids under which values are written to the CIB.
 
-use super::table::{Attribute, Value, key};
-use model::CompatLevel;
+use super::table::{Attribute, Value};
+use model::{CompatLevel, NodeName};
 use std::collections::BTreeMap;
 use xml::sanitized_id;
 
 /// The last known id of every node, by its name.
 #[derive(Debug, Default)]
-pub(super) struct NodeIds(BTreeMap<String, String>);
+pub(super) struct NodeIds(BTreeMap<NodeName, String>);
 
 impl NodeIds {
     /// Returns a node's ID, if known.
     pub fn of(&self, node: &str) -> Option<&String> {
-        self.0.get(&key(node))
+        self.0.get(&node.into())
     }
 
     /// Returns the ID of a value's node, if known. A remote node's ID is its name.
@@ -23,12 +23,12 @@ impl NodeIds {
 
     /// Records a node's ID, and returns whether it is new or changed.
     pub fn learn(&mut self, node: &str, id: &str) -> bool {
-        self.0.insert(key(node), id.to_owned()).as_deref() != Some(id)
+        self.0.insert(node.into(), id.to_owned()).as_deref() != Some(id)
     }
 
     /// Forgets a node.
     pub fn forget(&mut self, node: &str) {
-        self.0.remove(&key(node));
+        self.0.remove(&node.into());
     }
 }
 

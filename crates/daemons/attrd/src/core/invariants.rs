@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Relations between the attribute manager's fields that hold after every input.
 
-use super::table::{Attribute, key};
+use super::table::Attribute;
 use super::{Attrd, HELD_MAX};
+use model::NodeName;
 
 impl Attrd {
     pub(super) fn check_state(&self) -> Result<(), String> {
@@ -46,11 +47,11 @@ impl Attrd {
             }
         }
         for (node, value) in &attribute.values {
-            if !node.eq_ignore_ascii_case(&value.node) {
+            if *node != value.node {
                 return Err(format!(
                     "{name}[{}] is stored under {node}, not {}",
                     value.node,
-                    key(&value.node)
+                    NodeName::from(&value.node)
                 ));
             }
             if value.is_provisional && !self.sessions.is_recovering() {

@@ -4,10 +4,11 @@
 //! Those are the values of the local node and of remote nodes; other cluster nodes resend their own. Each line is a
 //! `sync-response` message, and later values replace earlier ones. The shell keeps the text in the runtime directory.
 
-use super::table::{Attribute, Value, key};
+use super::table::{Attribute, Value};
 use super::{Attrd, Effect};
 use messages::attrd::{Body, Message, PROTOCOL_ATTRIBUTE, Update};
 use messages::core::{EffectId, Output};
+use model::NodeName;
 use std::collections::BTreeSet;
 
 /// A journal is compacted once this many bytes, and more than its compacted size, have been appended.
@@ -17,7 +18,7 @@ const COMPACTION_BYTES: usize = 64 << 10;
 #[derive(Debug, Default)]
 pub(super) struct Journal {
     /// Attribute names and node keys of the values that are not recorded yet.
-    changed: BTreeSet<(String, String)>,
+    changed: BTreeSet<(String, NodeName)>,
     needs_rewrite: bool,
     compacted_bytes: usize,
     appended_bytes: usize,
@@ -27,7 +28,7 @@ pub(super) struct Journal {
 impl Journal {
     /// Notes that a value, or its attribute's dampening, has changed.
     pub fn changed(&mut self, attribute: &str, node: &str) {
-        self.changed.insert((attribute.to_owned(), key(node)));
+        self.changed.insert((attribute.to_owned(), node.into()));
     }
 
     /// Notes that values were removed, which only a rewrite can record.
@@ -83,7 +84,7 @@ impl Attrd {
             // The successor announces its own protocol version.
             .filter(|(attribute, _)| attribute.name != PROTOCOL_ATTRIBUTE)
             .filter(|(_, value)| {
-                self.view.is_local(&value.node) || !self.view.machines.contains_key(&key(&value.node))
+                self.view.is_local(&value.node) || !self.view.machines.contains(&NodeName::from(&value.node))
             })
             .map(|(attribute, value)| attribute.update(value, self.view.ids.of(&value.node)));
         let values: Vec<Update> = values.collect();

@@ -283,9 +283,9 @@ impl Core for Attrd {
             self.writership.presumed_until,
             self.cib.next_timeout(),
             self.waiting.next_timeout(),
+            self.sessions.next_timeout(),
         ]
         .into_iter()
-        .chain([self.sessions.next_timeout()])
         .flatten()
         .min()
     }

@@ -4,15 +4,14 @@
 use super::handlers::{ClientServer, Replicator, Voter};
 use super::session::SESSION_ATTRIBUTE;
 use super::table::value_of;
-use super::table::{Attribute, Value, key, logged_value, readable};
+use super::table::{Attribute, Value, logged_value, readable};
 use super::write::Scope;
 use super::{Attrd, Peer};
 use messages::attrd::{Body, Message, PROTOCOL_ATTRIBUTE, SyncPoint, Update, UpdateKind};
 use messages::core::{ClusterNode, Level, Membership};
 use messages::failures::is_failure;
-use model::{Interval, Now};
+use model::{Interval, NodeName, Now};
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use xml::Element;
 
 /// The reason for removing all of a node's values.
@@ -48,7 +47,7 @@ impl Attrd {
                 // A client's pattern on a Pacemaker node can match the session, which only its own node sets.
                 let is_allowed = |update: &&Update| {
                     update.name.as_deref() != Some(SESSION_ATTRIBUTE)
-                        || update.host.as_ref().is_some_and(|host| host.eq_ignore_ascii_case(peer))
+                        || update.host.as_ref().is_some_and(|host| NodeName::same(host, peer))
                 };
                 let updates: Vec<Update> = updates.iter().filter(is_allowed).cloned().collect();
                 self.replicator().peer_updates(now, peer, &updates, false);
@@ -69,7 +68,7 @@ impl Attrd {
             }
             Body::SyncResponse(values) => self.replicator().sync_response(now, peer, message.writer, values),
             Body::Confirm => {
-                let answer = message.call_id.and_then(|call| self.waiting.confirmed(call, &key(peer)));
+                let answer = message.call_id.and_then(|call| self.waiting.confirmed(call, &peer.into()));
                 self.client_server().reached(answer, SyncPoint::Cluster);
                 return;
             }
@@ -84,12 +83,12 @@ impl Attrd {
     pub(super) fn membership(&mut self, now: Now, membership: &Membership) {
         let before = std::mem::take(&mut self.view.peers);
         for node in membership.peers() {
-            let protocol = before.get(&key(&node.name)).and_then(|peer| peer.protocol);
-            self.view.peers.insert(key(&node.name), Peer { node: node.clone(), protocol });
+            let protocol = before.get(&node.name).and_then(|peer| peer.protocol);
+            self.view.peers.insert(node.name.clone(), Peer { node: node.clone(), protocol });
         }
-        let names = |of: &BTreeMap<String, Peer>, than: &BTreeMap<String, Peer>| -> Vec<Arc<str>> {
+        let names = |of: &BTreeMap<NodeName, Peer>, than: &BTreeMap<NodeName, Peer>| -> Vec<NodeName> {
             let new = of.iter().filter(|(key, _)| !than.contains_key(*key));
-            new.map(|(_, peer)| Arc::clone(&peer.node.name)).collect()
+            new.map(|(_, peer)| peer.node.name.clone()).collect()
         };
         let lost = names(&before, &self.view.peers);
         let joined = names(&self.view.peers, &before);
@@ -99,7 +98,7 @@ impl Attrd {
         for node in lost.iter().filter(|node| !self.view.is_local(node)).cloned().collect::<Vec<_>>() {
             self.outbox.log(Level::Debug, format!("Node {node} is no longer a peer"));
             self.replicator().manager_left(now, &node, membership);
-            for answer in self.waiting.gone(&key(&node)) {
+            for answer in self.waiting.gone(&NodeName::from(&node)) {
                 self.client_server().reached(Some(answer), SyncPoint::Cluster);
             }
         }
@@ -107,7 +106,7 @@ impl Attrd {
         self.voter().voters_changed(now, &lost);
         for node in joined.iter().filter(|node| !self.view.is_local(node)).cloned().collect::<Vec<_>>() {
             if self.writership.is_electing() {
-                self.writership.newcomers.insert(key(&node));
+                self.writership.newcomers.insert(NodeName::from(&node));
             }
             let is_back = self.sessions.end_absence(&node);
             if !self.view.is_started {
@@ -190,7 +189,8 @@ impl Replicator<'_> {
         }
         // A sync response has the versions of all nodes, not only its sender's.
         if name == PROTOCOL_ATTRIBUTE
-            && let Some(peer) = self.view.peers.get_mut(&key(update.host.as_deref().unwrap_or(peer)))
+            && let Some(peer) =
+                self.view.peers.get_mut(&NodeName::from(update.host.as_deref().unwrap_or(peer)))
         {
             peer.protocol = update.value.as_deref().and_then(|value| value.parse().ok());
         }
@@ -227,13 +227,13 @@ impl Replicator<'_> {
     fn update_value(&mut self, now: Now, peer: &str, name: &str, host: &str, update: &Update, filter: bool) {
         // During an election there may have been no writer to erase the old values.
         if !self.writership.is_electing() {
-            self.writership.removed.remove(&key(host));
+            self.writership.removed.remove(&host.into());
         }
         let is_local = self.view.is_local(host);
         let Some(attribute) = self.attributes.get_mut(name) else { return };
         // During recovery, a value that the journal lacks was set while no manager ran.
         let unset = || Value { is_provisional: self.sessions.is_recovering(), ..Value::unset(host) };
-        let value = attribute.values.entry(key(host)).or_insert_with(unset);
+        let value = attribute.values.entry(host.into()).or_insert_with(unset);
         let is_provisional = std::mem::take(&mut value.is_provisional);
         if is_provisional && filter {
             // The dampening may have changed in that time, too.
@@ -311,7 +311,7 @@ impl Replicator<'_> {
             format!("Removing all {node} attributes for node {source} | {reaping} reaping node from cache");
         self.outbox.log(Level::Notice, text);
         for attribute in self.attributes.values_mut() {
-            attribute.values.remove(&key(node));
+            attribute.values.remove(&node.into());
         }
         self.sessions.forget(node);
         self.journal.invalidate();
@@ -319,7 +319,7 @@ impl Replicator<'_> {
             self.cib_writer().erase(now, node);
         } else {
             // If the writer is lost before it erases them, or there is none, the next writer does.
-            self.writership.removed.insert(key(node), node.to_owned());
+            self.writership.removed.replace(node.into());
             self.voter().elect_if_needed(now);
         }
         if reap {
@@ -330,7 +330,7 @@ impl Replicator<'_> {
     /// Whether the writer is Pacemaker's, of a release that leaves the erasure of removed nodes to controllers. Our
     /// controllers leave it to attribute managers.
     pub(super) fn writer_never_erases(&self) -> bool {
-        let is_pacemaker = |writer: &String| value_of(self.attributes, SESSION_ATTRIBUTE, writer).is_none();
+        let is_pacemaker = |writer: &NodeName| value_of(self.attributes, SESSION_ATTRIBUTE, writer).is_none();
         !self.view.config.compat.level().writer_erases_removed_nodes()
             && self.writership.writer.as_ref().is_some_and(is_pacemaker)
     }
@@ -338,11 +338,12 @@ impl Replicator<'_> {
     /// Removes the values of lost members that had no attribute manager, such as a shutdown request.
     fn forget_lost_machines(&mut self, now: Now, membership: &Membership) {
         let present = membership.nodes.iter().filter(|member| member.is_member());
-        let present = present.map(|member| (key(&member.node.name), Arc::clone(&member.node.name))).collect();
+        let present = present.map(|member| member.node.name.clone()).collect();
         let before = std::mem::replace(&mut self.view.machines, present);
-        for (key, node) in before {
-            let has_values = || self.attributes.values().any(|attribute| attribute.values.contains_key(&key));
-            if !self.view.machines.contains_key(&key) && !self.view.is_local(&node) && has_values() {
+        for node in before {
+            let has_values =
+                || self.attributes.values().any(|attribute| attribute.values.contains_key(&node));
+            if !self.view.machines.contains(&node) && !self.view.is_local(&node) && has_values() {
                 self.remove_node(now, &node, false, Removal::Loss);
             }
         }
@@ -352,14 +353,14 @@ impl Replicator<'_> {
 impl Voter<'_> {
     /// Erases the nodes that were removed while no writer would do it.
     pub(super) fn erase_removed(&mut self, now: Now) {
-        for node in std::mem::take(&mut self.writership.removed).values() {
+        for node in &std::mem::take(&mut self.writership.removed) {
             self.cib_writer().erase(now, node);
         }
     }
 
     /// Settles who erases the removed nodes, when this node concedes an election (rule A2).
     pub(super) fn hand_over_removed(&mut self, now: Now, candidate: &str) {
-        let is_newcomer = std::mem::take(&mut self.writership.newcomers).contains(&key(candidate));
+        let is_newcomer = std::mem::take(&mut self.writership.newcomers).contains(&candidate.into());
         // Unlike ours, Pacemaker's writer would not restore new values that the erasure overtakes.
         if is_newcomer && value_of(self.attributes, SESSION_ATTRIBUTE, candidate).is_some() {
             return self.erase_removed(now);
@@ -368,6 +369,6 @@ impl Voter<'_> {
         let attributes = &self.attributes;
         self.writership
             .removed
-            .retain(|node, _| attributes.values().all(|attribute| !attribute.values.contains_key(node)));
+            .retain(|node| attributes.values().all(|attribute| !attribute.values.contains_key(node)));
     }
 }

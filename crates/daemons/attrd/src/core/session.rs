@@ -19,12 +19,11 @@ use super::handlers::{Replicator, Voter};
 use super::journal;
 use super::peers::Removal;
 use super::table::value_of;
-use super::table::{Attribute, Value, key};
+use super::table::{Attribute, Value};
 use messages::attrd::{Body, Update};
 use messages::core::{ClusterNode, Level, Membership};
-use model::{Instant, Now};
+use model::{Instant, NodeName, Now};
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::time::Duration;
 
 /// The private attribute that identifies a node's session.
@@ -52,9 +51,9 @@ enum Local {
 pub(super) struct Sessions {
     local: Local,
     /// Node name and end of the grace period, by node key.
-    absent: BTreeMap<String, (Arc<str>, Instant)>,
+    absent: BTreeMap<NodeName, Instant>,
     /// Keys of the nodes that have requested shutdown. The DC deletes the attribute before their managers leave.
-    leaving: BTreeSet<String>,
+    leaving: BTreeSet<NodeName>,
 }
 
 impl Sessions {
@@ -76,29 +75,29 @@ impl Sessions {
     }
 
     pub fn is_absent(&self, node: &str) -> bool {
-        self.absent.contains_key(&key(node))
+        self.absent.contains_key(&node.into())
     }
 
     /// Ends a node's grace period. Returns whether it had one.
     pub fn end_absence(&mut self, node: &str) -> bool {
-        self.absent.remove(&key(node)).is_some()
+        self.absent.remove(&node.into()).is_some()
     }
 
     /// Notes an attribute's new value, which may be a shutdown request.
     pub fn observe(&mut self, node: &str, attribute: &str, value: Option<&str>) {
         if attribute == "shutdown" && value.is_some_and(model::requests_shutdown) {
-            self.leaving.insert(key(node));
+            self.leaving.insert(node.into());
         }
     }
 
     /// Forgets a node whose values have been removed.
     pub fn forget(&mut self, node: &str) {
         self.end_absence(node);
-        self.leaving.remove(&key(node));
+        self.leaving.remove(&node.into());
     }
 
     pub fn next_timeout(&self) -> Option<Instant> {
-        self.absent.values().map(|(_, until)| *until).min()
+        self.absent.values().copied().min()
     }
 }
 
@@ -144,32 +143,31 @@ impl Replicator<'_> {
         let (current, is_remote) = (update.value.clone(), update.is_remote);
         attribute
             .values
-            .insert(key(node), Value { current, is_remote, is_provisional, ..Value::unset(node) });
+            .insert(node.into(), Value { current, is_remote, is_provisional, ..Value::unset(node) });
         if let Some(id) = update.host_id.as_ref().filter(|_| !self.view.is_local(node)) {
             self.view.ids.learn(node, id);
         }
     }
 
     /// Keeps or removes the values of a node whose manager has left (rule 2).
-    pub(super) fn manager_left(&mut self, now: Now, node: &Arc<str>, membership: &Membership) {
-        let is_member =
-            membership.nodes.iter().any(|m| m.is_member() && m.node.name.eq_ignore_ascii_case(node));
+    pub(super) fn manager_left(&mut self, now: Now, node: &NodeName, membership: &Membership) {
+        let is_member = membership.nodes.iter().any(|m| m.is_member() && m.node.name == node);
         // Pacemakerd respawns nothing during shutdown.
-        let is_leaving = self.sessions.leaving.contains(&key(node));
+        let is_leaving = self.sessions.leaving.contains(&node.into());
         if is_member && !is_leaving && value_of(self.attributes, SESSION_ATTRIBUTE, node).is_some() {
             self.outbox.log(
                 Level::Notice,
                 format!("Keeping {node} attributes while its attribute manager respawns"),
             );
-            self.sessions.absent.insert(key(node), (Arc::clone(node), now.instant + RESPAWN_GRACE));
+            self.sessions.absent.insert(node.clone(), now.instant + RESPAWN_GRACE);
         } else {
             self.remove_node(now, node, false, Removal::Loss);
         }
     }
 
     pub(super) fn expire_absences(&mut self, now: Now) {
-        let expired = self.sessions.absent.values().filter(|(_, until)| *until <= now.instant);
-        for node in expired.map(|(node, _)| Arc::clone(node)).collect::<Vec<_>>() {
+        let expired = self.sessions.absent.iter().filter(|(_, until)| **until <= now.instant);
+        for node in expired.map(|(node, _)| node.clone()).collect::<Vec<_>>() {
             self.remove_node(now, &node, false, Removal::Loss);
         }
     }
@@ -181,14 +179,14 @@ impl Replicator<'_> {
             if value_of(self.attributes, SESSION_ATTRIBUTE, node).is_none_or(|known| known == session) {
                 continue;
             }
-            if node.eq_ignore_ascii_case(peer) && !self.view.is_local(node) {
+            if NodeName::same(node, peer) && !self.view.is_local(node) {
                 self.remove_node(now, node, false, Removal::Restart);
             } else {
-                obsolete.insert(key(node));
+                obsolete.insert(NodeName::from(node));
             }
         }
         let is_valid =
-            |update: &&Update| update.host.as_ref().is_none_or(|node| !obsolete.contains(&key(node)));
+            |update: &&Update| update.host.as_ref().is_none_or(|node| !obsolete.contains(&node.into()));
         updates.iter().filter(is_valid).cloned().collect()
     }
 
@@ -199,7 +197,7 @@ impl Replicator<'_> {
 
     /// Ends recovery after a complete sync (rule 4): all local values become due for a broadcast.
     pub(super) fn recover_from_sync(&mut self) {
-        let local = self.view.local.as_ref().map(|local| key(&local.name));
+        let local = self.view.local.as_ref().map(|local| NodeName::from(&local.name));
         for attribute in self.attributes.values_mut() {
             // A remote node that the peer has no values for was purged in the meantime.
             attribute.values.retain(|node, value| !value.is_provisional || Some(node) == local.as_ref());

@@ -2,11 +2,10 @@
 //! Synchronization of values between attribute managers. The writer sends all values to new peers.
 
 use super::handlers::{Replicator, Voter};
-use super::table::key;
 use super::voting::WRITER;
 use messages::attrd::{Body, Update};
 use messages::core::Level;
-use model::Now;
+use model::{NodeName, Now};
 
 impl Voter<'_> {
     /// Sends all known values to one peer, or to all.
@@ -54,7 +53,7 @@ impl Replicator<'_> {
     /// Broadcasts this node's values that the writer's sync lacked.
     fn broadcast_unseen(&mut self) {
         let Some(local) = &self.view.local else { return };
-        let own = key(&local.name);
+        let own = NodeName::from(&local.name);
         let mut unseen = Vec::new();
         for attribute in self.attributes.values() {
             let Some(value) = attribute.values.get(&own).filter(|value| !value.is_from_peer) else {

@@ -2,7 +2,7 @@
 //! The attribute table: each node's values, the dampening, and the state of writes.
 
 use messages::attrd::{INSTANCE_ATTRIBUTES, UTILIZATION, Update, UpdateKind};
-use model::{Instant, Interval, Score};
+use model::{Instant, Interval, NodeName, Score};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -15,11 +15,6 @@ pub(super) fn value_of<'a>(attributes: &'a Attributes, name: &str, node: &str) -
 
 /// The delay before a failed write of an attribute without dampening is retried.
 const RETRY: Duration = Duration::from_secs(2);
-
-/// Returns the lookup key of a node name. Names are case-insensitive.
-pub(super) fn key(node: &str) -> String {
-    node.to_ascii_lowercase()
-}
 
 /// One node's value.
 #[derive(Clone, Debug)]
@@ -62,7 +57,7 @@ pub(super) struct Attribute {
     pub is_private: bool,
     /// The dampening: the wait for further changes before a write.
     pub delay: Interval,
-    pub values: BTreeMap<String, Value>,
+    pub values: BTreeMap<NodeName, Value>,
     /// Some value has changed since the last write.
     pub is_changed: bool,
     /// Whether a value could not be written because its node's ID is unknown.
@@ -100,7 +95,7 @@ impl Attribute {
 
     /// A node's value.
     pub fn value(&self, node: &str) -> Option<&str> {
-        self.values.get(&key(node))?.current.as_deref()
+        self.values.get(&node.into())?.current.as_deref()
     }
 
     /// Builds the update that sends a value to peers.
@@ -162,24 +157,7 @@ pub(super) fn incremented(value: &str, old: Option<&str>) -> i32 {
 
 /// Formats a duration for the log: `1m30s`, `2.500s`, `250ms`.
 pub(super) fn readable(delay: Interval) -> String {
-    let mut ms = delay.as_ms();
-    if ms == 0 {
-        return "no".to_owned();
-    }
-    let mut text = String::new();
-    for (unit_ms, unit) in [(86_400_000, "d"), (3_600_000, "h"), (60_000, "m")] {
-        if ms >= unit_ms {
-            text += &format!("{}{unit}", ms / unit_ms);
-            ms %= unit_ms;
-        }
-    }
-    match (ms / 1000, ms % 1000) {
-        (0, 0) => {}
-        (0, ms) => text += &format!("{ms}ms"),
-        (s, 0) => text += &format!("{s}s"),
-        (s, ms) => text += &format!("{s}.{ms:03}s"),
-    }
-    text
+    if delay.is_zero() { "no".to_owned() } else { delay.readable() }
 }
 
 /// Returns an attribute's value for the log, which all of `haclient` can read.

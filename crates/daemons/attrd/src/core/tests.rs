@@ -10,8 +10,7 @@ mod respawn;
 use super::*;
 use messages::attrd::{Body, Message, QueryReply, SyncPoint, Update, UpdateKind};
 use messages::core::{Member, Membership};
-use model::CompatLevel;
-use model::{LegacyRc, WallTime};
+use model::{CompatLevel, LegacyRc, NodeName, WallTime};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -43,7 +42,7 @@ struct World {
 }
 
 fn node(index: usize) -> ClusterNode {
-    ClusterNode { id: index as u32 + 1, name: Arc::from(format!("node{}", index + 1)) }
+    ClusterNode { id: index as u32 + 1, name: NodeName::from(format!("node{}", index + 1)) }
 }
 
 fn empty_cib(nodes: usize) -> Element {

@@ -2,12 +2,11 @@
 //! This manager's knowledge of itself and of the other nodes.
 
 use super::ids::NodeIds;
-use super::table::key;
 use super::{Config, Peer};
 use messages::attrd::{Body, Message, PROTOCOL_CONFIRM};
 use messages::core::ClusterNode;
+use model::NodeName;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 #[derive(Debug, Default)]
 pub(super) struct View {
@@ -17,14 +16,14 @@ pub(super) struct View {
     pub is_started: bool,
     pub is_shutting_down: bool,
     pub ids: NodeIds,
-    pub peers: BTreeMap<String, Peer>,
+    pub peers: BTreeMap<NodeName, Peer>,
     /// The cluster members, by [`super::table::key`], with or without an attribute manager.
-    pub machines: BTreeMap<String, Arc<str>>,
+    pub machines: BTreeSet<NodeName>,
 }
 
 impl View {
     pub fn is_local(&self, node: &str) -> bool {
-        self.local.as_ref().is_some_and(|local| local.name.eq_ignore_ascii_case(node))
+        self.local.as_ref().is_some_and(|local| local.name == node)
     }
 
     pub fn body(&self, body: Body) -> Message {
@@ -32,9 +31,9 @@ impl View {
     }
 
     /// The peers that will confirm a message; this node among them.
-    pub fn confirming_peers(&self) -> BTreeSet<String> {
+    pub fn confirming_peers(&self) -> BTreeSet<NodeName> {
         let able = self.peers.iter().filter(|(_, peer)| peer.protocol.is_some_and(|v| v >= PROTOCOL_CONFIRM));
-        let own = self.local.iter().map(|local| key(&local.name));
+        let own = self.local.iter().map(|local| NodeName::from(&local.name));
         able.map(|(key, _)| key.clone()).chain(own).collect()
     }
 

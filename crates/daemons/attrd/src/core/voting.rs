@@ -6,9 +6,8 @@ use super::write::Scope;
 use election::ElectionState;
 use messages::controller::Envelope;
 use messages::core::{ClusterNode, Level, Output};
-use model::{Flaw, Instant, Now, flaw};
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use model::{Flaw, Instant, NodeName, Now, flaw};
+use std::collections::BTreeSet;
 use std::time::Duration;
 use xml::Element;
 
@@ -25,13 +24,13 @@ const ANNOUNCEMENT_TIMEOUT: Duration = election::DEFAULT_TIMEOUT.saturating_add(
 pub(super) struct Writership {
     pub election: Option<election::Election>,
     /// The node that writes to the CIB; `None` if unknown.
-    pub writer: Option<String>,
+    pub writer: Option<NodeName>,
     /// The deadline for an announcement, while `writer` is only the last node that this one conceded to.
     pub presumed_until: Option<Instant>,
     /// Nodes whose attributes were dropped here, and which the next writer must erase from the CIB.
-    pub removed: BTreeMap<String, String>,
+    pub removed: BTreeSet<NodeName>,
     /// The peers, by [`super::table::key`], that have joined during this node's candidacy, and so do not know `removed`.
-    pub newcomers: BTreeSet<String>,
+    pub newcomers: BTreeSet<NodeName>,
     pub cib_outage: Option<super::handover::CibOutage>,
 }
 
@@ -125,7 +124,7 @@ impl Voter<'_> {
     /// Treats the latest candidate as the writer until a writer announces itself, so that its loss starts an election.
     fn presume_writer(&mut self, now: Now, candidate: &str) {
         self.outbox.log(Level::Debug, format!("Election lost, presuming {candidate} is writer for now"));
-        self.writership.writer = Some(candidate.to_owned());
+        self.writership.writer = Some(candidate.into());
         self.hand_over_removed(now, candidate);
         self.writership.presumed_until.get_or_insert(now.instant + ANNOUNCEMENT_TIMEOUT);
     }
@@ -133,7 +132,7 @@ impl Voter<'_> {
     /// Takes over as the writer: sends all values to the peers, and writes them to the CIB.
     fn won(&mut self, now: Now) {
         let Some(name) = self.view.local.as_ref().map(|local| local.name.to_string()) else { return };
-        let before = self.writership.writer.replace(name);
+        let before = self.writership.writer.replace(name.into());
         let before = before.as_deref().unwrap_or("unset");
         self.outbox.log(Level::Notice, format!("Recorded local node as attribute writer (was {before})"));
         self.writership.newcomers.clear();
@@ -153,8 +152,8 @@ impl Voter<'_> {
                 election.start(now);
             }
             self.drain_election(now);
-        } else if !self.writership.writer.as_ref().is_some_and(|writer| writer.eq_ignore_ascii_case(peer)) {
-            let before = self.writership.writer.replace(peer.to_owned());
+        } else if self.writership.writer.as_ref().is_none_or(|writer| *writer != peer) {
+            let before = self.writership.writer.replace(peer.into());
             let before = before.as_deref().unwrap_or("unset");
             self.outbox.log(Level::Notice, format!("Recorded new attribute writer: {peer} (was {before})"));
         }
@@ -162,16 +161,12 @@ impl Voter<'_> {
 
     /// Handles a change of the peers. If the writer is lost, every node calls an election: a redundant one costs less
     /// than unwritten updates.
-    pub(super) fn voters_changed(&mut self, now: Now, lost: &[Arc<str>]) {
+    pub(super) fn voters_changed(&mut self, now: Now, lost: &[NodeName]) {
         let members: Vec<ClusterNode> = self.view.peers.values().map(|peer| peer.node.clone()).collect();
         if let Some(election) = &mut self.writership.election {
             election.set_members(&members);
         }
-        let writer = self
-            .writership
-            .writer
-            .clone()
-            .filter(|writer| lost.iter().any(|n| n.eq_ignore_ascii_case(writer)));
+        let writer = self.writership.writer.clone().filter(|writer| lost.iter().any(|n| *n == writer));
         if let Some(writer) = writer.filter(|_| !flaw::has(Flaw::WriterStays)) {
             self.writership.writer = None;
             self.outbox.log(Level::Notice, format!("Lost attribute writer {writer}"));

@@ -3,7 +3,7 @@
 
 use messages::attrd::SyncPoint;
 use messages::core::ClientId;
-use model::Instant;
+use model::{Instant, NodeName};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -22,7 +22,7 @@ struct Waiter {
     answer: Answer,
     point: SyncPoint,
     /// The nodes that have not confirmed yet, for [`SyncPoint::Cluster`].
-    unconfirmed: BTreeSet<String>,
+    unconfirmed: BTreeSet<NodeName>,
     deadline: Option<Instant>,
 }
 
@@ -40,7 +40,7 @@ impl Waiting {
     }
 
     /// Adds a client that waits for these nodes to confirm, and returns the call ID.
-    pub fn for_cluster(&mut self, answer: Answer, nodes: BTreeSet<String>, now: Instant) -> i32 {
+    pub fn for_cluster(&mut self, answer: Answer, nodes: BTreeSet<NodeName>, now: Instant) -> i32 {
         let deadline = Some(now + CONFIRMATION_TIMEOUT);
         self.add(Waiter { answer, point: SyncPoint::Cluster, unconfirmed: nodes, deadline })
     }
@@ -63,7 +63,7 @@ impl Waiting {
     }
 
     /// Records a confirmation, by node key. Returns the client to answer, if any.
-    pub fn confirmed(&mut self, call: i32, node: &str) -> Option<Answer> {
+    pub fn confirmed(&mut self, call: i32, node: &NodeName) -> Option<Answer> {
         let waiter = self.waiters.get_mut(&call).filter(|waiter| waiter.point == SyncPoint::Cluster)?;
         waiter.unconfirmed.remove(node);
         waiter.unconfirmed.is_empty().then_some(())?;
@@ -71,7 +71,7 @@ impl Waiting {
     }
 
     /// Stops waiting for a lost node, by its key. Returns the clients to answer.
-    pub fn gone(&mut self, node: &str) -> Vec<Answer> {
+    pub fn gone(&mut self, node: &NodeName) -> Vec<Answer> {
         let calls: Vec<i32> = self.waiters.keys().copied().collect();
         calls.into_iter().filter_map(|call| self.confirmed(call, node)).collect()
     }

@@ -156,7 +156,7 @@ impl CibWriter<'_> {
         // A value under a renamed node's former name would overwrite the current one in the CIB (rule A3).
         let is_renamed = |name: &str, id: &str| {
             let mut nodes = self.view.peers.values().map(|peer| &peer.node);
-            nodes.any(|node| id.parse() == Ok(node.id) && !node.name.eq_ignore_ascii_case(name))
+            nodes.any(|node| id.parse() == Ok(node.id) && node.name != name)
         };
         attribute
             .values

@@ -19,7 +19,7 @@ impl HistoryUpdate {
         if !kind.into_iter().all(|(name, value)| request.attr(name) == Some(value)) {
             return None;
         }
-        let path = ["status", "node_state", "lrm", "lrm_resources", "lrm_resource"];
+        let path = ["status", node_state::TAG, "lrm", "lrm_resources", "lrm_resource"];
         let resource = path.into_iter().try_fold(request.child("cib_calldata")?, |parent, name| {
             parent.child(name).filter(|_| parent.children().len() == 1)
         })?;

@@ -34,7 +34,7 @@ use clients::Clients;
 use groups::GroupLookups;
 use merge::state::Authors;
 use messages::core::{ClusterNode, Core, EffectId, Input, Level, Membership, Output};
-use model::{ExitCode, Instant, NodeCompat, Now};
+use model::{ExitCode, Instant, NodeCompat, NodeName, Now};
 use outbox::Outbox;
 use recording::Recording;
 use replication::Replica;
@@ -223,7 +223,7 @@ impl Based {
     }
 
     fn is_local(&self, node: &str) -> bool {
-        self.node_name().eq_ignore_ascii_case(node)
+        NodeName::same(self.node_name(), node)
     }
 
     /// Writes the CIB and its metadata, unless writes are disabled. `last_written` is `None` if the CIB itself is

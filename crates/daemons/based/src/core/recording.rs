@@ -158,7 +158,7 @@ impl Recording {
     pub fn observe(&mut self, now: Now, input: &Input<Event>, out: &mut Outbox) {
         match input {
             Input::ClusterJoined { local } => {
-                self.local = Some(Arc::clone(&local.name));
+                self.local = Some(local.name.clone().into());
                 if !self.is_respawned {
                     self.local_change(now, NodeChange::Starting, out);
                 }
@@ -171,9 +171,9 @@ impl Recording {
             Input::ClusterMessage { from, message }
                 if message.attr(MARK).is_some()
                     && message.attr("cib_clientid").is_none()
-                    && self.local.as_ref() != Some(&from.name) =>
+                    && self.local.as_deref() != Some(&from.name) =>
             {
-                submit(HistoryJob::Peer { from: Arc::clone(&from.name), message: message.clone() }, out);
+                submit(HistoryJob::Peer { from: from.name.clone().into(), message: message.clone() }, out);
             }
             _ => {}
         }
@@ -189,7 +189,7 @@ impl Recording {
         let Some(observer) = self.local.clone() else { return };
         let members = membership.nodes.iter().filter(|member| member.is_member());
         let before =
-            std::mem::replace(&mut self.members, members.map(|it| Arc::clone(&it.node.name)).collect());
+            std::mem::replace(&mut self.members, members.map(|it| it.node.name.clone().into()).collect());
         let lost: Vec<&str> = before
             .iter()
             .filter(|name| !name.is_empty() && !self.members.contains(name))

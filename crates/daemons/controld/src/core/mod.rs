@@ -48,7 +48,6 @@ use node_id::NodeId;
 use requests::Origin;
 use signal::Signal;
 use state::State;
-use std::sync::Arc;
 use view::View;
 
 /// The controller.
@@ -137,7 +136,7 @@ impl Controld {
         self.election = Some(Election::new("crmd", local.clone(), self.cx.view.feature_set()));
         self.update_voters();
         self.cx.io.log(Level::Info, format!("Connected to the cluster as {} | id={}", local.name, local.id));
-        self.cx.executor.site = Site { id: NodeId::from(&local), name: Arc::clone(&local.name) };
+        self.cx.executor.site = Site { id: NodeId::from(&local), name: local.name.clone() };
         self.cx.view.local = Some(local);
     }
 

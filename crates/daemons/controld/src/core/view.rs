@@ -1,22 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The controller's knowledge of itself and the cluster. Most handlers only read it.
 
-use super::Config;
 use super::daemons::ParkDue;
 use super::liveness::{Entry, Event, Expected, Fields, KnownOff, Peer, Peers};
 use super::options::Options;
 use super::remote::RemoteTable;
 use super::signal::StateName;
-use super::{Io, NodeId};
+use super::{Config, Io, NodeId};
 use messages::core::{ClusterNode, Level};
-use model::{CompatLevel, FeatureSet};
-use std::sync::Arc;
+use model::{CompatLevel, FeatureSet, NodeName};
 use xml::Element;
 
 /// The DC that this node follows, possibly itself.
 #[derive(Clone, Debug)]
 pub(super) struct KnownDc {
-    pub name: Arc<str>,
+    pub name: NodeName,
     pub version: FeatureSet,
 }
 
@@ -73,8 +71,8 @@ impl View {
     }
 
     /// Returns this node's name; empty until it has one.
-    pub fn local_name(&self) -> Arc<str> {
-        self.local.as_ref().map_or_else(|| Arc::from(""), |node| Arc::clone(&node.name))
+    pub fn local_name(&self) -> NodeName {
+        self.local.as_ref().map(|node| node.name.clone()).unwrap_or_default()
     }
 
     /// Returns this node's ID in the CIB; empty until it has one.
@@ -83,7 +81,7 @@ impl View {
     }
 
     pub fn is_local(&self, name: &str) -> bool {
-        self.local.as_ref().is_some_and(|node| node.name.eq_ignore_ascii_case(name))
+        self.local.as_ref().is_some_and(|node| node.name == name)
     }
 
     /// Whether no other node has a responsive controller.
@@ -91,17 +89,17 @@ impl View {
         self.peers.active().all(|node| self.is_local(&node.name))
     }
 
-    pub fn dc_name(&self) -> Option<Arc<str>> {
-        self.dc.as_ref().map(|dc| Arc::clone(&dc.name))
+    pub fn dc_name(&self) -> Option<NodeName> {
+        self.dc.as_ref().map(|dc| dc.name.clone())
     }
 
     pub fn dc_is(&self, name: &str) -> bool {
-        self.dc.as_ref().is_some_and(|dc| dc.name.eq_ignore_ascii_case(name))
+        self.dc.as_ref().is_some_and(|dc| dc.name == name)
     }
 
     /// Returns the name of the cluster or remote node with this ID.
-    pub fn name_of(&self, id: &str) -> Option<Arc<str>> {
-        let peer = self.peers.by_id(&NodeId::from(id)).map(|peer| Arc::clone(peer.name()));
+    pub fn name_of(&self, id: &str) -> Option<NodeName> {
+        let peer = self.peers.by_id(&NodeId::from(id)).map(|peer| peer.name().clone());
         peer.or_else(|| self.remote_nodes.name_of(id))
     }
 

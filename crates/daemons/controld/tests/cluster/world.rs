@@ -678,7 +678,7 @@ impl World {
         let notice = FenceNotice {
             remote_op: format!("op-{}", self.fenced.len()),
             state: if succeeds { OpState::Done } else { OpState::Failed },
-            target,
+            target: target.into(),
             action: fence.action.clone(),
             delegate: Some(self.nodes[index].node.name.to_string()),
             origin: self.nodes[index].node.name.to_string(),

@@ -2,6 +2,7 @@
 //! The cluster's nodes, as the cluster layer and the configuration report them.
 
 use messages::core::{Incarnation, Member, Membership};
+use model::NodeName;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The local node name until the cluster layer provides it.
@@ -9,20 +10,20 @@ pub(super) const NO_NODE_NAME: &str = "";
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Nodes {
-    local: Option<String>,
+    local: Option<NodeName>,
     /// Active fencers, by their node's name; this one is among them.
-    peers: BTreeSet<String>,
-    /// The cluster layer's members, by lowercase name.
-    members: BTreeMap<String, Sighting>,
+    peers: BTreeSet<NodeName>,
+    /// The cluster layer's members.
+    members: BTreeMap<NodeName, Sighting>,
     /// Node names by ID: from the cluster layer, and (below) from the CIB.
-    names: BTreeMap<u32, String>,
+    names: BTreeMap<u32, NodeName>,
     configured_names: BTreeMap<u32, String>,
     is_quorate: bool,
     /// The votes of all listed nodes, by name.
-    votes: BTreeMap<String, u32>,
+    votes: BTreeMap<NodeName, u32>,
     /// The nodes that have not been members since this fencer started, until there is a daemon majority; `None` before the first
     /// membership.
-    unobserved: Option<BTreeSet<String>>,
+    unobserved: Option<BTreeSet<NodeName>>,
 }
 
 /// A member in one membership.
@@ -41,18 +42,18 @@ impl Sighting {
 
 /// Node names, which compare without case.
 #[derive(Clone, Debug)]
-pub(super) struct Names(Vec<String>);
+pub(super) struct Names(Vec<NodeName>);
 
 impl Names {
     pub fn contains(&self, node: &str) -> bool {
-        self.iter().any(|name| name.eq_ignore_ascii_case(node))
+        self.iter().any(|name| *name == node)
     }
 
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = &String> {
+    pub fn iter(&self) -> impl Iterator<Item = &NodeName> {
         self.0.iter()
     }
 }
@@ -68,7 +69,7 @@ pub(super) struct Change {
 
 impl Nodes {
     pub fn joined_as(&mut self, local: &str) {
-        self.local = Some(local.to_owned());
+        self.local = Some(local.into());
     }
 
     pub fn configure(&mut self, names: BTreeMap<u32, String>) {
@@ -76,26 +77,22 @@ impl Nodes {
     }
 
     pub fn update(&mut self, membership: &Membership) -> Change {
-        let peers = membership.peers().map(|node| node.name.to_string()).collect();
+        let peers = membership.peers().map(|node| node.name.clone()).collect();
         let before = std::mem::replace(&mut self.peers, peers);
-        let names = membership.nodes.iter().map(|m| (m.node.id, m.node.name.to_string())).collect();
+        let names = membership.nodes.iter().map(|m| (m.node.id, m.node.name.clone())).collect();
         let listed_before = std::mem::replace(&mut self.names, names);
         self.is_quorate = membership.quorate;
         let sighting = |member: &Member| {
-            (
-                member.node.name.to_ascii_lowercase(),
-                Sighting { ring: membership.ring, fencer: member.process },
-            )
+            (member.node.name.clone(), Sighting { ring: membership.ring, fencer: member.process })
         };
         self.members = membership.nodes.iter().filter(|member| member.is_member()).map(sighting).collect();
-        self.votes =
-            membership.nodes.iter().map(|member| (member.node.name.to_string(), member.votes)).collect();
+        self.votes = membership.nodes.iter().map(|member| (member.node.name.clone(), member.votes)).collect();
         let is_vouched_for = membership.quorate && membership.has_daemon_majority(Member::in_group);
-        let all = || self.names.values().map(|name| name.to_ascii_lowercase()).collect();
+        let all = || self.names.values().cloned().collect();
         self.unobserved
             .get_or_insert_with(all)
             .retain(|node| !is_vouched_for && !self.members.contains_key(node));
-        let is_removed = |node: &String| !self.listed().any(|listed| listed.eq_ignore_ascii_case(node));
+        let is_removed = |node: &NodeName| !self.listed().any(|listed| *listed == node);
         Change {
             joined: Names(self.peers.difference(&before).cloned().collect()),
             left: Names(before.into_iter().filter(|peer| !self.is_active(peer)).collect()),
@@ -112,20 +109,20 @@ impl Nodes {
     }
 
     pub fn is_local(&self, node: &str) -> bool {
-        self.local.as_ref().is_some_and(|local| local.eq_ignore_ascii_case(node))
+        self.local.as_ref().is_some_and(|local| *local == node)
     }
 
-    pub fn peers(&self) -> &BTreeSet<String> {
+    pub fn peers(&self) -> &BTreeSet<NodeName> {
         &self.peers
     }
 
     pub fn is_active(&self, node: &str) -> bool {
-        self.peers.iter().any(|peer| peer.eq_ignore_ascii_case(node))
+        self.peers.iter().any(|peer| *peer == node)
     }
 
     /// Returns `None` for a node that is no member.
     pub fn sighting(&self, node: &str) -> Option<Sighting> {
-        self.members.get(&node.to_ascii_lowercase()).copied()
+        self.members.get(&node.into()).copied()
     }
 
     pub fn is_quorate(&self) -> bool {
@@ -143,24 +140,26 @@ impl Nodes {
 
     /// Whether only members without a fencer may know the node's last announcement.
     pub fn is_unobserved(&self, node: &str) -> bool {
-        self.unobserved.as_ref().is_some_and(|nodes| nodes.contains(&node.to_ascii_lowercase()))
+        self.unobserved.as_ref().is_some_and(|nodes| nodes.contains(&node.into()))
     }
 
     /// Returns the nodes that the cluster layer knows, whether they are members or not.
-    pub fn listed(&self) -> impl Iterator<Item = &String> {
+    pub fn listed(&self) -> impl Iterator<Item = &NodeName> {
         self.names.values()
     }
 
     /// Resolves a node ID to its name. An unknown ID is returned unchanged.
     pub fn name_of(&self, number: &str) -> String {
         let id = number.parse::<u32>().ok();
-        let named = id.and_then(|id| self.names.get(&id).or_else(|| self.configured_names.get(&id)));
-        named.cloned().unwrap_or_else(|| number.to_owned())
+        let named = id.and_then(|id| {
+            self.names.get(&id).map(NodeName::to_string).or_else(|| self.configured_names.get(&id).cloned())
+        });
+        named.unwrap_or_else(|| number.to_owned())
     }
 
     /// Returns a node's ID in the CIB, which for a remote node is its name.
     pub fn id_of(&self, name: String) -> String {
-        let known = self.configured_names.iter().find(|(_, known)| known.eq_ignore_ascii_case(&name));
+        let known = self.configured_names.iter().find(|(_, known)| NodeName::same(known, &name));
         known.map_or(name, |(id, _)| id.to_string())
     }
 }

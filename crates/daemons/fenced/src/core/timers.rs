@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The fencer's timers and their table of deadlines.
 
-use model::Instant;
+use model::{Instant, NodeName};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -28,7 +28,7 @@ pub(super) enum Timer {
     /// The local SBD's state is read again.
     InspectSbd,
     /// A peer that has joined should have sent a bulletin.
-    Bulletin(String),
+    Bulletin(NodeName),
     /// The fencer's stop has waited too long for the CIB or for receipts.
     Withdrawal,
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The duration of a recovery: the longest path through its transitions.
 
-use crate::failure::base_name;
 use crate::plan::walked;
+use model::status::base_name;
 use scheduler::{Action, Cluster, Schedule, Task};
 use std::collections::BTreeMap;
 use xml::Element;

@@ -2,8 +2,8 @@
 //! The faults that a cluster can be drilled for.
 
 use super::Evidence;
-use crate::failure::base_name;
 use model::Role;
+use model::status::base_name;
 use scheduler::{Cluster, NodeId, NodeKind, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 

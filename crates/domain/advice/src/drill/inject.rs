@@ -2,7 +2,7 @@
 //! Records a fault in the status section, as the controller would.
 
 use super::Finding;
-use crate::failure::base_name;
+use model::status::base_name;
 use model::{OcfCode, Score};
 use scheduler::{Cluster, NodeId, ResourceId};
 use xml::Element;
@@ -20,8 +20,7 @@ pub(super) fn loss(cib: &mut Element, cluster: &Cluster, node: NodeId) -> Result
             .map_or(Ok(()), |host| crash(cib, cluster, connection, host).map(drop));
     }
     if let Some(state) = state(cib, cluster, node) {
-        state.set_attr("in_ccm", false);
-        state.set_attr("crmd", "offline");
+        node_state::Entry::DOWN.only(node_state::Fields::PRESENCE).write(state, false);
     }
     Ok(())
 }

@@ -7,8 +7,8 @@ use super::{
     worst,
 };
 use crate::explain::reason_to_stay_down;
-use crate::failure::base_name;
 use crate::plan::{Execute, ROUNDS_MAX};
+use model::status::base_name;
 use scheduler::{Action, Cluster, NodeId, NodeKind, Options, QuorumPolicy, ResourceId, Schedule, Task};
 use std::collections::BTreeSet;
 use xml::Element;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Where each service runs, before and after a fault.
 
-use crate::failure::base_name;
 use model::Role;
+use model::status::base_name;
 use scheduler::{Cluster, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -23,7 +23,7 @@ impl View<'_> {
         let history_id = resource.history_id.as_deref().unwrap_or(&resource.id);
         let node_id = &*self.cluster.node(node).id;
         let status = self.cluster.cib.child("status")?;
-        let history = status.child_with_id("node_state", node_id)?.descend(&["lrm", "lrm_resources"])?;
+        let history = status.child_with_id(node_state::TAG, node_id)?.descend(&["lrm", "lrm_resources"])?;
         let history = history.child_with_id("lrm_resource", history_id)?;
         history.elements_named("lrm_rsc_op").find_map(|operation| {
             let recorded = operation.attr("op-digest")?;

@@ -3,6 +3,7 @@
 
 use super::View;
 use model::Role;
+use model::status::base_name;
 use scheduler::{Cluster, ResourceId, Schedule};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -62,10 +63,6 @@ pub(super) fn homes(view: View<'_>, ids: &[ResourceId]) -> Homes {
         nodes.into_iter().map(home).collect::<Homes>()
     };
     ids.iter().flat_map(places).collect()
-}
-
-fn base_name(id: &str) -> &str {
-    id.split(':').next().unwrap_or(id)
 }
 
 /// Rates a schedule for one resource by counting primitives; greater is better. Fields compare in order: blocked

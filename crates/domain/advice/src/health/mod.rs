@@ -113,7 +113,7 @@ pub fn bundle_of(cluster: &Cluster, node: &Node) -> Option<ResourceId> {
 }
 
 fn is_absent(node: &Node, absent: &[&str]) -> bool {
-    absent.iter().any(|name| node.name.eq_ignore_ascii_case(name))
+    absent.iter().any(|name| node.name == name)
 }
 
 fn judge_node(node: &Node, absent: &[&str]) -> Option<Finding> {

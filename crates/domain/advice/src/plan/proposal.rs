@@ -55,11 +55,9 @@ pub fn restore_members(cib: &mut Element) -> Vec<String> {
         return Vec::new();
     };
     let mut added = Vec::new();
-    for state in status.iter().flat_map(|status| status.elements_named("node_state")).filter(is_member) {
+    for state in status.iter().flat_map(node_state::in_status).filter(is_member) {
         let (Some(id), Some(name)) = (state.id(), state.attr("uname")) else { continue };
-        let is_it = |node: &Element| {
-            node.id() == Some(id) || node.attr("uname").is_some_and(|known| known.eq_ignore_ascii_case(name))
-        };
+        let is_it = |node: &Element| node.id() == Some(id) || node_state::is_named(node, name);
         if !nodes.elements().any(is_it) {
             nodes.push(Element::new("node").with_attr("id", id).with_attr("uname", name));
             added.push(name.to_owned());

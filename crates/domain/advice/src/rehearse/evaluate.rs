@@ -130,5 +130,5 @@ impl<'a> Evaluator<'a> {
 
 /// Formats milliseconds as seconds, truncated to one decimal.
 pub fn seconds(ms: u64) -> String {
-    format!("{}.{} s", ms / 1000, ms % 1000 / 100)
+    model::Interval::from_ms(ms - ms % 100).in_seconds(1)
 }

@@ -77,7 +77,7 @@ pub fn target_plans(cib: &Element, now: WallTime, only: Option<&str>) -> Vec<Tar
     let (cluster, _) = scheduler::unpack(cib, now);
     let devices = lint::fence_targets(cib, now);
     let nodes = cluster.nodes.iter().filter(|node| node.kind != NodeKind::Guest);
-    let wanted = nodes.filter(|node| only.is_none_or(|only| node.name.eq_ignore_ascii_case(only)));
+    let wanted = nodes.filter(|node| only.is_none_or(|only| node.name == only));
     let topology = topology(cib, now);
     let has_watchdog = lint::waits_for_watchdogs(cib, now);
     let part = |node: &scheduler::Node| {

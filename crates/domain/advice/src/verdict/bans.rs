@@ -2,7 +2,8 @@
 //! The nodes from which failures and location constraints keep a resource.
 
 use super::{Concern, Kind, Subject};
-use crate::failure::{self, base_name};
+use crate::failure::{self};
+use model::status::base_name;
 use model::{Role, Score};
 use scheduler::{Cluster, FailedOperation, Location, NodeId, ResourceId};
 use std::collections::BTreeMap;

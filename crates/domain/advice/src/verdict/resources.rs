@@ -5,10 +5,11 @@ use super::bans::Bans;
 use super::{Concern, Kind, RedisPrimary, Subject};
 use crate::agent_attributes::published;
 use crate::explain::is_drbd_constraint;
-use crate::failure::{self, base_name};
+use crate::failure::{self};
 use crate::health::{Health, ProblemKind, is_active, is_disabled, primitives};
 use crate::replicas::{Fitness, Replica, replicas};
 use model::Role;
+use model::status::base_name;
 use scheduler::{Cluster, ResourceId};
 
 pub(super) fn concerns(cluster: &Cluster, health: &Health) -> Vec<Concern> {

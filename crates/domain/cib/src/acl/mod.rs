@@ -37,12 +37,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use xml::Element;
 
-/// The account that Pacemaker's own daemons run under.
-const DAEMON_USER: &str = "hacluster";
-
 /// Whether ACLs apply to a user. They do not apply to `root`, `hacluster` or an empty user name.
 pub fn is_restricted(user: &str) -> bool {
-    !user.is_empty() && user != "root" && user != DAEMON_USER
+    !user.is_empty() && !model::is_privileged(user)
 }
 
 /// A user's permissions.

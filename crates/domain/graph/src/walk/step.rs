@@ -3,7 +3,7 @@
 
 use super::ActionId;
 use crate::{Action, ActionKind, GraphResource, Synapse};
-use model::Instant;
+use model::{Instant, NodeName};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -126,6 +126,6 @@ pub(super) fn needs_node(action: &Action, node_id: &str, node_name: &str) -> boo
         ActionKind::Resource => false,
     };
     let on = identity.node.as_ref().is_some_and(|node| node.id.eq_ignore_ascii_case(node_id));
-    let through = identity.router_node.as_ref().is_some_and(|router| router.eq_ignore_ascii_case(node_name));
+    let through = identity.router_node.as_ref().is_some_and(|router| NodeName::same(router, node_name));
     !exempt && (on || through)
 }

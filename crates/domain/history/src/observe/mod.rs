@@ -68,7 +68,7 @@ pub fn status_changes(old: &Element, new: &Element, partition: Partition<'_>, em
     for Pair { old: before, new: after } in changed_children(old.child("status"), new.child("status")) {
         match after {
             Some(after) if after.name() == "tickets" => nodes::ticket_changes(before, after, emit),
-            Some(after) if after.name() == "node_state" => {
+            Some(after) if after.name() == node_state::TAG => {
                 let has_joined = nodes::state_change(before, after, partition, emit);
                 // A saved CIB may be the first to show the last results of a node that has left since.
                 if partition.members.is_some() && !nodes::is_member(after, partition) {

@@ -4,6 +4,7 @@
 use super::{Emit, Partition, changed_children, is_true, value_in};
 use crate::secrets::Secrets;
 use crate::{Attribute, Fact, Loss, NodeChange};
+use model::NodeName;
 use node_state::{Entry, is_remote};
 use xml::Element;
 
@@ -16,7 +17,7 @@ pub(super) fn name(state: &Element) -> &str {
 pub(super) fn is_member(state: &Element, partition: Partition<'_>) -> bool {
     match partition.members {
         _ if is_remote(state) => true,
-        Some(members) => members.iter().any(|member| member.eq_ignore_ascii_case(name(state))),
+        Some(members) => members.iter().any(|member| NodeName::same(member, name(state))),
         None => Entry::read(state).is_member(),
     }
 }
@@ -24,12 +25,12 @@ pub(super) fn is_member(state: &Element, partition: Partition<'_>) -> bool {
 pub(super) fn is_online(state: &Element) -> bool {
     match is_remote(state) {
         true => Entry::read(state).is_member(),
-        false => Entry::read(state).is_online() && state.attr("join") == Some("member"),
+        false => Entry::read(state).is_online() && Entry::read(state).join == Some(node_state::Join::Member),
     }
 }
 
 fn is_down(state: &Element) -> bool {
-    !Entry::read(state).is_online() && state.attr("expected") == Some("down")
+    !Entry::read(state).is_online() && Entry::read(state).expected == Some(node_state::Expected::Down)
 }
 
 /// Emits a change of a node's liveness, and returns whether it has come online.

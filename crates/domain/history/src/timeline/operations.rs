@@ -4,7 +4,8 @@
 use super::incidents::BURST_MS;
 use super::resources::{Role, When};
 use super::{Builder, Cause, Detection, Event};
-use crate::{Operation, base_id};
+use crate::Operation;
+use model::status::base_name;
 use model::{ExecStatus, OcfCode};
 
 impl<'a> Builder<'a> {
@@ -53,7 +54,7 @@ impl<'a> Builder<'a> {
         }
         let incident = self.incidents.open(Cause::Other, event, "");
         let it = self.incidents.get(incident);
-        (it.resource, it.start_ms) = (Some(base_id(op.resource)), event.at_ms - op.exec_ms);
+        (it.resource, it.start_ms) = (Some(base_name(op.resource)), event.at_ms - op.exec_ms);
         incident
     }
 
@@ -72,7 +73,7 @@ impl<'a> Builder<'a> {
         };
         // Resources on one node that fail together, or one that fails again before its recovery, have one cause.
         let outage = self.resources.outage(op.resource).map(|outage| outage.incident);
-        let resource = Some(base_id(op.resource));
+        let resource = Some(base_name(op.resource));
         let shared = self.incidents.latest(event.at_ms, BURST_MS, |it| {
             let is_simultaneous = event.at_ms - it.start_ms <= BURST_MS && it.resource != resource;
             it.cause == Cause::ResourceFailure && it.nodes == [op.node] && is_simultaneous
@@ -99,7 +100,7 @@ impl<'a> Builder<'a> {
             it.first_cause =
                 it.first_cause.or(Some((it.cause, it.trigger)).filter(|_| it.trigger != event.index));
             (it.cause, it.trigger, it.is_planned) = (cause, event.index, false);
-            (it.nodes, it.resource) = (vec![op.node], Some(base_id(op.resource)));
+            (it.nodes, it.resource) = (vec![op.node], Some(base_name(op.resource)));
             it.detection = Some(Detection::Operation);
         }
         incident

@@ -3,7 +3,8 @@
 
 use super::blind::{Blind, Periods};
 use super::{Lane, Span, State};
-use crate::{Active, Intent, Resource, base_id};
+use crate::{Active, Intent, Resource};
+use model::status::base_name;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 /// The time after an operation in which a checkpoint is not believed, in milliseconds. A result can be stamped before a checkpoint
@@ -110,20 +111,20 @@ pub(super) struct Resources<'a> {
 }
 
 fn track<'t, 'a>(tracks: &'t mut HashMap<&'a str, Track<'a>>, instance: &'a str) -> &'t mut Track<'a> {
-    let id = base_id(instance);
+    let id = base_name(instance);
     tracks.entry(id).or_insert_with(|| Track { lane: Lane::new(id), ..Track::default() })
 }
 
 impl<'a> Resources<'a> {
     pub fn role(&self, node: &'a str, instance: &'a str) -> Role {
         let role =
-            self.tracks.get(base_id(instance)).and_then(|track| track.instances.get(&(node, instance)));
+            self.tracks.get(base_name(instance)).and_then(|track| track.instances.get(&(node, instance)));
         role.copied().unwrap_or(Role::Stopped)
     }
 
     /// Returns a resource's outage in progress.
     pub fn outage(&self, instance: &str) -> Option<&Outage<'a>> {
-        let track = self.tracks.get(base_id(instance))?;
+        let track = self.tracks.get(base_name(instance))?;
         self.outages.get(track.outages.into_iter().flatten().next()?)
     }
 

@@ -146,7 +146,7 @@ impl Activity {
             all.filter(|found| found.name() == element).filter_map(|found| found.attr(attribute)).collect()
         };
         let (primitives, bundles) = (values("primitive", "id"), values("bundle", "id"));
-        let nodes = values("node_state", "uname");
+        let nodes = values(node_state::TAG, "uname");
         let is_readable = |id: &str| {
             primitives.contains(id.split_once(':').map_or(id, |(name, _)| name))
                 || bundles.iter().any(|bundle| is_implicit_resource(id, bundle))

@@ -10,7 +10,7 @@
 //! and does not depend on the order of arrival.
 
 use super::CibMetadata;
-use model::{Flaw, flaw};
+use model::{Flaw, NodeName, flaw};
 use std::cmp::Ordering;
 use xml::Element;
 
@@ -108,7 +108,7 @@ impl CibSummary {
 pub fn best_cib<'a>(requests: &'a [(String, Element)], dc: &str) -> Option<&'a (String, Element)> {
     let summarize = |(_, tuple): &(String, Element)| CibSummary::new(tuple, &CibMetadata::of(tuple));
     let candidates: Vec<CibSummary> = requests.iter().map(summarize).collect();
-    let is_dc = |name: &str| name.eq_ignore_ascii_case(dc);
+    let is_dc = |name: &str| NodeName::same(name, dc);
     let best = requests.iter().zip(&candidates).max_by(|((one, _), ours), ((other, _), theirs)| {
         ours.compare_among(theirs, &candidates)
             .then(is_dc(one).cmp(&is_dc(other)))

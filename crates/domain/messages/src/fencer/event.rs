@@ -2,6 +2,7 @@
 //! The fencer's replies and notifications.
 
 use super::{ActionResult, CALLDATA, Command, OpState};
+use model::NodeName;
 use std::fmt;
 use std::str::FromStr;
 use xml::Element;
@@ -75,7 +76,7 @@ pub struct FenceNotice {
     pub remote_op: String,
     /// Done or failed.
     pub state: OpState,
-    pub target: String,
+    pub target: NodeName,
     /// `off`, `reboot` or `on`.
     pub action: String,
     /// The node that executed the action.
@@ -132,7 +133,7 @@ impl FenceNotice {
         Some(FenceNotice {
             remote_op: text("st_remote_op")?,
             state: data.attr("state").and_then(|state| state.parse().ok()).map(OpState::from_value)?,
-            target: text("st_target")?,
+            target: text("st_target")?.into(),
             action: text("st_device_action")?,
             delegate: text("st_delegate"),
             origin: text("st_origin").unwrap_or_default(),

@@ -3,7 +3,7 @@
 
 use super::ActionResult;
 use super::command::{REASON, read_reason};
-use model::{ExecStatus, ExitCode, WallTime};
+use model::{ExecStatus, ExitCode, NodeName, WallTime};
 use std::fmt;
 use xml::Element;
 
@@ -62,7 +62,7 @@ impl fmt::Display for OpState {
 pub struct HistoryEntry {
     /// The operation's ID, which is not sent to clients.
     pub remote_op: Option<String>,
-    pub target: String,
+    pub target: NodeName,
     /// `off`, `reboot` or `on`.
     pub action: String,
     /// The requesting client's node.
@@ -105,7 +105,7 @@ impl HistoryEntry {
         };
         Some(HistoryEntry {
             remote_op: text("st_remote_op"),
-            target: text("st_target")?,
+            target: text("st_target")?.into(),
             action: text("st_device_action")?,
             origin: text("st_origin").unwrap_or_default(),
             delegate: text("st_delegate"),

@@ -4,8 +4,7 @@
 
 use super::relation;
 use crate::handler::handler;
-use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
-use crate::{ActionId, Cluster, MetaKey, NodeId, ResourceId, Task};
+use crate::{ActionId, MetaKey, NodeId, ResourceId, Task};
 use model::{Role, Score};
 
 /// The event that a notification reports.
@@ -77,14 +76,7 @@ fn join<'a>(items: impl Iterator<Item = &'a str>) -> String {
 }
 
 handler! {
-    struct Notifier {
-        cluster: &'a Cluster,
-        status: &'a mut Status,
-        placement: &'a Placement,
-        actions: &'a mut ActionGraph,
-        cache: &'a mut ConfigCache,
-        report: &'a mut Report,
-    }
+    struct Notifier { cluster: &, status: &mut, placement: &, actions: &mut, cache: &mut, report: &mut }
     uses factory
 }
 

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Lookups of operations, parameters, node attributes and history in the snapshot.
 
-use crate::parse::{RuleEffects, base_name, flag, interval_ms, op_key, rule_input, unpack_blocks};
+use crate::parse::{RuleEffects, flag, interval_ms, op_key, rule_input, unpack_blocks};
 use crate::{Cluster, FailedOperation, NodeId, Parameters, PlacementStrategy, ResourceId, Task};
 use model::options::meta;
+use model::status::base_name;
 use rules::{Input, Values};
 use std::collections::{BTreeSet, HashMap};
 use xml::Element;

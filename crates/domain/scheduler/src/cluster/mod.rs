@@ -187,7 +187,7 @@ impl Cluster {
 
     /// Finds a node by name, ignoring case.
     pub fn node_named(&self, name: &str) -> Option<NodeId> {
-        let fits = |node: &Node| !node.reserved && node.name.eq_ignore_ascii_case(name);
+        let fits = |node: &Node| !node.reserved && node.name == name;
         self.nodes.iter().position(fits).map(NodeId::new)
     }
 
@@ -232,7 +232,7 @@ impl Cluster {
     }
 
     pub(crate) fn reserved_node_named(&self, name: &str) -> Option<NodeId> {
-        let wanted = |node: &crate::Node| node.reserved && node.name.eq_ignore_ascii_case(name);
+        let wanted = |node: &crate::Node| node.reserved && node.name == name;
         self.nodes.iter().position(wanted).map(NodeId::new)
     }
 }

@@ -3,7 +3,7 @@
 
 use crate::plan::placement::Allowed;
 use crate::{Discovery, FenceSeries, ResourceId};
-use model::Score;
+use model::{NodeName, Score};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -35,7 +35,7 @@ pub enum NodeKind {
 
 #[derive(Clone, Debug, Default)]
 pub struct Node {
-    pub name: Arc<str>,
+    pub name: NodeName,
     /// The node ID (`on_node_uuid`).
     pub id: Arc<str>,
     pub kind: NodeKind,

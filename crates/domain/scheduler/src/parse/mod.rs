@@ -13,6 +13,6 @@ pub use model::lenient::{integer, parse_score, timeout_ms};
 pub use model::parse_bool;
 pub use sort::{insert_ordered, insert_sorted, merge_sort};
 pub use value::{
-    base_name, compare_names, flag, history_key, interval_ms, is_true, number, op_key, parse_op_key,
-    score_attr, whole_seconds,
+    compare_names, flag, history_key, interval_ms, is_true, number, op_key, parse_op_key, score_attr,
+    whole_seconds,
 };

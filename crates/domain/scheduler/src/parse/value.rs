@@ -71,14 +71,6 @@ pub fn compare_names(a: &str, b: &str) -> Ordering {
     }
 }
 
-/// An instance's name without its number: `web:1` gives `web`.
-pub fn base_name(id: &str) -> &str {
-    match id.rsplit_once(':') {
-        Some((base, digits)) if !base.is_empty() && digits.bytes().all(|b| b.is_ascii_digit()) => base,
-        _ => id,
-    }
-}
-
 /// Builds an operation key. Avoids `format!` because this is a hot path.
 pub fn op_key(resource: &str, task: &str, interval_ms: u64) -> String {
     let mut key = String::with_capacity(resource.len() + task.len() + 12);
@@ -149,8 +141,8 @@ mod tests {
 
     #[test]
     fn instance_numbers_are_stripped() {
-        assert_eq!(base_name("a:12"), "a");
-        assert_eq!(base_name("a:b"), "a:b");
-        assert_eq!(base_name("a"), "a");
+        assert_eq!(model::status::base_name("a:12"), "a");
+        assert_eq!(model::status::base_name("a:b"), "a:b");
+        assert_eq!(model::status::base_name("a"), "a");
     }
 }

@@ -2,11 +2,10 @@
 //! Adds a colocation to the placement, and the orderings that it implies to the action graph.
 
 use super::placement::colocations::{Colocation, ColocationId};
-use super::{ActionGraph, Placement, Report, Status};
 use crate::action::relation;
 use crate::handler::handler;
 use crate::parse::insert_ordered;
-use crate::{Cluster, ConfigIssue, ResourceId, Task};
+use crate::{ConfigIssue, ResourceId, Task};
 use model::{Role, Score};
 use std::sync::Arc;
 
@@ -30,13 +29,7 @@ fn role(text: Option<&str>) -> Option<Role> {
 }
 
 handler! {
-    struct ColocationBuilder {
-        cluster: &'a Cluster,
-        status: &'a Status,
-        placement: &'a mut Placement,
-        actions: &'a mut ActionGraph,
-        report: &'a mut Report,
-    }
+    struct ColocationBuilder { cluster: &, status: &, placement: &mut, actions: &mut, report: &mut }
 }
 
 impl ColocationBuilder<'_> {

@@ -2,8 +2,9 @@
 //! Fail counts, their expiry, and the migration threshold (Pacemaker Explained, "Failure Counts").
 
 use super::{Report, Status};
-use crate::parse::{base_name, integer, interval_ms, number, op_key, parse_score, whole_seconds};
+use crate::parse::{integer, interval_ms, number, op_key, parse_score, whole_seconds};
 use crate::{Cluster, ConfigIssue, NodeId, ResourceId};
+use model::status::base_name;
 use model::{Interval, Score, TransitionKey};
 use xml::Element;
 

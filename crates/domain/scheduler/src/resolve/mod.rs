@@ -7,8 +7,7 @@ pub(crate) mod operation;
 use crate::handler::handler;
 use crate::parse::RuleEffects;
 use crate::plan::cache::OperationConfig;
-use crate::plan::{ConfigCache, Placement, Report, Status};
-use crate::{Cluster, NodeId, Parameters, ResourceId, Task};
+use crate::{NodeId, Parameters, ResourceId, Task};
 use std::sync::Arc;
 use xml::Element;
 
@@ -21,13 +20,7 @@ fn is_unconditional(holder: &Element, block: &str) -> bool {
 const HOST_ADDRESS: &str = "#uname";
 
 handler! {
-    struct Resolver {
-        cluster: &'a Cluster,
-        status: &'a Status,
-        placement: &'a Placement,
-        cache: &'a mut ConfigCache,
-        report: &'a mut Report,
-    }
+    struct Resolver { cluster: &, status: &, placement: &, cache: &mut, report: &mut }
 }
 
 impl Resolver<'_> {
@@ -103,7 +96,7 @@ impl Resolver<'_> {
             .or_else(|| self.status.current_node(self.cluster, container));
         let Some(host) = host.filter(|_| self.cluster.is_container(container)) else { return parameters };
         let mut parameters = Parameters::clone(&parameters);
-        parameters.insert(Arc::from("addr"), self.cluster.node(host).name.clone());
+        parameters.insert(Arc::from("addr"), self.cluster.node(host).name.clone().into());
         Arc::new(parameters)
     }
 }

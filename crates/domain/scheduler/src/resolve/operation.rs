@@ -5,7 +5,7 @@ use super::Resolver;
 use crate::parse::{
     RuleEffects, flag, interval_ms, parse_timestamp, rule_input, timeout_ms, unpack_blocks, whole_seconds,
 };
-use crate::{ConfigIssue, MetaKey, NodeId, NodeKind, Parameters, ResourceId, Task};
+use crate::{ConfigIssue, MetaKey, NodeId, NodeKind, Parameters, ResourceId, Task, Topic};
 use model::options::fencing;
 use model::{Interval, Role};
 use rules::Input;
@@ -195,7 +195,11 @@ impl Resolver<'_> {
             | "stop" | "restart" | "demote" => return,
             _ => format!("Using default 'on-fail' for {task} of {id} because '{value}' is not valid"),
         };
-        self.report.add_issue(ConfigIssue::error(issue).logged_by("pcmk__parse_on_fail"));
+        self.report.add_issue(
+            ConfigIssue::error(issue)
+                .on(value.eq_ignore_ascii_case("fence").then_some(Topic::FencingDisabled))
+                .logged_by("pcmk__parse_on_fail"),
+        );
     }
 
     fn reset_on_fail(&mut self, resource: ResourceId, task: &Task, meta: &mut Parameters) {

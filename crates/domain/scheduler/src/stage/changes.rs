@@ -7,21 +7,13 @@ use crate::parse::number;
 use crate::plan::actions::orderings::Side;
 use crate::plan::actions::{CheckKind, DeferredCheck};
 use crate::plan::failcount::FailCountScope;
-use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::resolve::digest::DigestVerdict;
 use crate::unpack::status::history::{active_range, sorted_operations};
-use crate::{Cluster, FenceReason, MetaKey, NodeId, Reason, ResourceId, ScoreLine, Task, Variant};
+use crate::{FenceReason, MetaKey, NodeId, Reason, ResourceId, ScoreLine, Task, Variant};
 use xml::Element;
 
 handler! {
-    struct ChangeDetector {
-        cluster: &'a Cluster,
-        status: &'a mut Status,
-        placement: &'a Placement,
-        actions: &'a mut ActionGraph,
-        cache: &'a mut ConfigCache,
-        report: &'a mut Report,
-    }
+    struct ChangeDetector { cluster: &, status: &mut, placement: &, actions: &mut, cache: &mut, report: &mut }
     uses resolver, factory
 }
 
@@ -35,7 +27,7 @@ impl ChangeDetector<'_> {
                 continue;
             }
             let name = self.cluster.node(node).name.clone();
-            let state = status.elements_named("node_state").find(|s| s.attr("uname") == Some(&name));
+            let state = node_state::in_status(status).find(|s| s.attr("uname") == Some(&name));
             let Some(list) = state.and_then(|state| state.descend(&["lrm", "lrm_resources"])) else {
                 continue;
             };
@@ -172,7 +164,7 @@ impl ChangeDetector<'_> {
                 task: restarted.as_str().into(),
                 interval: model::Interval::from_ms(interval),
                 resource: self.cluster.resource(id).id.clone(),
-                node: self.cluster.node(node).name.clone(),
+                node: self.cluster.node(node).name.clone().into(),
                 magic: operation.attr("transition-magic").unwrap_or("(null)").into(),
             });
             return false;

@@ -7,11 +7,10 @@
 //! part either runs or is held as a whole.
 
 use super::parts::{Member, Part, Parts};
-use crate::parse::base_name;
 use crate::plan::actions::ActionGraph;
 use crate::{Action, Cluster, NodeId, ResourceId, Task};
 use graph::{TransitionGraph, UnfinishedAction};
-use model::status::UNPROBED_META;
+use model::status::{UNPROBED_META, base_name};
 use model::{Flaw, flaw};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -4,22 +4,14 @@
 use crate::action::{Requires, relation};
 use crate::handler::handler;
 use crate::plan::actions::orderings::Side;
-use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::{
-    ActionId, Cluster, ConfigIssue, FENCE_SERIES_META, FenceReason, MetaKey, NodeId, NodeKind, PARK_META,
-    ResourceId, Task, Variant,
+    ActionId, ConfigIssue, FENCE_SERIES_META, FenceReason, MetaKey, NodeId, NodeKind, PARK_META, ResourceId,
+    Task, Topic, Variant,
 };
 use model::{Flaw, flaw};
 
 handler! {
-    struct FencingPlanner {
-        cluster: &'a Cluster,
-        status: &'a mut Status,
-        placement: &'a Placement,
-        actions: &'a mut ActionGraph,
-        cache: &'a mut ConfigCache,
-        report: &'a mut Report,
-    }
+    struct FencingPlanner { cluster: &, status: &mut, placement: &, actions: &mut, cache: &mut, report: &mut }
     uses factory, notifier
 }
 
@@ -106,12 +98,12 @@ impl FencingPlanner<'_> {
         const FUNCTION: &str = "schedule_fencing_and_shutdowns";
         for &node in nodes {
             let issue = format!("Node {} is unclean but cannot be fenced", self.cluster.node(node).name);
-            self.report.add_issue(ConfigIssue::warning(issue).logged_by(FUNCTION));
+            self.report.add_issue(ConfigIssue::warning(issue).on(Topic::UnfenceableNode).logged_by(FUNCTION));
         }
         if !nodes.is_empty() && !self.cluster.options.fencing_enabled {
             let issue = "Resource functionality and data integrity cannot be guaranteed (configure, enable, and test \
                          fencing to correct this)";
-            self.report.add_issue(ConfigIssue::warning(issue).logged_by(FUNCTION));
+            self.report.add_issue(ConfigIssue::warning(issue).on(Topic::FencingDisabled).logged_by(FUNCTION));
         }
     }
 

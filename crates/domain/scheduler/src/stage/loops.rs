@@ -7,8 +7,7 @@
 
 use crate::action::relation;
 use crate::handler::handler;
-use crate::plan::{ActionGraph, Report};
-use crate::{ActionId, Cluster, ConfigIssue, ResourceId, Task};
+use crate::{ActionId, ConfigIssue, ResourceId, Task};
 use graph::TransitionGraph;
 
 /// An ordering's strength; lower is stronger.
@@ -26,11 +25,7 @@ struct Edge {
 }
 
 handler! {
-    struct LoopBreaker {
-        cluster: &'a Cluster,
-        actions: &'a mut ActionGraph,
-        report: &'a mut Report,
-    }
+    struct LoopBreaker { cluster: &, actions: &mut, report: &mut }
 }
 
 impl LoopBreaker<'_> {

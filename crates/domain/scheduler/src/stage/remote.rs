@@ -5,19 +5,11 @@ use crate::action::relation;
 use crate::handler::handler;
 use crate::plan::actions::orderings::Side;
 use crate::plan::status::ConnectionState;
-use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
-use crate::{ActionId, Cluster, FenceReason, NodeId, NodeKind, RelationKind, ResourceId, Task};
+use crate::{ActionId, FenceReason, NodeId, NodeKind, RelationKind, ResourceId, Task};
 use model::Role;
 
 handler! {
-    struct RemoteOrderer {
-        cluster: &'a Cluster,
-        status: &'a mut Status,
-        placement: &'a Placement,
-        actions: &'a mut ActionGraph,
-        cache: &'a mut ConfigCache,
-        report: &'a mut Report,
-    }
+    struct RemoteOrderer { cluster: &, status: &mut, placement: &, actions: &mut, cache: &mut, report: &mut }
     uses factory
 }
 

@@ -5,19 +5,11 @@
 use crate::cluster::{LossPolicy, TicketConstraint};
 use crate::handler::handler;
 use crate::parse::{integer, whole_seconds};
-use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
-use crate::{Cause, Cluster, Discovery, FenceReason, Location, NodeId, ResourceId, Task, Variant};
+use crate::{Cause, Discovery, FenceReason, Location, NodeId, ResourceId, Task, Variant};
 use model::{Role, Score};
 
 handler! {
-    struct NodeScorer {
-        cluster: &'a Cluster,
-        status: &'a mut Status,
-        placement: &'a mut Placement,
-        actions: &'a mut ActionGraph,
-        cache: &'a mut ConfigCache,
-        report: &'a mut Report,
-    }
+    struct NodeScorer { cluster: &, status: &mut, placement: &mut, actions: &mut, cache: &mut, report: &mut }
     uses factory
 }
 

@@ -8,8 +8,8 @@ use super::resources::bundles::{node_names, replicas_max};
 use super::resources::connections::{guest_connection, is_connection};
 use crate::handler::handler;
 use crate::parse::{RuleEffects, compare_names, rule_input, score_attr, unpack_blocks};
-use crate::plan::{Report, Status};
-use crate::{Cluster, ConfigIssue, Node, NodeId, NodeKind, NodeState, Parameters};
+use crate::{ConfigIssue, Node, NodeId, NodeKind, NodeState, Parameters};
+use model::NodeName;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use xml::Element;
@@ -26,11 +26,7 @@ pub(super) struct RemoteNodes {
 }
 
 handler! {
-    struct NodeReader {
-        cluster: &'a mut Cluster,
-        status: &'a mut Status,
-        report: &'a mut Report,
-    }
+    struct NodeReader { cluster: &mut, status: &mut, report: &mut }
 }
 
 impl NodeReader<'_> {
@@ -59,7 +55,7 @@ impl NodeReader<'_> {
                 unseen: true,
                 ..NodeState::default()
             };
-            let taken = found.iter().any(|(node, _)| node.name.eq_ignore_ascii_case(name));
+            let taken = found.iter().any(|(node, _)| node.name == name);
             if taken {
                 let issue = format!("More than one node entry has name '{name}'");
                 self.report.add_issue(ConfigIssue::warning(issue).logged_by("pe__create_node"));
@@ -70,7 +66,7 @@ impl NodeReader<'_> {
         let early = remote.early.iter().map(|name| (name, false));
         let late = remote.late.iter().map(|(name, _)| (name, true));
         for (name, reserved) in early.chain(late) {
-            if !found.iter().any(|(node, _)| node.name.eq_ignore_ascii_case(name)) {
+            if !found.iter().any(|(node, _)| node.name == name) {
                 let node = insert_node(&mut found, name, name, NodeKind::Remote, None);
                 node.reserved = reserved;
                 node.state.unseen = true;
@@ -114,7 +110,8 @@ impl NodeReader<'_> {
         let is_dc = if self.cluster.dc == Some(id) { "true" } else { "false" };
         let cluster_name = self.cluster.options.cluster_name.clone();
         let node = self.cluster.node_mut(id);
-        let own = [("#uname", node.name.clone()), ("#id", node.id.clone()), ("#is_dc", Arc::from(is_dc))];
+        let own =
+            [("#uname", node.name.clone().into()), ("#id", node.id.clone()), ("#is_dc", Arc::from(is_dc))];
         let own = own.into_iter().chain(cluster_name.clone().map(|name| ("#cluster-name", name)));
         node.attributes.extend(own.map(|(name, value)| (Arc::from(name), value)));
         for (name, value) in read {
@@ -198,7 +195,7 @@ fn insert_node<'a>(
     kind: NodeKind,
     element: Option<Element>,
 ) -> &'a mut Node {
-    let node = Node { name: Arc::from(name), id: Arc::from(id), kind, ..Node::default() };
+    let node = Node { name: NodeName::from(name), id: Arc::from(id), kind, ..Node::default() };
     let place = found.partition_point(|(other, _)| compare_names(name, &other.name).is_gt());
     found.insert(place, (node, element));
     &mut found[place].0

@@ -3,8 +3,7 @@
 
 use crate::handler::handler;
 use crate::parse::{RuleEffects, integer, number, parse_bool, parse_score, rule_input, unpack_blocks_after};
-use crate::plan::Report;
-use crate::{Cluster, ClusterOptions, ConfigIssue, Parameters, QuorumPolicy};
+use crate::{ClusterOptions, ConfigIssue, Parameters, QuorumPolicy, Topic};
 use model::lenient::{exact_integer, exact_interval};
 use model::options::{Kind, OptionInfo, cluster as option, meta};
 use std::sync::Arc;
@@ -89,10 +88,7 @@ fn is_valid(info: &OptionInfo, value: &str) -> bool {
 }
 
 handler! {
-    struct OptionReader {
-        cluster: &'a mut Cluster,
-        report: &'a mut Report,
-    }
+    struct OptionReader { cluster: &mut, report: &mut }
 }
 
 impl OptionReader<'_> {
@@ -123,7 +119,7 @@ impl OptionReader<'_> {
                 self.report.add_issue(ConfigIssue::deprecated(format!(
                     "Support for legacy name '{older}' for cluster option '{name}' is deprecated and will be removed in a \
                      future release"
-                )));
+                )).on(Topic::LegacyName));
             }
             let configured = values.get(name).cloned().or(legacy);
             let valid = configured.clone().filter(|value| is_valid(info, value));
@@ -183,9 +179,10 @@ impl OptionReader<'_> {
                 if panic || self.cluster.quorate { QuorumPolicy::Fence } else { QuorumPolicy::Stop }
             }
             "fence" | "suicide" => {
-                self.report.add_issue(ConfigIssue::error(
-                    "Resetting no-quorum-policy to 'stop' because fencing is disabled",
-                ));
+                self.report.add_issue(
+                    ConfigIssue::error("Resetting no-quorum-policy to 'stop' because fencing is disabled")
+                        .on(Topic::FencingDisabled),
+                );
                 QuorumPolicy::Stop
             }
             _ => QuorumPolicy::Stop,

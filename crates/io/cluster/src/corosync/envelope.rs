@@ -5,6 +5,7 @@
 //! The sender's identity comes from Corosync; only the node name may be taken from the header.
 
 use bzip2::read::{BzDecoder, BzEncoder};
+use model::NodeName;
 use std::io::Read;
 
 /// The header size in bytes.
@@ -122,7 +123,7 @@ impl<'a> Envelope<'a> {
         if self.to.id != 0 {
             return self.to.id == id;
         }
-        self.to.name.is_empty() || self.to.name.eq_ignore_ascii_case(name)
+        self.to.name.is_empty() || NodeName::same(self.to.name, name)
     }
 
     /// Returns the decompressed payload, without its terminating NUL.

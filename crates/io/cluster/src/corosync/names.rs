@@ -9,10 +9,10 @@
 //! it and messages from the others are ignored, so that the mistake harms only the new node.
 
 use super::envelope::NAME_BYTES_MAX;
+use model::NodeName;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::IpAddr;
-use std::sync::Arc;
 
 /// A node of the list in corosync.conf.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -39,7 +39,7 @@ pub struct Names {
     /// The node list, sorted by ID.
     list: Vec<Listed>,
     /// The names in effect.
-    nodes: BTreeMap<u32, Arc<str>>,
+    nodes: BTreeMap<u32, NodeName>,
 }
 
 /// A node whose name in the list duplicates another node's.
@@ -48,7 +48,7 @@ pub struct DuplicateName {
     /// The ID of the node.
     pub id: u32,
     other: u32,
-    name: Arc<str>,
+    name: NodeName,
 }
 
 impl fmt::Display for DuplicateName {
@@ -69,9 +69,9 @@ impl Names {
         self.list = list;
         let double = |listed: &Listed| {
             let name = listed.name()?;
-            let has_it = |other: &&Listed| other.name().is_some_and(|other| other.eq_ignore_ascii_case(name));
+            let has_it = |other: &&Listed| other.name().is_some_and(|other| NodeName::same(other, name));
             let other = self.list.iter().find(has_it).filter(|first| first.id != listed.id)?;
-            Some(DuplicateName { id: listed.id, other: other.id, name: Arc::from(name) })
+            Some(DuplicateName { id: listed.id, other: other.id, name: NodeName::from(name) })
         };
         self.list.iter().filter_map(double).collect()
     }
@@ -85,10 +85,10 @@ impl Names {
         let listed = self.list.iter().filter_map(|listed| Some((listed.id, listed.name()?)));
         // Without a list, a node is known only from having been seen.
         let is_current = |id: &u32| self.list.is_empty() || self.is_listed(*id) || members.contains(id);
-        let mut nodes: BTreeMap<u32, Arc<str>> = BTreeMap::new();
+        let mut nodes: BTreeMap<u32, NodeName> = BTreeMap::new();
         for (id, name) in pinned.chain(listed).chain(known().filter(|(id, _)| is_current(id))) {
-            if !nodes.values().any(|taken| taken.eq_ignore_ascii_case(name)) {
-                nodes.entry(id).or_insert_with(|| Arc::from(name));
+            if !nodes.values().any(|taken| *taken == name) {
+                nodes.entry(id).or_insert_with(|| NodeName::from(name));
             }
         }
         self.nodes = nodes;
@@ -115,22 +115,22 @@ impl Names {
         self.listed(id).and_then(|listed| listed.votes).unwrap_or(1)
     }
 
-    pub fn of(&self, id: u32) -> Option<&Arc<str>> {
+    pub fn of(&self, id: u32) -> Option<&NodeName> {
         self.nodes.get(&id)
     }
 
     pub fn id_of(&self, name: &str) -> Option<u32> {
-        self.nodes.iter().find(|(_, known)| known.eq_ignore_ascii_case(name)).map(|(id, _)| *id)
+        self.nodes.iter().find(|(_, known)| *known == name).map(|(id, _)| *id)
     }
 
     /// All nodes that have a name.
-    pub fn iter(&self) -> impl Iterator<Item = (u32, &Arc<str>)> {
+    pub fn iter(&self) -> impl Iterator<Item = (u32, &NodeName)> {
         self.nodes.iter().map(|(id, name)| (*id, name))
     }
 
     /// Records the name that a node's process uses, and returns the name in effect: empty if there is none. Fails
     /// with the ID of the node that has this name already.
-    pub fn learn(&mut self, id: u32, name: &str) -> Result<Arc<str>, u32> {
+    pub fn learn(&mut self, id: u32, name: &str) -> Result<NodeName, u32> {
         let is_current =
             |known: &str| known == name || name.len() == NAME_BYTES_MAX && known.starts_with(name);
         if name.is_empty() || self.of(id).is_some_and(|known| is_current(known)) {
@@ -139,8 +139,8 @@ impl Names {
         if let Some(other) = self.id_of(name).filter(|other| *other != id) {
             return Err(other);
         }
-        let name: Arc<str> = Arc::from(name);
-        self.nodes.insert(id, Arc::clone(&name));
+        let name: NodeName = NodeName::from(name);
+        self.nodes.insert(id, name.clone());
         Ok(name)
     }
 }

@@ -5,9 +5,8 @@ use super::names::{DuplicateName, Listed, Names};
 use super::packet::Process;
 use super::view::View;
 use messages::core::Membership;
-use model::{Flaw, flaw};
+use model::{Flaw, NodeName, flaw};
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::Duration;
 
 /// Without a quorum device, quorum follows a ring within milliseconds. A longer wait is logged.
@@ -81,7 +80,7 @@ impl Tracker {
     ///
     /// # Errors
     /// The ID of the node that has this name already.
-    pub fn learn(&mut self, id: u32, name: &str) -> Result<Arc<str>, u32> {
+    pub fn learn(&mut self, id: u32, name: &str) -> Result<NodeName, u32> {
         let known = self.names.of(id).cloned();
         if let Some(known) = known.clone().filter(|_| flaw::has(Flaw::NodeListIsFixed)) {
             return Ok(known);
@@ -94,7 +93,7 @@ impl Tracker {
     }
 
     /// The name in effect for a node.
-    pub fn name_of(&self, id: u32) -> Option<&Arc<str>> {
+    pub fn name_of(&self, id: u32) -> Option<&NodeName> {
         self.names.of(id)
     }
 

@@ -13,8 +13,8 @@ use super::names::Names;
 use super::packet::Process;
 use crate::node_history::NodeHistory;
 use messages::core::{Member, Membership};
+use model::NodeName;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 /// The reason of a process that has left together with its node.
 pub const NODE_DOWN: u32 = 3;
@@ -162,8 +162,8 @@ impl View {
                 continue;
             }
             self.generation += 1;
-            let member = |(id, name): (u32, &Arc<str>)| {
-                let node = messages::core::ClusterNode { id, name: Arc::clone(name) };
+            let member = |(id, name): (u32, &NodeName)| {
+                let node = messages::core::ClusterNode { id, name: name.clone() };
                 let member = self.node_history.note(
                     node,
                     snapshot.nodes.contains(&id),

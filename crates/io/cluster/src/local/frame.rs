@@ -5,6 +5,7 @@
 //! with a 32-bit length prefix. All are little-endian.
 
 use messages::core::{ClusterNode, Member, Membership};
+use model::NodeName;
 use std::io;
 use std::sync::Arc;
 use tokio::io::{AsyncRead, AsyncReadExt};
@@ -137,7 +138,7 @@ impl<'a> Reader<'a> {
     }
 
     fn node(&mut self) -> Option<ClusterNode> {
-        Some(ClusterNode { id: self.number()?, name: Arc::from(self.text()?) })
+        Some(ClusterNode { id: self.number()?, name: NodeName::from(self.text()?) })
     }
 
     fn membership(&mut self) -> Option<Membership> {
@@ -195,7 +196,7 @@ mod tests {
     use super::*;
 
     fn frames() -> Vec<Frame> {
-        let node = ClusterNode { id: 2, name: Arc::from("n2") };
+        let node = ClusterNode { id: 2, name: NodeName::from("n2") };
         let member = Member::new(node.clone(), true, false);
         vec![
             Frame::Hello { node: "n1".into(), group: "crmd".into() },

@@ -3,6 +3,7 @@
 //! deliveries, memberships and quorum.
 
 use messages::core::{ClusterNode, Member, Membership};
+use model::NodeName;
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Write as _;
 use std::sync::Arc;
@@ -83,7 +84,7 @@ impl Order {
         let node = |(index, name): (usize, &String)| Node {
             id: ClusterNode {
                 id: u32::try_from(index + 1).unwrap_or(u32::MAX),
-                name: Arc::from(name.as_str()),
+                name: NodeName::from(name.as_str()),
             },
             down: false,
             side: 0,
@@ -136,7 +137,7 @@ impl Order {
         let Some(from) = self.nodes.get(sender.node) else { return };
         for (other, receiver) in &self.links {
             let Some(node) = self.nodes.get(receiver.node) else { continue };
-            let is_meant = to.is_none_or(|name| node.id.name.eq_ignore_ascii_case(name));
+            let is_meant = to.is_none_or(|name| node.id.name == name);
             if is_meant && receiver.group == sender.group && node.side == from.side {
                 let delivery =
                     Delivery::Message { link: *other, from: from.id.clone(), text: Arc::clone(text) };
@@ -224,7 +225,7 @@ impl Order {
     }
 
     fn find(&self, name: &str) -> Result<usize, Refusal> {
-        let found = self.nodes.iter().position(|node| node.id.name.eq_ignore_ascii_case(name));
+        let found = self.nodes.iter().position(|node| node.id.name == name);
         found.ok_or_else(|| Refusal::UnknownNode {
             name: name.to_owned(),
             known: self.nodes.iter().map(|node| node.id.name.as_ref()).collect::<Vec<_>>().join(", "),

@@ -6,6 +6,7 @@ use crate::additions;
 use crate::timeline::{Event, Message};
 use crate::topology::RENAMED;
 use messages::core::{ClusterNode, Input};
+use model::NodeName;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,7 +28,7 @@ impl World {
             return;
         }
         let is_addressed = |id: &u32| {
-            to.is_none_or(|to| self.cluster_node(*id).is_some_and(|node| to.eq_ignore_ascii_case(&node.name)))
+            to.is_none_or(|to| self.cluster_node(*id).is_some_and(|node| NodeName::same(to, &node.name)))
         };
         let nodes = self.network.nodes().iter().map(|node| node.id);
         let receivers: Vec<u32> =
@@ -110,7 +111,7 @@ impl World {
     /// The machine's entry in the node list.
     pub(super) fn cluster_node(&self, id: u32) -> Option<ClusterNode> {
         match &self.corosync {
-            Some(corosync) => Some(ClusterNode { id, name: Arc::clone(corosync.list.get(&id)?) }),
+            Some(corosync) => Some(ClusterNode { id, name: corosync.list.get(&id)?.clone() }),
             None => self.network.nodes().iter().find(|node| node.id == id).cloned(),
         }
     }
@@ -138,7 +139,7 @@ impl World {
         let (name, Some(machine)) = (self.uname(node), self.node(node)) else { return };
         let Some(corosync) = &mut self.corosync else { return };
         corosync.list.remove(&machine.id);
-        corosync.list.extend(is_listed.then(|| (machine.id, Arc::from(name.as_str()))));
+        corosync.list.extend(is_listed.then(|| (machine.id, name.as_str().into())));
         self.note(
             node,
             format_args!("is {} the node list as {name}", if is_listed { "in" } else { "no longer in" }),

@@ -24,7 +24,7 @@ use crate::network::Network;
 use crate::timeline::{Entry, Event, Journal};
 use clock::Clock;
 use messages::core::{ClientId, ClusterNode, EffectId, Input, Service};
-use model::{Instant, MachineState, Now, WallTime};
+use model::{Instant, MachineState, NodeName, Now, WallTime};
 use queue::Queue;
 use runtime::CoreClock;
 use std::collections::{BTreeMap, BTreeSet};
@@ -213,7 +213,7 @@ impl World {
     pub fn new<N: AsRef<str>>(nodes: &[N], epoch: WallTime, physics: Machines) -> World {
         let names = nodes.iter().map(AsRef::as_ref).chain(physics.topology.remote_nodes());
         let machines: Vec<_> =
-            (1..).zip(names).map(|(id, name)| ClusterNode { id, name: Arc::from(name) }).collect();
+            (1..).zip(names).map(|(id, name)| ClusterNode { id, name: NodeName::from(name) }).collect();
         let members: Vec<ClusterNode> = machines.iter().take(nodes.len()).cloned().collect();
         World {
             corosync: (!physics.topology.is_plain()).then(|| Corosync::new(&members, &physics.topology)),

@@ -6,11 +6,10 @@ use ::advice::verdict::Sight;
 use clap::Parser;
 use diagnostics::Failure;
 use model::ExitCode;
-use output::command_line::{self, CommonOptions, Tool};
+use output::command_line::{CommonOptions, Tool};
 use output::{Output, style};
 
 use reports::explain::{self, Knowledge, Query};
-use std::ffi::OsString;
 use std::io::{self, Read};
 use std::path::PathBuf;
 
@@ -79,25 +78,10 @@ impl Tool for Options {
     const NAME: &'static str = "explain";
     const CALL: &'static str = "systole explain";
     const USAGE: &'static str = "[OPTION...] [RESOURCE]";
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
-
-    fn is_quiet(&self) -> bool {
-        self.quiet
-    }
+    output::shared_options!(common, quiet);
 }
 
-/// Runs the program; the first argument is its name.
-pub fn main(args: Vec<OsString>) -> ExitCode {
-    command_line::main(&args, |options, out| work(options, &mut io::stdin(), out))
-}
-
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!(|options, out| work(options, &mut io::stdin(), out));
 
 fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let (cib, sight, observation) = observe(options.xml_file.as_deref(), stdin, out)?;

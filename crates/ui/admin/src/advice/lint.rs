@@ -6,10 +6,9 @@ use ::advice::lint::{self, Rule};
 use clap::Parser;
 use diagnostics::Failure;
 use model::ExitCode;
-use output::command_line::{self, CommonOptions, Tool};
+use output::command_line::{CommonOptions, Tool};
 use output::{Output, style};
 use reports::lint::Description;
-use std::ffi::OsString;
 use std::io::{self, Read};
 use std::path::PathBuf;
 
@@ -69,25 +68,10 @@ impl Tool for Options {
     const NAME: &'static str = "lint";
     const CALL: &'static str = "systole lint";
     const USAGE: &'static str = "[OPTION...] [FILE]";
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
-
-    fn is_quiet(&self) -> bool {
-        self.quiet
-    }
+    output::shared_options!(common, quiet);
 }
 
-/// Runs the program; the first argument is its name.
-pub fn main(args: Vec<OsString>) -> ExitCode {
-    command_line::main(&args, |options, out| work(options, &mut io::stdin(), out))
-}
-
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!(|options, out| work(options, &mut io::stdin(), out));
 
 fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let style = style(out, options.common.is_to_file());

@@ -52,14 +52,7 @@ impl Tool for Options {
     const NAME: &'static str = "status";
     const CALL: &'static str = "systole status";
     const REFUSES_STRAY_WORDS: bool = true;
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
-
-    fn is_quiet(&self) -> bool {
-        self.quiet
-    }
+    output::shared_options!(common, quiet);
 }
 
 /// Runs the program; the first argument is its name.
@@ -68,10 +61,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     ExitCode::new(command_line::main(&args, work).value().min(Level::Unknown.code()))
 }
 
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!();
 
 fn kind(name: &str) -> Result<Kind, Failure> {
     Kind::ALL.iter().copied().find(|kind| kind.as_str() == name).ok_or_else(|| {

@@ -36,7 +36,7 @@ pub(super) fn merged(
     if let Some(nodes) = base.child_mut("nodes") {
         nodes.remove_elements(|node| {
             let stays = node.attr("type") != Some("remote")
-                && has(cib.child("status"), "node_state", node)
+                && has(cib.child("status"), node_state::TAG, node)
                 && !has(proposed.configuration.child("nodes"), "node", node);
             kept.extend(node.attr("uname").filter(|_| stays).map(str::to_owned));
             stays

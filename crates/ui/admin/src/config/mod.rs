@@ -18,11 +18,10 @@ use clap::Parser;
 use diagnostics::Failure;
 use model::ExitCode;
 use operations::Connection;
-use output::command_line::{self, CommonOptions, Tool};
+use output::command_line::{CommonOptions, Tool};
 use output::{Output, style};
 use revisions::Revisions;
 use statements::Syntax;
-use std::ffi::OsString;
 use std::path::PathBuf;
 
 /// List, compare, undo, apply, back up and restore configurations
@@ -94,21 +93,10 @@ impl Tool for Options {
     const NAME: &'static str = "config";
     const CALL: &'static str = "systole config";
     const USAGE: &'static str = "[OPTION...] log|diff|undo|apply|backup|restore [ARGUMENT...]";
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
+    output::shared_options!(common);
 }
 
-/// Runs the program; the first argument is its name.
-pub fn main(args: Vec<OsString>) -> ExitCode {
-    command_line::main(&args, work)
-}
-
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!(work);
 
 fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let subcommand = options.subcommand.as_deref().unwrap_or_default();

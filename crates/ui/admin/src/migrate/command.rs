@@ -84,10 +84,7 @@ impl Tool for Options {
     const USAGE: &'static str = "check [OPTION...] [PATH...]";
     const WORDS: &'static [(&'static str, &'static str)] =
         &[("verbose", "List every differing transition in full")];
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
+    output::shared_options!(common);
 }
 
 /// Runs the program on this machine, or on the system below `SYSTOLE_ROOT`.

@@ -9,8 +9,7 @@ use history::line::Line;
 use history::timeline::Timeline;
 use model::ExitCode;
 use output::Output;
-use output::command_line::{self, CommonOptions, Tool};
-use std::ffi::OsString;
+use output::command_line::{CommonOptions, Tool};
 use std::path::PathBuf;
 
 /// Show what has happened in the cluster, and how long resources were down
@@ -72,25 +71,10 @@ impl Tool for Options {
     const CALL: &'static str = "systole history";
     const USAGE: &'static str = "[OPTION...] [RESOURCE|NODE]";
     const REFUSES_STRAY_WORDS: bool = true;
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
-
-    fn is_quiet(&self) -> bool {
-        self.quiet
-    }
+    output::shared_options!(common, quiet);
 }
 
-/// Runs the program; the first argument is its name.
-pub fn main(args: Vec<OsString>) -> ExitCode {
-    command_line::main(&args, work)
-}
-
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!(work);
 
 fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let period = |now_ms| -> Result<_, Failure> {

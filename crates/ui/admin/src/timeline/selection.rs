@@ -3,9 +3,10 @@
 
 use crate::timeline::time;
 use diagnostics::Failure;
+use history::Fact;
 use history::timeline::{Availability, Incident, Lane, Outage, Timeline};
-use history::{Fact, base_id};
-use model::ExitCode;
+use model::status::base_name;
+use model::{ExitCode, NodeName};
 use std::collections::BTreeSet;
 use std::ops::Range;
 
@@ -160,13 +161,13 @@ impl<'t, 'a> Selection<'t, 'a> {
     }
 
     fn shows_resource(&self, id: &str) -> bool {
-        self.subject.as_ref().is_none_or(|it| it.node.is_some() || it.resources.contains(base_id(id)))
+        self.subject.as_ref().is_none_or(|it| it.node.is_some() || it.resources.contains(base_name(id)))
     }
 
     fn concerns(&self, incident: &'t Incident<'a>) -> bool {
         let Some(Subject { node, resources }) = &self.subject else { return true };
         let (is_node, is_resource) =
-            (|name: &str| *node == Some(name), |id: &str| resources.contains(base_id(id)));
+            (|name: &str| *node == Some(name), |id: &str| resources.contains(base_name(id)));
         let mentions = |(_, fact): (i64, Fact<'_>)| match fact {
             Fact::Operation(op) => is_node(op.node) || is_resource(op.resource),
             Fact::Fencing(fencing) => is_node(fencing.target),
@@ -194,9 +195,9 @@ impl<'t, 'a> Selection<'t, 'a> {
 
 impl<'a> Subject<'a> {
     fn find(timeline: &Timeline<'a>, name: &str) -> Result<Subject<'a>, Failure> {
-        let node = timeline.nodes.iter().map(|lane| lane.name).find(|node| node.eq_ignore_ascii_case(name));
+        let node = timeline.nodes.iter().map(|lane| lane.name).find(|node| NodeName::same(node, name));
         let family = |lane: &Lane<'a>| lane.parents.split_whitespace().chain([lane.name]);
-        let lanes = timeline.resources.iter().filter(|lane| family(lane).any(|id| id == base_id(name)));
+        let lanes = timeline.resources.iter().filter(|lane| family(lane).any(|id| id == base_name(name)));
         let subject = Subject { node, resources: lanes.flat_map(family).collect() };
         if subject.node.is_none() && subject.resources.is_empty() {
             return Err(Failure::new(

@@ -22,11 +22,5 @@ pub fn clock(at_ms: i64) -> String {
 
 /// Formats a span, to the precision that matters at its length.
 pub fn span(ms: i64) -> String {
-    let ms = ms.max(0).unsigned_abs();
-    match ms {
-        0 => "0s".to_owned(),
-        1..1000 => format!("{ms}ms"),
-        1000..60_000 => format!("{}.{}s", ms / 1000, ms % 1000 / 100).replace(".0s", "s"),
-        _ => Interval::from_secs(ms / 1000).readable(),
-    }
+    Interval::from_ms(ms.max(0).unsigned_abs()).approximate()
 }

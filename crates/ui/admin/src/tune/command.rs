@@ -7,8 +7,7 @@ use clap::Parser;
 use diagnostics::Failure;
 use model::{ExitCode, Interval, lenient};
 use output::Output;
-use output::command_line::{self, CommonOptions, Tool};
-use std::ffi::OsString;
+use output::command_line::{CommonOptions, Tool};
 use std::ops::RangeInclusive;
 
 /// Recommend Corosync timeouts from measurements
@@ -67,25 +66,10 @@ impl Tool for Options {
     const NAME: &'static str = "tune";
     const CALL: &'static str = "systole tune";
     const REFUSES_STRAY_WORDS: bool = true;
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
-
-    fn is_quiet(&self) -> bool {
-        self.quiet
-    }
+    output::shared_options!(common, quiet);
 }
 
-/// Runs the program; the first argument is its name.
-pub fn main(args: Vec<OsString>) -> ExitCode {
-    command_line::main(&args, work)
-}
-
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!(work);
 
 fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     out.info(format_args!("Observing Corosync for {} ...", options.duration.readable()))?;

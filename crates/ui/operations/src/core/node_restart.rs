@@ -103,10 +103,7 @@ enum Departure {
 /// Returns what `now` shows of a node's departure since `before`.
 fn departure(before: &Snapshot, now: &Snapshot, name: &str) -> Departure {
     // Each DC records when it saw the node join, if the status format has times.
-    let joined = |it: &Snapshot| {
-        let entry = it.raw.child("status")?.elements().find(|entry| entry.attr("uname") == Some(name))?;
-        entry.attr("crmd").map(str::to_owned)
-    };
+    let joined = |it: &Snapshot| node_state::Entry::read(node_state::named(&it.raw, name)?).controller;
     match now.cluster.node_named(name).map(|node| &now.cluster.node(node).state) {
         Some(state) if state.unclean => Departure::Lost,
         Some(state) if state.shutdown || (!state.online && !state.pending) => Departure::Left,

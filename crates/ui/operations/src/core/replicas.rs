@@ -155,7 +155,9 @@ fn copy_scores(cluster: &Cluster, from: &Replica, to: &Replica, cib: &mut Elemen
         for child in parent.elements_mut() {
             match child.name() {
                 "nvpair" if child.attr("name") == Some(name) => child.set_attr("value", value),
-                "node" | "node_state" if child.attr("uname") == Some(node) => set(child, node, name, value),
+                "node" | node_state::TAG if child.attr("uname") == Some(node) => {
+                    set(child, node, name, value)
+                }
                 "configuration" | "nodes" | "status" | "transient_attributes" | "instance_attributes" => {
                     set(child, node, name, value);
                 }

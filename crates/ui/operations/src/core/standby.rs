@@ -27,7 +27,7 @@ pub(crate) fn node_entry<'c>(configuration: &'c mut Element, name: &str) -> Opti
 }
 
 fn is_named(node: &Element, name: &str) -> bool {
-    node.attr("uname").is_some_and(|uname| uname.eq_ignore_ascii_case(name))
+    node_state::is_named(node, name)
 }
 
 fn sets<'c>(cib: &'c Element, name: &str) -> impl Iterator<Item = &'c Element> {

@@ -7,8 +7,8 @@ use super::snapshot::Snapshot;
 use super::standby::is_in_standby;
 use diagnostics::Failure;
 use model::ExitCode;
+use model::status::base_name;
 use scheduler::{FailedOperation, Node, NodeKind};
-use status::find::base_name;
 use std::collections::BTreeSet;
 
 pub(crate) struct Vigil {

@@ -7,14 +7,13 @@
 mod errors;
 mod help;
 mod integer;
+mod program;
 
 pub use crate::request::quoted;
 pub use errors::NotUnderstood;
 pub use integer::{IntegerError, integer};
 
-use crate::Block;
-use crate::terminal;
-use crate::{Entry, Format, Message, Output, Release, release};
+use crate::{Block, Entry, Format, Message, Output, Release, release, terminal};
 use clap::builder::PossibleValuesParser;
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;

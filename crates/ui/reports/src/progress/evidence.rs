@@ -137,8 +137,7 @@ impl Evidence {
     /// Pacemaker's DC stops retrying after `fencing-max-attempts` failures, or at once if no device can fence the target
     /// (`tengine_stonith_callback` in its `controld_fencing.c`).
     fn fencing(&self, node: &str, history: &[HistoryEntry], is_dc_idle: bool) -> Fencing {
-        let entries =
-            || history.iter().filter(|entry| entry.target.eq_ignore_ascii_case(node) && entry.action != "on");
+        let entries = || history.iter().filter(|entry| entry.target == node && entry.action != "on");
         let time = |entry: &HistoryEntry| (entry.completed.secs, entry.completed.nanos);
         let last_success = entries().filter(|entry| entry.state == OpState::Done).map(time).max();
         let failed =

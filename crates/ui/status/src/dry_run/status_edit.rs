@@ -5,8 +5,10 @@ use super::histories::Histories;
 use diagnostics::Failure;
 use model::options::meta;
 use model::{
-    ExecStatus, ExitCode, FeatureSet, Interval, OcfCode, OpKey, TransitionKey, TransitionMagic, WallTime,
+    ExecStatus, ExitCode, FeatureSet, Interval, NodeName, OcfCode, OpKey, TransitionKey, TransitionMagic,
+    WallTime,
 };
+use node_state::{Entry, Since};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use xml::{Element, Name};
@@ -45,7 +47,7 @@ pub fn node_state<'a>(
     name: &str,
     id: Option<&str>,
 ) -> Result<&'a mut Element, UnknownNode> {
-    let by_name = |state: &Element| state.name() == "node_state" && state.attr("uname") == Some(name);
+    let by_name = |state: &Element| state.name() == node_state::TAG && state.attr("uname") == Some(name);
     let find = |cib: &Element| {
         let status = cib.child("status")?;
         status.children().iter().position(|child| child.element().is_some_and(by_name))
@@ -57,7 +59,7 @@ pub fn node_state<'a>(
         counted(cib, |cib| {
             let status = cib.child_or_insert("status");
             // A `node_state` may have only an ID until the node's name is known.
-            match status.child_with_id_mut("node_state", &id) {
+            match status.child_with_id_mut(node_state::TAG, &id) {
                 Some(state) => state.set_attr("uname", name),
                 None => status.push(node_state::new(id).with_attr("uname", name)),
             }
@@ -71,9 +73,7 @@ pub fn node_state<'a>(
 /// Returns the ID of a cluster, remote or guest node.
 fn node_id(cib: &Element, name: &str) -> Option<String> {
     let nodes = cib.descend(&["configuration", "nodes"])?;
-    let named = nodes
-        .elements()
-        .find(|node| node.attr("uname").is_some_and(|uname| uname.eq_ignore_ascii_case(name)));
+    let named = nodes.elements().find(|node| node_state::is_named(node, name));
     if let Some(id) = named.and_then(Element::id) {
         return Some(id.to_owned());
     }
@@ -85,10 +85,10 @@ fn node_id(cib: &Element, name: &str) -> Option<String> {
             let nvpairs = primitive.elements_named("meta_attributes").flat_map(Element::elements);
             nvpairs.into_iter().any(|nvpair| {
                 nvpair.attr("name") == Some(meta::REMOTE_NODE.name())
-                    && nvpair.attr("value").is_some_and(|value| value.eq_ignore_ascii_case(name))
+                    && nvpair.attr("value").is_some_and(|value| NodeName::same(value, name))
             })
         };
-        (is_connection && primitive.id().is_some_and(|id| id.eq_ignore_ascii_case(name))) || is_guest()
+        (is_connection && primitive.id().is_some_and(|id| NodeName::same(id, name))) || is_guest()
     };
     // The ID of a remote or guest node is its name.
     resources.descendants().filter(|e| e.name() == "primitive").find(remote).map(|_| name.to_owned())
@@ -140,11 +140,9 @@ pub fn set_membership(
     node_state(cib, name, None)?;
     counted(cib, |cib| {
         let state = node_state(cib, name, None)?;
-        let down = membership == Membership::Down;
-        state.set_attr("in_ccm", membership == Membership::Up);
-        state.set_attr("crmd", if down { "offline" } else { "online" });
-        state.set_attr("join", if down { "down" } else { "member" });
-        state.set_attr("expected", if down { "down" } else { "member" });
+        let entry = if membership == Membership::Down { Entry::DOWN } else { Entry::ONLINE };
+        let member = Some(if membership == Membership::Up { Since::Yes } else { Since::No });
+        Entry { member, ..entry }.write(state, false);
         state.set_attr("crm-debug-origin", origin);
         Ok(())
     })?;

@@ -40,10 +40,7 @@ pub fn run(
     command_line::run(args, out, err, |options, out| work(options, open, stdin, out))
 }
 
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!();
 
 fn open(options: &Options) -> Result<CibAccess, Failure> {
     let client = if options.update_status { "cibadmin_status" } else { "cibadmin" };

@@ -235,10 +235,7 @@ impl Tool for Options {
         Group { option: "help-data", heading: "Data", about: "Show data help" },
         Group { option: "help-additional", heading: "Additional Options", about: "Show additional options" },
     ];
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
+    output::shared_options!(common);
 
     fn see(&mut self, order: &Order<'_>) {
         let last = order.last(&COMMANDS.map(|(name, _)| name));

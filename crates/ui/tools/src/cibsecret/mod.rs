@@ -16,7 +16,6 @@ use output::command_line::{self, CommonOptions, Tool};
 use output::{Entry, Output};
 use parameter::Parameter;
 use peers::Peers;
-use std::ffi::OsString;
 use std::fmt::Display;
 use std::io;
 use std::path::PathBuf;
@@ -84,10 +83,7 @@ struct Options {
 impl Tool for Options {
     const NAME: &'static str = PROGRAM;
     const USAGE: &'static str = "[OPTION...] <subcommand> [options]";
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
+    output::shared_options!(common);
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -112,15 +108,7 @@ const COMMANDS: [(&str, Command, usize, &str); 7] = [
     ("unstash", Command::Unstash, 2, "unstash <resource-id> <resource-parameter>"),
 ];
 
-/// Runs the program; the first argument is its name.
-pub fn main(args: Vec<OsString>) -> ExitCode {
-    command_line::main(&args, work)
-}
-
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!(work);
 
 fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let Some((name, words)) = options.words.split_first() else {

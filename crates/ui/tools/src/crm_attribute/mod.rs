@@ -29,10 +29,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     })
 }
 
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!();
 
 fn work(options: &Options, around: &ToolEnvironment<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     match options.list.as_deref() {

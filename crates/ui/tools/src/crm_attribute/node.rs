@@ -6,8 +6,8 @@ use super::request::Request;
 use crate::attrd_updater::local_node;
 use crate::controller::{Controller, REPLY_TIMEOUT};
 use diagnostics::Failure;
-use model::ExitCode;
 use model::options::meta;
+use model::{ExitCode, NodeName};
 use xml::Element;
 
 /// A node in the CIB.
@@ -56,7 +56,7 @@ fn asked(program: &str) -> Result<String, Failure> {
 
 /// Finds a node by name, ignoring case: among configured nodes, remote connections, guest nodes and the status section.
 fn find(cib: &Element, name: &str) -> Option<Node> {
-    let is = |text: Option<&str>| text.is_some_and(|text| text.eq_ignore_ascii_case(name));
+    let is = |text: Option<&str>| text.is_some_and(|text| NodeName::same(text, name));
     let node = |id: &str, is_remote| Node { name: name.to_owned(), id: id.to_owned(), is_remote };
     let children = |path: &'static [&str]| cib.descend(path).into_iter().flat_map(Element::elements);
     let configured = children(&["configuration", "nodes"])
@@ -79,7 +79,7 @@ fn find(cib: &Element, name: &str) -> Option<Node> {
         }
     }
     let left = children(&["status"])
-        .find(|state| state.name() == "node_state" && node_state::is_remote(state) && is(state.id()))?;
+        .find(|state| state.name() == node_state::TAG && node_state::is_remote(state) && is(state.id()))?;
     Some(node(left.attr("uname")?, true))
 }
 

@@ -170,14 +170,7 @@ impl Tool for Options {
         Group { option: "help-command", heading: "Commands", about: "Show command options" },
         Group { option: "help-additional", heading: "Additional options", about: "Show additional options" },
     ];
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
-
-    fn is_quiet(&self) -> bool {
-        self.quiet
-    }
+    output::shared_options!(common, quiet);
 
     fn see(&mut self, order: &Order<'_>) {
         let last = order.last(&["list_options", "delete", "query", "update"]);

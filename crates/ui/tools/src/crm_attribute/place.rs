@@ -91,7 +91,7 @@ impl Place {
             Owner::Tickets => vec![step("tickets", None), step(plain_set, set_id)],
             // All sets under `transient_attributes` are treated as one.
             Owner::Node if self.is_transient() => {
-                vec![step("node_state", node), step("transient_attributes", set_id)]
+                vec![step(node_state::TAG, node), step("transient_attributes", set_id)]
             }
             Owner::Node => vec![step("node", node), step(plain_set, set_id)],
         }
@@ -148,7 +148,7 @@ impl Place {
             }
             (Some(node), "status") => {
                 let transient = of("transient_attributes", &node.id).with_child(set);
-                of("node_state", &node.id).with_child(transient)
+                of(node_state::TAG, &node.id).with_child(transient)
             }
             // A remote node may not have a `node` element yet.
             (Some(node), "nodes") if node.is_remote => {

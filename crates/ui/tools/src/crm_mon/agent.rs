@@ -43,7 +43,7 @@ impl Agent {
         let executioner = notice.delegate.as_deref().unwrap_or("the cluster");
         let client = notice.client_name.as_deref().unwrap_or("unknown client");
         self.run(&AgentEvent {
-            node: notice.target.clone(),
+            node: notice.target.to_string(),
             resource: None,
             task: notice.action.clone(),
             description: format!(
@@ -92,7 +92,7 @@ fn news_of(patch: &Element) -> Vec<AgentEvent> {
         let path = change.attr("path").unwrap_or_default();
         let of_path = path.split_once("/lrm[@id='").and_then(|(_, rest)| rest.split('\'').next());
         let states: Vec<&Element> =
-            result.descendants().filter(|element| element.name() == "node_state").collect();
+            result.descendants().filter(|element| element.name() == node_state::TAG).collect();
         if states.is_empty() {
             let node = if result.name() == "lrm" { result.id() } else { of_path };
             news.extend(operations(result).filter_map(|operation| of_operation(operation, node)));

@@ -200,14 +200,7 @@ impl Tool for Options {
         Group { option: "help-display", heading: "Display Options", about: "Show display options" },
         Group { option: "help-additional", heading: "Additional Options", about: "Show additional options" },
     ];
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
-
-    fn is_quiet(&self) -> bool {
-        self.quiet
-    }
+    output::shared_options!(common, quiet);
 
     fn see(&mut self, order: &Order<'_>) {
         self.page.html_cgi |= self.web_cgi;

@@ -78,10 +78,7 @@ impl Tool for Options {
         Group { option: "help-commands", heading: "Commands", about: "Show command help" },
         Group { option: "help-additional", heading: "Additional Options", about: "Show additional options" },
     ];
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
+    output::shared_options!(common);
 
     fn see(&mut self, order: &Order<'_>) {
         let commands = ["cluster_id", "list", "name", "partition", "quorum", "name_for_id", "remove"];
@@ -109,10 +106,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     command_line::main(&args, |options, out| work(options, node, &ask, &purge, out))
 }
 
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!();
 
 /// Sends a request to the controller and returns the reply's payload.
 type Ask<'a> = &'a dyn Fn(&str, Option<Element>) -> Result<Element, Failure>;

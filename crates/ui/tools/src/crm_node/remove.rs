@@ -76,7 +76,7 @@ impl Forgotten {
     }
 
     fn deletions(&self) -> [Command; 2] {
-        [("nodes", "node"), ("status", "node_state")].map(|(section, name)| {
+        [("nodes", "node"), ("status", node_state::TAG)].map(|(section, name)| {
             let mut element = Element::new(name);
             if let Some(uname) = &self.name {
                 element.set_attr("uname", uname);

@@ -8,11 +8,12 @@ use super::memory::{
 use super::site::Site;
 use super::why::Checks;
 use diagnostics::Failure;
-use model::{ExitCode, Interval, table_order};
+use model::status::base_name;
+use model::{ExitCode, Interval, NodeName, table_order};
 use output::Output;
 use scheduler::{NodeId, ResourceId};
 use status::find::NameMatch;
-use status::find::{base_name, find, find_by_history};
+use status::find::{find, find_by_history};
 use xml::Element;
 
 /// The history to erase.
@@ -196,7 +197,7 @@ fn forget_failed(
             failure.operation.attr("operation") == Some(wanted)
                 && failure.operation.attr("interval") == Some(&interval_ms)
         });
-        let here = failure.node.eq_ignore_ascii_case(site.node_name(node));
+        let here = NodeName::same(&failure.node, site.node_name(node));
         let wanted = || match only {
             None => true,
             Some(only) => find(cluster, &failure.resource, NameMatch::Anonymous) == Some(only),

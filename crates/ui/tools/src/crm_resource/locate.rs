@@ -4,10 +4,10 @@
 use super::TextMessage;
 use super::site::Site;
 use diagnostics::Failure;
+use model::status::base_name;
 use model::{ExitCode, Role};
 use output::{Entry, Output, release};
 use scheduler::{Cluster, NodeId, Resource, ResourceId, Variant};
-use status::find::base_name;
 use xml::Element;
 
 /// A node that a resource runs on.

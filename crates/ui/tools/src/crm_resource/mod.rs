@@ -48,10 +48,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     with_stdout(|out| run(&args, now(), || CibSession::open(PROGRAM), out, &mut io::stderr()))
 }
 
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!();
 
 /// Runs the tool with the given arguments (program name first), time, CIB and streams.
 pub(crate) fn run(

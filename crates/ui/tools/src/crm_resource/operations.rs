@@ -4,7 +4,7 @@
 use super::TextMessage;
 use super::site::Site;
 use diagnostics::Failure;
-use model::{ExecStatus, ExitCode};
+use model::{ExecStatus, ExitCode, NodeName};
 use output::date;
 use output::{Entry, Output, release};
 use scheduler::operations_of;
@@ -39,7 +39,7 @@ fn find<'s>(site: &'s Site<'_>, only_active: bool) -> Vec<Done<'s>> {
     for state in node_state::all(&cluster.cib) {
         let Some(name) = state.attr("uname") else { continue };
         let Some(node) = cluster.node_named(name) else { continue };
-        let is_wanted = wanted_node.is_none_or(|wanted| wanted.eq_ignore_ascii_case(name));
+        let is_wanted = wanted_node.is_none_or(|wanted| NodeName::same(wanted, name));
         // Without fencing, nothing runs on a node that is offline.
         if !is_wanted || !(cluster.node(node).state.online || cluster.options.fencing_enabled) {
             continue;

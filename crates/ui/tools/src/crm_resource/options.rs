@@ -565,14 +565,7 @@ impl Tool for Options {
         Group { option: "help-advanced", heading: "Advanced", about: "Show advanced option help" },
         Group { option: "help-additional", heading: "Additional Options", about: "Show additional options" },
     ];
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
-
-    fn is_quiet(&self) -> bool {
-        self.quiet
-    }
+    output::shared_options!(common, quiet);
 
     fn see(&mut self, order: &Order<'_>) {
         let last = order.last(&COMMANDS.map(|(name, _)| name));

@@ -71,10 +71,10 @@ impl Record {
     fn states(&mut self, node: Option<&Node>) -> impl Iterator<Item = &mut Element> {
         let is_wanted = move |state: &&mut Element| {
             let is_it = |node: &Node| match state.attr("uname") {
-                Some(name) => node.name.eq_ignore_ascii_case(name),
+                Some(name) => node.name == name,
                 None => state.id() == Some(&*node.id),
             };
-            state.name() == "node_state" && node.is_none_or(is_it)
+            state.name() == node_state::TAG && node.is_none_or(is_it)
         };
         self.0.elements_mut().filter(is_wanted)
     }

@@ -9,10 +9,10 @@ use ::cib::Operation;
 use cib_client::{CibSession, Refused};
 use diagnostics::Failure;
 use messages::cib::option;
+use model::status::base_name;
 use model::{ExitCode, Score, StandardRc};
 use output::{Entry, Output};
 use scheduler::{ResourceId, Variant};
-use status::find::base_name;
 use std::collections::BTreeSet;
 use xml::Element;
 

@@ -17,7 +17,6 @@ use options::{Command, Options};
 use output::command_line;
 use output::{Entry, Message, Output};
 use session::ToolEnvironment;
-use std::ffi::OsString;
 use std::fs;
 use std::io;
 use std::path::PathBuf;
@@ -29,15 +28,7 @@ const PROGRAM: &str = "crm_shadow";
 /// Timeout for CIB commands.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Runs the program; the first argument is its name.
-pub fn main(args: Vec<OsString>) -> ExitCode {
-    command_line::main(&args, work)
-}
-
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!(work);
 
 fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let Some(command) = options.command else {

@@ -144,10 +144,7 @@ impl Tool for Options {
         Group { option: "help-commands", heading: "Commands", about: "Show command help" },
         Group { option: "help-additional", heading: "Additional Options", about: "Show additional options" },
     ];
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
+    output::shared_options!(common);
 
     fn see(&mut self, order: &Order<'_>) {
         let last = order.last(&COMMANDS.map(|(name, _)| name));

@@ -32,10 +32,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     command_line::main(&args, |options, out| work(options, now, &mut io::stdin(), out, true))
 }
 
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!();
 
 /// Runs the tool with the given arguments (program name first), time and streams. Can be called repeatedly and
 /// concurrently in one process.

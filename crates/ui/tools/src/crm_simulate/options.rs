@@ -158,14 +158,7 @@ impl Tool for Options {
         Group { option: "help-artifact", heading: "Artifact Options", about: "Show artifact options" },
         Group { option: "help-source", heading: "Data Source", about: "Show data source options" },
     ];
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
-
-    fn is_quiet(&self) -> bool {
-        self.quiet
-    }
+    output::shared_options!(common, quiet);
 
     fn see(&mut self, order: &Order<'_>) {
         // The last source option wins.

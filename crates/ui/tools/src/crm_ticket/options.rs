@@ -185,10 +185,7 @@ impl Tool for Options {
         Group { option: "help-additional", heading: "Additional Options", about: "Show additional options" },
         Group { option: "help-deprecated", heading: "Deprecated Options", about: "Show deprecated options" },
     ];
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
+    output::shared_options!(common);
 
     fn see(&mut self, order: &Order<'_>) {
         let last = order.last(&COMMANDS.map(|(name, _)| name));

@@ -35,10 +35,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     command_line::main(&args, |options, out| work(options, now, &mut io::stdin(), out))
 }
 
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!();
 
 fn work(
     options: &Options,

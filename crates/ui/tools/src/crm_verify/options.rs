@@ -54,12 +54,5 @@ impl Tool for Options {
         Group { option: "help-data", heading: "Data sources", about: "Show data options" },
         Group { option: "help-additional", heading: "Additional options", about: "Show additional options" },
     ];
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
-
-    fn is_quiet(&self) -> bool {
-        self.quiet
-    }
+    output::shared_options!(common, quiet);
 }

@@ -17,18 +17,9 @@ use output::command_line;
 use report::{LastFenced, List};
 use session::{CONNECT_TRIES, GRACE, Session, failed};
 use status::fencing;
-use std::ffi::OsString;
 use std::time::{Duration, Instant};
 
-/// Runs the program; the first argument is its name.
-pub fn main(args: Vec<OsString>) -> ExitCode {
-    command_line::main(&args, work)
-}
-
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!(work);
 
 fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let parsed = options.timeout_s().and_then(|timeout_s| Ok((timeout_s, options.action()?)));
@@ -213,7 +204,7 @@ fn fence(options: &Options, timeout_s: u32, target: &str, action: &str) -> Resul
         match event {
             Event::Reply(reply) if reply.call_id == call_id => break reply.result,
             // Another client's equivalent operation also completes this request.
-            Event::Fence(notice) if notice.target.eq_ignore_ascii_case(target) && notice.action == action => {
+            Event::Fence(notice) if notice.target == target && notice.action == action => {
                 break notice.result;
             }
             Event::Timeout { call_id: call, timeout_s: total_s } if call == call_id => {

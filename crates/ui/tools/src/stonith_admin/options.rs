@@ -165,14 +165,7 @@ impl Tool for Options {
         Group { option: "help-fence", heading: "Fencing Commands", about: "Show fence help" },
         Group { option: "help-additional", heading: "Additional Options", about: "Show additional options" },
     ];
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
-
-    fn is_quiet(&self) -> bool {
-        self.quiet
-    }
+    output::shared_options!(common, quiet);
 }
 
 #[derive(Debug, PartialEq, Eq)]

@@ -4,6 +4,7 @@
 use super::Family;
 use advice::verdict::{Kind, Verdict};
 use model::Score;
+use model::status::base_name;
 use scheduler::{Cluster, ResourceId, Variant};
 use status::live;
 use std::collections::BTreeMap;
@@ -122,7 +123,7 @@ fn add_primitive(family: &mut Family, cluster: &Cluster, id: ResourceId) {
             let labels = [
                 ("agent", &*agent),
                 ("clone", clone),
-                ("group", group.map_or("", |it| status::find::base_name(&it.id))),
+                ("group", group.map_or("", |it| base_name(&it.id))),
                 ("managed", if state.managed { "true" } else { "false" }),
                 ("node", node),
                 ("resource", live::printable_id(resource)),

@@ -8,8 +8,7 @@
 
 use super::unmanaged::Unmanaged;
 use messages::cib::CibMetadata;
-use model::status::may_run_after;
-use model::{Interval, OcfCode};
+use node_state::history::may_run;
 use node_state::{Entry, Fields};
 use std::collections::BTreeMap;
 use xml::Element;
@@ -58,8 +57,7 @@ impl LeftRunning {
                 self.nodes = by_node(metadata.left.as_ref());
             }
         }
-        let states = cib.child("status").into_iter().flat_map(Element::elements);
-        for state in states.filter(|state| state.name() == "node_state") {
+        for state in node_state::all(cib) {
             let Some(id) = state.id() else { continue };
             let mut known = self.seen.get_mut(id);
             if let Some(known) = known.as_mut().filter(|known| is_unchanged && known.state.ptr_eq(state)) {
@@ -129,7 +127,8 @@ fn left_by(state: &Element, unmanaged: &Unmanaged) -> Option<Element> {
     let stays = |resource: &&Element| {
         is_gone || state.id().zip(resource.id()).is_some_and(|(node, resource)| unmanaged.has(node, resource))
     };
-    let running = resources.elements().filter(stays).filter(|resource| may_run(resource));
+    let running =
+        resources.elements().filter(stays).filter(|resource| may_run(resource.elements()) == Some(true));
     let running: Vec<_> = running.cloned().collect();
     if running.is_empty() {
         return None;
@@ -138,20 +137,8 @@ fn left_by(state: &Element, unmanaged: &Unmanaged) -> Option<Element> {
     let lrm = lrm.without_children().with_child(resources);
     // The machine may be off by the time this is read.
     let fields = if is_gone { Fields { member: true, ..Fields::NONE } } else { Fields::ALL };
-    let has_timestamps = state.attr("crmd")?.bytes().all(|byte| byte.is_ascii_digit());
+    let has_timestamps = Entry::has_timestamps(state)?;
     let mut state = state.without_children();
     Entry::DOWN.only(fields).write(&mut state, has_timestamps);
     Some(state.with_child(lrm))
-}
-
-/// Whether a resource may be active, judging by its last non-recurring operation.
-fn may_run(resource: &Element) -> bool {
-    let number = |operation: &Element, name| operation.attr(name).and_then(|text| text.parse::<i64>().ok());
-    let once = resource.elements().filter(|operation| number(operation, "interval").unwrap_or(0) == 0);
-    let last = once.max_by_key(|operation| number(operation, "call-id"));
-    last.is_some_and(|last| {
-        let rc = number(last, "rc-code").and_then(|rc| i32::try_from(rc).ok());
-        let rc = rc.map_or(OcfCode::UNKNOWN, OcfCode::new);
-        may_run_after(last.attr("operation").unwrap_or_default(), Interval::default(), rc)
-    })
 }

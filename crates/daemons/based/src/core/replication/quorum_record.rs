@@ -19,8 +19,7 @@ pub const TERM: &str = "cib_term";
 
 /// IDs of the nodes that the status section does not show as down.
 fn active(cib: &Element) -> BTreeSet<u32> {
-    let states = cib.child("status").into_iter().flat_map(Element::elements);
-    let active = states.filter(|state| state.name() == "node_state" && !is_down(state));
+    let active = node_state::all(cib).filter(|state| !is_down(state));
     active.filter_map(|state| state.id()?.parse().ok()).collect()
 }
 

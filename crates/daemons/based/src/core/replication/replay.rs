@@ -4,9 +4,8 @@
 //! All CIB managers receive the same messages in the same order, but not at the same time. A manager may send its CIB
 //! before it receives a change that precedes the sync message in that order.
 
-use model::Instant;
+use model::{Instant, NodeName};
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::Arc;
 use std::time::Duration;
 use xml::Element;
 
@@ -23,7 +22,7 @@ pub struct ReplayLog {
     /// The number of membership changes that added a peer.
     arrivals: u64,
     /// The value of `arrivals` when each peer last arrived.
-    arrived_at: BTreeMap<Arc<str>, u64>,
+    arrived_at: BTreeMap<NodeName, u64>,
     /// The ID of the last change, however old.
     last: Option<String>,
 }
@@ -49,9 +48,9 @@ impl ReplayLog {
 
     /// Records the arrival of peers. Earlier changes are not replayed on their CIBs: they were made in another
     /// partition.
-    pub fn peers_arrived(&mut self, names: &[Arc<str>]) {
+    pub fn peers_arrived(&mut self, names: &[NodeName]) {
         self.arrivals += u64::from(!names.is_empty());
-        self.arrived_at.extend(names.iter().map(|name| (Arc::clone(name), self.arrivals)));
+        self.arrived_at.extend(names.iter().map(|name| (name.clone(), self.arrivals)));
     }
 
     /// The value of [`LAST_CHANGE`].
@@ -64,7 +63,7 @@ impl ReplayLog {
     pub fn missing_from(&self, sync: &Element) -> Vec<Element> {
         let Some(last) = sync.attr(LAST_CHANGE) else { return Vec::new() };
         let sender = sync.attr("src").unwrap_or_default();
-        let arrived = self.arrived_at.get(sender).copied().unwrap_or(self.arrivals);
+        let arrived = self.arrived_at.get(&sender.into()).copied().unwrap_or(self.arrivals);
         let shared = self.changes.iter().filter(|change| change.arrival >= arrived);
         let shared: Vec<&Element> = shared.map(|change| &change.message).collect();
         let included = shared.iter().rposition(|message| change_id(message) == last);

@@ -6,8 +6,8 @@
 //! sync group has quorum.
 
 use messages::core::{Incarnation, Member, Membership};
+use model::NodeName;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use xml::Element;
 
 /// The attribute of a sync message that lists the IDs of the CIB managers present when it was sent.
@@ -19,7 +19,7 @@ pub type Peer = (u32, Incarnation);
 #[derive(Clone, Debug, Default)]
 pub struct SyncGroup {
     /// All CIB managers in the partition, with their node names.
-    present: BTreeMap<Peer, Arc<str>>,
+    present: BTreeMap<Peer, NodeName>,
     /// The managers that started from the same CIB as this one and have been present ever since.
     in_sync: BTreeSet<Peer>,
     /// Whether the in-sync peers have quorum without the others.
@@ -45,7 +45,7 @@ impl SyncGroup {
     }
 
     /// Follows a membership change, and returns the names of the managers that have arrived.
-    pub fn membership_changed(&mut self, membership: &Membership, local: u32) -> Vec<Arc<str>> {
+    pub fn membership_changed(&mut self, membership: &Membership, local: u32) -> Vec<NodeName> {
         let members = membership.nodes.iter().filter(|member| member.is_member());
         let present = members
             .filter_map(|member| Some(((member.node.id, member.process?), member.node.name.clone())))
@@ -62,7 +62,7 @@ impl SyncGroup {
             self.has_quorum = false;
         }
         let arrivals = self.present.iter().filter(|(peer, _)| !previous.contains_key(*peer));
-        arrivals.map(|(_, name)| Arc::clone(name)).collect()
+        arrivals.map(|(_, name)| name.clone()).collect()
     }
 
     /// Records that all present managers were sent the same CIB.
@@ -98,7 +98,7 @@ impl SyncGroup {
 
     /// The CIB manager of a node, if present.
     pub fn peer(&self, name: &str) -> Option<Peer> {
-        self.present.iter().find(|(_, known)| known.eq_ignore_ascii_case(name)).map(|(peer, _)| *peer)
+        self.present.iter().find(|(_, known)| *known == name).map(|(peer, _)| *peer)
     }
 
     pub fn is_in_sync(&self, name: &str) -> bool {

@@ -7,7 +7,7 @@ use crate::core::dc::Absence;
 use crate::core::timer::{FENCED_LOSS_WINDOW, HISTORY_SYNC_AFTER_CONNECT};
 use messages::core::{Level, Service};
 use messages::fencer::{ActionResult, Command, ConfigVersion, FenceNotice, Request, Topic, options};
-use model::{ExecStatus, Instant, TransitionKey};
+use model::{ExecStatus, Instant, NodeName, TransitionKey};
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
@@ -48,11 +48,11 @@ pub(in crate::core) struct Fencer {
     /// Requests made while the fencer was away.
     unsent: Vec<(i32, Element)>,
     pub absence: Absence,
-    /// Targets that were recorded as fenced on the reply, ahead of the notification. By lowercase name.
-    recorded: BTreeSet<String>,
+    /// Targets that were recorded as fenced on the reply, ahead of the notification. By name.
+    recorded: BTreeSet<NodeName>,
     pub failures: FencingFailures,
     /// Targets that the next DC has to record, if that is this node.
-    fenced_without_dc: Vec<String>,
+    fenced_without_dc: Vec<NodeName>,
     deferred: Vec<Deferred>,
     history_sync_at: Option<Instant>,
     /// The configuration of the scheduler's last input.
@@ -166,12 +166,12 @@ impl Fencer {
     }
 
     pub fn mark_recorded(&mut self, target: &str) {
-        self.recorded.insert(target.to_ascii_lowercase());
+        self.recorded.insert(target.into());
     }
 
     /// Whether the fencing of a target was recorded on the reply.
     pub fn take_recorded(&mut self, target: &str) -> bool {
-        self.recorded.remove(&target.to_ascii_lowercase())
+        self.recorded.remove(&target.into())
     }
 
     pub fn forget_failures(&mut self, target: &str) {
@@ -179,10 +179,10 @@ impl Fencer {
     }
 
     pub fn fenced_without_dc(&mut self, target: &str) {
-        self.fenced_without_dc.push(target.to_owned());
+        self.fenced_without_dc.push(target.into());
     }
 
-    pub fn take_fenced_without_dc(&mut self) -> Vec<String> {
+    pub fn take_fenced_without_dc(&mut self) -> Vec<NodeName> {
         std::mem::take(&mut self.fenced_without_dc)
     }
 
@@ -198,19 +198,16 @@ impl Fencer {
 
     /// Returns the deferred notification that explains the loss of a node's controller, if there is one.
     pub fn take_deferred(&mut self, node: &str, now: Instant) -> Option<FenceNotice> {
-        let taken =
-            self.deferred.extract_if(.., |deferred| deferred.notice.target.eq_ignore_ascii_case(node));
+        let taken = self.deferred.extract_if(.., |deferred| deferred.notice.target == node);
         taken.filter(|deferred| deferred.until >= now).last().map(|deferred| deferred.notice)
     }
 
     pub fn target_joined(&mut self, node: &str) {
-        self.deferred.retain(|deferred| {
-            !(deferred.unless_joined && deferred.notice.target.eq_ignore_ascii_case(node))
-        });
+        self.deferred.retain(|deferred| !(deferred.unless_joined && deferred.notice.target == node));
     }
 
     pub fn target_returned(&mut self, node: &str) {
-        self.fenced_without_dc.retain(|target| !target.eq_ignore_ascii_case(node));
+        self.fenced_without_dc.retain(|target| *target != node);
     }
 
     /// Another DC has recorded the fencings, and nodes join it without this controller's knowledge.

@@ -4,7 +4,7 @@
 
 use crate::core::options::Options;
 use crate::core::timer::{FENCING_ALERT_INTERVAL, FENCING_FAILURES_RESET};
-use model::Instant;
+use model::{Instant, NodeName};
 use std::collections::BTreeMap;
 
 /// The failures to fence one node since the last success.
@@ -18,9 +18,9 @@ pub(in crate::core) struct FailureSeries {
 /// The keys are lowercase node names.
 #[derive(Clone, Debug, Default)]
 pub(in crate::core) struct FencingFailures {
-    series: BTreeMap<String, FailureSeries>,
+    series: BTreeMap<NodeName, FailureSeries>,
     /// The number of alerts about the DCs' failures, and the time of the last. Unlike `series`, it includes unfencing on followers.
-    alerts: BTreeMap<String, (u32, Instant)>,
+    alerts: BTreeMap<NodeName, (u32, Instant)>,
 }
 
 impl FencingFailures {
@@ -32,21 +32,21 @@ impl FencingFailures {
             lapse.is_none_or(|lapse| now.since(series.failed_at) < lapse)
         };
         let count = self.of(target).filter(is_current).map_or(0, |series| series.count).saturating_add(1);
-        self.series.insert(target.to_ascii_lowercase(), FailureSeries { count, last_error, failed_at: now });
+        self.series.insert(target.into(), FailureSeries { count, last_error, failed_at: now });
     }
 
     pub fn forget(&mut self, target: &str) {
-        self.series.remove(&target.to_ascii_lowercase());
-        self.alerts.remove(&target.to_ascii_lowercase());
+        self.series.remove(&target.into());
+        self.alerts.remove(&target.into());
     }
 
     pub fn of(&self, target: &str) -> Option<&FailureSeries> {
-        self.series.get(&target.to_ascii_lowercase())
+        self.series.get(&target.into())
     }
 
     /// Returns the target, or with `None` any target, whose failures have reached the limit, and their number.
     pub fn exhausted(&self, target: Option<&str>, limit: u32) -> Option<(&str, u32)> {
-        let matches = |name: &str| target.is_none_or(|target| target.eq_ignore_ascii_case(name));
+        let matches = |name: &str| target.is_none_or(|target| NodeName::same(target, name));
         let mut counts = self.series.iter().map(|(name, series)| (name.as_str(), series.count));
         counts.find(|(name, count)| *count >= limit && matches(name))
     }
@@ -54,7 +54,7 @@ impl FencingFailures {
     /// Returns whether to alert of a DC's failed attempt, and counts the alert. Retries cause no more alerts than Pacemaker's
     /// rechecks do by default.
     pub fn admit_alert(&mut self, target: &str, now: Instant, options: &Options) -> bool {
-        let (count, last) = self.alerts.entry(target.to_ascii_lowercase()).or_insert((0, now));
+        let (count, last) = self.alerts.entry(target.into()).or_insert((0, now));
         if now.since(*last) >= FENCING_FAILURES_RESET {
             *count = 0;
         }

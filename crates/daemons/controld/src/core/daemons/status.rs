@@ -55,8 +55,7 @@ impl CibClient<'_> {
         let entries = cib.descend(&["configuration", "nodes"]).into_iter().flat_map(Element::elements);
         let is_superseded = |node: &ClusterNode| {
             let mut listed = peers.iter().filter(|peer| peers.is_listed(peer));
-            listed
-                .any(|peer| peer.name().eq_ignore_ascii_case(&node.name) && *peer.id() != NodeId::from(node))
+            listed.any(|peer| *peer.name() == node.name && *peer.id() != NodeId::from(node))
         };
         let superseded: Vec<ClusterNode> = entries.filter_map(cluster_node).filter(is_superseded).collect();
         for ClusterNode { id, name } in superseded {
@@ -65,7 +64,7 @@ impl CibClient<'_> {
                 format!("Deleting node {name} with ID {id}: the name has another ID now"),
             );
             let id = id.to_string();
-            for (section, entry) in [("nodes", "node"), ("status", "node_state")] {
+            for (section, entry) in [("nodes", "node"), ("status", node_state::TAG)] {
                 let purpose = Purpose::Erase { what: format!("{entry} {id}") };
                 self.delete(section, Element::new(entry).with_attr("id", &id), purpose);
             }

@@ -44,6 +44,6 @@ impl PendingFailCounts {
 }
 
 fn writes_attribute(change: &Element, node_id: &str, name: &str) -> bool {
-    change.attr("path").and_then(|path| in_path(path, "node_state")).is_some_and(|id| id == node_id)
+    change.attr("path").and_then(|path| in_path(path, node_state::TAG)).is_some_and(|id| id == node_id)
         && change.descendants().any(|pair| pair.name() == "nvpair" && pair.attr("name") == Some(name))
 }

@@ -13,7 +13,7 @@ use xml::Element;
 /// Replaces the history of each such guest in `cib` by unprobed entries (rule L9). Returns the guests with those entries.
 pub(super) fn mark_unconnected(cib: &mut Element, now: WallTime) -> Vec<(String, Vec<Element>)> {
     let Some(status) = cib.child("status") else { return Vec::new() };
-    let remotes = status.elements_named("node_state").filter(|state| node_state::is_remote(state));
+    let remotes = node_state::in_status(status).filter(|state| node_state::is_remote(state));
     let mut guests: Vec<(String, Vec<Element>)> = remotes
         .filter(|state| entries(state).any(|entry| entry.elements().next().is_some()))
         .filter_map(|state| Some((state.id()?.to_owned(), PossiblyActive::read(Some(state)).entries(None))))

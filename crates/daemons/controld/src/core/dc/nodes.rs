@@ -9,8 +9,7 @@ use crate::core::signal::Signal;
 use crate::core::timer::PEER_PING_TIMEOUT;
 use crate::core::{Io, View};
 use messages::core::Level;
-use model::{Flaw, flaw};
-use std::sync::Arc;
+use model::{Flaw, NodeName, flaw};
 
 impl Dc {
     /// Handles a membership change of one node. `peer` is its state right after that change.
@@ -155,7 +154,7 @@ impl Dc {
     /// Treats the nodes that are still in this join phase as unresponsive, and returns whether there are any (rule L4).
     pub fn drop_from_join(&mut self, io: &mut Io, view: &mut View, phase: JoinPhase) -> bool {
         let late = view.peers.iter().filter(|peer| peer.join() == phase && !flaw::has(Flaw::SilentHoldsJoin));
-        let late: Vec<Arc<str>> = late.map(|peer| Arc::clone(peer.name())).collect();
+        let late: Vec<NodeName> = late.map(|peer| peer.name().clone()).collect();
         for name in &late {
             if view.is_local(name) {
                 // Without its own request the DC has no CIB to compare the others with.

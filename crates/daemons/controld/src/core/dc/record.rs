@@ -4,7 +4,7 @@
 use crate::core::Io;
 use graph::{Action, ActionKind};
 use messages::core::Level;
-use model::{ExecStatus, OcfCode, OpKey, TransitionKey};
+use model::{ExecStatus, NodeName, OcfCode, OpKey, TransitionKey};
 use xml::Element;
 
 /// A parsed history entry.
@@ -46,7 +46,7 @@ impl Record<'_> {
                     // remote node's own history all the same.
                     (Some(on), Some(node)) => std::iter::once(&node.name)
                         .chain(identity.router_node.iter().filter(|_| self.is_direct || node.id == self.node))
-                        .any(|name| name.eq_ignore_ascii_case(on)),
+                        .any(|name| NodeName::same(name, on)),
                     (None, Some(node)) => node.id == self.node,
                     (_, None) => false,
                 };

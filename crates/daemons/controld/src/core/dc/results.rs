@@ -70,7 +70,7 @@ impl Dc {
             return Seen::More;
         }
         let Some(result) = result else { return Seen::More };
-        let node = || in_path(path, "lrm").or_else(|| in_path(path, "node_state")).unwrap_or_default();
+        let node = || in_path(path, "lrm").or_else(|| in_path(path, node_state::TAG)).unwrap_or_default();
         match name {
             "cib" => {
                 if let Some(status) = result.child("status") {
@@ -81,7 +81,7 @@ impl Dc {
                 }
             }
             "status" => self.status_change(cx, result),
-            "node_state" => self.node_state_change(cx, result),
+            node_state::TAG => self.node_state_change(cx, result),
             "lrm" => {
                 self.resources_change(cx, result.id().unwrap_or_default(), result.child("lrm_resources"))
             }
@@ -94,7 +94,7 @@ impl Dc {
     }
 
     fn status_change(&mut self, cx: &mut ResultRecorder<'_>, status: &Element) {
-        for state in status.elements_named("node_state") {
+        for state in node_state::in_status(status) {
             self.node_state_change(cx, state);
         }
     }
@@ -130,7 +130,7 @@ impl Dc {
     fn deletion(&mut self, io: &mut Io, view: &View, path: &str, by: &str) {
         if path.contains("/lrm_rsc_op[") {
             let key = path.rsplit('\'').nth(1).unwrap_or_default();
-            let node = in_path(path, "node_state").unwrap_or_default();
+            let node = in_path(path, node_state::TAG).unwrap_or_default();
             if !self.confirm_cancellation(io, key, &node) {
                 self.restart(io, "Resource operation removal", Some(by));
             }
@@ -151,7 +151,7 @@ impl Dc {
         reason: &str,
         by: &str,
     ) {
-        let node = in_path(path, "node_state")
+        let node = in_path(path, node_state::TAG)
             .filter(|node| operation == "delete" && self.down_action(node).is_some());
         match node {
             None => self.restart(io, reason, Some(by)),

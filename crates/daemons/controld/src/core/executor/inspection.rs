@@ -7,7 +7,7 @@ use crate::core::context::Operations;
 use messages::controller::Envelope;
 use messages::execd::{self, Agent, Command, Exec, OpResult, Request};
 use messages::inspection::{self, AGENT};
-use model::{ExecStatus, Interval, OcfCode};
+use model::{ExecStatus, Interval, NodeName, OcfCode};
 use xml::Element;
 
 /// No configured resource can have this ID.
@@ -17,7 +17,7 @@ const REPORT_S: u64 = 2;
 
 impl Operations<'_> {
     pub fn inspect(&mut self, message: &Envelope, request: &inspection::Request) {
-        if !request.node.eq_ignore_ascii_case(&self.executor.site.name) {
+        if !NodeName::same(&request.node, &self.executor.site.name) {
             return self.at_remote(&request.node, |remote| remote.inspect(message, request));
         }
         if !self.executor.connected || self.executor.inspection.is_some() {

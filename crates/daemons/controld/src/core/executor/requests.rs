@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Routes requests to the executor of the node that they name.
 
-use super::agent_of;
-use super::{Call, Executor, Requester, Site};
+use super::{Call, Executor, Requester, Site, agent_of};
 use crate::core::NodeId;
 use crate::core::context::Operations;
 use messages::controller::Envelope;
 use messages::core::{Level, Service};
 use messages::execd::{self, Agent, Command, Request};
-use model::{ExecStatus, OcfCode};
+use model::{ExecStatus, NodeName, OcfCode};
 use std::sync::Arc;
 use xml::Element;
 
@@ -47,7 +46,7 @@ impl Operations<'_> {
     /// which is discarded afterwards.
     pub fn at_remote<T>(&mut self, name: &str, act: impl FnOnce(&mut Operations<'_>) -> T) -> T {
         let mut remote = self.remotes.executor_mut(name).map(std::mem::take).unwrap_or_default();
-        remote.site = Site { id: NodeId::Named(Arc::from(name)), name: Arc::from(name) };
+        remote.site = Site { id: NodeId::Named(Arc::from(name)), name: NodeName::from(name) };
         let result = act(&mut Operations { executor: &mut remote, ..self.connections().operations() });
         if let Some(executor) = self.remotes.executor_mut(name) {
             *executor = remote;
@@ -66,8 +65,8 @@ impl Operations<'_> {
                 .log(Level::Warning, format!("Ignoring executor request {} without data", request.reference));
             return;
         };
-        let here = Arc::clone(&self.executor.site.name);
-        if let Some(node) = action.attr("on_node").filter(|node| !node.eq_ignore_ascii_case(&here)) {
+        let here = self.executor.site.name.clone();
+        if let Some(node) = action.attr("on_node").filter(|node| !NodeName::same(node, &here)) {
             // The target is a remote node.
             return self.at_remote(node, |remote| remote.invoke(request));
         }
@@ -123,7 +122,7 @@ impl Operations<'_> {
                 self.report(&agent, failed);
             }
             (operation, Some(id), Some((_, agent))) if self.executor.is_disconnected_remote() => {
-                let node = Arc::clone(&self.executor.site.name);
+                let node = self.executor.site.name.clone();
                 let text = format!("Failing {operation} of {id} because there is no connection to {node}");
                 self.io.log(Level::Warning, text);
                 let mut failed = self.new_operation(&action, &id, operation);

@@ -2,13 +2,13 @@
 //! The node on which an executor runs.
 
 use crate::core::NodeId;
-use std::sync::Arc;
+use model::NodeName;
 
 /// The node whose resources an executor runs.
 #[derive(Clone, Debug)]
 pub(in crate::core) struct Site {
     pub id: NodeId,
-    pub name: Arc<str>,
+    pub name: NodeName,
 }
 
 impl Site {
@@ -20,6 +20,6 @@ impl Site {
 impl Default for Site {
     /// A placeholder until this node has a name.
     fn default() -> Site {
-        Site { id: NodeId::from(""), name: Arc::from("") }
+        Site { id: NodeId::from(""), name: NodeName::from("") }
     }
 }

@@ -7,7 +7,7 @@
 use super::Site;
 use messages::execd::{WatchOverride, WatchPolicy};
 use model::options::{cluster, meta};
-use model::{WallTime, parse_bool};
+use model::{NodeName, WallTime, parse_bool};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use xml::Element;
@@ -24,7 +24,7 @@ const DATE_RECHECK_INTERVAL: Duration = Duration::from_secs(60);
 pub(super) struct WatchConfig {
     maintenance_mode: bool,
     /// Lowercase names of the nodes with the permanent attribute `maintenance`.
-    maintenance_names: BTreeSet<String>,
+    maintenance_names: BTreeSet<NodeName>,
     /// IDs of the nodes with the transient attribute `maintenance`.
     maintenance_ids: BTreeSet<String>,
     overrides: BTreeMap<String, WatchOverride>,
@@ -58,7 +58,7 @@ impl WatchConfig {
         let (cluster, _) = scheduler::unpack(&zone.cib_of(configuration, now), now);
         config.maintenance_mode = cluster.options.maintenance_mode;
         let in_maintenance = cluster.nodes.iter().filter(|node| meta::MAINTENANCE.get(&node.attributes));
-        config.maintenance_names = in_maintenance.map(|node| node.name.to_ascii_lowercase()).collect();
+        config.maintenance_names = in_maintenance.map(|node| node.name.clone()).collect();
         for resource in cluster.resources.iter().filter(|resource| resource.agent.is_some()) {
             let setting = if !resource.state.managed || !meta::MONITOR_EVENTS.get(&resource.meta) {
                 Some(WatchOverride::Off)
@@ -75,7 +75,7 @@ impl WatchConfig {
 
     pub fn policy_for(&self, site: &Site) -> WatchPolicy {
         let is_in_maintenance = self.maintenance_mode
-            || self.maintenance_names.contains(&site.name.to_ascii_lowercase())
+            || self.maintenance_names.contains(&site.name)
             || self.maintenance_ids.contains(&site.id.to_string());
         if is_in_maintenance {
             return WatchPolicy::default();

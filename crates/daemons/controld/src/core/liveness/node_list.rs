@@ -10,18 +10,18 @@
 
 use super::{NodeId, Peer};
 use messages::core::{ClusterNode, Membership};
+use model::NodeName;
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use xml::Element;
 
 /// Names of the nodes that are configured in the cluster layer, or members of it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) struct NodeList(BTreeMap<NodeId, Arc<str>>);
+pub(super) struct NodeList(BTreeMap<NodeId, NodeName>);
 
 impl NodeList {
     pub fn of(membership: &Membership) -> NodeList {
         let nodes = membership.nodes.iter().map(|member| &member.node);
-        NodeList(nodes.map(|node| (NodeId::from(node), Arc::clone(&node.name))).collect())
+        NodeList(nodes.map(|node| (NodeId::from(node), node.name.clone())).collect())
     }
 
     /// Whether no membership has been reported yet.
@@ -30,7 +30,7 @@ impl NodeList {
     }
 
     pub fn has(&self, peer: &Peer) -> bool {
-        self.0.get(peer.id()).is_some_and(|name| name.eq_ignore_ascii_case(peer.name()))
+        self.0.get(peer.id()).is_some_and(|name| *name == peer.name())
     }
 }
 

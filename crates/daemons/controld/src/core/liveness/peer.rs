@@ -3,8 +3,7 @@
 
 use super::{Entry, Expected, FenceReason, Join, NodeId, Recorded, Since};
 use messages::core::{Incarnation, Presence};
-use model::{Flaw, Instant, Now, WallTime, flaw};
-use std::sync::Arc;
+use model::{Flaw, Instant, NodeName, Now, WallTime, flaw};
 
 /// A node's progress in the current join, as the DC tracks it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -157,7 +156,7 @@ pub struct Change {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Peer {
     id: NodeId,
-    name: Arc<str>,
+    name: NodeName,
     membership: Membership,
     controller: Controller,
     departure: Departure,
@@ -173,7 +172,7 @@ pub struct Peer {
 }
 
 impl Peer {
-    pub(super) fn new(id: NodeId, name: Arc<str>) -> Peer {
+    pub(super) fn new(id: NodeId, name: NodeName) -> Peer {
         Peer {
             id,
             name,
@@ -330,8 +329,8 @@ impl Peer {
         self.departure = Departure::Fenced(off);
     }
 
-    pub(super) fn rename(&mut self, name: &Arc<str>) {
-        self.name = Arc::clone(name);
+    pub(super) fn rename(&mut self, name: &NodeName) {
+        self.name = name.clone();
     }
 
     /// Applies the cluster layer's view of the node, and appends the changes.
@@ -387,7 +386,7 @@ impl Peer {
     }
 
     /// Returns the node's name.
-    pub fn name(&self) -> &Arc<str> {
+    pub fn name(&self) -> &NodeName {
         &self.name
     }
 

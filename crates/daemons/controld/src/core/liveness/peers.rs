@@ -5,17 +5,16 @@ use super::grace::Grace;
 use super::node_list::NodeList;
 use super::{Change, Event, JoinPhase, NodeId, Peer, Recorded, Situation, Verdict, verdict};
 use messages::core::{ClusterNode, Member, Membership, Presence};
-use model::{Instant, Now, QuorumRecord};
+use model::{Instant, NodeName, Now, QuorumRecord};
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use xml::Element;
 
 /// All cluster nodes that the local controller knows, and its partition's quorum.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Peers {
     nodes: BTreeMap<NodeId, Peer>,
-    /// IDs of the nodes in the CIB's `<nodes>`, by lowercase name. The cluster layer may not know them.
-    configured: BTreeMap<String, NodeId>,
+    /// IDs of the nodes in the CIB's `<nodes>`, by name. The cluster layer may not know them.
+    configured: BTreeMap<NodeName, NodeId>,
     list: NodeList,
     generation: u64,
     quorum: Quorum,
@@ -63,13 +62,13 @@ impl Peers {
 
     /// Finds a node by name, ignoring case.
     pub fn by_name(&self, name: &str) -> Option<&Peer> {
-        self.iter().find(|peer| peer.name().eq_ignore_ascii_case(name))
+        self.iter().find(|peer| *peer.name() == name)
     }
 
     /// Returns a node's ID, even if only the CIB knows the node.
     pub fn id_of(&self, name: &str) -> Option<NodeId> {
         let known = self.by_name(name).map(Peer::id);
-        known.or_else(|| self.configured.get(&name.to_ascii_lowercase())).cloned()
+        known.or_else(|| self.configured.get(&name.into())).cloned()
     }
 
     /// Whether the cluster layer has this node, under this ID and name.
@@ -85,7 +84,7 @@ impl Peers {
     /// Returns the members with a responsive controller.
     pub fn active(&self) -> impl Iterator<Item = ClusterNode> {
         self.iter().filter(|peer| peer.is_active()).filter_map(|peer| match *peer.id() {
-            NodeId::Cluster(id) => Some(ClusterNode { id, name: Arc::clone(peer.name()) }),
+            NodeId::Cluster(id) => Some(ClusterNode { id, name: peer.name().clone() }),
             NodeId::Named(_) => None,
         })
     }
@@ -122,7 +121,7 @@ impl Peers {
 
     /// Applies an event to the named node, if there is one.
     pub fn apply(&mut self, name: &str, event: Event) {
-        if let Some(peer) = self.iter_mut().find(|peer| peer.name().eq_ignore_ascii_case(name)) {
+        if let Some(peer) = self.iter_mut().find(|peer| *peer.name() == name) {
             peer.apply(event);
         }
     }
@@ -135,13 +134,13 @@ impl Peers {
     /// Adds a node, unless its ID is known.
     pub fn add(&mut self, node: &ClusterNode) {
         let id = NodeId::from(node);
-        self.nodes.entry(id.clone()).or_insert_with(|| Peer::new(id, Arc::clone(&node.name)));
+        self.nodes.entry(id.clone()).or_insert_with(|| Peer::new(id, node.name.clone()));
     }
 
     /// Purges the inactive nodes that match the given ID and name.
     pub fn purge(&mut self, id: Option<&NodeId>, name: Option<&str>) {
         self.nodes.retain(|_, peer| {
-            let named = name.is_none_or(|name| peer.name().eq_ignore_ascii_case(name));
+            let named = name.is_none_or(|name| *peer.name() == name);
             let numbered = id.is_none_or(|id| peer.id() == id);
             peer.is_active() || (name.is_none() && id.is_none()) || !(named && numbered)
         });
@@ -150,8 +149,7 @@ impl Peers {
     /// Reads the CIB's `<nodes>`.
     pub fn read_configuration(&mut self, nodes: &Element) {
         let named = nodes.elements_named("node");
-        let named =
-            named.filter_map(|node| Some((node.attr("uname")?.to_ascii_lowercase(), node.id()?.into())));
+        let named = named.filter_map(|node| Some((node.attr("uname")?.into(), node.id()?.into())));
         self.configured = named.collect();
         // This controller may have missed the purge.
         let is_configured = |id: &NodeId| self.configured.values().any(|configured| configured == id);
@@ -176,9 +174,7 @@ impl Peers {
             let (id, name) = (NodeId::from(&member.node), &member.node.name);
             let is_adopted = is_first || member.is_member();
             if is_adopted {
-                self.nodes.retain(|other, peer| {
-                    *other == id || !peer.name().eq_ignore_ascii_case(name) || peer.is_member()
-                });
+                self.nodes.retain(|other, peer| *other == id || *peer.name() != name || peer.is_member());
                 self.add(&member.node);
             }
             let Some(peer) = self.nodes.get_mut(&id) else { continue };

@@ -37,6 +37,6 @@ impl Recorded {
 
     /// Reads a node's entry in `<status>`; `None` if it has none.
     pub fn find(status: &Element, node: &super::NodeId) -> Option<Recorded> {
-        status.child_with_id("node_state", &node.to_string()).map(Recorded::read)
+        status.child_with_id(node_state::TAG, &node.to_string()).map(Recorded::read)
     }
 }

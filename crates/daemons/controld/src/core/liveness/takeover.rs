@@ -92,7 +92,7 @@ impl Takeover<'_> {
         };
         let (mut ids, mut states) = (BTreeSet::new(), Vec::new());
         for metadata in witnesses {
-            for state in metadata.left.iter().flat_map(|left| left.elements_named("node_state")) {
+            for state in metadata.left.iter().flat_map(node_state::in_status) {
                 let (Some(id), Some(name)) = (state.id(), state.attr("uname")) else { continue };
                 let has_joined = peers.by_name(name).is_some_and(|peer| peer.join() >= JoinPhase::Integrated);
                 let is_known = Recorded::find(self.status, &id.into()).is_some_and(|known| known.has_history);
@@ -160,8 +160,7 @@ impl Peers {
     /// Sets `expected` for every node that takes no part in the join, once all joining nodes have the same CIB.
     pub fn take_over(&mut self, takeover: &Takeover<'_>) {
         // Only a peer can be recorded as lost.
-        let online =
-            takeover.status.elements_named("node_state").filter(|state| Entry::read(state).is_online());
+        let online = node_state::in_status(takeover.status).filter(|state| Entry::read(state).is_online());
         for node in online.filter_map(cluster_node) {
             if self.by_name(&node.name).is_none() {
                 self.add(&node);

@@ -10,8 +10,7 @@ use crate::core::signal::Signal;
 use crate::core::view::KnownDc;
 use messages::controller::Envelope;
 use messages::core::Level;
-use model::{CompatLevel, ExitCode, FeatureSet};
-use std::sync::Arc;
+use model::{CompatLevel, ExitCode, FeatureSet, NodeName};
 use xml::Element;
 
 impl Follower<'_> {
@@ -27,7 +26,7 @@ impl Follower<'_> {
     pub fn set_dc(&mut self, dc: Option<KnownDc>) {
         let old = std::mem::replace(&mut self.view.dc, dc);
         let text = match (&old, &self.view.dc) {
-            (Some(old), Some(new)) if old.name.eq_ignore_ascii_case(&new.name) => return,
+            (Some(old), Some(new)) if old.name == new.name => return,
             (_, Some(new)) => format!("Set DC to {} ({})", new.name, new.version),
             (Some(old), None) => format!("Unset DC (was {})", old.name),
             (None, None) => return,
@@ -52,7 +51,7 @@ impl Follower<'_> {
             self.announce();
             return false;
         }
-        self.set_dc(Some(KnownDc { name: Arc::from(from), version }));
+        self.set_dc(Some(KnownDc { name: NodeName::from(from), version }));
         if message.extra("dc-leaving").and_then(model::parse_bool) == Some(true) {
             // The DC must not be fenced if this node succeeds it.
             self.view.observe(self.io, from, Event::ShutdownRequested);

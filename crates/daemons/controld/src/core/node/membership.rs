@@ -8,7 +8,6 @@ use crate::core::timer::HISTORY_SYNC_AFTER_JOIN;
 use crate::core::{Context, Controld, Io, View};
 use messages::core::{Level, Membership};
 use model::ExitCode;
-use std::sync::Arc;
 
 impl Controld {
     pub(in crate::core) fn membership(&mut self, membership: &Membership) {
@@ -26,7 +25,7 @@ impl Controld {
             election.clear_dampening();
         }
         for change in changes.iter().filter(|change| change.online == Some(false)) {
-            let Some(name) = self.cx.view.peers.by_id(&change.id).map(|peer| Arc::clone(peer.name())) else {
+            let Some(name) = self.cx.view.peers.by_id(&change.id).map(|peer| peer.name().clone()) else {
                 continue;
             };
             if !has_dc {
@@ -104,7 +103,7 @@ impl Controld {
 
 /// Logs a change, and sends its alert.
 fn report(cx: &mut Context, change: &Change) {
-    let Some(name) = cx.view.peers.by_id(&change.id).map(|peer| Arc::clone(peer.name())) else { return };
+    let Some(name) = cx.view.peers.by_id(&change.id).map(|peer| peer.name().clone()) else { return };
     if let Some(is_member) = change.member {
         let state = if is_member { "member" } else { "lost" };
         cx.io.log(Level::Notice, format!("Node {name} state is now {state} | nodeid={}", change.id));

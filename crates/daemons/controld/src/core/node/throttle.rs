@@ -2,14 +2,13 @@
 //! Load throttling. Each controller announces its load and its job limit; the DC limits each node's jobs and the cluster's batch
 //! size accordingly. [`graph::walk`] holds the actions back, but never fencing.
 
-use crate::core::Load;
 use crate::core::liveness::Peers;
 use crate::core::timer::LOAD_INTERVAL;
-use crate::core::{Effect, Io, View};
+use crate::core::{Effect, Io, Load, View};
 use graph::walk::Walk;
 use messages::controller::Envelope;
 use messages::core::{EffectId, Level, Output};
-use model::Instant;
+use model::{Instant, NodeName};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -70,8 +69,8 @@ impl Capacity {
 
 #[derive(Clone, Debug)]
 pub(in crate::core) struct Throttle {
-    /// The nodes' announcements, by lowercase name.
-    nodes: BTreeMap<String, Capacity>,
+    /// The nodes' announcements, by name.
+    nodes: BTreeMap<NodeName, Capacity>,
     /// This node's job limit.
     own_max: u32,
     measure_at: Option<Instant>,
@@ -106,7 +105,7 @@ impl Throttle {
     /// A node without an announcement is assumed to be like this one, under low load.
     fn jobs_on(&self, node: &str) -> u32 {
         let unknown = Capacity { mode: Mode::Low, max: self.own_max };
-        self.nodes.get(&node.to_ascii_lowercase()).copied().unwrap_or(unknown).jobs()
+        self.nodes.get(&node.into()).copied().unwrap_or(unknown).jobs()
     }
 
     /// Returns the share of one processor that the CIB manager has used since the last measurement, in percent.
@@ -189,7 +188,7 @@ impl Throttle {
         // An unknown mode counts as high.
         let mode = Mode::ALL.into_iter().find(|known| known.value() == mode).unwrap_or(Mode::High);
         let capacity = Capacity { mode, max };
-        self.nodes.insert(node.to_ascii_lowercase(), capacity);
+        self.nodes.insert(node.into(), capacity);
         let text = format!(
             "Node {node} has {} load and supports at most {max} jobs; new job limit {}",
             mode.as_str(),
@@ -205,7 +204,7 @@ impl Throttle {
         for node in peers.active() {
             walk.limit_jobs(&node.name, Some(self.jobs_on(&node.name)));
             count += 1;
-            if let Some(announced) = self.nodes.get(&node.name.to_ascii_lowercase()) {
+            if let Some(announced) = self.nodes.get(&node.name) {
                 busiest = busiest.max(announced.mode);
             }
         }

@@ -19,11 +19,10 @@ pub(super) use agent::is_connection;
 use agent::{Agent, AgentOutput};
 use messages::controller::Envelope;
 use messages::core::{EffectId, Output};
-use model::Instant;
+use model::{Instant, NodeName};
 pub(super) use nodes::RemoteTable;
 use proxy::Sessions;
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::Arc;
 use watchdog::Watchdog;
 use xml::Element;
 
@@ -53,7 +52,7 @@ impl Link {
 /// A remote node whose connection resource is registered here.
 #[derive(Clone, Debug)]
 struct Remote {
-    name: Arc<str>,
+    name: NodeName,
     link: Link,
     agent: Agent,
     watchdog: Option<Watchdog>,
@@ -64,8 +63,8 @@ struct Remote {
 /// The connections of this controller.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Remotes {
-    /// By lowercase node name, which is the ID of the connection resource.
-    known: BTreeMap<String, Remote>,
+    /// By node name, which is the ID of the connection resource.
+    known: BTreeMap<NodeName, Remote>,
     sessions: Sessions,
     /// The agents' replies and results, queued as if they came from an executor.
     outputs: VecDeque<AgentOutput>,
@@ -75,12 +74,12 @@ pub(super) struct Remotes {
 
 impl Remotes {
     fn get_mut(&mut self, name: &str) -> Option<&mut Remote> {
-        self.known.get_mut(&name.to_ascii_lowercase())
+        self.known.get_mut(&name.into())
     }
 
     /// The connection that a resource id names. Unlike node names, ids are case-sensitive.
     fn of_resource(&self, id: &str) -> Option<&Remote> {
-        self.known.get(&id.to_ascii_lowercase()).filter(|remote| *remote.name == *id)
+        self.known.get(&id.into()).filter(|remote| *remote.name == *id)
     }
 
     /// Whether a resource is a connection that must stay registered: unregistering it would disconnect its node.
@@ -89,10 +88,10 @@ impl Remotes {
     }
 
     /// The remote nodes whose connection this controller hosts.
-    pub fn hosted(&self) -> Vec<Arc<str>> {
+    pub fn hosted(&self) -> Vec<NodeName> {
         let hosted =
             self.known.values().filter(|remote| remote.agent.is_active && !remote.agent.is_taken_over());
-        hosted.map(|remote| Arc::clone(&remote.name)).collect()
+        hosted.map(|remote| remote.name.clone()).collect()
     }
 
     pub fn next_timeout(&self) -> Option<Instant> {
@@ -100,9 +99,9 @@ impl Remotes {
     }
 
     /// The remote nodes whose executor has accepted this controller.
-    pub fn connected(&self) -> Vec<Arc<str>> {
+    pub fn connected(&self) -> Vec<NodeName> {
         let connected = self.known.values().filter(|remote| matches!(remote.link, Link::Up(_)));
-        connected.map(|remote| Arc::clone(&remote.name)).collect()
+        connected.map(|remote| remote.name.clone()).collect()
     }
 
     pub fn executor_mut(&mut self, name: &str) -> Option<&mut Executor> {
@@ -116,7 +115,7 @@ impl Remotes {
 
     /// Returns the connection to a remote node, if it is ready for operations.
     fn link_to(&self, name: &str) -> Option<EffectId> {
-        match self.known.get(&name.to_ascii_lowercase())?.link {
+        match self.known.get(&name.into())?.link {
             Link::Up(effect) => Some(effect),
             _ => None,
         }

@@ -11,8 +11,7 @@ use graph::Action;
 use messages::core::{EffectId, Level};
 use messages::execd::{Notify, Proxied};
 use messages::fencer::SbdState;
-use model::{ExecStatus, OcfCode};
-use std::sync::Arc;
+use model::{ExecStatus, NodeName, OcfCode};
 use xml::Element;
 
 impl Connections<'_> {
@@ -22,7 +21,7 @@ impl Connections<'_> {
             return self.proxy().daemon_event(effect, event);
         }
         let found = self.remotes.known.values().find(|remote| remote.link.effect() == Some(effect));
-        let Some(name) = found.map(|remote| Arc::clone(&remote.name)) else { return };
+        let Some(name) = found.map(|remote| remote.name.clone()) else { return };
         match event {
             Event::Opened => self.register(&name, effect),
             Event::Received { message, .. } => self.received(&name, effect, &message),
@@ -31,7 +30,7 @@ impl Connections<'_> {
         }
     }
 
-    fn received(&mut self, name: &Arc<str>, effect: EffectId, message: &Element) {
+    fn received(&mut self, name: &NodeName, effect: EffectId, message: &Element) {
         if message.attr("lrmd_remote_msg_type") == Some("reply") {
             let call = message.attr("lrmd_remote_msg_id").and_then(|id| id.parse().ok()).unwrap_or(0);
             if !self.connection_answered(name, call, message) {
@@ -63,7 +62,7 @@ impl Connections<'_> {
             .known
             .values()
             .filter(|remote| remote.agent.next_timeout().is_some_and(|at| at <= self.io.now.instant));
-        let due: Vec<Arc<str>> = due.map(|remote| Arc::clone(&remote.name)).collect();
+        let due: Vec<NodeName> = due.map(|remote| remote.name.clone()).collect();
         for name in due {
             self.connection_tick(&name);
         }

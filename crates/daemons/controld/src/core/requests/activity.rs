@@ -8,7 +8,7 @@ use crate::core::state::State;
 use crate::core::{Context, Controld};
 use messages::activity::{Action, Activity, Attempt, Fencing, Idle, WAITS_MAX, Wait};
 use messages::controller::Envelope;
-use model::Instant;
+use model::{Instant, NodeName};
 use std::time::Duration;
 use xml::Element;
 
@@ -108,7 +108,7 @@ fn fencings(dc: &Dc, cx: &Context, in_flight: &[(&graph::Action, Instant)]) -> V
     for &(action, initiated) in in_flight.iter().filter(|(action, _)| action.is_fencing()) {
         let Some(node) = &action.identity.node else { continue };
         let attempt = Attempt::InProgress { age: Some(now.since(initiated)) };
-        match all.iter_mut().find(|known| known.node.eq_ignore_ascii_case(&node.name)) {
+        match all.iter_mut().find(|known| NodeName::same(&known.node, &node.name)) {
             Some(known) => known.attempt = attempt,
             None => {
                 let is_unfencing = action.meta("stonith_action") == Some("on");

@@ -12,7 +12,7 @@ use super::node::{Shutdown, witness};
 use super::signal::Signal;
 use super::state::State;
 use super::{Controld, NodeId};
-pub(super) use authorization::{Check, Origin, is_privileged};
+pub(super) use authorization::{Check, Origin};
 pub(super) use clients::Clients;
 use messages::controller::Envelope;
 use messages::core::Level;

@@ -10,7 +10,7 @@ use messages::fencer::{
     ActionResult, Command, Event as News, HistoryEntry, OpState, Reply, Request, Topic, history_from_xml,
     history_to_xml, options,
 };
-use model::{ExecStatus, ExitCode, WallTime};
+use model::{ExecStatus, ExitCode, NodeName, WallTime};
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
@@ -91,7 +91,7 @@ impl Coordinator<'_> {
         let local = self.nodes.local_name().to_owned();
         let has_new = joined.iter().any(|peer| *peer != local);
         let first_old = self.nodes.peers().iter().find(|peer| !joined.contains(peer));
-        if has_new && first_old == Some(&local) && !self.operations.by_id.is_empty() {
+        if has_new && first_old.is_some_and(|peer| *peer == local) && !self.operations.by_id.is_empty() {
             let known = history_to_xml(&self.history(None), false);
             self.broadcast_history(Some(known), options::BROADCAST, None);
         }
@@ -132,8 +132,7 @@ impl Coordinator<'_> {
             match theirs.remove(&operation.order().id) {
                 None => lacking.push(operation.to_history(self.io.now)),
                 // The owner's state wins. A peer that briefly lost this node has marked the operation as failed.
-                Some(_)
-                    if operation.is_pending() && operation.order().origin.eq_ignore_ascii_case(&local) => {}
+                Some(_) if operation.is_pending() && NodeName::same(&operation.order().origin, &local) => {}
                 Some(entry) if operation.is_pending() && !entry.state.is_pending() => {
                     let id = operation.order().id.clone();
                     orphans.append(&mut operation.take_merged());

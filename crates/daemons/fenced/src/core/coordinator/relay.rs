@@ -8,6 +8,7 @@ use super::Coordinator;
 use crate::core::timers::Timer;
 use messages::core::Level;
 use messages::fencer::{Command, Fence, Request, options};
+use model::NodeName;
 use std::time::Duration;
 
 /// The wait for a peer's query. Well above message latency.
@@ -19,7 +20,7 @@ pub(super) struct Relay {
     command: Command,
     fence: Fence,
     /// The peers tried so far.
-    asked: Vec<String>,
+    asked: Vec<NodeName>,
 }
 
 impl Coordinator<'_> {
@@ -37,7 +38,7 @@ impl Coordinator<'_> {
             let text = format!("{last} did not act on the forwarded self-fencing request in time");
             self.io.log(Level::Warning, text);
         }
-        let can_be_asked = |peer: &&String| !self.nodes.is_local(peer) && !relay.asked.contains(peer);
+        let can_be_asked = |peer: &&NodeName| !self.nodes.is_local(peer) && !relay.asked.contains(peer);
         let Some(peer) = self.nodes.peers().iter().find(can_be_asked).cloned() else {
             self.io.log(Level::Warning, "Will handle own fencing because no peer can".to_owned());
             self.forget_relayed(id);

@@ -4,8 +4,8 @@
 use super::parameters::{HostCheck, host_map};
 use messages::execd::Parameters;
 use messages::fencer::{self, ActionLimits, PeerDevice, RemapLimits, SupportFlags};
-use model::Instant;
 use model::options::fencing as parameter;
+use model::{Instant, NodeName};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
@@ -104,13 +104,13 @@ impl Device {
 
     /// Returns a node's plug from `pcmk_host_map`.
     pub fn alias(&self, target: &str) -> Option<&str> {
-        let found = self.aliases.iter().find(|(node, _)| node.eq_ignore_ascii_case(target));
+        let found = self.aliases.iter().find(|(node, _)| NodeName::same(node, target));
         found.map(|(_, alias)| alias.as_str())
     }
 
     /// Whether the node, or its plug for a dynamic list, is among the targets.
     pub fn has_target(&self, target: &str) -> bool {
-        let named = |name: &str| self.targets.iter().any(|known| known.eq_ignore_ascii_case(name));
+        let named = |name: &str| self.targets.iter().any(|known| NodeName::same(known, name));
         match self.host_check() {
             HostCheck::Dynamic => named(self.alias(target).unwrap_or(target)),
             _ => named(target),
@@ -128,7 +128,7 @@ impl Device {
 
     /// Whether this node may run the action on the target, ignoring remapping.
     pub fn is_allowed(&self, action: &str, target: &str, local: &str, allow_self: bool) -> bool {
-        let is_self = target.eq_ignore_ascii_case(local);
+        let is_self = NodeName::same(target, local);
         if self.on_target.iter().any(|known| known == action) { is_self } else { allow_self || !is_self }
     }
 

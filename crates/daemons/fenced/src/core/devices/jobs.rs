@@ -9,7 +9,7 @@ use crate::core::nodes::Names;
 use crate::core::timers::Timer;
 use messages::core::Level;
 use messages::fencer::{ActionResult, Command, Fence, SupportFlags, WATCHDOG_ID, is_fencing_action};
-use model::ExecStatus;
+use model::{ExecStatus, NodeName};
 use std::collections::VecDeque;
 
 impl Runner<'_> {
@@ -97,9 +97,9 @@ impl Runner<'_> {
     /// An operation ends with its owner, unless that is its target (rule F1).
     pub fn owners_left(&mut self, left: &Names) {
         self.cancel(|job| {
-            job.operation().zip(job.target.as_deref()).is_some_and(|((owner, _), target)| {
-                left.contains(owner) && !owner.eq_ignore_ascii_case(target)
-            })
+            job.operation()
+                .zip(job.target.as_deref())
+                .is_some_and(|((owner, _), target)| left.contains(owner) && !NodeName::same(owner, target))
         });
     }
 

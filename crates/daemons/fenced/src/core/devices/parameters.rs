@@ -6,8 +6,8 @@
 use super::device::Device;
 use messages::execd::Parameters;
 use messages::fencer::{SupportFlags, is_fencing_action};
-use model::Interval;
 use model::options::fencing as parameter;
+use model::{Interval, NodeName};
 use std::collections::BTreeMap;
 
 /// `pcmk_host_check`: the way to determine which nodes a device can fence.
@@ -94,7 +94,7 @@ impl Device {
         };
         let of_target = |target: &str| {
             let pairs = text.split([';', ' ', '\t']).filter_map(|pair| pair.split_once(':'));
-            pairs.into_iter().find(|(node, _)| node.eq_ignore_ascii_case(target)).map(|(_, span)| span)
+            pairs.into_iter().find(|(node, _)| NodeName::same(node, target)).map(|(_, span)| span)
         };
         span_s(target.filter(|_| text.contains(':')).and_then(of_target).unwrap_or(text))
     }

@@ -7,7 +7,7 @@ use crate::core::io::ReplyTo;
 use crate::core::timers::Timer;
 use messages::core::Level;
 use messages::fencer::{ActionResult, Command, FenceNotice, FenceReply, OpState, Reply, is_fencing_action};
-use model::ExecStatus;
+use model::{ExecStatus, NodeName};
 
 impl Runner<'_> {
     pub(super) fn answer_job(
@@ -27,7 +27,7 @@ impl Runner<'_> {
                 .origin
                 .as_deref()
                 .zip(job.target.as_deref())
-                .is_some_and(|(o, t)| o.eq_ignore_ascii_case(t));
+                .is_some_and(|(o, t)| NodeName::same(o, t));
         if is_suicide && !self.needs_further_device(job) {
             // The owner was the target, and cannot broadcast the result.
             let notice = self.notice_for_origin(id, job, command, result);
@@ -65,7 +65,7 @@ impl Runner<'_> {
         FenceNotice {
             remote_op: id.to_owned(),
             state: if result.is_ok() { OpState::Done } else { OpState::Failed },
-            target: job.target.clone().unwrap_or_default(),
+            target: job.target.clone().unwrap_or_default().into(),
             action: job.action.clone(),
             delegate: Some(self.nodes.local_name().to_owned()),
             origin: command.origin.clone().unwrap_or_default(),

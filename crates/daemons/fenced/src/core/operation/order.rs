@@ -5,7 +5,7 @@ use crate::core::io::Io;
 use crate::core::nodes::Nodes;
 use crate::core::watchdog::Requester;
 use messages::fencer::{ClientStamp, Command, ConfigVersion, Request, options};
-use model::{Instant, Now};
+use model::{Instant, NodeName, Now};
 use std::fmt;
 use std::time::Duration;
 
@@ -49,7 +49,7 @@ impl fmt::Display for FenceAction {
 pub(in crate::core) struct Order {
     pub id: String,
     pub action: FenceAction,
-    pub target: String,
+    pub target: NodeName,
     /// The node whose fencer drives the operation.
     pub origin: String,
     pub client: ClientStamp,
@@ -74,7 +74,7 @@ impl Order {
         Order {
             id,
             action: FenceAction::parse(action),
-            target: target.to_owned(),
+            target: target.into(),
             origin: origin.to_owned(),
             client: ClientStamp::default(),
             call_id: 0,
@@ -102,7 +102,7 @@ impl Order {
     }
 
     pub fn targets(&self, node: &str) -> bool {
-        self.target.eq_ignore_ascii_case(node)
+        self.target == node
     }
 
     pub fn client_name(&self) -> &str {

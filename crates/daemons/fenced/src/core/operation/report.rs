@@ -130,7 +130,7 @@ impl Operation {
         let order = &self.order;
         let Some(client) = io.client_of(order.client.id.as_deref()) else { return };
         let fence =
-            Fence { target: order.target.clone(), action: order.action.to_string(), ..Fence::default() };
+            Fence { target: order.target.to_string(), action: order.action.to_string(), ..Fence::default() };
         let command = order.command(Request::Fence(fence), order.options, order.timeout_s);
         let data = Element::new("remote-op")
             .with_attr("state", self.state().value())

@@ -6,6 +6,7 @@ use super::{FenceAction, Order};
 use crate::core::nodes::Nodes;
 use fencing_topology::Levels;
 use messages::fencer::{ActionLimits, PeerDevice, SupportFlags};
+use model::NodeName;
 use std::collections::BTreeSet;
 
 /// A device that a peer can use.
@@ -69,8 +70,8 @@ impl Peer {
 #[derive(Clone, Debug)]
 pub(super) struct Survey {
     /// The peers that were active when the query was sent.
-    expected: BTreeSet<String>,
-    replied: BTreeSet<String>,
+    expected: BTreeSet<NodeName>,
+    replied: BTreeSet<NodeName>,
     /// By descending number of devices, then by arrival of their replies.
     capable: Vec<Peer>,
 }
@@ -81,7 +82,7 @@ impl Survey {
     }
 
     pub fn add(&mut self, order: &Order, host: &str, devices: Vec<PeerDevice>) {
-        self.replied.insert(host.to_owned());
+        self.replied.insert(host.into());
         if !devices.is_empty() {
             let at = self.capable.partition_point(|peer| peer.offers.len() >= devices.len());
             let offers = devices.into_iter().map(|device| Offer { device, tried_in: Vec::new() }).collect();
@@ -95,12 +96,12 @@ impl Survey {
     }
 
     /// Returns the queried peers that are still active, and have not replied.
-    pub fn awaited(&self, nodes: &Nodes) -> impl Iterator<Item = &String> {
+    pub fn awaited(&self, nodes: &Nodes) -> impl Iterator<Item = &NodeName> {
         self.expected.difference(&self.replied).filter(|peer| nodes.peers().contains(*peer))
     }
 
     pub fn has_replied(&self, node: &str) -> bool {
-        self.replied.iter().any(|peer| peer.eq_ignore_ascii_case(node))
+        self.replied.iter().any(|peer| *peer == node)
     }
 
     pub fn has_capable_peer(&self) -> bool {

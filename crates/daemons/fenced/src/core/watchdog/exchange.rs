@@ -12,7 +12,7 @@ use crate::core::nodes::Names;
 use crate::core::timers::Timer;
 use messages::core::Level;
 use messages::fencer::{Announcement, Bulletin, Command, RemoteReport, Request, SbdState, options};
-use model::Instant;
+use model::{Instant, NodeName};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -38,7 +38,7 @@ pub(super) struct Exchange {
     pub evidence: Evidence,
     started_at: Instant,
     /// Active peers that have sent a bulletin.
-    announcers: BTreeSet<String>,
+    announcers: BTreeSet<NodeName>,
     /// Peers that get a receipt when the evidence is on disk.
     owed_receipts: BTreeSet<String>,
     saving: Saving,
@@ -51,7 +51,7 @@ impl Exchange {
         Exchange { started_at: now, ..Exchange::default() }
     }
 
-    pub fn announcers(&self) -> &BTreeSet<String> {
+    pub fn announcers(&self) -> &BTreeSet<NodeName> {
         &self.announcers
     }
 
@@ -134,7 +134,7 @@ impl Announcer<'_> {
     }
 
     pub fn bulletin_received(&mut self, from: &str, bulletin: Bulletin) {
-        self.watchdog.exchange.announcers.insert(from.to_owned());
+        self.watchdog.exchange.announcers.insert(from.into());
         if self.nodes.is_local(from) {
             return;
         }
@@ -164,7 +164,7 @@ impl Announcer<'_> {
 
     /// Discards the announcement of a node that has gone back to software that announces nothing.
     pub fn bulletin_timed_out(&mut self, peer: &str) {
-        if self.nodes.is_active(peer) && !self.watchdog.exchange.announcers.contains(peer) {
+        if self.nodes.is_active(peer) && !self.watchdog.exchange.announcers.contains(&peer.into()) {
             self.announce(peer, SbdState::Unannounced, false);
         }
     }

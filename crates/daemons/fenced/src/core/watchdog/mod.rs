@@ -21,7 +21,7 @@ use exchange::Exchange;
 use messages::core::Level;
 use messages::fencer::{ActionResult, Device, SbdState, WATCHDOG_ID};
 use model::options::fencing as parameter;
-use model::{ExecStatus, ExitCode, Instant, lenient};
+use model::{ExecStatus, ExitCode, Instant, NodeName, lenient};
 use std::time::Duration;
 use withdrawal::Withdrawal;
 
@@ -93,8 +93,7 @@ impl Watchdog {
     }
 
     pub fn is_for(&self, node: &str) -> bool {
-        let is_listed =
-            |targets: &Vec<String>| targets.iter().any(|target| target.eq_ignore_ascii_case(node));
+        let is_listed = |targets: &Vec<String>| targets.iter().any(|target| NodeName::same(target, node));
         self.timeout.seconds > 0 && self.targets.as_ref().is_none_or(is_listed)
     }
 }

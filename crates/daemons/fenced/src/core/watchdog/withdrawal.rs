@@ -14,7 +14,7 @@ use super::Announcer;
 use crate::core::timers::Timer;
 use messages::core::{Level, Output};
 use messages::fencer::{Announcement, SbdState};
-use model::ExitCode;
+use model::{ExitCode, NodeName};
 use scheduler::Cluster;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -38,9 +38,9 @@ enum Stop {
         state: SbdState,
         is_idle: bool,
         /// Peers whose receipt is missing.
-        awaited: BTreeSet<String>,
-        /// Peers that were marked as unobserved, in lower case.
-        unobserved: BTreeSet<String>,
+        awaited: BTreeSet<NodeName>,
+        /// Peers that were marked as unobserved.
+        unobserved: BTreeSet<NodeName>,
     },
 }
 
@@ -64,7 +64,7 @@ impl Withdrawal {
     /// Whether the announcement would undo rule 3.
     pub fn ignores(&self, announcement: &Announcement) -> bool {
         matches!(announcement.state, SbdState::Armed { .. })
-            && matches!(&self.stop, Stop::Announced { unobserved, .. } if unobserved.contains(&announcement.node))
+            && matches!(&self.stop, Stop::Announced { unobserved, .. } if unobserved.iter().any(|node| *node == announcement.node))
     }
 }
 
@@ -135,13 +135,12 @@ impl Announcer<'_> {
         let inherited = self.watchdog.exchange.inherited_resources(&local);
         let is_idle = activity.is_some_and(|activity| !activity.any_on(&local).unwrap_or(inherited));
         let mut awaited = self.watchdog.exchange.announcers().clone();
-        awaited.remove(&local);
-        let may_leave_resources = |peer: &&String| {
+        awaited.remove(&local.into());
+        let may_leave_resources = |peer: &&NodeName| {
             self.watchdog.exchange.evidence.is_armed(peer)
                 && activity.is_some_and(|activity| activity.any_unmanaged_on(peer))
         };
-        let unobserved: BTreeSet<String> =
-            awaited.iter().filter(may_leave_resources).map(|peer| peer.to_ascii_lowercase()).collect();
+        let unobserved: BTreeSet<NodeName> = awaited.iter().filter(may_leave_resources).cloned().collect();
         for peer in &unobserved {
             self.announce(peer, SbdState::Unobserved, false);
         }
@@ -155,7 +154,7 @@ impl Announcer<'_> {
 
     pub(super) fn receipt_received(&mut self, from: &str) {
         if let Stop::Announced { awaited, .. } = &mut self.watchdog.withdrawal.stop {
-            awaited.remove(from);
+            awaited.remove(&from.into());
             self.watchdog.witnesses.informed(from);
         }
         self.continue_withdrawal();
@@ -195,7 +194,7 @@ impl Announcer<'_> {
     }
 
     /// Finds a node that could be part of a quorum in which nobody knows of the withdrawal. Pacemaker nodes cannot be told.
-    fn unwarned_peer(&self, was_warned: bool) -> Option<&String> {
+    fn unwarned_peer(&self, was_warned: bool) -> Option<&NodeName> {
         let Announcer { nodes, watchdog, .. } = self;
         let knows = |node: &str| nodes.is_active(node) || watchdog.witnesses.is_warned(node, was_warned);
         nodes
@@ -205,7 +204,7 @@ impl Announcer<'_> {
     }
 
     /// Finds a cluster node that has gone without a withdrawal.
-    fn lost_peer(&self) -> Option<&String> {
+    fn lost_peer(&self) -> Option<&NodeName> {
         let was_running = |last: &Announcement| {
             !last.is_idle && !matches!(last.state, SbdState::Stopped | SbdState::Unannounced)
         };

@@ -3,9 +3,9 @@
 
 use super::Purpose;
 use crate::drill::{Finding, services};
-use crate::failure::base_name;
 use crate::health::primitives;
 use crate::verdict::Bans;
+use model::status::base_name;
 use model::{OcfCode, Role, Score};
 use scheduler::{Agent, Cluster, NodeId, ResourceId, Variant};
 use std::collections::{BTreeMap, BTreeSet};

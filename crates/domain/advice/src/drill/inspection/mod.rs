@@ -6,7 +6,7 @@ mod candidate;
 pub use candidate::{Candidate, candidates};
 
 use super::{Finding, Readiness};
-use crate::failure::base_name;
+use model::status::base_name;
 use scheduler::{Cluster, NodeId, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;

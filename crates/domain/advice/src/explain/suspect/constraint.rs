@@ -5,6 +5,7 @@ use super::{Class, Scope, Suspect};
 use crate::edit::{self, Edited};
 use crate::explain::change::Candidate;
 use crate::explain::describe::{is_cli_constraint, is_drbd_constraint, origin, score, shell_word};
+use model::status::base_name;
 use scheduler::{Cluster, NodeId};
 use std::collections::BTreeSet;
 use xml::Element;
@@ -84,7 +85,7 @@ impl Scope<'_> {
                 continue;
             }
             let resource = self.view.resource_id(location.resource);
-            let resource = resource.split(':').next().unwrap_or(&resource).to_owned();
+            let resource = base_name(&resource).to_owned();
             let lowest = location.nodes.iter().map(|(_, score)| score.value()).min();
             let nodes = location.nodes.iter().filter(|(_, score)| Some(score.value()) == lowest);
             let mut nodes: Vec<NodeId> = nodes.map(|(node, _)| *node).collect();

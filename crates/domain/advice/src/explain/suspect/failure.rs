@@ -5,7 +5,8 @@ use super::{Class, Scope, Suspect};
 use crate::edit::{self, Edited};
 use crate::explain::change::Candidate;
 use crate::explain::describe::times;
-use crate::failure::{self, MissingAgent, base_name};
+use crate::failure::{self, MissingAgent};
+use model::status::base_name;
 use scheduler::{Cause, FailedOperation, NodeId};
 use std::collections::BTreeMap;
 use xml::Element;
@@ -26,7 +27,7 @@ impl Scope<'_> {
         // Maps (resource, node) to (distance, description).
         let mut found: BTreeMap<(String, String), (usize, String)> = BTreeMap::new();
         for failed in &self.view.cluster.failed {
-            let base = failed.resource.split(':').next().unwrap_or(&failed.resource);
+            let base = base_name(&failed.resource);
             let Some(&distance) = self.related.get(&failed.resource).or_else(|| self.related.get(base))
             else {
                 continue;
@@ -45,7 +46,7 @@ impl Scope<'_> {
                         continue;
                     };
                     let (of, node) = (self.view.resource_id(*of), self.view.node_name(node));
-                    let base = of.split(':').next().unwrap_or(&of).to_owned();
+                    let base = base_name(&of).to_owned();
                     let how = match &term.cause {
                         Cause::FailCount { count, .. } => format!("{of} failed {} on {node}", times(*count)),
                         _ => format!("{of} failed on {node}"),

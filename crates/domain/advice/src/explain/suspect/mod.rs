@@ -14,6 +14,7 @@ use super::change::Candidate;
 use super::describe::shell_word;
 use crate::edit;
 use model::options::cluster as option;
+use model::status::base_name;
 use scheduler::{NodeId, NodeKind, ResourceId};
 use std::collections::BTreeMap;
 use xml::Element;
@@ -76,7 +77,7 @@ impl Scope<'_> {
     /// Returns the distance of a resource or clone instance; `None` if it is unrelated.
     fn distance(&self, id: ResourceId) -> Option<usize> {
         let name = self.view.resource_id(id);
-        let base = name.split(':').next().unwrap_or(&name);
+        let base = base_name(&name);
         self.related.get(&name).or_else(|| self.related.get(base)).copied()
     }
 

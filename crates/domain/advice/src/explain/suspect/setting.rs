@@ -6,6 +6,7 @@ use crate::edit::{self, Edited};
 use crate::explain::change::Candidate;
 use crate::explain::describe::shell_word;
 use model::options::meta;
+use model::status::base_name;
 use scheduler::{ResourceId, Variant};
 use std::collections::BTreeSet;
 use xml::Element;
@@ -33,7 +34,7 @@ impl Scope<'_> {
             let id = ResourceId::new(index);
             let Some(distance) = self.distance(id) else { continue };
             let name = self.view.resource_id(id);
-            let name = name.split(':').next().unwrap_or(&name).to_owned();
+            let name = base_name(&name).to_owned();
             if seen.insert(name.clone()) {
                 found.extend(HOLDS.iter().filter_map(|hold| self.setting(id, &name, distance, *hold)));
             }

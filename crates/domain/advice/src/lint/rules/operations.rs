@@ -135,7 +135,7 @@ fn less(primitive: &Element, task: &str, timeout: i64, minimum: i64) -> String {
 }
 
 fn seconds(ms: i64) -> String {
-    if ms % 1000 == 0 { format!("{} s", ms / 1000) } else { format!("{ms} ms") }
+    model::Interval::from_ms(ms.max(0).unsigned_abs()).in_one_unit()
 }
 
 fn interval(op: &Element) -> i64 {

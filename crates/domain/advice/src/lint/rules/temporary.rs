@@ -4,6 +4,7 @@
 use crate::lint::facts::{Facts, at, is_false, is_true, name};
 use crate::lint::{Found, Rule, Severity};
 use model::options::{cluster as option, meta};
+use model::status::base_name;
 use xml::Element;
 
 pub(super) const RULES: &[Rule] = &[
@@ -127,7 +128,7 @@ fn failed_stop(facts: &Facts<'_>, found: &mut Vec<Found>) {
     }
     let mut reported = std::collections::BTreeSet::new();
     for failed in &facts.cluster.failed {
-        let base = failed.resource.split(':').next().unwrap_or(&failed.resource);
+        let base = base_name(&failed.resource);
         if failed.operation.attr("operation") != Some("stop") || !reported.insert((base, &failed.node)) {
             continue;
         }

@@ -5,7 +5,7 @@ use super::options::invalid_settings;
 use crate::lint::facts::{Facts, at, overall};
 use crate::lint::{Found, Rule, Severity, rule};
 use model::{CompatLevel, FeatureSet};
-use scheduler::About;
+use scheduler::{About, ConfigIssue, Topic};
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
@@ -28,21 +28,17 @@ pub(super) const RULES: &[Rule] = &[
     },
 ];
 
-/// Parts of the scheduler's messages, each with a rule whose finding is their cause.
-const CAUSED_BY: [(&str, &str); 7] = [
-    ("fencing is disabled", "SL001"),
-    (UNFENCEABLE, "SL001"),
-    ("data integrity cannot be guaranteed", "SL001"),
-    ("no fencing resources have been defined", "SL002"),
-    (UNFENCEABLE, "SL002"),
-    ("data integrity cannot be guaranteed", "SL002"),
-    (LEGACY_NAME, "SL013"),
+/// The scheduler's topics, each with a rule whose finding is their cause.
+const CAUSED_BY: [(Topic, &str); 5] = [
+    (Topic::FencingDisabled, "SL001"),
+    (Topic::UnfenceableNode, "SL001"),
+    (Topic::NoFenceDevice, "SL002"),
+    (Topic::UnfenceableNode, "SL002"),
+    (Topic::LegacyName, "SL013"),
 ];
-/// Parts of the scheduler's messages, each with a rule that may report the same element.
-const SAME_AS: [(&str, &str); 2] =
-    [("is duplicate of", "SL021"), ("is not a valid resource or tag", "SL060")];
-const LEGACY_NAME: &str = "Support for legacy name";
-const UNFENCEABLE: &str = "is unclean but cannot be fenced";
+/// The same, each with a rule that may report the same element.
+const SAME_AS: [(Topic, &str); 2] =
+    [(Topic::DuplicateOperation, "SL021"), (Topic::UnknownReference, "SL060")];
 
 /// The attributes that hold an ID.
 const ID_ATTRIBUTES: [&str; 8] = ["id", "id-ref", "template", "rsc", "with-rsc", "first", "then", "dc-uuid"];
@@ -60,31 +56,32 @@ fn rejected(facts: &Facts<'_>, found: &mut Vec<Found>) {
 
 fn deprecated(facts: &Facts<'_>, found: &mut Vec<Found>) {
     pass_on(facts, About::Deprecation, found);
-    // Below that level, the new names are what SL085 warns of.
-    if !cib::compat::level_of(facts.cib).unwrap_or_default().reports_deprecations() {
-        found.retain(|found| !found.text.starts_with(LEGACY_NAME));
-    }
 }
 
 fn pass_on(facts: &Facts<'_>, about: About, found: &mut Vec<Found>) {
     let invalid = invalid_settings(facts);
-    let with_findings = |(part, id): (&'static str, &str)| (part, findings(facts, id));
+    let with_findings = |(topic, id): (Topic, &str)| (Some(topic), findings(facts, id));
     let (causes, equals) = (CAUSED_BY.map(with_findings), SAME_AS.map(with_findings));
     // Without node states, every node seems unclean.
-    let has_status = facts.cib.descend(&["status", "node_state"]).is_some();
-    let is_covered = |message: &str| {
+    let has_status = node_state::all(facts.cib).next().is_some();
+    // Below that level, the new names are what SL085 warns of.
+    let wants_new_names = cib::compat::level_of(facts.cib).unwrap_or_default().reports_deprecations();
+    let is_covered = |ConfigIssue { message, topic, .. }: &ConfigIssue| {
         let has_word = |wanted: &str| words(message).any(|word| word == wanted);
         let is_named = |found: &Found| found.id.as_deref().is_some_and(has_word);
         invalid.iter().any(|(setting, _)| has_word(setting.value) && message.contains(setting.name))
-            || causes.iter().any(|(part, found)| message.contains(part) && !found.is_empty())
-            || equals.iter().any(|(part, found)| message.contains(part) && found.iter().any(is_named))
-            || (!has_status && message.contains(UNFENCEABLE))
+            || causes.iter().any(|(of, found)| of == topic && !found.is_empty())
+            || equals.iter().any(|(of, found)| of == topic && found.iter().any(is_named))
+            || (!has_status && *topic == Some(Topic::UnfenceableNode))
+            || (!wants_new_names && *topic == Some(Topic::LegacyName))
     };
     // The scheduler repeats a message for each instance and node.
     let mut seen = BTreeSet::new();
     let issues = facts.scheduler_issues().iter().filter(|issue| issue.about == about);
-    let messages: Vec<&str> =
-        issues.map(|issue| issue.message.as_str()).filter(|it| seen.insert(*it) && !is_covered(it)).collect();
+    let messages: Vec<&str> = issues
+        .filter(|it| seen.insert(&it.message) && !is_covered(it))
+        .map(|it| it.message.as_str())
+        .collect();
     let subjects = subjects(facts, &messages);
     found.extend(messages.into_iter().map(|message| match subjects.get(message) {
         Some(element) => at(element, message),

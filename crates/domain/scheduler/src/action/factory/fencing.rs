@@ -206,7 +206,11 @@ impl ActionFactory<'_> {
                 if only_secrets || self.cache.sanitized {
                     let summary = (!only_secrets).then(|| format!("{name}:{agent}:{secure}").into());
                     let node = self.cluster.node(node).name.clone();
-                    self.report.scores.push(ScoreLine::DeviceDiffers { device: name.clone(), node, summary });
+                    self.report.scores.push(ScoreLine::DeviceDiffers {
+                        device: name.clone(),
+                        node: node.into(),
+                        summary,
+                    });
                 }
             }
             all_text.push_str(&format!("{name}:{agent}:{all},"));

@@ -9,23 +9,15 @@ mod fencing;
 use super::Requires;
 use crate::handler::handler;
 use crate::parse::op_key;
-use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::{
-    Action, ActionId, ActionMeta, Cluster, FenceReason, MetaKey, NodeId, NodeKind, QuorumPolicy, Reason,
-    ResourceId, Task,
+    Action, ActionId, ActionMeta, FenceReason, MetaKey, NodeId, NodeKind, QuorumPolicy, Reason, ResourceId,
+    Task,
 };
 use model::{Interval, Role};
 use std::sync::Arc;
 
 handler! {
-    struct ActionFactory {
-        cluster: &'a Cluster,
-        status: &'a mut Status,
-        placement: &'a Placement,
-        actions: &'a mut ActionGraph,
-        cache: &'a mut ConfigCache,
-        report: &'a mut Report,
-    }
+    struct ActionFactory { cluster: &, status: &mut, placement: &, actions: &mut, cache: &mut, report: &mut }
     uses resolver
 }
 

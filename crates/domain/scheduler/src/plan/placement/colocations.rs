@@ -51,9 +51,7 @@ impl Placement {
         status: &Status,
         id: ResourceId,
     ) -> Vec<ColocationId> {
-        let mut list = Vec::new();
-        self.collect_this_with(cluster, status, id, id, &mut list);
-        list
+        Collector { cluster, status, placement: self, origin: id, side: Side::Dependent }.all()
     }
 
     /// Returns the colocations in which a resource is the primary, including inherited ones.
@@ -63,178 +61,7 @@ impl Placement {
         status: &Status,
         id: ResourceId,
     ) -> Vec<ColocationId> {
-        let mut list = Vec::new();
-        self.collect_with_this(cluster, status, id, id, &mut list);
-        list
-    }
-
-    /// Collects the colocations with `id` as primary that apply to `origin`.
-    fn collect_with_this(
-        &self,
-        cluster: &Cluster,
-        status: &Status,
-        id: ResourceId,
-        origin: ResourceId,
-        list: &mut Vec<ColocationId>,
-    ) {
-        match cluster.resource(id).variant {
-            Variant::Primitive => self.primitive_with_this(cluster, status, id, origin, list),
-            Variant::Group => self.group_with_this(cluster, status, id, origin, list),
-            Variant::Clone => self.clone_with_this(cluster, status, id, origin, list),
-            Variant::Bundle => self.bundle_with_this(cluster, status, id, origin, list),
-        }
-    }
-
-    /// Collects the colocations with `id` as dependent that apply to `origin`.
-    fn collect_this_with(
-        &self,
-        cluster: &Cluster,
-        status: &Status,
-        id: ResourceId,
-        origin: ResourceId,
-        list: &mut Vec<ColocationId>,
-    ) {
-        match cluster.resource(id).variant {
-            Variant::Primitive => self.primitive_this_with(cluster, status, id, origin, list),
-            Variant::Group => self.group_this_with(cluster, status, id, origin, list),
-            Variant::Clone => self.clone_this_with(cluster, status, id, origin, list),
-            Variant::Bundle => self.bundle_this_with(cluster, status, id, origin, list),
-        }
-    }
-
-    fn primitive_with_this(
-        &self,
-        cluster: &Cluster,
-        status: &Status,
-        id: ResourceId,
-        origin: ResourceId,
-        list: &mut Vec<ColocationId>,
-    ) {
-        let resource = cluster.resource(id);
-        if id == origin {
-            self.add_with_this_list(cluster, status, list, &self.resource(id).with_this);
-            if let Some(parent) = resource.parent {
-                self.collect_with_this(cluster, status, parent, origin, list);
-            }
-            return;
-        }
-        for &colocation in &self.resource(id).with_this {
-            if self.colocation(colocation).explicit {
-                self.insert_with_this(cluster, status, list, colocation);
-            }
-        }
-    }
-
-    fn primitive_this_with(
-        &self,
-        cluster: &Cluster,
-        status: &Status,
-        id: ResourceId,
-        origin: ResourceId,
-        list: &mut Vec<ColocationId>,
-    ) {
-        let resource = cluster.resource(id);
-        if id == origin {
-            self.add_this_with_list(cluster, status, list, &self.resource(id).this_with);
-            if let Some(parent) = resource.parent {
-                self.collect_this_with(cluster, status, parent, origin, list);
-            }
-            return;
-        }
-        for &colocation in &self.resource(id).this_with {
-            if self.colocation(colocation).explicit {
-                self.insert_this_with(cluster, status, list, colocation);
-            }
-        }
-    }
-
-    fn group_with_this(
-        &self,
-        cluster: &Cluster,
-        status: &Status,
-        group: ResourceId,
-        origin: ResourceId,
-        list: &mut Vec<ColocationId>,
-    ) {
-        let resource = cluster.resource(group);
-        let is_last = resource.children.last() == Some(&origin);
-        if resource.children.is_empty() || origin != group && !is_last {
-            return;
-        }
-        self.add_with_this_list(cluster, status, list, &self.resource(group).with_this);
-        if let Some(parent) = resource.parent {
-            self.collect_with_this(cluster, status, parent, origin, list);
-        }
-        if !resource.colocated {
-            return;
-        }
-        for &member in resource.children.iter().filter(|&&member| member != origin) {
-            self.collect_with_this(cluster, status, member, origin, list);
-        }
-    }
-
-    fn group_this_with(
-        &self,
-        cluster: &Cluster,
-        status: &Status,
-        group: ResourceId,
-        origin: ResourceId,
-        list: &mut Vec<ColocationId>,
-    ) {
-        let resource = cluster.resource(group);
-        let Some(&first) = resource.children.first() else { return };
-        if origin == group || origin == first {
-            self.add_this_with_list(cluster, status, list, &self.resource(group).this_with);
-            if let Some(parent) = resource.parent {
-                self.collect_this_with(cluster, status, parent, origin, list);
-            }
-            if resource.colocated {
-                for &member in resource.children.iter().filter(|&&member| member != origin) {
-                    self.collect_this_with(cluster, status, member, origin, list);
-                }
-            }
-            return;
-        }
-        // A member after an unmanaged one must apply the group's mandatory colocations itself.
-        let mut before = resource.children.iter().take_while(|&&member| member != origin);
-        if !self.resource(group).this_with.is_empty()
-            && before.any(|&member| !status.resource(member).managed)
-        {
-            for &colocation in &self.resource(group).this_with {
-                if self.colocation(colocation).score == Score::INFINITY {
-                    self.insert_this_with(cluster, status, list, colocation);
-                }
-            }
-        }
-    }
-
-    /// A clone's colocations apply to all of its descendants.
-    fn clone_with_this(
-        &self,
-        cluster: &Cluster,
-        status: &Status,
-        clone: ResourceId,
-        origin: ResourceId,
-        list: &mut Vec<ColocationId>,
-    ) {
-        self.add_with_this_list(cluster, status, list, &self.resource(clone).with_this);
-        if let Some(parent) = cluster.resource(clone).parent {
-            self.collect_with_this(cluster, status, parent, origin, list);
-        }
-    }
-
-    fn clone_this_with(
-        &self,
-        cluster: &Cluster,
-        status: &Status,
-        clone: ResourceId,
-        origin: ResourceId,
-        list: &mut Vec<ColocationId>,
-    ) {
-        self.add_this_with_list(cluster, status, list, &self.resource(clone).this_with);
-        if let Some(parent) = cluster.resource(clone).parent {
-            self.collect_this_with(cluster, status, parent, origin, list);
-        }
+        Collector { cluster, status, placement: self, origin: id, side: Side::Primary }.all()
     }
 
     /// Returns whether a resource inherits its bundle's colocations. Containers always do; a promotable bundled clone
@@ -252,91 +79,6 @@ impl Placement {
         } else {
             !self.resource(origin).unassigned
         }
-    }
-
-    fn bundle_with_this(
-        &self,
-        cluster: &Cluster,
-        status: &Status,
-        bundle: ResourceId,
-        origin: ResourceId,
-        list: &mut Vec<ColocationId>,
-    ) {
-        if self.shares_bundle_colocations(cluster, bundle, origin) {
-            self.add_with_this_list(cluster, status, list, &self.resource(bundle).with_this);
-        }
-    }
-
-    fn bundle_this_with(
-        &self,
-        cluster: &Cluster,
-        status: &Status,
-        bundle: ResourceId,
-        origin: ResourceId,
-        list: &mut Vec<ColocationId>,
-    ) {
-        if self.shares_bundle_colocations(cluster, bundle, origin) {
-            self.add_this_with_list(cluster, status, list, &self.resource(bundle).this_with);
-        }
-    }
-
-    fn add_this_with_list(
-        &self,
-        cluster: &Cluster,
-        status: &Status,
-        list: &mut Vec<ColocationId>,
-        addition: &[ColocationId],
-    ) {
-        if list.is_empty() {
-            list.extend_from_slice(addition);
-            return;
-        }
-        // Pacemaker inserts the first element repeatedly here, and matching its scores requires the same.
-        for _ in addition {
-            if let Some(&first) = addition.first() {
-                self.insert_this_with(cluster, status, list, first);
-            }
-        }
-    }
-
-    fn add_with_this_list(
-        &self,
-        cluster: &Cluster,
-        status: &Status,
-        list: &mut Vec<ColocationId>,
-        addition: &[ColocationId],
-    ) {
-        if list.is_empty() {
-            list.extend_from_slice(addition);
-            return;
-        }
-        for _ in addition {
-            if let Some(&first) = addition.first() {
-                self.insert_with_this(cluster, status, list, first);
-            }
-        }
-    }
-
-    /// Inserts into a list sorted by primary.
-    fn insert_this_with(
-        &self,
-        cluster: &Cluster,
-        status: &Status,
-        list: &mut Vec<ColocationId>,
-        id: ColocationId,
-    ) {
-        insert_sorted(list, id, |a, b| self.compare_primaries(cluster, status, *a, *b));
-    }
-
-    /// Inserts into a list sorted by dependent.
-    fn insert_with_this(
-        &self,
-        cluster: &Cluster,
-        status: &Status,
-        list: &mut Vec<ColocationId>,
-        id: ColocationId,
-    ) {
-        insert_sorted(list, id, |a, b| self.compare_dependents(cluster, status, *a, *b));
     }
 
     pub(crate) fn compare_primaries(
@@ -372,5 +114,78 @@ impl Placement {
             (Reverse(status.resource(id).priority), Reverse(resource.variant), Reverse(promotable))
         };
         rank(a).cmp(&rank(b)).then_with(|| cluster.resource(a).id.cmp(&cluster.resource(b).id))
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Side {
+    Dependent,
+    Primary,
+}
+
+/// Collects the colocations that have `origin` on one side, sorted by the other.
+struct Collector<'a> {
+    cluster: &'a Cluster,
+    status: &'a Status,
+    placement: &'a Placement,
+    origin: ResourceId,
+    side: Side,
+}
+
+impl Collector<'_> {
+    fn all(&self) -> Vec<ColocationId> {
+        let mut list = Vec::new();
+        self.collect(self.origin, &mut list);
+        list
+    }
+
+    /// Adds those colocations of a relative that apply to the origin.
+    fn collect(&self, id: ResourceId, list: &mut Vec<ColocationId>) {
+        let (resource, origin) = (self.cluster.resource(id), self.origin);
+        let (own, end) = match self.side {
+            Side::Dependent => (&self.placement.resource(id).this_with, resource.children.first()),
+            Side::Primary => (&self.placement.resource(id).with_this, resource.children.last()),
+        };
+        let mut insert_where = |applies: fn(&Colocation) -> bool| {
+            own.iter()
+                .filter(|&&it| applies(self.placement.colocation(it)))
+                .for_each(|&it| self.insert(list, it));
+        };
+        match resource.variant {
+            Variant::Primitive if id != origin => return insert_where(|it| it.explicit),
+            Variant::Group if end.is_none() => return,
+            Variant::Group if id != origin && end != Some(&origin) => {
+                // A member after an unmanaged one must apply the group's mandatory colocations itself.
+                let mut before = resource.children.iter().take_while(|&&member| member != origin);
+                if self.side == Side::Dependent
+                    && !own.is_empty()
+                    && before.any(|&it| !self.status.resource(it).managed)
+                {
+                    insert_where(|it| it.score == Score::INFINITY);
+                }
+                return;
+            }
+            Variant::Bundle if !self.placement.shares_bundle_colocations(self.cluster, id, origin) => return,
+            _ if list.is_empty() => list.extend_from_slice(own),
+            // Pacemaker inserts the first element repeatedly here, and matching its scores requires the same.
+            _ => own.iter().for_each(|_| self.insert(list, own[0])),
+        }
+        if let Some(parent) = resource.parent {
+            self.collect(parent, list);
+        }
+        if resource.variant == Variant::Group && resource.colocated {
+            resource
+                .children
+                .iter()
+                .filter(|&&member| member != origin)
+                .for_each(|&member| self.collect(member, list));
+        }
+    }
+
+    fn insert(&self, list: &mut Vec<ColocationId>, id: ColocationId) {
+        insert_sorted(list, id, |&a, &b| match self.side {
+            Side::Dependent => self.placement.compare_primaries(self.cluster, self.status, a, b),
+            Side::Primary => self.placement.compare_dependents(self.cluster, self.status, a, b),
+        });
     }
 }

@@ -10,18 +10,10 @@ use crate::action::relation;
 use crate::handler::handler;
 use crate::plan::actions::orderings::Side;
 use crate::plan::failcount::FailCountScope;
-use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
-use crate::{ActionId, Cluster, RelationKind, ResourceId, Task, Variant};
+use crate::{ActionId, RelationKind, ResourceId, Task, Variant};
 
 handler! {
-    struct ActionPlanner {
-        cluster: &'a Cluster,
-        status: &'a mut Status,
-        placement: &'a Placement,
-        actions: &'a mut ActionGraph,
-        cache: &'a mut ConfigCache,
-        report: &'a mut Report,
-    }
+    struct ActionPlanner { cluster: &, status: &mut, placement: &, actions: &mut, cache: &mut, report: &mut }
     owns {
         /// The actions being created belong to a primitive's restart.
         restarting: bool = false,

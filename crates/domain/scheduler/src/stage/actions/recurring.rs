@@ -5,7 +5,7 @@ use super::ActionPlanner;
 use crate::action::relation;
 use crate::parse::{interval_ms, op_key};
 use crate::plan::actions::orderings::Side;
-use crate::{ActionId, ConfigIssue, MetaKey, NodeId, ResourceId, Task};
+use crate::{ActionId, ConfigIssue, MetaKey, NodeId, ResourceId, Task, Topic};
 use model::Role;
 use xml::Element;
 
@@ -73,7 +73,8 @@ impl ActionPlanner<'_> {
                 "Operation {second} is duplicate of {first} (do not use same name and interval combination more than once \
                  per resource)"
             );
-            self.report.add_issue(ConfigIssue::error(issue).logged_by("is_op_dup"));
+            self.report
+                .add_issue(ConfigIssue::error(issue).on(Topic::DuplicateOperation).logged_by("is_op_dup"));
             return None;
         }
         let role = match operation.attr("role").map(str::parse) {

@@ -15,8 +15,7 @@ mod promotion;
 mod utilization;
 
 use crate::handler::handler;
-use crate::plan::{ActionGraph, Placement, Report, Status};
-use crate::{Cluster, NodeId, ResourceId, ScoreLine, Variant};
+use crate::{NodeId, ResourceId, ScoreLine, Variant};
 use chains::Chains;
 use influence::COLOCATION_BUDGET;
 use std::collections::BTreeSet;
@@ -26,13 +25,7 @@ use std::sync::Arc;
 const ASSIGN_DEPTH_MAX: usize = 100;
 
 handler! {
-    struct Assigner {
-        cluster: &'a Cluster,
-        status: &'a mut Status,
-        placement: &'a mut Placement,
-        actions: &'a mut ActionGraph,
-        report: &'a mut Report,
-    }
+    struct Assigner { cluster: &, status: &mut, placement: &mut, actions: &mut, report: &mut }
     owns {
         /// Remaining budget for following colocation chains.
         colocation_budget: usize = COLOCATION_BUDGET,
@@ -130,7 +123,7 @@ impl Assigner<'_> {
                 Some(ScoreLine::Allocation {
                     by,
                     resource: Arc::clone(&name),
-                    node: Arc::clone(&node.name),
+                    node: node.name.clone().into(),
                     score: model::Score::new(i64::from(allowed.score)),
                 })
             })

@@ -3,9 +3,10 @@
 
 use super::Assigner;
 use super::influence::Merge;
-use crate::parse::{base_name, parse_score};
+use crate::parse::parse_score;
 use crate::plan::placement::add_scores;
 use crate::{Cause, ConfigIssue, Location, NodeId, QuorumPolicy, ResourceId, ScoreLine};
+use model::status::base_name;
 use model::{Role, Score};
 
 impl Assigner<'_> {
@@ -304,7 +305,7 @@ impl Assigner<'_> {
             .map(|node| self.cluster.node(node).name.clone());
         self.report.scores.push(ScoreLine::Promotion {
             resource: self.cluster.resource(instance).id.clone(),
-            node,
+            node: node.map(Into::into),
             score: Score::new(i64::from(self.placement.resource(instance).promotion_priority)),
         });
     }

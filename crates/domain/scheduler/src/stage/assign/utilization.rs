@@ -80,7 +80,7 @@ impl Assigner<'_> {
             };
             let capacity = in_table_order(self.placement.node(id).capacity.iter().map(shown).collect());
             let (comment, node) = (comment.into(), node.name.clone());
-            self.report.scores.push(ScoreLine::Capacity { comment, node, capacity });
+            self.report.scores.push(ScoreLine::Capacity { comment, node: node.into(), capacity });
         }
     }
 
@@ -92,7 +92,7 @@ impl Assigner<'_> {
             let amounts = in_table_order(amounts.collect());
             let line = ScoreLine::Utilization {
                 resource: resource.id.clone(),
-                node: self.cluster.node(node).name.clone(),
+                node: self.cluster.node(node).name.clone().into(),
                 amounts,
             };
             self.report.scores.push(line);

@@ -120,7 +120,7 @@ impl GraphBuilder<'_> {
                 all.overrides.push((name, Arc::from(source)));
             }
             all.overrides
-                .push((strings.same("CRM_meta_physical_host"), Arc::clone(&self.cluster.node(host).name)));
+                .push((strings.same("CRM_meta_physical_host"), self.cluster.node(host).name.clone().into()));
         }
         all.sorted()
     }

@@ -6,10 +6,9 @@ mod attributes;
 
 use crate::handler::handler;
 use crate::parse::{integer, op_key};
-use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::{
-    Action, ActionId, Cluster, ConfigIssue, MetaKey, NodeId, NodeKind, Options, QuorumPolicy, Relation,
-    ResourceId, Task, Variant,
+    Action, ActionId, ConfigIssue, MetaKey, NodeId, NodeKind, Options, QuorumPolicy, Relation, ResourceId,
+    Task, Variant,
 };
 use attributes::SharedStrings;
 use graph::{ActionKind, GraphOptions, GraphResource, Input, NodeRef, Synapse, TransitionGraph};
@@ -29,14 +28,7 @@ struct PartialGraph {
 }
 
 handler! {
-    struct GraphBuilder {
-        cluster: &'a Cluster,
-        status: &'a mut Status,
-        placement: &'a Placement,
-        actions: &'a mut ActionGraph,
-        cache: &'a mut ConfigCache,
-        report: &'a mut Report,
-    }
+    struct GraphBuilder { cluster: &, status: &mut, placement: &, actions: &mut, cache: &mut, report: &mut }
     uses resolver, notifier
 }
 
@@ -248,7 +240,7 @@ impl GraphBuilder<'_> {
         let identity = self.shared_identity(id, partial);
         if let (Some(node), Some(_)) = (self.actions[id].node, &identity.node) {
             let (name, node_id) =
-                (Arc::clone(&self.cluster.node(node).name), Arc::clone(&self.cluster.node(node).id));
+                (self.cluster.node(node).name.clone(), Arc::clone(&self.cluster.node(node).id));
             let meta = &mut self.actions[id].meta;
             meta.insert(MetaKey::OnNode.name(), name);
             meta.insert(MetaKey::OnNodeUuid.name(), node_id);

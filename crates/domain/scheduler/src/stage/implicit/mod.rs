@@ -7,18 +7,10 @@ mod group;
 mod primitive;
 
 use crate::handler::handler;
-use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
-use crate::{Cluster, RelationKind, ResourceId, Task, Variant};
+use crate::{RelationKind, ResourceId, Task, Variant};
 
 handler! {
-    struct ImplicitConstraints {
-        cluster: &'a Cluster,
-        status: &'a mut Status,
-        placement: &'a mut Placement,
-        actions: &'a mut ActionGraph,
-        cache: &'a mut ConfigCache,
-        report: &'a mut Report,
-    }
+    struct ImplicitConstraints { cluster: &, status: &mut, placement: &mut, actions: &mut, cache: &mut, report: &mut }
     uses factory, colocations
 }
 

@@ -15,8 +15,7 @@ use crate::action::relation;
 use crate::handler::handler;
 use crate::parse::{op_key, parse_op_key};
 use crate::plan::actions::orderings::Ordering;
-use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
-use crate::{ActionId, Cluster, ConfigIssue, ResourceId, Task, Variant};
+use crate::{ActionId, ConfigIssue, ResourceId, Task, Variant};
 use colocation::Blocked;
 use derived::Derived;
 use model::Role;
@@ -24,14 +23,7 @@ use propagate::DeferredUpdate;
 use std::collections::{BTreeMap, BTreeSet};
 
 handler! {
-    struct Orderer {
-        cluster: &'a Cluster,
-        status: &'a mut Status,
-        placement: &'a mut Placement,
-        actions: &'a mut ActionGraph,
-        cache: &'a mut ConfigCache,
-        report: &'a mut Report,
-    }
+    struct Orderer { cluster: &, status: &mut, placement: &mut, actions: &mut, cache: &mut, report: &mut }
     owns {
         /// Current recursion depth of action updates.
         update_depth: usize = 0,

@@ -9,22 +9,12 @@ mod unprobed;
 use crate::action::relation;
 use crate::handler::handler;
 use crate::plan::actions::orderings::Side;
-use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
-use crate::{
-    ActionId, Cluster, Discovery, FenceReason, MetaKey, NodeId, NodeKind, ResourceId, Task, Variant,
-};
+use crate::{ActionId, Discovery, FenceReason, MetaKey, NodeId, NodeKind, ResourceId, Task, Variant};
 use model::Role;
 use model::status::UNPROBED_META;
 
 handler! {
-    struct Prober {
-        cluster: &'a Cluster,
-        status: &'a mut Status,
-        placement: &'a mut Placement,
-        actions: &'a mut ActionGraph,
-        cache: &'a mut ConfigCache,
-        report: &'a mut Report,
-    }
+    struct Prober { cluster: &, status: &mut, placement: &mut, actions: &mut, cache: &mut, report: &mut }
     uses factory
 }
 

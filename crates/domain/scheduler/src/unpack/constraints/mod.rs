@@ -8,18 +8,10 @@ mod sets;
 mod ticket;
 
 use crate::handler::handler;
-use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
-use crate::{Cluster, ConfigIssue, RelationKind, ResourceId, Task};
+use crate::{ConfigIssue, RelationKind, ResourceId, Task, Topic};
 
 handler! {
-    struct ConstraintReader {
-        cluster: &'a mut Cluster,
-        status: &'a Status,
-        placement: &'a mut Placement,
-        actions: &'a mut ActionGraph,
-        cache: &'a mut ConfigCache,
-        report: &'a mut Report,
-    }
+    struct ConstraintReader { cluster: &mut, status: &, placement: &mut, actions: &mut, cache: &mut, report: &mut }
     uses resolver, colocations
 }
 
@@ -54,7 +46,7 @@ impl ConstraintReader<'_> {
             self.report_unknown(name);
             let issue =
                 format!("Ignoring constraint '{constraint}' because '{name}' is not a valid resource or tag");
-            self.report.add_issue(ConfigIssue::error(issue));
+            self.report.add_issue(ConfigIssue::error(issue).on(Topic::UnknownReference));
         }
         found
     }

@@ -3,7 +3,7 @@
 
 use super::ConstraintReader;
 use crate::parse::{flag, resolve};
-use crate::{ConfigIssue, ResourceId};
+use crate::{ConfigIssue, ResourceId, Topic};
 use xml::Element;
 
 /// A parsed `resource_set`.
@@ -87,7 +87,11 @@ impl ConstraintReader<'_> {
                     let issue = format!(
                         "Ignoring resource sets for constraint '{id}' because '{name}' is not a valid resource or tag"
                     );
-                    self.report.add_issue(ConfigIssue::error(issue).logged_by("pcmk__expand_tags_in_sets"));
+                    self.report.add_issue(
+                        ConfigIssue::error(issue)
+                            .on(Topic::UnknownReference)
+                            .logged_by("pcmk__expand_tags_in_sets"),
+                    );
                     return None;
                 }
             }

@@ -2,9 +2,10 @@
 //! Creates clone instances, and matches history entries to anonymous ones.
 
 use super::ResourceReader;
-use crate::parse::{base_name, is_true};
+use crate::parse::is_true;
 use crate::{ConfigIssue, InstanceLimits, NodeId, NodeKind, Parameters, ResourceId, Variant};
 use model::options::{Key, meta};
+use model::status::base_name;
 use std::sync::Arc;
 use xml::Element;
 

@@ -10,10 +10,9 @@ use crate::handler::handler;
 use crate::parse::{RuleEffects, interval_ms, is_true, parse_score, resolve, rule_input, unpack_blocks};
 use crate::plan::actions::ResourceActions;
 use crate::plan::placement::{Allowed, NodeTable, ResourcePlacement};
-use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::{
-    Agent, Cause, Cluster, ConfigIssue, InstanceLimits, NodeState, Parameters, QuorumPolicy, Resource,
-    ResourceId, ResourceState, Variant,
+    Agent, Cause, ConfigIssue, InstanceLimits, NodeState, Parameters, QuorumPolicy, Resource, ResourceId,
+    ResourceState, Topic, Variant,
 };
 use bundles::replicas_max;
 use clones::is_unique;
@@ -94,14 +93,7 @@ fn validate_meta(meta: &Parameters, name: &str) -> Vec<ConfigIssue> {
 }
 
 handler! {
-    struct ResourceReader {
-        cluster: &'a mut Cluster,
-        status: &'a mut Status,
-        placement: &'a mut Placement,
-        actions: &'a mut ActionGraph,
-        cache: &'a mut ConfigCache,
-        report: &'a mut Report,
-    }
+    struct ResourceReader { cluster: &mut, status: &mut, placement: &mut, actions: &mut, cache: &mut, report: &mut }
     owns {
         /// Number of bundle replicas that may still be created.
         replicas_left: usize = 0,
@@ -146,7 +138,7 @@ impl ResourceReader<'_> {
                 "Resource start-up disabled since no fencing resources have been defined. Either configure some or \
                  disable fencing with the fencing-enabled option. NOTE: Clusters with shared data need fencing to \
                  ensure data integrity.",
-            );
+            ).on(Topic::NoFenceDevice);
             self.report.add_issue(issue.logged_by("unpack_resources"));
         }
     }
@@ -460,8 +452,9 @@ impl ResourceReader<'_> {
             }
             None => default,
         };
+        let topic = (chosen == "fencing" || !state.fence_device).then_some(Topic::FencingDisabled);
         let mut warn = |issue: String| {
-            self.report.add_issue(ConfigIssue::warning(issue).logged_by("unpack_requires"));
+            self.report.add_issue(ConfigIssue::warning(issue).on(topic).logged_by("unpack_requires"));
         };
         match chosen {
             "quorum" => state.needs_quorum = true,

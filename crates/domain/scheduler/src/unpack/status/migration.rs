@@ -6,7 +6,7 @@ use super::history::compare_operations;
 use super::outcome::Outcome;
 use crate::ResourceId;
 use crate::parse::number;
-use model::{ExecStatus, OcfCode, Role};
+use model::{ExecStatus, NodeName, OcfCode, Role};
 use xml::Element;
 
 fn rc(operation: &Element) -> Option<OcfCode> {
@@ -75,8 +75,7 @@ impl StatusReader<'_> {
         migrate_from: Option<&Element>,
     ) -> bool {
         let Some(mut operation) = migrate_from.or(migrate_to) else { return false };
-        let is_source =
-            operation.attr("migrate_source").is_some_and(|source| source.eq_ignore_ascii_case(node));
+        let is_source = operation.attr("migrate_source").is_some_and(|source| NodeName::same(source, node));
         if let (Some(to), Some(_), true) = (migrate_to, migrate_from, is_source) {
             operation = to;
         }
@@ -88,7 +87,7 @@ impl StatusReader<'_> {
         let source = outcome.xml.attr("migrate_source")?;
         let target = outcome.xml.attr("migrate_target")?;
         let own_end = outcome.xml.attr(here)?;
-        let fits = own_end.eq_ignore_ascii_case(&self.cluster.node(outcome.node).name);
+        let fits = NodeName::same(own_end, &self.cluster.node(outcome.node).name);
         fits.then(|| (source.to_owned(), target.to_owned()))
     }
 

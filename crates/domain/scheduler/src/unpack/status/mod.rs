@@ -14,8 +14,7 @@ use super::nodes::NodeReader;
 use super::resources::ResourceReader;
 use crate::handler::handler;
 use crate::parse::{integer, is_true, number, parse_bool, whole_seconds};
-use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
-use crate::{Cluster, ConfigIssue, FenceReason, NodeId, NodeKind, QuorumPolicy, ResourceId, Ticket, Variant};
+use crate::{ConfigIssue, FenceReason, NodeId, NodeKind, QuorumPolicy, ResourceId, Ticket, Variant};
 use model::Score;
 use model::options::meta;
 use model::status::UNPROBED;
@@ -59,14 +58,7 @@ fn unprobed_resources(state: &Element) -> BTreeSet<Arc<str>> {
 }
 
 handler! {
-    struct StatusReader {
-        cluster: &'a mut Cluster,
-        status: &'a mut Status,
-        placement: &'a mut Placement,
-        actions: &'a mut ActionGraph,
-        cache: &'a mut ConfigCache,
-        report: &'a mut Report,
-    }
+    struct StatusReader { cluster: &mut, status: &mut, placement: &mut, actions: &mut, cache: &mut, report: &mut }
     owns {
         /// Bundle containers to stop because their connection failed.
         stop_needed: Vec<ResourceId> = Vec::new(),
@@ -78,7 +70,7 @@ impl StatusReader<'_> {
     pub(super) fn unpack_status(&mut self) {
         let Some(status) = self.cluster.cib.child("status").cloned() else { return };
         self.unpack_tickets(&status);
-        for state in status.elements_named("node_state") {
+        for state in node_state::in_status(&status) {
             self.unpack_node_state(state);
         }
         // One node's history may show that a remote node is connected, so repeat until stable.
@@ -96,7 +88,7 @@ impl StatusReader<'_> {
     /// Unpacks the histories that are ready. Returns whether there were any.
     fn unpack_histories(&mut self, status: &Element, include_lost: bool) -> bool {
         let mut any = false;
-        for state in status.elements_named("node_state") {
+        for state in node_state::in_status(status) {
             any |= self.unpack_node_history(state, include_lost);
         }
         any

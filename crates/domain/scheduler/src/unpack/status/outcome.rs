@@ -9,7 +9,7 @@ use crate::plan::failcount::{FailCountScope, expected_rc};
 use crate::resolve::digest::DigestVerdict;
 use crate::resolve::operation::OnFail;
 use crate::{Cause, ConfigIssue, FailedOperation, FailureKind, MetaKey, NodeId, ResourceId, Task, Variant};
-use model::{ExecStatus, OcfCode, Role, Score};
+use model::{ExecStatus, NodeName, OcfCode, Role, Score};
 use std::sync::Arc;
 use xml::Element;
 
@@ -625,7 +625,7 @@ impl StatusReader<'_> {
         let node = self.cluster.node(outcome.node).name.to_string();
         let key = history_key(outcome.xml);
         let known = |failed: &FailedOperation| {
-            history_key(&failed.operation) == key && failed.node.eq_ignore_ascii_case(&node)
+            history_key(&failed.operation) == key && NodeName::same(&failed.node, &node)
         };
         let resource = self.cluster.resource(outcome.resource).id.to_string();
         if self.cluster.failures_of([&*resource]).into_iter().any(known) {

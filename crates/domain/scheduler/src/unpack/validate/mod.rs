@@ -5,8 +5,7 @@ mod deprecated;
 
 use crate::handler::handler;
 use crate::parse::{integer, is_true, parse_score};
-use crate::plan::Report;
-use crate::{Cluster, ConfigIssue, NodeKind};
+use crate::{ConfigIssue, NodeKind, Topic};
 use std::collections::BTreeSet;
 
 /// Valid fencing level indices.
@@ -16,10 +15,7 @@ const LEVELS: std::ops::RangeInclusive<i64> = 1..=9;
 const DISCOVERY: &str = "resource-discovery-enabled";
 
 handler! {
-    struct Validator {
-        cluster: &'a Cluster,
-        report: &'a mut Report,
-    }
+    struct Validator { cluster: &, report: &mut }
 }
 
 impl Validator<'_> {
@@ -93,7 +89,11 @@ impl Validator<'_> {
                 let issue = format!(
                     "Ignoring {DISCOVERY} attribute on Pacemaker Remote node {name} because fencing is disabled"
                 );
-                self.report.add_issue(ConfigIssue::warning(issue).logged_by("unpack_handle_remote_attrs"));
+                self.report.add_issue(
+                    ConfigIssue::warning(issue)
+                        .on(Topic::FencingDisabled)
+                        .logged_by("unpack_handle_remote_attrs"),
+                );
             }
         }
     }

@@ -13,12 +13,11 @@ use clap::{Parser, ValueEnum};
 use diagnostics::Failure;
 use difference::{Section, differences};
 use model::{CompatLevel, ExitCode};
-use output::command_line::{self, CommonOptions, Tool};
+use output::command_line::{CommonOptions, Tool};
 use output::{Entry, Message, Output};
 use reports::plan::changed;
 use reports::usable;
 use std::collections::BTreeSet;
-use std::ffi::OsString;
 use std::io::{self, Read};
 use std::path::PathBuf;
 use steps::{Action, Step, holds, steps};
@@ -87,21 +86,10 @@ impl Tool for Options {
     const NAME: &'static str = "commands";
     const CALL: &'static str = "systole commands";
     const USAGE: &'static str = "[OPTION...] [OLD] [NEW]";
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
+    output::shared_options!(common);
 }
 
-/// Runs the program; the first argument is its name.
-pub fn main(args: Vec<OsString>) -> ExitCode {
-    command_line::main(&args, |options, out| work(options, &mut io::stdin(), out))
-}
-
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!(|options, out| work(options, &mut io::stdin(), out));
 
 fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let file = |path: &Option<PathBuf>| path.clone().filter(|path| path.as_os_str() != "live");

@@ -5,6 +5,7 @@ use super::*;
 use cib_client::CibAccess;
 use cib_client::upgrade::acceptable;
 use shell_quoting::split;
+use std::ffi::OsString;
 use std::path::Path;
 
 /// Runs commands as a shell would.

@@ -11,11 +11,10 @@ use clap::Parser;
 use diagnostics::{Failure, names};
 use messages::inspection::TIMEOUT_MAX_S;
 use model::ExitCode;
-use output::command_line::{self, CommonOptions, Tool};
+use output::command_line::{CommonOptions, Tool};
 use output::{Output, style};
 use reports::drill::Report;
 use scheduler::Cluster;
-use std::ffi::OsString;
 use std::io::{self, IsTerminal, Write};
 use std::path::PathBuf;
 
@@ -67,25 +66,10 @@ impl Tool for Options {
     const NAME: &'static str = "drill";
     const CALL: &'static str = "systole drill";
     const USAGE: &'static str = "[OPTION...] [NAME...]";
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
-
-    fn is_quiet(&self) -> bool {
-        self.quiet
-    }
+    output::shared_options!(common, quiet);
 }
 
-/// Runs the program; the first argument is its name.
-pub fn main(args: Vec<OsString>) -> ExitCode {
-    command_line::main(&args, work)
-}
-
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!(work);
 
 fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let style = style(out, options.common.is_to_file());

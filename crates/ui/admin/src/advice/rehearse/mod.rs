@@ -12,15 +12,14 @@ use ::advice::rehearse::{self, Device, Outcome, TargetPlan, Trial, WATCHDOG};
 use cib_client::live;
 use clap::Parser;
 use diagnostics::Failure;
-use model::{ExitCode, WallTime};
+use model::{ExitCode, NodeName, WallTime};
 use output::Output;
-use output::command_line::{self, CommonOptions, Tool};
+use output::command_line::{CommonOptions, Tool};
 use output::style;
 use report::Report;
 use reports::now;
 use stage::Stage;
 use std::collections::{BTreeMap, BTreeSet};
-use std::ffi::OsString;
 use xml::Element;
 
 /// Exit code if fencing would work but there are warnings.
@@ -76,25 +75,10 @@ impl Tool for Options {
     const NAME: &'static str = "rehearse";
     const CALL: &'static str = "systole rehearse";
     const USAGE: &'static str = "[OPTION...] [NODE]";
-
-    fn common(&self) -> &CommonOptions {
-        &self.common
-    }
-
-    fn is_quiet(&self) -> bool {
-        self.quiet
-    }
+    output::shared_options!(common, quiet);
 }
 
-/// Runs the program; the first argument is its name.
-pub fn main(args: Vec<OsString>) -> ExitCode {
-    command_line::main(&args, work)
-}
-
-/// Returns the command-line definition, for the man page and completion.
-pub fn command() -> clap::Command {
-    command_line::documentation::<Options>()
-}
+output::entry_points!(work);
 
 fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let cib = live::query_cib().map_err(|error| Failure::new(error.exit_code(), error))?;
@@ -147,7 +131,7 @@ fn try_all(stage: &mut Stage, parts: &[TargetPlan], hosts: &[String]) -> Result<
     let mut trials = Vec::new();
     for part in parts {
         let (own, others): (Vec<&String>, Vec<&String>) =
-            hosts.iter().partition(|host| host.eq_ignore_ascii_case(&part.target));
+            hosts.iter().partition(|host| NodeName::same(host, &part.target));
         let mut tried = BTreeSet::new();
         for device in part.steps.iter().flat_map(|step| &step.devices) {
             if !tried.insert(&device.id) {

@@ -8,7 +8,7 @@ use ::advice::rehearse::{self, LAST_TEST_ATTRIBUTE, TargetPlan, seconds};
 use cib_client::CibSession;
 use cib_client::live;
 use diagnostics::Failure;
-use model::{ExitCode, WallTime};
+use model::{ExitCode, NodeName, WallTime};
 use output::{Entry, Message, Output};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
@@ -40,7 +40,7 @@ pub(super) fn fence(
         return Err(Failure::new(ExitCode::UNSAFE, format_args!("not fencing {node}: {why}")));
     }
     let local = live::query_daemons(now).node_name;
-    if local.is_some_and(|local| local.eq_ignore_ascii_case(node)) {
+    if local.is_some_and(|local| NodeName::same(&local, node)) {
         return Err(Failure::new(
             ExitCode::UNSAFE,
             format_args!("{node} is the local node; run this command on another node"),
@@ -101,7 +101,7 @@ fn witness(
         Err(Failure::new(ExitCode::ERROR, text))
     };
     let mut others = rehearse::hosts(cib, now);
-    others.retain(|host| !host.eq_ignore_ascii_case(node));
+    others.retain(|host| !NodeName::same(host, node));
     let devices: Vec<_> = parts.iter().flat_map(|part| &part.steps).flat_map(|step| &step.devices).collect();
     // Query immediately: the machine may restart by itself.
     let mut witness = None;
@@ -134,7 +134,7 @@ fn is_member(node: &str) -> Result<bool, Failure> {
 /// Records the time of the test in a permanent node attribute.
 fn keep(cib: &Element, now: WallTime, node: &str) -> Result<(), Failure> {
     let nodes = cib.descend(&["configuration", "nodes"]);
-    let is_it = |known: &&Element| known.attr("uname").is_some_and(|name| name.eq_ignore_ascii_case(node));
+    let is_it = |known: &&Element| node_state::is_named(known, node);
     let Some(known) = nodes.and_then(|nodes| nodes.elements_named("node").find(is_it)) else { return Ok(()) };
     let id = known.id().unwrap_or(node);
     let set = known.child("instance_attributes").and_then(Element::id);

@@ -9,7 +9,7 @@ use ipc::blocking::Client;
 use messages::fencer::{
     ActionResult, Command, Event, Fence, OpState, Reply, Request, history_from_xml, options,
 };
-use model::{ExecStatus, ExitCode};
+use model::{ExecStatus, ExitCode, NodeName};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
@@ -58,7 +58,7 @@ impl Stage {
         if device.must_list {
             let listed = self.ask(host, &device.id, "list", target)?;
             let targets = fence::targets(listed.output.as_deref().unwrap_or_default());
-            if listed.is_ok() && !targets.iter().any(|known| known.eq_ignore_ascii_case(target)) {
+            if listed.is_ok() && !targets.iter().any(|known| NodeName::same(known, target)) {
                 return Ok((Outcome::Absent, 0));
             }
         }

@@ -144,8 +144,9 @@ fn is_dated_ahead(cluster: &Cluster, operation: &Element) -> bool {
 
 /// Whether a node is offline with a pending probe.
 fn left_during_probe(node: &Node, cib: &Element) -> bool {
-    let state =
-        cib.descendants().find(|element| element.name() == "node_state" && element.id() == Some(&*node.id));
+    let state = cib
+        .descendants()
+        .find(|element| element.name() == node_state::TAG && element.id() == Some(&*node.id));
     let is_open = |operation: &Element| {
         operation.attr("op-status") == Some("-1") && operation.attr("operation") == Some("monitor")
     };

@@ -134,5 +134,5 @@ fn minimums(minimums: &[Minimum]) -> Vec<String> {
 }
 
 fn seconds(ms: u64) -> String {
-    format!("{:.2} s", ms as f64 / 1000.0)
+    model::Interval::from_ms(ms).in_seconds(2)
 }

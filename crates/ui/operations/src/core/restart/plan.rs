@@ -10,8 +10,9 @@ use crate::core::stage::{Stage, settled_with};
 use crate::core::{marks, refusal, replicas};
 use diagnostics::Failure;
 use model::ExitCode;
+use model::status::base_name;
 use scheduler::{Resource, Variant};
-use status::find::{base_name, find_all};
+use status::find::find_all;
 use std::collections::BTreeSet;
 
 /// The way in which a restart stops its subject.

@@ -3,6 +3,7 @@
 
 mod writes;
 
+use model::NodeName;
 use model::status::PARK;
 use std::collections::BTreeSet;
 use xml::Element;
@@ -10,11 +11,11 @@ use xml::Element;
 /// The lowercase names of the nodes that their next fencing parks, as far as this controller has seen. The target may be the DC,
 /// so every controller keeps them.
 #[derive(Debug, Default)]
-pub(in crate::core) struct ParkDue(BTreeSet<String>);
+pub(in crate::core) struct ParkDue(BTreeSet<NodeName>);
 
 impl ParkDue {
     pub fn contains(&self, node: &str) -> bool {
-        self.0.contains(&node.to_ascii_lowercase())
+        self.0.contains(&node.into())
     }
 
     /// Reads the `<node_state>` elements that a CIB diff creates or modifies.
@@ -28,8 +29,8 @@ impl ParkDue {
     pub fn read(&mut self, element: &Element) {
         match (element.name(), element.attr("uname"), element.attr(PARK)) {
             ("cib" | "status", ..) => element.elements().for_each(|child| self.read(child)),
-            ("node_state", Some(name), Some("true")) => _ = self.0.insert(name.to_ascii_lowercase()),
-            ("node_state", Some(name), _) => _ = self.0.remove(&name.to_ascii_lowercase()),
+            (node_state::TAG, Some(name), Some("true")) => _ = self.0.insert(name.into()),
+            (node_state::TAG, Some(name), _) => _ = self.0.remove(&name.into()),
             _ => {}
         }
     }

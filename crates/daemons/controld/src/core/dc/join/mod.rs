@@ -8,7 +8,7 @@ use crate::core::node::witness;
 use crate::core::{Io, View};
 use messages::cib::{CibMetadata, best_cib};
 use messages::controller::Envelope;
-use model::{FeatureSet, Flaw, flaw};
+use model::{FeatureSet, Flaw, NodeName, flaw};
 use std::collections::BTreeMap;
 use xml::Element;
 
@@ -27,8 +27,8 @@ pub(in crate::core) struct Join {
     metadata: BTreeMap<String, CibMetadata>,
     /// The DC has the best CIB.
     pub have_cib: bool,
-    /// Nodes whose CIB could not be synced, by lowercase name, and the join in which that happened.
-    failed_syncs: BTreeMap<String, i32>,
+    /// Nodes whose CIB could not be synced, by name, and the join in which that happened.
+    failed_syncs: BTreeMap<NodeName, i32>,
     /// The takeover has read the status section.
     pub has_expectations: bool,
     /// Nodes have joined since the last announcement of witnesses (rule L6).
@@ -41,7 +41,7 @@ impl Join {
     }
 
     pub fn forget_failed_sync(&mut self, node: &str) {
-        self.failed_syncs.remove(&node.to_ascii_lowercase());
+        self.failed_syncs.remove(&node.into());
     }
 
     /// Makes witnesses of the nodes that have joined, once their quorum leaves no node to be fenced (rule L6).
@@ -60,7 +60,7 @@ impl Join {
     }
 
     fn is_best(&self, node: &str) -> bool {
-        self.best.as_ref().is_some_and(|(best, _)| best.eq_ignore_ascii_case(node))
+        self.best.as_ref().is_some_and(|(best, _)| NodeName::same(best, node))
     }
 
     /// Whether a node has to report its CIB again when another one joins late: the DC, and the best so far. Their CIBs have
@@ -80,11 +80,11 @@ impl Join {
     }
 
     fn drop_candidate(&mut self, node: &str) {
-        self.candidates.retain(|(name, _)| !name.eq_ignore_ascii_case(node));
+        self.candidates.retain(|(name, _)| !NodeName::same(name, node));
     }
 
     fn reason_to_reject(&self, view: &View, from: &str, request: &Envelope) -> Option<String> {
-        if let Some(join) = self.failed_syncs.get(&from.to_ascii_lowercase()) {
+        if let Some(join) = self.failed_syncs.get(&from.into()) {
             return Some(format!("because we failed to sync its CIB in join-{join}"));
         }
         if !view.peers.is_active(from) {

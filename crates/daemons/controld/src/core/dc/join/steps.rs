@@ -13,8 +13,7 @@ use graph::walk::Next;
 use messages::cib::CibMetadata;
 use messages::controller::Envelope;
 use messages::core::Level;
-use model::{LegacyRc, Score};
-use std::sync::Arc;
+use model::{LegacyRc, NodeName, Score};
 use xml::Element;
 
 impl Dc {
@@ -53,7 +52,7 @@ impl Dc {
             return;
         };
         self.offer(io, view, announced, false);
-        for name in names(view).iter().filter(|name| !name.eq_ignore_ascii_case(announced)) {
+        for name in names(view).iter().filter(|name| *name != announced) {
             if self.join.must_report_again(view, name) {
                 self.offer(io, view, name, false);
             }
@@ -179,7 +178,7 @@ impl Dc {
         // Without a best CIB the join is about to restart.
         let Some((best, version)) = self.join.best.clone() else { return };
         let is_own = cx.view.is_local(&best);
-        let from = if is_own { cx.view.local_name() } else { Arc::from(best) };
+        let from = if is_own { cx.view.local_name() } else { NodeName::from(best) };
         if !is_own && peers.count(JoinPhase::Confirmed) > 0 {
             // That CIB may lack the history of nodes that joined earlier, and only a join collects it.
             let text = format!("The CIB of {from} ranks above the DC's: all nodes have to join again");
@@ -220,7 +219,7 @@ impl Dc {
             let level = if rc == LegacyRc::OLD_DATA { Level::Warning } else { Level::Error };
             cx.io.log(level, format!("Could not sync CIB from {from} in join-{id}: {}", rc.text()));
             if rc != LegacyRc::OLD_DATA && !cx.view.is_local(from) {
-                self.join.failed_syncs.insert(from.to_ascii_lowercase(), id);
+                self.join.failed_syncs.insert(from.into(), id);
             }
             return cx.io.raise(Signal::ElectionWon);
         }
@@ -273,7 +272,8 @@ impl Dc {
         cx.view.peers.apply(from, Event::JoinConfirmed);
         cx.fencer.target_joined(from);
         let own = if cx.view.is_local(from) { cx.executor.node_state(cx.view) } else { None };
-        let state = own.or_else(|| confirmation.payload.clone()).filter(|state| state.name() == "node_state");
+        let state =
+            own.or_else(|| confirmation.payload.clone()).filter(|state| state.name() == node_state::TAG);
         let is_untouched = confirmation.extra("systole_untouched") == Some("true");
         let parked = if is_untouched { ParkMark::Keep } else { ParkMark::Erase };
         if state.and_then(|state| cx.cib().replace_history(from, state, parked)).is_none() {
@@ -354,8 +354,8 @@ fn acknowledge(cx: &mut Roster<'_>, name: &str) {
     cx.io.send(&witness::with_doubts(answer, &cx.view.peers), "finalize_join_for");
 }
 
-fn names(view: &View) -> Vec<Arc<str>> {
-    view.peers.iter().map(|peer| Arc::clone(peer.name())).collect()
+fn names(view: &View) -> Vec<NodeName> {
+    view.peers.iter().map(|peer| peer.name().clone()).collect()
 }
 
 fn join_message(io: &mut Io, view: &View, task: &str, to: &str) -> Envelope {

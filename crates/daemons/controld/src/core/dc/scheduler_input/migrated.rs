@@ -12,7 +12,7 @@ use xml::Element;
 pub(super) fn hide_completed(cib: &mut Element) {
     let Some(status) = cib.child("status").cloned() else { return };
     let is_migration = |op: &Element| has_succeeded(op, "migrate_to");
-    for state in status.elements_named("node_state") {
+    for state in node_state::in_status(&status) {
         // Most entries have only a probe.
         for entry in entries(state).filter(|entry| entry.elements().nth(1).is_some()) {
             let Some(migration) = entry.elements().find(|op| is_migration(op)) else { continue };

@@ -16,6 +16,7 @@ use graph::UnfinishedAction;
 use model::WallTime;
 use model::options::{cluster as option, meta};
 use model::status::FENCE_REASON;
+pub(super) use node_state::history::entries;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
@@ -62,8 +63,8 @@ pub(super) fn prepare(
     for peer in peers.iter() {
         let Some(state) = node_state::find_mut(cib, &peer.id().to_string()) else { continue };
         apply_verdict(view, peer, reasons.get(peer.id()).copied(), state);
-        if needs_times && peer.member_since() != Since::No && state.attr("in_ccm") == Some("true") {
-            state.set_attr("in_ccm", peer.member_since().as_number());
+        if needs_times && peer.member_since() != Since::No && Entry::read(state).member == Some(Since::Yes) {
+            Entry { member: Some(peer.member_since()), ..Entry::default() }.write(state, true);
         }
     }
     unresolved::keep_failures_current(cib, now);
@@ -117,18 +118,8 @@ fn force_have_watchdog(cib: &mut Element, have_watchdog: bool) {
     }
 }
 
-/// Returns the `<lrm_resource>` entries of a `<node_state>`.
-pub(super) fn entries(state: &Element) -> impl Iterator<Item = &Element> {
-    state.descend(&["lrm", "lrm_resources"]).into_iter().flat_map(Element::elements)
-}
-
 pub(super) fn history_mut<'a>(state: &'a mut Element, resource: &str) -> Option<&'a mut Element> {
     state.child_mut("lrm")?.child_mut("lrm_resources")?.child_with_id_mut("lrm_resource", resource)
-}
-
-/// Reads a numeric attribute of a history entry; -1 if it is missing.
-pub(super) fn number(operation: &Element, name: &str) -> i64 {
-    operation.attr(name).and_then(|text| text.parse().ok()).unwrap_or(-1)
 }
 
 /// Whether the node of a `<node_state>` can be probed.
@@ -144,3 +135,8 @@ fn has_failure_timeout(cib: &Element) -> bool {
 
 #[cfg(test)]
 mod tests;
+
+/// Reads a numeric attribute of a history entry; -1 if it is missing.
+pub(super) fn number(operation: &Element, name: &str) -> i64 {
+    operation.attr(name).and_then(|text| text.parse().ok()).unwrap_or(-1)
+}

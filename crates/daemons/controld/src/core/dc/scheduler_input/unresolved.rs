@@ -8,6 +8,7 @@
 
 use super::{has_failure_timeout, history_mut, is_reachable, number};
 use model::{OcfCode, WallTime};
+use node_state::history::is_probe;
 use xml::Element;
 
 /// Whether the resource may be partly active after this operation.
@@ -37,10 +38,6 @@ fn rc_of(operation: &Element) -> OcfCode {
 
 fn changes(operation: &Element) -> bool {
     matches!(operation.attr("operation"), Some("start" | "stop"))
-}
-
-fn is_probe(operation: &Element) -> bool {
-    operation.attr("operation") == Some("monitor") && number(operation, "interval") == 0
 }
 
 fn is_unresolved(resource: &Element) -> bool {

@@ -8,8 +8,9 @@ mod tracking;
 
 use super::history;
 use messages::execd::{Agent, OpResult};
-use model::status::{UNPROBED, may_run_after};
-use model::{ExecStatus, Flaw, Instant, Interval, Now, OcfCode, flaw};
+use model::status::UNPROBED;
+use model::{ExecStatus, Flaw, Instant, Now, flaw};
+use node_state::history::{entries, is_probe, may_run, number};
 use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::time::Duration;
@@ -39,8 +40,7 @@ pub(in crate::core) struct PossiblyActive {
 impl PossiblyActive {
     /// Reads a remote node's `<node_state>`, which earlier connections have written.
     pub fn read(state: Option<&Element>) -> PossiblyActive {
-        let entries = state.and_then(|state| state.descend(&["lrm", "lrm_resources"]));
-        let entries = entries.into_iter().flat_map(Element::elements).filter(|entry| may_be_active(entry));
+        let entries = state.into_iter().flat_map(entries).filter(|entry| may_be_active(entry));
         let record = |entry: &Element| {
             Some((
                 entry.id()?.to_owned(),
@@ -103,20 +103,9 @@ fn selection(only: Option<&str>) -> (Bound<&str>, Bound<&str>) {
 
 /// Whether a history entry shows a resource that may be active, or is still waiting for its probe.
 pub(in crate::core) fn may_be_active(entry: &Element) -> bool {
-    let number = |op: &Element, name| op.attr(name).and_then(|text| text.parse::<i32>().ok());
-    let action = |op: &Element| op.attr("operation").unwrap_or_default().to_owned();
-    let one_shots = entry.elements().filter(|op| number(op, "interval").unwrap_or(0) == 0);
-    let (pending, ended): (Vec<_>, Vec<_>) = one_shots.partition(|op| number(op, "op-status") == Some(-1));
-    if pending.iter().any(|op| action(op) != "monitor") {
-        return true;
-    }
-    match ended.into_iter().max_by_key(|op| number(op, "call-id")) {
-        Some(last) => {
-            let rc = number(last, "rc-code").map_or(OcfCode::UNKNOWN, OcfCode::new);
-            may_run_after(&action(last), Interval::ZERO, rc)
-        }
-        None => entry.attr(UNPROBED).is_some(),
-    }
+    let is_pending = |op: &&Element| number(op, "op-status") == -1;
+    entry.elements().filter(is_pending).any(|op| number(op, "interval") == 0 && !is_probe(op))
+        || may_run(entry.elements().filter(|op| !is_pending(op))).unwrap_or(entry.attr(UNPROBED).is_some())
 }
 
 #[cfg(test)]

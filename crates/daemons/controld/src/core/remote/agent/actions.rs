@@ -13,8 +13,7 @@ use crate::core::{Effect, RemoteEnd};
 use messages::core::{EffectId, Level};
 use messages::execd::{self, Command, Exec, OpResult, ParameterLists, Parameters, Reply, ReplyBody, Request};
 use messages::fencer::{RemoteReport, SbdState};
-use model::{ExecStatus, Flaw, Interval, LegacyRc, OcfCode, WallTime, flaw};
-use std::sync::Arc;
+use model::{ExecStatus, Flaw, Interval, LegacyRc, NodeName, OcfCode, WallTime, flaw};
 use std::time::Duration;
 use xml::Element;
 
@@ -32,12 +31,12 @@ impl Connections<'_> {
         if let Request::RegisterResource { resource, agent } = &command.request
             && is_connection(agent)
         {
-            let name: Arc<str> = Arc::from(resource.as_str());
+            let name: NodeName = NodeName::from(resource.as_str());
             let (link, agent, executor) = (Link::Down, Agent::default(), Executor::default());
-            let fresh = Remote { name: Arc::clone(&name), link, agent, watchdog: None, executor };
-            self.remotes.known.entry(resource.to_ascii_lowercase()).or_insert(fresh).name = name;
+            let fresh = Remote { name: name.clone(), link, agent, watchdog: None, executor };
+            self.remotes.known.entry(resource.into()).or_insert(fresh).name = name;
         }
-        let name = Arc::clone(&self.remotes.of_resource(command.request.resource()?)?.name);
+        let name = self.remotes.of_resource(command.request.resource()?)?.name.clone();
         let call = self.io.next_call();
         let rc = match &command.request {
             Request::Exec(exec) => self.connection_exec(&name, exec),
@@ -45,7 +44,7 @@ impl Connections<'_> {
             // Never requested for a connection in use: see `is_connection_in_use`.
             Request::UnregisterResource { .. } => {
                 self.close(&name);
-                self.remotes.known.remove(&name.to_ascii_lowercase());
+                self.remotes.known.remove(&name);
                 0
             }
             _ => 0,
@@ -62,7 +61,7 @@ impl Connections<'_> {
         Op { exec, call_id: self.remotes.last_call_id, started, not_before }
     }
 
-    fn connection_exec(&mut self, name: &Arc<str>, exec: &Exec) -> i32 {
+    fn connection_exec(&mut self, name: &NodeName, exec: &Exec) -> i32 {
         if !ACTIONS.contains(&exec.action.as_str()) {
             return LegacyRc::EOPNOTSUPP.value();
         }
@@ -191,7 +190,7 @@ impl Connections<'_> {
     /// Processes a reply if it answers the agent's own request, and returns whether it did.
     pub(in crate::core::remote) fn connection_answered(
         &mut self,
-        name: &Arc<str>,
+        name: &NodeName,
         call: i32,
         message: &Element,
     ) -> bool {
@@ -311,7 +310,7 @@ impl Connections<'_> {
     }
 
     /// Handles a connection that has ended unexpectedly, or could not be established.
-    pub(in crate::core::remote) fn link_lost(&mut self, name: &Arc<str>, reason: &str, is_permanent: bool) {
+    pub(in crate::core::remote) fn link_lost(&mut self, name: &NodeName, reason: &str, is_permanent: bool) {
         let Some(Remote { agent, .. }) = self.remotes.get_mut(name) else { return };
         if agent.start.is_some() {
             self.close(name);
@@ -352,7 +351,7 @@ impl Connections<'_> {
     }
 
     /// Handles the notification that another client has connected to the remote executor.
-    pub(in crate::core::remote) fn another_controller(&mut self, name: &Arc<str>) {
+    pub(in crate::core::remote) fn another_controller(&mut self, name: &NodeName) {
         let Some(remote) = self.remotes.get_mut(name) else { return };
         match remote.agent.takeover {
             Takeover::Expected => {
@@ -374,7 +373,7 @@ impl Connections<'_> {
 
     // --- time ---------------------------------------------------------------------------------------------------
 
-    pub(in crate::core::remote) fn connection_tick(&mut self, name: &Arc<str>) {
+    pub(in crate::core::remote) fn connection_tick(&mut self, name: &NodeName) {
         let now = self.io.now.instant;
         let Some(Remote { agent, .. }) = self.remotes.get_mut(name) else { return };
         if let Some((op, _)) = agent.stop.take_if(|(_, until)| *until <= now) {

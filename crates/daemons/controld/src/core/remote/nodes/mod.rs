@@ -4,14 +4,14 @@
 
 mod records;
 
+use model::NodeName;
 use node_state::{Entry, Since};
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use xml::Element;
 
 #[derive(Clone, Debug)]
 struct Node {
-    name: Arc<str>,
+    name: NodeName,
     membership: Membership,
 }
 
@@ -67,40 +67,38 @@ pub(super) fn is_in_maintenance(node: &Element) -> bool {
     node.attr("node_in_maintenance").and_then(model::parse_bool) == Some(true)
 }
 
-/// All known remote nodes, by lowercase name.
+/// All known remote nodes, by name.
 #[derive(Clone, Debug, Default)]
-pub(in crate::core) struct RemoteTable(BTreeMap<String, Node>);
+pub(in crate::core) struct RemoteTable(BTreeMap<NodeName, Node>);
 
 impl RemoteTable {
     /// Returns a remote node's name as configured; `None` for any other node.
-    pub fn name_of(&self, name: &str) -> Option<Arc<str>> {
-        self.0.get(&name.to_ascii_lowercase()).map(|node| Arc::clone(&node.name))
+    pub fn name_of(&self, name: &str) -> Option<NodeName> {
+        self.0.get(&name.into()).map(|node| node.name.clone())
     }
 
     /// Returns the name, and whether the node is a member.
-    pub fn find(&self, name: &str) -> Option<(Arc<str>, bool)> {
-        self.0
-            .get(&name.to_ascii_lowercase())
-            .map(|node| (Arc::clone(&node.name), node.membership.is_member()))
+    pub fn find(&self, name: &str) -> Option<(NodeName, bool)> {
+        self.0.get(&name.into()).map(|node| (node.name.clone(), node.membership.is_member()))
     }
 
     pub fn is_known(&self, name: &str) -> bool {
-        self.0.contains_key(&name.to_ascii_lowercase())
+        self.0.contains_key(&name.into())
     }
 
     /// Adds the remote nodes in `<status>` that are not known yet.
     pub fn read_status(&mut self, status: &Element) {
         let is_remote = |state: &&Element| node_state::is_remote(state);
-        for state in status.elements_named("node_state").filter(is_remote) {
+        for state in node_state::in_status(status).filter(is_remote) {
             let Some(name) = state.attr("uname").or(state.id()) else { continue };
-            let node = Node { name: Arc::from(name), membership: Membership::of(state) };
-            self.0.entry(name.to_ascii_lowercase()).or_insert(node);
+            let node = Node { name: NodeName::from(name), membership: Membership::of(state) };
+            self.0.entry(name.into()).or_insert(node);
         }
     }
 
     /// Forgets a removed node, so that its name can be given to a cluster node.
     pub fn forget(&mut self, name: &str) {
-        self.0.remove(&name.to_ascii_lowercase());
+        self.0.remove(&name.into());
     }
 
     /// Returns a remote node's `<node_state>`; `None` for any other node.
@@ -111,33 +109,31 @@ impl RemoteTable {
         as_timestamps: bool,
         origin: &str,
     ) -> Option<Element> {
-        let node = self.0.get(&name.to_ascii_lowercase())?;
-        let mut state = Element::new("node_state")
+        let node = self.0.get(&name.into())?;
+        let mut state = Element::new(node_state::TAG)
             .with_attr("remote_node", true)
             .with_attr("id", &*node.name)
             .with_attr("uname", &*node.name);
-        if with_membership {
-            if as_timestamps {
-                let unknown = i64::from(node.membership.is_member());
-                state.set_attr("in_ccm", node.membership.since().unwrap_or(unknown));
-            } else {
-                state.set_attr("in_ccm", node.membership.is_member());
-            }
-        }
+        let since = match node.membership {
+            Membership::Member { since } => since.map_or(Since::Yes, Since::At),
+            _ => Since::No,
+        };
+        Entry { member: with_membership.then_some(since), ..Entry::default() }
+            .write(&mut state, as_timestamps);
         state.set_attr("crm-debug-origin", origin);
         Some(state)
     }
 
     /// Sets a node's membership, and returns whether it has joined or left by that.
     fn update(&mut self, name: &str, membership: Membership) -> bool {
-        let node = self.0.entry(name.to_ascii_lowercase());
-        let node = node.or_insert_with(|| Node { name: Arc::from(name), membership: Membership::Lost });
+        let node = self.0.entry(name.into());
+        let node = node.or_insert_with(|| Node { name: NodeName::from(name), membership: Membership::Lost });
         std::mem::replace(&mut node.membership, membership).is_member() != membership.is_member()
     }
 
     /// When a node's connection was last started. The CIB's `state` serves a controller that has started since.
     fn member_since(&self, name: &str, state: Option<&Element>) -> Option<i64> {
-        let known = self.0.get(&name.to_ascii_lowercase()).and_then(|node| node.membership.since());
+        let known = self.0.get(&name.into()).and_then(|node| node.membership.since());
         known.max(state.and_then(|state| Membership::of(state).since()))
     }
 }

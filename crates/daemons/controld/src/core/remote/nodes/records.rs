@@ -9,6 +9,7 @@ use crate::core::executor::{PossiblyActive, quotable};
 use crate::core::liveness::Fields;
 use messages::core::Level;
 use model::{Flaw, flaw};
+use node_state::Entry;
 use std::sync::Arc;
 use xml::Element;
 
@@ -141,14 +142,12 @@ impl RemoteNodes<'_> {
     /// Records a fenced remote node as down, and erases its history and transient attributes.
     pub fn record_fenced(&mut self, name: &str) {
         self.set_membership(name, false);
-        let Some(state) = self.view.node_state(name, Fields::PRESENCE, "update_node_state_after_fencing")
+        let Some(mut state) = self.view.node_state(name, Fields::PRESENCE, "update_node_state_after_fencing")
         else {
             return;
         };
-        let state = state
-            .with_attr("join", "down")
-            .with_attr("expected", "down")
-            .with_attr("node_fenced", self.io.now.wall.secs);
+        Entry { member: None, controller: None, ..Entry::DOWN }.write(&mut state, false);
+        state.set_attr("node_fenced", self.io.now.wall.secs);
         self.cib().create("status", state, Purpose::Fenced { target: name.to_owned() });
         self.cib().erase_node_history(name);
         self.cib().park_if_due(name);

@@ -4,10 +4,10 @@
 use super::Session;
 use crate::core::context::Proxy;
 use crate::core::remote::EFFECT_BASE;
-use crate::core::requests::is_privileged;
 use crate::core::{Effect, Event, RemoteEnd};
 use messages::core::{ClientId, Credentials, EffectId, Level, Output};
 use messages::execd::{Proxied, ProxiedBody, WANTS_RESPONSE};
+use model::is_privileged;
 use std::collections::VecDeque;
 use xml::Element;
 

@@ -6,6 +6,7 @@ use crate::core::context::RemoteWatchdogs;
 use crate::core::daemons::Attribute;
 use messages::core::Service;
 use messages::fencer::{Command, RemoteReport, Reply, Request, SbdState, WATCHDOG_ID, options};
+use model::NodeName;
 use scheduler::WATCHDOG_PROBLEM;
 use xml::Element;
 
@@ -88,7 +89,7 @@ impl RemoteWatchdogs<'_> {
         let result = Reply::from_xml(message)?.result;
         let targets: Vec<&str> = result.output.as_deref().unwrap_or_default().split_whitespace().collect();
         if result.is_ok()
-            && (targets.is_empty() || targets.iter().any(|name| name.eq_ignore_ascii_case(&remote.name)))
+            && (targets.is_empty() || targets.iter().any(|name| NodeName::same(name, &remote.name)))
         {
             let link = self.remotes.link_to(&remote.name)?;
             let data = Element::new("lrmd_op")

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Admits a request, once the CIB manager has checked the user's ACLs.
 
-use super::{Check, is_privileged};
+use super::Check;
 use crate::core::Controld;
 use crate::core::daemons::{CibReply, Purpose};
 use crate::core::executor::quotable;
@@ -10,7 +10,7 @@ use messages::activity;
 use messages::cib::{Command, option};
 use messages::controller::Envelope;
 use messages::core::Level;
-use model::{LegacyRc, OcfCode};
+use model::{LegacyRc, OcfCode, is_privileged};
 use xml::Element;
 
 /// Requests that only read.

@@ -11,11 +11,6 @@ mod checks;
 
 use messages::controller::Envelope;
 
-/// Whether ACLs never apply to a user. Unlike `cib::acl::is_restricted`, this grants nothing to an empty name.
-pub(in crate::core) fn is_privileged(user: &str) -> bool {
-    matches!(user, "root" | "hacluster")
-}
-
 /// A request that waits for the result of a dry run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::core) struct Check {

@@ -3,10 +3,9 @@
 
 use super::Client;
 use crate::core::context::IpcServer;
-use crate::core::requests::is_privileged;
 use messages::controller::{Envelope, ack};
 use messages::core::{ClientId, Credentials, Level, Output};
-use model::ExitCode;
+use model::{ExitCode, is_privileged};
 use xml::Element;
 
 impl IpcServer<'_> {

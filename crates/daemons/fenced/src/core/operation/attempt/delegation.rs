@@ -148,7 +148,13 @@ impl Driver<'_> {
         let text =
             format!("Requesting that {peer} perform '{action}' action targeting {target}{using} | {details}");
         self.around.io.log(Level::Notice, text);
-        let fence = Fence { target, action, device, tolerance_s: 0, delay_s: self.attempt.plan.delay_s() };
+        let fence = Fence {
+            target: target.to_string(),
+            action,
+            device,
+            tolerance_s: 0,
+            delay_s: self.attempt.plan.delay_s(),
+        };
         self.around.io.send(Some(peer), self.command(Request::Fence(fence), timeout_s).to_peer_xml());
     }
 

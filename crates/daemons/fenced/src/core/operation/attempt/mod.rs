@@ -165,7 +165,7 @@ impl Driver<'_> {
             self.attempt.options |= options::ALLOW_SELF_FENCING;
         }
         self.next_level();
-        let request = Request::Query { target: Some(target.clone()), action: Some(action.to_string()) };
+        let request = Request::Query { target: Some(target.to_string()), action: Some(action.to_string()) };
         let query = Command {
             relay_of: order.relay_of.clone(),
             planned_with: order.planned_with,

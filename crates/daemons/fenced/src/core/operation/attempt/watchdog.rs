@@ -7,7 +7,7 @@ use crate::core::nodes::Sighting;
 use crate::core::timers::Deadline;
 use messages::core::Level;
 use messages::fencer::{ActionResult, WATCHDOG_ID};
-use model::ExecStatus;
+use model::{ExecStatus, NodeName};
 use std::ops::ControlFlow::{Break, Continue};
 use std::time::Duration;
 
@@ -130,7 +130,7 @@ impl Driver<'_> {
         }
         let Surroundings { nodes, watchdog, .. } = self.around;
         // A node that has never had a fencer, and only votes, is nobody's witness.
-        let is_silent_witness = |node: &String| {
+        let is_silent_witness = |node: &NodeName| {
             nodes.sighting(node).is_some() && !nodes.is_active(node) && watchdog.is_announced(node)
         };
         if nodes.is_quorate()
@@ -147,7 +147,7 @@ impl Driver<'_> {
             return Continue(());
         }
         self.log(Level::Notice, format!("Self-fencing ({action}) by {target} for {client} assumed complete"));
-        self.attempt.delegate = Some(target.clone());
+        self.attempt.delegate = Some(target.to_string());
         self.step_ended(ActionResult::ok())
     }
 }
