@@ -52,6 +52,14 @@ impl Manager {
         fs::read_to_string(self.folder.path().join("out")).unwrap_or_default()
     }
 
+    /// The log is written beside the event loop, so a line can follow the reply.
+    fn await_log(&self, text: &str) {
+        let logged = demo::cluster::wait_for(text, Duration::from_secs(60), || {
+            Ok(self.log().contains(text).then_some(()))
+        });
+        assert!(logged.is_ok(), "{}", self.log());
+    }
+
     /// Runs a program where the manager is.
     fn run(&self, program: &str, args: &[&str]) -> Output {
         let mut command = Command::new("nsenter");
@@ -131,7 +139,7 @@ fn session(manager: &Manager, program: &str) {
         78,
     );
     assert!(text.contains("Update does not conform to the configured schema"), "{text}");
-    assert!(manager.log().contains(r#"<rsc_location id="l">: rsc="ghost" refers to nothing"#));
+    manager.await_log(r#"<rsc_location id="l">: rsc="ghost" refers to nothing"#);
     // What is not XML never gets as far as the manager.
     assert_ne!(manager.run(program, &["-C", "-o", "resources", "-X", "<primitive"]).status.code(), Some(0));
     // A patch for another version.
@@ -241,7 +249,7 @@ fn an_edited_file_is_put_aside_and_said_so() {
         cib.descendants().any(|element| element.id() == Some("d")) && cib.attr("epoch") == Some("1"),
         "{cib}"
     );
-    assert!(manager.log().contains("edited by hand or damaged"), "{}", manager.log());
+    manager.await_log("edited by hand or damaged");
     let aside = manager.folder.path().join("cib/cib.auto.000/cib.xml");
     assert!(fs::read_to_string(aside).unwrap().contains("six"));
 }

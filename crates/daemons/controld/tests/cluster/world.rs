@@ -697,7 +697,7 @@ impl World {
     fn attrd(&mut self, message: &Element) -> Option<Element> {
         match Message::from_xml(message).unwrap().body {
             Body::Update(updates) => {
-                for update in updates {
+                for update in updates.into_iter().filter(|update| !update.is_private) {
                     self.attribute(update);
                 }
             }
