@@ -37,8 +37,13 @@ pub fn families(snapshot: &Snapshot) -> Vec<Family> {
         "ha_cluster_pacemaker_resources",
         "The status of each resource: one line for each status",
     );
-    for id in live::resources(cluster).flat_map(|id| live::primitives(cluster, id)) {
-        add_primitive(&mut resources, cluster, id);
+    for top in live::resources(cluster) {
+        // The exporter names no clone for a bundle's primitive.
+        let clone =
+            Some(cluster.resource(top)).filter(|it| it.variant == Variant::Clone).map_or("", |it| &it.id);
+        live::primitives(cluster, top)
+            .into_iter()
+            .for_each(|id| add_primitive(&mut resources, cluster, id, clone));
     }
     let mut all = vec![
         up,
@@ -104,10 +109,8 @@ fn node_attributes(cluster: &Cluster) -> Family {
     family
 }
 
-fn add_primitive(family: &mut Family, cluster: &Cluster, id: ResourceId) {
+fn add_primitive(family: &mut Family, cluster: &Cluster, id: ResourceId, clone: &str) {
     let (resource, state) = (cluster.resource(id), &cluster.resource(id).state);
-    let top = Some(cluster.resource(cluster.top_of(id)));
-    let clone = top.filter(|it| it.variant == Variant::Clone).map_or("", |it| &it.id);
     let group = resource.parent.map(|id| cluster.resource(id)).filter(|it| it.variant == Variant::Group);
     let (agent, role) = (live::configured_agent(resource), live::activity(cluster, id).to_lowercase());
     let states = [

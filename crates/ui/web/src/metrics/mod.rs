@@ -128,11 +128,12 @@ mod tests {
         assert_eq!(write(&[family]), "# HELP a b\n# TYPE a gauge\na{x=\"\\\"\\\\\\n} 1\"} +Inf\n");
     }
 
-    /// The manual's CIB with node attributes and a cloned group.
+    /// The manual's CIB with node attributes, a cloned group and a bundle.
     fn example() -> xml::Element {
         let attributes = "<node id='1' uname='node1'><instance_attributes id='a'><nvpair id='b' name='site' value='7'/>\
                           <nvpair id='c' name='ipmi-passwd' value='sesame'/></instance_attributes></node>";
-        let clone = "<resources><clone id='all'><group id='base'><primitive id='dlm' class='lsb' type='dlm'/></group></clone>";
+        let clone = "<resources><clone id='all'><group id='base'><primitive id='dlm' class='lsb' type='dlm'/></group></clone>\
+                     <bundle id='box'><podman image='i'/><network control-port='9'/><primitive id='app' class='lsb' type='app'/></bundle>";
         let text = include_str!("../../../../../docs/example.xml");
         xml::parse(
             &text.replace("<node id=\"1\" uname=\"node1\"/>", attributes).replace("<resources>", clone),
@@ -154,6 +155,7 @@ mod tests {
             expected.iter().all(|line| text.lines().any(|known| known == *line)) && !text.contains("sesame"),
             "{text}"
         );
+        assert!(text.contains("{agent=\"lsb:app\",clone=\"\",group=\"\","), "{text}");
         // Three stopped instances remain one series for each status.
         assert_eq!(text.matches("{agent=\"lsb:dlm\",clone=\"all\",group=\"base\",").count(), 5, "{text}");
         assert!(super::text(&Snapshot::default(), None, 0).contains("success{collector=\"pacemaker\"} 0"));
