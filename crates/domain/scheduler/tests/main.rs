@@ -7,6 +7,7 @@ mod conflicts;
 mod corpus;
 mod damage;
 mod many;
+mod notifications;
 mod options;
 mod peers;
 mod random;

@@ -106,8 +106,10 @@ impl Target {
                 envfiles: owned("envfiles"),
                 resource: resource.to_owned(),
             })),
-            ("heartbeat", "pgsql") => {
-                path(format!("{}/postmaster.pid", value("pgdata").unwrap_or("/var/lib/pgsql/data")))
+            ("heartbeat", "pgsql" | "pgsqlms") => {
+                // With `datadir`, PAF's `pgdata` has only the configuration (ocf_heartbeat_pgsqlms(7)).
+                let folder = value("datadir").or(value("pgdata")).unwrap_or("/var/lib/pgsql/data");
+                path(format!("{folder}/postmaster.pid"))
             }
             ("heartbeat", "redis") => {
                 let folder = value("rundir").unwrap_or("/var/run/redis");
@@ -146,6 +148,8 @@ mod tests {
     fn parameters_and_defaults_select_the_target() {
         let path = |path: &str| Some(Target::PidFile(PidFile::Path(path.into())));
         let address = |address: &str| Some(Target::Address(address.parse().unwrap()));
+        let folders = [("pgdata", "/etc/pg"), ("datadir", "/srv/pg")];
+        assert_eq!(target("ocf:heartbeat:pgsqlms", &folders), path("/srv/pg/postmaster.pid"));
         assert_eq!(target("service:nginx", &[]), Some(Target::Unit("nginx".into())));
         assert_eq!(target("ocf:heartbeat:anything", &[("pidfile", "")]), path("/var/run/anything_r:1.pid"));
         assert_eq!(target("ocf:heartbeat:galera", &[("pid", "/p")]), path("/p"));

@@ -17,6 +17,8 @@ pub struct Resource {
     pub promoted_max: usize,
     pub is_cloned: bool,
     pub notifies: bool,
+    /// The value of `notifications`; `None` for all.
+    pub notifications: Option<String>,
     pub interleaves: bool,
     pub utilization: Amounts,
     /// Prefixes of the IDs of containers, for a trace that attributes a container's resources to its host.
@@ -29,6 +31,7 @@ impl Resource {
         promoted_max: 1,
         is_cloned: false,
         notifies: false,
+        notifications: None,
         interleaves: false,
         utilization: Amounts::new(),
         containers: Vec::new(),
@@ -142,6 +145,7 @@ impl Configuration {
                 resource.promoted_max = number(meta("promoted-max")).unwrap_or(1);
                 resource.is_cloned = true;
                 resource.notifies = meta("notify") == Some("true");
+                resource.notifications = meta("notifications").map(str::to_owned);
                 resource.interleaves = meta("interleave") == Some("true");
             }
             "bundle" => {

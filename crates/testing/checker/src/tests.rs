@@ -11,12 +11,14 @@ fn broken(constraints: &str, steps: &str) -> Vec<Rule> {
     let text = format!(
         "<configuration><crm_config>{}</crm_config><nodes><node uname='small'>{}</node></nodes><resources>
          <primitive id='a'>{}</primitive><primitive id='b'>{}</primitive><clone id='dbs'>{}<primitive id='db'/></clone>
+         <clone id='pgs'>{}<primitive id='pg'/></clone>
          </resources><constraints>{constraints}</constraints></configuration>",
         pairs("cluster_property_set", "options", &[("placement-strategy", "balanced")]),
         cpu("small"),
         cpu("a"),
         cpu("b"),
         pairs("meta_attributes", "dbs", &[("notify", "true")]),
+pairs("meta_attributes", "pgs", &[("notify", "true"), ("notifications", "pre-stop")]),
     );
     let mut checker =
         Checker::new(Configuration::read(&xml::parse(&text).unwrap()).unwrap(), Duration::from_secs(3));
@@ -80,6 +82,16 @@ fn colocations_hold_with_roles() {
     assert_needs(Rule::Colocation, &with("INFINITY"), together);
     let apart = "n1 does db start, n1 does db promote, [n1 does db demote, ]n1 does a start";
     assert_needs(Rule::Colocation, &with("-INFINITY"), apart);
+}
+
+#[test]
+fn only_the_selected_notifications_are_due() {
+    let stop = "n1 change, [n2 notified pg pre stop n1, ]n1 does pg stop";
+    assert_needs(
+        Rule::Notifications,
+        "",
+        &format!("n1 does pg start, n2 does pg start, wait 9, {stop}, status pg Started n2"),
+    );
 }
 
 #[test]

@@ -25,6 +25,7 @@ const UNLISTED_META_ATTRIBUTES: &[OptionInfo] = &[
     meta::GROUP_COLLOCATED.info,
     meta::MONITOR_EVENTS.info,
     meta::MONITOR_PID_FILE.info,
+    meta::NOTIFICATIONS.info,
 ];
 
 const ON_FAIL: &[&str] =

@@ -262,6 +262,13 @@ pub const NOTIFY: Key<bool> =
     Key::new(Reader::Scheduler, "notify", Kind::Boolean, "Whether clone instances receive notifications")
         .default("false");
 
+pub const NOTIFICATIONS: Key<Text> = Key::new(
+    Reader::Scheduler,
+    "notifications",
+    Kind::String,
+    "With notify, the only notifications that the agent needs, such as pre-promote,post-stop",
+);
+
 pub const INTERLEAVE: Key<bool> = Key::new(
     Reader::Scheduler,
     "interleave",

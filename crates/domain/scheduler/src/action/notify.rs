@@ -5,6 +5,7 @@
 use super::relation;
 use crate::handler::handler;
 use crate::{ActionId, MetaKey, NodeId, ResourceId, Task};
+use model::options::meta::NOTIFICATIONS;
 use model::{Role, Score};
 
 /// The event that a notification reports.
@@ -73,6 +74,13 @@ fn join<'a>(items: impl Iterator<Item = &'a str>) -> String {
     let items: Vec<&str> = items.collect();
     // Agents receive an empty list as a single space.
     if items.is_empty() { " ".to_owned() } else { items.join(" ") }
+}
+
+/// Parses the meta-attribute `notifications` into types and operations; `None` if a name is unknown.
+pub(crate) fn selection(value: &str) -> Option<Vec<(&str, &str)>> {
+    let is_known =
+        |name: &(&str, &str)| matches!(name, ("pre" | "post", "start" | "stop" | "promote" | "demote"));
+    value.split(',').map(|name| name.trim().split_once('-').filter(is_known)).collect()
 }
 
 handler! {
@@ -438,12 +446,13 @@ impl Notifier<'_> {
         let of_all = &self.actions[notify];
         let (optional, meta, task) = (of_all.optional, of_all.meta.clone(), of_all.task.clone());
         let part = |key: MetaKey| meta.get(key.name()).map(|value| &**value).unwrap_or_default();
-        let key = format!(
-            "{}_{}_notify_{}_0",
-            self.cluster.resource(id).id,
-            part(MetaKey::NotifyType),
-            part(MetaKey::NotifyOperation)
-        );
+        let (when, operation) = (part(MetaKey::NotifyType), part(MetaKey::NotifyOperation));
+        let resource = self.cluster.resource(id);
+        let selected = NOTIFICATIONS.configured(&resource.meta).and_then(selection);
+        if selected.is_some_and(|selected| !selected.contains(&(when, operation))) {
+            return None;
+        }
+        let key = format!("{}_{when}_notify_{operation}_0", resource.id);
         let notification = self.factory().keyed_action(id, &key, &task, 0, Some(node), optional);
         // The notification's own attributes, such as its timeout, take precedence.
         let action = &mut self.actions[notification];

@@ -48,7 +48,12 @@ impl Notifications {
         let describe = |Notification { recipient, is_post, about }| {
             format!("{recipient} is not notified {} {about}", if is_post { "after" } else { "before" })
         };
-        missed.into_iter().map(describe).collect()
+        let is_wanted = |it: &Notification| {
+            let name = format!("{}-{}", if it.is_post { "post" } else { "pre" }, it.about.action);
+            let only = evidence.configuration.resource(&it.about.resource).notifications.as_ref();
+            only.is_none_or(|only| only.split(',').any(|wanted| wanted.trim() == name))
+        };
+        missed.into_iter().filter(is_wanted).map(describe).collect()
     }
 }
 

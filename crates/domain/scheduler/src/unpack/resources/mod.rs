@@ -5,6 +5,7 @@ pub(crate) mod bundles;
 mod clones;
 pub(crate) mod connections;
 
+use crate::action::notify::selection;
 use crate::cluster::MultiplyActive;
 use crate::handler::handler;
 use crate::parse::{RuleEffects, interval_ms, is_true, parse_score, resolve, rule_input, unpack_blocks};
@@ -59,6 +60,15 @@ fn validate_meta(meta: &Parameters, name: &str) -> Vec<ConfigIssue> {
                 format!("{value} is not a valid value for multiple-active, using default of \"stop_start\"");
             warn("pe__unpack_resource", issue);
         }
+    }
+    if let Some(value) = value_of(meta::NOTIFICATIONS.name()).filter(|value| selection(value).is_none()) {
+        let expected = "names such as pre-promote or post-stop, separated by commas";
+        warn(
+            "pe__unpack_resource",
+            format!(
+                "Sending all notifications to {name} because '{value}' is not valid: expected {expected}"
+            ),
+        );
     }
     match value_of(meta::RESOURCE_STICKINESS.name()) {
         Some(value) if is_default(value) => {
