@@ -5,6 +5,7 @@
 mod chart;
 mod cost;
 mod crowd;
+mod database;
 mod failover;
 mod mixed;
 mod options;
@@ -74,6 +75,13 @@ fn measure(options: &Options, paths: &LabPaths, part: Part, recorder: &mut Recor
     let rounds = options.rounds.into();
     match part {
         Part::Outage => outages(options, paths, &image()?, recorder),
+        Part::Database => {
+            let (image, totem) =
+                (lab::services::make_image(paths, package)?, totem(options, paths, recorder.samples)?);
+            [None, Some(&totem)]
+                .into_iter()
+                .try_for_each(|tuning| database::measure(paths, &image, tuning, rounds, recorder))
+        }
         Part::Crowd => crowd::measure(paths, &image()?, options.resources, rounds, recorder),
         Part::Watched => watched::measure(paths, &image()?, options.resources, rounds, recorder),
         Part::Site => site::measure(options, paths, &lab::tour::image(paths, package)?, recorder),

@@ -26,7 +26,7 @@ mod recipes;
 mod release;
 pub mod request;
 mod root;
-mod services;
+pub mod services;
 mod setup;
 mod soak;
 mod subprocess;

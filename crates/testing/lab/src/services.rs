@@ -7,6 +7,7 @@ mod cluster;
 mod command;
 mod course;
 mod database;
+pub mod postgres;
 mod verdict;
 
 use crate::paths::LabPaths;
@@ -82,7 +83,8 @@ pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
     Ok(())
 }
 
-fn make_image(paths: &LabPaths, stack: Option<&str>) -> Result<String> {
+/// Builds a stack's image unless it is up to date, and returns its name.
+pub fn make_image(paths: &LabPaths, stack: Option<&str>) -> Result<String> {
     let (name, package) = tour::image_and_package(paths, "databases", stack)?;
     let script = [include_str!("tour/agents.sh"), include_str!("services/image.sh")].concat();
     let items = [&[package.as_str()], &PACKAGES[..]].concat();

@@ -14,6 +14,8 @@ use std::path::PathBuf;
 pub enum Part {
     /// An address and nginx: the outage after each kind of fault, and memory
     Outage,
+    /// PostgreSQL: the outage after a kill, a switchover and a power cut, with defaults and tuned
+    Database,
     /// Many resources of one agent: started at once, then one of them stopped and started
     Crowd,
     /// Many resources with a process each: idle CPU time with and without events (only Systole)
@@ -38,7 +40,7 @@ pub struct Options {
     /// The package to measure, instead of the newest in target/deb
     #[arg(long, value_name = "FILE.deb")]
     pub package: Option<String>,
-    /// The number of samples of each figure in `outage`, `watched`, and the changes in `crowd`
+    /// The number of samples of each figure in `outage`, `database`, `watched`, and the changes in `crowd`
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u16).range(1..))]
     pub rounds: u16,
     /// The resource class of nginx in `outage`
@@ -120,7 +122,7 @@ mod tests {
 
     #[test]
     fn options_select_parts_stacks_and_rows() {
-        assert_eq!((options("").runs().len(), options("").rows().len()), (10, 6));
+        assert_eq!((options("").runs().len(), options("").rows().len()), (12, 6));
         assert_eq!(
             options("--only site").runs(),
             [(Part::Site, Stack::Systole), (Part::Site, Stack::Debian)]

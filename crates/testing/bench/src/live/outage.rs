@@ -2,8 +2,8 @@
 //! The outages of the web cluster: how long its client is not served after each kind of fault.
 
 mod faults;
-mod phase;
-mod split;
+pub(super) mod phase;
+pub(super) mod split;
 
 use super::cost;
 use super::options::Options;

@@ -18,7 +18,16 @@ pub(super) const WRITE_INTERVAL: Duration = Duration::from_millis(200);
 /// The time after which the client gives up on a write, and connects again.
 pub(super) const WRITE_TIMEOUT: Duration = Duration::from_secs(3);
 
-const RECONNECT_DELAY: Duration = Duration::from_millis(500);
+#[derive(Clone, Copy)]
+pub(super) struct Pace {
+    pub interval: Duration,
+    pub timeout: Duration,
+    pub reconnect_delay: Duration,
+}
+
+/// Slow enough for several labs on a loaded host.
+pub(super) const PATIENT: Pace =
+    Pace { interval: WRITE_INTERVAL, timeout: WRITE_TIMEOUT, reconnect_delay: Duration::from_millis(500) };
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Acknowledged {
@@ -32,12 +41,12 @@ pub(super) struct Client(Arc<Mutex<Vec<Acknowledged>>>);
 
 impl Client {
     /// `inside` runs its arguments on the client's machine.
-    pub fn start(mut inside: Command, database: Database) -> Client {
+    pub fn start(mut inside: Command, database: Database, pace: Pace) -> Client {
         inside.args(database.console(ADDRESS).split(' ')).process_group(0);
         inside.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
         let client = Client(Arc::default());
         let log = Arc::downgrade(&client.0);
-        std::thread::spawn(move || write(inside, database, &log));
+        std::thread::spawn(move || write(inside, database, pace, &log));
         client
     }
 
@@ -50,17 +59,17 @@ impl Client {
     }
 }
 
-fn write(mut console: Command, database: Database, log: &Weak<Mutex<Vec<Acknowledged>>>) {
+fn write(mut console: Command, database: Database, pace: Pace, log: &Weak<Mutex<Vec<Acknowledged>>>) {
     let mut session = None;
     for row in 1.. {
         let Some(log) = log.upgrade() else { return };
         session = session.or_else(|| Session::open(&mut console).ok());
-        if session.as_mut().is_some_and(|session| session.commit(&database.insert(row))) {
+        if session.as_mut().is_some_and(|session| session.commit(&database.insert(row), pace.timeout)) {
             log.lock().unwrap_or_else(PoisonError::into_inner).push(Acknowledged { row, at: trace::now() });
-            std::thread::sleep(WRITE_INTERVAL);
+            std::thread::sleep(pace.interval);
         } else {
             session = None;
-            std::thread::sleep(RECONNECT_DELAY);
+            std::thread::sleep(pace.reconnect_delay);
         }
     }
 }
@@ -80,9 +89,9 @@ impl Session {
         Ok(Session { console, replies })
     }
 
-    fn commit(&mut self, statements: &str) -> bool {
+    fn commit(&mut self, statements: &str, timeout: Duration) -> bool {
         self.console.stdin.as_mut().is_some_and(|input| writeln!(input, "{statements}").is_ok())
-            && self.replies.recv_timeout(WRITE_TIMEOUT).is_ok_and(|reply| reply == "1")
+            && self.replies.recv_timeout(timeout).is_ok_and(|reply| reply == "1")
     }
 }
 

@@ -2,7 +2,7 @@
 //! Three members with a database, and a fourth machine with the client.
 
 use super::cell::{Condition, Fault};
-use super::client::{Client, WRITE_TIMEOUT};
+use super::client::{Client, PATIENT, Pace, WRITE_TIMEOUT};
 use super::database::{ADDRESS, Database, MONITOR_INTERVAL_S};
 use crate::paths::{INSIDE, LabPaths};
 use crate::request::Request;
@@ -59,29 +59,49 @@ pub(super) struct Cluster {
 
 impl Cluster {
     pub fn up(paths: &LabPaths, image: &str, database: Database) -> Result<Cluster> {
+        // Corosync's idle rotations after each of the agents' updates would take a tenth of the host.
+        Cluster::up_with(paths, image, database, &"seqno_unchanged_const=3".parse()?, PATIENT)
+    }
+
+    pub fn up_with(
+        paths: &LabPaths,
+        image: &str,
+        database: Database,
+        totem: &Totem,
+        pace: Pace,
+    ) -> Result<Cluster> {
         let images = vec![image.to_owned(); 4];
         let mut setup =
             Setup { images, members: Some(3), token: 3000, corosync: None, disk: None, watchdog: 5 };
-        // Corosync's idle rotations after each of the agents' updates would take a tenth of the host.
-        let (file, totem) = (tempfile::NamedTempFile::new()?, "seqno_unchanged_const=3".parse::<Totem>());
-        std::fs::write(&file, totem.map_err(anyhow::Error::msg)?.apply(&setup.corosync_conf()))?;
+        let file = tempfile::NamedTempFile::new()?;
+        std::fs::write(&file, totem.apply(&setup.corosync_conf()))?;
         setup.corosync = Some(file.path().to_owned());
         let testbed = Testbed::boot(paths, &setup, &UNTRACED)?;
         testbed.run_all(&[1, 2, 3], |number| database.preparation(number))?;
         testbed.until_online()?;
-        let client = Client::start(testbed.inside(CLIENT)?, database);
+        let client = Client::start(testbed.inside(CLIENT)?, database, pace);
         Ok(Cluster { client, testbed, trace: Trace::open(&paths.trace())?, roles: None, database })
     }
 
     /// Starts the database, and waits until it replicates to all members.
     pub fn configure(&mut self) -> Result<()> {
-        std::fs::write(self.testbed.shared.join("db.crm"), self.database.configuration())?;
+        self.load(&self.database.configuration())?;
+        self.rest()
+    }
+
+    /// The same with this configuration, without the wait for the monitors.
+    pub fn load(&mut self, configuration: &str) -> Result<()> {
+        std::fs::write(self.testbed.shared.join("db.crm"), configuration)?;
         self.testbed.run("node1", &format!("crm --force configure load update {INSIDE}/db.crm"))?;
+        self.until_replicating()
+    }
+
+    pub fn until_replicating(&mut self) -> Result<()> {
         let end = Instant::now() + STEP_TIMEOUT;
         while !self.is_serving() || !self.is_replicating() {
             ensure!(Instant::now() < end, "the database does not start and replicate");
         }
-        self.rest()
+        Ok(())
     }
 
     /// Reads the roles off a healthy cluster.

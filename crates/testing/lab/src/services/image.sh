@@ -18,7 +18,7 @@ listen_addresses = '*'
 fsync = off
 shared_buffers = 8MB
 wal_keep_size = 64MB
-wal_retrieve_retry_interval = 1s
+wal_retrieve_retry_interval = 200ms
 END
 # A standby that has the address must not replicate from itself.
 cat >> /srv/pg/pg_hba.conf << 'END'

@@ -6,10 +6,12 @@ use anyhow::{Context, Result};
 use lab::journal::{Message, Record};
 use lab::tour::event::{Entry, Event};
 use std::fmt;
+use std::ops::Range;
 use std::time::Duration;
 
-/// The resources that the client needs.
-const SITE: [&str; 2] = ["address", "web"];
+/// The resources that the clients need.
+const SERVICES: [&str; 4] = ["address", "web", "db", "vip"];
+const ACTIONS: [&str; 5] = ["stop", "start", "demote", "promote", "notify"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cause {
@@ -46,7 +48,7 @@ pub struct Split {
     fencing: f64,
     /// The rest: election, join, scheduler, CIB updates, messages, and waiting for unrelated actions.
     planning: f64,
-    /// Stops and starts of the site, each from the controller's request until it has the result. The last one counts
+    /// The service's actions, each from the controller's request until it has the result. The last one counts
     /// until the client is served, which may be before its result, or after its gratuitous ARP.
     agents: f64,
 }
@@ -76,6 +78,16 @@ impl fmt::Display for Split {
 /// Analyses the trace and the journals from just before a fault until after the recovery.
 pub fn split(cause: Cause, entries: &[Entry], records: &[Record]) -> Result<Split> {
     let Outage { start, end } = Outage::find(entries).context("the trace has no complete outage")?;
+    split_between(cause, start..end, entries, records)
+}
+
+/// The same for an outage that another client has seen.
+pub fn split_between(
+    cause: Cause,
+    Range { start, end }: Range<Duration>,
+    entries: &[Entry],
+    records: &[Record],
+) -> Result<Split> {
     let first = |what: &str, is: fn(&Message) -> bool| {
         let record = records.iter().find(|record| is(&record.message));
         record.map(|record| record.at).with_context(|| format!("the journals have no {what}"))
@@ -108,13 +120,16 @@ pub fn split(cause: Cause, entries: &[Entry], records: &[Record]) -> Result<Spli
     Ok(Split { detection, fencing, planning, agents })
 }
 
-/// Returns the times of request and result for the site's stops and starts that were requested before `end`.
+/// Returns the times of request and result for the service's actions that were requested before `end`.
 fn operations(records: &[Record], end: Duration) -> Vec<(Duration, Duration)> {
     let operation = |(index, request): (usize, &Record)| {
         let Message::Requested { resource, action } = &request.message else { return None };
-        let is_result = |record: &&Record| matches!(&record.message, Message::Finished { resource: r, action: a, .. } if (r, a) == (resource, action));
+        let is_result = |record: &&Record| {
+            record.node == request.node
+                && matches!(&record.message, Message::Finished { resource: r, action: a, .. } if (r, a) == (resource, action))
+        };
         let finished = records[index..].iter().find(is_result).map_or(end, |record| record.at);
-        let is_relevant = SITE.contains(&resource.as_str()) && ["stop", "start"].contains(&action.as_str());
+        let is_relevant = SERVICES.contains(&resource.as_str()) && ACTIONS.contains(&action.as_str());
         (is_relevant && request.at < end).then_some((request.at, finished))
     };
     records.iter().enumerate().filter_map(operation).collect()
