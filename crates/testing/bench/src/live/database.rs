@@ -12,9 +12,10 @@ use lab::tour::event;
 use lab::trace;
 use std::time::Duration;
 
+/// The switchover comes first: after a failure, it would restart the old primary too.
 const ROWS: [(Event, Cause, &str); 3] = [
-    (Event::Kill, Cause::Resource, "the primary is killed"),
     (Event::Switchover, Cause::Administrator, "switchover"),
+    (Event::Kill, Cause::Resource, "the primary is killed"),
     (Event::PowerCut, Cause::Node, "the primary loses power"),
 ];
 

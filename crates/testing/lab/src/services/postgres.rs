@@ -23,6 +23,9 @@ const PACE: Pace = Pace {
 /// The primary's monitor interval in the examples of ocf_heartbeat_pgsqlms(7).
 const DEFAULT_INTERVAL_S: u64 = 15;
 
+/// Both stacks apply a new `load-threshold` at their next measurement. Until then the host's load makes them act one by one.
+const LOAD_INTERVAL: Duration = Duration::from_secs(32);
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Event {
     Kill,
@@ -59,9 +62,11 @@ impl Postgres {
                 "sed -i /^wal_retrieve_retry_interval/d /srv/pg/postgresql.conf".to_owned()
             })?;
         }
+        let unthrottled_at = trace::now() + LOAD_INTERVAL;
         cluster.load(&configuration)?;
         let mut postgres = Postgres { cluster, monitor_interval: Duration::from_secs(interval_s) };
         postgres.until_ready()?;
+        std::thread::sleep(unthrottled_at.saturating_sub(trace::now()));
         Ok(postgres)
     }
 
@@ -77,7 +82,7 @@ impl Postgres {
         web_cluster::until_idle(&mut self.cluster.testbed, STEP_TIMEOUT)
     }
 
-    /// Causes an event, and returns the longest time without an acknowledged write. Fails if a row is lost. `before` gets the
+    /// Causes an event, and returns the time without acknowledged writes. Fails if a row is lost. `before` gets the
     /// primary's name, and may wait. After a power cut, the node stays off.
     pub fn measure(
         &mut self,
@@ -87,7 +92,7 @@ impl Postgres {
         let cluster = &mut self.cluster;
         let roles = cluster.read_roles(Condition::Healthy)?;
         before(&cluster.testbed, &roles.primary)?;
-        let (begin, mark) = (trace::now() - PACE.timeout, cluster.testbed.history()?.len());
+        let (begin, mark) = (trace::now(), cluster.testbed.history()?.len());
         let tool = "crm_resource --resource db-clone";
         match event {
             Event::Kill => cluster.inject(Fault::Kill, &roles)?,
@@ -103,14 +108,18 @@ impl Postgres {
             ensure!(trace::now() < begin + STEP_TIMEOUT, "the database is not back after the {event:?}");
             std::thread::sleep(PACE.reconnect_delay);
         }
+        let served_at = trace::now();
         web_cluster::until_idle(&mut cluster.testbed, STEP_TIMEOUT)?;
         ensure!(
             cluster.is_serving() && cluster.lost_rows()? == 0,
             "the {event:?} has lost the service or acknowledged rows"
         );
         let times: Vec<Duration> = cluster.client.acknowledged().iter().map(|it| it.at).collect();
-        let gaps = times.windows(2).map(|pair| pair[0]..pair[1]).filter(|gap| gap.end > begin);
-        let outage = gaps.max_by_key(|gap| gap.end - gap.start).context("the client has written nothing")?;
+        // PAF starts a crashed primary for a moment before it demotes it, which does not end the outage.
+        let mut gaps =
+            times.windows(2).filter(|it| it[1] - it[0] > PACE.timeout && it[1] > begin && it[0] < served_at);
+        let first = gaps.next().context("the client has seen no outage")?;
+        let outage = first[0]..gaps.next_back().unwrap_or(first)[1];
         if event != Event::PowerCut {
             cluster.testbed.run(&roles.spare, &format!("{tool} --clear"))?;
             self.until_ready()?;
