@@ -15,7 +15,6 @@ pub(in crate::core) struct FailureSeries {
     pub failed_at: Instant,
 }
 
-/// The keys are lowercase node names.
 #[derive(Clone, Debug, Default)]
 pub(in crate::core) struct FencingFailures {
     series: BTreeMap<NodeName, FailureSeries>,

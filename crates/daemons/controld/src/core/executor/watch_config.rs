@@ -23,7 +23,7 @@ const DATE_RECHECK_INTERVAL: Duration = Duration::from_secs(60);
 #[derive(Clone, Debug, Default)]
 pub(super) struct WatchConfig {
     maintenance_mode: bool,
-    /// Lowercase names of the nodes with the permanent attribute `maintenance`.
+    /// The nodes with the permanent attribute `maintenance`.
     maintenance_names: BTreeSet<NodeName>,
     /// IDs of the nodes with the transient attribute `maintenance`.
     maintenance_ids: BTreeSet<String>,

@@ -114,6 +114,8 @@ pub enum Event {
     },
     /// The fencer has reported a successful fencing.
     Fenced(KnownOff),
+    /// That fencing was a reboot.
+    Rebooted,
     /// A successful fencing is being written to the status section.
     FencingRecorded(KnownOff),
     /// The node's controller has left while there was no DC.
@@ -169,6 +171,8 @@ pub struct Peer {
     history_incomplete: bool,
     /// The node was absent while other partitions may have counted the local node as down (rule L6).
     out_of_sight: bool,
+    /// Its last fencing has switched it on again (rule L6).
+    was_rebooted: bool,
 }
 
 impl Peer {
@@ -184,6 +188,7 @@ impl Peer {
             controller_seen: None,
             history_incomplete: false,
             out_of_sight: false,
+            was_rebooted: false,
         }
     }
 
@@ -214,9 +219,10 @@ impl Peer {
             Event::HistoryReported { is_incomplete } => self.history_incomplete = is_incomplete,
             Event::Fenced(off) => {
                 (self.join, self.departure) = (JoinPhase::None, Departure::Fenced(off));
-                self.out_of_sight = false;
+                (self.out_of_sight, self.was_rebooted) = (false, false);
                 self.expect_down();
             }
+            Event::Rebooted => self.was_rebooted = true,
             Event::FencingRecorded(off) => {
                 self.departure = Departure::Fenced(self.known_off().unwrap_or(off));
                 self.out_of_sight = false;
@@ -297,9 +303,10 @@ impl Peer {
         self.out_of_sight = !self.has_controller();
     }
 
-    /// Keeps of a fencing only that the node went down. It may boot into another partition.
-    pub(super) fn forget_fencing(&mut self) {
-        if self.known_off().is_some() {
+    /// Keeps of a fencing only that the node went down. It may boot into another partition. Without quorum, an administrator's
+    /// word that it is off stays valid: `pcs quorum unblock` confirms the absent nodes before it restores quorum.
+    pub(super) fn forget_fencing(&mut self, had_quorum: bool) {
+        if self.known_off().is_some() && (had_quorum || self.was_rebooted) {
             self.departure = Departure::Requested;
         }
     }

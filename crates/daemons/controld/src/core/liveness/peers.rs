@@ -198,9 +198,7 @@ impl Peers {
         if !(was_witness || (was_quorate && self.is_quorate())) {
             for peer in self.iter_mut().filter(|peer| !peer.is_member() || !members.contains(peer.id())) {
                 peer.lose_sight();
-                if was_quorate {
-                    peer.forget_fencing();
-                }
+                peer.forget_fencing(was_quorate);
             }
         }
         if self.standing == Standing::Assumed {
@@ -348,6 +346,16 @@ mod tests {
         assert_eq!(meet(peers, &[1, 3], &[1, 3]), "2 4 5", "others may count this node as down");
         peers.become_witness();
         assert_eq!(meet(peers, &[1], &[1]), "", "others fence this node first");
+    }
+
+    #[test]
+    fn a_node_that_a_minority_has_rebooted_may_have_joined_the_others() {
+        let peers = &mut Peers::default();
+        meet(peers, &[1, 2], &[1, 2]);
+        let off = crate::core::liveness::KnownOff { at: Instant::default(), term: 0 };
+        peers.apply_where(|peer| !peer.is_member(), Event::Fenced(off));
+        peers.apply_where(|peer| peer.name() == "n5", Event::Rebooted);
+        assert_eq!(meet(peers, &[1, 2, 3], &[1, 2, 3]), "5");
     }
 
     #[test]

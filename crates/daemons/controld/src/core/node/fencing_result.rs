@@ -166,6 +166,9 @@ impl Context {
         }
         let off = self.view.known_off(&self.io);
         self.view.observe(&mut self.io, target, Event::Fenced(off));
+        if notice.action == "reboot" {
+            self.view.peers.apply(target, Event::Rebooted);
+        }
     }
 
     /// The peers treat this node as off, so it must not go on, unless the notification is about an earlier boot.

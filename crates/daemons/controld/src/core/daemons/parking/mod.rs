@@ -8,7 +8,7 @@ use model::status::PARK;
 use std::collections::BTreeSet;
 use xml::Element;
 
-/// The lowercase names of the nodes that their next fencing parks, as far as this controller has seen. The target may be the DC,
+/// The nodes that their next fencing parks, as far as this controller has seen. The target may be the DC,
 /// so every controller keeps them.
 #[derive(Debug, Default)]
 pub(in crate::core) struct ParkDue(BTreeSet<NodeName>);
