@@ -18,6 +18,7 @@
 //! ```
 
 mod characters;
+mod delta;
 mod digest;
 mod id;
 mod markup;
@@ -29,6 +30,7 @@ mod tree;
 mod write;
 mod xpath;
 
+pub use delta::Delta;
 pub use digest::{digest_v1, digest_v1_sorted, digest_v2};
 pub use id::sanitized_id;
 pub use markup::{Markup, TextMarkup, TreeMarkup};

@@ -5,6 +5,7 @@ use crate::dialect;
 use crate::frame::{self, Assembler, MESSAGE_BYTES_MAX, Received, WANTS_RESPONSE};
 use crate::link::{Incoming, Link};
 use crate::options::REQUESTED_MESSAGE_SIZE;
+use crate::snapshots::{Packer, TAKES_DELTAS, Unpacker};
 use crate::wire::SetupRequest;
 use crate::{ClientOptions, ConnectError, Dialect, RequestError};
 use messages::core::Credentials;
@@ -34,8 +35,10 @@ pub struct Client {
     request_timeout: Duration,
     link: Link,
     next_number: i32,
-    responses_in: Assembler,
-    events_in: Assembler,
+    takes_deltas: bool,
+    packer: Packer,
+    responses_in: (Assembler, Unpacker),
+    events_in: (Assembler, Unpacker),
     /// Events received while waiting for a response.
     waiting: VecDeque<ClientEvent>,
 }
@@ -67,10 +70,12 @@ impl Client {
             name,
             dialect,
             request_timeout: options.request_timeout,
+            takes_deltas: options.takes_deltas && link.framing_marker() == dialect::UNDERSTANDS_BOTH,
+            packer: Packer::default(),
             link,
             next_number: 1,
-            responses_in: Assembler::new(MESSAGE_BYTES_MAX),
-            events_in: Assembler::new(MESSAGE_BYTES_MAX),
+            responses_in: (Assembler::new(MESSAGE_BYTES_MAX), Unpacker::default()),
+            events_in: (Assembler::new(MESSAGE_BYTES_MAX), Unpacker::default()),
             waiting: VecDeque::new(),
         })
     }
@@ -157,8 +162,10 @@ impl Client {
         deadline: Instant,
         timeout: Duration,
     ) -> Result<(), RequestError> {
-        let flags = if wants_response { WANTS_RESPONSE } else { 0 };
-        let datagrams = frame::encode(self.dialect, number, flags, message, self.link.message_size())?;
+        let (mut flags, packed) = self.packer.pack(message);
+        flags |= if wants_response { WANTS_RESPONSE } else { 0 };
+        flags |= if self.takes_deltas { TAKES_DELTAS } else { 0 };
+        let datagrams = frame::encode(self.dialect, number, flags, &packed, self.link.message_size())?;
         if wants_response {
             self.link.expect_response();
         }
@@ -174,24 +181,23 @@ impl Client {
                 }
             }
         }
+        self.packer.sent(flags, message);
         Ok(())
     }
 
     async fn receive(&mut self) -> Result<ClientEvent, RequestError> {
         loop {
             let incoming = self.link.receive().await?;
-            let (assembler, bytes, is_event) = match &incoming {
+            let ((assembler, unpacker), bytes, is_event) = match &incoming {
                 Incoming::Response(bytes) => (&mut self.responses_in, bytes, false),
                 Incoming::Event(bytes) => (&mut self.events_in, bytes, true),
             };
-            let Received { id, message, .. } = match assembler.take(bytes) {
-                Ok(Some(received)) => received,
-                Ok(None) => continue,
-                Err(error) => {
-                    self.link.mark_broken();
-                    return Err(error.into());
-                }
-            };
+            let received = assembler.take(bytes).inspect_err(|_| self.link.mark_broken())?;
+            let Some(Received { id, flags, mut message, .. }) = received else { continue };
+            if self.takes_deltas && flags & TAKES_DELTAS != 0 {
+                self.packer.is_enabled = true;
+                unpacker.unpack(flags, &mut message).inspect_err(|_| self.link.mark_broken())?;
+            }
             if is_event {
                 return Ok(ClientEvent::Event(message?));
             }

@@ -31,6 +31,7 @@ mod frame;
 mod link;
 mod options;
 mod server;
+mod snapshots;
 mod sockets;
 mod stream;
 mod trust;

@@ -22,6 +22,8 @@ pub struct ClientOptions {
     pub dialect: Option<Dialect>,
     /// The transport to ask for. Pacemaker and our earlier releases choose by themselves.
     pub transport: Transport,
+    /// Repeated CIBs pass as deltas if the server agrees. Both ends then keep the last one.
+    pub takes_deltas: bool,
     pub connect_timeout: Duration,
     /// The default timeout for a response.
     pub request_timeout: Duration,
@@ -35,6 +37,7 @@ impl Default for ClientOptions {
             sockets: Sockets::AsLibqb,
             dialect: None,
             transport: Transport::Stream,
+            takes_deltas: false,
             connect_timeout: Duration::from_secs(5),
             request_timeout: Duration::from_secs(5),
         }

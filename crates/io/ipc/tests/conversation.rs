@@ -58,6 +58,33 @@ async fn megabytes_pass_in_both_dialects() {
 }
 
 #[tokio::test]
+async fn a_repeated_cib_passes_as_a_delta_in_both_directions() {
+    let place = Place::new();
+    let (server, mut events) = place.serve(place.server_options());
+    let task = tokio::spawn(async move {
+        while let Some(event) = events.recv().await {
+            if let ServerEvent::Message { client, request, message, .. } = event {
+                server.respond(client, request, message);
+            }
+        }
+    });
+    for takes_deltas in [true, false] {
+        let options = ClientOptions { takes_deltas, ..place.client_options(Dialect::Multipart) };
+        let mut client = Client::connect("cib_rw", &options).await.unwrap();
+        let mut configurations = Vec::new();
+        for epoch in 0..4 {
+            let text = format!("<call><data><cib epoch='{epoch}'><configuration/></cib></data></call>");
+            let message = xml::parse(&text).unwrap();
+            let answer = client.request(&message, None).await.unwrap();
+            assert_eq!(answer, message);
+            configurations.extend(answer.descend(&["data", "cib", "configuration"]).cloned());
+        }
+        assert_eq!(configurations[0].ptr_eq(&configurations[3]), takes_deltas);
+    }
+    task.abort();
+}
+
+#[tokio::test]
 async fn several_requests_on_the_way_are_answered_by_number() {
     let place = Place::new();
     let (server, mut happenings) = place.serve(place.server_options());

@@ -60,7 +60,12 @@ impl Services {
         let (sender, events) = mpsc::channel(EVENT_QUEUE_MAX);
         let link = |service: &Service| {
             let (commands, queue) = mpsc::unbounded_channel();
-            tokio::spawn(keep_connected(*service, options.clone(), queue, sender.clone()));
+            tokio::spawn(keep_connected(
+                *service,
+                ClientOptions { takes_deltas: true, ..options.clone() },
+                queue,
+                sender.clone(),
+            ));
             (*service, Link { commands, connection: 0, up: false })
         };
         Services { links: services.iter().map(link).collect(), events }

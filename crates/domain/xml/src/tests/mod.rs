@@ -2,6 +2,7 @@
 //! Tests of the parser, the writer and XPath on random input, and beside libxml2.
 
 mod as_libxml2;
+mod delta;
 mod round_trip;
 mod xpath_as_libxml2;
 mod xpath_robust;

@@ -6,6 +6,7 @@ use super::{ServerEvent, Shared};
 use crate::Dialect;
 use crate::frame::{self, Assembler, EVENT, FrameError, MESSAGE_BYTES_MAX, Received, WANTS_RESPONSE};
 use crate::options::MESSAGE_SIZE;
+use crate::snapshots::{Packer, TAKES_DELTAS, Unpacker};
 use crate::stream::Lane;
 use messages::controller::ack;
 use messages::core::ClientId;
@@ -41,21 +42,28 @@ pub struct Allowance {
     assembling_bytes_max: usize,
     /// The bytes held by the incomplete requests of all these clients.
     assembling: AtomicUsize,
+    /// A connection with deltas holds a CIB in each direction.
+    allows_deltas: bool,
 }
 
 impl Allowance {
     /// For root and the cluster's user, whose requests may hold a whole CIB.
     pub fn privileged() -> Arc<Allowance> {
-        Allowance::of(MESSAGE_BYTES_MAX, 2)
+        Arc::new(Allowance { allows_deltas: true, ..Allowance::of(MESSAGE_BYTES_MAX, 2) })
     }
 
     pub fn unprivileged() -> Arc<Allowance> {
-        Allowance::of(UNPRIVILEGED_REQUEST_BYTES_MAX, 4)
+        Arc::new(Allowance::of(UNPRIVILEGED_REQUEST_BYTES_MAX, 4))
     }
 
-    fn of(request_bytes_max: usize, requests: usize) -> Arc<Allowance> {
+    fn of(request_bytes_max: usize, requests: usize) -> Allowance {
         let assembling_bytes_max = request_bytes_max * requests;
-        Arc::new(Allowance { request_bytes_max, assembling_bytes_max, assembling: AtomicUsize::new(0) })
+        Allowance {
+            request_bytes_max,
+            assembling_bytes_max,
+            assembling: AtomicUsize::new(0),
+            allows_deltas: false,
+        }
     }
 }
 
@@ -75,6 +83,7 @@ pub enum Command {
 struct Queue {
     messages: VecDeque<(i32, Element)>,
     datagrams: VecDeque<Vec<u8>>,
+    packer: Packer,
 }
 
 impl Queue {
@@ -89,6 +98,7 @@ impl Queue {
     /// Sends until the lane is full. Returns whether anything was sent.
     fn flush(&mut self, channels: &mut Channels, lane: Lane, dialect: Dialect) -> io::Result<bool> {
         let flags = if lane == Lane::Events { EVENT } else { 0 };
+        let flags = flags | if self.packer.is_enabled { TAKES_DELTAS } else { 0 };
         let size = match dialect {
             Dialect::Compressed => channels.message_size(),
             // These clients have a fixed buffer, whatever was negotiated (`crm_ipc_read` in Pacemaker 3.0.2).
@@ -104,8 +114,12 @@ impl Queue {
                 self.datagrams.pop_front();
             }
             let Some((number, message)) = self.messages.pop_front() else { return Ok(any) };
-            match frame::encode(dialect, number, flags, &message, size) {
-                Ok(datagrams) => self.datagrams = datagrams.into(),
+            let (packing, packed) = self.packer.pack(&message);
+            match frame::encode(dialect, number, flags | packing, &packed, size) {
+                Ok(datagrams) => {
+                    self.datagrams = datagrams.into();
+                    self.packer.sent(packing, &message);
+                }
                 Err(error) => {
                     let remedy = if dialect == Dialect::Compressed { "; raise PCMK_ipc_buffer" } else { "" };
                     tracing::error!("Could not send a message to a client: {error}{remedy}");
@@ -142,6 +156,7 @@ pub struct Connection {
     commands: mpsc::UnboundedReceiver<Command>,
     allowance: Arc<Allowance>,
     assembler: Assembler,
+    unpacker: Unpacker,
     held_bytes: usize,
     /// The client's framing, known from its first request. Nothing can be sent earlier.
     dialect: Option<Dialect>,
@@ -169,6 +184,7 @@ impl Connection {
             commands,
             assembler: Assembler::new(allowance.request_bytes_max),
             allowance,
+            unpacker: Unpacker::default(),
             held_bytes: 0,
             dialect: None,
             responses: Queue::default(),
@@ -318,7 +334,11 @@ impl Connection {
                 max: self.allowance.assembling_bytes_max,
             }));
         }
-        let Some(Received { dialect, id, flags, message }) = received else { return Ok(None) };
+        let Some(Received { dialect, id, flags, mut message }) = received else { return Ok(None) };
+        if self.allowance.allows_deltas && flags & TAKES_DELTAS != 0 {
+            (self.responses.packer.is_enabled, self.events.packer.is_enabled) = (true, true);
+            self.unpacker.unpack(flags, &mut message).map_err(End::Protocol)?;
+        }
         self.dialect = Some(dialect);
         let wants_response = flags & WANTS_RESPONSE != 0;
         match message {

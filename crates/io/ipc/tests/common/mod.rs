@@ -47,6 +47,7 @@ impl Place {
             sockets: Sockets::default(),
             dialect: Some(dialect),
             transport: self.transport,
+            takes_deltas: true,
             connect_timeout: Duration::from_secs(5),
             request_timeout: Duration::from_secs(20),
         }
