@@ -108,7 +108,7 @@ impl Loads {
     }
 }
 
-fn is_migration(action: &Action) -> bool {
+pub(super) fn is_migration(action: &Action) -> bool {
     matches!(action.identity.operation.as_str(), "migrate_to" | "migrate_from")
 }
 
@@ -120,7 +120,7 @@ pub(super) fn node(action: &Action) -> Option<&str> {
 
 /// Returns the nodes that an action counts against, and whether it counts as a migration. An action on a
 /// remote node counts against its connection host, and a migration against both source and target.
-fn charged(action: &Action) -> ([Option<&str>; 2], bool) {
+pub(super) fn charged(action: &Action) -> ([Option<&str>; 2], bool) {
     let identity = &action.identity;
     if let Some(router) = identity.router_node.as_deref() {
         return ([Some(router), None], false);

@@ -21,6 +21,7 @@
 //! order. Synapses are scanned in passes, in graph order; one that becomes ready behind the current position
 //! waits for the next pass.
 
+mod due;
 mod load;
 mod overlap;
 mod step;
@@ -29,6 +30,7 @@ mod tests;
 mod types;
 
 use crate::{Action, TransitionGraph};
+use due::Due;
 use load::Loads;
 pub use load::Usage;
 use model::{Flaw, Instant, Score, flaw};
@@ -49,12 +51,9 @@ pub struct Walk {
     places: BTreeMap<ActionId, (usize, usize)>,
     /// The synapses that wait for each action.
     dependents: BTreeMap<ActionId, Vec<usize>>,
-    /// The synapses that have all inputs confirmed but have not fired.
-    due: BTreeSet<usize>,
+    due: Due,
     /// The position of the current pass, and whether it has fired a synapse.
     pass: Pass,
-    /// A whole pass has found nothing to fire, and no result or limit has changed since. Thousands of synapses can be due.
-    is_blocked: bool,
     pending: usize,
     failed: BTreeSet<ActionId>,
     /// The number of confirmed actions.
@@ -96,10 +95,9 @@ impl Walk {
                 }
             }
         }
-        let due = steps.iter().enumerate().filter(|(_, step)| step.inputs_left.is_empty());
         let migration_limit = graph.options.migration_limit.as_deref().and_then(positive);
         Walk {
-            due: due.map(|(at, _)| at).collect(),
+            due: Due::new(&graph.synapses, &steps),
             batch_limit: limits.batch.or_else(|| positive(&graph.options.batch_limit)),
             shared_batch_limit: positive(&graph.options.batch_limit),
             cluster_delay: graph.options.cluster_delay.parse::<model::Interval>().unwrap_or_default().into(),
@@ -109,7 +107,6 @@ impl Walk {
             steps,
             graph,
             pass: Pass::default(),
-            is_blocked: false,
             pending: 0,
             confirmed: 0,
             last_initiated: Instant::default(),
@@ -285,13 +282,11 @@ impl Walk {
     /// Limits the number of in-flight synapses; `None` removes the limit.
     pub fn limit_batch(&mut self, limit: Option<u32>) {
         self.batch_limit = limit;
-        self.is_blocked = false;
     }
 
     /// Limits the number of in-flight resource actions on a node; `None` removes the limit.
     pub fn limit_jobs(&mut self, node_name: &str, limit: Option<u32>) {
         self.loads.limit(node_name, limit);
-        self.is_blocked = false;
     }
 
     // --- execution ----------------------------------------------------------------------------------------------
@@ -310,9 +305,7 @@ impl Walk {
                 self.abort(Score::INFINITY.value(), Next::Restart, "Action lost");
                 return Some(Output::Lost(id));
             }
-            if !self.is_blocked
-                && let Some(at) = self.fireable()
-            {
+            if let Some(at) = self.fireable() {
                 self.pass = Pass { from: at + 1, fired: true };
                 self.fire(at, now);
                 continue;
@@ -325,7 +318,6 @@ impl Walk {
                 self.finish();
                 continue;
             }
-            self.is_blocked = true;
             return None;
         }
     }
@@ -333,11 +325,8 @@ impl Walk {
     /// Raises the abort priority, and drops ready synapses below it: the priority never decreases.
     fn raise_abort_priority(&mut self, priority: i32) {
         self.abort_priority = priority;
-        let (steps, synapses) = (&self.steps, &self.graph.synapses);
-        self.due.retain(|&at| {
-            let obeys = steps.get(at).is_some_and(|step| step.obeys_aborts);
-            !obeys || synapses.get(at).is_some_and(|synapse| synapse.priority >= priority)
-        });
+        let cancelled = Vec::from_iter(self.due.iter().filter(|&at| self.is_cancelled(at)));
+        cancelled.into_iter().for_each(|at| self.due.remove(at));
     }
 
     fn progress(&self, id: ActionId) -> Option<Progress> {
@@ -357,14 +346,14 @@ impl Walk {
             || others > 0 && reaches(self.pending + others, self.shared_batch_limit);
         let fits = |at: usize| !full || self.steps.get(at).is_some_and(|step| step.unlimited);
         let ready = |at: &usize| fits(*at) && self.may_fire(*at);
-        let next = self.due.range(self.pass.from..).copied().find(ready)?;
+        let next = self.due.find(self.pass.from, ready)?;
         // Give a node's last job slot to an action that others may wait for, in preference to a recurring
         // monitor.
         let Some(node) = self.recurring_on(next).filter(|node| self.loads.free_slots(node) == Some(1)) else {
             return Some(next);
         };
         let urgent = |at: &usize| self.works_once_on(*at, node) && ready(at);
-        Some(self.due.iter().copied().find(urgent).unwrap_or(next))
+        Some(self.due.find(0, urgent).unwrap_or(next))
     }
 
     fn recurring_on(&self, at: usize) -> Option<&str> {
@@ -389,7 +378,7 @@ impl Walk {
     }
 
     fn fire(&mut self, at: usize, now: Instant) {
-        self.due.remove(&at);
+        self.due.remove(at);
         let Some(step) = self.steps.get_mut(at) else { return };
         step.state = StepState::Fired;
         self.pending += 1;
@@ -441,7 +430,6 @@ impl Walk {
             return;
         };
         let was = std::mem::replace(progress, Progress::Confirmed);
-        self.is_blocked = false;
         self.confirmed += usize::from(was != Progress::Confirmed);
         let action = self.graph.synapses.get(at).and_then(|synapse| synapse.actions.get(nth));
         if let (Progress::Running { deadline }, Some(action)) = (was, action) {
@@ -473,7 +461,7 @@ impl Walk {
         if step.state != StepState::Confirmed {
             step.state = StepState::Abandoned;
         }
-        self.due.remove(&at);
+        self.due.remove(at);
     }
 
     /// Unblocks the synapses that wait for an action.

@@ -36,19 +36,18 @@ impl Walk {
 
     /// Whether a synapse has all its inputs and has not fired. After [`Walk::poll`], only a limit can be the cause.
     pub fn is_throttled(&self) -> bool {
-        self.due.iter().any(|&at| !self.is_cancelled(at))
+        self.due.find(0, |&at| !self.is_cancelled(at)).is_some()
     }
 
     /// Sets the work of the other transitions.
     pub fn share_limits(&mut self, others: Usage) {
-        self.is_blocked &= self.loads.others == others;
         self.loads.others = others;
     }
 
     /// Returns the actions that are in flight, or will be initiated if those succeed.
     pub fn unfinished(&self) -> Vec<&Action> {
         let fired = self.steps.iter().enumerate().filter(|(_, step)| step.state == StepState::Fired);
-        let due = self.due.iter().copied().filter(|&at| !self.is_cancelled(at));
+        let due = self.due.iter().filter(|&at| !self.is_cancelled(at));
         let mut open: Vec<usize> = fired.map(|(at, _)| at).chain(due).collect();
         let mut inputs_reached = BTreeMap::<usize, usize>::new();
         let mut found = Vec::new();
