@@ -16,7 +16,9 @@ pub struct SecretNames {
 impl SecretNames {
     /// Takes the agents' marks from the operation history, which has them from a resource's first probe on.
     pub fn of(cibs: &[&Element]) -> SecretNames {
-        let history = cibs.iter().filter_map(|cib| cib.child("status")).flat_map(Element::descendants);
+        let mut sections = Vec::from_iter(cibs.iter().filter_map(|cib| cib.child("status")));
+        sections.dedup_by(|one, other| one.ptr_eq(other));
+        let history = sections.into_iter().flat_map(Element::descendants);
         let lists: BTreeSet<&str> =
             history.filter_map(|operation| operation.attr("op-secure-params")).collect();
         let is_marked = |list: &&str| list.split_whitespace().any(|name| !PRIVATE_BY_DEFAULT.contains(&name));

@@ -27,16 +27,19 @@ const PRUNING_ROUNDS_MAX: usize = 16;
 pub fn is_filtered(access: &mut CibAccess, view: &Element) -> bool {
     match access {
         CibAccess::File { cib, .. } => return cib != view,
-        CibAccess::Live { .. }
-            if nix::unistd::geteuid().is_root() && std::env::var_os("CIB_user").is_none() =>
-        {
-            return false;
-        }
+        _ if is_live_root(access) => return false,
         CibAccess::Live { .. } | CibAccess::Remote { .. } => {}
     }
     let ping = Command::new(Operation::Ping.as_str(), 0, option::SCOPE_LOCAL);
     let pong = access.call(ping, PING_TIMEOUT).ok().and_then(|answer| answer.data);
     differs(view, pong.as_ref())
+}
+
+/// Returns whether this is root's connection to the CIB manager, to which no ACL applies.
+pub(crate) fn is_live_root(access: &CibAccess) -> bool {
+    matches!(access, CibAccess::Live { .. })
+        && nix::unistd::geteuid().is_root()
+        && std::env::var_os("CIB_user").is_none()
 }
 
 /// Compares a view with the digest of the whole CIB in a ping response; `None` if that is of another version.

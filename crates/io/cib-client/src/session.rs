@@ -88,6 +88,18 @@ impl CibSession {
         })
     }
 
+    /// Returns the live CIB with an empty status section, which is much quicker in a large cluster. `None` if ACLs may apply,
+    /// since only a whole CIB shows whether they have filtered it, or if a query fails.
+    pub fn read_without_status(&mut self) -> Option<Element> {
+        if !crate::filtered::is_live_root(&self.access) {
+            return None;
+        }
+        let root = Command::new(Operation::Query.as_str(), 0, option::SCOPE_LOCAL | option::NO_CHILDREN);
+        let (root, configuration) =
+            (self.ask_for_data(root).ok()?, self.query_section("configuration").ok()?);
+        Some(root.with_children([configuration, Element::new("status")]))
+    }
+
     /// Returns whether ACLs have removed anything from a CIB that was just read.
     pub fn is_filtered(&mut self, view: &Element) -> bool {
         crate::filtered::is_filtered(&mut self.access, view)

@@ -212,11 +212,11 @@ impl Store {
             Err(error) if error.is_absent() => Ok((cib, notes)),
             Err(error) => Err(error),
             Ok(signed) => {
-                let (found, signed) = (self.signature(&cib), signed.trim().to_owned());
+                let signed = signed.trim().to_owned();
                 if is_signed(&cib, &signed) {
                     return Ok((cib, notes));
                 }
-                Err(StoreError::Modified { path: path.to_owned(), found, signed })
+                Err(StoreError::Modified { path: path.to_owned(), found: self.signature(&cib), signed })
             }
         }
     }

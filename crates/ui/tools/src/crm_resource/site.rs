@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A command's context: the CIB, the unpacked cluster, and the named node and resource.
 
-use super::options::Options;
+use super::options::{Command, Options};
 use super::{PROGRAM, usage};
 use cib_client::filtered::{valid_part, without_definition_changes};
 use cib_client::upgrade::acceptable;
@@ -34,7 +34,10 @@ impl<'a> Site<'a> {
         mut session: CibSession,
         out: &mut Output<'_>,
     ) -> Result<Site<'a>, Failure> {
-        let (kept, cluster) = read(&mut session, now, options.common.verbose, out)?;
+        let (kept, cluster) = match sufficient_configuration(options, &mut session) {
+            Some(cib) => (cib.clone(), unpack(&cib, now, options.common.verbose, out)?),
+            None => read(&mut session, now, options.common.verbose, out)?,
+        };
         if let Some(hint) = cib_client::status::hint(&kept)
             && session.is_file()
             && options.command.shows_status()
@@ -82,6 +85,17 @@ impl<'a> Site<'a> {
     }
 }
 
+/// Returns the CIB without its status if the command only changes a configured resource. The names of orphans, of clone instances
+/// and of some nodes are known from the status alone.
+fn sufficient_configuration(options: &Options, session: &mut CibSession) -> Option<Element> {
+    let is_change = matches!(options.command, Command::SetParameter | Command::DeleteParameter);
+    let name = options.resource.as_deref().filter(|_| is_change && options.node.is_none())?;
+    let cib = session.read_without_status()?;
+    let is_configured =
+        cib.descend(&["configuration", "resources"])?.descendants().any(|it| it.id() == Some(name));
+    is_configured.then_some(cib)
+}
+
 /// Reads the CIB and unpacks it as of `now`, logging configuration issues.
 pub(super) fn read(
     session: &mut CibSession,
@@ -97,13 +111,17 @@ pub(super) fn read(
         true => valid_part(without_definition_changes(kept.clone(), now)),
         false => kept.clone(),
     };
-    let cib = acceptable(&cib, |line| out.warn(line)).map_err(|refusal| {
+    Ok((kept, unpack(&cib, now, verbose, out)?))
+}
+
+fn unpack(cib: &Element, now: WallTime, verbose: u8, out: &mut Output<'_>) -> Result<Cluster, Failure> {
+    let cib = acceptable(cib, |line| out.warn(line)).map_err(|refusal| {
         out.error(format_args!("Could not upgrade the current CIB XML: {refusal}"));
         Failure::bare(ExitCode::CONFIG)
     })?;
     let (cluster, issues) = scheduler::unpack(&cib, now);
     log(&issues, verbose, out);
-    Ok((kept, cluster))
+    Ok(cluster)
 }
 
 /// Logs Pacemaker's issues in its format, for scripts. Other issues require `--verbose`.
