@@ -34,6 +34,7 @@ impl Examiner {
         Checkup {
             disk_problem: self.disk_problem().await,
             oom_kills: oom_kills(),
+            last_pause: runtime::last_pause(self.cluster.as_deref()).await,
             sbd: if self.has_sbd { self.sbd_timeouts().await } else { None },
         }
     }

@@ -13,3 +13,6 @@ pub const CLOCK_PROBLEM: &str = "#clock-problem";
 
 /// The other nodes would not wait long enough for the node's watchdog.
 pub const SBD_PROBLEM: &str = "#sbd-problem";
+
+/// The node's Corosync has recently paused for most of its token timeout.
+pub const TOKEN_PROBLEM: &str = "#token-problem";

@@ -39,6 +39,15 @@ pub async fn quorum_uncertainty(cluster: Option<&str>) -> Option<Duration> {
     tokio::time::timeout(TIMEOUT, read).await.ok()?
 }
 
+/// Returns the mark of the last pause that Corosync has recorded, which is 0 before the first; `None` if it does not answer.
+/// It records a timer that is late by about half the token timeout (`timer_function_scheduler_timeout` in `exec/main.c`), and
+/// keeps the latest as number 0 (cmap_keys(7)).
+pub async fn last_pause(cluster: Option<&str>) -> Option<u64> {
+    let Address::Corosync = cluster.unwrap_or_default().parse().ok()? else { return None };
+    let read = async { Map::open_statistics().await?.get("stats.schedmiss.0.timestamp").await };
+    tokio::time::timeout(TIMEOUT, read).await.ok()?.ok()?.map_or(Some(0), |mark| mark.parse().ok())
+}
+
 /// Reads a value in effect, with `token_coefficient` and the defaults applied; see cmap_keys(7).
 async fn totem_ms(map: &mut Map, name: &str) -> Option<u64> {
     map.get(&format!("runtime.config.totem.{name}")).await.ok()??.parse().ok()

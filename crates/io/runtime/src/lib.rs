@@ -30,7 +30,7 @@ mod traced;
 
 pub use command_line::{answer, command_line, flag};
 pub use core_clock::CoreClock;
-pub use detection::{DEFAULT_SYNC_TIMEOUT_MS, detection_time, quorum_uncertainty};
+pub use detection::{DEFAULT_SYNC_TIMEOUT_MS, detection_time, last_pause, quorum_uncertainty};
 pub use environment::{Clock, Environment, LogOptions, Paths};
 pub use local_time::utc_offsets;
 pub use log::Log;

@@ -6,7 +6,7 @@ use crate::failure::one_line;
 use crate::health::{Health, ProblemKind, bundle_of, is_disabled};
 use model::Score;
 use model::options::fencing::PCMK_HOST_CHECK;
-use model::sickness::{CLOCK_PROBLEM, DISK_PROBLEM, MEMORY_PROBLEM, SBD_PROBLEM};
+use model::sickness::{CLOCK_PROBLEM, DISK_PROBLEM, MEMORY_PROBLEM, SBD_PROBLEM, TOKEN_PROBLEM};
 use scheduler::{Cluster, Node, NodeKind, ResourceId};
 use std::collections::BTreeSet;
 
@@ -137,6 +137,7 @@ fn restrictions(node: &Node) -> Vec<Concern> {
         (DISK_PROBLEM, Kind::NodeHealth, "has a disk problem"),
         (MEMORY_PROBLEM, Kind::NodeHealth, "ran out of memory"),
         (CLOCK_PROBLEM, Kind::NodeHealth, "has clock skew"),
+        (TOKEN_PROBLEM, Kind::NodeHealth, "has little margin before it counts as lost"),
         (SBD_PROBLEM, Kind::SbdTimeouts, "may count as fenced before SBD has reset it"),
     ] {
         let problem = node.attributes.get(name).filter(|_| state.online);

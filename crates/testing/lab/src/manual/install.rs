@@ -74,6 +74,32 @@ pub(super) fn test(testbed: &mut Testbed) -> Result<String> {
         testbed.read_trace()?.switched(CLIENT, &victim) == 2,
         "the BMC has not switched {victim} off and on"
     );
+    until_online(testbed)?;
+    tune(testbed, &successor)?;
     ensure!(server(testbed)? == successor, "the service has not stayed on {successor}");
-    Ok(format!("the drill is green, IPMI fences, and a pulled power cord costs {} s", outage.as_secs()))
+    Ok(format!(
+        "the drill is green, IPMI fences, tuning works, and a pulled power cord costs {} s",
+        outage.as_secs()
+    ))
+}
+
+/// Lowers Corosync's timeouts through pcs, and raises them through crmsh as far as SBD allows.
+fn tune(testbed: &Testbed, node: &str) -> Result<()> {
+    let tune = "systole tune --duration 10s --margin 1 --yes --apply";
+    for (options, code, token_ms) in [
+        ("pcs --tolerate 500ms", 0, 875..1000),
+        ("crm --tolerate 1s", 0, 1750..2000),
+        ("pcs --tolerate 9s", 107, 1750..2000),
+    ] {
+        testbed.run_within(STEP_TIMEOUT, node, &format!("set +e; {tune} {options} >&2; [ $? = {code} ]"))?;
+        for member in testbed.members() {
+            let found =
+                testbed.run(member, "corosync-cmapctl -g runtime.config.totem.token | cut -d= -f2")?;
+            ensure!(
+                token_ms.contains(&found.trim().parse::<u32>()?),
+                "after {tune} {options}, {member} has a token of {found}"
+            );
+        }
+    }
+    Ok(())
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The command line.
 
+use crate::confirm::Consent;
+use crate::tune::apply::{self, Courier};
 use crate::tune::report::Report;
 use crate::tune::{Context, Policy, observe, recommend};
 use clap::Parser;
@@ -16,11 +18,11 @@ use std::ops::RangeInclusive;
 /// and this node's scheduling pauses, and prints the smallest settings that leave a margin over the longest delay. It
 /// also estimates the outage, and gives the lowest timeouts for SBD and a quorum device.
 ///
-/// Run it as root on every node, under the heaviest load that you expect, and apply the largest result to all nodes.
-/// Nothing is modified, and no statistics are cleared.
+/// Run it as root on every node, under the heaviest load that you expect, and use --apply on the one with the largest
+/// result. Without that option nothing is modified. No statistics are cleared.
 ///
-/// Exit codes: 0 if settings are recommended; 64 for a usage error; 102 if Corosync cannot be read; 112 if the sample
-/// does not support a change.
+/// Exit codes: 0 if settings are recommended; 1 if they could not be applied; 64 for a usage error; 102 if Corosync
+/// cannot be read; 107 if applying them is unsafe or was not confirmed; 112 if the sample does not support a change.
 #[derive(Clone, Debug, Parser)]
 #[command(after_help = "Examples:
 
@@ -30,7 +32,11 @@ Observe the cluster during a backup:
 
 Allow for snapshots that freeze a virtual machine for 2 seconds:
 
-\tsystole tune --tolerate 2s")]
+\tsystole tune --tolerate 2s
+
+Preview the result, and apply it to all nodes:
+
+\tsystole tune --apply pcs")]
 struct Options {
     #[command(flatten)]
     common: CommonOptions,
@@ -47,6 +53,11 @@ struct Options {
     /// Print only the settings, in the syntax of corosync.conf
     #[arg(short = 'q', long)]
     quiet: bool,
+    /// Apply the settings to all nodes; pcs or crm copies corosync.conf
+    #[arg(long, value_name = "TOOL")]
+    apply: Option<Courier>,
+    #[command(flatten)]
+    consent: Consent,
 }
 
 fn duration(text: &str) -> Result<Interval, String> {
@@ -80,5 +91,8 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let policy = Policy { margin: options.margin, known_pause_ms };
     let recommendation = recommend(&sample, &Context::of_this_node(), policy);
     Report { sample: &sample, recommendation: &recommendation }.emit(out)?;
+    if let Some((courier, change)) = options.apply.zip(recommendation.change.as_ref()) {
+        apply::run(&sample.configuration, &recommendation, change, courier, options.consent, out)?;
+    }
     Ok(if recommendation.change.is_some() { ExitCode::OK } else { ExitCode::INDETERMINATE })
 }

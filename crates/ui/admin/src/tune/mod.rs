@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `systole tune`: recommends Corosync's timeouts from its statistics, and changes nothing.
+//! `systole tune`: recommends Corosync's timeouts from its statistics.
 //!
 //! `observe` takes a [`Sample`] and finds the [`Context`], the pure [`recommend()`] turns them into a [`Recommendation`],
-//! and `report` prints it.
+//! `report` prints it, and `apply` brings it to all nodes on request.
 
+mod apply;
 mod command;
 mod context;
 mod observe;

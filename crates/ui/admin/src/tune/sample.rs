@@ -40,6 +40,8 @@ pub struct Sample {
 pub struct Configuration {
     /// The number of nodes in the node list.
     pub nodes: u64,
+    /// Their names, or else their first addresses.
+    pub hosts: Vec<String>,
     /// The numbers of the knet links; empty for another transport.
     pub knet_links: BTreeSet<u8>,
     /// Numeric `totem` settings as corosync.conf has them.

@@ -4,7 +4,7 @@
 mod dependents;
 mod evidence;
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;
 mod totem;
 
 pub use dependents::{Minimum, Outage};

@@ -6,7 +6,7 @@ use crate::tune::sample::{Configuration, Link, QuorumDevice};
 use proptest::prelude::*;
 
 /// A minute of three idle nodes on a LAN, with Corosync's defaults.
-fn quiet() -> Sample {
+pub fn quiet() -> Sample {
     let effective = [("token", 3650), ("consensus", 4380), ("hold", 685)];
     let link = |node| Link { node, number: 0, was_up: true, mean_latency_us: 300, peak_latency_us: 900 };
     Sample {
@@ -147,6 +147,7 @@ prop_compose! {
         let [.., send_join, timeout_ms, sync_timeout_ms, watchdog_ms, known_pause_ms] = times;
         let effective = [("token", token), ("consensus", consensus), ("send_join", send_join)];
         let configuration = Configuration {
+                hosts: Vec::new(),
             nodes,
             knet_links: (0..links).collect(),
             effective: effective.map(|(name, ms)| (name.to_owned(), ms)).into(),

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Reports a sick disk, exhausted memory, a wrong clock and unsafe SBD timeouts, in the log and as node attributes.
+//! Reports a sick disk, exhausted memory, pauses, a wrong clock and unsafe SBD timeouts, in the log and as node attributes.
 //! No decision depends on them.
 
 mod reporter;
@@ -19,8 +19,8 @@ const ROUND_TRIP_MAX: Duration = Duration::from_secs(1);
 const SKEW_STEP_S: u64 = 5;
 /// The error from the round trip and from whole seconds.
 const SKEW_ERROR_S: u64 = 2;
-/// How long an OOM kill is reported: two of the 5-minute checks that monitoring systems make by default.
-const OOM_REPORT_MINUTES: u64 = 10;
+/// How long an OOM kill or a pause is reported: two of the 5-minute checks that monitoring systems make by default.
+const REPORT_MINUTES: u64 = 10;
 
 /// The condition of the machine.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -28,6 +28,8 @@ pub struct Checkup {
     pub disk_problem: Option<String>,
     /// The kernel's count since the boot.
     pub oom_kills: Option<u64>,
+    /// See `runtime::last_pause`.
+    pub last_pause: Option<u64>,
     /// `None` without SBD, or if a value cannot be read.
     pub sbd: Option<SbdTimeouts>,
 }
@@ -69,20 +71,25 @@ pub(in crate::core) struct Sickness {
     asked: Option<(String, Instant)>,
     /// The reported lead of the local clock.
     lead_s: i64,
-    oom_kills: Option<u64>,
-    /// When that count was last seen to rise.
-    oom_killed_at: Option<Instant>,
+    oom_kills: Occurrences,
+    pauses: Occurrences,
 }
 
-impl Sickness {
-    /// Kills before the first checkup have no known age, and are not reported.
-    fn memory_problem(&mut self, oom_kills: Option<u64>, now: Instant) -> Option<String> {
-        if self.oom_kills.is_some() && oom_kills > self.oom_kills {
-            self.oom_killed_at = Some(now);
+/// Follows a number that changes whenever something happens, and is 0 if it never has.
+#[derive(Debug, Default)]
+struct Occurrences {
+    mark: Option<u64>,
+    changed_at: Option<Instant>,
+}
+
+impl Occurrences {
+    /// Whether there is one to report. Those before the first checkup have no known age.
+    fn is_recent(&mut self, mark: Option<u64>, now: Instant) -> bool {
+        if self.mark.zip(mark).is_some_and(|(old, new)| new != old && new != 0) {
+            self.changed_at = Some(now);
         }
-        self.oom_kills = oom_kills.or(self.oom_kills);
-        (now.since(self.oom_killed_at?).as_secs() < OOM_REPORT_MINUTES * 60)
-            .then(|| format!("the OOM killer has ended a process in the last {OOM_REPORT_MINUTES} minutes"))
+        self.mark = mark.or(self.mark);
+        self.changed_at.is_some_and(|at| now.since(at).as_secs() < REPORT_MINUTES * 60)
     }
 }
 
@@ -99,16 +106,17 @@ mod tests {
 
     #[test]
     fn only_a_new_oom_kill_is_reported_and_only_for_a_while() {
-        let mut sickness = Sickness::default();
+        let mut occurrences = Occurrences::default();
         for (at_s, kills, is_reported) in [
             (0, Some(3), false),
             (30, None, false),
             (60, Some(4), true),
             (630, Some(4), true),
             (660, Some(4), false),
+            (690, Some(0), false),
         ] {
             let now = Instant::default() + Duration::from_secs(at_s);
-            assert_eq!(sickness.memory_problem(kills, now).is_some(), is_reported, "at {at_s} s");
+            assert_eq!(occurrences.is_recent(kills, now), is_reported, "at {at_s} s");
         }
     }
 

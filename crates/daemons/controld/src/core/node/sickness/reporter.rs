@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Publishes the findings of each checkup.
 
-use super::{Checkup, ROUND_TRIP_MAX, SKEW_ERROR_S, SKEW_STEP_S, TIME};
+use super::{Checkup, REPORT_MINUTES, ROUND_TRIP_MAX, SKEW_ERROR_S, SKEW_STEP_S, TIME};
 use crate::core::context::SicknessReporter;
 use crate::core::daemons::Attribute;
 use messages::controller::Envelope;
 use messages::core::Level;
-use model::sickness::{CLOCK_PROBLEM, DISK_PROBLEM, MEMORY_PROBLEM, SBD_PROBLEM};
+use model::sickness::{CLOCK_PROBLEM, DISK_PROBLEM, MEMORY_PROBLEM, SBD_PROBLEM, TOKEN_PROBLEM};
 use xml::Element;
 
 impl SicknessReporter<'_> {
@@ -15,8 +15,18 @@ impl SicknessReporter<'_> {
             return;
         }
         self.publish(DISK_PROBLEM, checkup.disk_problem);
-        let memory_problem = self.sickness.memory_problem(checkup.oom_kills, self.io.now.instant);
-        self.publish(MEMORY_PROBLEM, memory_problem);
+        let (now, period) = (self.io.now.instant, format!("in the last {REPORT_MINUTES} minutes"));
+        let has_killed = self.sickness.oom_kills.is_recent(checkup.oom_kills, now);
+        self.publish(
+            MEMORY_PROBLEM,
+            has_killed.then(|| format!("the OOM killer has ended a process {period}")),
+        );
+        if checkup.last_pause.is_some() {
+            let has_paused = self.sickness.pauses.is_recent(checkup.last_pause, now);
+            let problem =
+                format!("Corosync has paused for half its token timeout {period}; run systole tune");
+            self.publish(TOKEN_PROBLEM, has_paused.then_some(problem));
+        }
         if let Some(sbd) = checkup.sbd {
             self.publish(SBD_PROBLEM, sbd.problem(self.view.options.watchdog_timeout.as_deref()));
         }
