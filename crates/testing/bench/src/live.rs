@@ -6,6 +6,7 @@ mod chart;
 mod cost;
 mod crowd;
 mod database;
+mod endurance;
 mod failover;
 mod mixed;
 mod options;
@@ -14,6 +15,7 @@ mod report;
 mod samples;
 mod site;
 mod watched;
+mod wide;
 
 use anyhow::{Context, Result, ensure};
 use lab::paths::LabPaths;
@@ -76,14 +78,12 @@ fn measure(options: &Options, paths: &LabPaths, part: Part, recorder: &mut Recor
     match part {
         Part::Outage => outages(options, paths, &image()?, recorder),
         Part::Database => {
-            let (image, totem) =
-                (lab::services::make_image(paths, package)?, totem(options, paths, recorder.samples)?);
-            [None, Some(&totem)]
-                .into_iter()
-                .try_for_each(|tuning| database::measure(paths, &image, tuning, rounds, recorder))
+            database::measure(paths, package, &totem(options, paths, recorder.samples)?, rounds, recorder)
         }
         Part::Crowd => crowd::measure(paths, &image()?, options.resources, rounds, recorder),
         Part::Watched => watched::measure(paths, &image()?, options.resources, rounds, recorder),
+        Part::Wide => wide::measure(options, paths, &image()?, recorder),
+        Part::Endurance => endurance::measure(paths, &image()?, options.events, recorder),
         Part::Site => site::measure(options, paths, &lab::tour::image(paths, package)?, recorder),
         Part::Mixed => mixed::measure(paths, &image()?, options.mixed, recorder),
     }
@@ -93,7 +93,7 @@ fn measure(options: &Options, paths: &LabPaths, part: Part, recorder: &mut Recor
 fn outages(options: &Options, paths: &LabPaths, image: &str, recorder: &mut Recorder<'_>) -> Result<()> {
     let configuration = outage::configuration(recorder.stack, options.nginx);
     let (tuned, others): (Vec<_>, Vec<_>) =
-        options.rows().into_iter().partition(|row| *row == outage::Row::Tuned);
+        options.rows().into_iter().partition(|row| matches!(row, outage::Row::Tuned | outage::Row::TunedDc));
     if !others.is_empty() {
         let mut cluster = WebCluster::up(paths, image, &configuration, None)?;
         outage::measure(&mut cluster, &others, options, recorder)?;

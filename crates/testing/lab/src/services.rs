@@ -85,9 +85,19 @@ pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
 
 /// Builds a stack's image unless it is up to date, and returns its name.
 pub fn make_image(paths: &LabPaths, stack: Option<&str>) -> Result<String> {
-    let (name, package) = tour::image_and_package(paths, "databases", stack)?;
-    let script = [include_str!("tour/agents.sh"), include_str!("services/image.sh")].concat();
-    let items = [&[package.as_str()], &PACKAGES[..]].concat();
+    make_image_with(paths, "databases", stack, &[], "")
+}
+
+fn make_image_with(
+    paths: &LabPaths,
+    kind: &str,
+    stack: Option<&str>,
+    packages: &[&str],
+    script: &str,
+) -> Result<String> {
+    let (name, package) = tour::image_and_package(paths, kind, stack)?;
+    let script = [include_str!("tour/agents.sh"), include_str!("services/image.sh"), script].concat();
+    let items = [&[package.as_str()], &PACKAGES[..], packages].concat();
     image::ensure_made(paths, &image::Options::new(&name, &items, &script))?;
     Ok(name)
 }

@@ -30,14 +30,28 @@ pub fn image(paths: &LabPaths, stack: Option<&str>) -> Result<String> {
     let (name, package) = image_and_package(paths, "web", stack)?;
     let mut items = vec![package.as_str(), "logrotate"];
     items.extend((stack == Some(DEBIAN)).then_some("pacemaker-cli-utils"));
-    image::ensure_made(paths, &image::Options::new(&name, &items, include_str!("web_cluster/image.sh")))?;
+    let remote = if stack == Some(DEBIAN) { include_str!("tour/scenes/debian.sh") } else { "" };
+    let script = [include_str!("web_cluster/image.sh"), remote].concat();
+    image::ensure_made(paths, &image::Options::new(&name, &items, &script))?;
     Ok(name)
 }
 
 /// Boots a cluster without resources, and waits until its nodes are online. `totem` overrides the token of one second.
 pub fn boot(paths: &LabPaths, image: &str, members: usize, totem: Option<&Totem>) -> Result<Testbed> {
-    let images = vec![image.to_owned(); members];
-    let mut setup = Setup { images, members: None, token: 1000, corosync: None, disk: None, watchdog: 5 };
+    boot_with_others(paths, image, members, 0, totem)
+}
+
+/// The same with further machines that run no Corosync.
+pub fn boot_with_others(
+    paths: &LabPaths,
+    image: &str,
+    members: usize,
+    others: usize,
+    totem: Option<&Totem>,
+) -> Result<Testbed> {
+    let images = vec![image.to_owned(); members + others];
+    let mut setup =
+        Setup { images, members: Some(members), token: 1000, corosync: None, disk: None, watchdog: 5 };
     let file = tempfile::NamedTempFile::new()?;
     if let Some(totem) = totem {
         std::fs::write(&file, totem.apply(&setup.corosync_conf()))?;

@@ -22,6 +22,7 @@ fn color(stack: Stack) -> &'static str {
         Stack::Systole => "#1f6fb4",
         Stack::Native => "#3a9a4b",
         Stack::Debian => "#c4442e",
+        Stack::Patroni | Stack::Floor => "#777777",
     }
 }
 

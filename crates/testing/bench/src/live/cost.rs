@@ -76,8 +76,12 @@ pub struct Usage(Vec<Stat>);
 impl Usage {
     /// Returns the time since the daemons started.
     pub fn read(testbed: &Testbed) -> Result<Usage> {
+        Usage::read_on(testbed, testbed.members())
+    }
+
+    pub fn read_on(testbed: &Testbed, nodes: &[String]) -> Result<Usage> {
         let mut all = Vec::new();
-        for node in testbed.members() {
+        for node in nodes {
             all.extend(daemons(testbed, node)?.into_values().map(|(stat, _)| stat));
         }
         Ok(Usage(all))
@@ -105,6 +109,11 @@ impl Usage {
         self.seconds(|stat| if stat.daemon == daemon { stat.own + children(stat) } else { 0 })
     }
 
+    /// Returns the seconds of all daemons but Corosync.
+    pub fn of_stack(&self) -> f64 {
+        DAEMONS.into_iter().filter(|daemon| *daemon != COROSYNC).map(|daemon| self.of(daemon)).sum()
+    }
+
     /// Returns the seconds of the resource agents.
     pub fn of_agents(&self) -> f64 {
         self.seconds(|stat| if stat.daemon == EXECUTOR { stat.children } else { 0 })
@@ -125,13 +134,26 @@ pub fn memory(testbed: &Testbed, node: &str) -> Result<f64> {
     for other in testbed.members().iter().filter(|other| *other != node) {
         testbed.ask(&Request::Crash(other.clone()))?;
     }
+    megabytes(testbed, node, "Pss:")
+}
+
+/// Sums a line of `smaps_rollup` over a node's daemons without Corosync.
+pub fn megabytes(testbed: &Testbed, node: &str, label: &str) -> Result<f64> {
     let mut kilobytes = 0.0;
     for (_, folder) in daemons(testbed, node)?.values().filter(|(stat, _)| stat.daemon != COROSYNC) {
         let text = std::fs::read_to_string(folder.join("smaps_rollup"))?;
-        let pss = text.lines().find_map(|line| line.strip_prefix("Pss:")?.split_whitespace().next());
-        kilobytes += pss.context("smaps_rollup has no Pss")?.parse::<f64>()?;
+        let value = text.lines().find_map(|line| line.strip_prefix(label)?.split_whitespace().next());
+        kilobytes += value.with_context(|| format!("smaps_rollup has no {label}"))?.parse::<f64>()?;
     }
     Ok(kilobytes / 1024.0)
+}
+
+/// Counts the open descriptors of a node's daemons.
+pub fn descriptors(testbed: &Testbed, node: &str) -> Result<usize> {
+    daemons(testbed, node)?
+        .values()
+        .map(|(_, folder)| Ok(std::fs::read_dir(folder.join("fd"))?.count()))
+        .sum()
 }
 
 /// Returns the number of pidfds that a node's executor holds.

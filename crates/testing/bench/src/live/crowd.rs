@@ -18,7 +18,7 @@ pub const TIMEOUT: Duration = Duration::from_secs(1200);
 const TRAILING_WORK: Duration = Duration::from_secs(1);
 
 /// The totem setting that docs/settings.md recommends for large configurations.
-const FEWER_ROTATIONS: &str = "seqno_unchanged_const=3";
+pub const FEWER_ROTATIONS: &str = "seqno_unchanged_const=3";
 
 /// Starts `count` resources on three nodes, then stops or starts one of them `rounds` times. Systole's start is also
 /// measured with [`FEWER_ROTATIONS`].
@@ -141,7 +141,7 @@ fn change(testbed: &mut Testbed, start: bool) -> Result<Change> {
     Ok(Change { command, effect, usage: usage_until_idle(testbed, &before)? })
 }
 
-fn resources(count: usize) -> String {
+pub fn resources(count: usize) -> String {
     let mut text = "<resources>\n".to_owned();
     for number in 1..=count {
         let _ =

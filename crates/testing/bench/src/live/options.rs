@@ -20,6 +20,10 @@ pub enum Part {
     Crowd,
     /// Many resources with a process each: idle CPU time with and without events (only Systole)
     Watched,
+    /// Many cluster nodes, or many remote nodes: forming the cluster, the loss of the DC, its return, idle CPU time
+    Wide,
+    /// Operations, changes and connections without end: memory, descriptors and disk use must level off (only Systole)
+    Endurance,
     /// A web site on a shared disk: start-up, failover, memory, idle CPU time
     Site,
     /// Resources of all classes: started, moved off a node, stopped
@@ -40,7 +44,7 @@ pub struct Options {
     /// The package to measure, instead of the newest in target/deb
     #[arg(long, value_name = "FILE.deb")]
     pub package: Option<String>,
-    /// The number of samples of each figure in `outage`, `database`, `watched`, and the changes in `crowd`
+    /// The number of samples of each figure in `outage`, `database`, `watched`, and the changes in `crowd`; at most 3 in `wide`
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u16).range(1..))]
     pub rounds: u16,
     /// The resource class of nginx in `outage`
@@ -61,6 +65,15 @@ pub struct Options {
     /// The number of resources in `mixed`
     #[arg(long, value_name = "N", default_value_t = 500)]
     pub mixed: usize,
+    /// The sizes of the clusters in `wide`
+    #[arg(long, value_name = "N,...", value_delimiter = ',', default_value = "16,32", value_parser = clap::value_parser!(u8).range(3..=32))]
+    pub nodes: Vec<u8>,
+    /// The number of remote nodes of a further cluster in `wide`; 0 for no such cluster
+    #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u8).range(..=150))]
+    pub remotes: u8,
+    /// The sum of the operations, changes and connections in `endurance`
+    #[arg(long, value_name = "N", default_value_t = 100_000)]
+    pub events: usize,
     /// Add to the samples in this file, and print them all [default: overwrite target/bench/live.samples]
     #[arg(long, value_name = "FILE")]
     pub samples: Option<PathBuf>,
@@ -87,7 +100,8 @@ impl Options {
             let applies = match stack {
                 Stack::Systole => true,
                 Stack::Native => *part == Part::Outage,
-                Stack::Debian => *part != Part::Watched,
+                Stack::Debian => !matches!(part, Part::Watched | Part::Endurance),
+                Stack::Patroni | Stack::Floor => *part == Part::Database,
             };
             has_part && applies && (self.stack.is_empty() || self.stack.contains(stack))
         };
@@ -122,7 +136,7 @@ mod tests {
 
     #[test]
     fn options_select_parts_stacks_and_rows() {
-        assert_eq!((options("").runs().len(), options("").rows().len()), (12, 6));
+        assert_eq!((options("").runs().len(), options("").rows().len()), (17, 8));
         assert_eq!(
             options("--only site").runs(),
             [(Part::Site, Stack::Systole), (Part::Site, Stack::Debian)]

@@ -27,10 +27,14 @@ pub enum Row {
     Unrelated,
     /// The site is moved on purpose
     Move,
-    /// The active node loses its power
+    /// The active node loses its power; it is not the DC
     Power,
-    /// The same, with the totem settings from `systole tune`
+    /// The same for the DC
+    PowerDc,
+    /// Like `power`, with the totem settings from `systole tune`
     Tuned,
+    /// The same for the DC
+    TunedDc,
 }
 
 impl Row {
@@ -41,7 +45,9 @@ impl Row {
             Row::Unrelated => "nginx is killed during an unrelated 50 s start",
             Row::Move => "the site is moved on purpose",
             Row::Power => "the node loses power",
+            Row::PowerDc => "the DC loses power",
             Row::Tuned => "the node loses power, with Corosync tuned",
+            Row::TunedDc => "the DC loses power, with Corosync tuned",
         }
     }
 }

@@ -18,16 +18,22 @@ pub enum Stack {
     Native,
     /// Debian's Pacemaker
     Debian,
+    /// Debian's Patroni (only in `database`)
+    Patroni,
+    /// A script with only the steps that PostgreSQL needs (only in `database`)
+    Floor,
 }
 
 impl Stack {
-    pub const ALL: [Stack; 3] = [Stack::Systole, Stack::Native, Stack::Debian];
+    pub const ALL: [Stack; 5] = [Stack::Systole, Stack::Native, Stack::Debian, Stack::Patroni, Stack::Floor];
 
     pub fn title(self) -> &'static str {
         match self {
             Stack::Systole => "Systole",
             Stack::Native => "Systole, native address",
             Stack::Debian => "Pacemaker",
+            Stack::Patroni => "Patroni",
+            Stack::Floor => "floor",
         }
     }
 }

@@ -60,10 +60,14 @@ pub(super) struct Cluster {
 impl Cluster {
     pub fn up(paths: &LabPaths, image: &str, database: Database) -> Result<Cluster> {
         // Corosync's idle rotations after each of the agents' updates would take a tenth of the host.
-        Cluster::up_with(paths, image, database, &"seqno_unchanged_const=3".parse()?, PATIENT)
+        let cluster = Cluster::boot(paths, image, database, &"seqno_unchanged_const=3".parse()?, PATIENT)?;
+        cluster.testbed.run_all(&[1, 2, 3], |number| database.preparation(number))?;
+        cluster.testbed.until_online()?;
+        Ok(cluster)
     }
 
-    pub fn up_with(
+    /// Boots the machines and starts the client, but prepares nothing.
+    pub fn boot(
         paths: &LabPaths,
         image: &str,
         database: Database,
@@ -77,8 +81,6 @@ impl Cluster {
         std::fs::write(&file, totem.apply(&setup.corosync_conf()))?;
         setup.corosync = Some(file.path().to_owned());
         let testbed = Testbed::boot(paths, &setup, &UNTRACED)?;
-        testbed.run_all(&[1, 2, 3], |number| database.preparation(number))?;
-        testbed.until_online()?;
         let client = Client::start(testbed.inside(CLIENT)?, database, pace);
         Ok(Cluster { client, testbed, trace: Trace::open(&paths.trace())?, roles: None, database })
     }
@@ -183,10 +185,12 @@ impl Cluster {
 
     /// Counts the acknowledged rows that the promoted instance lacks. Without one, the cluster has not discarded any yet.
     pub fn lost_rows(&mut self) -> Result<usize> {
+        if self.testbed.read_trace()?.runs("vip").is_empty() { Ok(0) } else { self.missing_rows() }
+    }
+
+    /// Counts the acknowledged rows that the instance with the address lacks.
+    pub fn missing_rows(&self) -> Result<usize> {
         let acknowledged = self.client.acknowledged();
-        if self.testbed.read_trace()?.runs("vip").is_empty() {
-            return Ok(0);
-        }
         let rows = self.rows(ADDRESS)?;
         Ok(acknowledged.iter().filter(|it| !rows.contains(&it.row)).count())
     }

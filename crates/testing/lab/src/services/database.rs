@@ -62,12 +62,7 @@ impl Database {
     /// Returns the script that adapts a member's copy of the image's database.
     pub fn preparation(self, number: usize) -> String {
         match self {
-            Database::Paf => format!(
-                "cd /srv/pg
-                 echo \"primary_conninfo = 'host={ADDRESS} application_name=node{number}'\" >> postgresql.conf
-                 echo \"synchronous_standby_names = 'ANY 1 (*)'\" >> postgresql.conf
-                 [ {number} = 1 ] || install -o postgres /dev/null standby.signal"
-            ),
+            Database::Paf => paf_preparation(number, true),
             Database::Galera => format!("echo wsrep_node_address=10.99.0.{number} >> /etc/mysql/my.cnf"),
             Database::Pgsql | Database::Redis => String::new(),
         }
@@ -111,6 +106,21 @@ impl Database {
             Database::Redis => 6379,
         }
     }
+}
+
+/// Sets up replication, with the recipe's settings for a quick reconnection or with PostgreSQL's defaults.
+pub(super) fn paf_preparation(number: usize, is_tuned: bool) -> String {
+    let (connection, retry) = match is_tuned {
+        true => ("target_session_attrs=primary keepalives_idle=1 keepalives_interval=1", "200ms"),
+        false => ("", "5s"),
+    };
+    format!(
+        "cd /srv/pg
+         echo \"primary_conninfo = 'host={ADDRESS} {connection} application_name=node{number}'
+         wal_retrieve_retry_interval = {retry}
+         synchronous_standby_names = 'ANY 1 (*)'\" >> postgresql.conf
+         [ {number} = 1 ] || install -o postgres /dev/null standby.signal"
+    )
 }
 
 /// Configures a database without a recipe like PostgreSQL's, but it never restarts in place: a Redis primary would be empty

@@ -18,11 +18,11 @@ listen_addresses = '*'
 fsync = off
 shared_buffers = 8MB
 wal_keep_size = 64MB
-wal_retrieve_retry_interval = 200ms
+wal_retrieve_retry_interval = 1s
 END
 # A standby that has the address must not replicate from itself.
 cat >> /srv/pg/pg_hba.conf << 'END'
-host replication all 10.99.0.100/32 reject
+host replication all samehost reject
 host all,replication all 10.99.0.0/24 trust
 END
 echo 'CREATE TABLE written (id bigint PRIMARY KEY)' | runuser -u postgres -- /opt/pg/postgres --single -D /srv/pg postgres

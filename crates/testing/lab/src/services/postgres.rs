@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! PostgreSQL under PAF for `bench live`, with a client that times its outages.
+//! PostgreSQL for `bench live`, with a client that times its outages.
 
 use super::cell::{Condition, Fault};
 use super::client::Pace;
-use super::cluster::{Cluster, STEP_TIMEOUT};
-use super::database::{Database, MONITOR_INTERVAL_S};
+use super::cluster::{Cluster, Roles, STEP_TIMEOUT};
+use super::database::{ADDRESS, Database, MONITOR_INTERVAL_S, paf_preparation};
 use crate::paths::LabPaths;
 use crate::totem::Totem;
 use crate::tour::testbed::Testbed;
@@ -26,6 +26,12 @@ const DEFAULT_INTERVAL_S: u64 = 15;
 /// Both stacks apply a new `load-threshold` at their next measurement. Until then the host's load makes them act one by one.
 const LOAD_INTERVAL: Duration = Duration::from_secs(32);
 
+const MEMBERS: [usize; 3] = [1, 2, 3];
+const CRM_RESOURCE: &str = "crm_resource --resource db-clone";
+/// Prints the only standby that Patroni may promote.
+const PATRONI_SUCCESSOR: &str =
+    "patronictl -c /etc/patroni.yml list -f tsv | awk '/Sync Standby.(running|streaming)/ { print $2 }'";
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Event {
     Kill,
@@ -33,40 +39,63 @@ pub enum Event {
     PowerCut,
 }
 
+/// What recovers the database.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Manager {
+    /// The image's cluster stack, with the agent `pgsqlms`.
+    Paf,
+    Patroni,
+    /// A script that knows of the fault at once, and checks nothing. No manager can be faster.
+    Script,
+}
+
+/// Builds the image for Patroni and the script, and returns its name.
+pub fn make_image_without_cluster(paths: &LabPaths) -> Result<String> {
+    let script = "systemctl --quiet disable corosync pacemaker etcd patroni\n";
+    super::make_image_with(
+        paths,
+        "patroni",
+        Some(crate::tour::DEBIAN),
+        &["patroni", "python3-etcd", "etcd-server"],
+        script,
+    )
+}
+
 pub struct Postgres {
     cluster: Cluster,
-    /// That of the primary.
+    manager: Manager,
+    /// The interval at which the manager checks the primary.
     pub monitor_interval: Duration,
 }
 
 impl Postgres {
-    /// With totem settings, the cluster follows the manual's recipe; without, the defaults of Corosync, PAF and PostgreSQL.
-    pub fn up(paths: &LabPaths, image: &str, tuning: Option<&Totem>) -> Result<Postgres> {
+    /// With totem settings, everything is tuned: PAF follows the manual's recipe. Without, everything has its defaults.
+    pub fn up(paths: &LabPaths, image: &str, manager: Manager, tuning: Option<&Totem>) -> Result<Postgres> {
         let mut cluster =
-            Cluster::up_with(paths, image, Database::Paf, tuning.unwrap_or(&"token=3000".parse()?), PACE)?;
-        let mut configuration = Database::Paf.configuration();
-        let mut interval_s = MONITOR_INTERVAL_S - 1;
-        if tuning.is_none() {
-            for offset in [0, 1] {
-                let [tuned, default] =
-                    [interval_s, DEFAULT_INTERVAL_S].map(|it| format!("interval={}s", it + offset));
-                configuration = configuration.replace(&tuned, &default);
+            Cluster::boot(paths, image, Database::Paf, tuning.unwrap_or(&"token=3000".parse()?), PACE)?;
+        let (testbed, is_tuned) = (&cluster.testbed, tuning.is_some());
+        std::fs::write(testbed.shared.join("floor.sh"), include_str!("floor.sh"))?;
+        std::fs::write(testbed.shared.join("patroni.sh"), include_str!("patroni.sh"))?;
+        let interval_s = match manager {
+            Manager::Paf => start_paf(&mut cluster, is_tuned)?,
+            Manager::Patroni => {
+                // The lowest values and the defaults in Patroni's "Dynamic Configuration Settings".
+                let (ttl, loop_wait, rest) = if is_tuned { (20, 1, "3 200ms") } else { (30, 10, "10 5s") };
+                testbed.run_all(&MEMBERS, |number| {
+                    format!("sh /lab/patroni.sh {number} {ttl} {loop_wait} {rest}")
+                })?;
+                loop_wait
             }
-            let selection = configuration
-                .lines()
-                .find(|line| line.starts_with("notifications="))
-                .context("the recipe selects no notifications")?;
-            (configuration, interval_s) =
-                (configuration.replace(&format!("\\\n{selection}"), ""), DEFAULT_INTERVAL_S);
-            cluster.testbed.run_all(&[1, 2, 3], |_| {
-                "sed -i /^wal_retrieve_retry_interval/d /srv/pg/postgresql.conf".to_owned()
-            })?;
-        }
-        let unthrottled_at = trace::now() + LOAD_INTERVAL;
-        cluster.load(&configuration)?;
-        let mut postgres = Postgres { cluster, monitor_interval: Duration::from_secs(interval_s) };
+            Manager::Script => {
+                testbed.run("node1", "sh /lab/floor.sh take")?;
+                testbed.run_all(&MEMBERS, |number| {
+                    paf_preparation(number, is_tuned) + "\nsh /lab/floor.sh start"
+                })?;
+                0
+            }
+        };
+        let mut postgres = Postgres { cluster, manager, monitor_interval: Duration::from_secs(interval_s) };
         postgres.until_ready()?;
-        std::thread::sleep(unthrottled_at.saturating_sub(trace::now()));
         Ok(postgres)
     }
 
@@ -74,12 +103,67 @@ impl Postgres {
         &self.cluster.testbed
     }
 
-    /// Waits until the primary's monitor has given both standbys a score, and the DC is idle.
+    /// Waits until the manager could promote a standby.
     fn until_ready(&mut self) -> Result<()> {
         self.cluster.until_replicating()?;
-        let scores = "cibadmin --query --xpath \"//nvpair[@name='master-db' and @value > 1]\"";
-        self.testbed().until_run("node1", scores, |found| found.matches("<nvpair").count() >= 3)?;
-        web_cluster::until_idle(&mut self.cluster.testbed, STEP_TIMEOUT)
+        match self.manager {
+            Manager::Paf => {
+                let scores = "cibadmin --query --xpath \"//nvpair[@name='master-db' and @value > 1]\"";
+                self.testbed().until_run("node1", scores, |found| found.matches("<nvpair").count() >= 3)?;
+                web_cluster::until_idle(&mut self.cluster.testbed, STEP_TIMEOUT)
+            }
+            Manager::Patroni => self.testbed().until_run("node1", PATRONI_SUCCESSOR, |name| !name.is_empty()),
+            Manager::Script => Ok(()),
+        }
+    }
+
+    fn roles(&mut self) -> Result<Roles> {
+        if self.manager == Manager::Paf {
+            return self.cluster.read_roles(Condition::Healthy);
+        }
+        let testbed = self.testbed();
+        let has_address = |node: &&String| {
+            testbed.run(node, &format!("ip address show to {ADDRESS} | grep -q inet")).is_ok()
+        };
+        let primary = testbed.members().iter().find(has_address).context("no node has the address")?.clone();
+        let successor = match self.manager {
+            Manager::Patroni => testbed.run(&primary, PATRONI_SUCCESSOR)?.trim().to_owned(),
+            _ => testbed.other(&[&primary])?,
+        };
+        Ok(Roles {
+            spare: testbed.other(&[&primary, &successor])?,
+            target: successor.clone(),
+            primary,
+            successor,
+        })
+    }
+
+    fn cause(&self, event: Event, roles: &Roles) -> Result<()> {
+        let Roles { primary, successor, spare, .. } = roles;
+        let run = |node: &str, script: String| self.testbed().run(node, &script).map(drop);
+        let steps = |node: &str, steps: &str| run(node, format!("sh /lab/floor.sh {steps}"));
+        match event {
+            Event::Kill => self.cluster.inject(Fault::Kill, roles)?,
+            Event::PowerCut => self.cluster.inject(Fault::PowerCut, roles)?,
+            Event::Switchover => {}
+        }
+        match (self.manager, event) {
+            (Manager::Paf, Event::Switchover) => {
+                run(spare, format!("{CRM_RESOURCE} --move --promoted --node {successor}"))
+            }
+            (Manager::Patroni, Event::Switchover) => run(
+                spare,
+                format!("patronictl -c /etc/patroni.yml switchover --force --candidate {successor}"),
+            ),
+            (Manager::Paf | Manager::Patroni, _) => Ok(()),
+            (Manager::Script, Event::Kill) => steps(primary, "start"),
+            (Manager::Script, Event::PowerCut) => steps(successor, "take promote"),
+            (Manager::Script, Event::Switchover) => {
+                steps(primary, "stop release")?;
+                steps(successor, "take promote")?;
+                steps(primary, "follow start")
+            }
+        }
     }
 
     /// Causes an event, and returns the time without acknowledged writes. Fails if a row is lost. `before` gets the
@@ -89,41 +173,61 @@ impl Postgres {
         event: Event,
         before: impl FnOnce(&Testbed, &str) -> Result<()>,
     ) -> Result<Range<Duration>> {
-        let cluster = &mut self.cluster;
-        let roles = cluster.read_roles(Condition::Healthy)?;
-        before(&cluster.testbed, &roles.primary)?;
-        let (begin, mark) = (trace::now(), cluster.testbed.history()?.len());
-        let tool = "crm_resource --resource db-clone";
-        match event {
-            Event::Kill => cluster.inject(Fault::Kill, &roles)?,
-            Event::PowerCut => cluster.inject(Fault::PowerCut, &roles)?,
-            Event::Switchover => drop(
-                cluster
-                    .testbed
-                    .run(&roles.spare, &format!("{tool} --move --promoted --node {}", roles.successor))?,
-            ),
-        }
+        let roles = self.roles()?;
+        before(self.testbed(), &roles.primary)?;
+        let (begin, mark) = (trace::now(), self.testbed().history()?.len());
+        self.cause(event, &roles)?;
+        let (cluster, is_paf) = (&mut self.cluster, self.manager == Manager::Paf);
         // The trace is read on the host, so the machines run nothing for the benchmark during the outage.
-        while !cluster.testbed.history()?[mark..].contains("agent db promote 0") || !cluster.is_serving() {
+        while (is_paf && !cluster.testbed.history()?[mark..].contains("agent db promote 0"))
+            || !cluster.is_serving()
+        {
             ensure!(trace::now() < begin + STEP_TIMEOUT, "the database is not back after the {event:?}");
             std::thread::sleep(PACE.reconnect_delay);
         }
         let served_at = trace::now();
-        web_cluster::until_idle(&mut cluster.testbed, STEP_TIMEOUT)?;
+        if is_paf {
+            web_cluster::until_idle(&mut cluster.testbed, STEP_TIMEOUT)?;
+        }
         ensure!(
-            cluster.is_serving() && cluster.lost_rows()? == 0,
+            cluster.is_serving() && cluster.missing_rows()? == 0,
             "the {event:?} has lost the service or acknowledged rows"
         );
-        let times: Vec<Duration> = cluster.client.acknowledged().iter().map(|it| it.at).collect();
+        let written = cluster.client.acknowledged();
         // PAF starts a crashed primary for a moment before it demotes it, which does not end the outage.
-        let mut gaps =
-            times.windows(2).filter(|it| it[1] - it[0] > PACE.timeout && it[1] > begin && it[0] < served_at);
+        let mut gaps = written
+            .windows(2)
+            .filter(|it| it[1].row > it[0].row + 1 && it[1].at > begin && it[0].at < served_at);
         let first = gaps.next().context("the client has seen no outage")?;
-        let outage = first[0]..gaps.next_back().unwrap_or(first)[1];
+        let outage = first[0].at..gaps.next_back().unwrap_or(first)[1].at;
+        if is_paf && event == Event::Switchover {
+            cluster.testbed.run(&roles.spare, &format!("{CRM_RESOURCE} --clear"))?;
+        }
         if event != Event::PowerCut {
-            cluster.testbed.run(&roles.spare, &format!("{tool} --clear"))?;
             self.until_ready()?;
         }
         Ok(outage)
     }
+}
+
+/// Configures the cluster, and returns the primary's monitor interval in seconds.
+fn start_paf(cluster: &mut Cluster, is_tuned: bool) -> Result<u64> {
+    cluster.testbed.run_all(&MEMBERS, |number| paf_preparation(number, is_tuned))?;
+    cluster.testbed.until_online()?;
+    let (mut configuration, mut interval_s) = (Database::Paf.configuration(), MONITOR_INTERVAL_S - 1);
+    if !is_tuned {
+        for offset in [0, 1] {
+            let [tuned, default] =
+                [interval_s, DEFAULT_INTERVAL_S].map(|it| format!("interval={}s", it + offset));
+            configuration = configuration.replace(&tuned, &default);
+        }
+        let selection = configuration.lines().find(|line| line.starts_with("notifications="));
+        let selection = selection.context("the recipe selects no notifications")?;
+        (configuration, interval_s) =
+            (configuration.replace(&format!("\\\n{selection}"), ""), DEFAULT_INTERVAL_S);
+    }
+    let unthrottled_at = trace::now() + LOAD_INTERVAL;
+    cluster.load(&configuration)?;
+    std::thread::sleep(unthrottled_at.saturating_sub(trace::now()));
+    Ok(interval_s)
 }

@@ -46,8 +46,8 @@ pub fn repeat(cluster: &mut WebCluster, row: Row, rounds: u32) -> Result<Vec<Spl
             Row::Address => break_resource(cluster, "address", REMOVE_ADDRESS, begin, phase),
             Row::Unrelated => kill_during_slow_start(cluster, begin, phase),
             Row::Move => observe(cluster, Cause::Administrator, move_off_the_dc),
-            // As often as by chance, the failed node is the DC, and an election adds to the outage.
-            Row::Power | Row::Tuned => cut_power(cluster, round % 3 == 2),
+            Row::Power | Row::Tuned => cut_power(cluster, false),
+            Row::PowerDc | Row::TunedDc => cut_power(cluster, true),
         }?;
         println!("  {}, round {}: {split}", row.title(), round + 1);
         Ok(split)

@@ -50,7 +50,7 @@ pub struct Split {
     planning: f64,
     /// The service's actions, each from the controller's request until it has the result. The last one counts
     /// until the client is served, which may be before its result, or after its gratuitous ARP.
-    agents: f64,
+    pub agents: f64,
 }
 
 type Part = fn(&Split) -> f64;
@@ -121,7 +121,7 @@ pub fn split_between(
 }
 
 /// Returns the times of request and result for the service's actions that were requested before `end`.
-fn operations(records: &[Record], end: Duration) -> Vec<(Duration, Duration)> {
+pub fn operations(records: &[Record], end: Duration) -> Vec<(Duration, Duration)> {
     let operation = |(index, request): (usize, &Record)| {
         let Message::Requested { resource, action } = &request.message else { return None };
         let is_result = |record: &&Record| {
