@@ -21,6 +21,9 @@ pub const MARK: &str = "systole_history";
 const PUSH_DELAY: Duration = Duration::from_secs(1);
 /// The delay of an offer. The pushes of all peers precede it, so that the digests are mostly equal.
 const OFFER_DELAY: Duration = Duration::from_millis(1500);
+/// The offers that a node answers in each [`OFFER_DELAY`]. Corosync delivers every message to all nodes, so exchanges between all
+/// pairs would cost each node the square of their number. Most of the waiting offers are soon replaced by equal ones.
+const ANSWERS_MAX: usize = 2;
 /// The pause between two pages, which leaves the ring to CIB changes.
 const PULL_PAUSE: Duration = Duration::from_millis(20);
 /// The time after which a peer without an answer is left out. Its disk may hang.
@@ -71,6 +74,10 @@ pub struct Replicator {
     /// The local observations that peers have not been sent yet, and the time to send them.
     unsent: Option<(Instant, Vec<String>)>,
     offer_at: Option<Instant>,
+    /// The last unanswered offer of each peer, in the order of arrival.
+    offers: Vec<(Arc<str>, String)>,
+    /// The times from which further offers may be answered, in ascending order.
+    answer_at: [Instant; ANSWERS_MAX],
     /// The hours that differed from the local ones, each with the peers that have this content.
     wanted: BTreeMap<(Hour, Summary), BTreeSet<Arc<str>>>,
     pull: Option<Pull>,
@@ -107,8 +114,13 @@ impl Replicator {
     pub fn receive(&mut self, now: Instant, peer: &Arc<str>, message: &Element, journal: &mut impl Journal) {
         let Some(data) = message.child("cib_calldata").and_then(Element::first_element) else { return };
         match message.attr(MARK).unwrap_or_default() {
-            "offer" if data.attr("digest") != Some(&digest(journal)) => self.send_index(peer, journal, true),
+            "offer" => {
+                self.offers.retain(|(other, _)| other != peer);
+                self.offers.push((Arc::clone(peer), data.attr("digest").unwrap_or_default().to_owned()));
+            }
             "index" => {
+                // This exchange does what an answer would.
+                self.offers.retain(|(other, _)| other != peer || data.attr("wants-index").is_none());
                 for (hour, theirs) in data.attr("hours").unwrap_or_default().split(' ').filter_map(parse_hour)
                 {
                     if is_wanted(journal, hour, theirs) {
@@ -123,6 +135,17 @@ impl Replicator {
             "push" if journal.append(&read_texts(data, "line")).is_none() => self.missed(now),
             "page" => self.page_received(now, peer, data, journal),
             _ => {}
+        }
+    }
+
+    fn answer_offers(&mut self, now: Instant, journal: &impl Journal) {
+        self.offers.retain(|(_, theirs)| *theirs != digest(journal));
+        while self.answer_at[0] <= now
+            && let Some((peer, _)) = self.offers.pop()
+        {
+            self.answer_at[0] = now + OFFER_DELAY;
+            self.answer_at.rotate_left(1);
+            self.send_index(&peer, journal, true);
         }
     }
 
@@ -174,6 +197,7 @@ impl Replicator {
 
     /// Runs the timers, and returns the messages to send. Call it after every other method, and at [`Self::deadline`].
     pub fn poll(&mut self, now: Instant, journal: &impl Journal) -> Vec<Outgoing> {
+        self.answer_offers(now, journal);
         if let Some((_, lines)) = self.unsent.take_if(|(at, _)| *at <= now) {
             self.send(None, Element::new("push").with_children(texts("line", &lines)));
         }
@@ -206,7 +230,12 @@ impl Replicator {
     /// The time of the next call of [`Self::poll`]; `None` if no timer is running.
     pub fn deadline(&self) -> Option<Instant> {
         let next = self.pull.as_ref().map(|pull| pull.deadline).or(self.offer_at);
-        self.unsent.iter().map(|(at, _)| *at).chain(next).min()
+        self.unsent
+            .iter()
+            .map(|(at, _)| *at)
+            .chain(next)
+            .chain(self.offers.first().map(|_| self.answer_at[0]))
+            .min()
     }
 
     /// Sends data as a `noop` without a reply, which Pacemaker and earlier releases execute without a warning.

@@ -80,6 +80,19 @@ fn journals_become_their_union_and_only_differences_are_sent() {
 }
 
 #[test]
+fn the_traffic_of_many_different_journals_is_about_linear() {
+    let bytes = |count: i64| {
+        let (_folders, mut stores): (Vec<_>, Vec<_>) =
+            (0..count).map(|it| store(1 << 20, &lines([it]))).unzip();
+        let bytes = replicate(&mut stores);
+        assert!(stores.iter().all(|store| content(store) == lines(0..count)));
+        bytes
+    };
+    let (few, many) = (bytes(8), bytes(32));
+    assert!(many < 8 * few, "{few} and {many}");
+}
+
+#[test]
 fn the_oldest_hours_are_deleted_and_not_copied_again() {
     let hours = |range: std::ops::Range<i64>| lines(range.map(|hour| hour * 3600));
     let ((folder, small), (_other, large)) = (store(8 << 12, &hours(0..20)), store(1 << 20, &hours(0..21)));
