@@ -333,8 +333,9 @@ fn the_cib_comes_to_hold_what_is_known() {
 }
 
 #[test]
-fn without_transactions_the_changes_go_one_by_one() {
-    let mut world = World::with(2, Config { compat: CompatLevel::V2_1_5.into(), stand_alone: false });
+fn without_transactions_only_the_deletions_go_one_by_one() {
+    let mut world = World::with(3, Config { compat: CompatLevel::V2_1_5.into(), stand_alone: false });
+    world.update(2, Update::set("a", "3"));
     world.update(0, Update::set("a", "1"));
     world.update(1, Update::set("a", "2"));
     world.cib.clear();

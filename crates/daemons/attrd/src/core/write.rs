@@ -79,6 +79,18 @@ fn value_changes(
     std::iter::once(change(attribute, value, node_id, &ids)).chain(outdated).collect()
 }
 
+/// Moves all modifications into the first. Otherwise, a hundred nodes that set an attribute in turn would cause thousands of
+/// broadcasts.
+fn merge_modifications(changes: &mut Vec<Command>) {
+    let Some(first) = changes.iter().position(|change| change.data.is_some()) else { return };
+    let others = Vec::from_iter(changes.extract_if(first + 1.., |change| change.data.is_some()));
+    if !others.is_empty() {
+        let states =
+            changes[first].data.take().into_iter().chain(others.into_iter().filter_map(|it| it.data));
+        changes[first].data = Some(Element::new("status").with_children(states));
+    }
+}
+
 impl Voter<'_> {
     /// Writes an attribute if this node is the writer, and otherwise calls an election if needed.
     pub(super) fn write_or_elect(&mut self, now: Now, name: &str) {
@@ -185,10 +197,14 @@ impl CibWriter<'_> {
         let user = attribute.user.clone();
         let set = attribute.set_name().to_owned();
         let count = changes.len();
+        let has_transactions = self.view.config.compat.level().has_cib_transactions();
+        if !has_transactions {
+            merge_modifications(&mut changes);
+        }
         for change in &mut changes {
             change.call_id = self.cib.next_call();
         }
-        if self.view.config.compat.level().has_cib_transactions() {
+        if has_transactions {
             let mut commit = Command::new("cib_commit_transact", self.cib.next_call(), option::NONE);
             commit.user = user;
             commit.data = Some(transaction(changes));
