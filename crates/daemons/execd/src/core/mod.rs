@@ -153,6 +153,8 @@ pub struct Executor {
     started: Instant,
     clients: BTreeMap<ClientId, Client>,
     resources: BTreeMap<String, Resource>,
+    /// The resources whose queues may have an operation.
+    queued: BTreeSet<String>,
     ops: BTreeMap<OpNumber, Op>,
     last_op: u64,
     /// The operations' deadlines.
@@ -175,6 +177,7 @@ impl Executor {
             started: now.instant,
             clients: BTreeMap::new(),
             resources: BTreeMap::new(),
+            queued: BTreeSet::new(),
             ops: BTreeMap::new(),
             last_op: 0,
             timers: BTreeSet::new(),

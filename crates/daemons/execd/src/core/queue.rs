@@ -25,6 +25,7 @@ impl Executor {
         let recurs = !exec.interval.is_zero();
         self.ops.insert(number, Op::new(exec, client, options, call_id, now));
         self.set_timer(number);
+        self.queued.insert(resource.clone());
         if let Some(resource) = self.resources.get_mut(&resource) {
             resource.queue.push_back(number);
             if recurs {
@@ -88,6 +89,7 @@ impl Executor {
     fn requeue(&mut self, number: OpNumber, now: Now) {
         let Some(op) = self.ops.get_mut(&number) else { return };
         op.queued(now);
+        self.queued.insert(op.exec.resource.clone());
         if let Some(resource) = self.resources.get_mut(&op.exec.resource) {
             resource.queue.push_back(number);
         }
@@ -112,9 +114,10 @@ impl Executor {
     pub(super) fn run_queues(&mut self, now: Now) {
         self.hold_up(now);
         loop {
-            let free = self.resources.iter_mut().filter(|(id, _)| !self.occupied.contains_key(*id));
-            let ready =
-                free.map(|(_, resource)| resource).find_map(|resource| next_ready(resource, &self.ops));
+            self.queued
+                .retain(|id| self.resources.get(id).is_some_and(|resource| !resource.queue.is_empty()));
+            let mut free = self.queued.iter().filter(|id| !self.occupied.contains_key(*id));
+            let ready = free.find_map(|id| next_ready(self.resources.get_mut(id)?, &self.ops));
             let Some(number) = ready else { break };
             self.execute(number, now);
         }

@@ -47,6 +47,10 @@ impl<'a> Wanted<'a> {
         key & self.mask == self.key
     }
 
+    pub fn may_be_in<'f>(&self, filter: impl FnOnce() -> &'f Filter) -> bool {
+        self.ids == Ids::Any || filter().may_have(self.key)
+    }
+
     pub fn is(&self, node: &Node) -> bool {
         node.element().is_some_and(|element| {
             is_same(element.name(), self.name)
@@ -56,6 +60,26 @@ impl<'a> Wanted<'a> {
                     Ids::Missing => element.id().is_none(),
                 }
         })
+    }
+}
+
+/// A Bloom filter of the IDs in a block. With 32 of them, it lets a search skip 19 of 20 blocks.
+pub(super) struct Filter([u64; 4]);
+
+impl Filter {
+    pub fn of(keys: impl Iterator<Item = u64>) -> Filter {
+        let mut words = [0; 4];
+        keys.flat_map(Filter::bits).for_each(|(word, bit)| words[word] |= bit);
+        Filter(words)
+    }
+
+    fn may_have(&self, key: u64) -> bool {
+        Filter::bits(key).into_iter().all(|(word, bit)| self.0[word] & bit != 0)
+    }
+
+    fn bits(key: u64) -> [(usize, u64); 2] {
+        let [_, one, other, ..] = key.to_le_bytes();
+        [one, other].map(|byte| (usize::from(byte / 64), 1 << (byte % 64)))
     }
 }
 

@@ -3,11 +3,11 @@
 //! its children's keys (see `key.rs`) contiguously.
 
 use super::element::Node;
-use super::key::{self, Wanted};
+use super::key::{self, Filter, Wanted};
 use super::marks::{CachedMarks, Marks};
 use std::ops::Range;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, OnceLock};
 
 /// The maximum number of entries in a leaf or branch.
 pub(super) const WIDTH: usize = 32;
@@ -24,12 +24,13 @@ pub(super) struct Leaf {
     nodes: Vec<Node>,
     /// The names of the children and of all below them.
     marks: CachedMarks,
+    filter: OnceLock<Filter>,
 }
 
 impl Clone for Leaf {
     fn clone(&self) -> Leaf {
         let keys = self.keys.iter().map(|key| AtomicU64::new(key.load(Relaxed))).collect();
-        Leaf { keys, nodes: self.nodes.clone(), marks: self.marks.clone() }
+        Leaf { keys, nodes: self.nodes.clone(), marks: self.marks.clone(), filter: OnceLock::new() }
     }
 }
 
@@ -43,12 +44,13 @@ pub(super) struct Branch {
 impl Leaf {
     fn of(nodes: Vec<Node>) -> Leaf {
         let keys = nodes.iter().map(|node| AtomicU64::new(key::of(node))).collect();
-        Leaf { keys, nodes, marks: CachedMarks::default() }
+        Leaf { keys, nodes, marks: CachedMarks::default(), filter: OnceLock::new() }
     }
 
     fn changing(leaf: &mut Arc<Leaf>) -> &mut Leaf {
         let leaf = Arc::make_mut(leaf);
         leaf.marks.forget();
+        leaf.filter.take();
         leaf
     }
 
@@ -67,7 +69,12 @@ impl Leaf {
     }
 
     fn position(&self, within: Range<usize>, wanted: &Wanted<'_>) -> Option<usize> {
-        within.into_iter().find(|&index| {
+        let filter =
+            || self.filter.get_or_init(|| Filter::of((0..self.nodes.len()).map(|index| self.key(index))));
+        if !wanted.may_be_in(filter) {
+            return None;
+        }
+        (within.start..within.end.min(self.nodes.len())).find(|&index| {
             wanted.may_be(self.key(index)) && self.nodes.get(index).is_some_and(|node| wanted.is(node))
         })
     }
@@ -229,7 +236,7 @@ impl Tree {
                 }
                 let at = split_at(index);
                 let (keys, nodes) = (leaf.keys.split_off(at), leaf.nodes.split_off(at));
-                let right = Leaf { keys, nodes, marks: CachedMarks::default() };
+                let right = Leaf { keys, nodes, marks: CachedMarks::default(), filter: OnceLock::new() };
                 Some(Tree::Leaf(Arc::new(right)))
             }
             Tree::Branch(branch) => {
@@ -282,15 +289,18 @@ impl Tree {
     }
 
     pub fn position(&self, within: Range<usize>, wanted: &Wanted<'_>) -> Option<usize> {
-        let end = within.end.min(self.len());
-        let mut next = within.start;
-        while next < end {
-            let (leaf, begin) = self.leaf_at(next)?;
-            let leaf_end = end.min(begin + leaf.nodes.len());
-            if let Some(at) = leaf.position(next - begin..leaf_end - begin, wanted) {
+        let branch = match self {
+            Tree::Leaf(leaf) => return leaf.position(within, wanted),
+            Tree::Branch(branch) => branch,
+        };
+        let (first, mut begin) = branch.part_of(within.start);
+        for (part, end) in branch.parts.iter().zip(&branch.ends).skip(first) {
+            if let Some(at) =
+                part.position(within.start.saturating_sub(begin)..within.end.checked_sub(begin)?, wanted)
+            {
                 return Some(begin + at);
             }
-            next = leaf_end.max(next + 1);
+            begin = *end;
         }
         None
     }
