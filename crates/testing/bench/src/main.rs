@@ -54,7 +54,7 @@ enum Benchmark {
     Growth(growth::Options),
     /// Measure the planning part of `systole drill`
     Drill(drill::Options),
-    /// Compare live clusters of Systole and Debian's Pacemaker in the lab (as root; all parts take two hours)
+    /// Compare live clusters of Systole and Debian's Pacemaker in the lab (as root; all parts take several hours)
     Live(Box<live::Options>),
     /// For `cib`: print the memory that copies of a CIB use
     #[command(hide = true)]

@@ -13,13 +13,13 @@ const RESOURCES: usize = 4;
 const READINGS: usize = 10;
 
 /// Stops or starts all resources, sets a node attribute, and reads the status. It waits for the agents, so that no operation is
-/// left out. Each value is new, and each second round has a new attribute, which the next deletes.
+/// left out. Each value is new, but the names repeat: the attribute manager remembers every name.
 const ROUND: &str = r#"
     role=Stopped count=0 change="--update $round"
     [ $((round % 2)) = 0 ] || role=Started count=4 change=--delete
     crm_attribute --type rsc_defaults --name target-role --update $role
     attrd_updater --name load --update $round
-    attrd_updater --name mark-$((round / 2)) $change
+    attrd_updater --name mark-$((round / 2 % 20)) $change
     until [ "$(crm_mon -1 | grep -c ' Started ')" = $count ]; do sleep 0.02; done"#;
 /// At least the operations, three changes and four connections.
 const EVENTS_PER_ROUND: usize = RESOURCES + 3 + 4;
@@ -45,6 +45,7 @@ pub fn measure(paths: &LabPaths, image: &str, events: usize, recorder: &mut Reco
     let mut testbed = web_cluster::boot(paths, image, 3, Some(&crowd::FEWER_ROTATIONS.parse()?))?;
     testbed.run("node1", "crm_attribute --name stonith-enabled --update false")?;
     crowd::start_all(&testbed, &crowd::resources(RESOURCES), RESOURCES, |name| name.starts_with("Dummy-"))?;
+    until_idle(&mut testbed, TIMEOUT)?;
     let (dc, rounds) = (testbed.dc()?, events.div_ceil(EVENTS_PER_ROUND * READINGS).next_multiple_of(2));
     let mut readings = Vec::new();
     for reading in 0..READINGS {

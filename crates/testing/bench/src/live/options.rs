@@ -66,7 +66,7 @@ pub struct Options {
     #[arg(long, value_name = "N", default_value_t = 500)]
     pub mixed: usize,
     /// The sizes of the clusters in `wide`
-    #[arg(long, value_name = "N,...", value_delimiter = ',', default_value = "16,32", value_parser = clap::value_parser!(u8).range(3..=32))]
+    #[arg(long, value_name = "N,...", value_delimiter = ',', num_args = 0.., default_value = "16,32", value_parser = clap::value_parser!(u8).range(3..=32))]
     pub nodes: Vec<u8>,
     /// The number of remote nodes of a further cluster in `wide`; 0 for no such cluster
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u8).range(..=150))]
