@@ -40,7 +40,7 @@ pub async fn quorum_uncertainty(cluster: Option<&str>) -> Option<Duration> {
 }
 
 /// Returns the mark of the last pause that Corosync has recorded, which is 0 before the first; `None` if it does not answer.
-/// It records a timer that is late by about half the token timeout (`timer_function_scheduler_timeout` in `exec/main.c`), and
+/// Corosync records a timer that is late by about half the token timeout (`timer_function_scheduler_timeout` in `exec/main.c`), and
 /// keeps the latest as number 0 (cmap_keys(7)).
 pub async fn last_pause(cluster: Option<&str>) -> Option<u64> {
     let Address::Corosync = cluster.unwrap_or_default().parse().ok()? else { return None };

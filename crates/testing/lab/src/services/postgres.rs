@@ -39,7 +39,7 @@ pub enum Event {
     PowerCut,
 }
 
-/// What recovers the database.
+/// The software that recovers the database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Manager {
     /// The image's cluster stack, with the agent `pgsqlms`.

@@ -171,7 +171,7 @@ pub struct Peer {
     history_incomplete: bool,
     /// The node was absent while other partitions may have counted the local node as down (rule L6).
     out_of_sight: bool,
-    /// Its last fencing has switched it on again (rule L6).
+    /// The node's last fencing was a reboot (rule L6).
     was_rebooted: bool,
 }
 

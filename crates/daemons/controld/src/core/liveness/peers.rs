@@ -41,7 +41,7 @@ enum Standing {
     New,
     /// The same, but the first quorum has to do: a peer reports no doubts, or unseen nodes are not fenced.
     Assumed,
-    /// It has been in a quorum that left no node to be fenced.
+    /// The local node has been in a quorum that left no node to be fenced.
     Witness,
 }
 

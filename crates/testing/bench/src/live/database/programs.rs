@@ -69,7 +69,7 @@ pub struct Run {
 enum Role {
     Agent(usize),
     Descendant(usize),
-    /// Its own children are part of it.
+    /// A program that an agent has called, with the program's children.
     Call(usize, Kind, Duration),
 }
 

@@ -51,7 +51,7 @@ impl Membership {
 pub(super) struct Registration {
     /// `None` if the daemon does not report it, as Pacemaker 2.1.5 does not.
     uptime_s: Option<i64>,
-    /// Its `PCMK_node_start_state`.
+    /// The node's `PCMK_node_start_state`.
     start_state: Option<String>,
 }
 
