@@ -17,7 +17,7 @@ pub(super) struct View {
     pub is_shutting_down: bool,
     pub ids: NodeIds,
     pub peers: BTreeMap<NodeName, Peer>,
-    /// The cluster members, by [`super::table::key`], with or without an attribute manager.
+    /// The cluster members, with or without an attribute manager.
     pub machines: BTreeSet<NodeName>,
 }
 

@@ -29,7 +29,7 @@ pub(super) struct Writership {
     pub presumed_until: Option<Instant>,
     /// Nodes whose attributes were dropped here, and which the next writer must erase from the CIB.
     pub removed: BTreeSet<NodeName>,
-    /// The peers, by [`super::table::key`], that have joined during this node's candidacy, and so do not know `removed`.
+    /// The peers that have joined during this node's candidacy, and so do not know `removed`.
     pub newcomers: BTreeSet<NodeName>,
     pub cib_outage: Option<super::handover::CibOutage>,
 }

@@ -12,7 +12,7 @@ use model::{FeatureSet, Flaw, NodeName, flaw};
 use std::collections::BTreeMap;
 use xml::Element;
 
-/// The state of the current join. Each node's phase is in its [`Peer`].
+/// The state of the current join. Each node's phase is in its `Peer`.
 #[derive(Clone, Debug, Default)]
 pub(in crate::core) struct Join {
     /// The generation of the membership for which offers were made.
