@@ -14,8 +14,6 @@ pub(crate) struct ConfigCache {
     pub resources: Vec<ResourceCache>,
     /// Digests by node and operation key.
     pub definitions: BTreeMap<(NodeId, Arc<str>), Definition>,
-    /// The digest of each set of parameters. A resource usually has the same on all nodes.
-    pub digests: BTreeMap<Parameters, String>,
     /// Private parameters may have been blanked in the CIB, so differences in them do not count.
     pub sanitized: bool,
 }

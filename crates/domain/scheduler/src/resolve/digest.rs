@@ -275,10 +275,7 @@ impl Resolver<'_> {
         let digests =
             |escaping| (digest(&all, escaping), restart.as_ref().map(|some| digest(some, escaping)));
         let legacy = depends_on_escaping(&all).then(|| digests(Escaping::Legacy));
-        let mut cached = |parameters| {
-            self.cache.digests.entry(parameters).or_insert_with_key(|it| digest(it, Escaping::Modern)).clone()
-        };
-        let (all, restart) = (cached(all), restart.map(cached));
+        let (all, restart) = digests(Escaping::Modern);
         let verdict = if has_own { DigestVerdict::Restart } else { DigestVerdict::Match };
         Definition { all, restart, legacy, verdict }
     }
