@@ -37,19 +37,29 @@ const INITIAL_CAPACITY: usize = 96;
 
 impl Values {
     /// Returns value `index` of `count`.
+    #[inline]
     pub fn value(&self, count: usize, index: usize) -> &str {
-        let Some((&width, rest)) = self.0.as_bytes().split_last() else { return "" };
-        let width = usize::from(width);
-        let at = (rest.len() + width * index).wrapping_sub(width * count);
-        let (begin, end) = match rest.get(at.wrapping_sub(2)..at.wrapping_add(2)) {
-            // Nearly all elements are short.
-            Some(&[a, b, c, d]) if width == 2 && index > 0 => (number(&[a, b]), number(&[c, d])),
-            _ => {
-                let end = |at: usize| number(rest.get(at..at.wrapping_add(width)).unwrap_or_default());
-                (if index == 0 { 0 } else { end(at.wrapping_sub(width)) }, end(at))
-            }
+        let found = match self.0.as_bytes().last() {
+            Some(2) => self.find::<2>(count, index),
+            _ => self.find_in_long(count, index),
         };
-        self.0.get(begin..end).unwrap_or_default()
+        found.unwrap_or_default()
+    }
+
+    #[cold]
+    fn find_in_long(&self, count: usize, index: usize) -> Option<&str> {
+        match self.0.as_bytes().last()? {
+            3 => self.find::<3>(count, index),
+            _ => self.find::<5>(count, index),
+        }
+    }
+
+    #[inline]
+    fn find<const WIDTH: usize>(&self, count: usize, index: usize) -> Option<&str> {
+        let (_, rest) = self.0.as_bytes().split_last()?;
+        let (ends, _) = rest.get(rest.len().checked_sub(WIDTH * count)?..)?.as_chunks::<WIDTH>();
+        let end = number(ends.get(index)?);
+        self.0.get(index.checked_sub(1).map_or(0, |previous| number(&ends[previous]))..end)
     }
 
     /// Sets value `index` of `count`, or appends if they are equal. Returns false if the buffer is too long
