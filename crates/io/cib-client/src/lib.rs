@@ -407,7 +407,7 @@ fn trace(notes: &[acl::Note]) {
 fn local_now() -> (WallTime, i32) {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let now = WallTime::from_secs(i64::try_from(now.as_secs()).unwrap_or(0));
-    (now, jiff::Zoned::now().offset().seconds())
+    (now, compat::utc_offset_secs())
 }
 
 #[cfg(test)]

@@ -37,7 +37,7 @@ pub fn in_rule_time(cib: Element) -> Element {
         return cib;
     }
     let is_local = compat::Host::from_environment().has_local_rule_time();
-    rules::with_utc_offset(cib, if is_local { jiff::Zoned::now().offset().seconds().into() } else { 0 })
+    rules::with_utc_offset(cib, if is_local { compat::utc_offset_secs().into() } else { 0 })
 }
 
 /// Reports upgrade notes down to severity `down_to` (`None`: no notes), and other events if they are traced.

@@ -14,10 +14,12 @@ mod library;
 mod neighbours;
 mod pin;
 mod sbd;
+mod time_zone;
 
 pub use neighbours::{Neighbour, Problem, Severity};
 pub use pin::{PIN_VARIABLE, Pin, parse_pin, pinned_level};
 pub use sbd::{RunningSbd, SbdFiles, sbd_disks};
+pub use time_zone::utc_offset_secs;
 
 use model::CompatLevel;
 use std::fs::File;

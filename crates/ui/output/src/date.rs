@@ -10,8 +10,7 @@ fn in_zone(secs: i64, zone: TimeZone) -> Option<Zoned> {
 
 /// Returns the current local time.
 pub fn local_now() -> rules::DateTime {
-    let now = Zoned::now();
-    rules::DateTime::from_epoch(now.timestamp().as_second(), now.offset().seconds())
+    rules::DateTime::from_epoch(Timestamp::now().as_second(), compat::utc_offset_secs())
 }
 
 /// Formats a timestamp like `ctime`, in local time: `Sun Nov 22 04:57:05 2026`.
