@@ -45,9 +45,14 @@ pub fn measure(
             let phase = phase::of_round(round, rounds, postgres.monitor_interval);
             for ((event, cause, title), rounds) in ROWS.into_iter().zip(&mut samples) {
                 let figures = match manager {
-                    Manager::Paf => observe_parts(&mut postgres, event, cause, phase)?,
-                    Manager::Patroni | Manager::Script => observe_total(&mut postgres, event, phase)?,
+                    Manager::Paf => observe_parts(&mut postgres, event, cause, phase),
+                    Manager::Patroni | Manager::Script => observe_total(&mut postgres, event, phase),
                 };
+                let figures = figures.or_else(|error| {
+                    let folder = paths.evidence(&format!("database-{}", recorder.stack.title()));
+                    postgres.testbed().keep_evidence(&folder)?;
+                    Err(error.context(format!("{settings}, {title} (see {})", folder.display())))
+                })?;
                 let texts = figures.iter().map(|(name, seconds)| format!("{} {seconds:.3}", name.trim()));
                 println!("  {settings}, {title}, round {}: {}", round + 1, Vec::from_iter(texts).join(", "));
                 rounds.push(figures);
