@@ -112,10 +112,7 @@ fn run_cell(paths: &LabPaths, lab: usize, cell: Cell, package: Option<&Path>) ->
             let mut faults = std::mem::take(&mut cluster.faults);
             faults.extend(ran.as_ref().err().map(|error| format!("{error:#}")));
             if !faults.is_empty() {
-                faults.push(match cluster.testbed.keep_evidence(&folder) {
-                    Ok(()) => format!("journals, CIB and trace: {}", folder.display()),
-                    Err(error) => format!("cannot keep the evidence: {error:#}"),
-                });
+                faults.push(cluster.testbed.cite_evidence(&folder));
             }
             (ran.unwrap_or_default(), faults)
         }

@@ -177,13 +177,9 @@ impl Run<'_> {
             keeps_evidence: true,
         });
         let folder = self.paths.evidence(&name);
+        root::remove(&folder)?;
         if keeps_evidence {
-            details.push(match runner.keep_evidence(&folder) {
-                Ok(()) => format!("journals, CIB and trace: {}", folder.display()),
-                Err(error) => format!("cannot keep the evidence: {error:#}"),
-            });
-        } else {
-            root::remove(&folder)?;
+            details.extend(runner.cite_evidence(&folder));
         }
         if keeps_evidence || is_fenced {
             runner.discard();

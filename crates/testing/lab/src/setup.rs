@@ -70,6 +70,9 @@ impl Setup {
     }
 }
 
+/// More Corosyncs than this starve each other on one host if they have real-time priority, and never form a ring.
+const REAL_TIME_MEMBERS_MAX: usize = 8;
+
 /// Returns a corosync.conf. `members` are machine numbers with their node names; `qnetd` is the number of the machine
 /// that runs corosync-qnetd, if the cluster has a quorum device.
 pub fn corosync_conf(token_ms: u32, members: &[(usize, String)], qnetd: Option<usize>) -> String {
@@ -81,12 +84,13 @@ pub fn corosync_conf(token_ms: u32, members: &[(usize, String)], qnetd: Option<u
         None if members.len() == 2 => "\ttwo_node: 1\n".to_owned(),
         None => String::new(),
     };
+    let system = if members.len() > REAL_TIME_MEMBERS_MAX { "system {\n\tsched_rr: no\n}\n" } else { "" };
     let mut text = format!(
         "totem {{\n\tversion: 2\n\tcluster_name: lab\n\ttransport: knet\n\ttoken: {token_ms}\n\
          \tcrypto_cipher: none\n\tcrypto_hash: none\n}}\n\
          quorum {{\n\tprovider: corosync_votequorum\n{quorum}}}\n\
          logging {{\n\tto_syslog: yes\n}}\n\
-         nodelist {{\n"
+         {system}nodelist {{\n"
     );
     for (number, node) in members {
         let address = names::address(*number);

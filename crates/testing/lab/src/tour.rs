@@ -165,7 +165,7 @@ impl Tour<'_> {
             && let Err(error) = testbed.configure()
         {
             // Abort the tour: the remaining cases would fail in the same way.
-            let kept = self.keep_evidence(&testbed, case);
+            let kept = testbed.cite_evidence(&self.paths.evidence(&case.name));
             return Err(error.context(format!("the cluster failed to start ({kept})")));
         }
         let begin = Instant::now();
@@ -185,17 +185,8 @@ impl Tour<'_> {
         if let Err(error) = ran {
             println!("    {error:#}");
         }
-        println!("    {}", self.keep_evidence(&testbed, case));
+        println!("    {}", testbed.cite_evidence(&self.paths.evidence(&case.name)));
         Ok(false)
-    }
-
-    /// Saves the journals, CIB and trace, and returns a message with their location.
-    fn keep_evidence(&self, testbed: &Testbed, case: &Case) -> String {
-        let folder = self.paths.evidence(&case.name);
-        match testbed.keep_evidence(&folder) {
-            Ok(()) => format!("journals, CIB and trace: {}", folder.display()),
-            Err(error) => format!("cannot keep the evidence: {error:#}"),
-        }
     }
 }
 

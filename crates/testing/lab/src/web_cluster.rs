@@ -141,15 +141,9 @@ impl WebCluster {
         name: &str,
         step: impl FnOnce(&mut Self) -> Result<T>,
     ) -> Result<T> {
-        step(self).with_context(|| self.keep_evidence(name))
-    }
-
-    /// Saves the journals, the CIB and the trace, and returns a message with their location.
-    pub fn keep_evidence(&self, name: &str) -> String {
-        let folder = self.paths.evidence(name);
-        match self.testbed.keep_evidence(&folder) {
-            Ok(()) => format!("{name} failed (journals, CIB and trace: {})", folder.display()),
-            Err(error) => format!("{name} failed (cannot keep the evidence: {error:#})"),
-        }
+        let result = step(self);
+        result.with_context(|| {
+            format!("{name} failed ({})", self.testbed.cite_evidence(&self.paths.evidence(name)))
+        })
     }
 }

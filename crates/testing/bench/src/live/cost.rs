@@ -5,7 +5,7 @@ use anyhow::{Context, Result, ensure};
 use lab::request::Request;
 use lab::tour::testbed::Testbed;
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 pub const COROSYNC: &str = "corosync";
@@ -21,8 +21,8 @@ pub const DAEMONS: [&str; 8] = [
     "pacemaker-attrd",
     "pacemaker-fenced",
 ];
-/// Clock ticks per second (`USER_HZ`).
-const TICKS_S: f64 = 100.0;
+/// The length of a clock tick (`USER_HZ` is 100).
+const TICK_NS: u64 = 10_000_000;
 /// The length to which the kernel cuts a process's name (proc_pid_stat(5)).
 const NAME_MAX: usize = 15;
 
@@ -30,7 +30,7 @@ const NAME_MAX: usize = 15;
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct Stat {
     daemon: &'static str,
-    /// User plus system time, in ticks.
+    /// User plus system time, in nanoseconds.
     own: u64,
     /// The same for the children that have exited.
     children: u64,
@@ -47,18 +47,27 @@ impl Stat {
         let field = |index: usize| fields.split(' ').nth(index)?.parse::<u64>().ok();
         Some(Stat {
             daemon,
-            own: field(11)? + field(12)?,
-            children: field(13)? + field(14)?,
+            own: (field(11)? + field(12)?) * TICK_NS,
+            children: (field(13)? + field(14)?) * TICK_NS,
             started: field(19)?,
         })
     }
+}
+
+/// Returns the nanoseconds of a process's living threads (the kernel's `sched-stats.rst`). /proc/PID/stat includes those that have
+/// ended, but rounds down to ticks, which would hide seconds among hundreds of daemons.
+fn time_of_threads(process: &Path) -> u64 {
+    let read = |thread: std::fs::DirEntry| {
+        std::fs::read_to_string(thread.path().join("schedstat")).ok()?.split(' ').next()?.parse::<u64>().ok()
+    };
+    std::fs::read_dir(process.join("task")).into_iter().flatten().flatten().filter_map(read).sum()
 }
 
 /// Returns each daemon of a node with its directory in /proc.
 fn daemons(testbed: &Testbed, node: &str) -> Result<BTreeMap<&'static str, (Stat, PathBuf)>> {
     let read = |entry: std::fs::DirEntry| {
         let stat = Stat::parse(&std::fs::read_to_string(entry.path().join("stat")).ok()?)?;
-        Some((stat, entry.path()))
+        Some((Stat { own: stat.own.max(time_of_threads(&entry.path())), ..stat }, entry.path()))
     };
     let mut all: Vec<_> =
         std::fs::read_dir(testbed.root(node)?.join("proc"))?.flatten().filter_map(read).collect();
@@ -98,8 +107,8 @@ impl Usage {
         Ok(Usage(self.0.iter().zip(Usage::read(testbed)?.0).map(difference).collect::<Result<_>>()?))
     }
 
-    fn seconds(&self, ticks: impl Fn(&Stat) -> u64) -> f64 {
-        self.0.iter().map(ticks).sum::<u64>() as f64 / TICKS_S
+    fn seconds(&self, nanoseconds: impl Fn(&Stat) -> u64) -> f64 {
+        Duration::from_nanos(self.0.iter().map(nanoseconds).sum()).as_secs_f64()
     }
 
     /// Returns a daemon's seconds, with those of its children unless they are resource agents. Pacemaker's CIB manager
@@ -175,7 +184,7 @@ mod tests {
     fn processor_time_is_user_and_system() {
         assert_eq!(
             stat("pacemaker-sched"),
-            Some(Stat { daemon: SCHEDULER, own: 100, children: 20, started: 900 })
+            Some(Stat { daemon: SCHEDULER, own: 1_000_000_000, children: 200_000_000, started: 900 })
         );
         assert_eq!((stat("a b) c"), stat("corosync-cmapct"), Stat::parse("nonsense")), (None, None, None));
     }

@@ -48,10 +48,9 @@ pub fn measure(
                     Manager::Paf => observe_parts(&mut postgres, event, cause, phase),
                     Manager::Patroni | Manager::Script => observe_total(&mut postgres, event, phase),
                 };
-                let figures = figures.or_else(|error| {
+                let figures = figures.with_context(|| {
                     let folder = paths.evidence(&format!("database-{}", recorder.stack.title()));
-                    postgres.testbed().keep_evidence(&folder)?;
-                    Err(error.context(format!("{settings}, {title} (see {})", folder.display())))
+                    format!("{settings}, {title} ({})", postgres.testbed().cite_evidence(&folder))
                 })?;
                 let texts = figures.iter().map(|(name, seconds)| format!("{} {seconds:.3}", name.trim()));
                 println!("  {settings}, {title}, round {}: {}", round + 1, Vec::from_iter(texts).join(", "));

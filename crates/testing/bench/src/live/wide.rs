@@ -41,7 +41,8 @@ pub fn measure(options: &Options, paths: &LabPaths, image: &str, recorder: &mut 
 }
 
 fn round(paths: &LabPaths, image: &str, members: usize, remotes: usize) -> Result<Vec<(String, f64)>> {
-    let totem = format!("token=5000,token_coefficient=0,{FEWER_ROTATIONS}").parse()?;
+    // corosync.conf(5) advises `send_join` for large rings.
+    let totem = format!("token=5000,token_coefficient=0,join=500,send_join=80,{FEWER_ROTATIONS}").parse()?;
     let testbed = web_cluster::boot_with_others(paths, image, members, remotes.min(1), Some(&totem))?;
     let (all, nodes) = (testbed.members().to_vec(), members + remotes);
     let mut run = Run { testbed, figures: Vec::new() };

@@ -6,7 +6,6 @@ use super::cluster::{Cluster, Extra};
 use super::outcome::Outcome;
 use super::topology::HOST;
 use crate::paths::LabPaths;
-use crate::root;
 use anyhow::{Context, Result};
 use std::path::Path;
 
@@ -71,10 +70,9 @@ impl<'a> Runner<'a> {
         self.cluster = None;
     }
 
-    /// Saves the journals, the CIB and the trace of the last cell in a folder, which is emptied first.
-    pub fn keep_evidence(&self, folder: &Path) -> Result<()> {
-        root::remove(folder)?;
-        self.cluster.as_ref().context("no machine has booted")?.testbed.keep_evidence(folder)
+    /// Keeps the evidence of the last cell, and returns a message with its location; `None` if no machine has booted.
+    pub fn cite_evidence(&self, folder: &Path) -> Option<String> {
+        Some(self.cluster.as_ref()?.testbed.cite_evidence(folder))
     }
 
     /// Returns `NAME VERSION` of the packages in the machines of the last cell.

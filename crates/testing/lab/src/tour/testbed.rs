@@ -308,6 +308,14 @@ impl Testbed {
         Ok(records)
     }
 
+    /// Keeps the evidence of a failure, and returns a message with its location. An error in that must not hide the failure.
+    pub fn cite_evidence(&self, folder: &Path) -> String {
+        match self.keep_evidence(folder) {
+            Ok(()) => format!("journals, CIB and trace: {}", folder.display()),
+            Err(error) => format!("cannot keep the evidence: {error:#}"),
+        }
+    }
+
     /// Saves the trace, the journals and the CIB in a directory.
     pub fn keep_evidence(&self, folder: &Path) -> Result<()> {
         std::fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
