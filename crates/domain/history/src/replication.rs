@@ -4,6 +4,9 @@
 //! A node offers its journal's digest after anything that may have made it differ. Peers with another digest exchange the digests of
 //! their hours with it. Each side then pulls the hours that differ, newest first and one page at a time, and receives only the minutes
 //! that differ.
+//!
+//! Corosync delivers every message to all nodes, so exchanges between all pairs would cost each node the square of their number. A node
+//! therefore answers the latest offer first, which is the same for all: its sender collects the union, and offers that.
 
 use crate::line::{self, Hour, Line};
 use crate::request::{Cursor, PAGE_BYTES_MAX, read_texts, texts};
@@ -21,9 +24,10 @@ pub const MARK: &str = "systole_history";
 const PUSH_DELAY: Duration = Duration::from_secs(1);
 /// The delay of an offer. The pushes of all peers precede it, so that the digests are mostly equal.
 const OFFER_DELAY: Duration = Duration::from_millis(1500);
-/// The offers that a node answers in each [`OFFER_DELAY`]. Corosync delivers every message to all nodes, so exchanges between all
-/// pairs would cost each node the square of their number. Most of the waiting offers are soon replaced by equal ones.
-const ANSWERS_MAX: usize = 2;
+/// The time without a new line before an offer, and without a new offer before an answer.
+const QUIET_TIME: Duration = Duration::from_millis(300);
+/// The longest that new lines postpone an offer. Nodes record a change at slightly different times, so busy journals look different.
+const POSTPONEMENT_MAX: Duration = Duration::from_secs(3);
 /// The pause between two pages, which leaves the ring to CIB changes.
 const PULL_PAUSE: Duration = Duration::from_millis(20);
 /// The time after which a peer without an answer is left out. Its disk may hang.
@@ -74,10 +78,12 @@ pub struct Replicator {
     /// The local observations that peers have not been sent yet, and the time to send them.
     unsent: Option<(Instant, Vec<String>)>,
     offer_at: Option<Instant>,
-    /// The last unanswered offer of each peer, in the order of arrival.
+    /// The journal's digest, and the time since which it has been that.
+    content: (String, Instant),
+    /// The last unanswered offer of each peer since this node's own, in the order of arrival.
     offers: Vec<(Arc<str>, String)>,
-    /// The times from which further offers may be answered, in ascending order.
-    answer_at: [Instant; ANSWERS_MAX],
+    /// The earliest time of the next answer.
+    answer_at: Instant,
     /// The hours that differed from the local ones, each with the peers that have this content.
     wanted: BTreeMap<(Hour, Summary), BTreeSet<Arc<str>>>,
     pull: Option<Pull>,
@@ -117,6 +123,7 @@ impl Replicator {
             "offer" => {
                 self.offers.retain(|(other, _)| other != peer);
                 self.offers.push((Arc::clone(peer), data.attr("digest").unwrap_or_default().to_owned()));
+                self.answer_at = self.answer_at.max(now + QUIET_TIME);
             }
             "index" => {
                 // This exchange does what an answer would.
@@ -138,13 +145,25 @@ impl Replicator {
         }
     }
 
-    fn answer_offers(&mut self, now: Instant, journal: &impl Journal) {
-        self.offers.retain(|(_, theirs)| *theirs != digest(journal));
-        while self.answer_at[0] <= now
+    fn next_offer(&self) -> Option<Instant> {
+        self.offer_at.map(|at| (self.content.1 + QUIET_TIME).clamp(at, at + POSTPONEMENT_MAX))
+    }
+
+    /// There is none while an offer is imminent, which makes the peers answer instead.
+    fn next_answer(&self) -> Option<Instant> {
+        let will_offer = self.offer_at.is_some_and(|at| at <= self.answer_at + OFFER_DELAY);
+        (!self.offers.is_empty() && !will_offer).then_some(self.answer_at)
+    }
+
+    fn offer_or_answer(&mut self, now: Instant, journal: &impl Journal) {
+        if self.next_offer().is_some_and(|at| at <= now) {
+            self.offer_at = None;
+            self.offers.clear();
+            self.send(None, Element::new("offer").with_attr("digest", &self.content.0));
+        } else if self.next_answer().is_some_and(|at| at <= now)
             && let Some((peer, _)) = self.offers.pop()
         {
-            self.answer_at[0] = now + OFFER_DELAY;
-            self.answer_at.rotate_left(1);
+            self.answer_at = now + OFFER_DELAY;
             self.send_index(&peer, journal, true);
         }
     }
@@ -197,7 +216,11 @@ impl Replicator {
 
     /// Runs the timers, and returns the messages to send. Call it after every other method, and at [`Self::deadline`].
     pub fn poll(&mut self, now: Instant, journal: &impl Journal) -> Vec<Outgoing> {
-        self.answer_offers(now, journal);
+        let ours = digest(journal);
+        self.offers.retain(|(_, theirs)| *theirs != ours);
+        if self.content.0 != ours {
+            self.content = (ours, now);
+        }
         if let Some((_, lines)) = self.unsent.take_if(|(at, _)| *at <= now) {
             self.send(None, Element::new("push").with_children(texts("line", &lines)));
         }
@@ -212,8 +235,8 @@ impl Replicator {
             let peer = Arc::clone(&pull.peer);
             self.send(Some(&peer), request);
         }
-        if self.pull.is_none() && self.offer_at.take_if(|at| *at <= now).is_some() {
-            self.send(None, Element::new("offer").with_attr("digest", digest(journal)));
+        if self.pull.is_none() {
+            self.offer_or_answer(now, journal);
         }
         std::mem::take(&mut self.outgoing)
     }
@@ -229,13 +252,8 @@ impl Replicator {
 
     /// The time of the next call of [`Self::poll`]; `None` if no timer is running.
     pub fn deadline(&self) -> Option<Instant> {
-        let next = self.pull.as_ref().map(|pull| pull.deadline).or(self.offer_at);
-        self.unsent
-            .iter()
-            .map(|(at, _)| *at)
-            .chain(next)
-            .chain(self.offers.first().map(|_| self.answer_at[0]))
-            .min()
+        let next = self.pull.as_ref().map(|pull| pull.deadline).or(self.next_answer()).or(self.next_offer());
+        self.unsent.iter().map(|(at, _)| *at).chain(next).min()
     }
 
     /// Sends data as a `noop` without a reply, which Pacemaker and earlier releases execute without a warning.

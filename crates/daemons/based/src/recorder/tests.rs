@@ -38,17 +38,24 @@ fn store(bytes_max: u64, lines: &[String]) -> (TempDir, Store) {
     (folder, store)
 }
 
-/// Runs the protocol until it is at rest, and returns the bytes sent.
+/// Runs the protocol from an offer of the first node, and returns the bytes sent.
 fn replicate(stores: &mut [Store]) -> usize {
+    exchange(stores, 1).iter().sum()
+}
+
+/// Runs the protocol from the offers of so many nodes until it is at rest, and returns the size of each message.
+fn exchange(stores: &mut [Store], offers: usize) -> Vec<usize> {
     let names: Vec<Arc<str>> = (0..stores.len()).map(|index| index.to_string().into()).collect();
     let mut nodes: Vec<Replicator> = names.iter().map(|_| Replicator::default()).collect();
-    let (mut now, mut bytes) = (Instant::default(), 0);
-    nodes[0].may_differ(now);
+    let (mut now, mut sizes) = (Instant::default(), Vec::new());
+    for (node, lag_ms) in nodes[..offers].iter_mut().zip((0..).step_by(7)) {
+        node.may_differ(now + Duration::from_millis(lag_ms));
+    }
     for _ in 0..10_000 {
         let sent: Vec<_> =
             (0..nodes.len()).map(|from| (from, nodes[from].poll(now, &stores[from]))).collect();
         if sent.iter().all(|(_, messages)| messages.is_empty()) {
-            let Some(next) = nodes.iter().filter_map(Replicator::deadline).min() else { return bytes };
+            let Some(next) = nodes.iter().filter_map(Replicator::deadline).min() else { return sizes };
             now = next;
         }
         for (from, (to, message)) in
@@ -56,7 +63,7 @@ fn replicate(stores: &mut [Store]) -> usize {
         {
             let text = xml::write_compact(&message);
             assert!(text.len() < 128 << 10);
-            bytes += text.len();
+            sizes.push(text.len());
             for index in
                 (0..nodes.len()).filter(|it| *it != from && to.as_ref().is_none_or(|to| *to == names[*it]))
             {
@@ -81,15 +88,26 @@ fn journals_become_their_union_and_only_differences_are_sent() {
 
 #[test]
 fn the_traffic_of_many_different_journals_is_about_linear() {
-    let bytes = |count: i64| {
+    for (count, offers) in [(8, 1), (8, 8), (32, 1), (32, 32)] {
         let (_folders, mut stores): (Vec<_>, Vec<_>) =
             (0..count).map(|it| store(1 << 20, &lines([it]))).unzip();
-        let bytes = replicate(&mut stores);
+        let messages = exchange(&mut stores, offers).len();
         assert!(stores.iter().all(|store| content(store) == lines(0..count)));
-        bytes
+        assert!(messages <= 22 * stores.len(), "{messages} among {count} nodes");
+    }
+}
+
+#[test]
+fn new_lines_postpone_an_offer_for_a_limited_time() {
+    let offered_after = |busy_tenths: u32| {
+        let ((_folder, mut store), mut node) = (store(1 << 20, &[]), Replicator::default());
+        node.may_differ(Instant::default());
+        (0..100).find(|&tenth| {
+            store.append(&lines([busy_tenths.min(tenth).into()]));
+            !node.poll(Instant::since_origin(Duration::from_millis(100) * tenth), &store).is_empty()
+        })
     };
-    let (few, many) = (bytes(8), bytes(32));
-    assert!(many < 8 * few, "{few} and {many}");
+    assert_eq!([0, 20, 100].map(offered_after), [15, 23, 45].map(Some));
 }
 
 #[test]
