@@ -274,12 +274,12 @@ async fn find_endpoint(service: Service, options: &ClientOptions, program: &Path
 fn runs(pid: u32, program: &Path) -> bool {
     let is_there =
         || i32::try_from(pid).is_ok_and(|pid| pid > 0 && kill(Pid::from_raw(pid), None) != Err(Errno::ESRCH));
-    let wanted = program.canonicalize().unwrap_or_else(|_| program.to_owned());
     match std::fs::read_link(format!("/proc/{pid}/exe")) {
         Ok(found) => {
             // After an upgrade, the file it runs is gone.
             let found = found.to_string_lossy();
-            Path::new(found.strip_suffix(" (deleted)").unwrap_or(&found)) == wanted
+            let found = Path::new(found.strip_suffix(" (deleted)").unwrap_or(&found));
+            found == program || program.canonicalize().is_ok_and(|wanted| found == wanted)
         }
         // For another user's process, only its existence can be checked.
         Err(error) if error.kind() == io::ErrorKind::PermissionDenied => is_there(),

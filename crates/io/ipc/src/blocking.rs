@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A blocking wrapper around the async client, for command-line tools.
 
+use crate::Peer;
 use crate::{ClientOptions, ConnectError, RequestError};
-use messages::core::Credentials;
 use std::time::Duration;
 use tokio::runtime::{Builder, Runtime};
 use xml::Element;
@@ -27,7 +27,7 @@ impl Client {
     }
 
     /// See [`crate::Client::server`].
-    pub fn server(&self) -> &Credentials {
+    pub fn server(&self) -> &Peer {
         self.client.server()
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The async IPC client: sends XML requests to a daemon, and receives responses and events.
 
+use crate::Peer;
 use crate::dialect;
 use crate::frame::{self, Assembler, MESSAGE_BYTES_MAX, Received, WANTS_RESPONSE};
 use crate::link::{Incoming, Link};
@@ -8,7 +9,6 @@ use crate::options::REQUESTED_MESSAGE_SIZE;
 use crate::snapshots::{Packer, TAKES_DELTAS, Unpacker};
 use crate::wire::SetupRequest;
 use crate::{ClientOptions, ConnectError, Dialect, RequestError};
-use messages::core::Credentials;
 use std::collections::VecDeque;
 use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
@@ -81,7 +81,7 @@ impl Client {
     }
 
     /// The server's credentials, as reported by the kernel.
-    pub fn server(&self) -> &Credentials {
+    pub fn server(&self) -> &Peer {
         self.link.server()
     }
 
@@ -208,7 +208,7 @@ impl Client {
 }
 
 /// Checks that a trusted server responds at a name, with any transport. Returns its credentials and disconnects.
-pub async fn probe(name: &str, options: &ClientOptions) -> Result<Credentials, ConnectError> {
+pub async fn probe(name: &str, options: &ClientOptions) -> Result<Peer, ConnectError> {
     let folders = options.sockets.folders(&options.name_prefix);
     crate::link::probe(folders, &format!("{}{name}", options.name_prefix), options.connect_timeout).await
 }

@@ -45,6 +45,7 @@ pub use link::{Incoming, Link};
 pub use options::{ClientOptions, ServerOptions};
 pub use server::{Server, ServerEvent};
 pub use sockets::Sockets;
+pub use trust::Peer;
 pub use wire::Transport;
 
 #[cfg(test)]

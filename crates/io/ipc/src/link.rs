@@ -8,18 +8,16 @@ use crate::address::{address, datagram_socket};
 use crate::datagram::{receive, receive_now};
 use crate::sockets::{Sockets, called};
 use crate::stream::{Framing, Lane};
-use crate::trust::{Peer, Trust};
+use crate::trust::Peer;
 use crate::wake_ups::{WakeUps, hang_up, woken};
 use crate::wire::{SETUP_ANSWER_BYTES, SetupAnswer, SetupRequest, Transport, i32_at};
 use crate::{ConnectError, RequestError};
-use messages::core::Credentials;
 use std::collections::VecDeque;
 use std::fs::{File, OpenOptions};
 use std::io;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::time::Duration;
 use sys::Ring;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -48,7 +46,7 @@ pub enum Incoming {
 #[derive(Debug)]
 pub struct Link {
     name: String,
-    server: Credentials,
+    server: Peer,
     message_size: usize,
     answer: SetupAnswer,
     /// The handshake stream, which stays open. Its EOF signals the end of the connection.
@@ -107,7 +105,7 @@ impl Link {
     }
 
     /// The server's credentials, as reported by the kernel.
-    pub fn server(&self) -> &Credentials {
+    pub fn server(&self) -> &Peer {
         &self.server
     }
 
@@ -271,7 +269,7 @@ impl Link {
 }
 
 /// Checks that a trusted server responds at a name. Returns its credentials and disconnects.
-pub async fn probe(folders: &[PathBuf], name: &str, timeout: Duration) -> Result<Credentials, ConnectError> {
+pub async fn probe(folders: &[PathBuf], name: &str, timeout: Duration) -> Result<Peer, ConnectError> {
     let look = async {
         let mut stream = dial(folders, name).await?;
         let server = check_server(name, &stream).await?;
@@ -413,26 +411,13 @@ async fn dial(folders: &[PathBuf], name: &str) -> Result<UnixStream, ConnectErro
     Err(ConnectError::NotRunning { name: name.to_owned() })
 }
 
-async fn check_server(name: &str, stream: &UnixStream) -> Result<Credentials, ConnectError> {
+async fn check_server(name: &str, stream: &UnixStream) -> Result<Peer, ConnectError> {
     let io = |source| ConnectError::Io { name: name.to_owned(), source };
-    let kernel = stream.peer_cred().map_err(io)?;
-    let pid = kernel.pid().and_then(|pid| u32::try_from(pid).ok()).unwrap_or(0);
-    let peer = Peer { uid: kernel.uid(), gid: kernel.gid(), pid };
-    let looked_up = tokio::task::spawn_blocking(move || {
-        let trust = Trust::look_up();
-        (trust.trusts_server(peer), trust.admit(peer))
-    });
-    let (is_trusted, credentials) = looked_up.await.map_err(|error| io(io::Error::other(error)))?;
-    if !is_trusted {
-        return Err(ConnectError::Untrusted { name: name.to_owned(), pid, uid: peer.uid, gid: peer.gid });
+    let server @ Peer { uid, gid, pid } = Peer::of(stream).map_err(io)?;
+    if !server.is_trusted_server().await.map_err(io)? {
+        return Err(ConnectError::Untrusted { name: name.to_owned(), pid, uid, gid });
     }
-    Ok(credentials.unwrap_or_else(|| Credentials {
-        uid: peer.uid,
-        gid: peer.gid,
-        pid,
-        user: Arc::from("#unprivileged"),
-        privileged: false,
-    }))
+    Ok(server)
 }
 
 async fn perform_handshake(

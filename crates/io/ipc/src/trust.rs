@@ -4,7 +4,9 @@
 use messages::core::Credentials;
 use nix::unistd::{Gid, Group, Uid, User, geteuid, getgrouplist};
 use std::ffi::CString;
-use std::sync::Arc;
+use std::io;
+use std::sync::{Arc, OnceLock};
+use tokio::net::UnixStream;
 
 /// The user most daemons of a cluster run as.
 const CLUSTER_USER: &str = "hacluster";
@@ -19,6 +21,28 @@ pub struct Peer {
     pub uid: u32,
     pub gid: u32,
     pub pid: u32,
+}
+
+impl Peer {
+    /// Returns the process at the other end.
+    pub(crate) fn of(stream: &UnixStream) -> io::Result<Peer> {
+        let kernel = stream.peer_cred()?;
+        let pid = kernel.pid().and_then(|pid| u32::try_from(pid).ok()).unwrap_or(0);
+        Ok(Peer { uid: kernel.uid(), gid: kernel.gid(), pid })
+    }
+
+    /// Whether this process is trusted as a server. Like a server, a client keeps the IDs that it has looked up.
+    pub(crate) async fn is_trusted_server(self) -> io::Result<bool> {
+        static KNOWN: OnceLock<Trust> = OnceLock::new();
+        let known =
+            KNOWN.get().copied().unwrap_or(Trust { own_uid: 0, cluster_uid: None, cluster_gid: None });
+        if (Trust { own_uid: geteuid().as_raw(), ..known }).trusts_server(self) {
+            return Ok(true);
+        }
+        let trust = tokio::task::spawn_blocking(Trust::look_up).await?;
+        KNOWN.get_or_init(|| trust);
+        Ok(trust.trusts_server(self))
+    }
 }
 
 /// The trusted user and group IDs on this host.
@@ -50,7 +74,7 @@ impl Trust {
     }
 
     /// Whether a server with these credentials is trusted.
-    pub fn trusts_server(&self, server: Peer) -> bool {
+    fn trusts_server(&self, server: Peer) -> bool {
         self.is_privileged(server.uid) || Some(server.gid) == self.cluster_gid
     }
 
@@ -58,27 +82,25 @@ impl Trust {
         uid == 0 || uid == self.own_uid || Some(uid) == self.cluster_uid
     }
 
-    /// Returns the client's credentials, or `None` if it may not connect. May block on the user database.
-    pub fn admit(&self, client: Peer) -> Option<Credentials> {
+    /// Returns the credentials of root and of the daemons' own user. They need no user database, which may be a server that hangs.
+    pub fn admit_at_once(&self, client: Peer) -> Option<Credentials> {
+        match client.uid {
+            0 => Some(self.credentials(client, "root")),
+            // Whoever runs the daemons is the cluster's user. Under another name, as in the demo, ACLs would lock the daemons out.
+            uid => self.is_privileged(uid).then(|| self.credentials(client, CLUSTER_USER)),
+        }
+    }
+
+    /// Returns the credentials of a member of haclient; `None` for other users. May block on the user database.
+    pub fn admit_member(&self, client: Peer) -> Option<Credentials> {
         let user = User::from_uid(Uid::from_raw(client.uid)).ok().flatten();
         let groups = user.as_ref().map(groups_of).unwrap_or_default();
-        let privileged = self.is_privileged(client.uid);
-        if !privileged && !self.is_member(client, &groups) {
-            return None;
-        }
-        // Whoever runs the daemons is the cluster's user. Under another name, as in the demo, ACLs would lock the daemons out.
-        let name = if client.uid == self.own_uid && client.uid != 0 {
-            CLUSTER_USER
-        } else {
-            user.as_ref().map_or(UNKNOWN_USER, |user| &user.name)
-        };
-        Some(Credentials {
-            uid: client.uid,
-            gid: client.gid,
-            pid: client.pid,
-            user: Arc::from(name),
-            privileged,
-        })
+        let name = user.as_ref().map_or(UNKNOWN_USER, |user| &user.name);
+        self.is_member(client, &groups).then(|| self.credentials(client, name))
+    }
+
+    fn credentials(&self, Peer { uid, gid, pid }: Peer, user: &str) -> Credentials {
+        Credentials { uid, gid, pid, user: Arc::from(user), privileged: self.is_privileged(uid) }
     }
 
     fn is_member(&self, client: Peer, groups: &[Gid]) -> bool {
@@ -118,20 +140,22 @@ mod tests {
     fn strangers_are_not_admitted() {
         // An id no system gives out.
         const NOBODY: u32 = 4_000_000_001;
-        assert_eq!(TRUST.admit(peer(NOBODY, NOBODY)), None);
-        let member = TRUST.admit(peer(NOBODY, 105)).unwrap();
+        assert_eq!(TRUST.admit_member(peer(NOBODY, NOBODY)), None);
+        assert_eq!(TRUST.admit_at_once(peer(NOBODY, 105)), None);
+        let member = TRUST.admit_member(peer(NOBODY, 105)).unwrap();
         assert_eq!((member.user.as_ref(), member.privileged), (UNKNOWN_USER, false));
-        let root = TRUST.admit(peer(0, 0)).unwrap();
+        let root = TRUST.admit_at_once(peer(0, 0)).unwrap();
         assert_eq!((root.user.as_ref(), root.privileged), ("root", true));
         assert!(
-            TRUST.admit(peer(1000, 9)).unwrap().privileged && TRUST.admit(peer(102, 9)).unwrap().privileged
+            TRUST.admit_at_once(peer(1000, 9)).unwrap().privileged
+                && TRUST.admit_at_once(peer(102, 9)).unwrap().privileged
         );
     }
 
     #[test]
     fn the_daemons_own_user_is_the_cluster_user() {
-        assert_eq!(TRUST.admit(peer(1000, 9)).unwrap().user.as_ref(), CLUSTER_USER);
-        assert_eq!(Trust { own_uid: 0, ..TRUST }.admit(peer(0, 0)).unwrap().user.as_ref(), "root");
+        assert_eq!(TRUST.admit_at_once(peer(1000, 9)).unwrap().user.as_ref(), CLUSTER_USER);
+        assert_eq!(Trust { own_uid: 0, ..TRUST }.admit_at_once(peer(0, 0)).unwrap().user.as_ref(), "root");
     }
 
     #[test]

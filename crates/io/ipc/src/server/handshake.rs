@@ -54,14 +54,15 @@ pub async fn admit(shared: Arc<Shared>, mut stream: UnixStream, name: &'static s
 }
 
 async fn identify(shared: &Arc<Shared>, stream: &UnixStream) -> Option<(Peer, Credentials)> {
-    let kernel = stream.peer_cred().ok()?;
-    let pid = kernel.pid().and_then(|pid| u32::try_from(pid).ok()).unwrap_or(0);
-    let peer = Peer { uid: kernel.uid(), gid: kernel.gid(), pid };
-    let trust = shared.trust;
-    let credentials = off_loop(shared, move || trust.admit(peer)).await.ok().flatten();
+    let (peer, trust) = (Peer::of(stream).ok()?, shared.trust);
+    if let Some(credentials) = trust.admit_at_once(peer) {
+        return Some((peer, credentials));
+    }
+    let credentials = off_loop(shared, move || trust.admit_member(peer)).await.ok().flatten();
     if credentials.is_none() {
         tracing::warn!(
-            "Refused process {pid} of user {} and group {}: not privileged and not in group haclient",
+            "Refused process {} of user {} and group {}: not privileged and not in group haclient",
+            peer.pid,
             peer.uid,
             peer.gid
         );
