@@ -182,7 +182,7 @@ fn run(environment: &Environment, options: Options) -> ExitCode {
         writes,
         stand_alone: options.stand_alone,
         node_name: environment.node_name.clone().or_else(host_name),
-        utc_offset_secs: jiff::Zoned::now().offset().seconds(),
+        utc_offset_secs: compat::utc_offset_secs(),
         groups,
         perform: cib::perform,
         digest: xml::digest_v2,
