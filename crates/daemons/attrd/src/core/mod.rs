@@ -9,6 +9,7 @@ mod acl;
 mod alerts;
 mod cib;
 mod clients;
+mod expiry;
 mod handlers;
 mod handover;
 mod ids;

@@ -104,22 +104,27 @@ impl Attrd {
         }
         self.replicator().forget_lost_machines(now, membership);
         self.voter().voters_changed(now, &lost);
-        for node in joined.iter().filter(|node| !self.view.is_local(node)).cloned().collect::<Vec<_>>() {
+        let joined = Vec::from_iter(joined.into_iter().filter(|node| !self.view.is_local(node)));
+        for node in &joined {
             if self.writership.is_electing() {
-                self.writership.newcomers.insert(NodeName::from(&node));
+                self.writership.newcomers.insert(node.clone());
             }
-            let is_back = self.sessions.end_absence(&node);
+            let is_back = self.sessions.end_absence(node);
             if !self.view.is_started {
                 continue;
             }
             self.outbox.log(Level::Debug, format!("Node {node} is now a peer"));
             // A respawned manager may be elected writer, so it cannot wait for a writer's sync.
             if self.writership.is_writer() || is_back && !self.sessions.is_recovering() {
-                self.voter().sync_peers(Some(&node));
+                self.voter().sync_peers(Some(node));
             }
-            if !self.writership.is_writer() {
-                // The new peer needs this node's protocol version.
-                self.sender().announce_protocol(Some(&node));
+        }
+        // New peers need this node's protocol version. Every node reads every message, so several peers share one.
+        if self.view.is_started && !self.writership.is_writer() {
+            match joined.as_slice() {
+                [] => {}
+                [node] => self.sender().announce_protocol(Some(node)),
+                _ => self.sender().announce_protocol(None),
             }
         }
     }
@@ -157,6 +162,7 @@ impl Replicator<'_> {
             return;
         };
         if !self.attributes.contains_key(name) {
+            self.forget_deleted(now.instant);
             let made = match update.kind {
                 UpdateKind::Delay => Err(format!("Could not update {name}: attribute not found")),
                 UpdateKind::Value | UpdateKind::Both => Attribute::new(update, name),
@@ -231,6 +237,7 @@ impl Replicator<'_> {
         }
         let is_local = self.view.is_local(host);
         let Some(attribute) = self.attributes.get_mut(name) else { return };
+        attribute.updated_at = now.instant;
         // During recovery, a value that the journal lacks was set while no manager ran.
         let unset = || Value { is_provisional: self.sessions.is_recovering(), ..Value::unset(host) };
         let value = attribute.values.entry(host.into()).or_insert_with(unset);

@@ -137,6 +137,7 @@ impl Replicator<'_> {
         let Ok(recorded) = Attribute::new(update, name) else { return };
         let delay = recorded.delay;
         let attribute = self.attributes.entry(name.clone()).or_insert(recorded);
+        attribute.updated_at = now.instant;
         // The value may have been waiting for its dampening to expire.
         attribute.delay = delay;
         attribute.write_at = (!delay.is_zero()).then(|| now.instant + Duration::from(delay));

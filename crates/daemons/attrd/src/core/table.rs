@@ -58,6 +58,8 @@ pub(super) struct Attribute {
     /// The dampening: the wait for further changes before a write.
     pub delay: Interval,
     pub values: BTreeMap<NodeName, Value>,
+    /// The time of the last update of a value.
+    pub updated_at: Instant,
     /// Some value has changed since the last write.
     pub is_changed: bool,
     /// Whether a value could not be written because its node's ID is unknown.
@@ -85,6 +87,7 @@ impl Attribute {
             is_private: update.is_private,
             delay: update.dampening.as_deref().and_then(|text| text.parse().ok()).unwrap_or_default(),
             values: BTreeMap::new(),
+            updated_at: Instant::default(),
             is_changed: false,
             is_node_unknown: false,
             force_write: false,

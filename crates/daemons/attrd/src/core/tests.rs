@@ -986,3 +986,24 @@ fn the_writer_needs_a_cib_manager() {
     assert_eq!(writers(&mut world, "one-back"), [2]);
     assert!(world.written("node2").iter().any(|(name, _)| name == "all-gone"));
 }
+
+#[test]
+fn many_old_deletions_are_forgotten() {
+    let mut world = World::new(2);
+    world.update(1, Update::set("kept", "1"));
+    world.update(1, Update { dampening: Some("5".into()), ..Update::unset("dampened") });
+    let known = |world: &World, name: &str| [0, 1].map(|it| world.nodes[it].attributes.contains_key(name));
+    for number in 0..=expiry::EXPIRED_MAX {
+        world.update(1, Update::set(&format!("mark{number}"), "1"));
+        world.update(1, Update::unset(&format!("mark{number}")));
+    }
+    world.pass(Duration::from_secs(100));
+    world.update(1, Update::unset("recent"));
+    assert_eq!(known(&world, "mark0"), [true; 2]);
+    world.pass(Duration::from_secs(100));
+    world.update(1, Update::set("new", "1"));
+    assert_eq!(known(&world, "mark0"), [false; 2]);
+    assert_eq!(["kept", "dampened", "recent"].map(|name| known(&world, name)), [[true; 2]; 3]);
+    assert_eq!(world.written("node2"), pairs(&[("kept", "1"), ("new", "1")]));
+    assert!(!world.journals[1].contains("mark"));
+}

@@ -13,13 +13,13 @@ const RESOURCES: usize = 4;
 const READINGS: usize = 10;
 
 /// Stops or starts all resources, sets a node attribute, and reads the status. It waits for the agents, so that no operation is
-/// left out. Each value is new, but the names repeat: the attribute manager remembers every name.
+/// left out. Each value is new, and so is the name of the second attribute.
 const ROUND: &str = r#"
     role=Stopped count=0 change="--update $round"
     [ $((round % 2)) = 0 ] || role=Started count=4 change=--delete
     crm_attribute --type rsc_defaults --name target-role --update $role
     attrd_updater --name load --update $round
-    attrd_updater --name mark-$((round / 2 % 20)) $change
+    attrd_updater --name mark-$((round / 2)) $change
     until [ "$(crm_mon -1 | grep -c ' Started ')" = $count ]; do sleep 0.02; done"#;
 /// At least the operations, three changes and four connections.
 const EVENTS_PER_ROUND: usize = RESOURCES + 3 + 4;
