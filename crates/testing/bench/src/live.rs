@@ -80,7 +80,7 @@ fn measure(options: &Options, paths: &LabPaths, part: Part, recorder: &mut Recor
         Part::Database => {
             database::measure(paths, package, &totem(options, paths, recorder.samples)?, rounds, recorder)
         }
-        Part::Crowd => crowd::measure(paths, &image()?, options.resources, rounds, recorder),
+        Part::Crowd => crowd::measure(options, paths, &image()?, recorder),
         Part::Watched => watched::measure(paths, &image()?, options.resources, rounds, recorder),
         Part::Wide => wide::measure(options, paths, &image()?, recorder),
         Part::Endurance => endurance::measure(paths, &image()?, options.events, recorder),

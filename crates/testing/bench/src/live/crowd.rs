@@ -3,6 +3,7 @@
 //! counted by their agents' state files.
 
 use super::cost::{DAEMONS, SCHEDULER, Usage};
+use super::options::Options;
 use super::samples::{Recorder, Stack, Unit};
 use anyhow::{Result, anyhow, ensure};
 use lab::paths::LabPaths;
@@ -20,20 +21,15 @@ const TRAILING_WORK: Duration = Duration::from_secs(1);
 /// The totem setting that docs/settings.md recommends for large configurations.
 pub const FEWER_ROTATIONS: &str = "seqno_unchanged_const=3";
 
-/// Starts `count` resources on three nodes, then stops or starts one of them `rounds` times. Systole's start is also
-/// measured with [`FEWER_ROTATIONS`].
-pub fn measure(
-    paths: &LabPaths,
-    image: &str,
-    count: usize,
-    rounds: u32,
-    recorder: &mut Recorder<'_>,
-) -> Result<()> {
+/// Starts the resources on three nodes, then stops and starts one of them. Systole's start is also measured with
+/// [`FEWER_ROTATIONS`].
+pub fn measure(options: &Options, paths: &LabPaths, image: &str, recorder: &mut Recorder<'_>) -> Result<()> {
+    let (count, rounds) = (options.resources, options.rounds);
     ensure!(count > 0, "--resources is 0, expected at least 1");
     if recorder.stack == Stack::Systole {
-        drop(cold_start(paths, image, count, Some(&FEWER_ROTATIONS.parse()?), recorder)?);
+        drop(cold_starts(options, paths, image, Some(&FEWER_ROTATIONS.parse()?), recorder)?);
     }
-    let mut testbed = cold_start(paths, image, count, None, recorder)?;
+    let mut testbed = cold_starts(options, paths, image, None, recorder)?;
     let changes: Vec<Change> =
         (0..rounds).map(|round| change(&mut testbed, round % 2 == 1)).collect::<Result<_>>()?;
     let group = format!("one change of target-role among {count} resources");
@@ -46,30 +42,46 @@ pub fn measure(
     record("  pacemaker-schedulerd", |change| change.usage.of(SCHEDULER))
 }
 
-/// Boots a cluster, measures the start of its resources, and returns it.
-fn cold_start(
+/// Measures the start of the resources on new clusters, and returns the last.
+fn cold_starts(
+    options: &Options,
     paths: &LabPaths,
     image: &str,
-    count: usize,
     totem: Option<&Totem>,
     recorder: &mut Recorder<'_>,
 ) -> Result<Testbed> {
-    let mut testbed = web_cluster::boot(paths, image, 3, totem)?;
-    // No node fails in this benchmark, so it needs no fencing.
-    testbed.run("node1", "crm_attribute --name stonith-enabled --update false")?;
-    until_idle(&mut testbed, TIMEOUT)?;
-    let before = Usage::read(&testbed)?;
-    let took = start_all(&testbed, &resources(count), count, |name| name.starts_with("Dummy-"))?;
-    let usage = usage_until_idle(&mut testbed, &before)?;
-    let setting = totem.map(|totem| format!(", with {totem}")).unwrap_or_default();
+    let (count, setting) =
+        (options.resources, totem.map(|totem| format!(", with {totem}")).unwrap_or_default());
     let group = format!("cold start of {count} Dummy resources{setting}");
-    recorder.record(&group, "until all run", Unit::Seconds, [took])?;
-    recorder.record(&group, "CPU time of all daemons", Unit::Seconds, [total(&usage)])?;
-    for daemon in DAEMONS {
-        recorder.record(&group, &format!("  {daemon}"), Unit::Seconds, [usage.of(daemon)])?;
+    let (mut times, mut usages) = (Vec::new(), Vec::new());
+    loop {
+        let mut testbed = web_cluster::boot(paths, image, 3, totem)?;
+        // No node fails in this benchmark, so it needs no fencing.
+        testbed.run("node1", "crm_attribute --name stonith-enabled --update false")?;
+        until_idle(&mut testbed, TIMEOUT)?;
+        let before = Usage::read(&testbed)?;
+        times.push(start_all(&testbed, &resources(count), count, |name| name.starts_with("Dummy-"))?);
+        usages.push(usage_until_idle(&mut testbed, &before)?);
+        recorder.record(&group, "until all run", Unit::Seconds, times.clone())?;
+        recorder.record(&group, "CPU time of all daemons", Unit::Seconds, usages.iter().map(total))?;
+        for daemon in DAEMONS {
+            recorder.record(
+                &group,
+                &format!("  {daemon}"),
+                Unit::Seconds,
+                usages.iter().map(|it| it.of(daemon)),
+            )?;
+        }
+        recorder.record(
+            &group,
+            "CPU time of the agents",
+            Unit::Seconds,
+            usages.iter().map(Usage::of_agents),
+        )?;
+        if times.len() >= options.large_rounds.into() {
+            return Ok(testbed);
+        }
     }
-    recorder.record(&group, "CPU time of the agents", Unit::Seconds, [usage.of_agents()])?;
-    Ok(testbed)
 }
 
 /// Replaces the `resources` section, and returns the seconds until the nodes have `count` matching files in /run.

@@ -44,9 +44,12 @@ pub struct Options {
     /// The package to measure, instead of the newest in target/deb
     #[arg(long, value_name = "FILE.deb")]
     pub package: Option<String>,
-    /// The number of samples of each figure in `outage`, `database`, `watched`, and the changes in `crowd`; at most 3 in `wide`
+    /// The number of samples of each figure in `outage`, `database`, `watched`, and the changes in `crowd`
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u16).range(1..))]
     pub rounds: u16,
+    /// The number of samples in `wide`, and of cold starts in `crowd`
+    #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..))]
+    pub large_rounds: u16,
     /// The resource class of nginx in `outage`
     #[arg(long, value_name = "CLASS", default_value = "systemd")]
     pub nginx: Nginx,

@@ -12,7 +12,6 @@ use lab::tour::testbed::Testbed;
 use lab::web_cluster::{self, until_idle};
 use std::time::{Duration, Instant};
 
-const ROUNDS_MAX: u16 = 3;
 const IDLE: Duration = Duration::from_secs(30);
 /// Each query costs the CIB manager some of the time that is measured.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -29,7 +28,7 @@ pub fn measure(options: &Options, paths: &LabPaths, image: &str, recorder: &mut 
     let with_remotes = (options.remotes > 0).then_some((3, options.remotes));
     for (members, remotes) in options.nodes.iter().map(|members| (*members, 0)).chain(with_remotes) {
         let (group, mut rounds) = (format!("{members} cluster nodes and {remotes} remote nodes"), Vec::new());
-        for _ in 0..options.rounds.min(ROUNDS_MAX) {
+        for _ in 0..options.large_rounds {
             println!("  {group}");
             rounds.push(round(paths, image, members.into(), remotes.into())?);
             for (index, (name, _)) in rounds[0].iter().enumerate() {
