@@ -41,7 +41,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ),
     // daemons: none depends on another
     ("attrd", "model xml cib rules messages election alerts runtime node-state"),
-    ("based", "model xml cib messages history agents ipc remote runtime merge node-state"),
+    ("based", "model xml cib messages history agents ipc remote runtime merge node-state compat"),
     (
         "controld",
         "model xml rules merge graph messages scheduler election alerts agents ipc remote runtime \
