@@ -47,7 +47,8 @@ pub fn write_document(element: &Element) -> String {
 
 /// Serializes with the given layout and escaping.
 pub fn write_with(element: &Element, style: Style, escaping: Escaping) -> String {
-    let mut out = String::new();
+    // Most messages fit, and need no reallocation.
+    let mut out = String::with_capacity(1000);
     write_to(&mut out, element, style, escaping, |_| false);
     out
 }

@@ -11,6 +11,9 @@ use std::sync::Arc;
 
 type Result<T> = std::result::Result<T, Fault>;
 
+/// The initial room for one element's attributes, which spares a small document most reallocations.
+const USUAL_ATTRIBUTES: usize = 24;
+
 /// Reads a document.
 pub(super) fn build(text: &str, policy: TextPolicy, limits: Limits) -> Result<Element> {
     let mut builder = Builder::new(policy, limits);
@@ -52,8 +55,8 @@ impl Builder {
             policy,
             limits,
             begun: None,
-            shapes: Shapes::new(),
-            values: Packer::default(),
+            shapes: Shapes::reuse(),
+            values: Packer::with_capacity(USUAL_ATTRIBUTES),
             value: String::new(),
             open: Vec::new(),
             nodes: Vec::new(),
@@ -76,13 +79,14 @@ impl Builder {
             Some(_) => Scanner::later(text, self.limits),
         };
         self.begun.get_or_insert(scanner.ascii);
-        let mut reading = Reading { scanner, names: Vec::new(), to: self };
+        let mut reading = Reading { scanner, names: Vec::with_capacity(USUAL_ATTRIBUTES), to: self };
         while reading.step()? {}
         Ok(())
     }
 
     /// Returns the root element. Fails if the document is incomplete.
     pub fn finish(self) -> std::result::Result<Element, ParseErrorKind> {
+        self.shapes.keep();
         match (self.open.last(), self.root) {
             (Some(open), _) => Err(ParseErrorKind::Unclosed(open.shape.name().to_string())),
             (None, Some(root)) => Ok(root),

@@ -1,11 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A per-document trie that maps name sequences to element shapes.
+//! A trie that maps name sequences to element shapes.
 //!
 //! A path consists of an element's name and then its attribute names. Similar elements follow the same path,
 //! so the next name can be predicted. Existing paths have no duplicate attributes, so only new edges need
 //! that check.
+//!
+//! A thread keeps its trie for the next document. A daemon's messages are small and alike, and building the trie and the shapes
+//! would take most of the time to parse one.
 
+use crate::Name;
 use crate::tree::Shape;
+use std::cell::Cell;
 use std::sync::Arc;
 
 /// The limits on trie nodes, in total and per parent. Beyond them, parsing is slower but the trie does not
@@ -18,6 +23,12 @@ const ELEMENTS: u32 = 512;
 const LENGTH: u32 = 64;
 /// The size of the hash cache for element names.
 const HINTS: usize = 256;
+/// The largest trie that is kept, in bytes. All messages of a daemon need about half of it.
+const KEPT_BYTES_MAX: usize = 256 << 10;
+
+thread_local! {
+    static KEPT: Cell<Option<Shapes>> = const { Cell::new(None) };
+}
 
 #[derive(Default)]
 struct Step {
@@ -42,6 +53,8 @@ pub(crate) type Place = Option<u32>;
 pub(crate) struct Shapes {
     steps: Vec<Step>,
     hints: Vec<u32>,
+    /// An estimate of the memory in use; `usize::MAX` once a path has exceeded a limit.
+    bytes: usize,
 }
 
 /// A duplicate attribute name.
@@ -49,7 +62,20 @@ pub(crate) struct DuplicateName;
 
 impl Shapes {
     pub fn new() -> Shapes {
-        Shapes { steps: vec![Step::default()], hints: vec![0; HINTS] }
+        Shapes { steps: vec![Step::default()], hints: vec![0; HINTS], bytes: 0 }
+    }
+
+    /// Returns the trie that this thread has kept, or a new one.
+    pub fn reuse() -> Shapes {
+        KEPT.try_with(Cell::take).ok().flatten().unwrap_or_else(Shapes::new)
+    }
+
+    /// Keeps the trie for [`Shapes::reuse`], unless it is large or full.
+    pub fn keep(self) {
+        if self.bytes <= KEPT_BYTES_MAX {
+            // This fails only while the thread ends.
+            let _ = KEPT.try_with(|kept| kept.set(Some(self)));
+        }
     }
 
     /// Begins an element.
@@ -132,8 +158,10 @@ impl Shapes {
         let full = self.steps.len() >= STEPS;
         let before = self.steps.get_mut(from as usize)?;
         if full || before.count >= besides || before.length >= LENGTH {
+            self.bytes = usize::MAX;
             return None;
         }
+        self.bytes = self.bytes.saturating_add(size_of::<Step>() + 2 * name.len());
         let (beside, length) = (std::mem::replace(&mut before.first, made), before.length + 1);
         before.count += 1;
         self.steps.push(Step { name: name.into(), before: from, length, beside, ..Step::default() });
@@ -149,8 +177,46 @@ impl Shapes {
     pub fn shape(&mut self, place: Place, name: &str, attributes: &[&str]) -> Arc<Shape> {
         let step = place.and_then(|place| self.steps.get_mut(place as usize));
         match step {
-            Some(step) => Arc::clone(step.shape.get_or_insert_with(|| Shape::shared(name, attributes))),
+            Some(step) => {
+                let names: usize = attributes.iter().map(|name| size_of::<Name>() + name.len()).sum();
+                self.bytes = self.bytes.saturating_add(size_of::<Shape>() + names);
+                Arc::clone(step.shape.get_or_insert_with(|| Shape::shared(name, attributes)))
+            }
             None => Shape::shared(name, attributes),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{ParseErrorKind, parse};
+
+    fn kept_steps() -> usize {
+        let shapes = Shapes::reuse();
+        let steps = shapes.steps.len();
+        shapes.keep();
+        steps
+    }
+
+    #[test]
+    fn the_next_document_reuses_the_trie_but_is_checked_alike() {
+        let first = parse("<a x='1' y='2'/>").unwrap();
+        let steps = kept_steps();
+        assert!(steps > 1);
+        assert_eq!((parse("<a x='1' y='2'/>").unwrap(), kept_steps()), (first, steps));
+        assert_eq!(parse("<a x='1'/>").unwrap().attributes().len(), 1);
+        let error = parse("<a x='1' y='2' x='3'/>").unwrap_err();
+        assert!(matches!(error.kind, ParseErrorKind::DuplicateAttribute { .. }));
+    }
+
+    #[test]
+    fn a_large_or_full_trie_is_not_kept() {
+        let long_name = format!("<a {}='1'/>", "x".repeat(KEPT_BYTES_MAX));
+        let many_names: String = (0..=MAX_SIBLINGS).map(|number| format!("<b x{number}='1'/>")).collect();
+        for text in [long_name, format!("<a>{many_names}</a>")] {
+            parse(&text).unwrap();
+            assert_eq!(kept_steps(), 1);
         }
     }
 }

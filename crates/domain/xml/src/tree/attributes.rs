@@ -110,6 +110,15 @@ pub(crate) struct Packer {
 }
 
 impl Packer {
+    /// Has room for this many short values.
+    pub fn with_capacity(count: usize) -> Packer {
+        Packer {
+            text: String::with_capacity(24 * count),
+            ends: Vec::with_capacity(count),
+            digits: Vec::with_capacity(2 * count + 1),
+        }
+    }
+
     pub fn push(&mut self, value: &str) {
         self.text.push_str(value);
         self.ends.push(self.text.len());
@@ -169,6 +178,7 @@ impl<'a> Attributes<'a> {
     }
 
     /// Returns the attribute at `index`.
+    #[inline]
     pub fn get(&self, index: usize) -> Option<Attribute<'a>> {
         let name = self.shape.attributes().get(index)?;
         Some(Attribute { name, value: self.values.value(self.len(), index) })

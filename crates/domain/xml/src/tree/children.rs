@@ -285,6 +285,7 @@ impl<'a> ChildrenIter<'a> {
 impl<'a> Iterator for ChildrenIter<'a> {
     type Item = &'a Node;
 
+    #[inline]
     fn next(&mut self) -> Option<&'a Node> {
         if let Some(node) = self.front.next() {
             return Some(node);
@@ -332,6 +333,7 @@ pub struct Elements<'a>(pub(super) ChildrenIter<'a>);
 
 impl<'a> Iterator for Elements<'a> {
     type Item = &'a Element;
+    #[inline]
     fn next(&mut self) -> Option<&'a Element> {
         self.0.find_map(Node::element)
     }

@@ -73,6 +73,7 @@ pub(super) fn is_same(one: &str, other: &str) -> bool {
             2..4 => at_both_ends::<2>(one, other),
             4..8 => at_both_ends::<4>(one, other),
             8..=16 => at_both_ends::<8>(one, other),
+            17..=32 => at_both_ends::<16>(one, other),
             _ => one == other,
         }
 }

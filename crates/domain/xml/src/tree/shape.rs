@@ -66,7 +66,7 @@ impl Shape {
     }
 
     /// Returns an attribute's index, given its hash from [`place`].
-    #[inline]
+    #[inline(always)]
     pub fn position_by(&self, place: usize, name: &str) -> Option<usize> {
         let from = usize::from(*self.places.get(place)?).checked_sub(1)?;
         let later = self.attributes.get(from..)?.iter();
