@@ -67,6 +67,8 @@ pub struct Schedulerd {
     transition: i32,
     /// The last input. A comparison usually ends at the version on the root, whereas a digest would read all of it.
     last_input: Option<Element>,
+    /// The last input after its upgrade, which spares most of the next one's validation.
+    last_accepted: Option<upgrade::Acceptable>,
     /// The file of the last input, if it was saved.
     last_file: Option<String>,
     /// The actions of the last transition, as logged.
@@ -96,6 +98,7 @@ impl Schedulerd {
             local_time: rules::LocalTime::default(),
             transition,
             last_input: None,
+            last_accepted: None,
             last_file: None,
             last_summary: Vec::new(),
             last_effect: 0,
@@ -178,7 +181,7 @@ impl Schedulerd {
     fn upgrade_input(&mut self, cib: &Element) -> Option<Element> {
         // The scheduler reads only the newest schema, at every level.
         let compat = CompatLevel::NEWEST;
-        let accepted = match upgrade::acceptable(cib, compat) {
+        let accepted = match upgrade::acceptable_after(self.last_accepted.as_ref(), cib, compat) {
             Ok(accepted) => accepted,
             Err(refusal) => {
                 self.log_upgrade(&refusal.events);
@@ -198,7 +201,7 @@ impl Schedulerd {
                 format!("Configuration with {from} schema was internally upgraded to {how} {to}"),
             );
         }
-        Some(accepted.cib)
+        Some(self.last_accepted.insert(accepted).cib.clone())
     }
 
     fn log_upgrade(&mut self, events: &[upgrade::Event]) {

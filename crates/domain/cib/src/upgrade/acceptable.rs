@@ -6,7 +6,7 @@
 
 use super::retired::Retired;
 use super::{Event, UpgradeError, steps, upgrade, walk};
-use crate::schema::SchemaVersion;
+use crate::schema::{self, SchemaVersion};
 use model::CompatLevel;
 use std::fmt;
 use xml::Element;
@@ -57,8 +57,19 @@ impl fmt::Display for Unacceptable {
 /// Upgrades a CIB to the level's newest major schema version. A CIB that already declares it is not
 /// validated. What only Pacemaker 2 schedules stays if that is the CIB's own level; it then declares the last schema with it.
 pub fn acceptable(cib: &Element, compat: CompatLevel) -> Result<Acceptable, Unacceptable> {
-    let Some(retired) = Retired::of(cib) else { return transformed(cib, compat) };
-    let accepted = transformed(&retired.hide(cib.clone()), compat)?;
+    acceptable_after(None, cib, compat)
+}
+
+/// Like [`acceptable`], given its result for an earlier version of the CIB. Only what has changed since is validated.
+pub fn acceptable_after(
+    earlier: Option<&Acceptable>,
+    cib: &Element,
+    compat: CompatLevel,
+) -> Result<Acceptable, Unacceptable> {
+    // Only an upgrade validates.
+    let valid = earlier.filter(|earlier| earlier.upgraded.is_some()).map(|earlier| &earlier.cib);
+    let Some(retired) = Retired::of(cib) else { return transformed(cib, valid, compat) };
+    let accepted = transformed(&retired.hide(cib.clone()), valid, compat)?;
     let mut cib = retired.restore(accepted.cib);
     if accepted.upgraded.is_some() {
         // The result must be valid for those who check or save it.
@@ -67,10 +78,14 @@ pub fn acceptable(cib: &Element, compat: CompatLevel) -> Result<Acceptable, Unac
     Ok(Acceptable { cib, ..accepted })
 }
 
-fn transformed(cib: &Element, compat: CompatLevel) -> Result<Acceptable, Unacceptable> {
+fn transformed(
+    cib: &Element,
+    valid: Option<&Element>,
+    compat: CompatLevel,
+) -> Result<Acceptable, Unacceptable> {
     let newest = SchemaVersion::newest(compat);
     let needed = SchemaVersion::new(newest.major(), 0).unwrap_or(newest);
-    let new = upgrade_if_older(cib, needed, compat);
+    let new = relabeled(cib, valid, compat).unwrap_or_else(|| upgrade_if_older(cib, needed, compat));
     match (new.from, new.to) {
         (None, _) if new.error.is_none() => {
             let cib = without_legacy_syntax(cib, needed).unwrap_or(new.cib);
@@ -120,6 +135,22 @@ fn is_legacy(element: &Element) -> bool {
         }),
         _ => element.attr("masters").is_some(),
     }
+}
+
+/// Upgrades a CIB of the previous major version that is valid under the newest schema as it is; `None` for any other. No transform
+/// would run on it, so the schemas in between need neither be compiled nor tried.
+fn relabeled(cib: &Element, valid: Option<&Element>, compat: CompatLevel) -> Option<super::Upgraded> {
+    let to = SchemaVersion::newest(compat);
+    let from = cib
+        .attr("validate-with")?
+        .parse()
+        .ok()
+        .filter(|from: &SchemaVersion| from.major() + 1 == to.major())?;
+    let cib = cib.clone().with_attr("validate-with", to);
+    let is_valid =
+        valid.is_some_and(|valid| schema::stays_valid(valid, &cib)) || schema::is_valid_for(&cib, to, compat);
+    let events = vec![Event::Follows(to), Event::Claims(to)];
+    is_valid.then_some(super::Upgraded { cib, from: Some(from), to: Some(to), error: None, events })
 }
 
 fn upgrade_if_older(cib: &Element, needed: SchemaVersion, compat: CompatLevel) -> super::Upgraded {

@@ -18,7 +18,7 @@ mod tests;
 mod third;
 mod walk;
 
-pub use acceptable::{Acceptable, Unacceptable, acceptable};
+pub use acceptable::{Acceptable, Unacceptable, acceptable, acceptable_after};
 pub use note::{AclScope, Holder, Note, Severity};
 pub use second::table::{Entry, Place, Table, When};
 pub use steps::{Step, StepError, steps};

@@ -148,6 +148,35 @@ fn programs_get_the_newest_series_or_nothing() {
 }
 
 #[test]
+fn shortcuts_give_the_result_of_the_whole_upgrade() {
+    let plain = "<primitive id='a' class='lsb' type='t'/>";
+    let inputs = [
+        plain.to_owned(),
+        format!("{plain}<primitive id='b' class='lsb' type='t'/>"),
+        format!("{plain}{plain}"),
+        format!("<master id='m'>{plain}</master>"),
+        "<zoo/>".to_owned(),
+    ];
+    let claims = ["pacemaker-2.10", "pacemaker-3.0", "pacemaker-3.9", "pacemaker-4.0"];
+    let cibs = Vec::from_iter(claims.iter().flat_map(|claim| inputs.iter().map(|it| cib(claim, it, ""))));
+    for earlier in cibs.iter().map(|cib| acceptable(cib, CompatLevel::NEWEST).ok()) {
+        for cib in &cibs {
+            let whole = upgrade(cib, None, CompatLevel::NEWEST);
+            let short = acceptable_after(earlier.as_ref(), cib, CompatLevel::NEWEST);
+            assert_eq!(short.ok().map(|it| it.cib), whole.error.is_none().then_some(whole.cib));
+        }
+    }
+}
+
+#[test]
+fn what_was_accepted_without_validation_spares_none() {
+    let unchecked = cib("pacemaker-4.0", "<zoo/>", "");
+    let earlier = acceptable(&unchecked, CompatLevel::NEWEST).unwrap();
+    let older = unchecked.with_attr("validate-with", "pacemaker-3.9");
+    assert!(acceptable_after(Some(&earlier), &older, CompatLevel::NEWEST).is_err());
+}
+
+#[test]
 fn programs_do_not_get_what_is_stuck_on_the_way() {
     let stuck = Unacceptable {
         why: UpgradeError::FollowsNone { from: version("pacemaker-2.0"), to: version("pacemaker-4.0") },
