@@ -23,7 +23,7 @@ use crate::empty;
 use disk::{Disk, RealDisk};
 use model::CompatLevel;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use xml::{Element, Escaping, Limits, TextPolicy, digest_v1, write_indented};
 
 const LIVE: &str = "cib.xml";
@@ -104,13 +104,30 @@ pub struct Store {
     keeps_reserve: bool,
     owner: Option<Owner>,
     disk: Arc<dyn Disk>,
+    written: Arc<Mutex<Option<Written>>>,
+}
+
+/// The last write. As long as both files have this content, the next write need not parse and hash the old CIB.
+#[derive(Debug)]
+struct Written {
+    text: String,
+    signature: String,
+    cib: Element,
 }
 
 impl Store {
     /// Creates a store for a directory, without accessing it.
     pub fn new(folder: impl Into<PathBuf>, compat: CompatLevel) -> Store {
-        let disk = Arc::new(RealDisk);
-        Store { folder: folder.into(), compat, keeps_status: false, keeps_reserve: false, owner: None, disk }
+        let (disk, written) = (Arc::new(RealDisk), Arc::default());
+        Store {
+            folder: folder.into(),
+            compat,
+            keeps_status: false,
+            keeps_reserve: false,
+            owner: None,
+            disk,
+            written,
+        }
     }
 
     /// Sets the owner of written files. Writing then requires root.
@@ -265,10 +282,10 @@ impl Store {
         let live = self.folder.join(LIVE);
         self.finish_interrupted(&live);
         let on_disk = on_disk(cib, last_written);
-        match self.read_verified(&live) {
+        match self.read_before_write(&live) {
             // Only configuration changes get a backup.
-            Ok((old, _)) if is_same_configuration(&old, &on_disk) => {}
-            Ok((old, _)) => self.back_up(&old, &on_disk, &notes.authors)?,
+            Ok(old) if is_same_configuration(&old, &on_disk) => {}
+            Ok(old) => self.back_up(&old, &on_disk, &notes.authors)?,
             Err(error) if error.is_absent() => {}
             // This may be an unfinished manual edit. Leave it for the next read to archive.
             Err(error) => return Err(error),
@@ -287,7 +304,25 @@ impl Store {
             return Err(error);
         }
         files::rename(&*self.disk, &new_signature, &files::signature_of(&live))?;
+        *self.written() = Some(Written { text, signature, cib: on_disk });
         files::sync_folder(&*self.disk, &self.folder)
+    }
+
+    fn written(&self) -> MutexGuard<'_, Option<Written>> {
+        // Poisoning is harmless: each update is a single assignment.
+        self.written.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the verified CIB that a write is about to replace.
+    fn read_before_write(&self, live: &Path) -> Result<Element, StoreError> {
+        let has = |path: &Path, text: &str| {
+            files::read(&*self.disk, path).is_ok_and(|found| found == text.as_bytes())
+        };
+        let written = self.written().take();
+        match written.filter(|it| has(live, &it.text) && has(&files::signature_of(live), &it.signature)) {
+            Some(written) => Ok(written.cib),
+            None => self.read_verified(live).map(|(cib, _)| cib),
+        }
     }
 
     /// Reads a file back and verifies its digest.

@@ -357,6 +357,20 @@ fn what_is_damaged_is_not_used_and_the_newest_backup_is() {
 }
 
 #[test]
+fn an_edit_between_two_writes_is_not_overwritten() {
+    for edited in ["/cib/cib.xml", "/cib/cib.xml.sig"].map(Path::new) {
+        let disk = FakeDisk::new(with_cibs(1), Fault::Works);
+        let store = store(&disk);
+        store.write(&numbered(2), "now").unwrap();
+        store.write(&numbered(3), "now").unwrap();
+        disk.write(edited, b"<cib epoch='9'/>").unwrap();
+        let content = disk.read(edited).unwrap();
+        assert!(store.write(&numbered(4), "now").is_err());
+        assert_eq!(disk.read(edited).unwrap(), content);
+    }
+}
+
+#[test]
 fn backups_begin_again_after_the_last_number() {
     let state = with_cibs(103);
     let names = || state.names.keys().map(|path| path.to_string_lossy());
