@@ -164,11 +164,13 @@ impl Clients {
         self.connected.iter_mut().find(|(_, known)| known.id == id).map(|(client, known)| (*client, known))
     }
 
-    /// Returns the subscribers to diffs with their users, except for a history update those that would ignore it.
-    pub fn subscribers(&self, is_history_update: bool) -> impl Iterator<Item = (ClientId, &str)> {
+    /// Returns the subscribers to diffs with their users, and whether they are daemons. A history update leaves out those that
+    /// would ignore it.
+    pub fn subscribers(&self, is_history_update: bool) -> impl Iterator<Item = (ClientId, &str, bool)> {
         let interested =
             self.connected.iter().filter(move |(_, known)| !(is_history_update && known.ignores_history()));
-        interested.filter_map(|(&client, known)| Some((client, known.subscribed_as.as_deref()?)))
+        interested
+            .filter_map(|(&client, known)| Some((client, known.subscribed_as.as_deref()?, known.is_daemon())))
     }
 
     pub fn disconnect_all(&mut self, out: &mut Outbox) {

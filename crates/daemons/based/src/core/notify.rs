@@ -28,19 +28,22 @@ impl Based {
         old: &Element,
         patch: &Element,
     ) {
-        let mut whole = notification(request, message, patch.clone());
-        if self.config.compat.level().has_legacy_notifications() {
-            add_legacy_parts(&mut whole, &self.cib, request);
-        }
+        let is_legacy = self.config.compat.level().has_legacy_notifications();
         let facts =
             Facts { now: now.wall, utc_offset_s: self.config.utc_offset_secs, groups: self.groups.known() };
         let cibs = [old, &self.cib];
-        let mut by_user: BTreeMap<&str, Option<Element>> = BTreeMap::new();
-        for (client, user) in self.clients.subscribers(HistoryUpdate::of(message).is_some()) {
-            let event = by_user.entry(user).or_insert_with(|| {
+        let mut by_user: BTreeMap<(&str, bool), Option<Element>> = BTreeMap::new();
+        for (client, user, is_daemon) in self.clients.subscribers(HistoryUpdate::of(message).is_some()) {
+            // The older format repeats the input, which no daemon reads.
+            let has_legacy_parts = is_legacy && !is_daemon;
+            let event = by_user.entry((user, has_legacy_parts)).or_insert_with(|| {
                 self.groups.refresh(&self.cib, Some(user), now.instant, &mut self.out);
                 if cibs.iter().all(|cib| acl::reads_everything(cib, user, &facts)) {
-                    return Some(whole.clone());
+                    let mut whole = notification(request, message, patch.clone());
+                    if has_legacy_parts {
+                        add_legacy_parts(&mut whole, &self.cib, request);
+                    }
+                    return Some(whole);
                 }
                 let is_small = self.size_limit.bytes() <= FILTERED_BYTES_MAX;
                 let own = match is_small.then(|| cibs.map(|cib| acl::view(cib, user, &facts))) {

@@ -40,6 +40,16 @@ fn view(cluster: &mut Cluster) -> Element {
 }
 
 #[test]
+fn daemons_get_notifications_without_the_older_formats_parts() {
+    for (name, is_legacy) in [("crm_mon", true), ("crmd", false)] {
+        let mut cluster = subscribed("root", true, CompatLevel::V2_1_5);
+        cluster.send(0, messages::cib::register(name, 1), true);
+        notified(&mut cluster, create("shop"));
+        assert_eq!(cluster.nodes[0].received[0].2.child("cib_update").is_some(), is_legacy, "{name}");
+    }
+}
+
+#[test]
 fn a_patchset_leads_from_one_view_of_its_user_to_the_next() {
     for (is_proxied, level) in [(false, CompatLevel::NEWEST), (true, CompatLevel::V2_1_5)] {
         let mut cluster = subscribed("olaf", is_proxied, level);
