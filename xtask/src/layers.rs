@@ -79,7 +79,7 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "watch",
         "model xml cib messages scheduler advice shell-quoting sys ipc cib-client output status reports \
-         node-state",
+         node-state compat",
     ),
     ("web", "model xml messages agents remote cib-client status reports watch advice merge compat scheduler"),
     ("demo", "model xml shell-quoting ipc watch web node-state"),

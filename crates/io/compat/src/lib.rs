@@ -19,7 +19,7 @@ mod time_zone;
 pub use neighbours::{Neighbour, Problem, Severity};
 pub use pin::{PIN_VARIABLE, Pin, parse_pin, pinned_level};
 pub use sbd::{RunningSbd, SbdFiles, sbd_disks};
-pub use time_zone::utc_offset_secs;
+pub use time_zone::{time_zone, utc_offset_secs};
 
 use model::CompatLevel;
 use std::fs::File;

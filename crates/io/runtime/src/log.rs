@@ -210,7 +210,8 @@ impl Log {
         if !is_wanted {
             return;
         }
-        let now = jiff::Zoned::now().strftime("%b %d %H:%M:%S%.3f").to_string();
+        let now =
+            jiff::Timestamp::now().to_zoned(compat::time_zone()).strftime("%b %d %H:%M:%S%.3f").to_string();
         let mut lines = String::new();
         for part in text.lines() {
             let start = lines.len();

@@ -15,7 +15,7 @@ pub fn local_now() -> rules::DateTime {
 
 /// Formats a timestamp like `ctime`, in local time: `Sun Nov 22 04:57:05 2026`.
 pub fn local(secs: i64) -> String {
-    let moment = in_zone(secs, TimeZone::system());
+    let moment = in_zone(secs, compat::time_zone());
     moment.map_or_else(|| secs.to_string(), |moment| moment.strftime("%a %b %e %H:%M:%S %Y").to_string())
 }
 

@@ -26,7 +26,7 @@ pub struct Line {
 
 /// The last lines of all nodes, newest first.
 pub fn journal(site: &Sources, count: usize) -> Vec<Line> {
-    let now = jiff::Zoned::now();
+    let now = jiff::Timestamp::now().to_zoned(compat::time_zone());
     let mut lines: Vec<Line> = Vec::new();
     for place in &site.places {
         let text = tail(&place.path("var/log/pacemaker/pacemaker.log")).unwrap_or_default();

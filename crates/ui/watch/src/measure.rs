@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 /// Parses `cib-last-written` (`Sun Dec 20 21:00:00 2026`) into seconds since the epoch, assuming the local time zone.
 pub fn written(text: &str) -> Option<i64> {
-    in_zone(text, TimeZone::system())
+    in_zone(text, compat::time_zone())
 }
 
 fn in_zone(text: &str, zone: TimeZone) -> Option<i64> {

@@ -79,7 +79,7 @@ impl Replica {
         // update.
         patch.remove_attr("digest");
         let has_acls = |cib: &Element| {
-            let utc_offset_s = jiff::Zoned::now().offset().seconds();
+            let utc_offset_s = compat::utc_offset_secs();
             acl::is_enabled(cib, &Facts { now, utc_offset_s, ..Facts::default() })
         };
         match ::cib::patch::apply(&self.cib, &patch, Escaping::Modern) {

@@ -22,7 +22,7 @@ const UNITS_MS: [(&[&str], i64); 8] = [
 
 /// Returns the time that `text` means at `now_ms`, both in milliseconds since the epoch.
 pub fn parse(option: &str, text: &str, now_ms: i64) -> Result<i64, Failure> {
-    let now = Timestamp::from_millisecond(now_ms).unwrap_or(Timestamp::MAX).to_zoned(TimeZone::system());
+    let now = Timestamp::from_millisecond(now_ms).unwrap_or(Timestamp::MAX).to_zoned(compat::time_zone());
     resolve(text.trim(), &now).map(|at_ms| at_ms.max(0)).ok_or_else(|| {
         Failure::usage(format_args!(
             "Invalid {option} '{text}' (expected a span such as 30m, 12h or 7d, a date such as '2026-01-31 13:05', \

@@ -2,11 +2,10 @@
 //! Prints times and spans. Times are in milliseconds since the epoch.
 
 use jiff::Timestamp;
-use jiff::tz::TimeZone;
 use model::Interval;
 
 fn local(at_ms: i64, format: &str) -> String {
-    let at = Timestamp::from_millisecond(at_ms).map(|at| at.to_zoned(TimeZone::system()));
+    let at = Timestamp::from_millisecond(at_ms).map(|at| at.to_zoned(compat::time_zone()));
     at.map_or_else(|_| at_ms.to_string(), |at| at.strftime(format).to_string())
 }
 

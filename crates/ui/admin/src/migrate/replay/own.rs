@@ -61,8 +61,7 @@ pub fn schedule(
 fn schedule_here(cib: &Element, now: WallTime, level: CompatLevel) -> Result<Scheduled, String> {
     let (cib, notes) = upgraded(cib)?;
     // A node that changes over reads date rules in local time, as the installed crm_simulate does.
-    let offset =
-        jiff::tz::TimeZone::system().to_offset(jiff::Timestamp::from_second(now.secs).unwrap_or_default());
+    let offset = compat::time_zone().to_offset(jiff::Timestamp::from_second(now.secs).unwrap_or_default());
     let (cluster, _) = scheduler::unpack(&rules::with_utc_offset(cib, offset.seconds().into()), now);
     // Pacemaker's crm_simulate assumes of every file that crm_report has masked its passwords.
     let options = scheduler::Options { sanitized: true, ..scheduler::Options::for_controller(level, None) };

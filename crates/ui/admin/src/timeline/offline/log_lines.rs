@@ -72,7 +72,7 @@ impl LogLines {
                 offset.filter(|_| ahead_s.rem_euclid(ZONE_STEP_S) <= SCHEDULER_RUN_S)
             })
         });
-        let zone = offset.map_or_else(TimeZone::system, TimeZone::fixed);
+        let zone = offset.map_or_else(compat::time_zone, TimeZone::fixed);
         let dated = |Undated { stamp, host, text }| {
             let zoned = stamp.parse::<Timestamp>().ok().map(|at| at.as_millisecond());
             let near_s = inputs.last().map(|(_, date_s)| *date_s)?;
