@@ -5,7 +5,7 @@ use super::{AccessError, CibAccess};
 use ::cib::Operation;
 use diagnostics::Failure;
 use messages::cib::{Command, option};
-use model::{ExitCode, StandardRc};
+use model::{ExitCode, LegacyRc, StandardRc};
 use std::time::Duration;
 use xml::Element;
 
@@ -60,6 +60,11 @@ impl CibSession {
         matches!(self.access, CibAccess::File { .. })
     }
 
+    /// Returns whether this is root's connection to the CIB manager, to which no ACL applies.
+    pub fn is_live_root(&self) -> bool {
+        crate::filtered::is_live_root(&self.access)
+    }
+
     /// Returns the whole CIB.
     pub fn query(&mut self) -> Result<Element, Failure> {
         self.ask_for_data(Command::new(Operation::Query.as_str(), 0, option::SCOPE_LOCAL))
@@ -68,6 +73,17 @@ impl CibSession {
     /// Returns one section. A large cluster's status is many times the size of its configuration.
     pub fn query_section(&mut self, section: &str) -> Result<Element, Failure> {
         self.ask_for_data(Command::new(Operation::Query.as_str(), 0, option::SCOPE_LOCAL).section(section))
+    }
+
+    /// Returns the match of an XPath, or several in one wrapper; `None` if nothing matches.
+    pub fn query_xpath(&mut self, xpath: &str) -> Result<Option<Element>, Failure> {
+        let query = Command::new(Operation::Query.as_str(), 0, option::SCOPE_LOCAL | option::XPATH);
+        let answer = self.access.call(query.section(xpath), TIMEOUT)?;
+        match answer.rc {
+            LegacyRc::OK => Ok(answer.data),
+            LegacyRc::ENXIO => Ok(None),
+            rc => Err(Failure::refused(rc)),
+        }
     }
 
     fn ask_for_data(&mut self, command: Command) -> Result<Element, Failure> {
@@ -91,7 +107,7 @@ impl CibSession {
     /// Returns the live CIB with an empty status section, which is much quicker in a large cluster. `None` if ACLs may apply,
     /// since only a whole CIB shows whether they have filtered it, or if a query fails.
     pub fn read_without_status(&mut self) -> Option<Element> {
-        if !crate::filtered::is_live_root(&self.access) {
+        if !self.is_live_root() {
             return None;
         }
         let root = Command::new(Operation::Query.as_str(), 0, option::SCOPE_LOCAL | option::NO_CHILDREN);

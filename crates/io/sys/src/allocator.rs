@@ -2,7 +2,8 @@
 //! Selects the multi-call binary's allocator by executable name.
 //!
 //! mimalloc schedules a large cluster 20 to 25 % faster, but uses more memory, even without huge pages (which would
-//! cost the smallest tool 8 MB for no gain). The long-running, mostly idle daemons use the C library's allocator.
+//! cost the smallest tool 8 MB for no gain). The long-running, mostly idle daemons use the C library's allocator. So
+//! do the tools that agents call for one value, a quarter of whose page faults would be mimalloc's.
 
 use mimalloc::MiMalloc;
 use nix::libc;
@@ -44,7 +45,7 @@ impl Allocator {
     }
 }
 
-/// Whether the executable is a daemon other than the scheduler. Must not allocate.
+/// Whether the executable is a daemon other than the scheduler, or such a tool. Must not allocate.
 #[cold]
 fn is_small_program() -> bool {
     // SAFETY: only reads this process's auxiliary vector.
@@ -61,7 +62,9 @@ fn is_small_program() -> bool {
 fn is_small(path: &[u8]) -> bool {
     let name = path.rsplit(|byte| *byte == b'/').next().unwrap_or_default();
     // sbd, which re-executes itself as `exe`, locks its memory and must keep it small.
-    name.starts_with(b"pacemaker") && name != b"pacemaker-schedulerd" || matches!(name, b"sbd" | b"exe")
+    name.starts_with(b"pacemaker") && name != b"pacemaker-schedulerd"
+        || matches!(name, b"sbd" | b"exe")
+        || matches!(name, b"attrd_updater" | b"crm_attribute" | b"crm_master" | b"crm_node")
 }
 
 // SAFETY: every call goes to the same underlying allocator, because the choice depends only on the executable's
@@ -123,7 +126,7 @@ mod tests {
         assert!(
             is_small(b"/usr/sbin/pacemakerd") && is_small(b"pacemaker-based") && is_small(b"/usr/sbin/sbd")
         );
-        assert!(!is_small(b"/usr/lib/pacemaker/pacemaker-schedulerd"));
+        assert!(!is_small(b"/usr/lib/pacemaker/pacemaker-schedulerd") && is_small(b"/usr/sbin/crm_node"));
         assert!(
             !is_small(b"/usr/sbin/crm_simulate") && !is_small(b"/opt/pacemaker/systole") && !is_small(b"")
         );

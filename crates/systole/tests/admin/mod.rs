@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Tests `systole config`, `restart`, `move` and `node` on real daemons, by the calls that an agent records.
 
+mod attributes;
 mod config;
 mod operations;
 mod state;

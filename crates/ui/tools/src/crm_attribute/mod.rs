@@ -6,6 +6,7 @@ mod node;
 mod options;
 mod perform;
 mod place;
+mod reader;
 mod request;
 
 #[cfg(test)]

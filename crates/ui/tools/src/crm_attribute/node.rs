@@ -2,6 +2,7 @@
 //! Resolves the target node and its CIB ID.
 
 use super::ToolEnvironment;
+use super::reader::Reader;
 use super::request::Request;
 use crate::attrd_updater::local_node;
 use crate::controller::{Controller, REPLY_TIMEOUT};
@@ -22,21 +23,19 @@ pub(crate) struct Node {
 
 impl Node {
     /// Resolves the target: the named node, the calling agent's node, or else the local node.
-    pub fn of(
+    pub(super) fn of(
         request: &Request,
-        cib: &Element,
-        is_file: bool,
+        reader: &mut Reader,
         around: &ToolEnvironment<'_>,
     ) -> Result<Node, Failure> {
         let given = request.node.as_ref();
         let given = given.filter(|node| !matches!(&*node.to_ascii_lowercase(), "localhost" | "auto"));
         let name = match given.cloned().or_else(|| local_node(around.env)) {
             Some(name) => name,
-            None if is_file && (around.env)("CIB_shadow").is_none() => host_name(),
+            None if reader.session.is_file() && (around.env)("CIB_shadow").is_none() => host_name(),
             None => asked(around.program)?,
         };
-        let text = format!("Could not map name={name} to a UUID");
-        find(cib, &name).ok_or_else(|| Failure::new(ExitCode::NOSUCH, text))
+        reader.node(&name)
     }
 }
 
@@ -55,7 +54,7 @@ fn asked(program: &str) -> Result<String, Failure> {
 }
 
 /// Finds a node by name, ignoring case: among configured nodes, remote connections, guest nodes and the status section.
-fn find(cib: &Element, name: &str) -> Option<Node> {
+pub(super) fn find(cib: &Element, name: &str) -> Option<Node> {
     let is = |text: Option<&str>| text.is_some_and(|text| NodeName::same(text, name));
     let node = |id: &str, is_remote| Node { name: name.to_owned(), id: id.to_owned(), is_remote };
     let children = |path: &'static [&str]| cib.descend(path).into_iter().flat_map(Element::elements);

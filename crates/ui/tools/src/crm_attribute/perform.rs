@@ -3,6 +3,7 @@
 
 use super::node::Node;
 use super::place::{Found, Place};
+use super::reader::{Reader, failed};
 use super::request::{Command, Request};
 use crate::attributes;
 use ::cib::Operation;
@@ -37,15 +38,15 @@ pub(crate) fn perform(
     around: &ToolEnvironment<'_>,
     out: &mut Output<'_>,
 ) -> Result<(), Failure> {
-    let mut session = (around.open)()?;
-    let cib = session.read()?.map_err(|Refused { rc, .. }| failed(rc))?;
-    let place = Place::of(request, || Node::of(request, &cib, session.is_file(), around))?;
+    let mut reader = Reader::new((around.open)()?)?;
+    let place = Place::of(request, || Node::of(request, &mut reader, around))?;
     check(request)?;
     let pattern = request.pattern.as_deref().map(compiled).transpose()?;
-    if place.is_transient() && request.command != Command::Query && !session.is_file() {
+    if place.is_transient() && request.command != Command::Query && !reader.session.is_file() {
         return tell_manager(request, &place, around.program);
     }
     place.check()?;
+    let (cib, mut session) = (reader.covering(&place)?, reader.session);
     let wanted = Wanted { request, place: &place, pattern };
     match &request.command {
         Command::Query => wanted.query(&cib, out),
@@ -59,13 +60,13 @@ pub(crate) fn transient_attributes(
     node: Option<&str>,
     around: &ToolEnvironment<'_>,
 ) -> Result<(String, Vec<(String, String)>), Failure> {
-    let mut session = (around.open)()?;
-    let cib = session.read()?.map_err(|Refused { rc, .. }| failed(rc))?;
+    let mut reader = Reader::new((around.open)()?)?;
     let request =
         Request { section: Some("status".to_owned()), node: node.map(str::to_owned), ..Request::default() };
-    let node = Node::of(&request, &cib, session.is_file(), around)?;
+    let node = Node::of(&request, &mut reader, around)?;
     let name = node.name.clone();
-    let all = Place::of(&request, || Ok(node))?.all(&cib, None);
+    let place = Place::of(&request, || Ok(node))?;
+    let all = place.all(&reader.covering(&place)?, None);
     Ok((name, all.into_iter().map(|found| (found.name, found.value)).collect()))
 }
 
@@ -107,10 +108,6 @@ fn tell_manager(request: &Request, place: &Place, program: &str) -> Result<(), F
         ..Update::default()
     };
     attributes::ask(program, Body::Update(vec![update])).map(drop)
-}
-
-fn failed(rc: StandardRc) -> Failure {
-    Failure::new(rc.exit_code(), format_args!("Error performing operation: {rc}"))
 }
 
 /// Not found (`ENXIO`).

@@ -61,8 +61,8 @@ impl Wanted<'_> {
     }
 
     /// Searches the current CIB, and prints the matches if there are several.
-    fn find(&self, session: &mut CibSession, resource: &str, out: &mut Output<'_>) -> Result<Found, Failure> {
-        let resources = session.query_section("resources")?;
+    fn find(&self, site: &mut Site<'_>, resource: &str, out: &mut Output<'_>) -> Result<Found, Failure> {
+        let resources = site.resources()?;
         let all = self.all(&resources, resource);
         match all.as_slice() {
             [] => Ok(Found::Nothing),
@@ -127,7 +127,7 @@ impl<'w> Change<'w> {
         }
         let top = site.cluster.resource(site.cluster.outermost(id)).id.to_string();
         let anywhere = Wanted { name: self.name, ..Wanted::default() };
-        anywhere.find(&mut site.session, &top, out).map(drop)
+        anywhere.find(site, &top, out).map(drop)
     }
 
     /// Returns the resources to change: the clone or group members that have the parameter, or else the parent itself.
@@ -146,7 +146,7 @@ impl<'w> Change<'w> {
         let is_clone = |id: ResourceId| cluster.resource(id).variant == Variant::Clone;
         let resource = cluster.resource(id);
         if let Some(parent) = resource.parent.filter(|&parent| is_clone(parent)) {
-            if let Found::One(_) = self.wanted().find(&mut site.session, requested, out)? {
+            if let Found::One(_) = self.wanted().find(site, requested, out)? {
                 return Ok(vec![id]);
             }
             let (name, clone) = (self.name, &site.cluster.resource(parent).id);
@@ -162,7 +162,7 @@ impl<'w> Change<'w> {
             let instance = cluster.resource(child);
             let name = base_name(&instance.id).to_owned();
             if instance.variant == Variant::Primitive
-                && let Found::One(_) = self.wanted().find(&mut site.session, &name, out)?
+                && let Found::One(_) = self.wanted().find(site, &name, out)?
             {
                 let attribute = self.name;
                 out.info(format_args!(
@@ -193,7 +193,7 @@ impl<'w> Change<'w> {
         for child in resource.children.iter().copied().take(instances).collect::<Vec<_>>() {
             self.gather_holders(site, child, false, holders, out)?;
         }
-        let found = self.wanted().find(&mut site.session, &name, out)?;
+        let found = self.wanted().find(site, &name, out)?;
         if outermost || matches!(found, Found::One(_)) {
             holders.push(id);
         }
@@ -298,7 +298,7 @@ fn set_in(
     let mut followers = Vec::new();
     for holder in holders {
         let name = base_name(&site.cluster.resource(holder).id).to_owned();
-        let (data, set, pair_id, shown_id) = match change.wanted().find(&mut site.session, &name, out)? {
+        let (data, set, pair_id, shown_id) = match change.wanted().find(site, &name, out)? {
             Found::Several => return Err(refused(NOT_UNIQUE)),
             Found::One(found) => {
                 let pair_id = found.clone().unwrap_or_default();
@@ -348,7 +348,7 @@ fn refuse_hidden(
     }
     let top = site.cluster.resource(site.cluster.outermost(id)).id.to_string();
     let wanted = Wanted { set_element: AttributeKind::Meta.set_element(), ..change.wanted() };
-    let found = match wanted.find(&mut site.session, &top, out)? {
+    let found = match wanted.find(site, &top, out)? {
         Found::Nothing => return Ok(()),
         Found::One(found) => found,
         Found::Several => None,
@@ -421,7 +421,7 @@ pub(super) fn delete_value(
     let mut ended = Ok(());
     for holder in holders {
         let name = base_name(&site.cluster.resource(holder).id).to_owned();
-        let found = match change.wanted().find(&mut site.session, &name, out)? {
+        let found = match change.wanted().find(site, &name, out)? {
             Found::Several => return Err(refused(NOT_UNIQUE)),
             Found::Nothing => {
                 ended = Err(refused(NOTHING));
@@ -472,6 +472,7 @@ fn replace(site: &mut Site<'_>, element: Element) -> Result<(), Failure> {
 }
 
 fn attempt(site: &mut Site<'_>, operation: Operation, data: Element) -> Result<(), Failure> {
+    site.is_changed = true;
     let answer = site.session.attempt(operation, option::NONE, "resources", data)?;
     answer.map_err(|Refused { rc, .. }| refused(rc))
 }

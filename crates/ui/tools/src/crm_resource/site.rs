@@ -21,6 +21,8 @@ pub(super) struct Site<'a> {
     pub session: CibSession,
     /// The CIB before any schema upgrade.
     pub kept: Element,
+    /// Whether this command has tried to change a resource since it read `kept`.
+    pub is_changed: bool,
     /// The unpacked CIB; `cluster.cib` uses the newest schema.
     pub cluster: Cluster,
     pub node: Option<NodeId>,
@@ -49,7 +51,15 @@ impl<'a> Site<'a> {
             .node
             .as_ref()
             .map(|name| cluster.node_named(name).ok_or_else(|| usage::unknown_node(name)));
-        let mut site = Site { options, session, kept, node: node.transpose()?, resource: None, cluster };
+        let mut site = Site {
+            options,
+            session,
+            kept,
+            is_changed: false,
+            node: node.transpose()?,
+            resource: None,
+            cluster,
+        };
         let (Some(naming), Some(name)) = (needs.naming, &options.resource) else { return Ok(site) };
         let unknown = || Failure::new(ExitCode::NOSUCH, format_args!("Resource '{name}' not found"));
         let id = find::find(&site.cluster, name, naming).ok_or_else(unknown)?;
@@ -61,6 +71,12 @@ impl<'a> Site<'a> {
         }
         site.resource = Some(id);
         Ok(site)
+    }
+
+    /// Returns the `resources` section, with this command's changes.
+    pub fn resources(&mut self) -> Result<Element, Failure> {
+        let kept = self.kept.descend(&["configuration", "resources"]).filter(|_| !self.is_changed).cloned();
+        kept.map_or_else(|| self.session.query_section("resources"), Ok)
     }
 
     /// The resource's id as it was given.
