@@ -21,6 +21,9 @@ use std::time::{Duration, Instant};
 pub const KILL_NGINX: &str = "read -r _ _ _ _ group _ < /proc/$(cat /run/nginx.pid)/stat; kill -KILL -$group";
 pub const REMOVE_ADDRESS: &str = "ip address delete 10.99.0.100/24 dev host0";
 
+/// Both stacks apply a new `load-threshold` at their next measurement. Until then the host's load makes them act one by one.
+pub const LOAD_INTERVAL: Duration = Duration::from_secs(32);
+
 /// The time for which the DC must stay idle, since pending work may not be visible yet.
 const QUIET_PERIOD: Duration = Duration::from_millis(500);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);

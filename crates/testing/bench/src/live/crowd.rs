@@ -18,6 +18,9 @@ pub const TIMEOUT: Duration = Duration::from_secs(1200);
 /// The time for work that a daemon does after a transition, such as saving files.
 const TRAILING_WORK: Duration = Duration::from_secs(1);
 
+/// All machines see the host's load, which must not throttle them.
+pub const IGNORE_LOAD: &str = "crm_attribute --name load-threshold --update 10000%";
+
 /// The totem setting that docs/settings.md recommends for large configurations.
 pub const FEWER_ROTATIONS: &str = "seqno_unchanged_const=3";
 
@@ -58,6 +61,8 @@ fn cold_starts(
         let mut testbed = web_cluster::boot(paths, image, 3, totem)?;
         // No node fails in this benchmark, so it needs no fencing.
         testbed.run("node1", "crm_attribute --name stonith-enabled --update false")?;
+        testbed.run("node1", IGNORE_LOAD)?;
+        std::thread::sleep(web_cluster::LOAD_INTERVAL);
         until_idle(&mut testbed, TIMEOUT)?;
         let before = Usage::read(&testbed)?;
         times.push(start_all(&testbed, &resources(count), count, |name| name.starts_with("Dummy-"))?);
@@ -108,7 +113,8 @@ pub fn start_all(
             "only {running} of {count} resources run after {} s",
             TIMEOUT.as_secs()
         );
-        std::thread::sleep(Duration::from_millis(100));
+        // Counting takes CPU time from the cluster, and grows with the resources.
+        std::thread::sleep(Duration::from_micros(100) * u32::try_from(count.max(1000))?);
     }
 }
 

@@ -2,7 +2,7 @@
 //! Measures clusters of many nodes. All machines share the host's processors, so CPU times say more than elapsed ones.
 
 use super::cost::{COROSYNC, Usage};
-use super::crowd::{FEWER_ROTATIONS, TIMEOUT};
+use super::crowd::{FEWER_ROTATIONS, IGNORE_LOAD, TIMEOUT};
 use super::options::Options;
 use super::samples::{Recorder, Unit};
 use anyhow::{Result, ensure};
@@ -87,10 +87,9 @@ impl Run {
     fn configure(&mut self, remotes: usize) -> Result<()> {
         let (testbed, hosts) = (&self.testbed, self.testbed.members().join(" "));
         let power = primitive("power", "class='stonith' type='fence_lab'", "pcmk_host_list", &hosts);
-        // All machines see the host's load, which must not throttle them.
         let script = format!(
             "crm_attribute --name stonith-action --update off
-             crm_attribute --name load-threshold --update 10000%
+             {IGNORE_LOAD}
              crm_attribute --type rsc_defaults --name resource-stickiness --update 100
              cibadmin --create --scope resources --xml-text \"{power}\""
         );

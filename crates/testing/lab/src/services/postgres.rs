@@ -23,9 +23,6 @@ const PACE: Pace = Pace {
 /// The primary's monitor interval in the examples of ocf_heartbeat_pgsqlms(7).
 const DEFAULT_INTERVAL_S: u64 = 15;
 
-/// Both stacks apply a new `load-threshold` at their next measurement. Until then the host's load makes them act one by one.
-const LOAD_INTERVAL: Duration = Duration::from_secs(32);
-
 const MEMBERS: [usize; 3] = [1, 2, 3];
 const CRM_RESOURCE: &str = "crm_resource --resource db-clone";
 /// Prints the only standby that Patroni may promote.
@@ -226,7 +223,7 @@ fn start_paf(cluster: &mut Cluster, is_tuned: bool) -> Result<u64> {
         (configuration, interval_s) =
             (configuration.replace(&format!("\\\n{selection}"), ""), DEFAULT_INTERVAL_S);
     }
-    let unthrottled_at = trace::now() + LOAD_INTERVAL;
+    let unthrottled_at = trace::now() + web_cluster::LOAD_INTERVAL;
     cluster.load(&configuration)?;
     std::thread::sleep(unthrottled_at.saturating_sub(trace::now()));
     Ok(interval_s)
