@@ -13,6 +13,8 @@ use lab::web_cluster::{self, until_idle};
 use std::time::{Duration, Instant};
 
 const IDLE: Duration = Duration::from_secs(30);
+/// The time for what follows a step once the DC is idle: the comparison of CIBs, and the exchange of histories.
+const TRAILING_WORK: Duration = Duration::from_secs(10);
 /// Each query costs the CIB manager some of the time that is measured.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -140,8 +142,9 @@ impl Run {
     ) -> Result<f64> {
         self.until_online(&members[0], online)?;
         until_idle(&mut self.testbed, TIMEOUT)?;
-        let after = Usage::read_on(&self.testbed, members)?.of_stack();
         self.note(format!("{step}: until the DC stays idle"), begin.elapsed().as_secs_f64());
+        std::thread::sleep(TRAILING_WORK);
+        let after = Usage::read_on(&self.testbed, members)?.of_stack();
         self.note(format!("{step}: CPU time of the daemons"), after - before);
         Ok(after)
     }
