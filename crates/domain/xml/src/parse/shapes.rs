@@ -212,10 +212,11 @@ mod tests {
 
     #[test]
     fn a_large_or_full_trie_is_not_kept() {
-        let long_name = format!("<a {}='1'/>", "x".repeat(KEPT_BYTES_MAX));
+        let long_names: String =
+            (0..16).map(|number| format!("<b {}{number}='1'/>", "x".repeat(KEPT_BYTES_MAX / 16))).collect();
         let many_names: String = (0..=MAX_SIBLINGS).map(|number| format!("<b x{number}='1'/>")).collect();
-        for text in [long_name, format!("<a>{many_names}</a>")] {
-            parse(&text).unwrap();
+        for children in [long_names, many_names] {
+            parse(&format!("<a>{children}</a>")).unwrap();
             assert_eq!(kept_steps(), 1);
         }
     }
