@@ -5,7 +5,7 @@ use super::{AccessError, CibAccess};
 use ::cib::Operation;
 use diagnostics::Failure;
 use messages::cib::{Command, option};
-use model::{ExitCode, LegacyRc, StandardRc};
+use model::{ExitCode, StandardRc};
 use std::time::Duration;
 use xml::Element;
 
@@ -75,17 +75,6 @@ impl CibSession {
         self.ask_for_data(Command::new(Operation::Query.as_str(), 0, option::SCOPE_LOCAL).section(section))
     }
 
-    /// Returns the match of an XPath, or several in one wrapper; `None` if nothing matches.
-    pub fn query_xpath(&mut self, xpath: &str) -> Result<Option<Element>, Failure> {
-        let query = Command::new(Operation::Query.as_str(), 0, option::SCOPE_LOCAL | option::XPATH);
-        let answer = self.access.call(query.section(xpath), TIMEOUT)?;
-        match answer.rc {
-            LegacyRc::OK => Ok(answer.data),
-            LegacyRc::ENXIO => Ok(None),
-            rc => Err(Failure::refused(rc)),
-        }
-    }
-
     fn ask_for_data(&mut self, command: Command) -> Result<Element, Failure> {
         let reply = self.ask(command)?;
         let empty = || Failure::new(ExitCode::PROTOCOL, "Could not query the CIB: the reply is empty");
@@ -94,7 +83,17 @@ impl CibSession {
 
     /// Returns the whole CIB, leaving a rejection for the caller to report.
     pub fn read(&mut self) -> Result<Result<Element, Refused>, Failure> {
-        let query = Command::new(Operation::Query.as_str(), 0, option::SCOPE_LOCAL);
+        self.read_by(Command::new(Operation::Query.as_str(), 0, option::SCOPE_LOCAL))
+    }
+
+    /// The same for the match of an XPath, or several in one wrapper.
+    pub fn read_xpath(&mut self, xpath: &str) -> Result<Result<Element, Refused>, Failure> {
+        self.read_by(
+            Command::new(Operation::Query.as_str(), 0, option::SCOPE_LOCAL | option::XPATH).section(xpath),
+        )
+    }
+
+    fn read_by(&mut self, query: Command) -> Result<Result<Element, Refused>, Failure> {
         let answer = self.access.call(query, TIMEOUT)?;
         let refused = |rc, reason| Err(Refused { rc, reason });
         Ok(match answer.data {

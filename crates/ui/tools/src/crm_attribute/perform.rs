@@ -3,7 +3,7 @@
 
 use super::node::Node;
 use super::place::{Found, Place};
-use super::reader::{Reader, failed};
+use super::reader::{NOTHING, Reader, failed};
 use super::request::{Command, Request};
 use crate::attributes;
 use ::cib::Operation;
@@ -109,9 +109,6 @@ fn tell_manager(request: &Request, place: &Place, program: &str) -> Result<(), F
     };
     attributes::ask(program, Body::Update(vec![update])).map(drop)
 }
-
-/// Not found (`ENXIO`).
-const NOTHING: StandardRc = StandardRc::new(6);
 
 struct Wanted<'r> {
     request: &'r Request,

@@ -32,23 +32,31 @@ impl Reader {
         Ok(self.whole.insert(cib).clone())
     }
 
-    /// Returns a CIB with just one section of the configuration; `None` if the whole CIB has to decide.
-    fn with_section(&mut self, name: &str) -> Option<Element> {
-        let section = self.whole.is_none().then(|| self.session.query_section(name))?.ok()?;
-        Some(Element::new("cib").with_child(Element::new("configuration").with_child(section)))
+    /// Returns a CIB with just what an XPath selects, inside the element that `wrap` makes; the whole CIB if that has been read.
+    fn part(
+        &mut self,
+        xpath: &str,
+        wrap: impl FnOnce(Option<Element>) -> Element,
+    ) -> Result<Element, Failure> {
+        if self.whole.is_some() {
+            return self.whole();
+        }
+        let found = match self.session.read_xpath(xpath)? {
+            Ok(found) => Some(found),
+            Err(Refused { rc: NOTHING, .. }) => None,
+            Err(Refused { rc, .. }) => return Err(failed(rc)),
+        };
+        Ok(Element::new("cib").with_child(wrap(found)))
     }
 
-    /// The same with the transient attributes of one node.
-    fn with_transient_attributes(&mut self, id: &str) -> Option<Element> {
-        let xpath = format!("/cib/status/{}[@id='{id}']/transient_attributes", node_state::TAG);
-        let found =
-            (self.whole.is_none() && !id.contains('\'')).then(|| self.session.query_xpath(&xpath))?.ok()?;
-        let status = Element::new("status").with_child(node_state::new(id).with_children(found));
-        Some(Element::new("cib").with_child(status))
+    fn section(&mut self, name: &str) -> Result<Element, Failure> {
+        self.part(&format!("/cib/configuration/{name}"), |found| {
+            Element::new("configuration").with_children(found)
+        })
     }
 
     pub fn node(&mut self, name: &str) -> Result<Node, Failure> {
-        if let Some(node) = self.with_section("nodes").and_then(|cib| node::find(&cib, name)) {
+        if let Some(node) = node::find(&self.section("nodes")?, name) {
             return Ok(node);
         }
         let unknown = || Failure::new(ExitCode::NOSUCH, format!("Could not map name={name} to a UUID"));
@@ -57,14 +65,21 @@ impl Reader {
 
     /// Returns a CIB that has all attributes of a place.
     pub fn covering(&mut self, place: &Place) -> Result<Element, Failure> {
-        let part = match (&place.node, place.searched_section()) {
-            (Some(node), _) if place.is_transient() => self.with_transient_attributes(&node.id),
-            (_, name @ ("nodes" | "crm_config" | "rsc_defaults" | "op_defaults")) => self.with_section(name),
-            _ => None,
-        };
-        part.map_or_else(|| self.whole(), Ok)
+        match (&place.node, place.searched_section()) {
+            (Some(Node { id, .. }), _) if place.is_transient() && !id.contains('\'') => {
+                let xpath = format!("/cib/status/{}[@id='{id}']/transient_attributes", node_state::TAG);
+                self.part(&xpath, |found| {
+                    Element::new("status").with_child(node_state::new(id).with_children(found))
+                })
+            }
+            (_, name @ ("nodes" | "crm_config" | "rsc_defaults" | "op_defaults")) => self.section(name),
+            _ => self.whole(),
+        }
     }
 }
+
+/// Not found (`ENXIO`).
+pub(super) const NOTHING: StandardRc = StandardRc::new(6);
 
 pub(super) fn failed(rc: StandardRc) -> Failure {
     Failure::new(rc.exit_code(), format_args!("Error performing operation: {rc}"))
