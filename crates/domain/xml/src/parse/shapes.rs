@@ -23,7 +23,7 @@ const ELEMENTS: u32 = 512;
 const LENGTH: u32 = 64;
 /// The size of the hash cache for element names.
 const HINTS: usize = 256;
-/// The largest trie that is kept, in bytes. All messages of a daemon need about half of it.
+/// The largest trie that is kept, in bytes.
 const KEPT_BYTES_MAX: usize = 256 << 10;
 
 thread_local! {
