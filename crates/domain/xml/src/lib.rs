@@ -46,5 +46,5 @@ pub use tree::{
 pub use write::{Escaping, Style, write_compact, write_document, write_indented, write_with};
 pub use xpath::{
     Found, Kind, MAX_EXPRESSION_BYTES, MAX_NESTING, MAX_WORK, Selected, Target, Value, XPath, XPathError,
-    XPathErrorKind,
+    XPathErrorKind, xpath_literal,
 };

@@ -33,6 +33,12 @@ pub const MAX_NESTING: usize = 100;
 /// XPath nodes.
 pub const MAX_WORK: u64 = 50_000_000;
 
+/// Quotes text for an expression. `None` if it has both kinds of quotes, since XPath 1.0 has no escapes.
+pub fn xpath_literal(text: &str) -> Option<String> {
+    let quote = ['\'', '"'].into_iter().find(|quote| !text.contains(*quote))?;
+    Some(format!("{quote}{text}{quote}"))
+}
+
 /// An error from parsing or evaluating an XPath.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("XPath '{path}': {kind}")]

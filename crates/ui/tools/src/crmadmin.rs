@@ -16,8 +16,6 @@ use status::friendly_state;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use xml::{Element, XPath};
 
-/// Malformed reply (`EBADMSG`).
-const BAD_MESSAGE: StandardRc = StandardRc::new(74);
 /// Default reply timeout.
 const TIMEOUT: Interval = Interval::from_ms(30_000);
 /// Stands in for an infinite timeout.
@@ -356,7 +354,7 @@ struct PacemakerdHealth {
 fn pacemakerd_health(answer: &Element, out: &mut Output<'_>) -> Result<(), Refusal> {
     let answer = PingResponse::from_xml(answer).map_err(|error| {
         out.error(format_args!("error: Bad reply from pacemakerd: {error}"));
-        Refusal::Rc(BAD_MESSAGE)
+        Refusal::Rc(StandardRc::EBADMSG)
     })?;
     let updated = Some(answer.last_good.secs).filter(|&secs| secs != 0).map(date::utc);
     let state = answer.state.to_string();

@@ -87,15 +87,6 @@ impl CibLink {
     }
 }
 
-/// Quotes text as an XPath literal; `None` if it has quotes of both kinds.
-pub(super) fn xpath_string(text: &str) -> Option<String> {
-    match (text.contains('\''), text.contains('"')) {
-        (false, _) => Some(format!("'{text}'")),
-        (true, false) => Some(format!("\"{text}\"")),
-        (true, true) => None,
-    }
-}
-
 impl CibWriter<'_> {
     /// Sends a command, and records it as pending under its call ID.
     pub(super) fn cib_call(&mut self, now: Now, call: i32, purpose: Purpose, message: Element) {

@@ -5,7 +5,7 @@
 //! An attribute has one write in flight at a time, and a failed write is retried.
 
 use super::Attrd;
-use super::cib::{Purpose, xpath_string};
+use super::cib::Purpose;
 use super::handlers::{CibWriter, Voter};
 use super::ids::ValueIds;
 use super::table::{Attribute, Value, logged_value};
@@ -46,8 +46,8 @@ fn change(attribute: &Attribute, value: Option<&str>, node_id: &str, ids: &Value
             Command::new("cib_modify", 0, option::CAN_CREATE).section("status").data(state)
         }
         None => {
-            let id = |id: &str| xpath_string(id).unwrap_or_else(|| "''".to_owned());
-            let name = xpath_string(&attribute.name).map(|name| format!(" and @name={name}"));
+            let id = |id: &str| xml::xpath_literal(id).unwrap_or_else(|| "''".to_owned());
+            let name = xml::xpath_literal(&attribute.name).map(|name| format!(" and @name={name}"));
             let xpath = format!(
                 "/cib/status/node_state[@id={node}]/transient_attributes[@id={node}]/{}[@id={}]/nvpair[@id={}{}]",
                 attribute.set_type,
@@ -237,7 +237,7 @@ impl CibWriter<'_> {
             self.cib.unsent_erasures.push(node.to_owned());
             return;
         }
-        let Some(name) = xpath_string(node) else {
+        let Some(name) = xml::xpath_literal(node) else {
             let text = format!("Cannot erase the attributes of {node}: the name cannot be quoted in XPath");
             return self.outbox.log(Level::Error, text);
         };

@@ -115,6 +115,16 @@ standard_codes! {
 impl StandardRc {
     /// Success.
     pub const OK: StandardRc = StandardRc(0);
+    /// The object was not found.
+    pub const ENXIO: StandardRc = StandardRc(6);
+    /// Permission denied.
+    pub const EACCES: StandardRc = StandardRc(13);
+    /// No message of the desired type.
+    pub const ENOMSG: StandardRc = StandardRc(42);
+    /// A malformed message.
+    pub const EBADMSG: StandardRc = StandardRc(74);
+    /// Several objects match.
+    pub const ENOTUNIQ: StandardRc = StandardRc(76);
 
     pub const fn new(code: i32) -> StandardRc {
         StandardRc(code)

@@ -3,7 +3,7 @@
 
 use super::node::Node;
 use super::place::{Found, Place};
-use super::reader::{NOTHING, Reader, failed};
+use super::reader::{Reader, failed};
 use super::request::{Command, Request};
 use crate::attributes;
 use ::cib::Operation;
@@ -148,7 +148,7 @@ impl Wanted<'_> {
             Some(default) if wanted.is_empty() && (nothing_at_all || self.pattern.is_none()) => {
                 out.emit(&shown(name.or(self.request.pattern.as_deref()).unwrap_or_default(), default))
             }
-            _ if wanted.is_empty() => Err(failed(NOTHING)),
+            _ if wanted.is_empty() => Err(failed(StandardRc::ENXIO)),
             _ => wanted.iter().try_for_each(|found| out.emit(&shown(&found.name, &found.value))),
         }
     }
@@ -166,7 +166,7 @@ impl Wanted<'_> {
             return self.set(&all, name, value, session, out);
         };
         if all.order.is_empty() {
-            return Err(failed(NOTHING));
+            return Err(failed(StandardRc::ENXIO));
         }
         let mut names = all.order.iter().filter(|name| pattern.is_match(name));
         names.try_for_each(|name| self.set(&all, name, value, session, out))
@@ -238,7 +238,7 @@ impl Wanted<'_> {
         let pair = Element::new("nvpair").with_attr("id", id).with_attr("name", name);
         match session.attempt(Operation::Delete, option::NONE, self.place.searched_section(), pair)? {
             Ok(()) => {}
-            Err(Refused { rc: NOTHING, .. }) => return Ok(()),
+            Err(Refused { rc: StandardRc::ENXIO, .. }) => return Ok(()),
             Err(Refused { rc, .. }) => return Err(failed(rc)),
         }
         let set = self.request.set.as_ref().map(|set| format!(" set={set}")).unwrap_or_default();

@@ -56,7 +56,7 @@ impl Place {
         match section_path(self.searched_section()) {
             Some(_) => Ok(()),
             None => {
-                let text = format!("Error performing operation: {}", StandardRc::new(ENOMSG));
+                let text = format!("Error performing operation: {}", StandardRc::ENOMSG);
                 Err(Failure::new(ExitCode::PROTOCOL, text))
             }
         }
@@ -172,9 +172,6 @@ impl Place {
         }
     }
 }
-
-/// The error code for an unknown section.
-const ENOMSG: i32 = 42;
 
 struct Step {
     name: &'static str,

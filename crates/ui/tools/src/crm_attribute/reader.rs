@@ -4,6 +4,7 @@
 
 use super::node::{self, Node};
 use super::place::Place;
+use ::cib::section_path;
 use cib_client::{CibSession, Refused};
 use diagnostics::Failure;
 use model::{ExitCode, StandardRc};
@@ -13,11 +14,13 @@ pub(super) struct Reader {
     pub session: CibSession,
     /// `None` as long as parts suffice.
     whole: Option<Element>,
+    /// The section that was read last: a permanent node attribute needs `nodes` for the node's ID too.
+    section: Option<(String, Element)>,
 }
 
 impl Reader {
     pub fn new(session: CibSession) -> Result<Reader, Failure> {
-        let mut reader = Reader { session, whole: None };
+        let mut reader = Reader { session, whole: None, section: None };
         if !reader.session.is_live_root() {
             reader.whole()?;
         }
@@ -43,16 +46,21 @@ impl Reader {
         }
         let found = match self.session.read_xpath(xpath)? {
             Ok(found) => Some(found),
-            Err(Refused { rc: NOTHING, .. }) => None,
+            Err(Refused { rc: StandardRc::ENXIO, .. }) => None,
             Err(Refused { rc, .. }) => return Err(failed(rc)),
         };
         Ok(Element::new("cib").with_child(wrap(found)))
     }
 
     fn section(&mut self, name: &str) -> Result<Element, Failure> {
-        self.part(&format!("/cib/configuration/{name}"), |found| {
-            Element::new("configuration").with_children(found)
-        })
+        if let Some((_, cib)) = self.section.as_ref().filter(|(last, _)| last == name) {
+            return Ok(cib.clone());
+        }
+        let Some(path) = section_path(name) else { return self.whole() };
+        let xpath = format!("/cib/{}", path.join("/"));
+        let cib = self.part(&xpath, |found| Element::new("configuration").with_children(found))?;
+        self.section = Some((name.to_owned(), cib.clone()));
+        Ok(cib)
     }
 
     pub fn node(&mut self, name: &str) -> Result<Node, Failure> {
@@ -66,8 +74,9 @@ impl Reader {
     /// Returns a CIB that has all attributes of a place.
     pub fn covering(&mut self, place: &Place) -> Result<Element, Failure> {
         match (&place.node, place.searched_section()) {
-            (Some(Node { id, .. }), _) if place.is_transient() && !id.contains('\'') => {
-                let xpath = format!("/cib/status/{}[@id='{id}']/transient_attributes", node_state::TAG);
+            (Some(Node { id, .. }), _) if place.is_transient() => {
+                let Some(literal) = xml::xpath_literal(id) else { return self.whole() };
+                let xpath = format!("/cib/status/{}[@id={literal}]/transient_attributes", node_state::TAG);
                 self.part(&xpath, |found| {
                     Element::new("status").with_child(node_state::new(id).with_children(found))
                 })
@@ -77,9 +86,6 @@ impl Reader {
         }
     }
 }
-
-/// Not found (`ENXIO`).
-pub(super) const NOTHING: StandardRc = StandardRc::new(6);
 
 pub(super) fn failed(rc: StandardRc) -> Failure {
     Failure::new(rc.exit_code(), format_args!("Error performing operation: {rc}"))

@@ -2,11 +2,11 @@
 //! Lists installed agents and shows their meta-data.
 
 use super::options::{Command, OptionList as Kind, Options};
-use super::{NOTHING, TextMessage, plain_list, refused};
+use super::{TextMessage, plain_list, refused};
 use crate::option_list::OptionList;
 use agents::{Finder, Standard};
 use diagnostics::Failure;
-use model::ExitCode;
+use model::{ExitCode, StandardRc};
 use output::{Entry, Output};
 use std::future::Future;
 
@@ -46,7 +46,7 @@ pub(super) fn answer(options: &Options, command: Command, out: &mut Output<'_>) 
             let all = finder.ocf_providers();
             if all.is_empty() {
                 out.error("No OCF providers found");
-                return Err(refused(NOTHING));
+                return Err(refused(StandardRc::ENXIO));
             }
             let entry = Entry::new("providers").attr("standard", "ocf");
             emit(&all, entry.items(all.iter().map(|name| Entry::new("provider").text(name))), out)
@@ -79,7 +79,7 @@ fn alternatives(finder: &Finder, agent: &str, out: &mut Output<'_>) -> Result<Ex
     let all: Vec<String> = finder.ocf_providers().into_iter().filter(has).collect();
     if all.is_empty() {
         out.error(format_args!("No OCF providers found for {agent}"));
-        return Err(refused(NOTHING));
+        return Err(refused(StandardRc::ENXIO));
     }
     let entry = Entry::new("providers").attr("for", agent);
     emit(&all, entry.items(all.iter().map(|name| Entry::new("provider").text(name))), out)
@@ -121,8 +121,12 @@ fn split(spec: &str) -> Option<(&str, &str, &str)> {
 }
 
 fn metadata(finder: &Finder, spec: &str, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
-    let invalid =
-        || Failure::new(NOTHING.exit_code(), format_args!("'{spec}' is not a valid agent specification"));
+    let invalid = || {
+        Failure::new(
+            StandardRc::ENXIO.exit_code(),
+            format_args!("'{spec}' is not a valid agent specification"),
+        )
+    };
     let (standard, provider, agent) = split(spec).ok_or_else(invalid)?;
     let described = match Standard::named(standard) {
         Some(standard) => {
@@ -137,8 +141,8 @@ fn metadata(finder: &Finder, spec: &str, out: &mut Output<'_>) -> Result<ExitCod
             Ok(ExitCode::OK)
         }
         None => {
-            let text = format!("Metadata query for {spec} failed: {NOTHING}");
-            Err(Failure::new(NOTHING.exit_code(), text))
+            let text = format!("Metadata query for {spec} failed: {}", StandardRc::ENXIO);
+            Err(Failure::new(StandardRc::ENXIO.exit_code(), text))
         }
     }
 }

@@ -40,9 +40,6 @@ use std::time::SystemTime;
 
 const PROGRAM: &str = Options::NAME;
 
-/// Not found (`ENXIO`).
-const NOTHING: StandardRc = StandardRc::new(6);
-
 /// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     with_stdout(|out| run(&args, now(), || CibSession::open(PROGRAM), out, &mut io::stderr()))

@@ -3,8 +3,8 @@
 //! group's members), the attribute set and the ID.
 
 use super::options::{AttributeKind, Options};
+use super::refused;
 use super::site::Site;
-use super::{NOTHING, refused};
 use ::cib::Operation;
 use cib_client::{CibSession, Refused};
 use diagnostics::Failure;
@@ -15,9 +15,6 @@ use output::{Entry, Output};
 use scheduler::{ResourceId, Variant};
 use std::collections::BTreeSet;
 use xml::Element;
-
-/// Ambiguous match (`ENOTUNIQ`).
-const NOT_UNIQUE: StandardRc = StandardRc::new(76);
 
 /// Search criteria for a resource's `nvpair`s.
 #[derive(Clone, Copy, Debug, Default)]
@@ -299,7 +296,7 @@ fn set_in(
     for holder in holders {
         let name = base_name(&site.cluster.resource(holder).id).to_owned();
         let (data, set, pair_id, shown_id) = match change.wanted().find(site, &name, out)? {
-            Found::Several => return Err(refused(NOT_UNIQUE)),
+            Found::Several => return Err(refused(StandardRc::ENOTUNIQ)),
             Found::One(found) => {
                 let pair_id = found.clone().unwrap_or_default();
                 (pair(&pair_id, change.name, value), change.set.map(str::to_owned), pair_id, found)
@@ -360,7 +357,7 @@ fn refuse_hidden(
         ));
         out.error(format_args!("         Delete '{found}' first or use the force option to override"));
     }
-    Err(refused(NOT_UNIQUE))
+    Err(refused(StandardRc::ENOTUNIQ))
 }
 
 fn tell(
@@ -422,9 +419,9 @@ pub(super) fn delete_value(
     for holder in holders {
         let name = base_name(&site.cluster.resource(holder).id).to_owned();
         let found = match change.wanted().find(site, &name, out)? {
-            Found::Several => return Err(refused(NOT_UNIQUE)),
+            Found::Several => return Err(refused(StandardRc::ENOTUNIQ)),
             Found::Nothing => {
-                ended = Err(refused(NOTHING));
+                ended = Err(refused(StandardRc::ENXIO));
                 continue;
             }
             Found::One(found) => found.unwrap_or_default(),
@@ -464,7 +461,7 @@ pub(super) fn kept_element(site: &Site<'_>, id: ResourceId) -> Result<Element, F
     let resources = site.kept.descend(&["configuration", "resources"]);
     let id = site.cluster.resource(id).xml.id();
     let found = resources.and_then(|all| all.descendants().find(|element| element.id() == id));
-    found.cloned().ok_or_else(|| refused(NOTHING))
+    found.cloned().ok_or_else(|| refused(StandardRc::ENXIO))
 }
 
 fn replace(site: &mut Site<'_>, element: Element) -> Result<(), Failure> {

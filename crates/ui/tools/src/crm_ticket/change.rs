@@ -3,12 +3,12 @@
 
 use super::options::{Changes, Options};
 use super::tickets::{Ticket, states};
-use super::{NOT_ALLOWED, NOTHING, failed, no_ticket, unknown};
+use super::{failed, no_ticket, unknown};
 use ::cib::Operation;
 use cib_client::{CibSession, Refused};
 use diagnostics::Failure;
 use messages::cib::option;
-use model::{ExitCode, WallTime, parse_bool};
+use model::{ExitCode, StandardRc, WallTime, parse_bool};
 use output::Output;
 use std::collections::BTreeMap;
 use xml::Element;
@@ -36,7 +36,7 @@ impl Site<'_> {
             let known = self.known.get(ticket).ok_or_else(|| unknown(ticket))?;
             if known.is_granted() {
                 out.error(revoke_warning(ticket));
-                return Ok(NOT_ALLOWED.exit_code());
+                return Ok(StandardRc::EACCES.exit_code());
             }
         }
         let states = states(self.cib, Some(ticket));
@@ -95,7 +95,7 @@ impl Site<'_> {
                 (Operation::Replace, state)
             }
             // There is no state to delete from, or there are several to choose from.
-            _ => return Err(failed("Could not modify ticket", NOTHING)),
+            _ => return Err(failed("Could not modify ticket", StandardRc::ENXIO)),
         };
         match session.attempt(operation, option::NONE, STATUS, data)? {
             Ok(()) => Ok(ExitCode::OK),

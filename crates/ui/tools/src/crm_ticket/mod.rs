@@ -18,11 +18,6 @@ use std::ffi::OsString;
 use std::time::SystemTime;
 use xml::Element;
 
-/// Not found (`ENXIO`).
-const NOTHING: StandardRc = StandardRc::new(6);
-/// Permission denied (`EACCES`).
-const NOT_ALLOWED: StandardRc = StandardRc::new(13);
-
 /// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
@@ -57,7 +52,7 @@ fn work(
         Command::Constraints => {
             let constraints = tickets::constraints(&cib, ticket);
             if constraints.is_empty() {
-                return Err(failed("Could not show ticket constraints", NOTHING));
+                return Err(failed("Could not show ticket constraints", StandardRc::ENXIO));
             }
             out.emit(&Constraints(constraints)).map(|()| ExitCode::OK)
         }
@@ -93,7 +88,7 @@ fn list(
 }
 
 fn state(cib: &Element, ticket: Option<&str>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
-    let nothing = || failed("Could not query ticket XML", NOTHING);
+    let nothing = || failed("Could not query ticket XML", StandardRc::ENXIO);
     let states = tickets::states(cib, ticket);
     let shown = match (ticket, states.as_slice()) {
         (None, _) => cib.descend(&["status", "tickets"]).ok_or_else(nothing)?.clone(),
