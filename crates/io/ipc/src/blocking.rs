@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A blocking wrapper around the async client, for command-line tools.
 
-use crate::Peer;
+use crate::trust::{Lookup, Peer};
 use crate::{ClientOptions, ConnectError, RequestError};
 use std::time::Duration;
 use tokio::runtime::{Builder, Runtime};
@@ -22,7 +22,7 @@ impl Client {
             .enable_all()
             .build()
             .map_err(|source| ConnectError::Io { name: name.to_owned(), source })?;
-        let client = runtime.block_on(crate::Client::connect(name, options))?;
+        let client = runtime.block_on(crate::Client::connect_with(name, options, Lookup::Inline))?;
         Ok(Client { runtime, client, request_timeout: options.request_timeout })
     }
 

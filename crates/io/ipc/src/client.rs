@@ -7,6 +7,7 @@ use crate::frame::{self, Assembler, MESSAGE_BYTES_MAX, Received, WANTS_RESPONSE}
 use crate::link::{Incoming, Link};
 use crate::options::REQUESTED_MESSAGE_SIZE;
 use crate::snapshots::{Packer, TAKES_DELTAS, Unpacker};
+use crate::trust::Lookup;
 use crate::wire::SetupRequest;
 use crate::{ClientOptions, ConnectError, Dialect, RequestError};
 use std::collections::VecDeque;
@@ -47,6 +48,14 @@ impl Client {
     /// Connects to a server (`cib_rw`, `crmd`, …), checks its credentials, performs the handshake, and detects its
     /// framing.
     pub async fn connect(name: &str, options: &ClientOptions) -> Result<Client, ConnectError> {
+        Client::connect_with(name, options, Lookup::OnThread).await
+    }
+
+    pub(crate) async fn connect_with(
+        name: &str,
+        options: &ClientOptions,
+        lookup: Lookup,
+    ) -> Result<Client, ConnectError> {
         let service = name;
         let name = format!("{}{name}", options.name_prefix);
         let deadline = Instant::now() + options.connect_timeout;
@@ -55,6 +64,7 @@ impl Client {
             &name,
             SetupRequest { message_size: REQUESTED_MESSAGE_SIZE, transport: Some(options.transport) },
             options.connect_timeout,
+            lookup,
         )
         .await?;
         let dialect = match options.dialect {

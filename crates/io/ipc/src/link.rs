@@ -8,7 +8,7 @@ use crate::address::{address, datagram_socket};
 use crate::datagram::{receive, receive_now};
 use crate::sockets::{Sockets, called};
 use crate::stream::{Framing, Lane};
-use crate::trust::Peer;
+use crate::trust::{Lookup, Peer};
 use crate::wake_ups::{WakeUps, hang_up, woken};
 use crate::wire::{SETUP_ANSWER_BYTES, SetupAnswer, SetupRequest, Transport, i32_at};
 use crate::{ConnectError, RequestError};
@@ -88,7 +88,7 @@ impl Link {
     /// maximum, in bytes.
     pub async fn connect(name: &str, message_size: u32, timeout: Duration) -> Result<Link, ConnectError> {
         let request = SetupRequest { message_size, transport: None };
-        Link::connect_in(Sockets::AsLibqb.folders(""), name, request, timeout).await
+        Link::connect_in(Sockets::AsLibqb.folders(""), name, request, timeout, Lookup::OnThread).await
     }
 
     /// Like [`Link::connect`], but looks for socket files in `folders`, or for an abstract socket if that is empty.
@@ -97,8 +97,9 @@ impl Link {
         name: &str,
         request: SetupRequest,
         timeout: Duration,
+        lookup: Lookup,
     ) -> Result<Link, ConnectError> {
-        match tokio::time::timeout(timeout, connect(folders, name, request)).await {
+        match tokio::time::timeout(timeout, connect(folders, name, request, lookup)).await {
             Ok(result) => result,
             Err(_elapsed) => Err(ConnectError::Timeout { name: name.to_owned(), timeout }),
         }
@@ -272,7 +273,7 @@ impl Link {
 pub async fn probe(folders: &[PathBuf], name: &str, timeout: Duration) -> Result<Peer, ConnectError> {
     let look = async {
         let mut stream = dial(folders, name).await?;
-        let server = check_server(name, &stream).await?;
+        let server = check_server(name, &stream, Lookup::OnThread).await?;
         let request =
             SetupRequest { message_size: crate::options::MESSAGE_SIZE, transport: Some(Transport::Stream) };
         let answer = perform_handshake(name, &mut stream, request).await?;
@@ -350,10 +351,15 @@ async fn receive_any(stream: &UnixStream, channels: &Channels, is_due: bool) -> 
     }
 }
 
-async fn connect(folders: &[PathBuf], name: &str, request: SetupRequest) -> Result<Link, ConnectError> {
+async fn connect(
+    folders: &[PathBuf],
+    name: &str,
+    request: SetupRequest,
+    lookup: Lookup,
+) -> Result<Link, ConnectError> {
     loop {
         let mut stream = dial(folders, name).await?;
-        let server = check_server(name, &stream).await?;
+        let server = check_server(name, &stream, lookup).await?;
         let answer = perform_handshake(name, &mut stream, request).await?;
         if answer.error == -nix::libc::EAGAIN {
             sleep(RETRY_PAUSE).await;
@@ -411,10 +417,10 @@ async fn dial(folders: &[PathBuf], name: &str) -> Result<UnixStream, ConnectErro
     Err(ConnectError::NotRunning { name: name.to_owned() })
 }
 
-async fn check_server(name: &str, stream: &UnixStream) -> Result<Peer, ConnectError> {
+async fn check_server(name: &str, stream: &UnixStream, lookup: Lookup) -> Result<Peer, ConnectError> {
     let io = |source| ConnectError::Io { name: name.to_owned(), source };
     let server @ Peer { uid, gid, pid } = Peer::of(stream).map_err(io)?;
-    if !server.is_trusted_server().await.map_err(io)? {
+    if !server.is_trusted_server(lookup).await.map_err(io)? {
         return Err(ConnectError::Untrusted { name: name.to_owned(), pid, uid, gid });
     }
     Ok(server)

@@ -15,6 +15,15 @@ const CLUSTER_GROUP: &str = "haclient";
 /// The name reported for a UID that has no user entry.
 const UNKNOWN_USER: &str = "#unprivileged";
 
+/// Where a client reads the user database, which may be a server that hangs.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Lookup {
+    /// For a caller that blocks anyway. On a busy machine, starting and joining a thread takes longer than a tool's request.
+    Inline,
+    /// For an event loop.
+    OnThread,
+}
+
 /// A peer process's credentials, as reported by the kernel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Peer {
@@ -32,14 +41,17 @@ impl Peer {
     }
 
     /// Whether this process is trusted as a server. Like a server, a client keeps the IDs that it has looked up.
-    pub(crate) async fn is_trusted_server(self) -> io::Result<bool> {
+    pub(crate) async fn is_trusted_server(self, lookup: Lookup) -> io::Result<bool> {
         static KNOWN: OnceLock<Trust> = OnceLock::new();
         let known =
             KNOWN.get().copied().unwrap_or(Trust { own_uid: 0, cluster_uid: None, cluster_gid: None });
         if (Trust { own_uid: geteuid().as_raw(), ..known }).trusts_server(self) {
             return Ok(true);
         }
-        let trust = tokio::task::spawn_blocking(Trust::look_up).await?;
+        let trust = match lookup {
+            Lookup::Inline => Trust::look_up(),
+            Lookup::OnThread => tokio::task::spawn_blocking(Trust::look_up).await?,
+        };
         KNOWN.get_or_init(|| trust);
         Ok(trust.trusts_server(self))
     }
