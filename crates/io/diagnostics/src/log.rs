@@ -119,6 +119,11 @@ impl Log {
         }
     }
 
+    /// Returns whether the user has asked for any log messages.
+    pub const fn is_enabled(&self) -> bool {
+        self.levels > 0
+    }
+
     /// Returns whether `function` logs at every level.
     pub fn is_traced(&self, function: &str) -> bool {
         self.traced.iter().any(|name| name == function)

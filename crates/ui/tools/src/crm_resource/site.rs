@@ -37,7 +37,15 @@ impl<'a> Site<'a> {
         out: &mut Output<'_>,
     ) -> Result<Site<'a>, Failure> {
         let (kept, cluster) = match sufficient_configuration(options, &mut session) {
-            Some(cib) => (cib.clone(), unpack(&cib, now, options.common.verbose, out)?),
+            Some(cib) => {
+                let cluster = unpack(
+                    excerpt(&cib, options).as_ref().unwrap_or(&cib),
+                    now,
+                    options.common.verbose,
+                    out,
+                )?;
+                (cib, cluster)
+            }
             None => read(&mut session, now, options.common.verbose, out)?,
         };
         if let Some(hint) = cib_client::status::hint(&kept)
@@ -110,6 +118,32 @@ fn sufficient_configuration(options: &Options, session: &mut CibSession) -> Opti
     let is_configured =
         cib.descend(&["configuration", "resources"])?.descendants().any(|it| it.id() == Some(name));
     is_configured.then_some(cib)
+}
+
+/// Returns a CIB whose only resource is the outermost one around that of `--resource`, so that a change of one parameter does not
+/// validate and unpack thousands. `None` if the others matter: to references, to `--recursive`, or to the logged issues.
+fn excerpt(cib: &Element, options: &Options) -> Option<Element> {
+    if options.recursive || Log::new(PROGRAM, options.common.verbose).is_enabled() {
+        return None;
+    }
+    let configuration = cib.child("configuration")?;
+    let is_named = |element: &Element| element.id() == options.resource.as_deref();
+    let outermost =
+        configuration.child("resources")?.elements().find(|top| top.descendants().any(is_named))?;
+    let sections = configuration.elements().filter_map(|section| match section.name() {
+        "crm_config" | "nodes" | "rsc_defaults" => Some(section.clone()),
+        "resources" => Some(Element::new("resources").with_child(outermost.clone())),
+        "constraints" => Some(Element::new("constraints")),
+        _ => None,
+    });
+    let configuration = Element::new("configuration").with_children(sections);
+    let is_reference = |element: &Element| element.attr("id-ref").or(element.attr("template")).is_some();
+    if configuration.descendants().any(is_reference) {
+        return None;
+    }
+    let mut excerpt = cib.clone();
+    *excerpt.child_mut("configuration")? = configuration;
+    Some(excerpt)
 }
 
 /// Reads the CIB and unpacks it as of `now`, logging configuration issues.
