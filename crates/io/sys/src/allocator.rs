@@ -18,7 +18,7 @@ pub struct Allocator {
 }
 
 /// All mimalloc blocks are word-aligned (`mi_bin` in its page-queue.c), so requests up to this alignment can skip
-/// the slower `mi_malloc_aligned`.
+/// the slower `mi_malloc_aligned` and `mi_realloc_aligned`.
 const WORD: usize = size_of::<usize>();
 
 const OPEN: u8 = 0;
@@ -110,6 +110,9 @@ unsafe impl GlobalAlloc for Allocator {
         if self.is_small() {
             // SAFETY: as in `dealloc`.
             unsafe { System.realloc(pointer, layout, new_size) }
+        } else if layout.align() <= WORD {
+            // SAFETY: as in `dealloc`; the new block is sufficiently aligned (see `WORD`).
+            unsafe { libmimalloc_sys::mi_realloc(pointer.cast(), new_size).cast() }
         } else {
             // SAFETY: as in `dealloc`.
             unsafe { MiMalloc.realloc(pointer, layout, new_size) }

@@ -272,8 +272,15 @@ impl Resolver<'_> {
             }
             restart
         });
-        let digests =
-            |escaping| (digest(&all, escaping), restart.as_ref().map(|some| digest(some, escaping)));
+        let digests = |escaping| {
+            let of_all = digest(&all, escaping);
+            // Most agents can reload none of their parameters.
+            let of_subset = |subset: &Parameters| {
+                if subset.len() == all.len() { of_all.clone() } else { digest(subset, escaping) }
+            };
+            let of_restart = restart.as_ref().map(of_subset);
+            (of_all, of_restart)
+        };
         let legacy = depends_on_escaping(&all).then(|| digests(Escaping::Legacy));
         let (all, restart) = digests(Escaping::Modern);
         let verdict = if has_own { DigestVerdict::Restart } else { DigestVerdict::Match };
