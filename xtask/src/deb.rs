@@ -31,7 +31,7 @@ const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// Builds the program and packs it.
 pub fn run(options: &Options) -> Result<()> {
     let build = options.source.build();
-    let mut program = options.source.program(Build::program)?;
+    let mut program = options.source.program(Program::build)?;
     let scratch = tempfile::tempdir()?;
     if build == Build::Release {
         program = package::stripped(program, scratch.path())?;

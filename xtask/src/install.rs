@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `install`: one binary under all its names, hard-linked so that a process's `exe` shows the right one.
+//! `install`: the binaries under all their names, hard-linked so that a process's `exe` shows the right one.
 
 use crate::{installed, schema};
 use anyhow::{Context, Result};
 use clap::Args;
-use dev_support::{Build, output, root};
+use dev_support::{Build, cargo, check, output, root};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -35,12 +35,12 @@ pub fn run(options: &Options) -> Result<()> {
     std::fs::create_dir_all(prefix).with_context(|| format!("cannot create {}", prefix.display()))?;
     let staging = tempfile::Builder::new().prefix(".systole-").tempdir_in(prefix);
     let staging = staging.with_context(|| format!("cannot write in {}", prefix.display()))?;
-    let program = Program::new(Build::Release.program()?);
+    let program = Program::build(Build::Release)?;
     let laid = lay(&program, staging.path(), &staging.path().join("libexec/pacemaker"))?;
     copy_tree(&schema::folder(), &staging.path().join("share/pacemaker"))?;
     installed::place(staging.path(), prefix, options.force)?;
     println!(
-        "installed {laid} names of one binary, their man pages and completion, the agents and schemas, below {}\n(--undo \
+        "installed {laid} programs, their man pages and completion, the agents and schemas, below {}\n(--undo \
          removes them)",
         prefix.display()
     );
@@ -53,12 +53,25 @@ pub struct Program {
     pub built: PathBuf,
     /// The file that is copied: the same one, a stripped copy, or a test's stand-in.
     pub installed: PathBuf,
+    /// The small binary that takes over some of the names, because it starts faster.
+    pub agent_tools: Option<PathBuf>,
 }
+
+/// The package, and the file name, of [`Program::agent_tools`].
+pub const AGENT_TOOLS: &str = "agent-tools";
 
 impl Program {
     /// A program that is installed as it was built.
-    pub fn new(built: PathBuf) -> Program {
-        Program { installed: built.clone(), built }
+    pub fn new(built: PathBuf, agent_tools: Option<PathBuf>) -> Program {
+        Program { installed: built.clone(), built, agent_tools }
+    }
+
+    /// Builds both binaries for this machine.
+    pub fn build(build: Build) -> Result<Program> {
+        let built = build.program()?;
+        check(cargo().arg("build").args(build.option()).args(["--locked", "--package", AGENT_TOOLS]))?;
+        let agent_tools = built.with_file_name(AGENT_TOOLS);
+        Ok(Program::new(built, Some(agent_tools)))
     }
 }
 
@@ -85,9 +98,21 @@ pub fn lay(program: &Program, prefix: &Path, daemons: &Path) -> Result<usize> {
         replace(&folder.join(name), |to| std::fs::hard_link(&binary, to))?;
         laid += 1;
     }
+    if let Some(agent_tools) = &program.agent_tools {
+        lay_agent_tools(agent_tools, &sbin)?;
+    }
     copy_tree(&root().join("agents/ocf"), &providers)?;
     lay_documents(&program.built, &prefix.join("share"))?;
     Ok(laid)
+}
+
+/// Replaces the tools that `binary` has by hard links to one copy of it.
+fn lay_agent_tools(binary: &Path, sbin: &Path) -> Result<()> {
+    let names = output(Command::new(binary).arg("names"))?;
+    let mut paths = names.lines().map(|name| sbin.join(name));
+    let first = paths.next().with_context(|| format!("{} names: expected a tool", binary.display()))?;
+    replace(&first, |to| std::fs::copy(binary, to).map(|_| ()))?;
+    paths.try_for_each(|path| replace(&path, |to| std::fs::hard_link(&first, to)))
 }
 
 /// Installs the man pages and shell completions that the binary generates.
@@ -145,4 +170,24 @@ pub fn copy_tree(from: &Path, to: &Path) -> Result<()> {
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::os::unix::fs::{MetadataExt, symlink};
+
+    #[test]
+    fn an_agent_tool_is_not_written_through_its_link_to_the_large_binary() {
+        let folder = tempfile::tempdir().unwrap();
+        let at = |name: &str| folder.path().join(name);
+        // `echo names` lists one tool, called `names`.
+        symlink("/bin/echo", at("small")).unwrap();
+        std::fs::write(at("systole"), "large").unwrap();
+        std::fs::hard_link(at("systole"), at("names")).unwrap();
+        lay_agent_tools(&at("small"), folder.path()).unwrap();
+        assert_eq!(std::fs::read(at("names")).unwrap(), std::fs::read("/bin/echo").unwrap());
+        assert_eq!(std::fs::read_to_string(at("systole")).unwrap(), "large");
+        assert_eq!(at("systole").metadata().unwrap().nlink(), 1);
+    }
 }

@@ -3,7 +3,7 @@
 
 pub mod check;
 
-use crate::install::{Program, copy_tree, lay};
+use crate::install::{AGENT_TOOLS, Program, copy_tree, lay};
 use crate::notices::notices;
 use anyhow::{Context, Result};
 use clap::Args;
@@ -24,6 +24,9 @@ pub struct Source {
     /// Pack this program instead of building one, for example target/portable/systole
     #[arg(long, value_name = "FILE")]
     binary: Option<PathBuf>,
+    /// With --binary: the small binary of the same build, for example target/portable/agent-tools
+    #[arg(long, value_name = "FILE", requires = "binary")]
+    agent_tools: Option<PathBuf>,
 }
 
 impl Source {
@@ -33,21 +36,22 @@ impl Source {
     }
 
     /// Returns the given program, or else the one that `build` makes.
-    pub fn program(&self, build: impl FnOnce(Build) -> Result<PathBuf>) -> Result<Program> {
-        let path = match &self.binary {
-            Some(path) => path.canonicalize().with_context(|| format!("cannot find {}", path.display()))?,
-            None => build(self.build())?,
-        };
-        Ok(Program::new(path))
+    pub fn program(&self, build: impl FnOnce(Build) -> Result<Program>) -> Result<Program> {
+        let Some(binary) = &self.binary else { return build(self.build()) };
+        let find =
+            |path: &PathBuf| path.canonicalize().with_context(|| format!("cannot find {}", path.display()));
+        Ok(Program::new(find(binary)?, self.agent_tools.as_ref().map(find).transpose()?))
     }
 }
 
-/// Returns the program with its installed copy stripped into `folder`.
+/// Returns the program with its installed copies stripped into `folder`.
 pub fn stripped(program: Program, folder: &Path) -> Result<Program> {
-    let installed = folder.join("systole");
-    let mut strip = Command::new("strip");
-    check(strip.args(["--remove-section=.comment", "-o"]).arg(&installed).arg(&program.installed))?;
-    Ok(Program { installed, ..program })
+    let strip = |from: &Path, name: &str| {
+        let to = folder.join(name);
+        check(Command::new("strip").args(["--remove-section=.comment", "-o"]).arg(&to).arg(from)).map(|()| to)
+    };
+    let agent_tools = program.agent_tools.as_deref().map(|path| strip(path, AGENT_TOOLS)).transpose()?;
+    Ok(Program { installed: strip(&program.installed, "systole")?, agent_tools, ..program })
 }
 
 /// Lays out programs, agents, units, the manual and the settings' templates below `tree`. `daemons` is relative to it.

@@ -4,14 +4,14 @@
 //! cargo-zigbuild links against the symbol versions of that glibc. The program stays dynamically linked, because it
 //! loads GnuTLS and PAM at run time and looks users up through NSS.
 
+use crate::install::{AGENT_TOOLS, Program};
 use crate::linkage::{Glibc, Linkage};
 use crate::notices::notices;
+use crate::package;
 use anyhow::{Result, ensure};
 use clap::Args;
 use dev_support::{Build, cargo, check, target_dir};
 use std::fs;
-use std::path::PathBuf;
-use std::process::Command;
 
 /// The glibc of RHEL 8 and Debian 10.
 const OLDEST_GLIBC: Glibc = Glibc(2, 28);
@@ -28,8 +28,7 @@ pub fn run(options: &Options) -> Result<()> {
     let built = build(Build::new(options.debug))?;
     let folder = target_dir().join("portable");
     fs::create_dir_all(&folder)?;
-    let program = folder.join("systole");
-    check(Command::new("strip").arg("-o").arg(&program).arg(built))?;
+    let program = package::stripped(built, &folder)?.installed;
     fs::write(folder.join("notices"), notices()?)?;
     println!("made {}, which needs glibc {}", program.display(), Linkage::read(&program)?.glibc);
     Ok(())
@@ -40,16 +39,18 @@ pub fn is_available() -> bool {
     cargo().args(["zigbuild", "--help"]).output().is_ok_and(|output| output.status.success())
 }
 
-/// Builds the program, checks what it needs, and returns its path.
-pub fn build(build: Build) -> Result<PathBuf> {
+/// Builds both binaries, and checks what they need.
+pub fn build(build: Build) -> Result<Program> {
     ensure!(is_available(), "cargo-zigbuild is not installed: pip install cargo-zigbuild ziglang");
     let target = format!("{}-unknown-linux-gnu", std::env::consts::ARCH);
     let mut command = cargo();
-    command.args(["zigbuild", "--locked", "--package", "systole", "--target"]);
+    command.args(["zigbuild", "--locked", "--package", "systole", "--package", AGENT_TOOLS, "--target"]);
     check(command.arg(format!("{target}.{OLDEST_GLIBC}")).args(build.option()))?;
-    let program = target_dir().join(target).join(build.folder()).join("systole");
+    let folder = target_dir().join(target).join(build.folder());
+    let [program, agent_tools] = ["systole", AGENT_TOOLS].map(|name| folder.join(name));
     verify(&Linkage::read(&program)?)?;
-    Ok(program)
+    verify(&Linkage::read(&agent_tools)?)?;
+    Ok(Program::new(program, Some(agent_tools)))
 }
 
 fn verify(linkage: &Linkage) -> Result<()> {

@@ -70,7 +70,7 @@ pub fn run(options: &Options) -> Result<()> {
     output(Command::new("rpmbuild").arg("--version"))
         .context("install rpmbuild (Debian: rpm; RHEL, SLES: rpm-build)")?;
     let build =
-        |build: Build| if portable::is_available() { portable::build(build) } else { build.program() };
+        |build: Build| if portable::is_available() { portable::build(build) } else { Program::build(build) };
     let scratch = tempfile::tempdir()?;
     let program = package::stripped(options.source.program(build)?, scratch.path())?;
     let needed = Linkage::read(&program.installed)?.glibc;

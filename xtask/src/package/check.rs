@@ -33,7 +33,7 @@ pub fn run(options: &Options) -> Result<()> {
     let script = |name: &str| Command::new(root().join("packaging/tests").join(name));
     check(script("downgrade-cib.sh").arg(&built))?;
 
-    let program = Program { built, installed: STAND_IN.into() };
+    let program = Program { built, installed: STAND_IN.into(), agent_tools: None };
     let folder = tempfile::tempdir()?;
     let package = deb::make(&program, Build::Development, folder.path())?;
     check(Command::new("lintian").args(["--allow-root", "--fail-on", "error,warning"]).arg(&package))?;
