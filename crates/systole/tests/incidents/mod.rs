@@ -14,6 +14,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
+/// Two and a half intervals of a shop's monitor.
+const REWATCHED: Duration = Duration::from_secs(5);
 
 /// An agent whose resource is a file, so that only polling finds its failure. The file `FILE.stuck` fails one stop.
 const AGENT: &str = r#"#!/bin/sh
@@ -114,7 +116,12 @@ fn kill_a_service(town: &Town) -> Result<bool> {
     let killed = incident(town, "n1", "resource-failure", before_us, 1)?;
     ensure!(killed["resource"] == "shop-n2-web", "{killed}");
     town.whole()?;
-    Ok(killed["detection"]["by"] == "event")
+    let is_event = killed["detection"]["by"] == "event";
+    if !is_event {
+        // A resource that has failed is watched again only after a whole interval of its monitor.
+        std::thread::sleep(REWATCHED);
+    }
+    Ok(is_event)
 }
 
 fn fail_resources(town: &Town) -> Result<()> {

@@ -8,8 +8,8 @@ use crate::timeline::Events;
 use archive::Budget;
 use cib::Version;
 use history::observe::{self, Author, Partition};
-use history::{Fact, Loss, NodeChange, line};
-use std::collections::BTreeMap;
+use history::{Fact, Loss, NodeChange, Operation, line};
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use xml::Element;
 
@@ -73,6 +73,11 @@ fn in_order(files: Vec<SavedCib>, budget: &Budget, unreadable: &mut Vec<String>)
     inputs
 }
 
+/// Identifies a failure by its time, node and resource; `None` for a success.
+fn failure(op: &Operation<'_>, ended_ms: i64) -> Option<(i64, String, String)> {
+    op.has_failed().then(|| (ended_ms, op.node.to_owned(), op.resource.to_owned()))
+}
+
 pub fn reconstruct(
     files: Vec<SavedCib>,
     lines: LogLines,
@@ -88,6 +93,7 @@ pub fn reconstruct(
     let dates: Vec<(&str, i64)> = inputs.iter().map(|input| (input.file.name(), input.date_s)).collect();
     let log = Log::new(lines.dated(&dates));
     let mut previous: Option<(i64, Element)> = None;
+    let mut failures = BTreeSet::new();
     for input in &inputs {
         // The first pass has charged it.
         let Ok(cib) = input.file.parse(&Budget::new(u64::MAX)) else { continue };
@@ -104,8 +110,12 @@ pub fn reconstruct(
                     {
                         return;
                     }
-                    (log.result_ms(&op, ended_ms).unwrap_or(ended_ms), 0, fact)
+                    let ended_ms = log.result_ms(&op, ended_ms).unwrap_or(ended_ms);
+                    failures.extend(failure(&op, ended_ms));
+                    (ended_ms, 0, fact)
                 }
+                // A node's attributes are erased when it leaves, which is no clean-up.
+                Fact::Attribute(it) if it.value.is_empty() && log.has_joined(it.node, previous_ms, at_ms) => return,
                 Fact::Loss(loss) => {
                     let (at_ms, detection_ms) = log.loss(loss.nodes, at_ms).unwrap_or((at_ms, 0));
                     (at_ms, source, Fact::Loss(Loss { detection_ms, ..loss }))
@@ -140,6 +150,10 @@ pub fn reconstruct(
         previous = Some((at_ms, cib));
     }
     log.emit(dates.first().map_or(0, |(_, date_s)| date_s * 1000), &mut |at_ms, fact| {
+        // An input has more detail about a failure, but a DC that is fenced for its own may not live to save one.
+        if matches!(&fact, Fact::Operation(op) if failure(op, at_ms).is_some_and(|it| failures.contains(&it))) {
+            return;
+        }
         events.push_in_order(at_ms, line::hash(&[&at_ms.to_string()]), &fact);
     });
     events.notes.push(match log.is_empty() {

@@ -15,7 +15,7 @@ const SAME_MS: i64 = 2000;
 /// The time from the failure of a node to the first input without it, at most, in milliseconds.
 const DETECTION_MS_MAX: i64 = 180_000;
 
-/// The action, the resource and the node of an operation.
+/// The action, the resource and the node of an operation. A probe's action is `probe`.
 type Key<'a> = (&'a str, &'a str, &'a str);
 
 pub struct Log {
@@ -27,12 +27,26 @@ fn operation(text: &str) -> Option<(Key<'_>, &str)> {
     let (action, rest) = text.split_once(" operation for ")?;
     let (resource, rest) = rest.split_once(" on ")?;
     let (node, outcome) = rest.split_once(": ").unwrap_or((rest, ""));
-    Some(((if action == "probe" { "monitor" } else { action }, resource, node), outcome))
+    Some(((action, resource, node), outcome))
 }
 
 fn result(text: &str) -> Option<(Key<'_>, bool)> {
     let (key, outcome) = operation(text.strip_prefix("Result of ")?)?;
     Some((key, outcome.eq_ignore_ascii_case("ok") || outcome == "0 (ok)"))
+}
+
+/// Reads the result of an agent that has run; `None` for others, such as a cancelled operation.
+fn agent_result(text: &str) -> Option<(Key<'_>, ExecStatus, OcfCode)> {
+    let (key, outcome) = operation(text.strip_prefix("Result of ")?)?;
+    let begins = |name: &str| outcome.get(..name.len()).is_some_and(|it| it.eq_ignore_ascii_case(name));
+    if begins(ExecStatus::Timeout.as_str()) {
+        return Some((key, ExecStatus::Timeout, OcfCode::UNKNOWN_ERROR));
+    }
+    // An exit reason follows in parentheses, as does the name after a number.
+    let is_named = |name: &str| outcome.strip_prefix(name).is_some_and(|it| it.is_empty() || it.starts_with(" ("));
+    let mut codes = (0..=OcfCode::FAILED_PROMOTED.value()).rev().map(OcfCode::new);
+    let rc = codes.find(|rc| [rc.as_str(), rc.legacy_str(), &rc.value().to_string()].into_iter().any(is_named))?;
+    Some((key, ExecStatus::Done, rc))
 }
 
 fn changes_role(action: &str) -> bool {
@@ -98,7 +112,7 @@ impl Log {
     }
 
     fn results(&self, op: &Operation<'_>, near_ms: i64) -> impl Iterator<Item = (i64, bool)> {
-        let key = (op.action, op.resource, op.node);
+        let key = (if op.is_probe() { "probe" } else { op.action }, op.resource, op.node);
         let nearby = self.between(near_ms - SAME_MS, near_ms + SAME_MS);
         nearby.filter_map(move |it| {
             result(&it.text).filter(|(logged, _)| *logged == key).map(|(_, is_ok)| (it.at_ms, is_ok))
@@ -143,23 +157,23 @@ impl Log {
         self.between(from_ms, to_ms + 1).any(|message| message.text == text)
     }
 
-    /// Emits the successful changes of role and the fencing operations from a time on. Inputs have more detail about failures.
+    /// Emits the results of changes of role, and the fencing operations, from a time on.
     pub fn emit(&self, since_ms: i64, emit: &mut dyn FnMut(i64, Fact<'_>)) {
         let (mut began, mut reasons, mut concluded) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
         for message in self.between(since_ms, i64::MAX) {
             let (at_ms, text) = (message.at_ms, message.text.as_str());
             if let Some((key, _)) = text.strip_prefix("Requesting local execution of ").and_then(operation) {
                 began.insert(key, at_ms);
-            } else if let Some((key, true)) = result(text).filter(|((action, ..), _)| changes_role(action)) {
+            } else if let Some((key, status, rc)) = agent_result(text).filter(|((action, ..), ..)| changes_role(action)) {
                 let ((action, resource, node), began_ms) = (key, began.remove(&key).unwrap_or(at_ms));
                 let op = Operation {
                     node,
                     resource,
                     action,
                     interval_ms: 0,
-                    rc: OcfCode::OK,
+                    rc,
                     expected_rc: OcfCode::OK,
-                    status: ExecStatus::Done,
+                    status,
                     began_s: began_ms / 1000,
                     exec_ms: at_ms - began_ms,
                     triggered_ms: None,

@@ -68,6 +68,21 @@ fn a_failover_is_reconstructed_from_inputs_and_logs() {
     ));
 }
 
+const ONLINE: &str = "in_ccm='true' crmd='online' join='member'";
+
+/// Returns each incident's cause, its end in milliseconds after [`START_S`], and the number of its events.
+fn incidents(inputs: &[String], log: &str) -> Vec<(Cause, i64, usize)> {
+    let report = tempfile::tempdir().unwrap();
+    fs::create_dir_all(report.path().join("n2/pengine")).unwrap();
+    fs::write(report.path().join("n2/pacemaker.log.extract.txt"), log).unwrap();
+    for (number, text) in inputs.iter().enumerate() {
+        fs::write(report.path().join(format!("n2/pengine/pe-input-{number}.bz2")), text).unwrap();
+    }
+    let events = super::read(report.path()).unwrap();
+    let timeline = Timeline::new(events.text.lines().map(|text| Line::parse(text).unwrap()).collect());
+    timeline.incidents.iter().map(|it| (it.cause, it.end_ms - START_S * 1000, it.events.len())).collect()
+}
+
 const REBOOT_LOG: &str = "\
 Jan 31 13:00:00.020 n2 pacemaker-schedulerd[9] notice: Calculated transition 0, saving inputs in /p/pe-input-0.bz2
 Jan 31 13:01:00.100 n2 pacemaker-fenced[7] notice: Client stonith_admin.8 wants to fence (reboot) n1 using any device
@@ -79,18 +94,46 @@ Jan 31 13:05:00.100 n1 pacemaker-fenced[7] notice: Client stonith_admin.9 wants 
 
 #[test]
 fn a_node_that_is_fenced_and_returns_between_two_inputs_is_online_again() {
-    let report = tempfile::tempdir().unwrap();
-    let online = "in_ccm='true' crmd='online' join='member'";
-    fs::create_dir_all(report.path().join("n2/pengine")).unwrap();
-    for (name, text) in [
-        ("pengine/pe-input-0.bz2", &*input(0, online)),
-        ("pengine/pe-input-1.bz2", &input(91, online)),
-        ("pacemaker.log.extract.txt", REBOOT_LOG),
-    ] {
-        fs::write(report.path().join("n2").join(name), text).unwrap();
-    }
-    let events = super::read(report.path()).unwrap();
-    let timeline = Timeline::new(events.text.lines().map(|text| Line::parse(text).unwrap()).collect());
-    let causes: Vec<Cause> = timeline.incidents.iter().map(|incident| incident.cause).collect();
+    let count = "<transient_attributes id='1'><instance_attributes id='a'>\
+                 <nvpair id='b' name='fail-count-web#stop_0' value='1'/></instance_attributes></transient_attributes><lrm>";
+    let before = input(0, ONLINE).replace("<lrm>", count);
+    let after = input(91, ONLINE).replace("<lrm>", "<transient_attributes id='1'/><lrm>");
+    let causes: Vec<Cause> = incidents(&[before, after], REBOOT_LOG).iter().map(|it| it.0).collect();
     assert_eq!(causes, [Cause::FencingRequest, Cause::NodeJoined, Cause::FencingRequest]);
+}
+
+/// A log with results of `web` on n1, each with its milliseconds in the second of [`failed_input`].
+fn results_log(results: &[(u32, &str, &str)]) -> String {
+    let line = |(ms, action, outcome): &(u32, &str, &str)| {
+        format!("Jan 31 13:01:00.{ms} n1 pacemaker-controld[8] notice: Result of {action} operation for web on n1: {outcome}\n")
+    };
+    REBOOT_LOG.split_inclusive('\n').take(1).map(str::to_owned).chain(results.iter().map(line)).collect()
+}
+
+fn failed_input(action: &str, interval_ms: u32, rc: u8) -> String {
+    let failure = format!(
+        "<lrm_rsc_op id='web_last_failure_0' operation='{action}' interval='{interval_ms}' call-id='6' rc-code='{rc}' op-status='0' \
+         last-rc-change='{}'/></lrm_resource>",
+        START_S + 60
+    );
+    input(61, ONLINE).replace("</lrm_resource>", &failure)
+}
+
+#[test]
+fn a_failed_stop_is_listed_once_whether_or_not_its_input_was_saved() {
+    let inputs = [input(0, ONLINE), failed_input("stop", 0, 1)];
+    for outcome in ["error", "Error occurred (busy)", "1 (unknown error)", "Timed Out after 20s"] {
+        for saved in [&inputs[..1], &inputs] {
+            let found = incidents(saved, &results_log(&[(500, "stop", outcome)]));
+            assert_eq!(found, [(Cause::StopFailure, 60_500, 1)], "{outcome}");
+        }
+    }
+    assert_eq!(incidents(&inputs[..1], &results_log(&[(500, "stop", "Cancelled")])), []);
+}
+
+#[test]
+fn a_failed_monitor_does_not_take_the_time_of_a_probe() {
+    let log = results_log(&[(100, "probe", "not running"), (900, "monitor", "not running")]);
+    let found = incidents(&[input(0, ONLINE), failed_input("monitor", 1000, 7)], &log);
+    assert_eq!(found, [(Cause::ResourceFailure, 60_900, 1)]);
 }
