@@ -4,7 +4,7 @@
 use crate::{installed, schema};
 use anyhow::{Context, Result};
 use clap::Args;
-use dev_support::{Build, cargo, check, output, root};
+use dev_support::{Build, output, root};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -68,10 +68,7 @@ impl Program {
 
     /// Builds both binaries for this machine.
     pub fn build(build: Build) -> Result<Program> {
-        let built = build.program()?;
-        check(cargo().arg("build").args(build.option()).args(["--locked", "--package", AGENT_TOOLS]))?;
-        let agent_tools = built.with_file_name(AGENT_TOOLS);
-        Ok(Program::new(built, Some(agent_tools)))
+        Ok(Program::new(build.program()?, Some(build.binary(AGENT_TOOLS)?)))
     }
 }
 
@@ -99,16 +96,15 @@ pub fn lay(program: &Program, prefix: &Path, daemons: &Path) -> Result<usize> {
         laid += 1;
     }
     if let Some(agent_tools) = &program.agent_tools {
-        lay_agent_tools(agent_tools, &sbin)?;
+        lay_agent_tools(agent_tools, &output(Command::new(agent_tools).arg("names"))?, &sbin)?;
     }
     copy_tree(&root().join("agents/ocf"), &providers)?;
     lay_documents(&program.built, &prefix.join("share"))?;
     Ok(laid)
 }
 
-/// Replaces the tools that `binary` has by hard links to one copy of it.
-fn lay_agent_tools(binary: &Path, sbin: &Path) -> Result<()> {
-    let names = output(Command::new(binary).arg("names"))?;
+/// Replaces the tools in `names`, one per line, by hard links to one copy of `binary`.
+fn lay_agent_tools(binary: &Path, names: &str, sbin: &Path) -> Result<()> {
     let mut paths = names.lines().map(|name| sbin.join(name));
     let first = paths.next().with_context(|| format!("{} names: expected a tool", binary.display()))?;
     replace(&first, |to| std::fs::copy(binary, to).map(|_| ()))?;
@@ -175,18 +171,20 @@ pub fn copy_tree(from: &Path, to: &Path) -> Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::os::unix::fs::{MetadataExt, symlink};
+    use std::os::unix::fs::MetadataExt;
 
     #[test]
     fn an_agent_tool_is_not_written_through_its_link_to_the_large_binary() {
         let folder = tempfile::tempdir().unwrap();
         let at = |name: &str| folder.path().join(name);
-        // `echo names` lists one tool, called `names`.
-        symlink("/bin/echo", at("small")).unwrap();
+        std::fs::write(at("small"), "small").unwrap();
         std::fs::write(at("systole"), "large").unwrap();
-        std::fs::hard_link(at("systole"), at("names")).unwrap();
-        lay_agent_tools(&at("small"), folder.path()).unwrap();
-        assert_eq!(std::fs::read(at("names")).unwrap(), std::fs::read("/bin/echo").unwrap());
+        for name in ["one", "two"] {
+            std::fs::hard_link(at("systole"), at(name)).unwrap();
+        }
+        lay_agent_tools(&at("small"), "one\ntwo\n", folder.path()).unwrap();
+        assert_eq!(std::fs::read_to_string(at("two")).unwrap(), "small");
+        assert_eq!(at("one").metadata().unwrap().ino(), at("two").metadata().unwrap().ino());
         assert_eq!(std::fs::read_to_string(at("systole")).unwrap(), "large");
         assert_eq!(at("systole").metadata().unwrap().nlink(), 1);
     }

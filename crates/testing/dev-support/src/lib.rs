@@ -114,8 +114,13 @@ impl Build {
 
     /// Builds the program for this machine, and returns its path.
     pub fn program(self) -> Result<PathBuf> {
-        check(cargo().arg("build").args(self.option()).args(["--locked", "--package", "systole"]))?;
-        Ok(target_dir().join(self.folder()).join("systole"))
+        self.binary("systole")
+    }
+
+    /// Builds the binary that is named like its package, and returns its path.
+    pub fn binary(self, package: &str) -> Result<PathBuf> {
+        check(cargo().arg("build").args(self.option()).args(["--locked", "--package", package]))?;
+        Ok(target_dir().join(self.folder()).join(package))
     }
 }
 
