@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The tools that resource agents call in most of their actions, selected by `argv[0]`.
 //!
-//! `systole` has them too, but most of such a call is the dynamic loader's work on a binary's relocations, and this one has a sixth
-//! of them. Installations therefore link these names to it. None of the tools may execute its own binary as another program.
+//! `systole` has them too, but relocating, paging in and unmapping that large binary takes much of such a call.
+//! Installations therefore link these names to this one. None of the tools may execute its own binary as another program.
 
 use model::ExitCode;
 use std::ffi::{OsStr, OsString};

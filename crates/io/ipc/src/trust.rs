@@ -18,7 +18,7 @@ const UNKNOWN_USER: &str = "#unprivileged";
 /// Where a client reads the user database, which may be a server that hangs.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Lookup {
-    /// For a caller that blocks anyway. On a busy machine, starting and joining a thread takes longer than a tool's request.
+    /// For a caller that blocks anyway, and so need not start a thread.
     Inline,
     /// For an event loop.
     OnThread,

@@ -274,7 +274,7 @@ impl Resolver<'_> {
         });
         let digests = |escaping| {
             let of_all = digest(&all, escaping);
-            // Most agents can reload none of their parameters.
+            // A subset of the same size is the whole set.
             let of_subset = |subset: &Parameters| {
                 if subset.len() == all.len() { of_all.clone() } else { digest(subset, escaping) }
             };
