@@ -126,6 +126,7 @@ impl Controld {
                 | Purpose::Takeover
                 | Purpose::Erase { .. }
                 | Purpose::Parking
+                | Purpose::MigrationClosed
                 | Purpose::Unimportant,
                 _,
             ) => {}

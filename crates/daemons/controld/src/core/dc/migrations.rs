@@ -82,7 +82,7 @@ impl Migrations {
         };
         if self.0.get(&key).is_some_and(is_final) {
             self.0.remove(&key);
-            self.write(cib, &node.id, Purpose::Unimportant);
+            self.write(cib, &node.id, Purpose::MigrationClosed);
         }
     }
 
@@ -143,7 +143,7 @@ impl Migrations {
             mark_target(cluster, resource, target, now, input)
         });
         for (target, _) in recorded.iter().filter(|(target, list)| self.list(target) != *list) {
-            self.write(cib, target, Purpose::Unimportant);
+            self.write(cib, target, Purpose::MigrationClosed);
         }
     }
 
@@ -182,9 +182,11 @@ fn hide_earlier_arrival(input: &mut Element, target: &str, resource: &str) {
 fn may_be_migrating(cluster: &Cluster, resource: &str, source: &str) -> bool {
     let Some(state) = cluster.node_named(source).map(|node| &cluster.node(node).state) else { return false };
     let entries = cluster.node_history(source).filter(|entry| entry.id() == Some(resource));
-    let statuses: Vec<i64> = entries.flat_map(Element::elements).map(|op| number(op, "op-status")).collect();
-    let is_unprobed = statuses.is_empty() && state.online && state.parked.is_none();
-    (state.unclean || is_unprobed || statuses.contains(&-1)) && instances(cluster, resource).next().is_some()
+    let mut operations = entries.flat_map(Element::elements).peekable();
+    let is_unprobed = operations.peek().is_none() && state.online && state.parked.is_none();
+    // A recurring monitor whose first run fails leaves its pending entry behind.
+    let is_busy = operations.any(|op| number(op, "op-status") == -1 && number(op, "interval") <= 0);
+    (state.unclean || is_unprobed || is_busy) && instances(cluster, resource).next().is_some()
 }
 
 /// Marks the target's entry as unprobed, if the scheduler would take the resource for stopped there. Returns false if the target's

@@ -38,6 +38,8 @@ pub(in crate::core) enum Purpose {
     Parking,
     /// The record of the live migration that this action begins.
     Migration(model::TransitionKey),
+    /// The removal of such a record. A scheduler input that still had it would open the migration again.
+    MigrationClosed,
     /// An operation's result.
     History { operation: String },
     /// A deletion, described for the log.
