@@ -31,13 +31,18 @@ fn history_entries(node: &str) -> Option<String> {
 }
 
 impl CibClient<'_> {
+    /// Adds the selected nodes to the configuration. Every node applies every update, so they share one.
+    pub fn configure_nodes(&mut self, selects: impl Fn(&Peer) -> bool) {
+        let node =
+            |peer: &Peer| Element::new("node").with_attr("id", peer.id()).with_attr("uname", &**peer.name());
+        let nodes = self.view.peers.iter().filter(|peer| selects(peer)).map(node);
+        self.modify("nodes", Element::new("nodes").with_children(nodes), Purpose::NodeUpdate);
+    }
+
     /// Writes all listed nodes to the configuration, and the selected attributes of all nodes to the status section.
     pub fn write_nodes(&mut self, fields: Fields, origin: &str) {
         let (view, peers) = (self.view, &self.view.peers);
-        let node =
-            |peer: &Peer| Element::new("node").with_attr("id", peer.id()).with_attr("uname", &**peer.name());
-        let nodes = peers.iter().filter(|peer| peers.is_listed(peer)).map(node);
-        self.modify("nodes", Element::new("nodes").with_children(nodes), Purpose::NodeUpdate);
+        self.configure_nodes(|peer| peers.is_listed(peer));
         let state = |peer: &Peer| {
             Some(view.peer_state(peer, peer.refreshed_entry(peers.is_quorate())?.only(fields), origin))
         };

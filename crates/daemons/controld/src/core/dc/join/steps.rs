@@ -237,6 +237,7 @@ impl Dc {
         cx.cib().query_status(Purpose::Expectations);
         self.shorten_finalization(cx.io, cx.view);
         if !self.check_join(cx.io, &cx.view.peers) {
+            cx.cib().configure_nodes(awaits_answer);
             for name in names(cx.view) {
                 acknowledge(cx, &name);
             }
@@ -326,16 +327,15 @@ impl Dc {
     }
 }
 
+/// Whether a node's request has been accepted or rejected, but not answered.
+fn awaits_answer(peer: &Peer) -> bool {
+    matches!(peer.join(), JoinPhase::Integrated | JoinPhase::Nack)
+}
+
 /// Sends `join_ack_nack` to a node whose request was accepted or rejected.
 fn acknowledge(cx: &mut Roster<'_>, name: &str) {
-    let Some(peer) = cx.view.peers.by_name(name) else { return };
-    let (phase, is_active) = (peer.join(), peer.is_active());
-    let is_accepted = phase == JoinPhase::Integrated;
-    if !is_accepted && phase != JoinPhase::Nack {
-        return;
-    }
-    let entry = Element::new("node").with_attr("id", peer.id()).with_attr("uname", name);
-    cx.cib().create("nodes", entry, Purpose::NodeUpdate);
+    let Some(peer) = cx.view.peers.by_name(name).filter(|peer| awaits_answer(peer)) else { return };
+    let (is_accepted, is_active) = (peer.join() == JoinPhase::Integrated, peer.is_active());
     if !is_active {
         // It will send another request when it is back; a rejection would only keep it down.
         return cx.view.observe(cx.io, name, Event::JoinAbandoned);

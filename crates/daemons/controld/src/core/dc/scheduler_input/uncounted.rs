@@ -37,6 +37,10 @@ fn is_connected_remote(state: &Element) -> bool {
 
 /// Sets the time of such failures to now.
 pub(super) fn keep_failures_current(cib: &mut Element, now: WallTime) {
+    // The configuration is much smaller than the history.
+    if !has_failure_timeout(cib) {
+        return;
+    }
     let states = cib.child("status").into_iter().flat_map(Element::elements);
     let found = states.filter(|state| is_reachable(state) || is_connected_remote(state)).flat_map(|state| {
         let resources = state.descend(&["lrm", "lrm_resources"]).into_iter().flat_map(Element::elements);
@@ -46,9 +50,6 @@ pub(super) fn keep_failures_current(cib: &mut Element, now: WallTime) {
         })
     });
     let found: Vec<[String; 3]> = found.collect();
-    if found.is_empty() || !has_failure_timeout(cib) {
-        return;
-    }
     for ids in &found {
         if let Some(failure) = record(cib, ids) {
             failure.set_attr("last-rc-change", now.secs.max(number(failure, "last-rc-change")));
