@@ -334,7 +334,7 @@ fn the_cib_comes_to_hold_what_is_known() {
 }
 
 #[test]
-fn without_transactions_only_the_deletions_go_one_by_one() {
+fn without_transactions_modifications_share_a_request() {
     let mut world = World::with(3, Config { compat: CompatLevel::V2_1_5.into(), stand_alone: false });
     world.update(2, Update::set("a", "3"));
     world.update(0, Update::set("a", "1"));
@@ -345,6 +345,23 @@ fn without_transactions_only_the_deletions_go_one_by_one() {
     assert_eq!(calls.len(), 2, "{calls:#?}");
     assert!(calls[0].1.contains(r#"cib_op="cib_delete""#), "{}", calls[0].1);
     assert!(calls[1].1.contains(r#"cib_op="cib_modify""#), "{}", calls[1].1);
+}
+
+#[test]
+fn without_transactions_deletions_share_few_requests() {
+    let mut world = World::with(1, Config { compat: CompatLevel::V2_1_5.into(), stand_alone: false });
+    let count = |world: &World| world.real.descendants().filter(|it| it.attr("name") == Some("a")).count();
+    for number in 0..120 {
+        world.update(0, Update { is_remote: true, ..Update::set("a", "1").on(&format!("far{number}")) });
+    }
+    assert_eq!(count(&world), 120);
+    world.cib.clear();
+    let message = Message::new("test", Body::Update(vec![Update::unset("a")])).to_xml("test");
+    let from = ClusterNode { id: 1, name: "node1".into() };
+    world.feed(0, Input::ClusterMessage { from, message });
+    world.run();
+    assert_eq!(count(&world), 0);
+    assert!(world.cib_about("cib_delete").len() < 10, "{:#?}", world.cib);
 }
 
 #[test]

@@ -14,6 +14,9 @@ use messages::core::Level;
 use model::{CompatLevel, LegacyRc, Now};
 use xml::Element;
 
+/// Room for about twenty paths, which is within the CIB manager's limit on the operators of an XPath.
+const UNION_BYTES_MAX: usize = 3000;
+
 /// The attributes to write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Scope {
@@ -89,6 +92,21 @@ fn merge_modifications(changes: &mut Vec<Command>) {
             changes[first].data.take().into_iter().chain(others.into_iter().filter_map(|it| it.data));
         changes[first].data = Some(Element::new("status").with_children(states));
     }
+}
+
+/// Joins successive deletions into unions of their XPaths. Each write repeats the deletions of all nodes without a value.
+fn merge_deletions(changes: &mut Vec<Command>) {
+    changes.dedup_by(|next, first| {
+        let are_deletions = first.data.is_none() && next.data.is_none();
+        match (&mut first.section, &next.section) {
+            (Some(union), Some(xpath)) if are_deletions && union.len() + xpath.len() < UNION_BYTES_MAX => {
+                union.extend(["|", xpath]);
+                first.options |= option::MULTIPLE;
+                true
+            }
+            _ => false,
+        }
+    });
 }
 
 impl Voter<'_> {
@@ -200,6 +218,7 @@ impl CibWriter<'_> {
         let has_transactions = self.view.config.compat.level().has_cib_transactions();
         if !has_transactions {
             merge_modifications(&mut changes);
+            merge_deletions(&mut changes);
         }
         for change in &mut changes {
             change.call_id = self.cib.next_call();
