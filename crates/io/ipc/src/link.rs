@@ -235,6 +235,23 @@ impl Link {
     pub async fn call(&mut self, request: &[u8]) -> Result<Vec<u8>, RequestError> {
         self.expect_response();
         self.send(request).await?;
+        self.next_response().await
+    }
+
+    /// Like [`Link::call`], but sends all requests before it waits. Their responses must fit into one message's size together.
+    pub async fn call_all(&mut self, requests: &[Vec<u8>]) -> Result<Vec<Vec<u8>>, RequestError> {
+        for request in requests {
+            self.expect_response();
+            self.send(request).await?;
+        }
+        let mut responses = Vec::with_capacity(requests.len());
+        for _ in requests {
+            responses.push(self.next_response().await?);
+        }
+        Ok(responses)
+    }
+
+    async fn next_response(&mut self) -> Result<Vec<u8>, RequestError> {
         let mut others = VecDeque::new();
         let response = loop {
             match self.receive().await? {

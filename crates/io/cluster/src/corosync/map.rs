@@ -3,13 +3,16 @@
 
 use super::names::Listed;
 use super::packet::{self, Packet};
-use super::{CONNECT_TIMEOUT, call, error_of};
+use super::{CONNECT_TIMEOUT, call, error_of, is_deferred};
 use crate::JoinError;
 use ipc::Link;
 use std::time::Duration;
 
 /// Limits the keys that one iteration reads.
 const KEYS_MAX: usize = 100_000;
+/// The requests that are sent before their responses are read. A response has to be polled for, so one at a time would cost a node
+/// list hundreds of waits. Each has at most 1.1 KiB, and all fit into the connection's ring.
+const BATCH: usize = 32;
 
 /// The prefix of the node list's keys.
 const LIST: &str = "nodelist.node.";
@@ -49,11 +52,20 @@ impl Map {
         call(&mut self.0, request).await
     }
 
+    /// Returns the responses in the order of the requests. Corosync may have handled them in another, if it has deferred some.
+    async fn ask_all(&mut self, requests: &[Vec<u8>]) -> Result<Vec<Vec<u8>>, JoinError> {
+        let mut answers = Vec::with_capacity(requests.len());
+        for batch in requests.chunks(BATCH) {
+            for (request, answer) in batch.iter().zip(self.0.call_all(batch).await.map_err(error_of)?) {
+                answers.push(if is_deferred(&answer) { self.ask(request).await? } else { answer });
+            }
+        }
+        Ok(answers)
+    }
+
     /// Reads a value as text; `None` if the key is missing or unreadable.
     pub async fn get(&mut self, key: &str) -> Result<Option<String>, JoinError> {
-        let answer = self.ask(&packet::value(key)).await?;
-        let packet = Packet::new(&answer);
-        Ok(if packet.error() == Some(packet::OK) { packet.value() } else { None })
+        Ok(value_in(&self.ask(&packet::value(key)).await?))
     }
 
     /// Sets a `u8` value. The inner error is Corosync's error code.
@@ -99,43 +111,59 @@ impl Map {
         }
     }
 
-    /// Lists the keys that begin with `prefix`.
+    /// Lists the keys that begin with `prefix`, sorted.
     pub async fn keys(&mut self, prefix: &str) -> Result<Vec<String>, JoinError> {
         let subject = format!("the keys {prefix}*");
         let answer = self.ask(&packet::keys(prefix)).await?;
         // An error must not be treated as a shorter list: nodes would be dropped.
         expect(Packet::new(&answer), packet::OK, &subject)?;
         let iteration = Packet::new(&answer).iteration().unwrap_or_default();
-        let mut keys = Vec::new();
-        for _ in 0..KEYS_MAX {
-            let answer = self.ask(&packet::next_key(iteration)).await?;
-            let packet = Packet::new(&answer);
-            if packet.error() != Some(packet::OK) {
-                expect(packet, packet::NO_SECTIONS, &subject)?;
+        let (mut keys, requests) = (Vec::new(), vec![packet::next_key(iteration); BATCH]);
+        for _ in 0..KEYS_MAX / BATCH {
+            // An iteration that has ended stays so (`trie_iter_next` in libqb's `lib/trie.c`).
+            let mut has_ended = false;
+            for answer in self.ask_all(&requests).await? {
+                let packet = Packet::new(&answer);
+                if packet.error() == Some(packet::OK) {
+                    keys.extend(packet.key().map(str::to_owned));
+                } else {
+                    expect(packet, packet::NO_SECTIONS, &subject)?;
+                    has_ended = true;
+                }
+            }
+            if has_ended {
                 break;
             }
-            keys.extend(packet.key().map(str::to_owned));
         }
         self.ask(&packet::end_of_keys(iteration)).await?;
+        keys.sort_unstable();
         Ok(keys)
     }
 
     pub(super) async fn read_nodes(&mut self) -> Result<Vec<Listed>, JoinError> {
         let keys = self.keys(LIST).await?;
         let places = keys.iter().filter_map(|key| key.strip_prefix(LIST)?.split_once('.'));
-        let places: Vec<&str> =
-            places.filter(|(_, name)| *name == "nodeid").map(|(place, _)| place).collect();
-        let mut nodes = Vec::new();
-        for place in places {
-            let id = self.get(&format!("{LIST}{place}.nodeid")).await?;
-            let Some(id) = id.and_then(|id| id.parse().ok()) else { continue };
-            let name = self.get(&format!("{LIST}{place}.name")).await?;
-            let address = self.get(&format!("{LIST}{place}.ring0_addr")).await?;
-            let votes = self.get(&format!("{LIST}{place}.quorum_votes")).await?;
-            nodes.push(Listed { id, name, address, votes: votes.and_then(|votes| votes.parse().ok()) });
-        }
-        Ok(nodes)
+        let requests = places.filter(|(_, name)| *name == "nodeid").flat_map(|(place, _)| {
+            ["nodeid", "name", "ring0_addr", "quorum_votes"]
+                .map(|name| packet::value(&format!("{LIST}{place}.{name}")))
+        });
+        let answers = self.ask_all(&Vec::from_iter(requests)).await?;
+        let node = |[id, name, address, votes]: &[Vec<u8>; 4]| {
+            let votes = value_in(votes).and_then(|votes| votes.parse().ok());
+            Some(Listed {
+                id: value_in(id)?.parse().ok()?,
+                name: value_in(name),
+                address: value_in(address),
+                votes,
+            })
+        };
+        Ok(answers.as_chunks().0.iter().filter_map(node).collect())
     }
+}
+
+fn value_in(answer: &[u8]) -> Option<String> {
+    let packet = Packet::new(answer);
+    if packet.error() == Some(packet::OK) { packet.value() } else { None }
 }
 
 fn expect(answer: Packet<'_>, code: i32, subject: &str) -> Result<(), JoinError> {

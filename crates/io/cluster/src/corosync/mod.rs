@@ -65,11 +65,15 @@ async fn connect(service: &str, timeout: Duration) -> Result<Link, JoinError> {
 async fn call(link: &mut Link, request: &[u8]) -> Result<Vec<u8>, JoinError> {
     loop {
         let response = link.call(request).await.map_err(error_of)?;
-        if !matches!(Packet::new(&response).error(), Some(packet::TRY_AGAIN | packet::BUSY)) {
+        if !is_deferred(&response) {
             return Ok(response);
         }
         tokio::time::sleep(RETRY_PAUSE).await;
     }
+}
+
+fn is_deferred(response: &[u8]) -> bool {
+    matches!(Packet::new(response).error(), Some(packet::TRY_AGAIN | packet::BUSY))
 }
 
 fn error_of(error: RequestError) -> JoinError {

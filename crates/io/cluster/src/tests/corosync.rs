@@ -57,6 +57,13 @@ async fn converse() {
     assert_eq!(map.set_byte("uidgid.gid.4711", 1).await.unwrap(), Ok(()));
     assert_eq!(map.get("uidgid.gid.4711").await.unwrap().as_deref(), Some("1"));
     assert_eq!(map.get("no.such.key").await.unwrap(), None);
+    // Several batches of requests, each ending at another place.
+    let mut keys = Vec::new();
+    for number in 0..70 {
+        assert_eq!(map.keys("test.").await.unwrap(), keys);
+        keys.push(format!("test.{number:02}"));
+        assert_eq!(map.set_byte(&keys[number], 1).await.unwrap(), Ok(()));
+    }
 
     let mut group = Group::join("unused", "crmd").await.unwrap();
     let ClusterEvent::Joined { local } = group.next().await else { panic!("not joined") };
