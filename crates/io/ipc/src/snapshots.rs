@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Between our daemons, a message with a whole CIB is sent as its difference from the last such message of its lane.
+//! Between our daemons, a message with a whole CIB or configuration is sent as its difference from the last such message of its lane.
 //!
 //! Each end sets [`TAKES_DELTAS`] in its headers, a server only after the client. Pacemaker never sees these flags, and our
 //! earlier releases ignore that one.
@@ -18,7 +18,7 @@ const SCRIPT: &str = "systole_delta";
 const SCRIPT_BYTES_MAX: usize = 65_536;
 
 fn has_cib(message: &Element) -> bool {
-    let is_wrapper = |child: &Element| child.descend(&["cib", "configuration"]).is_some();
+    let is_wrapper = |child: &Element| child.child("cib").unwrap_or(child).child("configuration").is_some();
     message.elements().any(is_wrapper) && message.attr(SCRIPT).is_none()
 }
 
@@ -86,6 +86,13 @@ impl Unpacker {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_configuration_alone_is_sent_as_a_difference_too() {
+        let message = xml::parse("<reply><data><configuration/></data></reply>").unwrap();
+        let mut packer = Packer { is_enabled: true, base: Some(message.clone()) };
+        assert_eq!(packer.pack(&message).0, BASE | DELTA);
+    }
 
     #[test]
     fn a_cib_is_sent_whole_unless_the_last_one_has_arrived() {
