@@ -18,7 +18,8 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::Duration;
 use xml::Element;
 
-/// The pause after a batch of changes. Further changes then share one write, and do not wake this thread.
+/// The pause before a batch of changes. It leaves the processors to the transition that the first one causes. Further changes share
+/// its write, and do not wake this thread.
 const BATCH_PAUSE: Duration = Duration::from_millis(50);
 /// The limit on the jobs of one batch, so that timers run under load too.
 const BATCH_MAX: usize = 1024;
@@ -26,6 +27,8 @@ const BATCH_MAX: usize = 1024;
 const COMMIT_SPAN_US: i64 = 2000;
 /// The wait before the loss of Corosync is recorded. If the whole node is being killed, this daemon does not outlive it.
 const SURVIVAL_TIME: Duration = Duration::from_millis(100);
+/// The time for which only a loss makes the detection time be read again. Each node that starts changes the membership too.
+const DETECTION_TIME_LIFETIME: Duration = Duration::from_secs(5);
 
 pub(super) struct Worker {
     store: Store,
@@ -33,6 +36,7 @@ pub(super) struct Worker {
     output: Output,
     read_detection_time: DetectionTime,
     detection_time: Duration,
+    detection_time_expires_at: Instant,
     /// Whether this process has yet to record the state that it has found.
     needs_checkpoint: bool,
     /// The time of the last change that was handled, in microseconds since the epoch.
@@ -52,6 +56,7 @@ impl Worker {
             output,
             read_detection_time,
             detection_time: Duration::ZERO,
+            detection_time_expires_at: Instant::default(),
             needs_checkpoint: true,
             handled_us: 0,
             gap_since_us: None,
@@ -73,9 +78,11 @@ impl Worker {
                 Err(RecvTimeoutError::Disconnected) => return,
                 received => received.ok(),
             };
-            let (mut ends_with_change, mut count) = (false, 0);
+            if first.as_ref().is_some_and(|(_, job)| matches!(**job, HistoryJob::Change(_))) {
+                std::thread::sleep(BATCH_PAUSE);
+            }
+            let mut count = 0;
             for (id, job) in first.into_iter().chain(queue.try_iter()).take(BATCH_MAX) {
-                ends_with_change = matches!(*job, HistoryJob::Change(_));
                 self.handle(id, *job);
                 count += 1;
             }
@@ -87,9 +94,6 @@ impl Worker {
             }
             for (to, message) in self.replicator.poll(self.now(), &self.store) {
                 (self.output)(EffectId(0), HistoryEvent::Send(to, message));
-            }
-            if ends_with_change {
-                std::thread::sleep(BATCH_PAUSE);
             }
         }
     }
@@ -124,7 +128,10 @@ impl Worker {
     }
 
     fn refresh_detection_time(&mut self) {
-        self.detection_time = (self.read_detection_time)().unwrap_or(self.detection_time);
+        if let Some(time) = (self.read_detection_time)() {
+            (self.detection_time, self.detection_time_expires_at) =
+                (time, self.now() + DETECTION_TIME_LIFETIME);
+        }
     }
 
     fn handle(&mut self, id: EffectId, job: HistoryJob) {
@@ -166,7 +173,7 @@ impl Worker {
                 self.replicator.may_differ(self.now());
                 // A node that may be fenced at any moment first records that it is running.
                 let is_urgent = !lost.is_empty() && (is_alone || !is_quorate);
-                if !is_urgent {
+                if !is_urgent && (!lost.is_empty() || self.detection_time_expires_at <= self.now()) {
                     self.refresh_detection_time();
                 }
                 if !lost.is_empty() {
