@@ -103,16 +103,11 @@ impl CibSession {
         })
     }
 
-    /// Returns the live CIB with an empty status section, which is much quicker in a large cluster. `None` if ACLs may apply,
-    /// since only a whole CIB shows whether they have filtered it, or if a query fails.
-    pub fn read_without_status(&mut self) -> Option<Element> {
-        if !self.is_live_root() {
-            return None;
-        }
-        let root = Command::new(Operation::Query.as_str(), 0, option::SCOPE_LOCAL | option::NO_CHILDREN);
-        let (root, configuration) =
-            (self.ask_for_data(root).ok()?, self.query_section("configuration").ok()?);
-        Some(root.with_children([configuration, Element::new("status")]))
+    /// Returns the live CIB's root, without children. `None` if ACLs may apply, since only a whole CIB shows whether they have
+    /// filtered it, or if the query fails.
+    pub fn read_root(&mut self) -> Option<Element> {
+        let query = Command::new(Operation::Query.as_str(), 0, option::SCOPE_LOCAL | option::NO_CHILDREN);
+        self.is_live_root().then(|| self.ask_for_data(query).ok()).flatten()
     }
 
     /// Returns whether ACLs have removed anything from a CIB that was just read.

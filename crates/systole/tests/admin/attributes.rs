@@ -52,7 +52,7 @@ const RESOURCES: &str = "<resources>\
 fn parameter_changes_agree_with_a_copy(site: &Site) -> Result<()> {
     site.ok(&format!("cibadmin -M --allow-create -o resources -X \"{RESOURCES}\""))?;
     site.ok(
-        "cibadmin -C -o constraints -X \"<rsc_colocation id='with' rsc='user' with-rsc='copy' score='5'/>\"",
+        "cibadmin -C -o constraints -X \"<rsc_colocation id='with' rsc='user' with-rsc='every' score='5'/>\"",
     )?;
     site.ok("cibadmin -Q > copy.xml")?;
     for (code, options, expected) in [
@@ -61,7 +61,7 @@ fn parameter_changes_agree_with_a_copy(site: &Site) -> Result<()> {
         (0, "-r pair --meta -p priority -v 3", "the parent of 'pair'"),
         (0, "-r copy -p fake -v 4", "Set 'copy' option"),
         (0, "-r user -p fake -v 5", "Set 'user' option"),
-        (0, "-r copy --meta -p note -v 6 --recursive", "Set 'user' option"),
+        (0, "-r every --meta -p note -v 6 --recursive", "Set 'user' option"),
         (0, "-r one --meta -d note", "Deleted 'one' option"),
         (105, "-r off-role --meta -p note -v 7", "not found"),
     ] {

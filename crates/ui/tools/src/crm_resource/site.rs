@@ -19,7 +19,7 @@ use xml::Element;
 pub(super) struct Site<'a> {
     pub options: &'a Options,
     pub session: CibSession,
-    /// The CIB before any schema upgrade.
+    /// The CIB before any schema upgrade, or as much of it as the command needs.
     pub kept: Element,
     /// Whether this command has tried to change a resource since it read `kept`.
     pub is_changed: bool,
@@ -37,15 +37,7 @@ impl<'a> Site<'a> {
         out: &mut Output<'_>,
     ) -> Result<Site<'a>, Failure> {
         let (kept, cluster) = match sufficient_configuration(options, &mut session) {
-            Some(cib) => {
-                let cluster = unpack(
-                    excerpt(&cib, options).as_ref().unwrap_or(&cib),
-                    now,
-                    options.common.verbose,
-                    out,
-                )?;
-                (cib, cluster)
-            }
+            Some(cib) => (cib.clone(), unpack(&cib, now, options.common.verbose, out)?),
             None => read(&mut session, now, options.common.verbose, out)?,
         };
         if let Some(hint) = cib_client::status::hint(&kept)
@@ -109,41 +101,38 @@ impl<'a> Site<'a> {
     }
 }
 
-/// Returns the CIB without its status if the command only changes a configured resource. The names of orphans, of clone instances
-/// and of some nodes are known from the status alone.
+/// Returns a CIB without a status if the command only changes a configured resource. The names of orphans, of clone instances and of
+/// some nodes are known from the status alone.
 fn sufficient_configuration(options: &Options, session: &mut CibSession) -> Option<Element> {
     let is_change = matches!(options.command, Command::SetParameter | Command::DeleteParameter);
     let name = options.resource.as_deref().filter(|_| is_change && options.node.is_none())?;
-    let cib = session.read_without_status()?;
-    let is_configured =
-        cib.descend(&["configuration", "resources"])?.descendants().any(|it| it.id() == Some(name));
-    is_configured.then_some(cib)
+    let (root, mut configuration) = (session.read_root()?, excerpt(session, name)?);
+    let is_reference = |element: &Element| element.attr("id-ref").or(element.attr("template")).is_some();
+    let logs_issues = Log::new(PROGRAM, options.common.verbose).is_enabled();
+    if options.recursive || logs_issues || configuration.descendants().any(is_reference) {
+        configuration = session.query_section("configuration").ok()?;
+    }
+    Some(root.with_children([configuration, Element::new("status")]))
 }
 
-/// Returns a CIB whose only resource is the outermost one around that of `--resource`, so that a change of one parameter does not
-/// validate and unpack thousands. `None` if the others matter: to references, to `--recursive`, or to the logged issues.
-fn excerpt(cib: &Element, options: &Options) -> Option<Element> {
-    if options.recursive || Log::new(PROGRAM, options.common.verbose).is_enabled() {
-        return None;
-    }
-    let configuration = cib.child("configuration")?;
-    let is_named = |element: &Element| element.id() == options.resource.as_deref();
-    let outermost =
-        configuration.child("resources")?.elements().find(|top| top.descendants().any(is_named))?;
-    let sections = configuration.elements().filter_map(|section| match section.name() {
-        "crm_config" | "nodes" | "rsc_defaults" => Some(section.clone()),
-        "resources" => Some(Element::new("resources").with_child(outermost.clone())),
-        "constraints" => Some(Element::new("constraints")),
-        _ => None,
-    });
-    let configuration = Element::new("configuration").with_children(sections);
-    let is_reference = |element: &Element| element.attr("id-ref").or(element.attr("template")).is_some();
-    if configuration.descendants().any(is_reference) {
-        return None;
-    }
-    let mut excerpt = cib.clone();
-    *excerpt.child_mut("configuration")? = configuration;
-    Some(excerpt)
+/// Reads a configuration whose only resource is the outermost one around an ID, so that a change of one parameter does not transfer
+/// and unpack thousands. `None` if there is no such resource.
+fn excerpt(session: &mut CibSession, id: &str) -> Option<Element> {
+    const SECTIONS: [&str; 3] = ["crm_config", "nodes", "rsc_defaults"];
+    let id = xml::xpath_literal(id)?;
+    let mut read = |resource: String| {
+        let paths = SECTIONS.into_iter().chain([&*resource]).map(|path| format!("/cib/configuration/{path}"));
+        let found = session.read_xpath(&Vec::from_iter(paths).join("|")).ok()?.ok()?;
+        let (sections, resources): (Vec<_>, Vec<_>) =
+            found.elements().cloned().partition(|it| SECTIONS.contains(&it.name()));
+        let resources = Element::new("resources").with_child(resources.into_iter().next()?);
+        Some(
+            Element::new("configuration")
+                .with_children(sections.into_iter().chain([resources, Element::new("constraints")])),
+        )
+    };
+    // The first query spares the CIB manager a search within each resource.
+    read(format!("resources/*[@id={id}]")).or_else(|| read(format!("resources/*[.//*[@id={id}]]")))
 }
 
 /// Reads the CIB and unpacks it as of `now`, logging configuration issues.
