@@ -41,10 +41,12 @@ pub fn image(paths: &LabPaths, stack: Option<&str>) -> Result<String> {
 
 /// Boots a cluster without resources, and waits until its nodes are online. `totem` overrides the token of one second.
 pub fn boot(paths: &LabPaths, image: &str, members: usize, totem: Option<&Totem>) -> Result<Testbed> {
-    boot_with_others(paths, image, members, 0, totem)
+    let testbed = boot_with_others(paths, image, members, 0, totem)?;
+    testbed.until_online()?;
+    Ok(testbed)
 }
 
-/// The same with further machines that run no Corosync.
+/// The same with further machines that run no Corosync. Does not wait for the cluster to form.
 pub fn boot_with_others(
     paths: &LabPaths,
     image: &str,
@@ -60,9 +62,7 @@ pub fn boot_with_others(
         std::fs::write(&file, totem.apply(&setup.corosync_conf()))?;
         setup.corosync = Some(file.path().to_owned());
     }
-    let testbed = Testbed::boot(paths, &setup, &UNTRACED)?;
-    testbed.until_online()?;
-    Ok(testbed)
+    Testbed::boot(paths, &setup, &UNTRACED)
 }
 
 /// Waits until the DC is idle and stays so.

@@ -47,6 +47,7 @@ fn round(paths: &LabPaths, image: &str, members: usize, remotes: usize) -> Resul
     let testbed = web_cluster::boot_with_others(paths, image, members, remotes.min(1), Some(&totem))?;
     let (all, nodes) = (testbed.members().to_vec(), members + remotes);
     let mut run = Run { testbed, figures: Vec::new() };
+    run.until_online(&all[0], members)?;
     run.configure(remotes)?;
 
     // The machines have booted at different times, so the stack starts again on a ring that is complete.
