@@ -115,7 +115,9 @@ pub fn reconstruct(
                     (ended_ms, 0, fact)
                 }
                 // A node's attributes are erased when it leaves, which is no clean-up.
-                Fact::Attribute(it) if it.value.is_empty() && log.has_joined(it.node, previous_ms, at_ms) => return,
+                Fact::Attribute(it) if it.value.is_empty() && log.has_joined(it.node, previous_ms, at_ms) => {
+                    return;
+                }
                 Fact::Loss(loss) => {
                     let (at_ms, detection_ms) = log.loss(loss.nodes, at_ms).unwrap_or((at_ms, 0));
                     (at_ms, source, Fact::Loss(Loss { detection_ms, ..loss }))
@@ -151,7 +153,8 @@ pub fn reconstruct(
     }
     log.emit(dates.first().map_or(0, |(_, date_s)| date_s * 1000), &mut |at_ms, fact| {
         // An input has more detail about a failure, but a DC that is fenced for its own may not live to save one.
-        if matches!(&fact, Fact::Operation(op) if failure(op, at_ms).is_some_and(|it| failures.contains(&it))) {
+        if matches!(&fact, Fact::Operation(op) if failure(op, at_ms).is_some_and(|it| failures.contains(&it)))
+        {
             return;
         }
         events.push_in_order(at_ms, line::hash(&[&at_ms.to_string()]), &fact);

@@ -43,9 +43,11 @@ fn agent_result(text: &str) -> Option<(Key<'_>, ExecStatus, OcfCode)> {
         return Some((key, ExecStatus::Timeout, OcfCode::UNKNOWN_ERROR));
     }
     // An exit reason follows in parentheses, as does the name after a number.
-    let is_named = |name: &str| outcome.strip_prefix(name).is_some_and(|it| it.is_empty() || it.starts_with(" ("));
+    let is_named =
+        |name: &str| outcome.strip_prefix(name).is_some_and(|it| it.is_empty() || it.starts_with(" ("));
     let mut codes = (0..=OcfCode::FAILED_PROMOTED.value()).rev().map(OcfCode::new);
-    let rc = codes.find(|rc| [rc.as_str(), rc.legacy_str(), &rc.value().to_string()].into_iter().any(is_named))?;
+    let rc =
+        codes.find(|rc| [rc.as_str(), rc.legacy_str(), &rc.value().to_string()].into_iter().any(is_named))?;
     Some((key, ExecStatus::Done, rc))
 }
 
@@ -164,7 +166,9 @@ impl Log {
             let (at_ms, text) = (message.at_ms, message.text.as_str());
             if let Some((key, _)) = text.strip_prefix("Requesting local execution of ").and_then(operation) {
                 began.insert(key, at_ms);
-            } else if let Some((key, status, rc)) = agent_result(text).filter(|((action, ..), ..)| changes_role(action)) {
+            } else if let Some((key, status, rc)) =
+                agent_result(text).filter(|((action, ..), ..)| changes_role(action))
+            {
                 let ((action, resource, node), began_ms) = (key, began.remove(&key).unwrap_or(at_ms));
                 let op = Operation {
                     node,

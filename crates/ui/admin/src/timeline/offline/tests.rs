@@ -105,7 +105,9 @@ fn a_node_that_is_fenced_and_returns_between_two_inputs_is_online_again() {
 /// A log with results of `web` on n1, each with its milliseconds in the second of [`failed_input`].
 fn results_log(results: &[(u32, &str, &str)]) -> String {
     let line = |(ms, action, outcome): &(u32, &str, &str)| {
-        format!("Jan 31 13:01:00.{ms} n1 pacemaker-controld[8] notice: Result of {action} operation for web on n1: {outcome}\n")
+        format!(
+            "Jan 31 13:01:00.{ms} n1 pacemaker-controld[8] notice: Result of {action} operation for web on n1: {outcome}\n"
+        )
     };
     REBOOT_LOG.split_inclusive('\n').take(1).map(str::to_owned).chain(results.iter().map(line)).collect()
 }
