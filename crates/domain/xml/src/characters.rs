@@ -51,7 +51,7 @@ pub(crate) fn name_length(text: &str, from: usize) -> usize {
 
 /// Returns the offset of the next byte that is in `marks`, a control character or non-ASCII; the length if
 /// there is none.
-#[inline]
+#[inline(always)]
 pub(crate) fn stop<const N: usize>(bytes: &[u8], from: usize, marks: [u8; N]) -> usize {
     /// The block size. Bytes are tested independently, so that the compiler can vectorize the test.
     const WIDTH: usize = 16;
@@ -59,7 +59,12 @@ pub(crate) fn stop<const N: usize>(bytes: &[u8], from: usize, marks: [u8; N]) ->
     let rest = bytes.get(from..).unwrap_or_default();
     let (blocks, tail) = rest.as_chunks::<WIDTH>();
     for (index, block) in blocks.iter().enumerate() {
-        let hits = u128::from_le_bytes(block.map(|byte| if odd(byte) { 0xff } else { 0 }));
+        // `map` would not be inlined.
+        let mut hits = [0; WIDTH];
+        for (hit, byte) in hits.iter_mut().zip(block) {
+            *hit = if odd(*byte) { 0xff } else { 0 };
+        }
+        let hits = u128::from_le_bytes(hits);
         if hits != 0 {
             return from + index * WIDTH + hits.trailing_zeros() as usize / 8;
         }

@@ -39,10 +39,16 @@ pub fn digest_v2(element: &Element, escaping: Escaping) -> String {
 }
 
 /// Hashes text as it is written, without holding all of it in memory.
-#[derive(Default)]
 struct Sum {
     md5: Md5,
     waiting: String,
+}
+
+impl Default for Sum {
+    fn default() -> Sum {
+        // Enough for the parameters of most operations.
+        Sum { md5: Md5::default(), waiting: String::with_capacity(256) }
+    }
 }
 
 impl Sink for Sum {

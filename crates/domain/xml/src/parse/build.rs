@@ -247,7 +247,7 @@ impl<'t> Reading<'t, '_> {
         self.to.end_text(at)?;
         match self.to.open.pop() {
             Some(open) if open.shape.name().as_str() == name => {
-                let children = self.to.nodes.drain(open.children..).collect();
+                let children = self.to.nodes.split_off(open.children);
                 self.to.place(at, Element::of_shape(open.shape, open.values, children).into())
             }
             Some(open) => {

@@ -236,7 +236,8 @@ impl<'t> Scanner<'t> {
         let begin = self.at;
         let mut plain = true;
         loop {
-            while matches!(self.peek(), Some(b' ' | b'\n' | b'\t')) {
+            // The search passes over an indentation of spaces faster than this loop would.
+            while matches!(self.peek(), Some(b'\n' | b'\t')) {
                 self.at += 1;
             }
             self.at = characters::stop(self.bytes, self.at, [b'<', b'&', b']']);
@@ -267,10 +268,10 @@ impl<'t> Scanner<'t> {
         /// Longer values are rare.
         const LONGEST: usize = 4_000;
         let quote = *lead.as_bytes().last()?;
-        if !self.rest().starts_with(lead.as_bytes()) {
+        let begin = self.at + lead.len();
+        if !crate::tree::is_same(self.text.get(self.at..begin)?, lead) {
             return None;
         }
-        let begin = self.at + lead.len();
         let most = begin + self.limits.value_bytes.min(LONGEST);
         let window = self.bytes.get(..=most).unwrap_or(self.bytes);
         let end = characters::stop(window, begin, [quote, b'&', b'<']);

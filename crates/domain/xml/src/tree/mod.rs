@@ -21,4 +21,5 @@ pub use name::Name;
 
 pub(crate) use attributes::{Packer, Values};
 pub(crate) use marks::Mark;
+pub(crate) use name::is_same;
 pub(crate) use shape::Shape;

@@ -21,6 +21,14 @@ impl Name {
         Name::Shared(Arc::from(text))
     }
 
+    /// Returns the text, without copying that of a shared name.
+    pub fn to_shared(&self) -> Arc<str> {
+        match self {
+            Name::Static(text) => Arc::from(*text),
+            Name::Shared(text) => Arc::clone(text),
+        }
+    }
+
     pub fn as_str(&self) -> &str {
         match self {
             Name::Static(text) => text,
@@ -62,8 +70,8 @@ impl Borrow<str> for Name {
 
 /// Equivalent to `==`. Name comparison is the hottest operation, and names are too short to justify calling
 /// `memcmp`.
-#[inline]
-pub(super) fn is_same(one: &str, other: &str) -> bool {
+#[inline(always)]
+pub(crate) fn is_same(one: &str, other: &str) -> bool {
     fn at_both_ends<const N: usize>(one: &[u8], other: &[u8]) -> bool {
         one.first_chunk::<N>() == other.first_chunk() && one.last_chunk::<N>() == other.last_chunk()
     }

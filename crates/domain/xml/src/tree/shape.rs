@@ -69,8 +69,14 @@ impl Shape {
     #[inline(always)]
     pub fn position_by(&self, place: usize, name: &str) -> Option<usize> {
         let from = usize::from(*self.places.get(place)?).checked_sub(1)?;
-        let later = self.attributes.get(from..)?.iter();
-        later.map(Name::as_str).position(|own| is_same(own, name)).map(|at| from + at)
+        if is_same(self.attributes.get(from)?, name) { Some(from) } else { self.position_after(from, name) }
+    }
+
+    /// Continues a lookup whose bucket begins with another name.
+    #[cold]
+    fn position_after(&self, first: usize, name: &str) -> Option<usize> {
+        let later = self.attributes.get(first + 1..)?;
+        later.iter().position(|own| is_same(own, name)).map(|at| first + 1 + at)
     }
 
     pub fn push(&mut self, name: Name) {
