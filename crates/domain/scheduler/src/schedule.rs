@@ -18,6 +18,8 @@ pub struct Options {
     pub transition_id: i32,
     /// Private parameters may have been blanked in the CIB, so differences in them do not count.
     pub sanitized: bool,
+    /// Adds each resource's score on each node to [`Schedule::scores`].
+    pub record_allocation: bool,
     /// Adds capacity and utilization lines to [`Schedule::scores`].
     pub record_utilization: bool,
     /// Adds the target's [`crate::FenceSeries`] to fencing actions, and marks the monitors of resources that have failed.
@@ -31,6 +33,7 @@ impl Default for Options {
             feature_set: CompatLevel::NEWEST.feature_set(),
             transition_id: 1,
             sanitized: false,
+            record_allocation: true,
             record_utilization: false,
             is_for_dc: false,
         }
@@ -47,6 +50,7 @@ impl Options {
         let own = compat.feature_set();
         Options {
             feature_set: controller.map_or(own, |controller| controller.min(own)),
+            record_allocation: false,
             ..Options::default()
         }
     }

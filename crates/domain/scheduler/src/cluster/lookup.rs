@@ -44,9 +44,9 @@ impl Cluster {
     ) -> Option<Element> {
         let find = |task: &str, interval: u64| {
             let matches = |op: &&Element| {
-                (include_disabled || flag(op, "enabled") != Some(false))
+                op.attr("name") == Some(task)
                     && interval_ms(op.attr("interval")) == interval
-                    && op.attr("name") == Some(task)
+                    && (include_disabled || flag(op, "enabled") != Some(false))
             };
             self.resource(resource).operations.iter().find(matches).cloned()
         };

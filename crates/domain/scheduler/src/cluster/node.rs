@@ -49,6 +49,8 @@ pub struct Node {
     pub state: NodeState,
     /// The slot is reserved for a node that unpacking has not reached yet.
     pub(crate) reserved: bool,
+    /// Whether `attributes` has `#uname`, which every colocation asks of every node.
+    pub(crate) has_uname: bool,
 }
 
 /// A node's status. Scheduling revises its own copy, for example by marking the node unclean.

@@ -12,6 +12,8 @@ pub(crate) struct Report {
     /// Once-only messages that have been reported.
     deprecated: BTreeSet<String>,
     pub scores: Vec<ScoreLine>,
+    /// Adds allocation lines to `scores`.
+    pub record_allocation: bool,
     /// Adds utilization lines to `scores`.
     pub record_utilization: bool,
     /// The earliest time at which a rule or timeout changes the result, in seconds since the epoch.

@@ -298,9 +298,11 @@ impl Status {
     /// Finds a resource by ID or by history ID, such as a clone instance without its number.
     pub(crate) fn resource_known_as(&self, cluster: &Cluster, name: &str) -> Option<ResourceId> {
         // A configured resource takes precedence over a removed one.
-        let recorded = cluster.by_history.get(name).copied();
         let named = cluster.resource_named(name);
-        named.filter(|&id| recorded.is_none() || !self.resource(id).removed).or(recorded)
+        named
+            .filter(|&id| !self.resource(id).removed)
+            .or_else(|| cluster.by_history.get(name).copied())
+            .or(named)
     }
 
     pub(crate) fn connection_state(

@@ -227,8 +227,9 @@ impl Resolver<'_> {
         let task = &Task::of_history(operation);
         let interval = number(operation, "interval").and_then(|i| u64::try_from(i).ok()).unwrap_or(0);
         // Treat an expired failure as a parameter change, so that the operation is rescheduled.
+        let expired = &self.cluster.expired_recurring;
         let forgotten =
-            self.cluster.expired_recurring.contains(&(node, Arc::from(operation.id().unwrap_or_default())));
+            !expired.is_empty() && expired.contains(&(node, Arc::from(operation.id().unwrap_or_default())));
         let recorded_restart = if forgotten { Some("") } else { operation.attr("op-restart-digest") };
         let key = (node, Arc::from(op_key(&self.cluster.resource(resource).id, task, interval)));
         let known = match self.cache.definitions.remove(&key) {

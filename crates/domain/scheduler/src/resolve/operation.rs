@@ -69,7 +69,7 @@ impl Resolver<'_> {
         if let Some(config) = config {
             unpack_blocks(config, "meta_attributes", &input, &mut effects, &mut meta);
             for attribute in config.attributes() {
-                meta.insert(Arc::from(attribute.name().as_str()), Arc::from(attribute.value()));
+                meta.insert(attribute.name().to_shared(), Arc::from(attribute.value()));
             }
         }
         if is_probe && !meta.contains_key(MetaKey::Timeout.name()) {

@@ -102,6 +102,7 @@ fn place(cluster: &Cluster, options: &Options, released: &[NodeId], begins: &mut
     let Plan { mut status, mut placement, mut actions, mut cache, mut report } = Plan::new(cluster);
     parking::apply(cluster, &mut status, released);
     cache.sanitized = options.sanitized;
+    report.record_allocation = options.record_allocation;
     report.record_utilization = options.record_utilization;
     let mut scorer =
         NodeScorer::new(cluster, &mut status, &mut placement, &mut actions, &mut cache, &mut report);

@@ -114,6 +114,7 @@ impl NodeReader<'_> {
             [("#uname", node.name.clone().into()), ("#id", node.id.clone()), ("#is_dc", Arc::from(is_dc))];
         let own = own.into_iter().chain(cluster_name.clone().map(|name| ("#cluster-name", name)));
         node.attributes.extend(own.map(|(name, value)| (Arc::from(name), value)));
+        node.has_uname = true;
         for (name, value) in read {
             if overwrite || !node.attributes.contains_key(&name) {
                 node.attributes.insert(name, value);
@@ -160,8 +161,8 @@ impl NodeReader<'_> {
         let lists =
             node_state::all(&self.cluster.cib).filter_map(|state| state.descend(&["lrm", "lrm_resources"]));
         for entry in lists.flat_map(|list| list.elements_named("lrm_resource")) {
-            if let Some(id) = entry.id()
-                && is_connection(entry)
+            if is_connection(entry)
+                && let Some(id) = entry.id()
                 && ids.insert(id.to_owned())
             {
                 remote.late.push((id.to_owned(), false));

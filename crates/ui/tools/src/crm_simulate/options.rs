@@ -183,6 +183,7 @@ impl Options {
         scheduler::Options {
             // A saved CIB may have had its secrets removed.
             sanitized: self.source != Source::Live,
+            record_allocation: self.show_scores,
             record_utilization: self.show_utilization,
             ..scheduler::Options::default()
         }

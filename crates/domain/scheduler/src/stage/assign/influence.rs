@@ -205,10 +205,9 @@ impl Assigner<'_> {
         let attribute = attribute.unwrap_or_else(|| std::sync::Arc::from("#uname"));
         let preferences = self.preferences(source, merge.colocation);
         let by_name = *attribute == *"#uname" && !self.uses_hosts(source, target);
-        let named = |node: &crate::Node| node.attributes.contains_key("#uname");
         for (index, allowed) in nodes.iter_mut().enumerate() {
             let Some(allowed) = allowed else { continue };
-            let score = if by_name && self.cluster.nodes.get(index).is_some_and(named) {
+            let score = if by_name && self.cluster.nodes.get(index).is_some_and(|node| node.has_uname) {
                 // Fast path: a node name matches only that node.
                 let preference =
                     preferences.get(index).and_then(Option::as_ref).map(|preference| preference.score);

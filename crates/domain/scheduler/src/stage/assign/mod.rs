@@ -116,19 +116,19 @@ impl Assigner<'_> {
         }
         let name = resource.id.clone();
         let known = self.placement.resource(id).allowed.iter().enumerate();
-        let lines: Vec<ScoreLine> = known
-            .filter_map(|(index, allowed)| {
-                let allowed = allowed.as_ref()?;
-                let node = self.cluster.nodes.get(index)?;
-                Some(ScoreLine::Allocation {
-                    by,
-                    resource: Arc::clone(&name),
-                    node: node.name.clone().into(),
-                    score: model::Score::new(i64::from(allowed.score)),
-                })
+        let lines = known.filter_map(|(index, allowed)| {
+            let allowed = allowed.as_ref()?;
+            let node = self.cluster.nodes.get(index)?;
+            Some(ScoreLine::Allocation {
+                by,
+                resource: Arc::clone(&name),
+                node: node.name.clone().into(),
+                score: model::Score::new(i64::from(allowed.score)),
             })
-            .collect();
-        self.report.scores.extend(lines);
+        });
+        if self.report.record_allocation {
+            self.report.scores.extend(lines);
+        }
         self.placement.record_lines(self.cluster, id);
         for child in self.placement.resource(id).children.clone() {
             self.record_scores(child, by);

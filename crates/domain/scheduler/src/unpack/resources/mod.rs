@@ -329,7 +329,7 @@ impl ResourceReader<'_> {
         let mut effects = RuleEffects::since(self.report.recheck_by);
         let resource = self.cluster.resource(id);
         for attribute in resource.xml.attributes() {
-            meta.insert(Arc::from(attribute.name().as_str()), Arc::from(attribute.value()));
+            meta.insert(attribute.name().to_shared(), Arc::from(attribute.value()));
         }
         let plain = rule_input(self.cluster.now, &self.cluster.cib);
         let input = Input {
