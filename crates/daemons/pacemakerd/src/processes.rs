@@ -17,10 +17,6 @@ use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
 use tokio::process::Command;
 
-/// The time for which the scheduler keeps freed memory, so that the transitions of one recovery do not each page it in again. Its
-/// allocator's default is 1 s (`purge_delay` in mimalloc's `options.c`).
-const SCHEDULER_PURGE_DELAY_MS: &str = "30000";
-
 /// The user of those daemons that need not be root.
 pub const CLUSTER_USER: &str = "hacluster";
 /// The file by which a privileged process restarts a Linux machine at once.
@@ -84,9 +80,6 @@ impl Processes {
         command.envs(inherited_variables(has_sbd, |name| std::env::var_os(name).is_some()));
         if respawned {
             command.env("PCMK_respawned", "true").env("HA_respawned", "true");
-        }
-        if service == Service::Schedulerd {
-            command.env("MIMALLOC_PURGE_DELAY", SCHEDULER_PURGE_DELAY_MS);
         }
         if self.standby {
             command.env("PCMK_node_start_state", "standby");
