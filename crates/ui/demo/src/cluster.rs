@@ -51,6 +51,8 @@ pub(crate) struct Machines {
     prefix: String,
     /// Each node's `pacemakerd`; `None` after teardown, so that a late power-on starts nothing.
     running: Mutex<Option<BTreeMap<String, Child>>>,
+    /// Serializes changes of power. The peers can have a node rebooted while its power failure still looks for processes to kill.
+    power: Mutex<()>,
 }
 
 impl Cluster {
@@ -86,14 +88,10 @@ impl Cluster {
         options: &Options,
         guard_pid: u32,
     ) -> Result<(Arc<Machines>, Switch, Child)> {
-        let machines = Arc::new(Machines {
-            layout: layout.clone(),
-            nodes: options.nodes.clone(),
-            autostart: options.autostart,
-            // The guard's PID keeps the IPC names of concurrent clusters apart, also within one process.
-            prefix: format!("lab{guard_pid}."),
-            running: Mutex::new(Some(BTreeMap::new())),
-        });
+        // The guard's PID keeps the IPC names of concurrent clusters apart, also within one process.
+        let prefix = format!("lab{guard_pid}.");
+        let machines =
+            Arc::new(Machines::new(layout.clone(), options.nodes.clone(), options.autostart, prefix));
         machines.write_on()?;
         let hub = Command::new(layout.bin().join("systole"))
             .arg("local-hub")
@@ -257,6 +255,17 @@ fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
 }
 
 impl Machines {
+    fn new(layout: Layout, nodes: Vec<String>, autostart: bool, prefix: String) -> Machines {
+        Machines {
+            layout,
+            nodes,
+            autostart,
+            prefix,
+            running: Mutex::new(Some(BTreeMap::new())),
+            power: Mutex::default(),
+        }
+    }
+
     /// Sends a command to the hub's control socket, and returns the reply.
     pub(crate) fn control(&self, line: &str) -> Result<String> {
         let mut stream = UnixStream::connect(self.layout.socket("control"))?;
@@ -311,6 +320,11 @@ impl Machines {
     }
 
     pub(crate) fn boot(&self, node: &str) -> Result<(), String> {
+        let _power = lock(&self.power);
+        self.start_pacemakerd(node)
+    }
+
+    fn start_pacemakerd(&self, node: &str) -> Result<(), String> {
         let mut running = lock(&self.running);
         let running = running.as_mut().ok_or("the cluster has been shut down")?;
         if !machine::processes(&self.layout.node(node)).is_empty() {
@@ -333,13 +347,12 @@ impl Machines {
     }
 
     fn stop(&self, node: &str) -> Result<()> {
-        let mut running = lock(&self.running);
-        let running = running.as_mut().context("the cluster has been shut down")?;
-        let child = running.get_mut(node).with_context(|| format!("{node} is not running"))?;
+        // No lock is held during the shutdown, which may have to wait for fencing.
+        let child = lock(&self.running).as_mut().context("the cluster has been shut down")?.remove(node);
+        let mut child = child.with_context(|| format!("{node} is not running"))?;
         let pid = nix::unistd::Pid::from_raw(i32::try_from(child.id())?);
         nix::sys::signal::kill(pid, nix::sys::signal::Signal::SIGTERM)?;
         let status = child.wait()?;
-        running.remove(node);
         anyhow::ensure!(status.success(), "pacemakerd on {node} exited with {status}");
         Ok(())
     }
@@ -351,6 +364,7 @@ impl Outlets for Machines {
     }
 
     fn off(&self, node: &str) -> Result<(), String> {
+        let _power = lock(&self.power);
         machine::power_off(&self.layout.node(node)).map_err(|error| error.to_string())?;
         let child = lock(&self.running).as_mut().and_then(|running| running.remove(node));
         if let Some(mut child) = child {
@@ -360,7 +374,8 @@ impl Outlets for Machines {
     }
 
     fn on(&self, node: &str) -> Result<(), String> {
-        if self.autostart && !self.is_on(node) { self.boot(node) } else { Ok(()) }
+        let _power = lock(&self.power);
+        if self.autostart && !self.is_on(node) { self.start_pacemakerd(node) } else { Ok(()) }
     }
 
     fn is_on(&self, node: &str) -> bool {
@@ -393,4 +408,33 @@ fn end(root: &Path, remove: bool) -> Result<()> {
         std::fs::remove_dir_all(root).with_context(|| format!("cannot remove {}", root.display()))?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_power_failure_does_not_outlast_the_reboot_that_it_causes() {
+        let root = tempfile::tempdir().unwrap();
+        let layout = Layout::new(root.path());
+        std::fs::create_dir(layout.node("n1")).unwrap();
+        crate::layout::write_executable(&layout.bin().join("pacemakerd"), "#!/bin/sh\nexec sleep 20\n")
+            .unwrap();
+        let machines = Machines::new(layout, vec!["n1".to_owned()], true, String::new());
+        // The script is busy while a child that another test has forked still has it open for writing.
+        wait_for("the boot", Duration::from_secs(10), || Ok(machines.boot("n1").ok())).unwrap();
+        for round in 0..20 {
+            let pid = lock(&machines.running).as_ref().unwrap()["n1"].id();
+            std::thread::scope(|scope| {
+                scope.spawn(|| machines.off("n1").unwrap());
+                while std::fs::read_link(format!("/proc/{pid}/exe")).is_ok() {
+                    std::thread::yield_now();
+                }
+                machines.on("n1").unwrap();
+            });
+            assert!(machines.is_on("n1"), "round {round}");
+        }
+        machines.off("n1").unwrap();
+    }
 }
