@@ -105,9 +105,9 @@ impl CibSession {
 
     /// Returns the live CIB's root, without children. `None` if ACLs may apply, since only a whole CIB shows whether they have
     /// filtered it, or if the query fails.
-    pub fn read_root(&mut self) -> Option<Element> {
+    pub fn read_root(&mut self) -> Result<Option<Element>, Failure> {
         let query = Command::new(Operation::Query.as_str(), 0, option::SCOPE_LOCAL | option::NO_CHILDREN);
-        self.is_live_root().then(|| self.ask_for_data(query).ok()).flatten()
+        Ok(if self.is_live_root() { self.read_by(query)?.ok() } else { None })
     }
 
     /// Returns whether ACLs have removed anything from a CIB that was just read.

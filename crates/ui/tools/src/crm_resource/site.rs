@@ -36,7 +36,7 @@ impl<'a> Site<'a> {
         mut session: CibSession,
         out: &mut Output<'_>,
     ) -> Result<Site<'a>, Failure> {
-        let (kept, cluster) = match sufficient_configuration(options, &mut session) {
+        let (kept, cluster) = match sufficient_configuration(options, &mut session)? {
             Some(cib) => (cib.clone(), unpack(&cib, now, options.common.verbose, out)?),
             None => read(&mut session, now, options.common.verbose, out)?,
         };
@@ -103,36 +103,38 @@ impl<'a> Site<'a> {
 
 /// Returns a CIB without a status if the command only changes a configured resource. The names of orphans, of clone instances and of
 /// some nodes are known from the status alone.
-fn sufficient_configuration(options: &Options, session: &mut CibSession) -> Option<Element> {
+fn sufficient_configuration(options: &Options, session: &mut CibSession) -> Result<Option<Element>, Failure> {
     let is_change = matches!(options.command, Command::SetParameter | Command::DeleteParameter);
-    let name = options.resource.as_deref().filter(|_| is_change && options.node.is_none())?;
-    let (root, mut configuration) = (session.read_root()?, excerpt(session, name)?);
+    let Some(name) = options.resource.as_deref().filter(|_| is_change && options.node.is_none()) else {
+        return Ok(None);
+    };
+    let Some(root) = session.read_root()? else { return Ok(None) };
+    let Some(mut configuration) = excerpt(session, name)? else { return Ok(None) };
     let is_reference = |element: &Element| element.attr("id-ref").or(element.attr("template")).is_some();
     let logs_issues = Log::new(PROGRAM, options.common.verbose).is_enabled();
     if options.recursive || logs_issues || configuration.descendants().any(is_reference) {
-        configuration = session.query_section("configuration").ok()?;
+        configuration = session.query_section("configuration")?;
     }
-    Some(root.with_children([configuration, Element::new("status")]))
+    Ok(Some(root.with_children([configuration, Element::new("status")])))
 }
 
 /// Reads a configuration whose only resource is the outermost one around an ID, so that a change of one parameter does not transfer
 /// and unpack thousands. `None` if there is no such resource.
-fn excerpt(session: &mut CibSession, id: &str) -> Option<Element> {
+fn excerpt(session: &mut CibSession, id: &str) -> Result<Option<Element>, Failure> {
     const SECTIONS: [&str; 3] = ["crm_config", "nodes", "rsc_defaults"];
-    let id = xml::xpath_literal(id)?;
-    let mut read = |resource: String| {
-        let paths = SECTIONS.into_iter().chain([&*resource]).map(|path| format!("/cib/configuration/{path}"));
-        let found = session.read_xpath(&Vec::from_iter(paths).join("|")).ok()?.ok()?;
-        let (sections, resources): (Vec<_>, Vec<_>) =
-            found.elements().cloned().partition(|it| SECTIONS.contains(&it.name()));
-        let resources = Element::new("resources").with_child(resources.into_iter().next()?);
-        Some(
-            Element::new("configuration")
-                .with_children(sections.into_iter().chain([resources, Element::new("constraints")])),
-        )
-    };
+    let Some(id) = xml::xpath_literal(id) else { return Ok(None) };
     // The first query spares the CIB manager a search within each resource.
-    read(format!("resources/*[@id={id}]")).or_else(|| read(format!("resources/*[.//*[@id={id}]]")))
+    for resource in [format!("resources/*[@id={id}]"), format!("resources/*[.//*[@id={id}]]")] {
+        let paths = SECTIONS.into_iter().chain([&*resource]).map(|path| format!("/cib/configuration/{path}"));
+        let Ok(found) = session.read_xpath(&Vec::from_iter(paths).join("|"))? else { break };
+        let (mut sections, resources): (Vec<_>, Vec<_>) =
+            found.elements().cloned().partition(|it| SECTIONS.contains(&it.name()));
+        if let Some(resource) = resources.into_iter().next() {
+            sections.extend([Element::new("resources").with_child(resource), Element::new("constraints")]);
+            return Ok(Some(Element::new("configuration").with_children(sections)));
+        }
+    }
+    Ok(None)
 }
 
 /// Reads the CIB and unpacks it as of `now`, logging configuration issues.
