@@ -106,11 +106,11 @@ pub fn reconstruct(
                 Fact::Operation(op) => {
                     let ended_ms = op.began_s.saturating_mul(1000).saturating_add(op.exec_ms).min(at_ms);
                     if ended_ms < previous_ms - ROUNDING_MS
-                        || (!op.has_failed() && log.has_result(&op, ended_ms))
+                        || (!op.has_failed() && log.has_result(&op, ended_ms, at_ms))
                     {
                         return;
                     }
-                    let ended_ms = log.result_ms(&op, ended_ms).unwrap_or(ended_ms);
+                    let ended_ms = log.result_ms(&op, ended_ms, at_ms).unwrap_or(ended_ms);
                     failures.extend(failure(&op, ended_ms));
                     (ended_ms, 0, fact)
                 }

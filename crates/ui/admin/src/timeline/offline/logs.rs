@@ -30,17 +30,16 @@ fn operation(text: &str) -> Option<(Key<'_>, &str)> {
     Some(((action, resource, node), outcome))
 }
 
-fn result(text: &str) -> Option<(Key<'_>, bool)> {
+/// Reads `Result of start operation for web on n1: ok`. The outcome is `None` unless the agent has run.
+fn result(text: &str) -> Option<(Key<'_>, Option<(ExecStatus, OcfCode)>)> {
     let (key, outcome) = operation(text.strip_prefix("Result of ")?)?;
-    Some((key, outcome.eq_ignore_ascii_case("ok") || outcome == "0 (ok)"))
+    Some((key, agent_outcome(outcome)))
 }
 
-/// Reads the result of an agent that has run; `None` for others, such as a cancelled operation.
-fn agent_result(text: &str) -> Option<(Key<'_>, ExecStatus, OcfCode)> {
-    let (key, outcome) = operation(text.strip_prefix("Result of ")?)?;
+fn agent_outcome(outcome: &str) -> Option<(ExecStatus, OcfCode)> {
     let begins = |name: &str| outcome.get(..name.len()).is_some_and(|it| it.eq_ignore_ascii_case(name));
     if begins(ExecStatus::Timeout.as_str()) {
-        return Some((key, ExecStatus::Timeout, OcfCode::UNKNOWN_ERROR));
+        return Some((ExecStatus::Timeout, OcfCode::UNKNOWN_ERROR));
     }
     // An exit reason follows in parentheses, as does the name after a number.
     let is_named =
@@ -48,7 +47,7 @@ fn agent_result(text: &str) -> Option<(Key<'_>, ExecStatus, OcfCode)> {
     let mut codes = (0..=OcfCode::FAILED_PROMOTED.value()).rev().map(OcfCode::new);
     let rc =
         codes.find(|rc| [rc.as_str(), rc.legacy_str(), &rc.value().to_string()].into_iter().any(is_named))?;
-    Some((key, ExecStatus::Done, rc))
+    Some((ExecStatus::Done, rc))
 }
 
 fn changes_role(action: &str) -> bool {
@@ -113,22 +112,24 @@ impl Log {
         nearby.find(|message| saved_input(&message.text) == Some(name)).map(|message| message.at_ms)
     }
 
-    fn results(&self, op: &Operation<'_>, near_ms: i64) -> impl Iterator<Item = (i64, bool)> {
+    /// The logged times of an operation, and whether it succeeded. A slow node may log it as late as the first input that has it.
+    fn results(&self, op: &Operation<'_>, near_ms: i64, input_ms: i64) -> impl Iterator<Item = (i64, bool)> {
         let key = (if op.is_probe() { "probe" } else { op.action }, op.resource, op.node);
-        let nearby = self.between(near_ms - SAME_MS, near_ms + SAME_MS);
+        let nearby = self.between(near_ms - SAME_MS, input_ms + SAME_MS);
         nearby.filter_map(move |it| {
-            result(&it.text).filter(|(logged, _)| *logged == key).map(|(_, is_ok)| (it.at_ms, is_ok))
+            let (_, outcome) = result(&it.text).filter(|(logged, _)| *logged == key)?;
+            Some((it.at_ms, outcome == Some((ExecStatus::Done, OcfCode::OK))))
         })
     }
 
     /// Whether [`Log::emit`] has this successful result too.
-    pub fn has_result(&self, op: &Operation<'_>, near_ms: i64) -> bool {
-        changes_role(op.action) && self.results(op, near_ms).any(|(_, is_ok)| is_ok)
+    pub fn has_result(&self, op: &Operation<'_>, near_ms: i64, input_ms: i64) -> bool {
+        changes_role(op.action) && self.results(op, near_ms, input_ms).any(|(_, is_ok)| is_ok)
     }
 
     /// The exact time of a result.
-    pub fn result_ms(&self, op: &Operation<'_>, near_ms: i64) -> Option<i64> {
-        let same = self.results(op, near_ms).filter(|(_, is_ok)| *is_ok == (op.rc == OcfCode::OK));
+    pub fn result_ms(&self, op: &Operation<'_>, near_ms: i64, input_ms: i64) -> Option<i64> {
+        let same = self.results(op, near_ms, input_ms).filter(|(_, is_ok)| *is_ok == (op.rc == OcfCode::OK));
         same.map(|(at_ms, _)| at_ms).min_by_key(|at_ms| at_ms.abs_diff(near_ms))
     }
 
@@ -166,8 +167,8 @@ impl Log {
             let (at_ms, text) = (message.at_ms, message.text.as_str());
             if let Some((key, _)) = text.strip_prefix("Requesting local execution of ").and_then(operation) {
                 began.insert(key, at_ms);
-            } else if let Some((key, status, rc)) =
-                agent_result(text).filter(|((action, ..), ..)| changes_role(action))
+            } else if let Some((key, Some((status, rc)))) =
+                result(text).filter(|((action, ..), ..)| changes_role(action))
             {
                 let ((action, resource, node), began_ms) = (key, began.remove(&key).unwrap_or(at_ms));
                 let op = Operation {
@@ -196,5 +197,23 @@ impl Log {
                 emit(at_ms, Fact::Fencing(result));
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_result_that_is_logged_late_is_that_of_the_next_input() {
+        let text = "Result of stop operation for web on n1: error".to_owned();
+        let log = Log::new(vec![Message { at_ms: 15_000, host: "n1".into(), text }]);
+        let mut times = Vec::new();
+        log.emit(0, &mut |_, fact| {
+            if let Fact::Operation(op) = fact {
+                times.extend([16_000, 11_000].map(|input_ms| log.result_ms(&op, 10_000, input_ms)));
+            }
+        });
+        assert_eq!(times, [Some(15_000), None]);
     }
 }
