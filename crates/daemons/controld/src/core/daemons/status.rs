@@ -35,8 +35,10 @@ impl CibClient<'_> {
     pub fn configure_nodes(&mut self, selects: impl Fn(&Peer) -> bool) {
         let node =
             |peer: &Peer| Element::new("node").with_attr("id", peer.id()).with_attr("uname", &**peer.name());
-        let nodes = self.view.peers.iter().filter(|peer| selects(peer)).map(node);
-        self.modify("nodes", Element::new("nodes").with_children(nodes), Purpose::NodeUpdate);
+        let nodes: Vec<Element> = self.view.peers.iter().filter(|peer| selects(peer)).map(node).collect();
+        if !nodes.is_empty() {
+            self.modify("nodes", Element::new("nodes").with_children(nodes), Purpose::NodeUpdate);
+        }
     }
 
     /// Writes all listed nodes to the configuration, and the selected attributes of all nodes to the status section.
