@@ -271,7 +271,7 @@ impl Action {
         let holder = element.child("attributes");
         let numbered = holder.into_iter().flat_map(|h| h.elements_named("param")).filter_map(parameter);
         let attributes = holder.into_iter().flat_map(Element::attributes);
-        let pair = |a: xml::Attribute<'_>| (Arc::from(a.name().as_str()), Arc::from(a.value()));
+        let pair = |a: xml::Attribute<'_>| (a.name().to_shared(), Arc::from(a.value()));
         let lock = element.attr("shutdown-lock").map(|_| number(element, "shutdown-lock")).transpose()?;
         Ok(Action {
             identity: Arc::new(Input::from_xml(element)?),

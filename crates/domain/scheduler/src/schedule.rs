@@ -33,7 +33,7 @@ impl Default for Options {
             feature_set: CompatLevel::NEWEST.feature_set(),
             transition_id: 1,
             sanitized: false,
-            record_allocation: true,
+            record_allocation: false,
             record_utilization: false,
             is_for_dc: false,
         }
@@ -50,7 +50,6 @@ impl Options {
         let own = compat.feature_set();
         Options {
             feature_set: controller.map_or(own, |controller| controller.min(own)),
-            record_allocation: false,
             ..Options::default()
         }
     }

@@ -12,7 +12,8 @@ use scheduler::{ActionId, Cluster, Schedule};
 fn plan(text: &str) -> (Cluster, Schedule) {
     let cib = xml::parse(text).unwrap();
     let (cluster, _) = scheduler::unpack(&cib, model::WallTime::from_secs(MOMENT));
-    let schedule = scheduler::schedule(&cluster, &scheduler::Options::default());
+    let schedule =
+        scheduler::schedule(&cluster, &scheduler::Options { record_allocation: true, ..Default::default() });
     (cluster, schedule)
 }
 

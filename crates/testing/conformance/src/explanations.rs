@@ -32,7 +32,7 @@ fn check(case: &Case) -> Result<()> {
     let cib = accepted.cib;
     let now = cib.attr("execution-date").and_then(|date| date.parse().ok()).unwrap_or(1_767_225_600);
     let now = WallTime::from_secs(now);
-    let options = Options::default();
+    let options = Options { record_allocation: true, ..Options::default() };
     let plain = scheduler::schedule(&scheduler::unpack(&cib, now).0, &options);
     let (cluster, _) = scheduler::unpack_with_reasons(&cib, now);
     let schedule = scheduler::schedule(&cluster, &options);

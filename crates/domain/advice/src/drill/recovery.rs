@@ -97,10 +97,7 @@ impl<'a> Recovery<'a> {
     fn run(mut self, mut cib: Element, execute: &mut Execute<'_>) -> Prediction {
         for _ in 0..ROUNDS_MAX + self.drill.cluster.nodes.len() {
             let cluster = scheduler::unpack(&cib, self.drill.cluster.now).0;
-            let schedule = scheduler::schedule(
-                &cluster,
-                &Options { is_for_dc: true, record_allocation: false, ..Options::default() },
-            );
+            let schedule = scheduler::schedule(&cluster, &Options { is_for_dc: true, ..Options::default() });
             let Ok(fencing_ms) = self.check_fencing(&cluster, &schedule) else {
                 return self.conclude(&cluster);
             };

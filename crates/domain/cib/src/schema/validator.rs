@@ -38,7 +38,7 @@ pub(super) fn issues(
         verdict_only,
         places: Vec::new(),
         issues: Vec::new(),
-        ids: HashMap::new(),
+        ids: HashMap::default(),
         references: Vec::new(),
     };
     let kind = compiled.grammar.root;
@@ -82,7 +82,7 @@ struct Walk<'a, 'm> {
     places: Vec<Place>,
     issues: Vec<Issue>,
     /// The kind of the element of each id.
-    ids: HashMap<&'a str, KindId>,
+    ids: HashMap<&'a str, KindId, foldhash::fast::RandomState>,
     references: Vec<Reference<'a>>,
 }
 

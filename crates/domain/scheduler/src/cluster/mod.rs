@@ -22,6 +22,9 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, OnceLock};
 use xml::Element;
 
+/// A table that is searched for each history entry, where the standard hash function is a measurable cost.
+pub(crate) type NameMap<T> = HashMap<Arc<str>, T, foldhash::fast::RandomState>;
+
 /// An immutable snapshot of a cluster's configuration and status, as returned by [`crate::unpack()`].
 #[derive(Clone, Debug)]
 pub struct Cluster {
@@ -57,13 +60,13 @@ pub struct Cluster {
     /// The IDs that each tag or template expands to.
     pub(crate) tags: BTreeMap<Arc<str>, Vec<Arc<str>>>,
     pub(crate) defaults: Defaults,
-    pub(crate) by_id: HashMap<Arc<str>, ResourceId>,
+    pub(crate) by_id: NameMap<ResourceId>,
     /// The elements of the configuration by ID. Only explanations need it.
     pub(crate) configured: OnceLock<HashMap<Box<str>, Element>>,
     /// Resources by history ID, where that differs from the ID.
-    pub(crate) by_history: HashMap<Arc<str>, ResourceId>,
+    pub(crate) by_history: NameMap<ResourceId>,
     /// The positions in `failed`, by the resource's ID without an instance number.
-    pub(crate) failed_by_name: HashMap<Arc<str>, Vec<usize>>,
+    pub(crate) failed_by_name: NameMap<Vec<usize>>,
     /// Expired failures of recurring operations, by node and history entry ID.
     pub(crate) expired_recurring: BTreeSet<(NodeId, Arc<str>)>,
     /// A fence device or watchdog fencing is configured.

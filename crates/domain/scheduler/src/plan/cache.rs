@@ -3,7 +3,6 @@
 
 use crate::resolve::digest::Definition;
 use crate::{NodeId, Parameters, ResourceId, Task};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use xml::Element;
 
@@ -12,15 +11,16 @@ use xml::Element;
 pub(crate) struct ConfigCache {
     /// Indexed by [`ResourceId`]; grows on demand.
     pub resources: Vec<ResourceCache>,
-    /// Digests by node and operation key.
-    pub definitions: BTreeMap<(NodeId, Arc<str>), Definition>,
+    /// The meta-attributes of starts and stops without an `op`, if they are the same for all resources.
+    pub default_operations: Vec<OperationConfig>,
     /// Private parameters may have been blanked in the CIB, so differences in them do not count.
     pub sanitized: bool,
 }
 
 impl ConfigCache {
     pub(crate) fn resource(&self, id: ResourceId) -> &ResourceCache {
-        static EMPTY: ResourceCache = ResourceCache { operations: Vec::new(), parameters: None };
+        static EMPTY: ResourceCache =
+            ResourceCache { operations: Vec::new(), definitions: Vec::new(), parameters: None };
         self.resources.get(id.index()).unwrap_or(&EMPTY)
     }
 
@@ -36,6 +36,8 @@ impl ConfigCache {
 pub(crate) struct ResourceCache {
     /// Searched linearly: a resource has few operations.
     pub operations: Vec<OperationConfig>,
+    /// Digests by node, task and interval.
+    pub definitions: Vec<((NodeId, Task, u64), Definition)>,
     /// Set only if the parameters depend on neither node nor time.
     pub parameters: Option<Arc<Parameters>>,
 }

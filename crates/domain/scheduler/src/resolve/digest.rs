@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Computes parameter digests and compares them with those in the history. `stage::changes` acts on the result.
 
-use super::Resolver;
-use crate::parse::{number, op_key};
+use super::{Resolver, push_exact};
+use crate::parse::number;
 use crate::{MetaKey, NodeId, Parameters, ResourceId, Task};
 use model::options::meta;
 use model::{CompatLevel, FeatureSet};
@@ -231,9 +231,10 @@ impl Resolver<'_> {
         let forgotten =
             !expired.is_empty() && expired.contains(&(node, Arc::from(operation.id().unwrap_or_default())));
         let recorded_restart = if forgotten { Some("") } else { operation.attr("op-restart-digest") };
-        let key = (node, Arc::from(op_key(&self.cluster.resource(resource).id, task, interval)));
-        let known = match self.cache.definitions.remove(&key) {
-            Some(known) => known,
+        let key = (node, task.clone(), interval);
+        let cached = &mut self.cache.resource_mut(resource).definitions;
+        let known = match cached.iter().position(|(other, _)| *other == key) {
+            Some(index) => cached.swap_remove(index).1,
             None => self.define(resource, node, (task, interval), operation, recorded_restart.is_some()),
         };
         // An entry has the DC's feature set, and the node that made its digests may be newer.
@@ -251,7 +252,10 @@ impl Resolver<'_> {
             _ if interval == 0 && known.verdict == DigestVerdict::Restart => DigestVerdict::Restart,
             _ => DigestVerdict::Mismatch,
         };
-        self.cache.definitions.insert(key, Definition { verdict, ..known });
+        push_exact(
+            &mut self.cache.resource_mut(resource).definitions,
+            (key, Definition { verdict, ..known }),
+        );
         verdict
     }
 

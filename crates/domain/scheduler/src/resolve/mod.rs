@@ -16,6 +16,21 @@ fn is_unconditional(holder: &Element, block: &str) -> bool {
     holder.elements_named(block).all(|block| block.attr("id-ref").is_none() && block.child("rule").is_none())
 }
 
+/// Whether `op_defaults` has the same result for all resources. An invalid `on-fail` is reported for each.
+fn is_uniform(defaults: &Element) -> bool {
+    defaults.descendants().all(|it| {
+        it.name() != "rule"
+            && it.attr("id-ref").is_none()
+            && it.attr("name") != Some(crate::MetaKey::OnFail.name())
+    })
+}
+
+/// Most resources have one or two entries in a cache, and `push` would allocate four.
+fn push_exact<T>(entries: &mut Vec<T>, entry: T) {
+    entries.reserve_exact(1);
+    entries.push(entry);
+}
+
 /// The placeholder address of a connection that goes to its container's host.
 const HOST_ADDRESS: &str = "#uname";
 
@@ -44,13 +59,23 @@ impl Resolver<'_> {
         let config = config.or_else(|| {
             notifies.then(|| self.cluster.operation_config(resource, &Task::Notify, 0, true)).flatten()
         });
+        let is_fence_device = self.status.resource(resource).fence_device;
+        let is_default = config.is_none() && matches!(task, Task::Start | Task::Stop) && !is_fence_device;
+        if is_default && let Some(known) = self.cache.default_operations.iter().find(same) {
+            return known.clone();
+        }
         let issues = self.report.issues.len();
         let meta = self.action_meta(resource, node, task, interval_ms, config.as_ref());
         let terms =
             OperationConfig { task: task.clone(), interval_ms, notifies, config, meta: Arc::new(meta) };
         // Do not cache an invalid configuration, so that each use reports it.
-        if self.report.issues.len() == issues && !self.status.resource(resource).fence_device {
-            self.cache.resource_mut(resource).operations.push(terms.clone());
+        if self.report.issues.len() == issues && !is_fence_device {
+            let cached = match is_default && self.cluster.defaults.operations.as_ref().is_none_or(is_uniform)
+            {
+                true => &mut self.cache.default_operations,
+                false => &mut self.cache.resource_mut(resource).operations,
+            };
+            push_exact(cached, terms.clone());
         }
         terms
     }

@@ -70,9 +70,14 @@ impl ChangeDetector<'_> {
     }
 
     fn agent_changed(&mut self, id: ResourceId, node: NodeId, entry: &Element, active: bool) -> bool {
+        let Some(agent) = &self.cluster.resource(id).agent else { return false };
         let mut changed = false;
-        for attribute in ["type", "class", "provider"] {
-            if self.cluster.resource(id).xml.attr(attribute) != entry.attr(attribute) {
+        for is_same in [
+            entry.attr("type").unwrap_or_default() == &*agent.name,
+            entry.attr("class").unwrap_or_default() == &*agent.class,
+            entry.attr("provider") == agent.provider.as_deref(),
+        ] {
+            if !is_same {
                 changed = true;
                 self.factory().trigger_unfencing(Some(id), Some(node), FenceReason::DeviceDefinitionChanged);
             }

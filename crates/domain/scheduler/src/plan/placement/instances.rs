@@ -2,11 +2,10 @@
 //! The order of clone and bundle instances, and the search for a compatible one.
 
 use super::same_value;
+use crate::cluster::NameMap;
 use crate::plan::{Placement, Status};
 use crate::{Cluster, NodeId, ResourceId, Variant};
 use model::Role;
-use std::collections::HashMap;
-use std::sync::Arc;
 
 /// Criteria for a compatible instance.
 #[derive(Clone, Copy, Debug)]
@@ -93,8 +92,9 @@ impl Placement {
     }
 
     /// Maps each history ID to the primitives that it may belong to.
-    pub(crate) fn history_owners(&self, cluster: &Cluster) -> HashMap<Arc<str>, Vec<ResourceId>> {
-        let mut owners: HashMap<Arc<str>, Vec<ResourceId>> = HashMap::new();
+    pub(crate) fn history_owners(&self, cluster: &Cluster) -> NameMap<Vec<ResourceId>> {
+        let mut owners: NameMap<Vec<ResourceId>> = NameMap::default();
+        owners.reserve(cluster.resources.len());
         let mut open: Vec<ResourceId> = self.top.iter().rev().copied().collect();
         while let Some(id) = open.pop() {
             let resource = cluster.resource(id);

@@ -3,6 +3,7 @@
 //! shared.
 
 use super::GraphBuilder;
+use crate::cluster::NameMap;
 use crate::{Action, ActionId, MetaKey, NodeId, ResourceId, Task, Variant};
 use model::FeatureSet;
 use model::options::meta;
@@ -16,7 +17,7 @@ type Attribute = (Arc<str>, Arc<str>);
 pub(super) struct SharedStrings {
     feature_set: Attribute,
     /// Graph attribute names, by meta-attribute name.
-    names: HashMap<Arc<str>, Arc<str>>,
+    names: NameMap<Arc<str>>,
     /// The attributes that each clone adds to its actions.
     clones: HashMap<ResourceId, Vec<Attribute>>,
 }
@@ -24,7 +25,7 @@ pub(super) struct SharedStrings {
 impl SharedStrings {
     pub(crate) fn new(feature_set: FeatureSet) -> SharedStrings {
         let feature_set = (Arc::from("crm_feature_set"), Arc::from(feature_set.to_string()));
-        SharedStrings { feature_set, names: HashMap::new(), clones: HashMap::new() }
+        SharedStrings { feature_set, names: NameMap::default(), clones: HashMap::new() }
     }
 
     /// Returns the `CRM_meta_*` name; `None` for internal attributes, such as fail counts.

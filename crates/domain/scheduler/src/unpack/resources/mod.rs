@@ -116,6 +116,7 @@ impl ResourceReader<'_> {
     pub(super) fn unpack_resources(&mut self, implicit: Vec<Element>) {
         self.replicas_left = replicas_max(&self.cluster.cib);
         let Some(section) = self.cluster.section("resources") else { return };
+        self.reserve(section.elements().map(|top| 1 + top.elements_named("primitive").count()).sum());
         for element in section.elements().chain(&implicit) {
             let Some(id) = element.id().filter(|id| !id.is_empty()) else {
                 let issue = format!("Ignoring <{}> resource without id", element.name());
@@ -246,6 +247,15 @@ impl ResourceReader<'_> {
         self.placement.resources.push(ResourcePlacement { unassigned: true, ..ResourcePlacement::default() });
         self.actions.resources.push(ResourceActions::default());
         index
+    }
+
+    /// Avoids copying the tables as they grow, with room for as many clone instances. Memory that stays unused is never touched.
+    fn reserve(&mut self, configured: usize) {
+        self.cluster.resources.reserve(2 * configured);
+        self.status.resources.reserve(2 * configured);
+        self.placement.resources.reserve(2 * configured);
+        self.actions.resources.reserve(2 * configured);
+        self.cluster.by_id.reserve(configured);
     }
 
     /// Discards an invalid resource and its descendants.

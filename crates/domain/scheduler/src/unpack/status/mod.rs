@@ -267,9 +267,7 @@ impl StatusReader<'_> {
                     granted: is_true(state.attr("granted")),
                     standby: is_true(state.attr("standby")),
                     last_granted: state.attr("last-granted").and_then(integer),
-                    attributes: attributes
-                        .map(|a| (Arc::from(a.name().as_str()), Arc::from(a.value())))
-                        .collect(),
+                    attributes: attributes.map(|a| (a.name().to_shared(), Arc::from(a.value()))).collect(),
                 };
                 self.cluster.tickets.insert(Arc::from(id), ticket);
             }
