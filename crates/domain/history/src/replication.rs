@@ -24,6 +24,8 @@ pub const MARK: &str = "systole_history";
 const PUSH_DELAY: Duration = Duration::from_secs(1);
 /// The delay of an offer. The pushes of all peers precede it, so that the digests are mostly equal.
 const OFFER_DELAY: Duration = Duration::from_millis(1500);
+/// The time that the sender of an answered offer has to collect the union and offer it, before this node turns to others.
+const COLLECTION_TIME: Duration = Duration::from_secs(5);
 /// The time without a new line before an offer, and without a new offer before an answer.
 const QUIET_TIME: Duration = Duration::from_millis(300);
 /// The longest that new lines postpone an offer. Nodes record a change at slightly different times, so busy journals look different.
@@ -84,6 +86,8 @@ pub struct Replicator {
     offers: Vec<(Arc<str>, String)>,
     /// The earliest time of the next answer.
     answer_at: Instant,
+    /// The peer whose offer this node has answered last, and the end of the wait for its next one.
+    collector: Option<(Arc<str>, Instant)>,
     /// The hours that differed from the local ones, each with the peers that have this content.
     wanted: BTreeMap<(Hour, Summary), BTreeSet<Arc<str>>>,
     pull: Option<Pull>,
@@ -124,6 +128,7 @@ impl Replicator {
                 self.offers.retain(|(other, _)| other != peer);
                 self.offers.push((Arc::clone(peer), data.attr("digest").unwrap_or_default().to_owned()));
                 self.answer_at = self.answer_at.max(now + QUIET_TIME);
+                self.collector.take_if(|(collector, _)| collector == peer);
             }
             "index" => {
                 // This exchange does what an answer would.
@@ -151,8 +156,10 @@ impl Replicator {
 
     /// There is none while an offer is imminent, which makes the peers answer instead.
     fn next_answer(&self) -> Option<Instant> {
-        let will_offer = self.offer_at.is_some_and(|at| at <= self.answer_at + OFFER_DELAY);
-        (!self.offers.is_empty() && !will_offer).then_some(self.answer_at)
+        let answer_at =
+            self.collector.as_ref().map_or(self.answer_at, |(_, until)| self.answer_at.max(*until));
+        let will_offer = self.offer_at.is_some_and(|at| at <= answer_at + OFFER_DELAY);
+        (!self.offers.is_empty() && !will_offer).then_some(answer_at)
     }
 
     fn offer_or_answer(&mut self, now: Instant, journal: &impl Journal) {
@@ -165,6 +172,7 @@ impl Replicator {
         {
             self.answer_at = now + OFFER_DELAY;
             self.send_index(&peer, journal, true);
+            self.collector = Some((peer, now + COLLECTION_TIME));
         }
     }
 
@@ -203,7 +211,8 @@ impl Replicator {
         };
         // Other peers may lack these lines too, and their source may be lost before they have them.
         if added > 0 && journal.hours().contains_key(&pull.next.hour) {
-            self.offer_after(now, OFFER_DELAY);
+            let is_collector = self.collector.as_ref().is_some_and(|(collector, _)| collector == peer);
+            self.offer_after(now, if is_collector { COLLECTION_TIME } else { OFFER_DELAY });
         }
         let offset = page.attr("next").and_then(|offset| offset.parse().ok());
         self.pull = offset.filter(|offset| *offset > pull.next.offset).map(|offset| Pull {

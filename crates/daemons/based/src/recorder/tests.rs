@@ -93,7 +93,7 @@ fn the_traffic_of_many_different_journals_is_about_linear() {
             (0..count).map(|it| store(1 << 20, &lines([it]))).unzip();
         let messages = exchange(&mut stores, offers).len();
         assert!(stores.iter().all(|store| content(store) == lines(0..count)));
-        assert!(messages <= 22 * stores.len(), "{messages} among {count} nodes");
+        assert!(messages <= 14 * stores.len(), "{messages} among {count} nodes");
     }
 }
 
