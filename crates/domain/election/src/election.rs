@@ -2,6 +2,7 @@
 //! The state machine of one node's elections.
 
 use crate::age::CachedAge;
+use crate::concessions::Concessions;
 use crate::storm::StormDetector;
 use crate::{ElectionState, Output, Vote, VoteKind};
 use messages::controller::{Envelope, References};
@@ -86,6 +87,7 @@ pub struct Election {
     /// The time since which each member has owed an answer, across elections.
     unanswered_since: BTreeMap<NodeName, Instant>,
     last_loss: Option<Instant>,
+    concessions: Concessions,
     age: CachedAge,
     storm: StormDetector,
     references: References,
@@ -109,6 +111,7 @@ impl Hash for Election {
             state,
             unanswered_since,
             last_loss,
+            concessions,
             age,
         } = self;
         (
@@ -121,6 +124,7 @@ impl Hash for Election {
             state,
             unanswered_since,
             last_loss,
+            concessions,
             age,
         )
             .hash(hasher);
@@ -141,6 +145,7 @@ impl Election {
             state: State::Idle,
             unanswered_since: BTreeMap::new(),
             last_loss: None,
+            concessions: Concessions::default(),
             age: CachedAge::default(),
             storm: StormDetector::default(),
             references: References::default(),
@@ -179,6 +184,7 @@ impl Election {
     pub fn set_members<'a>(&mut self, members: impl IntoIterator<Item = &'a ClusterNode>) {
         self.members = members.into_iter().map(|node| node.name.clone()).collect();
         self.unanswered_since.retain(|name, _| self.members.contains(name));
+        self.concessions.retain(|name| self.members.contains(name));
         if let State::InProgress(round) = &mut self.state {
             round.supporters.retain(|name| self.members.contains(name));
         }
@@ -188,6 +194,7 @@ impl Election {
     /// Forgets a peer's answer, or the lack of one, because its process has exited or been replaced.
     pub fn forget_vote(&mut self, name: &str) {
         self.unanswered_since.remove(&NodeName::from(name));
+        self.concessions.retain(|other| *other != name);
         if let State::InProgress(round) = &mut self.state {
             round.supporters.remove(&NodeName::from(name));
         }
@@ -211,11 +218,15 @@ impl Election {
             is_vote_in_flight: true,
         });
         self.round += 1;
+        self.concessions = Concessions::default();
+        // Peers owe no answer to a vote that follows a better one (rule E7).
+        if !self.has_just_lost(now) {
+            for name in &self.members {
+                self.unanswered_since.entry(name.clone()).or_insert(now.instant);
+            }
+        }
         // A candidate does not expect another node to win (rule E2).
         self.last_loss.take_if(|_| !flaw::has(Flaw::MutualLoss));
-        for name in &self.members {
-            self.unanswered_since.entry(name.clone()).or_insert(now.instant);
-        }
         let age = if self.is_ineligible { Duration::ZERO } else { self.age.get(now) };
         let vote = self
             .request(now, VoteKind::Vote)
@@ -247,16 +258,23 @@ impl Election {
         self.state()
     }
 
-    /// Declares the local node the winner if it has not lost by [`Election::next_timeout`].
+    /// Sends overdue no-votes, and declares the local node the winner if its round has timed out.
     pub fn tick(&mut self, now: Now) {
-        if self.next_timeout().is_some_and(|deadline| deadline <= now.instant) {
+        for (to, vote) in self.concessions.take_overdue(now.instant) {
+            self.send_no_vote(now, &vote, &to);
+        }
+        if self.round_timeout().is_some_and(|deadline| deadline <= now.instant) {
             let round = self.round;
             self.win(format!("Declaring local node as winner after election round {round} timed out"));
         }
     }
 
-    /// The time at which to call [`Election::tick`]; `None` unless a round is open.
+    /// The time at which to call [`Election::tick`].
     pub fn next_timeout(&self) -> Option<Instant> {
+        self.round_timeout().into_iter().chain(self.concessions.deadline()).min()
+    }
+
+    fn round_timeout(&self) -> Option<Instant> {
         let State::InProgress(round) = &self.state else { return None };
         let missing = self.members.difference(&round.supporters);
         let asked_at =
@@ -335,7 +353,9 @@ impl Election {
         if is_better && let Some(warning) = self.storm.count_win(now.instant, self.members.len()) {
             self.log(Level::Warning, warning);
         }
-        if matches!(&self.state, State::InProgress(round) if round.is_vote_in_flight) {
+        if let State::InProgress(Round { is_vote_in_flight: true, started_at, .. }) = self.state {
+            // As in `start`, no answers are owed after a better vote.
+            self.unanswered_since.retain(|_, since| is_better || *since != started_at);
             // The peer receives our vote after its own, and either concedes or votes again (rule E2).
             self.log_processed(vote, from, "We have just voted");
         } else if !is_better {
@@ -388,8 +408,11 @@ impl Election {
     /// Whether to leave a worse vote to the node that has just won. A vote of age zero may be from that very node,
     /// which has become ineligible (rule E4).
     fn is_dampened(&self, now: Now, vote: &Vote) -> bool {
+        self.has_just_lost(now) && (vote.age != Some(Duration::ZERO) || flaw::has(Flaw::MutualLoss))
+    }
+
+    fn has_just_lost(&self, now: Now) -> bool {
         self.last_loss.is_some_and(|at| now.instant.since(at) <= LOSS_DAMPENING)
-            && (vote.age != Some(Duration::ZERO) || flaw::has(Flaw::MutualLoss))
     }
 
     fn deadline(&self) -> Option<Instant> {
@@ -424,24 +447,37 @@ impl Election {
     }
 
     fn concede(&mut self, now: Now, vote: &Vote, from: &str, reason: &str) {
-        self.log_result("lost", vote, from, reason);
-        self.last_loss = Some(now.instant);
-        self.state = State::Lost { rival: None };
-        let to: Arc<str> = Arc::from(from);
         if !self.is_local(from) {
-            let message = self
-                .request(now, VoteKind::NoVote)
-                .to_host(from)
-                .with_extra("election-owner", &vote.owner)
-                .with_extra("election-id", vote.round);
-            self.outputs.push_back(Output::Send { to: Arc::clone(&to), message });
+            self.send_no_vote(now, vote, from);
         }
-        self.outputs.push_back(Output::Lost { to });
+        self.lose(now, vote, from, reason);
     }
 
     fn concede_revocably(&mut self, now: Now, vote: &Vote, from: &str, criterion: Criterion) {
-        self.concede(now, vote, from, criterion.name());
+        if !self.has_just_lost(now) {
+            self.concessions.forget_favourite();
+        }
+        if !self.concessions.hold(now.instant, from, vote) {
+            self.send_no_vote(now, vote, from);
+        }
+        self.lose(now, vote, from, criterion.name());
         self.state = State::Lost { rival: Some(NodeName::from(from)) };
+    }
+
+    fn lose(&mut self, now: Now, vote: &Vote, from: &str, reason: &str) {
+        self.log_result("lost", vote, from, reason);
+        self.last_loss = Some(now.instant);
+        self.state = State::Lost { rival: None };
+        self.outputs.push_back(Output::Lost { to: Arc::from(from) });
+    }
+
+    fn send_no_vote(&mut self, now: Now, vote: &Vote, to: &str) {
+        let message = self
+            .request(now, VoteKind::NoVote)
+            .to_host(to)
+            .with_extra("election-owner", &vote.owner)
+            .with_extra("election-id", vote.round);
+        self.outputs.push_back(Output::Send { to: Arc::from(to), message });
     }
 
     fn request(&mut self, now: Now, kind: VoteKind) -> Envelope {

@@ -9,6 +9,7 @@
 //! understand a DC newer than itself), then the greater CPU time, then the name that sorts first.
 
 mod age;
+mod concessions;
 mod election;
 mod storm;
 #[cfg(test)]

@@ -7,7 +7,7 @@ use std::fmt;
 use std::time::Duration;
 
 /// The two election messages.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum VoteKind {
     /// `vote`: the sender is a candidate.
     Vote,
@@ -32,7 +32,7 @@ impl fmt::Display for VoteKind {
 }
 
 /// The contents of an election message.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Vote {
     pub kind: VoteKind,
     /// The ID of the node that started the round.

@@ -363,3 +363,37 @@ fn a_no_vote_from_the_rival_voids_a_loss_unless_its_feature_set_is_lower() {
         assert_eq!(world.peers[1].election.on_message(now, "a", &no_vote, true), expected);
     }
 }
+
+#[test]
+fn many_candidates_cause_few_messages_each() {
+    let names = Vec::from_iter((0..32).map(|index| format!("n{index}")));
+    let all = Vec::from_iter(0..names.len());
+    for step in [5, 13, 21, 31] {
+        // Cubes modulo 47 are distinct, and in no order.
+        let nodes = (1_u64..).zip(&names).map(|(index, name)| (name.as_str(), NEW, index.pow(3) * step % 47));
+        let mut world = World::new(&Vec::from_iter(nodes));
+        all.iter().for_each(|index| world.start(*index));
+        world.run(&all);
+        let oldest = world.peers.iter().map(|peer| peer.cpu).max();
+        assert!(world.peers.iter().all(|peer| peer.won == usize::from(Some(peer.cpu) == oldest)));
+        assert!(world.peers.iter().all(|peer| peer.election.next_timeout().is_none()));
+        assert!(world.delivered <= 12 * all.len(), "step {step}: {} messages", world.delivered);
+    }
+}
+
+#[test]
+fn a_held_no_vote_is_sent_if_the_favourite_does_not_vote_again() {
+    let mut world = World::new(&[("a", NEW, 9), ("b", NEW, 5), ("c", NEW, 1)]);
+    world.start(0);
+    world.start(1);
+    world.run(&[1, 2]);
+    world.members(&[1, 2]);
+    assert_eq!(world.states()[1], ElectionState::InProgress);
+    world.now += Duration::from_millis(250);
+    let now = world.now(2);
+    assert_eq!(world.peers[2].election.next_timeout(), Some(now.instant));
+    world.peers[2].election.tick(now);
+    world.drain(2);
+    world.run(&[1, 2]);
+    assert_eq!(world.states()[1], ElectionState::Won);
+}
