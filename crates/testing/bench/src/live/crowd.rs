@@ -138,23 +138,28 @@ struct Change {
 /// Stops or starts the first resource.
 fn change(testbed: &mut Testbed, start: bool) -> Result<Change> {
     let role = if start { "Started" } else { "Stopped" };
-    let script =
-        format!("crm_resource --resource r1 --meta --set-parameter target-role --parameter-value {role}");
+    let script = format!(
+        "date +%s%N; crm_resource --resource r1 --meta --set-parameter target-role --parameter-value {role}"
+    );
     let state_file = |node: &String| Ok(testbed.root(node)?.join("run/Dummy-r1.state"));
     let files: Vec<_> = testbed.members().iter().map(state_file).collect::<Result<_>>()?;
     let before = Usage::read(testbed)?;
-    let begin = Instant::now();
+    let (begin, since_epoch) = (Instant::now(), std::time::UNIX_EPOCH.elapsed()?);
     let (command, effect) = std::thread::scope(|scope| {
         // The agent can act before the command exits.
-        let command = scope.spawn(|| testbed.run("node1", &script).map(|_| begin.elapsed().as_secs_f64()));
+        let command = scope
+            .spawn(|| testbed.run("node1", &script).map(|printed| (printed, begin.elapsed().as_secs_f64())));
         let has_acted = || files.iter().any(|file| file.exists()) == start;
         while !has_acted() && begin.elapsed() < SETTLE_TIMEOUT {
             std::thread::sleep(Duration::from_millis(2));
         }
         let effect = begin.elapsed().as_secs_f64();
-        let command = command.join().map_err(|_| anyhow!("a thread panicked"))??;
+        let (printed, command) = command.join().map_err(|_| anyhow!("a thread panicked"))??;
         ensure!(has_acted(), "r1 is not {role} after {} s", SETTLE_TIMEOUT.as_secs());
-        Ok((command, effect))
+        // Entering the machine precedes the command. It has the host's clock.
+        let entered = Duration::from_nanos(printed.lines().next().unwrap_or_default().parse()?);
+        let entry = entered.saturating_sub(since_epoch).as_secs_f64();
+        Ok((command - entry, effect - entry))
     })?;
     Ok(Change { command, effect, usage: usage_until_idle(testbed, &before)? })
 }
