@@ -7,8 +7,9 @@ use crate::layout::Layout;
 use crate::service;
 use crate::trace::{Entry, Trace};
 use anyhow::{Context, Result, ensure};
-use std::net::{SocketAddr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
+use tokio::net::TcpSocket;
 
 /// Returns the node names `n1`, `n2`, and so on.
 pub fn nodes(count: u32) -> Vec<String> {
@@ -21,6 +22,9 @@ pub struct Shop {
     name: String,
     prefers: Option<String>,
     address: SocketAddr,
+    /// Keeps the kernel from assigning the port to another program while the service is down. With `SO_REUSEADDR`, the service can
+    /// bind it too, since this socket does not listen (socket(7)).
+    _reservation: TcpSocket,
 }
 
 /// The measurements of a verified failover.
@@ -37,9 +41,17 @@ pub struct VerifiedFailover {
 impl Shop {
     /// Defines a service on a free loopback port.
     pub fn new(layout: &Layout, name: &str) -> Result<Shop> {
-        // The port is released here, and the service binds it shortly afterwards.
-        let address = TcpListener::bind("127.0.0.1:0")?.local_addr()?;
-        Ok(Shop { layout: layout.clone(), name: name.to_owned(), prefers: None, address })
+        let socket = TcpSocket::new_v4()?;
+        socket.set_reuseaddr(true)?;
+        socket.bind((Ipv4Addr::LOCALHOST, 0).into())?;
+        let address = socket.local_addr()?;
+        Ok(Shop {
+            layout: layout.clone(),
+            name: name.to_owned(),
+            prefers: None,
+            address,
+            _reservation: socket,
+        })
     }
 
     /// Adds a location preference for `node`.
@@ -180,4 +192,17 @@ pub fn cib(layout: &Layout, nodes: &[String], shops: &[&Shop], further: &str) ->
         switch = layout.socket("switch").display(),
         hosts = nodes.join(" "),
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_service_has_its_own_port_and_can_bind_it() {
+        let layout = Layout::new("unused".as_ref());
+        let shops = Vec::from_iter((0..400).map(|_| Shop::new(&layout, "shop").unwrap()));
+        assert_eq!(std::collections::BTreeSet::from_iter(shops.iter().map(Shop::address)).len(), shops.len());
+        std::net::TcpListener::bind(shops[0].address()).unwrap();
+    }
 }
