@@ -4,7 +4,7 @@
 //! All nodes vote when their leader is lost. If each answered every vote, each would receive the square of their number.
 
 use crate::Vote;
-use model::{FeatureSet, Instant, NodeName};
+use model::{FeatureSet, Instant, NodeName, Now, WallTime};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,20 +20,31 @@ struct Rank {
     name: Reverse<NodeName>,
 }
 
+/// A vote whose answer is held back.
+#[derive(Clone, Debug, Hash)]
+pub(crate) struct Held {
+    pub vote: Vote,
+    pub received: WallTime,
+    deadline: Instant,
+}
+
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Concessions {
     /// The best candidate that the local node has just conceded to.
     favourite: Option<Rank>,
-    /// The worse votes since the favourite's, by sender, each with the time at which to answer it after all.
-    held: BTreeMap<NodeName, (Instant, Vote)>,
+    /// The worse votes since the favourite's, by sender.
+    held: BTreeMap<NodeName, Held>,
 }
 
 impl Concessions {
     /// Notes a vote that the local node concedes to. Returns whether its answer is held back.
-    pub fn hold(&mut self, now: Instant, from: &str, vote: &Vote) -> bool {
+    pub fn hold(&mut self, now: Now, from: &str, vote: &Vote) -> bool {
         let rank = Rank { version: Reverse(vote.version), age: vote.age, name: Reverse(from.into()) };
         if self.favourite.as_ref().is_some_and(|best| rank < *best && rank.name != best.name) {
-            self.held.insert(from.into(), (now + HOLD_TIME, vote.clone()));
+            self.held.insert(
+                from.into(),
+                Held { vote: vote.clone(), received: now.wall, deadline: now.instant + HOLD_TIME },
+            );
             return true;
         }
         *self = Concessions { favourite: Some(rank), held: BTreeMap::new() };
@@ -45,20 +56,22 @@ impl Concessions {
     }
 
     /// Forgets the peers that are gone. A new process numbers its rounds from the start, and must not get an old answer.
-    pub fn retain(&mut self, remains: impl Fn(&NodeName) -> bool) {
+    /// Returns the votes to answer, if the favourite is gone.
+    pub fn retain(&mut self, remains: impl Fn(&NodeName) -> bool) -> BTreeMap<NodeName, Held> {
         self.held.retain(|name, _| remains(name));
-        self.favourite.take_if(|best| !remains(&best.name.0));
+        self.release_if(self.favourite.as_ref().is_some_and(|best| !remains(&best.name.0)))
     }
 
     pub fn deadline(&self) -> Option<Instant> {
-        self.held.values().map(|(at, _)| *at).min()
+        self.held.values().map(|held| held.deadline).min()
     }
 
     /// Returns the votes to answer, if the favourite has let its time pass.
-    pub fn take_overdue(&mut self, now: Instant) -> Vec<(NodeName, Vote)> {
-        if self.deadline().is_none_or(|at| now < at) {
-            return Vec::new();
-        }
-        std::mem::take(self).held.into_iter().map(|(name, (_, vote))| (name, vote)).collect()
+    pub fn take_overdue(&mut self, now: Instant) -> BTreeMap<NodeName, Held> {
+        self.release_if(self.deadline().is_some_and(|at| at <= now))
+    }
+
+    fn release_if(&mut self, is_due: bool) -> BTreeMap<NodeName, Held> {
+        if is_due { std::mem::take(self).held } else { BTreeMap::new() }
     }
 }

@@ -2,12 +2,12 @@
 //! The state machine of one node's elections.
 
 use crate::age::CachedAge;
-use crate::concessions::Concessions;
+use crate::concessions::{Concessions, Held};
 use crate::storm::StormDetector;
 use crate::{ElectionState, Output, Vote, VoteKind};
 use messages::controller::{Envelope, References};
 use messages::core::{ClusterNode, Level};
-use model::{FeatureSet, Flaw, Instant, NodeName, Now, flaw};
+use model::{FeatureSet, Flaw, Instant, NodeName, Now, WallTime, flaw};
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::hash::{Hash, Hasher};
@@ -184,7 +184,8 @@ impl Election {
     pub fn set_members<'a>(&mut self, members: impl IntoIterator<Item = &'a ClusterNode>) {
         self.members = members.into_iter().map(|node| node.name.clone()).collect();
         self.unanswered_since.retain(|name, _| self.members.contains(name));
-        self.concessions.retain(|name| self.members.contains(name));
+        let released = self.concessions.retain(|name| self.members.contains(name));
+        self.answer(released);
         if let State::InProgress(round) = &mut self.state {
             round.supporters.retain(|name| self.members.contains(name));
         }
@@ -194,7 +195,8 @@ impl Election {
     /// Forgets a peer's answer, or the lack of one, because its process has exited or been replaced.
     pub fn forget_vote(&mut self, name: &str) {
         self.unanswered_since.remove(&NodeName::from(name));
-        self.concessions.retain(|other| *other != name);
+        let released = self.concessions.retain(|other| *other != name);
+        self.answer(released);
         if let State::InProgress(round) = &mut self.state {
             round.supporters.remove(&NodeName::from(name));
         }
@@ -229,7 +231,7 @@ impl Election {
         self.last_loss.take_if(|_| !flaw::has(Flaw::MutualLoss));
         let age = if self.is_ineligible { Duration::ZERO } else { self.age.get(now) };
         let vote = self
-            .request(now, VoteKind::Vote)
+            .request(now.wall, VoteKind::Vote)
             .with_extra("election-owner", self.local.id)
             .with_extra("election-id", self.round)
             .with_extra("election-age-sec", age.as_secs())
@@ -260,9 +262,8 @@ impl Election {
 
     /// Sends overdue no-votes, and declares the local node the winner if its round has timed out.
     pub fn tick(&mut self, now: Now) {
-        for (to, vote) in self.concessions.take_overdue(now.instant) {
-            self.send_no_vote(now, &vote, &to);
-        }
+        let released = self.concessions.take_overdue(now.instant);
+        self.answer(released);
         if self.round_timeout().is_some_and(|deadline| deadline <= now.instant) {
             let round = self.round;
             self.win(format!("Declaring local node as winner after election round {round} timed out"));
@@ -448,7 +449,7 @@ impl Election {
 
     fn concede(&mut self, now: Now, vote: &Vote, from: &str, reason: &str) {
         if !self.is_local(from) {
-            self.send_no_vote(now, vote, from);
+            self.send_no_vote(now.wall, vote, from);
         }
         self.lose(now, vote, from, reason);
     }
@@ -457,8 +458,8 @@ impl Election {
         if !self.has_just_lost(now) {
             self.concessions.forget_favourite();
         }
-        if !self.concessions.hold(now.instant, from, vote) {
-            self.send_no_vote(now, vote, from);
+        if !self.concessions.hold(now, from, vote) {
+            self.send_no_vote(now.wall, vote, from);
         }
         self.lose(now, vote, from, criterion.name());
         self.state = State::Lost { rival: Some(NodeName::from(from)) };
@@ -471,17 +472,23 @@ impl Election {
         self.outputs.push_back(Output::Lost { to: Arc::from(from) });
     }
 
-    fn send_no_vote(&mut self, now: Now, vote: &Vote, to: &str) {
+    fn answer(&mut self, released: BTreeMap<NodeName, Held>) {
+        for (to, held) in released {
+            self.send_no_vote(held.received, &held.vote, &to);
+        }
+    }
+
+    fn send_no_vote(&mut self, date: WallTime, vote: &Vote, to: &str) {
         let message = self
-            .request(now, VoteKind::NoVote)
+            .request(date, VoteKind::NoVote)
             .to_host(to)
             .with_extra("election-owner", &vote.owner)
             .with_extra("election-id", vote.round);
         self.outputs.push_back(Output::Send { to: Arc::from(to), message });
     }
 
-    fn request(&mut self, now: Now, kind: VoteKind) -> Envelope {
-        let reference = self.references.next(kind.task(), &self.system, now.wall);
+    fn request(&mut self, date: WallTime, kind: VoteKind) -> Envelope {
+        let reference = self.references.next(kind.task(), &self.system, date);
         Envelope::request(kind.task(), reference, &self.system, &self.system)
     }
 

@@ -382,18 +382,25 @@ fn many_candidates_cause_few_messages_each() {
 }
 
 #[test]
-fn a_held_no_vote_is_sent_if_the_favourite_does_not_vote_again() {
-    let mut world = World::new(&[("a", NEW, 9), ("b", NEW, 5), ("c", NEW, 1)]);
-    world.start(0);
-    world.start(1);
-    world.run(&[1, 2]);
-    world.members(&[1, 2]);
-    assert_eq!(world.states()[1], ElectionState::InProgress);
-    world.now += Duration::from_millis(250);
-    let now = world.now(2);
-    assert_eq!(world.peers[2].election.next_timeout(), Some(now.instant));
-    world.peers[2].election.tick(now);
-    world.drain(2);
-    world.run(&[1, 2]);
-    assert_eq!(world.states()[1], ElectionState::Won);
+fn a_held_no_vote_is_sent_if_the_favourite_leaves_or_does_not_vote_again() {
+    for sees_it_leave in [true, false] {
+        let mut world = World::new(&[("a", NEW, 9), ("b", NEW, 5), ("c", NEW, 1)]);
+        world.start(0);
+        world.start(1);
+        world.run(&[1, 2]);
+        let others = [1, 2].map(|index| world.peers[index].node.clone());
+        world.peers[1].election.set_members(&others);
+        assert_eq!(world.states()[1], ElectionState::InProgress);
+        if sees_it_leave {
+            world.peers[2].election.set_members(&others);
+        } else {
+            world.now += Duration::from_millis(250);
+            let now = world.now(2);
+            assert_eq!(world.peers[2].election.next_timeout(), Some(now.instant));
+            world.peers[2].election.tick(now);
+        }
+        world.drain(2);
+        world.run(&[1, 2]);
+        assert_eq!(world.states()[1], ElectionState::Won);
+    }
 }
