@@ -17,6 +17,7 @@ use nix::sys::signal::Signal;
 use nix::unistd::{Gid, Pid, Uid};
 use std::future::Future;
 use std::io::ErrorKind;
+use std::os::fd::AsFd;
 use std::os::unix::process::ExitStatusExt;
 use std::path::PathBuf;
 use std::process::{ExitStatus, Stdio};
@@ -26,16 +27,10 @@ use tokio::process::{Child, Command};
 
 /// The bytes kept of stdout and of stderr. The rest is read and discarded, so that the agent does not block.
 pub const OUTPUT_LIMIT: usize = 1 << 20;
+const CHUNK_BYTES: usize = 8192;
 
 /// The time after SIGKILL at which an agent is reported as stuck in the kernel.
 const KILL_WAIT: Duration = Duration::from_secs(5);
-
-/// The idle time that ends the draining of a pipe after the agent has exited. There is no EOF if a child holds the
-/// pipe open.
-const DRAIN_IDLE_TIMEOUT: Duration = Duration::from_millis(20);
-
-/// Bounds the draining if a child keeps writing. The agent's own output is read long before this.
-const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A command to execute.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -165,9 +160,8 @@ pub async fn watch(
     } else if let Some(entry) = entry {
         entry.over();
     }
-    let rest = async { tokio::join!(stdout.drain(&mut out), stderr.drain(&mut err)) };
-    // A timeout keeps the output read so far.
-    let _ = tokio::time::timeout(DRAIN_TIMEOUT, rest).await;
+    stdout.drain(out);
+    stderr.drain(err);
     (Outcome { pid, end, stdout: stdout.into_text(), stderr: stderr.into_text() }, left)
 }
 
@@ -222,30 +216,34 @@ fn lost(error: &std::io::Error) -> End {
 #[derive(Default)]
 struct OutputBuffer {
     bytes: Vec<u8>,
-    ended: bool,
 }
 
 impl OutputBuffer {
+    /// Reads until EOF or an error. Cancel-safe.
     async fn fill(&mut self, pipe: &mut Option<impl AsyncRead + Unpin>) {
-        while self.read_once(pipe).await {}
-    }
-
-    async fn drain(&mut self, pipe: &mut Option<impl AsyncRead + Unpin>) {
-        while matches!(tokio::time::timeout(DRAIN_IDLE_TIMEOUT, self.read_once(pipe)).await, Ok(true)) {}
-    }
-
-    /// Reads one chunk, and returns false at EOF or on error. Cancel-safe.
-    async fn read_once(&mut self, pipe: &mut Option<impl AsyncRead + Unpin>) -> bool {
-        let Some(pipe) = pipe.as_mut().filter(|_| !self.ended) else { return false };
-        let mut chunk = [0; 8192];
-        match pipe.read(&mut chunk).await {
-            Ok(0) | Err(_) => self.ended = true,
-            Ok(count) => {
-                let room = OUTPUT_LIMIT.saturating_sub(self.bytes.len()).min(count);
-                self.bytes.extend_from_slice(chunk.get(..room).unwrap_or_default());
-            }
+        let Some(pipe) = pipe else { return };
+        let mut chunk = [0; CHUNK_BYTES];
+        while let Ok(count @ 1..) = pipe.read(&mut chunk).await {
+            self.keep(&chunk, count);
         }
-        !self.ended
+    }
+
+    /// Takes what an agent has left in its non-blocking pipe. A child that holds the pipe open is not waited for, as in
+    /// `finish_op_output` of Pacemaker's `services_linux.c`.
+    fn drain(&mut self, pipe: Option<impl AsFd>) {
+        let Some(pipe) = pipe else { return };
+        let mut chunk = [0; CHUNK_BYTES];
+        // Not through Tokio, which may have learned of the exit before it learns of the last output.
+        while self.bytes.len() < OUTPUT_LIMIT
+            && let Ok(count @ 1..) = nix::unistd::read(&pipe, &mut chunk)
+        {
+            self.keep(&chunk, count);
+        }
+    }
+
+    fn keep(&mut self, chunk: &[u8], count: usize) {
+        let room = OUTPUT_LIMIT.saturating_sub(self.bytes.len()).min(count);
+        self.bytes.extend_from_slice(chunk.get(..room).unwrap_or_default());
     }
 
     /// Converts the output to text that is valid in XML.

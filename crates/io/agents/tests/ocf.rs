@@ -186,8 +186,8 @@ async fn odd_ends_of_agents_are_told_apart() {
     assert_eq!(verdict.reason.as_deref(), Some("Resource agent interrupted by SIGKILL signal"));
 }
 
-#[tokio::test]
-async fn output_is_limited_and_a_daemon_that_keeps_the_pipe_does_not_hold_us() {
+#[test]
+fn output_is_limited_and_a_daemon_that_keeps_the_pipe_does_not_hold_us() {
     let text = "#!/bin/sh\nyes | head -c 5000000\nsleep 120 &\necho $! >\"$0.pid\"\necho ocf-exit-reason:told >&2\nexit 1\n";
     let lab = Lab::with_agent("Loud", text, 0o755);
     let parameters = BTreeMap::new();
@@ -197,10 +197,14 @@ async fn output_is_limited_and_a_daemon_that_keeps_the_pipe_does_not_hold_us() {
         resource: "r",
         action: "start",
         parameters: &parameters,
-        timeout_ms: 240_000,
+        timeout_ms: 0,
     };
     let invocation = ocf::invocation(&lab.finder, &call).unwrap();
-    let outcome = run::run(&invocation, std::future::pending()).await;
+    // Without timers, any timed wait for the daemon's output panics. Through `sh`, no ETXTBSY needs a timer for a retry.
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build().unwrap();
+    let arguments = vec![invocation.program.display().to_string()];
+    let through_shell = run::Invocation { program: "/bin/sh".into(), arguments, ..invocation.clone() };
+    let outcome = runtime.block_on(run::run(&through_shell, std::future::pending()));
     let daemon = std::fs::read_to_string(invocation.program.with_extension("pid")).unwrap();
     // Empty for a zombie.
     let command_line = std::fs::read(format!("/proc/{}/cmdline", daemon.trim())).unwrap_or_default();
