@@ -4,21 +4,13 @@
 //! All nodes vote when their leader is lost. If each answered every vote, each would receive the square of their number.
 
 use crate::Vote;
-use model::{FeatureSet, Instant, NodeName, Now, WallTime};
-use std::cmp::Reverse;
+use crate::rank::Rank;
+use model::{Instant, NodeName, Now, WallTime};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The time that the favourite has to vote again.
 const HOLD_TIME: Duration = Duration::from_millis(250);
-
-/// A candidate's rank by rule E1; the greater one wins.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-struct Rank {
-    version: Reverse<FeatureSet>,
-    age: Option<Duration>,
-    name: Reverse<NodeName>,
-}
 
 /// A vote whose answer is held back.
 #[derive(Clone, Debug, Hash)]
@@ -39,8 +31,8 @@ pub(crate) struct Concessions {
 impl Concessions {
     /// Notes a vote that the local node concedes to. Returns whether its answer is held back.
     pub fn hold(&mut self, now: Now, from: &str, vote: &Vote) -> bool {
-        let rank = Rank { version: Reverse(vote.version), age: vote.age, name: Reverse(from.into()) };
-        if self.favourite.as_ref().is_some_and(|best| rank < *best && rank.name != best.name) {
+        let rank = Rank::of_vote(from, vote);
+        if self.favourite.as_ref().is_some_and(|best| rank < *best && rank.name() != best.name()) {
             self.held.insert(
                 from.into(),
                 Held { vote: vote.clone(), received: now.wall, deadline: now.instant + HOLD_TIME },
@@ -59,7 +51,7 @@ impl Concessions {
     /// Returns the votes to answer, if the favourite is gone.
     pub fn retain(&mut self, remains: impl Fn(&NodeName) -> bool) -> BTreeMap<NodeName, Held> {
         self.held.retain(|name, _| remains(name));
-        self.release_if(self.favourite.as_ref().is_some_and(|best| !remains(&best.name.0)))
+        self.release_if(self.favourite.as_ref().is_some_and(|best| !remains(best.name())))
     }
 
     pub fn deadline(&self) -> Option<Instant> {

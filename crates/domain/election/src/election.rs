@@ -3,12 +3,12 @@
 
 use crate::age::CachedAge;
 use crate::concessions::{Concessions, Held};
+use crate::rank::{Criterion, Rank};
 use crate::storm::StormDetector;
 use crate::{ElectionState, Output, Vote, VoteKind};
 use messages::controller::{Envelope, References};
 use messages::core::{ClusterNode, Level};
 use model::{FeatureSet, Flaw, Instant, NodeName, Now, WallTime, flaw};
-use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
@@ -51,24 +51,6 @@ struct Round {
     supporters: BTreeSet<NodeName>,
     /// The local vote has not been delivered yet, so all nodes receive it after the message that is being handled.
     is_vote_in_flight: bool,
-}
-
-/// The criterion that decided a comparison, in Pacemaker's words.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Criterion {
-    Version,
-    Uptime,
-    HostName,
-}
-
-impl Criterion {
-    const fn name(self) -> &'static str {
-        match self {
-            Criterion::Version => "Version",
-            Criterion::Uptime => "Uptime",
-            Criterion::HostName => "Host name",
-        }
-    }
 }
 
 /// One node's part in a series of elections.
@@ -397,13 +379,9 @@ impl Election {
 
     /// Returns whether the local node is a better leader than the voter, and by which criterion.
     fn compare(&mut self, now: Now, from: &str, vote: &Vote) -> (bool, Criterion) {
-        if self.feature_set != vote.version {
-            return (self.feature_set < vote.version, Criterion::Version);
-        }
-        match self.age.get(now).cmp(&vote.age.unwrap_or_default()) {
-            Ordering::Equal => (self.local.name.cmp(&from.into()).is_le(), Criterion::HostName),
-            order => (order == Ordering::Greater, Criterion::Uptime),
-        }
+        let own = Rank::new(self.feature_set, self.age.get(now), self.local.name.clone());
+        let other = Rank::of_vote(from, vote);
+        (own >= other, own.deciding_criterion(&other))
     }
 
     /// Whether to leave a worse vote to the node that has just won. A vote of age zero may be from that very node,

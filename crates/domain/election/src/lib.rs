@@ -11,6 +11,7 @@
 mod age;
 mod concessions;
 mod election;
+mod rank;
 mod storm;
 #[cfg(test)]
 mod tests;
