@@ -13,6 +13,8 @@ pub(crate) struct ConfigCache {
     pub resources: Vec<ResourceCache>,
     /// The meta-attributes of starts and stops without an `op`, if they are the same for all resources.
     pub default_operations: Vec<OperationConfig>,
+    /// Whether they are; `None` until that is needed.
+    pub has_uniform_defaults: Option<bool>,
     /// Private parameters may have been blanked in the CIB, so differences in them do not count.
     pub sanitized: bool,
 }

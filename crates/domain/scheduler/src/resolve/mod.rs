@@ -70,8 +70,8 @@ impl Resolver<'_> {
             OperationConfig { task: task.clone(), interval_ms, notifies, config, meta: Arc::new(meta) };
         // Do not cache an invalid configuration, so that each use reports it.
         if self.report.issues.len() == issues && !is_fence_device {
-            let cached = match is_default && self.cluster.defaults.operations.as_ref().is_none_or(is_uniform)
-            {
+            let check = || self.cluster.defaults.operations.as_ref().is_none_or(is_uniform);
+            let cached = match is_default && *self.cache.has_uniform_defaults.get_or_insert_with(check) {
                 true => &mut self.cache.default_operations,
                 false => &mut self.cache.resource_mut(resource).operations,
             };
