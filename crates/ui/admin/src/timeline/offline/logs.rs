@@ -20,6 +20,12 @@ type Key<'a> = (&'a str, &'a str, &'a str);
 
 pub struct Log {
     messages: Vec<Message>,
+    /// The times of each operation's results in order, and whether they are successes.
+    results: BTreeMap<[String; 3], Vec<(i64, bool)>>,
+}
+
+fn owned(key: Key<'_>) -> [String; 3] {
+    <[&str; 3]>::from(key).map(str::to_owned)
 }
 
 /// Splits `start operation for web on n1: ok` into its key and the rest.
@@ -94,7 +100,14 @@ fn fencing_result(text: &str) -> Option<Fencing<'_>> {
 
 impl Log {
     pub fn new(messages: Vec<Message>) -> Log {
-        Log { messages }
+        let mut results = BTreeMap::<_, Vec<_>>::new();
+        for message in &messages {
+            if let Some((key, outcome)) = result(&message.text) {
+                let is_ok = outcome == Some((ExecStatus::Done, OcfCode::OK));
+                results.entry(owned(key)).or_default().push((message.at_ms, is_ok));
+            }
+        }
+        Log { messages, results }
     }
 
     pub fn is_empty(&self) -> bool {
@@ -115,11 +128,9 @@ impl Log {
     /// The logged times of an operation, and whether it succeeded. A slow node may log it as late as the first input that has it.
     fn results(&self, op: &Operation<'_>, near_ms: i64, input_ms: i64) -> impl Iterator<Item = (i64, bool)> {
         let key = (if op.is_probe() { "probe" } else { op.action }, op.resource, op.node);
-        let nearby = self.between(near_ms - SAME_MS, input_ms + SAME_MS);
-        nearby.filter_map(move |it| {
-            let (_, outcome) = result(&it.text).filter(|(logged, _)| *logged == key)?;
-            Some((it.at_ms, outcome == Some((ExecStatus::Done, OcfCode::OK))))
-        })
+        let all = self.results.get(&owned(key)).map(Vec::as_slice).unwrap_or_default();
+        let before = |limit_ms| all.partition_point(|(at_ms, _)| *at_ms < limit_ms);
+        all.get(before(near_ms - SAME_MS)..before(input_ms + SAME_MS)).unwrap_or_default().iter().copied()
     }
 
     /// Whether [`Log::emit`] has this successful result too.
