@@ -49,38 +49,34 @@ fn marked(wanted: impl Fn(&[u8]) -> bool) -> Vec<i32> {
     found
 }
 
-/// Reads a process's environment; empty for a zombie or another user's process.
+/// Reads a process's environment; empty for a zombie or another user's process. An execve(2) meanwhile makes the kernel
+/// report none or a part of it (`environ_read` in fs/proc/base.c), which would hide the marker.
 fn environment(pid: i32) -> Vec<u8> {
     const TIMEOUT: Duration = Duration::from_secs(1);
     let since = Instant::now();
-    let read = || std::fs::read(format!("/proc/{pid}/environ"));
     loop {
-        let Ok(environ) = read() else { return Vec::new() };
-        if !environ.is_empty() {
+        let Ok(environ) = std::fs::read(format!("/proc/{pid}/environ")) else { return Vec::new() };
+        if is_whole(pid, environ.len()) || since.elapsed() > TIMEOUT {
             return environ;
-        }
-        if !is_in_execve(pid) || since.elapsed() > TIMEOUT {
-            // The exec may have completed between the two reads.
-            return read().unwrap_or_default();
         }
         std::thread::sleep(Duration::from_micros(100));
     }
 }
 
-/// Whether a process is inside execve(2) and has no environment yet. The kernel then reports an empty one
-/// (`environ_read` in fs/proc/base.c), which would hide the marker.
-fn is_in_execve(pid: i32) -> bool {
-    /// From include/linux/sched.h. Kernel threads have no environment.
-    const PF_KTHREAD: u64 = 0x0020_0000;
-    let Ok(stat) = std::fs::read_to_string(format!("/proc/{pid}/stat")) else { return false };
+/// Whether a process has loaded its program and has an environment of this size, or will never have one.
+fn is_whole(pid: i32, size: usize) -> bool {
+    /// From include/linux/sched.h.
+    const PF_KTHREAD: usize = 0x0020_0000;
+    let Ok(stat) = std::fs::read_to_string(format!("/proc/{pid}/stat")) else { return true };
     // proc(5). After the name, which may hold anything, the first field is the third, the state.
-    let Some((_, fields)) = stat.rsplit_once(')') else { return false };
+    let Some((_, fields)) = stat.rsplit_once(')') else { return true };
     let fields: Vec<&str> = fields.split_whitespace().collect();
-    let number = |field: usize| fields.get(field - 3).and_then(|text| text.parse::<u64>().ok());
-    let (flags, environment_ends) = (number(9), number(51));
-    !matches!(fields.first(), Some(&("Z" | "X")))
-        && flags.is_some_and(|flags| flags & PF_KTHREAD == 0)
-        && environment_ends == Some(0)
+    let [flags, start_code, start, end] = [9, 26, 50, 51]
+        .map(|field| fields.get(field - 3).and_then(|text| text.parse::<usize>().ok()).unwrap_or(0));
+    // `load_elf_binary` in fs/binfmt_elf.c sets `start_code` after the environment's bounds.
+    matches!(fields.first(), Some(&("Z" | "X")))
+        || flags & PF_KTHREAD != 0
+        || start_code != 0 && end.saturating_sub(start) == size
 }
 
 fn kill_all(root: &Path, look: impl Fn() -> Vec<i32>) -> Result<(), StillAlive> {
@@ -126,7 +122,13 @@ mod tests {
     fn a_process_inside_execve_is_found() {
         let folder = tempfile::tempdir().unwrap();
         for _ in 0..300 {
-            let mut child = Command::new("sleep").arg("60").env(MARK, folder.path()).spawn().unwrap();
+            // Each `env` executes the next.
+            let mut child = Command::new("env")
+                .args(["env"; 20])
+                .args(["sleep", "60"])
+                .env(MARK, folder.path())
+                .spawn()
+                .unwrap();
             let seen = processes(folder.path());
             child.kill().unwrap();
             child.wait().unwrap();
