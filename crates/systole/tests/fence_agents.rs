@@ -9,7 +9,6 @@ use demo::layout::Layout;
 use demo::scenario;
 use std::collections::BTreeMap;
 use std::fs;
-use std::net::{TcpListener, UdpSocket};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -44,14 +43,6 @@ impl Drop for Device {
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
-}
-
-fn free_tcp_port() -> String {
-    TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port().to_string()
-}
-
-fn free_udp_port() -> String {
-    UdpSocket::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port().to_string()
 }
 
 /// The parameters that a page gives the device of an agent: `primitive ID stonith:AGENT params NAME=VALUE... op ...`.
@@ -91,8 +82,8 @@ fn the_configurations_of_the_manual_fence() {
     let folder = tempfile::Builder::new().prefix("lab-").tempdir().unwrap();
     let own = folder.path().join("devices");
     fs::create_dir(&own).unwrap();
-    let [redfish, vcenter] = [free_tcp_port(), free_tcp_port()];
-    let [bmc, strip] = [free_udp_port(), free_udp_port()];
+    let [redfish, vcenter, bmc, strip] =
+        std::array::from_fn(|_| dev_support::reserve_port().unwrap().to_string());
     let _devices = [controllers(&own, &redfish, &vcenter), ipmi(&own, &bmc), power_strip(&own, &strip)];
 
     let here = |name: &str, port: &str, more: &[(&str, &str)]| {

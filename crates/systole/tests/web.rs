@@ -395,8 +395,7 @@ fn only_installed_agents_are_run_for_their_meta_data() -> Result<()> {
 
 #[test]
 fn metrics_can_be_had_without_a_login_where_that_is_wanted() -> Result<()> {
-    // Free now, and nobody else is told of it.
-    let free = std::net::TcpListener::bind("127.0.0.1:0")?.local_addr()?.to_string();
+    let free = format!("127.0.0.1:{}", dev_support::reserve_port()?);
     let server = Server::start(&[&format!("--metrics={free}")])?;
     let ask = |path: &str| -> Result<Answer> {
         let mut stream = TcpStream::connect(&free)?;

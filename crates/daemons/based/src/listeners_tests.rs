@@ -48,9 +48,7 @@ fn cib(name: &'static str, port: u16) -> Element {
 
 /// Starts a listener with mock authentication.
 async fn open(endpoint: &'static str) -> Home {
-    let free = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let port = free.local_addr().unwrap().port();
-    drop(free);
+    let port = dev_support::reserve_port().unwrap();
     let mut listeners = RemoteListeners::new(&cib(endpoint, port), Path::new("/nonexistent"));
     let accounts = Arc::new(OneAccount::default());
     listeners.accounts = accounts.clone();

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Paths and commands shared by the tests and the development tasks. Nothing here is installed.
 
+mod ports;
 mod rerun;
 mod skip;
 
 use anyhow::{Context, Result};
 use nix::time::ClockId;
+pub use ports::reserve_port;
 pub use rerun::{Namespaces, is_rerun, rerun, rerun_command};
 pub use skip::{Need, all_installed, browser, corpus_files, corpus_folder, installed, is_root, skip};
 use std::ffi::OsStr;
