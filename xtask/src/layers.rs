@@ -37,7 +37,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("diagnostics", "model xml scheduler ipc"),
     (
         "cib-client",
-        "model rules xml cib messages scheduler compat archive ipc remote diagnostics merge node-state",
+        "model rules xml cib messages scheduler compat archive sys ipc remote diagnostics merge node-state",
     ),
     // daemons: none depends on another
     ("attrd", "model xml cib rules messages election alerts runtime node-state"),

@@ -45,6 +45,23 @@ impl Allocator {
     }
 }
 
+/// Asks for transparent huge pages for the next `bytes` of small allocations, which saves page faults and TLB misses.
+///
+/// This is only a hint. It relies on mimalloc filling its arena upwards; for the whole heap, huge pages would cost 40 %
+/// more memory, because the pages of the larger size classes are mostly unused.
+pub fn expect_heap_growth(bytes: usize) {
+    const HUGE_PAGE: usize = 2 << 20;
+    /// Few blocks of this size share a page, so a new one is near the end of the heap.
+    const PROBE_BYTES: usize = 8 << 10;
+    if bytes < 2 * HUGE_PAGE || is_small_program() {
+        return;
+    }
+    let mut probe = Vec::<u8>::with_capacity(PROBE_BYTES);
+    let start = probe.as_mut_ptr().map_addr(|address| address.next_multiple_of(HUGE_PAGE));
+    // SAFETY: this advice changes neither content nor access, and merely fails for unmapped addresses (madvise(2)).
+    unsafe { libc::madvise(start.cast(), bytes, libc::MADV_HUGEPAGE) };
+}
+
 /// Whether the executable is a daemon other than the scheduler, or such a tool. Must not allocate.
 #[cold]
 fn is_small_program() -> bool {

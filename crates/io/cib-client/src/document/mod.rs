@@ -112,13 +112,16 @@ impl Text {
 /// Reads a document from a file, or the newest CIB from a report.
 pub fn read_file(path: &Path) -> Result<Element, DocumentError> {
     // Only a regular file can be read twice.
-    if file_length(path).is_some_and(|length| length <= PLAIN_BYTES_MAX)
+    if let Some(length @ ..=PLAIN_BYTES_MAX) = file_length(path)
         && let Ok(stream) = File::open(path).and_then(decompressed)
         && !stream.is_tar()
-        && let limit = size_limit(&stream)
-        && let Some(tree) = in_pieces(&mut stream.take(limit))
     {
-        return Ok(tree);
+        // A CIB's tree is about as large as its text.
+        sys::expect_heap_growth(usize::try_from(length).unwrap_or(0));
+        let limit = size_limit(&stream);
+        if let Some(tree) = in_pieces(&mut stream.take(limit)) {
+            return Ok(tree);
+        }
     }
     // The complete text allows for other encodings, and gives an accurate error.
     parse(path, &read_bytes(path)?.bytes)
