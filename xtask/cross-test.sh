@@ -18,6 +18,6 @@ shift
 
 export TARGET_CC="$cpu-linux-gnu-gcc" SYSTOLE_TEST_RUNNER="$emulator" CARGO_PROFILE_DEV_DEBUG=0
 export QEMU_LD_PREFIX="${QEMU_LD_PREFIX:-/usr/$cpu-linux-gnu}"
-# The cross C library comes without GnuTLS and PAM.
+# The cross C library comes without GnuTLS and PAM, and the emulator ignores madvise(2).
 exec cargo test --no-fail-fast --target "$target" --config "target.$target.linker='$TARGET_CC'" \
-    --config "target.$target.runner='$emulator'" --lib "$@" -- --skip tls:: --skip pam::
+    --config "target.$target.runner='$emulator'" --lib "$@" -- --skip tls:: --skip pam:: --skip huge_pages

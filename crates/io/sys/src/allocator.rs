@@ -141,6 +141,39 @@ unsafe impl GlobalAlloc for Allocator {
 mod tests {
     use super::*;
 
+    #[global_allocator]
+    static OURS: Allocator = Allocator::new();
+
+    /// Returns the address ranges with `MADV_HUGEPAGE` (`VmFlags` in proc_pid_smaps(5)).
+    fn advised_ranges() -> Vec<std::ops::Range<usize>> {
+        let address = |text: &str| usize::from_str_radix(text, 16).ok();
+        let range = |line: &str| {
+            let (start, end) = line.split_once(' ')?.0.split_once('-')?;
+            Some(address(start)?..address(end)?)
+        };
+        let maps = std::fs::read_to_string("/proc/self/smaps").unwrap();
+        let flags = maps.lines().filter_map(|line| line.strip_prefix("VmFlags:"));
+        let mappings = maps.lines().filter_map(range).zip(flags);
+        mappings.filter(|(_, flags)| flags.contains(" hg")).map(|(range, _)| range).collect()
+    }
+
+    #[test]
+    fn announced_allocations_get_huge_pages() {
+        const BLOCKS: usize = 1 << 18;
+        // Other tests would fragment the heap.
+        if !dev_support::is_rerun() {
+            return dev_support::rerun(&[]);
+        }
+        let mut blocks = Vec::with_capacity(BLOCKS);
+        expect_heap_growth(BLOCKS * 64);
+        blocks.resize_with(BLOCKS, || Box::new([0_u8; 64]));
+        let ranges = advised_ranges();
+        blocks.retain(|block| ranges.iter().any(|range| range.contains(&block.as_ptr().addr())));
+        // Unlike /sys, this file is there in every container.
+        let has_huge_pages = std::fs::read_to_string("/proc/meminfo").unwrap().contains("AnonHugePages");
+        assert_eq!(blocks.len() > BLOCKS / 2, has_huge_pages, "{} blocks in {ranges:x?}", blocks.len());
+    }
+
     #[test]
     fn daemons_are_small_but_for_the_scheduler() {
         assert!(
@@ -156,7 +189,6 @@ mod tests {
 
     #[test]
     fn what_was_allocated_can_grow_and_go() {
-        static OURS: Allocator = Allocator::new();
         let layout = Layout::array::<u8>(100).unwrap();
         // SAFETY: a layout of 100 bytes.
         let first = unsafe { OURS.alloc_zeroed(layout) };
