@@ -419,8 +419,7 @@ mod tests {
         let root = tempfile::tempdir().unwrap();
         let layout = Layout::new(root.path());
         std::fs::create_dir(layout.node("n1")).unwrap();
-        // It waits without another exec, during which a scan can miss it.
-        crate::layout::write_executable(&layout.bin().join("pacemakerd"), "#!/bin/sh\nkill -s STOP $$\n")
+        crate::layout::write_executable(&layout.bin().join("pacemakerd"), "#!/bin/sh\nexec sleep 20\n")
             .unwrap();
         let machines = Machines::new(layout, vec!["n1".to_owned()], true, String::new());
         // The script is busy while a child that another test has forked still has it open for writing.
