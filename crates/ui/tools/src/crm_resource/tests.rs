@@ -136,6 +136,23 @@ fn sets_and_deletes_parameters() {
 }
 
 #[test]
+fn sets_parameters_that_an_excerpt_cannot_resolve() {
+    let lab = Lab::new();
+    let resources = r#"<template id="t" class="ocf" provider="pacemaker" type="Dummy"/><primitive id="derived" template="t"/>
+        <clone id="c"><primitive id="cloned" class="ocf" provider="pacemaker" type="Dummy"/></clone></resources>"#;
+    std::fs::write(&lab.file, CIB.replace("</resources>", resources)).unwrap();
+    for (name, id) in [("derived", "derived"), ("cloned:0", "cloned")] {
+        let said = lab.run(&format!("-r {name} -p fake -v 1"));
+        assert_eq!((said.code, &*said.err), (0, ""), "{name}");
+        assert_eq!(lab.find(&format!("{id}-instance_attributes-fake")).len(), 1, "{name}");
+    }
+    // Another element's ID, and a name that no XPath literal can hold.
+    for name in ["missing", "ip-low", "'\""] {
+        assert_eq!(lab.run(&format!("-r {name} -p fake -v 1")).code, 105, "{name}");
+    }
+}
+
+#[test]
 fn moves_bans_and_clears() {
     let lab = Lab::new();
     let said = lab.run("-r ip -M");
