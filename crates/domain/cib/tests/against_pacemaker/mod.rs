@@ -329,6 +329,8 @@ fn acls_decide_alike() {
 #[test]
 fn patches_lead_to_the_same() {
     if let Some(theirs) = theirs() {
-        patches::compare(&theirs, &beginnings());
+        // As in a running cluster. With no feature set or an ancient one, 2.1 uses format 1 of patches and digests.
+        let current = |cib: Element| cib.with_attr("crm_feature_set", theirs.compat.feature_set());
+        patches::compare(&theirs, &Vec::from_iter(beginnings().into_iter().map(current)));
     }
 }
