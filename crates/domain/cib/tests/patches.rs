@@ -145,7 +145,9 @@ fn bad_patches_are_refused_by_name() {
     let refuse = |patch: &str| {
         apply_unversioned(&parse(OLD), &parse(patch), Escaping::Modern).unwrap_err().to_string()
     };
-    assert_eq!(refuse("<diff format='1'/>"), r#"the patch has format Some("1"), expected "2""#);
+    for old in ["<diff format='1'/>", "<diff/>"] {
+        assert_eq!(refuse(old), "the patch has format '1', expected '2'; create it again with this crm_diff");
+    }
     assert_eq!(
         refuse("<diff format='2'><change operation='modify' path='/cib/zoo'/></diff>"),
         "change 1: modify of '/cib/zoo': no matching element"

@@ -5,6 +5,7 @@
 //! consistency.
 
 use crate::{Action, ActionKind, GraphOptions, GraphResource, Input, NodeRef, Synapse, TransitionGraph};
+use model::printable::quoted;
 use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
@@ -19,7 +20,7 @@ pub enum GraphError {
     #[error("expected a <transition_graph>, found <{0}>")]
     NotAGraph(String),
     /// A required attribute is missing, or a number is invalid.
-    #[error("<{element}> in the transition graph has no usable '{attribute}' (found {found:?})")]
+    #[error("<{element}> in the transition graph has no usable '{attribute}' (found {})", quoted(.found.as_deref()))]
     BadAttribute {
         element: String,
         attribute: &'static str,

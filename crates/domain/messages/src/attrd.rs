@@ -4,6 +4,7 @@
 //! Clients and peers share one format: a client's request is relayed to all peers almost unchanged.
 
 use model::ExitCode;
+use model::printable::quoted;
 use xml::Element;
 
 /// The protocol version we announce: updates in one message (4), confirmations (5), reaping (6), no flush (7).
@@ -258,7 +259,7 @@ pub struct Message {
 /// An error from parsing an attribute manager message.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AttrdError {
-    #[error("message type is {0:?}, expected \"attrd\"")]
+    #[error("message type is {}, expected \"attrd\"", quoted(.0.as_deref()))]
     WrongType(Option<String>),
     #[error("message has no 'task'")]
     NoTask,

@@ -11,6 +11,7 @@ pub mod term;
 pub use metadata::CibMetadata;
 pub use rank::{CibRank, CibSummary, best_cib};
 
+use model::printable::quoted;
 use model::{CompatLevel, ExitCode, LegacyRc};
 use xml::Element;
 
@@ -226,7 +227,7 @@ pub enum CibMessageError {
     /// A required attribute is missing or not a number.
     #[error("message <{element}> has no (or no valid) '{attribute}'")]
     Attribute { element: String, attribute: &'static str },
-    #[error("message <{element}> is of type {found:?}, expected \"{expected}\"")]
+    #[error("message <{element}> is of type {}, expected \"{expected}\"", quoted(.found.as_deref()))]
     Type { element: String, found: Option<String>, expected: &'static str },
 }
 
@@ -371,7 +372,7 @@ mod tests {
     #[test]
     fn hostile_replies_are_refused_by_name() {
         let refuse = |text: &str| Reply::from_xml(&xml::parse(text).unwrap()).unwrap_err().to_string();
-        assert_eq!(refuse("<r t='lrmd'/>"), r#"message <r> is of type Some("lrmd"), expected "cib""#);
+        assert_eq!(refuse("<r t='lrmd'/>"), r#"message <r> is of type "lrmd", expected "cib""#);
         assert_eq!(refuse("<r t='cib' cib_callid='x'/>"), "message <r> has no (or no valid) 'cib_callid'");
     }
 }

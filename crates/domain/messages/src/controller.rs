@@ -10,6 +10,7 @@
 
 use crate::core::Service;
 use model::FeatureSet;
+use model::printable::quoted;
 use std::sync::Arc;
 use xml::Element;
 
@@ -51,10 +52,10 @@ pub struct Envelope {
 /// An error from parsing an [`Envelope`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EnvelopeError {
-    #[error("message type is {0:?}, expected \"crmd\" (or \"pacemakerd\", \"pengine\", \"attrd\")")]
+    #[error("message type is {}, expected \"crmd\" (or \"pacemakerd\", \"pengine\", \"attrd\")", quoted(.0.as_deref()))]
     WrongType(Option<String>),
     /// Neither request nor response.
-    #[error("message subtype is {0:?}, expected \"request\" or \"response\"")]
+    #[error("message subtype is {}, expected \"request\" or \"response\"", quoted(.0.as_deref()))]
     WrongSubtype(Option<String>),
     #[error("message has no '{0}'")]
     Missing(&'static str),
@@ -275,7 +276,7 @@ mod tests {
         let parse = |text: &str| Envelope::from_xml(&xml::parse(text).unwrap()).unwrap_err().to_string();
         assert_eq!(
             parse("<m t='cib'/>"),
-            r#"message type is Some("cib"), expected "crmd" (or "pacemakerd", "pengine", "attrd")"#
+            r#"message type is "cib", expected "crmd" (or "pacemakerd", "pengine", "attrd")"#
         );
         assert_eq!(parse("<m t='crmd' subt='request'/>"), "message has no 'crm_task'");
     }

@@ -11,6 +11,7 @@ pub use lists::ParameterLists;
 pub use proxy::{IS_PROXIED, Proxied, ProxiedBody, WANTS_RESPONSE};
 pub use watch::{WatchOverride, WatchPolicy};
 
+use model::printable::quoted;
 use model::{ExecStatus, Interval, LegacyRc, OcfCode, WallTime};
 use std::collections::BTreeMap;
 use xml::Element;
@@ -113,7 +114,7 @@ pub struct Command {
 /// An error from parsing an executor message.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ExecdMessageError {
-    #[error("message type is {0:?}, expected \"lrmd\"")]
+    #[error("message type is {}, expected \"lrmd\"", quoted(.0.as_deref()))]
     WrongType(Option<String>),
     #[error("'{op}' has no '{attribute}'")]
     Missing {
@@ -657,7 +658,7 @@ mod tests {
         let Request::Exec(exec) = command.request else { panic!() };
         assert_eq!((exec.timeout_ms, exec.parameters["fake"].as_str()), (0, "a"));
         let refused = |text: &str| Command::from_xml(&xml::parse(text).unwrap()).unwrap_err().to_string();
-        assert_eq!(refused("<x t='cib'/>"), r#"message type is Some("cib"), expected "lrmd""#);
+        assert_eq!(refused("<x t='cib'/>"), r#"message type is "cib", expected "lrmd""#);
         assert_eq!(refused("<x t='lrmd' lrmd_op='lrmd_rsc_info'/>"), "'lrmd_rsc_info' has no 'lrmd_rsc_id'");
         assert_eq!(
             refused("<x t='lrmd' lrmd_op='lrmd_rsc_poke' lrmd_timeout='soon'/>"),

@@ -9,6 +9,11 @@ pub fn printable(text: &str) -> Cow<'_, str> {
     escaped(text, &[])
 }
 
+/// Describes an optional value for an error message: in quotes, or as `none`.
+pub fn quoted(value: Option<&str>) -> String {
+    value.map_or_else(|| "none".to_owned(), |value| format!("{value:?}"))
+}
+
 /// Like [`printable`], but keeps the SGR sequences that have these parameters.
 pub fn escaped<'t>(text: &'t str, colours: &[&str]) -> Cow<'t, str> {
     let is_unsafe = |c: char| c.is_control() && !matches!(c, '\n' | '\t');

@@ -49,7 +49,8 @@ pub fn versions(patch: &Element) -> Result<(Option<Version>, Option<Version>), P
 fn check_format(patch: &Element) -> Result<(), PatchError> {
     match patch.attr("format") {
         Some("2") => Ok(()),
-        other => Err(PatchError::Format(other.map(str::to_owned))),
+        // Format 1 predates the attribute.
+        other => Err(PatchError::Format(other.unwrap_or("1").to_owned())),
     }
 }
 

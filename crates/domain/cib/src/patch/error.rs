@@ -8,8 +8,8 @@ use model::LegacyRc;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PatchError {
     /// Not a patch of format 2.
-    #[error("the patch has format {0:?}, expected \"2\"")]
-    Format(Option<String>),
+    #[error("the patch has format '{0}', expected '2'; create it again with this crm_diff")]
+    Format(String),
     /// The source or target version is incomplete.
     #[error("the patch's <{0}> lacks admin_epoch, epoch or num_updates (or one is not an integer)")]
     BadVersion(&'static str),

@@ -2,6 +2,7 @@
 //! The header that all fencer requests share.
 
 use super::{CALLDATA, Request, options};
+use model::printable::quoted;
 use xml::Element;
 
 /// The requesting client, as recorded by the first fencer that received the request.
@@ -76,7 +77,7 @@ pub(super) fn read_reason(message: &Element) -> Option<String> {
 /// An error from parsing a fencer message.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FencerMessageError {
-    #[error("message type is {0:?}, expected \"stonith-ng\"")]
+    #[error("message type is {}, expected \"stonith-ng\"", quoted(.0.as_deref()))]
     WrongType(Option<String>),
     #[error("'{op}' has no '{attribute}'")]
     Missing {
@@ -85,7 +86,7 @@ pub enum FencerMessageError {
         attribute: &'static str,
     },
     /// A fencing level's index is out of range.
-    #[error("fencing level has index {0:?}, expected 1 to 9")]
+    #[error("fencing level has index {}, expected 1 to 9", quoted(.0.as_deref()))]
     LevelIndex(Option<String>),
     /// A subscription names an unknown notification type.
     #[error("unknown notification type '{0}'")]

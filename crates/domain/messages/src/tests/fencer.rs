@@ -77,11 +77,11 @@ fn what_c_clients_write_is_understood() {
     assert_eq!(command.request, Request::Other { op: "rm_node_cache".into() });
 
     let refused = |text: &str| Command::from_xml(&xml::parse(text).unwrap()).unwrap_err().to_string();
-    assert_eq!(refused("<x t='lrmd'/>"), r#"message type is Some("lrmd"), expected "stonith-ng""#);
+    assert_eq!(refused("<x t='lrmd'/>"), r#"message type is "lrmd", expected "stonith-ng""#);
     assert_eq!(refused("<x t='stonith-ng' st_op='st_fence'/>"), "'st_fence' has no 'st_target'");
     assert_eq!(
         refused("<x t='stonith-ng' st_op='st_level_add'><fencing-level index='10' target='a'/></x>"),
-        r#"fencing level has index Some("10"), expected 1 to 9"#
+        r#"fencing level has index "10", expected 1 to 9"#
     );
     assert_eq!(
         refused("<x t='stonith-ng' st_op='st_notify' st_notify_activate='tea'/>"),
