@@ -4,6 +4,7 @@
 
 use crate::{Element, Ids, Node};
 use std::fmt::Write as _;
+use std::iter::repeat_n;
 
 /// Limits the recursion. A subtree that differs further down is sent whole.
 const DEPTH_MAX: usize = 16;
@@ -41,18 +42,21 @@ impl Delta {
 
 /// Returns the skeleton, and adds its steps. Adds none if it returns `None`.
 fn compare(old: &Element, new: &Element, depth: usize, steps: &mut Vec<char>) -> Option<Element> {
-    let (before, depth) = (old.children(), depth.checked_sub(1)?);
-    if before.iter().chain(new.children().iter()).any(|node| matches!(node, Node::Text(_))) {
+    let (before, after, depth) = (old.children(), new.children(), depth.checked_sub(1)?);
+    if before.iter().chain(after.iter()).any(|node| matches!(node, Node::Text(_))) {
         return None;
     }
-    let (mut changed, mut next) = (Vec::new(), 0);
-    for node in new.children().iter() {
-        let is_next = before.get(next).is_some_and(|earlier| earlier.is_shared_with(node));
+    let head = before.shared_begin(after);
+    let tail = before.shared_end(after, before.len().min(after.len()) - head);
+    let (mut changed, mut next, end) = (Vec::new(), head, before.len() - tail);
+    steps.extend(repeat_n('=', head));
+    for node in after.range(head..after.len() - tail) {
+        let is_next = next < end && before.get(next).is_some_and(|earlier| earlier.is_shared_with(node));
         let search = |it: &Element| {
-            before.position(next..next + LOOKAHEAD, it.name(), it.id().map_or(Ids::Any, Ids::Is))
+            before.position(next..end.min(next + LOOKAHEAD), it.name(), it.id().map_or(Ids::Any, Ids::Is))
         };
         if let Some(at) = if is_next { Some(next) } else { node.element().and_then(search) } {
-            steps.extend(std::iter::repeat_n('-', at - next));
+            steps.extend(repeat_n('-', at - next));
             next = at + 1;
             if before.get(at) == Some(node) {
                 steps.push('=');
@@ -70,32 +74,40 @@ fn compare(old: &Element, new: &Element, depth: usize, steps: &mut Vec<char>) ->
         steps.push('+');
         changed.push(node.clone());
     }
-    steps.extend(std::iter::repeat_n('-', before.len() - next).chain([')']));
+    steps.extend(repeat_n('-', end - next).chain(repeat_n('=', tail)).chain([')']));
     Some(new.without_children().with_children(changed))
 }
 
+/// Edits the old list of children, so that the unchanged blocks of a long one stay shared.
 fn rebuild<'s>(
     old: &Element,
     skeleton: &Element,
     depth: usize,
     steps: &mut impl Iterator<Item = &'s str>,
 ) -> Option<Element> {
-    let (mut before, mut changed) = (old.children().iter(), skeleton.children().iter());
-    let (mut children, depth) = (Vec::new(), depth.checked_sub(1)?);
+    let (mut new, mut changed) = (skeleton.with_children_of(old), skeleton.children().iter());
+    let (mut at, depth) = (0_usize, depth.checked_sub(1)?);
     loop {
         let step = steps.next()?;
         let (count, letter) = step.split_at_checked(step.len() - 1)?;
-        for _ in 0..count.parse::<usize>().ok()? {
+        let count = count.parse().ok()?;
+        if letter == "=" {
+            at = at.checked_add(count).filter(|at| *at <= new.children().len())?;
+            continue;
+        }
+        for _ in 0..count {
             match letter {
-                "=" => children.push(before.next()?.clone()),
-                "-" => _ = before.next()?,
-                "+" => children.push(changed.next()?.clone()),
-                "(" => children.push(
-                    rebuild(before.next()?.element()?, changed.next()?.element()?, depth, steps)?.into(),
-                ),
-                ")" if before.next().or(changed.next()).is_none() => {
-                    return Some(skeleton.without_children().with_children(children));
+                "-" => _ = new.remove(at)?,
+                "+" => {
+                    new.insert(at, changed.next()?.clone());
+                    at += 1;
                 }
+                "(" => {
+                    let child = new.element_at_mut(at)?;
+                    *child = rebuild(child, changed.next()?.element()?, depth, steps)?;
+                    at += 1;
+                }
+                ")" if at == new.children().len() && changed.next().is_none() => return Some(new),
                 _ => return None,
             }
         }

@@ -28,6 +28,32 @@ proptest! {
     }
 
     #[test]
+    fn edits_of_a_long_shared_list_are_rebuilt(
+        length in 0..300_usize,
+        edits in prop::collection::vec((0..4, any::<[prop::sample::Index; 2]>()), 0..8),
+    ) {
+        let old = Element::new("list").with_children((0..length).map(|id| Element::new("a").with_attr("id", id % 50)));
+        let mut new = old.clone();
+        for (kind, places) in edits {
+            let [at, from] = places.map(|place| place.index(length + 1));
+            match (kind, old.children().get(from)) {
+                (0, _) => _ = new.remove(at),
+                (1, Some(shared)) => new.insert(at, shared.clone()),
+                (2, _) => _ = new.replace(at, Element::new("a").with_attr("new", from)),
+                _ => new.insert(at, Element::new("a").with_attr("id", from % 50)),
+            }
+        }
+        let base = received(&old);
+        let rebuilt = Delta::between(&old, &new).unwrap().apply(&base).unwrap();
+        prop_assert_eq!((&rebuilt, &base), (&new, &old));
+        // A long list has an index, which must follow the edits.
+        for id in (0..50).map(|id| id.to_string()) {
+            let position = new.elements().position(|it| it.id() == Some(&id));
+            prop_assert_eq!(rebuilt.position("a", crate::Ids::Is(&id)), position);
+        }
+    }
+
+    #[test]
     fn no_script_multiplies_nodes(old in tree(), skeleton in tree(), script in "([0-3]?[-=+()é]){0,6}1\\)") {
         let most = old.descendants().count() + skeleton.descendants().count();
         let rebuilt = Delta { skeleton, script }.apply(&old);

@@ -127,6 +127,13 @@ impl Element {
         Element::of_shape(Arc::clone(&self.0.shape), self.0.values.clone(), Vec::new())
     }
 
+    /// Returns a copy that shares the list of children of `other` instead of its own.
+    pub(crate) fn with_children_of(&self, other: &Element) -> Element {
+        let mut copy = self.without_children();
+        copy.children_mut().clone_from(&other.0.children);
+        copy
+    }
+
     // --- attributes ---------------------------------------------------------------------------------------------
 
     /// The value of an attribute.
