@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The transition summary that `crm_simulate` prints and `pacemaker-schedulerd` logs.
 
+use crate::parse::op_key;
 use crate::{Action, Cluster, MetaKey, NodeId, ResourceId, ResourcePlan, Schedule, Task, Variant};
 use model::Role;
 use std::fmt;
@@ -215,7 +216,7 @@ impl<'a> PrimitivePlan<'a> {
 
     /// Finds the oldest action with this task, on `node` if given.
     fn action(&self, task: &Task, node: Option<NodeId>) -> Option<&'a Action> {
-        let key = format!("{}_{task}_0", self.cluster.resource(self.id).id);
+        let key = op_key(&self.cluster.resource(self.id).id, task, 0);
         let actions = self.placement.actions.iter().rev();
         let mut actions = actions.filter_map(|action| self.schedule.actions.get(action.index()));
         actions.find(|action| {

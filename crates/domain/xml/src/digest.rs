@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Pacemaker's MD5 digests, used for CIB signatures, operation parameters and comparisons between nodes.
 
-use crate::write::{Sink, write_to};
+use crate::write::{Sink, write_attribute, write_to};
 use crate::{Element, Escaping, Style};
 use md5::{Digest, Md5};
 
@@ -28,6 +28,18 @@ pub fn digest_v1_sorted(element: &Element, escaping: Escaping) -> String {
     let mut sorted = element.clone();
     sorted.sort_attrs();
     digest_v1(&sorted, escaping)
+}
+
+/// Returns [`digest_v1`] of a `<parameters>` element with these attributes, without building it.
+pub fn digest_of_parameters<'a>(
+    pairs: impl Iterator<Item = (&'a str, &'a str)>,
+    escaping: Escaping,
+) -> String {
+    let mut sum = Sum::default();
+    sum.push(" <parameters");
+    pairs.for_each(|(name, value)| write_attribute(name, value, escaping, &mut sum));
+    sum.push("/>\n");
+    sum.finish()
 }
 
 /// Returns the digest that nodes compare: the hexadecimal MD5 of the compact XML, without the attributes that
@@ -80,6 +92,21 @@ mod tests {
 
     fn hex_md5(text: &str) -> String {
         Md5::digest(text.as_bytes()).iter().map(|byte| format!("{byte:02x}")).collect()
+    }
+
+    #[test]
+    fn parameters_have_the_digest_of_their_element() {
+        let all = [("1 odd<name", ""), ("a", "it's <é>\t"), ("b", "\u{1}\0")];
+        for pairs in (0..=all.len()).map(|count| all[..count].iter().copied()) {
+            let element =
+                pairs.clone().fold(Element::new("parameters"), |it, (name, value)| it.with_attr(name, value));
+            for escaping in [Escaping::Modern, Escaping::Legacy] {
+                assert_eq!(
+                    digest_of_parameters(pairs.clone(), escaping),
+                    digest_v1_sorted(&element, escaping)
+                );
+            }
+        }
     }
 
     #[test]

@@ -31,7 +31,7 @@ mod write;
 mod xpath;
 
 pub use delta::Delta;
-pub use digest::{digest_v1, digest_v1_sorted, digest_v2};
+pub use digest::{digest_of_parameters, digest_v1, digest_v1_sorted, digest_v2};
 pub use id::sanitized_id;
 pub use markup::{Markup, TextMarkup, TreeMarkup};
 pub use parse::{

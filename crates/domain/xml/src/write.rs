@@ -134,11 +134,7 @@ impl<'e, S: Sink> Writer<'_, 'e, S> {
             if (self.skip)(attribute.name()) {
                 continue;
             }
-            self.out.push(" ");
-            self.out.push(attribute.name());
-            self.out.push("=\"");
-            escape(attribute.value(), self.escaping, self.out);
-            self.out.push("\"");
+            write_attribute(attribute.name(), attribute.value(), self.escaping, self.out);
         }
         let verbatim = self.is_verbatim() || self.style == Style::Document && has_text(element);
         let left = element.children().iter();
@@ -169,6 +165,15 @@ impl<'e, S: Sink> Writer<'_, 'e, S> {
             self.out.push("\n");
         }
     }
+}
+
+#[inline]
+pub(crate) fn write_attribute(name: &str, value: &str, escaping: Escaping, out: &mut impl Sink) {
+    out.push(" ");
+    out.push(name);
+    out.push("=\"");
+    escape(value, escaping, out);
+    out.push("\"");
 }
 
 fn has_text(element: &Element) -> bool {

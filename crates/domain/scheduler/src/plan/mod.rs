@@ -36,6 +36,9 @@ impl Plan {
     /// Returns a working copy of the state that unpacking left.
     pub(crate) fn new(cluster: &Cluster) -> Plan {
         let mut plan = cluster.initial.clone();
+        // A primitive that stays where it is still has an optional stop and start, and two orderings.
+        plan.actions.all.reserve(2 * cluster.resources.len());
+        plan.actions.orderings.reserve(2 * cluster.resources.len());
         plan.placement.top.clone_from(&cluster.top);
         plan.placement.nodes.resize_with(cluster.nodes.len(), NodeLoad::default);
         for (entry, resource) in plan.placement.resources.iter_mut().zip(&cluster.resources) {

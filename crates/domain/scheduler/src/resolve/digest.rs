@@ -7,7 +7,7 @@ use crate::{MetaKey, NodeId, Parameters, ResourceId, Task};
 use model::options::meta;
 use model::{CompatLevel, FeatureSet};
 use std::sync::Arc;
-use xml::{Element, Escaping, Name, digest_v1_sorted};
+use xml::{Element, Escaping, Name, digest_of_parameters, digest_v1_sorted};
 
 /// The result of a digest comparison.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -117,14 +117,12 @@ fn add_parameters(element: &mut Element, parameters: &Parameters) {
     }
 }
 
-fn element_of(parameters: &Parameters) -> Element {
-    let mut element = Element::new("parameters");
-    element.set_attrs(parameters.iter().map(|(name, value)| (Name::Shared(name.clone()), value)));
-    element
+fn pairs(parameters: &Parameters) -> impl Iterator<Item = (&str, &str)> {
+    parameters.iter().map(|(name, value)| (&**name, &**value))
 }
 
 fn digest(parameters: &Parameters, escaping: Escaping) -> String {
-    digest_v1_sorted(&element_of(parameters), escaping)
+    digest_of_parameters(pairs(parameters), escaping)
 }
 
 impl Resolver<'_> {
@@ -269,21 +267,14 @@ impl Resolver<'_> {
         has_restart_digest: bool,
     ) -> Definition {
         let (all, has_own) = self.definition(resource, node, task, interval);
-        let restart = has_restart_digest.then(|| {
-            let mut restart = all.clone();
-            if let Some(list) = operation.attr("op-force-restart") {
-                let names: Vec<&str> = list.split(' ').collect();
-                restart.retain(|name, _| names.contains(&&**name));
-            }
-            restart
-        });
+        let list = operation.attr("op-force-restart");
+        let needs_restart = |name: &str| list.is_none_or(|list| list.split(' ').any(|listed| listed == name));
         let digests = |escaping| {
             let of_all = digest(&all, escaping);
-            // A subset of the same size is the whole set.
-            let of_subset = |subset: &Parameters| {
-                if subset.len() == all.len() { of_all.clone() } else { digest(subset, escaping) }
-            };
-            let of_restart = restart.as_ref().map(of_subset);
+            let of_restart = has_restart_digest.then(|| match all.keys().all(|name| needs_restart(name)) {
+                true => of_all.clone(),
+                false => digest_of_parameters(pairs(&all).filter(|(name, _)| needs_restart(name)), escaping),
+            });
             (of_all, of_restart)
         };
         let legacy = depends_on_escaping(&all).then(|| digests(Escaping::Legacy));

@@ -10,7 +10,8 @@ use crate::handler::handler;
 use crate::parse::{RuleEffects, compare_names, rule_input, score_attr, unpack_blocks};
 use crate::{ConfigIssue, Node, NodeId, NodeKind, NodeState, Parameters};
 use model::NodeName;
-use std::collections::BTreeSet;
+use std::borrow::Cow;
+use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 use xml::Element;
 
@@ -132,9 +133,9 @@ impl NodeReader<'_> {
     /// Finds the nodes that resources define, except those named in `excluded`.
     fn find_remote_nodes(&self, excluded: &BTreeSet<String>) -> RemoteNodes {
         let mut remote = RemoteNodes::default();
-        let mut ids: BTreeSet<String> = BTreeSet::new();
         let mut replicas_left = replicas_max(&self.cluster.cib);
         let section = self.cluster.section("resources");
+        let mut ids = HashSet::<Cow<'_, str>, foldhash::fast::RandomState>::default();
         for element in section.iter().flat_map(Element::elements) {
             if is_connection(element) {
                 remote.early.extend(element.id().map(str::to_owned));
@@ -148,22 +149,22 @@ impl NodeReader<'_> {
                 remote.implicit.extend(guests);
             }
             if element.name() == "bundle" {
-                let names = node_names(element, &ids, &mut replicas_left);
-                ids.extend(names.iter().cloned());
+                let names = node_names(element, |name| ids.contains(name), &mut replicas_left);
+                ids.extend(names.iter().cloned().map(Cow::Owned));
                 remote.late.extend(names.into_iter().map(|name| (name, true)));
             }
             let resources = element.descendants().filter(|e| matches!(e.name(), "primitive" | "group"));
             let own = element.id().into_iter().chain(resources.filter_map(Element::id));
-            ids.extend(own.map(str::to_owned));
+            ids.extend(own.map(Cow::Borrowed));
         }
-        ids.extend(remote.early.iter().cloned());
-        ids.extend(remote.late.iter().map(|(name, _)| name.clone()));
+        ids.extend(remote.early.iter().cloned().map(Cow::Owned));
+        ids.extend(remote.late.iter().map(|(name, _)| Cow::Owned(name.clone())));
         let lists =
             node_state::all(&self.cluster.cib).filter_map(|state| state.descend(&["lrm", "lrm_resources"]));
         for entry in lists.flat_map(|list| list.elements_named("lrm_resource")) {
             if is_connection(entry)
                 && let Some(id) = entry.id()
-                && ids.insert(id.to_owned())
+                && ids.insert(Cow::Borrowed(id))
             {
                 remote.late.push((id.to_owned(), false));
             }

@@ -9,7 +9,6 @@ use crate::plan::placement::{Allowed, NodeTable};
 use crate::{Cause, ConfigIssue, Discovery, InstanceLimits, NodeId, NodeKind, Replica, ResourceId};
 use model::Score;
 use model::options::meta;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use xml::{Element, Node};
 
@@ -321,14 +320,14 @@ struct Shared<'a> {
     hosts: String,
 }
 
-/// Returns a bundle's node names. `taken` holds the IDs of earlier resources, and `left` the remaining replica
+/// Returns a bundle's node names. `is_taken` knows the IDs of earlier resources, and `left` is the remaining replica
 /// budget.
-pub(crate) fn node_names(bundle: &Element, taken: &BTreeSet<String>, left: &mut usize) -> Vec<String> {
+pub(crate) fn node_names(bundle: &Element, is_taken: impl Fn(&str) -> bool, left: &mut usize) -> Vec<String> {
     let Some(config) = BundleConfig::read(bundle, left).filter(BundleConfig::is_reachable) else {
         return Vec::new();
     };
     let Some(inner) = config.primitive.and_then(Element::id) else { return Vec::new() };
-    let name = |number| config.node_name(number, &format!("{inner}:{number}"), |name| taken.contains(name));
+    let name = |number| config.node_name(number, &format!("{inner}:{number}"), &is_taken);
     (0..config.replicas).map(name).collect()
 }
 
