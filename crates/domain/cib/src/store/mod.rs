@@ -295,7 +295,7 @@ impl Store {
         let (new_cib, new_signature) = (self.folder.join(NEW), self.folder.join(NEW_SIGNATURE));
         files::write_new(&*self.disk, &new_cib, text.as_bytes(), self.owner)?;
         let in_place = self
-            .check_written(&new_cib, &signature)
+            .check_written(&new_cib, &on_disk, &signature)
             .and_then(|()| files::write_new(&*self.disk, &new_signature, signature.as_bytes(), self.owner))
             .and_then(|()| files::rename(&*self.disk, &new_cib, &live));
         if let Err(error) = in_place {
@@ -326,8 +326,13 @@ impl Store {
     }
 
     /// Reads a file back and verifies its digest.
-    fn check_written(&self, path: &Path, signature: &str) -> Result<(), StoreError> {
-        let found = self.signature(&self.read_cib(path)?.0);
+    fn check_written(&self, path: &Path, cib: &Element, signature: &str) -> Result<(), StoreError> {
+        let (read, _) = self.read_cib(path)?;
+        // Equal trees have the same digest, and comparing them is much cheaper.
+        if read == *cib {
+            return Ok(());
+        }
+        let found = self.signature(&read);
         if found != signature {
             return Err(StoreError::Modified { path: path.to_owned(), found, signed: signature.to_owned() });
         }

@@ -13,6 +13,7 @@ pub use authors::{AUTHOR_ATTRIBUTE, Author, Authors};
 
 use crate::{is_nvset, is_resource, is_same};
 use model::options::cluster_option;
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
@@ -53,6 +54,10 @@ struct Setting<'c> {
 impl<'c> Setting<'c> {
     fn name(&self) -> &'c str {
         self.element.attr("name").unwrap_or(self.id)
+    }
+
+    fn owner_id(&self) -> Option<&'c str> {
+        self.place?.0.id()
     }
 
     fn label(&self) -> String {
@@ -110,18 +115,19 @@ fn differing<'c>(sides: [&'c Element; 2], is_wanted: impl Fn(&str) -> bool) -> V
         if sections[0] == sections[1] {
             continue;
         }
-        let (all, ids) = (sections.map(settings), sections.map(ids));
+        let (all, ids) = (sections.map(settings), LazyCell::new(|| sections.map(ids)));
         let has_lasting_owner = |setting: &Setting<'_>| {
-            let owner = setting.place.filter(|_| name != "nodes").and_then(|(owner, _)| owner.id());
+            let owner = setting.owner_id().filter(|_| name != "nodes");
             owner.is_none_or(|id| ids.iter().all(|side| side.contains(id)))
         };
         for id in all.iter().flat_map(BTreeMap::keys).collect::<BTreeSet<_>>() {
             let versions = all.each_ref().map(|side| side.get(id).copied());
-            let is_unchanged =
-                matches!(versions, [Some(old), Some(new)] if is_same(old.element, new.element));
-            found.extend(
-                (!is_unchanged && versions.iter().flatten().all(has_lasting_owner)).then_some(versions),
-            );
+            let differs = match versions {
+                [Some(old), Some(new)] if is_same(old.element, new.element) => false,
+                [Some(old), Some(new)] if old.owner_id() == new.owner_id() => true,
+                _ => versions.iter().flatten().all(has_lasting_owner),
+            };
+            found.extend(differs.then_some(versions));
         }
     }
     found
