@@ -8,12 +8,21 @@ use std::collections::VecDeque;
 use std::io;
 use std::path::PathBuf;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Limits the XML elements of all waiting inputs, which take a few hundred bytes each. A single input may exceed it.
 const BACKLOG_ELEMENTS_MAX: usize = 500_000;
 /// A tenth of the usual share of a busy processor. The lowest priority would leave inputs unsaved for minutes.
 const NICE: i32 = 10;
+/// An input waits about as long as its compression takes. Even at low priority, that work would delay the first actions of its
+/// transition on a host with few processors.
+const DELAY_PER_ELEMENT: Duration = Duration::from_micros(5);
+/// A power cut during the delay loses the input.
+const DELAY_MAX: Duration = Duration::from_millis(100);
+
+fn delay(elements: usize) -> Duration {
+    (DELAY_PER_ELEMENT * u32::try_from(elements).unwrap_or(u32::MAX)).min(DELAY_MAX)
+}
 
 /// Receives the result of a save.
 type Done = Box<dyn FnOnce(Result<(), String>) + Send>;
@@ -22,6 +31,8 @@ struct Job {
     effect: Effect,
     /// The size of the input.
     elements: usize,
+    /// The delays of a backlog run concurrently.
+    queued: Instant,
     done: Done,
 }
 
@@ -83,7 +94,8 @@ impl Writer {
             // Linux keeps the nice value per thread, see setpriority(2). A failure only leaves the priority as it is.
             let _ = rustix::process::setpriority_process(None, NICE);
             let mut compressor = Compressor::default();
-            while let Some(Job { effect, done, .. }) = shared.next() {
+            while let Some(Job { effect, elements, queued, done }) = shared.next() {
+                std::thread::sleep(delay(elements).saturating_sub(queued.elapsed()));
                 let Effect::Save { input, file, counter_file, next } = effect;
                 let result = save::save(&mut compressor, &directory, &input, &file, &counter_file, next);
                 done(result.map_err(|error| format!("{}/{file}: {error}", directory.display())));
@@ -97,7 +109,12 @@ impl Writer {
     /// Queues an input. Does not wait for the disk.
     pub fn save(&self, effect: Effect, done: impl FnOnce(Result<(), String>) + Send + 'static) {
         let Effect::Save { input, .. } = &effect;
-        let job = Job { elements: input.descendants().count(), effect, done: Box::new(done) };
+        let job = Job {
+            elements: input.descendants().count(),
+            effect,
+            queued: Instant::now(),
+            done: Box::new(done),
+        };
         let dropped = self.0.lock().push(job);
         self.0.changed.notify_all();
         for Job { effect: Effect::Save { file, .. }, done, .. } in dropped {
@@ -161,10 +178,20 @@ mod tests {
     }
 
     #[test]
+    fn the_delay_follows_the_size_up_to_a_limit() {
+        assert_eq!([200, 10_000, usize::MAX].map(|elements| delay(elements).as_millis()), [1, 50, 100]);
+    }
+
+    #[test]
     fn a_full_backlog_drops_the_oldest_inputs() {
         let mut backlog = Backlog::default();
         let mut push = |number, elements| {
-            let dropped = backlog.push(Job { effect: effect(number), elements, done: Box::new(drop) });
+            let dropped = backlog.push(Job {
+                effect: effect(number),
+                elements,
+                queued: Instant::now(),
+                done: Box::new(drop),
+            });
             dropped.into_iter().map(|job| job.effect).collect::<Vec<_>>()
         };
         assert_eq!(push(0, BACKLOG_ELEMENTS_MAX / 2), []);
