@@ -22,6 +22,10 @@ pub const CLUSTER_USER: &str = "hacluster";
 /// The file by which a privileged process restarts a Linux machine at once.
 const SYSRQ: &str = "/proc/sysrq-trigger";
 
+/// How long the scheduler keeps freed memory, in milliseconds, so that the transitions of one recovery do not each page it in again.
+/// Its allocator's default is 1 s (`purge_delay` in mimalloc's `options.c`).
+const SCHEDULER_PURGE_DELAY: (&str, &str) = ("MIMALLOC_PURGE_DELAY", "30000");
+
 /// Returns the variables that resource, fence and alert agents inherit through their daemons, as from Pacemaker 2.1.5
 /// (`pacemakerd.c`, `pcmkd_corosync.c` and `output.c`). Some agents take a missing `HA_debug` for "on".
 fn inherited_variables(has_sbd: bool, is_set: impl Fn(&str) -> bool) -> Vec<(String, &'static str)> {
@@ -81,6 +85,7 @@ impl Processes {
         if respawned {
             command.env("PCMK_respawned", "true").env("HA_respawned", "true");
         }
+        command.envs((service == Service::Schedulerd).then_some(SCHEDULER_PURGE_DELAY));
         if self.standby {
             command.env("PCMK_node_start_state", "standby");
         }
