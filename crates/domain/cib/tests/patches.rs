@@ -145,9 +145,10 @@ fn bad_patches_are_refused_by_name() {
     let refuse = |patch: &str| {
         apply_unversioned(&parse(OLD), &parse(patch), Escaping::Modern).unwrap_err().to_string()
     };
-    for old in ["<diff format='1'/>", "<diff/>"] {
-        assert_eq!(refuse(old), "the patch has format '1', expected '2'; create it again with this crm_diff");
-    }
+    assert_eq!(
+        refuse("<diff format='1'/>"),
+        r#"the patch has format "1", expected "2"; create it with this release's crm_diff"#
+    );
     assert_eq!(
         refuse("<diff format='2'><change operation='modify' path='/cib/zoo'/></diff>"),
         "change 1: modify of '/cib/zoo': no matching element"

@@ -49,8 +49,7 @@ pub fn versions(patch: &Element) -> Result<(Option<Version>, Option<Version>), P
 fn check_format(patch: &Element) -> Result<(), PatchError> {
     match patch.attr("format") {
         Some("2") => Ok(()),
-        // Format 1 predates the attribute.
-        other => Err(PatchError::Format(other.unwrap_or("1").to_owned())),
+        other => Err(PatchError::Format(other.map(str::to_owned))),
     }
 }
 

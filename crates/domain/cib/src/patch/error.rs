@@ -3,13 +3,14 @@
 
 use crate::Version;
 use model::LegacyRc;
+use model::printable::quoted;
 
 /// The reason why a patchset was not applied.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PatchError {
     /// Not a patch of format 2.
-    #[error("the patch has format '{0}', expected '2'; create it again with this crm_diff")]
-    Format(String),
+    #[error("the patch has format {}, expected \"2\"; create it with this release's crm_diff", quoted(.0.as_deref()))]
+    Format(Option<String>),
     /// The source or target version is incomplete.
     #[error("the patch's <{0}> lacks admin_epoch, epoch or num_updates (or one is not an integer)")]
     BadVersion(&'static str),
