@@ -23,7 +23,7 @@ pub const CLUSTER_USER: &str = "hacluster";
 const SYSRQ: &str = "/proc/sysrq-trigger";
 
 /// How long the scheduler keeps freed memory, in milliseconds, so that the transitions of one recovery do not each page it in again.
-/// Its allocator's default is 1 s (`purge_delay` in mimalloc's `options.c`).
+/// mimalloc's default is 1 s (`purge_delay` in its `options.c`).
 const SCHEDULER_PURGE_DELAY: (&str, &str) = ("MIMALLOC_PURGE_DELAY", "30000");
 
 /// Returns the variables that resource, fence and alert agents inherit through their daemons, as from Pacemaker 2.1.5
