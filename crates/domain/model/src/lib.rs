@@ -52,7 +52,7 @@ pub use level::Level;
 pub use machine_state::MachineState;
 pub use node_compat::NodeCompat;
 pub use node_name::NodeName;
-pub use op::{OpKey, ParseKeyError, TransitionKey, TransitionMagic, is_meta};
+pub use op::{OpKey, ParseKeyError, TransitionKey, TransitionMagic, is_digested, is_meta};
 pub use quorum_record::QuorumRecord;
 pub use role::{ParseRoleError, Role};
 pub use score::{ParseScoreError, Score};

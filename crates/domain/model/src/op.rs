@@ -18,6 +18,14 @@ pub fn is_meta(parameter: &str) -> bool {
     parameter.starts_with("CRM_meta_")
 }
 
+/// Whether parameter digests cover an attribute of an action: it is the resource's own, and not added by the cluster. The digest of a
+/// recurring operation also covers its timeout.
+pub fn is_digested(parameter: &str) -> bool {
+    const ADDED: [&str; 6] =
+        ["id", "crm_feature_set", "op-digest", "on_node", "on_node_uuid", "pcmk_external_ip"];
+    !is_meta(parameter) && !ADDED.contains(&parameter)
+}
+
 /// Resource, operation and interval: `web_monitor_10000`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct OpKey {

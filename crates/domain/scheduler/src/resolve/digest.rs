@@ -5,7 +5,7 @@ use super::{Resolver, push_exact};
 use crate::parse::number;
 use crate::{MetaKey, NodeId, Parameters, ResourceId, Task};
 use model::options::meta;
-use model::{CompatLevel, FeatureSet};
+use model::{CompatLevel, FeatureSet, is_digested};
 use std::sync::Arc;
 use xml::{Element, Escaping, Name, digest_of_parameters, digest_v1_sorted};
 
@@ -65,15 +65,6 @@ const SECRETS: &str = " passwd password user ";
 
 fn crm_meta_name(name: &str) -> String {
     format!("CRM_meta_{}", name.replace('-', "_"))
-}
-
-/// Returns whether an attribute is excluded from digests.
-fn is_excluded_from_digest(name: &str) -> bool {
-    model::is_meta(name)
-        || matches!(
-            name,
-            "id" | "crm_feature_set" | "op-digest" | "on_node" | "on_node_uuid" | "pcmk_external_ip"
-        )
 }
 
 /// Returns whether the fencer, rather than the agent, interprets a device parameter.
@@ -142,7 +133,7 @@ impl Resolver<'_> {
         for (name, value) in own {
             all.entry(name).or_insert(value);
         }
-        all.retain(|name, _| !is_excluded_from_digest(name));
+        all.retain(|name, _| is_digested(name));
         if interval != 0 {
             let meta = self.resolve_operation(resource, Some(node), task, interval, false).meta;
             if let Some(timeout) = meta.get(MetaKey::Timeout.name()) {
@@ -176,7 +167,7 @@ impl Resolver<'_> {
         let timeout =
             all.attr("CRM_meta_timeout").or(meta.get(MetaKey::Timeout.name()).map(|timeout| &**timeout));
         let timeout = timeout.filter(|_| interval_ms != 0).map(str::to_owned);
-        all.retain_attrs(|a| !is_excluded_from_digest(a.name().as_str()));
+        all.retain_attrs(|a| is_digested(a.name().as_str()));
         all.set_attr_opt("CRM_meta_timeout", timeout);
 
         let version = operation.and_then(|operation| operation.attr("crm_feature_set"));
@@ -191,7 +182,7 @@ impl Resolver<'_> {
             let fences = self.status.resource(resource).fence_device;
             secure.retain_attrs(|a| {
                 let name = a.name().as_str();
-                !(is_excluded_from_digest(name) || fences && is_fencer_parameter(name))
+                is_digested(name) && !(fences && is_fencer_parameter(name))
             });
         }
         // The secure digest never covers the timeout, even for a recurring operation.
@@ -313,7 +304,7 @@ impl Resolver<'_> {
         let secrets: Vec<&str> = secrets.unwrap_or_default().split(' ').collect();
         secure.retain(|name, _| {
             let for_fencer = old && fences && is_fencer_parameter(name);
-            !secrets.contains(&&**name) && !is_excluded_from_digest(name) && !for_fencer
+            !secrets.contains(&&**name) && is_digested(name) && !for_fencer
         });
         digest(&secure, escaping_of(version))
     }

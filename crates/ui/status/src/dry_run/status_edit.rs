@@ -406,15 +406,11 @@ fn record(history: &mut Element, result: &OperationResult<'_>) {
 /// Computes the digest that detects parameter changes. It excludes attributes added by the cluster, except the timeout
 /// of a recurring operation.
 fn parameter_digest(result: &OperationResult<'_>) -> String {
-    const NOT_PARAMETERS: [&str; 6] =
-        ["crm_feature_set", "id", "op-digest", "on_node", "on_node_uuid", "pcmk_external_ip"];
-    let mut parameters = Element::new("parameters");
-    let covered = result.attributes.iter().filter(|(name, _)| {
-        let timeout = **name == *"CRM_meta_timeout" && !result.interval.is_zero();
-        timeout || !(model::is_meta(name) || NOT_PARAMETERS.contains(&&**name))
-    });
-    parameters.set_attrs(covered.map(|(name, value)| (xml::Name::Shared(Arc::clone(name)), value)));
-    xml::digest_v1_sorted(&parameters, xml::Escaping::Modern)
+    let is_covered =
+        |name: &str| model::is_digested(name) || name == "CRM_meta_timeout" && !result.interval.is_zero();
+    let pairs = result.attributes.iter().map(|(name, value)| (&**name, &**value));
+    let sorted = BTreeMap::from_iter(pairs.filter(|(name, _)| is_covered(name)));
+    xml::digest_of_parameters(sorted.into_iter(), xml::Escaping::Modern)
 }
 
 #[cfg(test)]

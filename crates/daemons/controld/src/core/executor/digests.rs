@@ -27,23 +27,13 @@ pub(super) fn write(entry: &mut Element, result: &OpResult, version: FeatureSet)
 
 /// Returns the digest of the selected instance parameters, and for a recurring operation of its timeout.
 fn digest(parameters: &Parameters, version: FeatureSet, is_wanted: impl Fn(&str) -> bool) -> String {
-    const OTHERS: [&str; 6] =
-        ["id", "crm_feature_set", "op-digest", "on_node", "on_node_uuid", "pcmk_external_ip"];
     let interval = parameters.get("CRM_meta_interval").and_then(|text| text.parse::<u64>().ok());
     let recurs = interval.is_some_and(|ms| ms != 0);
-    let mut element = Element::new("parameters");
-    for (name, value) in parameters {
-        let counts = if model::is_meta(name) {
-            recurs && name == "CRM_meta_timeout"
-        } else {
-            !OTHERS.contains(&name.as_str())
-        };
-        if counts && is_wanted(name) {
-            element.set_attr(name.clone(), value);
-        }
-    }
+    let is_covered = |name: &str| model::is_digested(name) || recurs && name == "CRM_meta_timeout";
+    let pairs = parameters.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+    let pairs = pairs.filter(|(name, _)| is_covered(name) && is_wanted(name));
     let modern = version >= FeatureSet::new(3, 19, 5);
-    xml::digest_v1_sorted(&element, if modern { Escaping::Modern } else { Escaping::Legacy })
+    xml::digest_of_parameters(pairs, if modern { Escaping::Modern } else { Escaping::Legacy })
 }
 
 #[cfg(test)]
