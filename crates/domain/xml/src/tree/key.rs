@@ -47,8 +47,11 @@ impl<'a> Wanted<'a> {
         key & self.mask == self.key
     }
 
-    pub fn may_be_in<'f>(&self, filter: impl FnOnce() -> &'f Filter) -> bool {
-        self.ids == Ids::Any || filter().may_have(self.key)
+    pub fn may_be_in<'f, const WORDS: usize>(
+        &self,
+        filter: impl FnOnce() -> Option<&'f Filter<WORDS>>,
+    ) -> bool {
+        self.ids == Ids::Any || filter().is_none_or(|filter| filter.may_have(self.key))
     }
 
     pub fn is(&self, node: &Node) -> bool {
@@ -63,23 +66,23 @@ impl<'a> Wanted<'a> {
     }
 }
 
-/// A Bloom filter of the IDs in a block. With 32 of them, it lets a search skip 19 of 20 blocks.
-pub(super) struct Filter([u64; 4]);
+/// A Bloom filter of the IDs in a block. With eight bits for each, it lets a search skip 19 of 20 blocks.
+pub(super) struct Filter<const WORDS: usize>([u64; WORDS]);
 
-impl Filter {
-    pub fn of(keys: impl Iterator<Item = u64>) -> Filter {
-        let mut words = [0; 4];
-        keys.flat_map(Filter::bits).for_each(|(word, bit)| words[word] |= bit);
+impl<const WORDS: usize> Filter<WORDS> {
+    pub fn of(keys: impl Iterator<Item = u64>) -> Self {
+        let mut words = [0; WORDS];
+        keys.flat_map(Self::bits).for_each(|(word, bit)| words[word] |= bit);
         Filter(words)
     }
 
     fn may_have(&self, key: u64) -> bool {
-        Filter::bits(key).into_iter().all(|(word, bit)| self.0[word] & bit != 0)
+        Self::bits(key).into_iter().all(|(word, bit)| self.0[word] & bit != 0)
     }
 
     fn bits(key: u64) -> [(usize, u64); 2] {
-        let [_, one, other, ..] = key.to_le_bytes();
-        [one, other].map(|byte| (usize::from(byte / 64), 1 << (byte % 64)))
+        // The lowest bit only says that there is an ID.
+        [key >> 1, key >> 16].map(|hash| ((hash / 64) as usize % WORDS, 1 << (hash % 64)))
     }
 }
 

@@ -6,11 +6,13 @@ use super::element::Node;
 use super::key::{self, Filter, Wanted};
 use super::marks::{CachedMarks, Marks};
 use std::ops::Range;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicU8, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, OnceLock};
 
 /// The maximum number of entries in a leaf or branch.
 pub(super) const WIDTH: usize = 32;
+/// A branch's filter costs about as much as this many searches without it, so a branch that keeps changing gets none.
+const SEARCHES_WITHOUT_FILTER: u8 = 8;
 
 #[derive(Clone)]
 pub(super) enum Tree {
@@ -24,7 +26,7 @@ pub(super) struct Leaf {
     nodes: Vec<Node>,
     /// The names of the children and of all below them.
     marks: CachedMarks,
-    filter: OnceLock<Filter>,
+    filter: OnceLock<Filter<{ WIDTH / 8 }>>,
 }
 
 impl Clone for Leaf {
@@ -34,11 +36,23 @@ impl Clone for Leaf {
     }
 }
 
-#[derive(Clone)]
+#[derive(Default)]
 pub(super) struct Branch {
     parts: Vec<Tree>,
     /// The cumulative child count at the end of each part.
     ends: Vec<usize>,
+    /// The searches by ID since the last change, until the filter is built.
+    searches: AtomicU8,
+    /// Only a branch of leaves gets one.
+    filter: OnceLock<Box<BranchFilter>>,
+}
+
+type BranchFilter = Filter<{ WIDTH * WIDTH / 8 }>;
+
+impl Clone for Branch {
+    fn clone(&self) -> Branch {
+        Branch { parts: self.parts.clone(), ends: self.ends.clone(), ..Branch::default() }
+    }
 }
 
 impl Leaf {
@@ -68,10 +82,12 @@ impl Leaf {
         }
     }
 
+    fn all_keys(&self) -> impl Iterator<Item = u64> {
+        (0..self.nodes.len()).map(|index| self.key(index))
+    }
+
     fn position(&self, within: Range<usize>, wanted: &Wanted<'_>) -> Option<usize> {
-        let filter =
-            || self.filter.get_or_init(|| Filter::of((0..self.nodes.len()).map(|index| self.key(index))));
-        if !wanted.may_be_in(filter) {
+        if !wanted.may_be_in(|| Some(self.filter.get_or_init(|| Filter::of(self.all_keys())))) {
             return None;
         }
         (within.start..within.end.min(self.nodes.len())).find(|&index| {
@@ -82,9 +98,27 @@ impl Leaf {
 
 impl Branch {
     fn of(parts: Vec<Tree>) -> Branch {
-        let mut branch = Branch { ends: Vec::with_capacity(parts.len()), parts };
+        let mut branch = Branch { ends: Vec::with_capacity(parts.len()), parts, ..Branch::default() };
         branch.count();
         branch
+    }
+
+    fn changing(branch: &mut Arc<Branch>) -> &mut Branch {
+        let branch = Arc::make_mut(branch);
+        *branch.searches.get_mut() = 0;
+        branch.filter.take();
+        branch
+    }
+
+    /// Counts a search, and returns the filter once it is worth building.
+    fn filter_for_search(&self) -> Option<&BranchFilter> {
+        // All parts are of one height.
+        self.parts.first()?.as_leaf()?;
+        if self.filter.get().is_none() && self.searches.fetch_add(1, Relaxed) < SEARCHES_WITHOUT_FILTER {
+            return None;
+        }
+        let keys = self.parts.iter().filter_map(Tree::as_leaf).flat_map(Leaf::all_keys);
+        Some(self.filter.get_or_init(|| Box::new(Filter::of(keys))))
     }
 
     fn count(&mut self) {
@@ -150,6 +184,13 @@ impl Tree {
         }
     }
 
+    fn as_leaf(&self) -> Option<&Leaf> {
+        match self {
+            Tree::Leaf(leaf) => Some(leaf),
+            Tree::Branch(_) => None,
+        }
+    }
+
     /// Returns the number of direct entries.
     fn width(&self) -> usize {
         match self {
@@ -196,7 +237,7 @@ impl Tree {
                 leaf.nodes.get_mut(index)
             }
             Tree::Branch(branch) => {
-                let branch = Arc::make_mut(branch);
+                let branch = Branch::changing(branch);
                 let (at, before) = branch.part_of(index);
                 branch.parts.get_mut(at)?.node_mut(index - before)
             }
@@ -211,7 +252,7 @@ impl Tree {
                 into.extend(&mut leaf.nodes);
             }
             Tree::Branch(branch) => {
-                Arc::make_mut(branch).parts.iter_mut().for_each(|part| part.for_each_mut(into));
+                Branch::changing(branch).parts.iter_mut().for_each(|part| part.for_each_mut(into));
             }
         }
     }
@@ -240,7 +281,7 @@ impl Tree {
                 Some(Tree::Leaf(Arc::new(right)))
             }
             Tree::Branch(branch) => {
-                let branch = Arc::make_mut(branch);
+                let branch = Branch::changing(branch);
                 let (at, before) = branch.part_of(index);
                 let right = branch.parts.get_mut(at)?.insert_below(index - before, node);
                 let mut split = None;
@@ -278,7 +319,7 @@ impl Tree {
                 Some(leaf.nodes.remove(index))
             }
             Tree::Branch(branch) => {
-                let branch = Arc::make_mut(branch);
+                let branch = Branch::changing(branch);
                 let (at, before) = branch.part_of(index);
                 let node = branch.parts.get_mut(at)?.remove_below(index - before);
                 branch.join(at);
@@ -293,6 +334,9 @@ impl Tree {
             Tree::Leaf(leaf) => return leaf.position(within, wanted),
             Tree::Branch(branch) => branch,
         };
+        if !wanted.may_be_in(|| branch.filter_for_search()) {
+            return None;
+        }
         let (first, mut begin) = branch.part_of(within.start);
         for (part, end) in branch.parts.iter().zip(&branch.ends).skip(first) {
             if let Some(at) =
@@ -401,7 +445,7 @@ impl Branch {
                         left.nodes.extend(right.nodes);
                     }
                     (Some(Tree::Branch(left)), Tree::Branch(right)) => {
-                        let left = Arc::make_mut(left);
+                        let left = Branch::changing(left);
                         left.parts.extend(Arc::unwrap_or_clone(right).parts);
                         left.count();
                     }

@@ -52,6 +52,26 @@ fn descendants_come_in_document_order() {
 }
 
 #[test]
+fn frequent_searches_of_a_very_long_list_see_each_change() {
+    let mut list = many(3_000);
+    let changes: [fn(&mut Element); 6] = [
+        |_| {},
+        |list| list.insert(2_990, Element::new("a").with_attr("id", "inserted")),
+        |list| list.element_at_mut(5).unwrap().set_attr("id", "renamed"),
+        |list| list.elements_mut().nth(1_500).unwrap().set_attr("id", "visited"),
+        |list| (0..900).for_each(|_| drop(list.remove(100))),
+        // This merges the second branch into the first, which has its filter.
+        |list| (0..900).for_each(|_| drop(list.remove(200))),
+    ];
+    for change in changes {
+        change(&mut list);
+        for (at, child) in list.elements().enumerate() {
+            assert_eq!(list.position("a", Ids::Is(child.id().unwrap())), Some(at));
+        }
+    }
+}
+
+#[test]
 fn children_are_found_by_who_they_are_now() {
     let mut p = many(1_000);
     assert_eq!(p.position("a", Ids::Is("777")), Some(777));
