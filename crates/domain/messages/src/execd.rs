@@ -18,6 +18,8 @@ use xml::Element;
 
 /// The protocol version that Systole implements. The peer must have at least "1".
 pub const PROTOCOL_VERSION: &str = "1.2";
+/// The client name of the attribute manager, which only has alerts run, and reads no notification.
+pub const ATTRIBUTE_MANAGER: &str = "attrd";
 
 /// Registration option: cancel the client's recurring operations on the resource when the client disconnects.
 pub const OPT_DROP_RECURRING: u32 = 1;

@@ -35,7 +35,7 @@ impl Alerter<'_> {
     pub(super) fn executor_up(&mut self) {
         self.alerts.executor_is_up = true;
         let register = execd::Request::Register {
-            client_name: "attrd".to_owned(),
+            client_name: execd::ATTRIBUTE_MANAGER.to_owned(),
             protocol_version: execd::PROTOCOL_VERSION.to_owned(),
             is_ipc_provider: false,
         };

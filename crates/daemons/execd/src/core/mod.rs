@@ -20,8 +20,8 @@ use alerts::{Alerts, ShutdownPhase};
 use fencing::Fencer;
 use messages::core::{ClientId, Core, EffectId, Input, Level, Output, Service};
 use messages::execd::{
-    Agent, Alert, Command, ExecdMessageError, Notify, OPT_DROP_RECURRING, PROTOCOL_VERSION, ParameterLists,
-    Parameters, RecurringOp, Reply, ReplyBody, Request, WatchPolicy,
+    ATTRIBUTE_MANAGER, Agent, Alert, Command, ExecdMessageError, Notify, OPT_DROP_RECURRING,
+    PROTOCOL_VERSION, ParameterLists, Parameters, RecurringOp, Reply, ReplyBody, Request, WatchPolicy,
 };
 use messages::ids::Ids;
 use model::{ExecStatus, ExitCode, Instant, LegacyRc, Now, OcfCode, WallTime};
@@ -126,6 +126,8 @@ struct Client {
     /// `None` until the client registers. It gets no notifications before that.
     name: Option<String>,
     privileged: bool,
+    /// Without a request, as in pacemakerd's checks, a client has no operations to look for among all resources.
+    has_sent_request: bool,
 }
 
 /// A registered resource.
@@ -220,12 +222,12 @@ impl Executor {
     fn connected(&mut self, client: ClientId, privileged: bool, now: WallTime) {
         let id = self.ids.next(now);
         self.notify_all(&Notify::NewClient);
-        self.clients.insert(client, Client { id, name: None, privileged });
+        self.clients.insert(client, Client { id, name: None, privileged, has_sent_request: false });
     }
 
     fn gone(&mut self, client: ClientId, now: Now) {
         self.drop_watch_policy_of(client, now.instant);
-        if self.clients.remove(&client).is_some() {
+        if self.clients.remove(&client).is_some_and(|known| known.has_sent_request) {
             self.end_work_for(Some(client), now);
         }
     }
@@ -256,7 +258,8 @@ impl Executor {
     }
 
     fn notify_client(&mut self, client: ClientId, message: Element) {
-        if self.clients.get(&client).is_some_and(|known| known.name.is_some()) {
+        let name = self.clients.get(&client).and_then(|known| known.name.as_deref());
+        if name.is_some_and(|name| name != ATTRIBUTE_MANAGER) {
             self.outputs.push_back(Output::Event { client, message });
         }
     }
@@ -280,7 +283,8 @@ impl Executor {
     }
 
     fn answer(&mut self, client: ClientId, message: &Element, now: Now) -> Answer {
-        let Some(known) = self.clients.get(&client) else { return Answer::unknown() };
+        let Some(known) = self.clients.get_mut(&client) else { return Answer::unknown() };
+        known.has_sent_request = true;
         let (privileged, id) = (known.privileged, known.id.clone());
         let command = match Command::from_xml(message) {
             Ok(command) => command,

@@ -3,7 +3,9 @@
 
 use crate::world::{ME, OK, World, op};
 use messages::core::{ClientId, Core, Input, Output};
-use messages::execd::{Agent, Command, OPT_DROP_RECURRING, OPT_NOTIFY_ORIGIN_ONLY, Request};
+use messages::execd::{
+    ATTRIBUTE_MANAGER, Agent, Command, OPT_DROP_RECURRING, OPT_NOTIFY_ORIGIN_ONLY, PROTOCOL_VERSION, Request,
+};
 use model::LegacyRc;
 
 #[test]
@@ -35,6 +37,22 @@ fn all_clients_are_told_unless_the_asker_wants_it_private() {
     world.exec("a", "monitor", 0, OPT_NOTIFY_ORIGIN_ONLY);
     world.end(OK.0, OK.1);
     assert_eq!(world.told.iter().map(|(client, _)| client.0).collect::<Vec<_>>(), [1]);
+}
+
+#[test]
+fn the_attribute_manager_is_not_notified() {
+    let mut world = World::new();
+    world.register("a", "ocf");
+    world.connect(ClientId(2), true);
+    let register = Request::Register {
+        client_name: ATTRIBUTE_MANAGER.into(),
+        protocol_version: PROTOCOL_VERSION.into(),
+        is_ipc_provider: false,
+    };
+    world.ask_as(ClientId(2), Command::new(register));
+    world.exec("a", "start", 0, 0);
+    world.end(OK.0, OK.1);
+    assert_eq!(world.told.iter().map(|(client, _)| *client).collect::<Vec<_>>(), [ME]);
 }
 
 #[test]
