@@ -222,9 +222,11 @@ impl OutputBuffer {
     /// Reads until EOF or an error. Cancel-safe.
     async fn fill(&mut self, pipe: &mut Option<impl AsyncRead + Unpin>) {
         let Some(pipe) = pipe else { return };
-        let mut chunk = [0; CHUNK_BYTES];
-        while let Ok(count @ 1..) = pipe.read(&mut chunk).await {
+        // An array would be part of every future that contains this one, and be copied with each.
+        let mut chunk = Vec::with_capacity(CHUNK_BYTES);
+        while let Ok(count @ 1..) = pipe.read_buf(&mut chunk).await {
             self.keep(&chunk, count);
+            chunk.clear();
         }
     }
 
