@@ -13,6 +13,8 @@ use std::collections::BTreeSet;
 
 /// A journal is compacted once this many bytes, and more than its compacted size, have been appended.
 const COMPACTION_BYTES: usize = 64 << 10;
+/// Limits the lines of a rewrite. One message with all values would take more memory than the table.
+const VALUES_PER_LINE: usize = 64;
 
 /// The state of the journal's text relative to the table.
 #[derive(Debug, Default)]
@@ -57,14 +59,18 @@ impl Attrd {
             return;
         }
         let effect = if rewrite {
-            let all = self.attributes.values().flat_map(|a| a.values.values().map(move |value| (a, value)));
-            let line = self.journal_line(all).unwrap_or_default();
-            (self.journal.compacted_bytes, self.journal.appended_bytes) = (line.len(), 0);
-            Effect::ReplaceJournal(line)
+            let all =
+                self.attributes.values().flat_map(|a| a.values.values().map(move |value| (a, &**value)));
+            let all: Vec<_> = all.collect();
+            let lines =
+                all.chunks(VALUES_PER_LINE).filter_map(|values| self.journal_line(values.iter().copied()));
+            let text: String = lines.collect();
+            (self.journal.compacted_bytes, self.journal.appended_bytes) = (text.len(), 0);
+            Effect::ReplaceJournal(text)
         } else {
             let values = changed.iter().filter_map(|(name, node)| {
                 let attribute = self.attributes.get(name)?;
-                Some((attribute, attribute.values.get(node)?))
+                Some((attribute, &**attribute.values.get(node)?))
             });
             let Some(line) = self.journal_line(values) else { return };
             self.journal.appended_bytes += line.len();

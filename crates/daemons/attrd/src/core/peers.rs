@@ -240,7 +240,7 @@ impl Replicator<'_> {
         attribute.updated_at = now.instant;
         // During recovery, a value that the journal lacks was set while no manager ran.
         let unset = || Value { is_provisional: self.sessions.is_recovering(), ..Value::unset(host) };
-        let value = attribute.values.entry(host.into()).or_insert_with(unset);
+        let value = attribute.values.entry(host.into()).or_insert_with(|| Box::new(unset()));
         let is_provisional = std::mem::take(&mut value.is_provisional);
         if is_provisional && filter {
             // The dampening may have changed in that time, too.

@@ -142,9 +142,10 @@ impl Replicator<'_> {
         attribute.delay = delay;
         attribute.write_at = (!delay.is_zero()).then(|| now.instant + Duration::from(delay));
         let (current, is_remote) = (update.value.clone(), update.is_remote);
-        attribute
-            .values
-            .insert(node.into(), Value { current, is_remote, is_provisional, ..Value::unset(node) });
+        attribute.values.insert(
+            node.into(),
+            Box::new(Value { current, is_remote, is_provisional, ..Value::unset(node) }),
+        );
         if let Some(id) = update.host_id.as_ref().filter(|_| !self.view.is_local(node)) {
             self.view.ids.learn(node, id);
         }

@@ -57,7 +57,8 @@ pub(super) struct Attribute {
     pub is_private: bool,
     /// The dampening: the wait for further changes before a write.
     pub delay: Interval,
-    pub values: BTreeMap<NodeName, Value>,
+    /// Boxed, because a map reserves room for eleven values, and most attributes have few.
+    pub values: BTreeMap<NodeName, Box<Value>>,
     /// The time of the last update of a value.
     pub updated_at: Instant,
     /// Some value has changed since the last write.

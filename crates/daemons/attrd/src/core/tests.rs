@@ -844,3 +844,19 @@ fn many_old_deletions_are_forgotten() {
     assert_eq!(world.written("node2"), pairs(&[("kept", "1"), ("new", "1")]));
     assert!(!world.journals[1].contains("mark"));
 }
+
+#[test]
+fn a_rewritten_journal_of_several_lines_has_all_values() {
+    let mut world = World::new(1);
+    for number in 0..200 {
+        world.update(0, Update::set(&format!("mark{number}"), "1"));
+    }
+    world.nodes[0].journal.invalidate();
+    world.update(0, Update::set("mark0", "1"));
+    assert!((2..10).contains(&world.journals[0].lines().count()));
+    let names = journal::read(&world.journals[0]).into_iter().filter_map(|update| update.name);
+    assert_eq!(
+        names.filter(|name| name.starts_with("mark")).collect::<std::collections::BTreeSet<_>>().len(),
+        200
+    );
+}

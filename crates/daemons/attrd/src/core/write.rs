@@ -138,7 +138,10 @@ impl CibWriter<'_> {
     pub(super) fn write_node(&mut self, now: Now, id: &str) {
         let is_set =
             |value: &Value| value.current.is_some() && self.view.ids.of_value(value).as_deref() == Some(id);
-        let attributes = self.attributes.values().filter(|a| !a.is_private && a.values.values().any(is_set));
+        let attributes = self
+            .attributes
+            .values()
+            .filter(|a| !a.is_private && a.values.values().any(|value| is_set(value)));
         for name in attributes.map(|attribute| attribute.name.clone()).collect::<Vec<_>>() {
             self.write(now, &name, false);
         }
