@@ -7,7 +7,7 @@
 use history::line::{self, Hour, LINE_BYTES_MAX, Line};
 use history::replication::{Journal, Summary};
 use history::request::Cursor;
-use std::collections::{BTreeMap, HashSet};
+use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
@@ -23,10 +23,21 @@ const BLOCK_BYTES: u64 = 4096;
 /// An hour that is being appended to.
 struct OpenHour {
     hour: Hour,
-    /// The hashes of its lines.
-    hashes: HashSet<u64>,
+    /// The hashes of its lines, sorted. A hash table would take twice the memory, and the limit on an hour keeps insertions cheap.
+    hashes: Vec<u64>,
     /// The file's length up to the end of its last intact line.
     length: u64,
+}
+
+impl OpenHour {
+    /// Counts a line of `bytes` bytes without its newline. Returns false if it is known already.
+    fn add(&mut self, hash: u64, bytes: usize, summary: &mut Summary) -> bool {
+        let Err(at) = self.hashes.binary_search(&hash) else { return false };
+        self.hashes.insert(at, hash);
+        *summary =
+            Summary { digest: summary.digest.wrapping_add(hash), bytes: summary.bytes + bytes as u64 + 1 };
+        true
+    }
 }
 
 pub(crate) struct Store {
@@ -100,13 +111,17 @@ impl Store {
     }
 
     fn load(&mut self, hour: Hour) -> io::Result<OpenHour> {
-        let (mut open, mut summary) =
-            (OpenHour { hour, hashes: HashSet::new(), length: 0 }, Summary::default());
+        let (mut lines, mut length) = (BTreeMap::new(), 0);
         self.scan(Cursor { hour, offset: 0 }, |text, end| {
-            open.length = end;
-            add(text, &mut open.hashes, &mut summary);
+            length = end;
+            lines.insert(line::hash(&[text]), text.len());
             true
         })?;
+        let (mut open, mut summary) = (OpenHour { hour, hashes: Vec::new(), length }, Summary::default());
+        // In this order, each hash is appended.
+        for (hash, bytes) in lines {
+            open.add(hash, bytes, &mut summary);
+        }
         self.hours.insert(hour, summary);
         Ok(open)
     }
@@ -123,7 +138,9 @@ impl Store {
         let (mut summary, mut text, mut added) =
             (self.hours.get(&hour).copied().unwrap_or_default(), String::new(), 0);
         for line in lines {
-            if summary.bytes < self.hour_bytes_max() && add(line, &mut open.hashes, &mut summary) {
+            if summary.bytes < self.hour_bytes_max()
+                && open.add(line::hash(&[line]), line.len(), &mut summary)
+            {
                 text.extend([line, "\n"]);
                 added += 1;
             }
@@ -154,19 +171,6 @@ impl Store {
             }
         }
     }
-}
-
-/// Counts a line, unless it is known already.
-fn add(line: &str, hashes: &mut HashSet<u64>, summary: &mut Summary) -> bool {
-    let hash = line::hash(&[line]);
-    let is_new = hashes.insert(hash);
-    if is_new {
-        *summary = Summary {
-            digest: summary.digest.wrapping_add(hash),
-            bytes: summary.bytes + line.len() as u64 + 1,
-        };
-    }
-    is_new
 }
 
 fn space(bytes: u64) -> u64 {
