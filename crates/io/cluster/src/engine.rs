@@ -53,6 +53,14 @@ pub trait Cluster: Send {
     /// Queues a message for the named node, or for all nodes including the local one. Does not block.
     fn send(&mut self, to: Option<&str>, message: &Element) -> Result<(), SendError>;
 
+    /// Like [`Cluster::send`], but the message may wait for [`Cluster::release`], to leave together with later ones.
+    fn hold(&mut self, to: Option<&str>, message: &Element) -> Result<(), SendError> {
+        self.send(to, message)
+    }
+
+    /// Sends the held messages. Does not block.
+    fn release(&mut self) {}
+
     /// Waits until all queued messages have been sent.
     fn flush(&mut self) -> Pending<'_, ()>;
 }

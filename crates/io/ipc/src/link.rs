@@ -186,6 +186,19 @@ impl Link {
 
     /// Sends a message without blocking. Returns false if the server cannot accept it yet.
     pub fn try_send(&mut self, message: &[u8]) -> Result<bool, RequestError> {
+        let is_sent = self.try_queue(message)?;
+        self.wake_server().map(|()| is_sent)
+    }
+
+    /// Announces the messages in the request ring.
+    pub fn wake_server(&mut self) -> Result<(), RequestError> {
+        let Channels::Rings { wake_ups, .. } = &self.channels else { return Ok(()) };
+        wake_ups.flush(&self.stream).map_err(|error| self.failed(error))
+    }
+
+    /// Like [`Link::try_send`], for one of several messages. [`Link::wake_server`] must follow without a wait: a server that finds a
+    /// message in its ring blocks until it is announced (`qb_ipcs_dispatch_connection_request` in libqb's `lib/ipcs.c`).
+    pub fn try_queue(&mut self, message: &[u8]) -> Result<bool, RequestError> {
         if self.broken {
             return Err(self.disconnected());
         }
@@ -205,7 +218,7 @@ impl Link {
                 if !requests.is_shared() {
                     return Err(self.failed(io::ErrorKind::BrokenPipe.into()));
                 }
-                requests.write(message).and_then(|()| wake_ups.add(&self.stream))
+                requests.write(message).map(|()| wake_ups.add())
             }
         };
         self.lacks_buffers =

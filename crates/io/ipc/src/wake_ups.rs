@@ -18,10 +18,9 @@ const BATCH: usize = 256;
 pub struct WakeUps(AtomicUsize);
 
 impl WakeUps {
-    /// Announces one more message.
-    pub fn add(&self, stream: &UnixStream) -> io::Result<()> {
+    /// Counts one more message, which [`WakeUps::flush`] announces.
+    pub fn add(&self) {
         self.0.fetch_add(1, Ordering::Relaxed);
-        self.flush(stream)
     }
 
     /// Sends as many as fit.

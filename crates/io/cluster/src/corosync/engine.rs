@@ -30,10 +30,17 @@ const IN_FLIGHT_BYTES_MAX: usize = 512 << 10;
 /// A request from the daemon to the engine thread.
 #[derive(Debug)]
 pub enum Command {
-    /// Send a message to one node, or to all.
-    Send { to: Option<String>, text: String },
+    /// Send messages together.
+    Send(Vec<Text>),
     /// Signal when all queued messages have been delivered back to this node.
     Flush(oneshot::Sender<()>),
+}
+
+/// A serialized message for one node, or for all.
+#[derive(Debug)]
+pub struct Text {
+    pub to: Option<String>,
+    pub text: String,
 }
 
 /// An encoded message, with its envelope.
@@ -201,21 +208,23 @@ impl Engine {
 
     fn command(&mut self, command: Command) -> Result<(), String> {
         match command {
-            Command::Send { to, text } => {
-                self.unsent.fetch_sub(text.len(), Ordering::Relaxed);
-                let number = self.next_number;
-                self.next_number = number.wrapping_add(1);
-                let name = to.as_deref().unwrap_or_default();
-                let to = Party { id: self.tracker.names().id_of(name).unwrap_or(0), name };
-                match encode(number, to, &self.local.name, &text) {
-                    Some(bytes) => self.to_send.push_back(OutgoingMessage { number, bytes, sent: 0 }),
-                    None => tracing::error!("A message of {} bytes is too large for the cluster", text.len()),
-                }
-            }
+            Command::Send(texts) => texts.into_iter().for_each(|text| self.queue(text)),
             Command::Flush(done) => self.flushes.push(done),
         }
         self.settle_flushes();
         Ok(())
+    }
+
+    fn queue(&mut self, Text { to, text }: Text) {
+        self.unsent.fetch_sub(text.len(), Ordering::Relaxed);
+        let number = self.next_number;
+        self.next_number = number.wrapping_add(1);
+        let name = to.as_deref().unwrap_or_default();
+        let to = Party { id: self.tracker.names().id_of(name).unwrap_or(0), name };
+        match encode(number, to, &self.local.name, &text) {
+            Some(bytes) => self.to_send.push_back(OutgoingMessage { number, bytes, sent: 0 }),
+            None => tracing::error!("A message of {} bytes is too large for the cluster", text.len()),
+        }
     }
 
     fn settle_flushes(&mut self) {
@@ -261,7 +270,7 @@ impl Engine {
             } else {
                 packet::message(&outgoing.bytes)
             };
-            if !self.group.try_send(&request).map_err(|error| error.to_string())? {
+            if !self.group.try_queue(&request).map_err(|error| error.to_string())? {
                 break;
             }
             if is_piece {
@@ -271,7 +280,8 @@ impl Engine {
                 self.in_flight.extend(self.to_send.pop_front());
             }
         }
-        Ok(())
+        // Corosync has real-time priority. Woken for each message, it would preempt this thread and send them one by one.
+        self.group.wake_server().map_err(|error| error.to_string())
     }
 
     fn piece_answered(&mut self, bytes: &[u8]) -> Result<(), String> {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The daemon's handle to the Corosync engine, which exchanges messages and events with the I/O thread.
 
-use super::engine::{self, Command};
+use super::engine::{self, Command, Text};
 use super::envelope::TEXT_BYTES_MAX;
 use crate::{Cluster, ClusterEvent, JoinError, Pending, SendError};
 use std::sync::Arc;
@@ -21,6 +21,7 @@ pub struct Group {
     commands: mpsc::UnboundedSender<Command>,
     /// Bytes of text that the engine thread has not picked up yet.
     waiting: Arc<AtomicUsize>,
+    held: Vec<Text>,
 }
 
 impl Group {
@@ -51,7 +52,7 @@ impl Group {
         };
         std::thread::Builder::new().name("corosync".into()).spawn(run).map_err(failed)?;
         is_joined.await.unwrap_or(Err(JoinError::CorosyncUnreachable))?;
-        Ok(Group { events, commands, waiting })
+        Ok(Group { events, commands, waiting, held: Vec::new() })
     }
 }
 
@@ -64,6 +65,13 @@ impl Cluster for Group {
     }
 
     fn send(&mut self, to: Option<&str>, message: &Element) -> Result<(), SendError> {
+        self.hold(to, message).map(|()| self.release())
+    }
+
+    fn hold(&mut self, to: Option<&str>, message: &Element) -> Result<(), SendError> {
+        if self.commands.is_closed() {
+            return Err(SendError::Lost);
+        }
         let text = xml::write_compact(message);
         if text.len() >= TEXT_BYTES_MAX {
             return Err(SendError::TooLarge { bytes: text.len(), max: TEXT_BYTES_MAX });
@@ -73,10 +81,19 @@ impl Cluster for Group {
             self.waiting.fetch_sub(text.len(), Ordering::Relaxed);
             return Err(SendError::Congested { bytes: waiting });
         }
-        self.commands.send(Command::Send { to: to.map(str::to_owned), text }).map_err(|_| SendError::Lost)
+        self.held.push(Text { to: to.map(str::to_owned), text });
+        Ok(())
+    }
+
+    fn release(&mut self) {
+        if !self.held.is_empty() {
+            // If the engine has ended, the next event says so.
+            let _ = self.commands.send(Command::Send(std::mem::take(&mut self.held)));
+        }
     }
 
     fn flush(&mut self) -> Pending<'_, ()> {
+        self.release();
         let (done, is_done) = oneshot::channel();
         let asked = self.commands.send(Command::Flush(done));
         Box::pin(async move {

@@ -83,6 +83,13 @@ async fn converse() {
         };
         assert!(received == (local.clone(), sent));
     }
+    // More than may be in flight, and more wake-ups than one system call sends.
+    let batch = Vec::from_iter((0..2000).map(|number| Element::new("m").with_attr("number", number)));
+    batch.iter().for_each(|message| group.hold(None, message).unwrap());
+    group.release();
+    for sent in batch {
+        assert!(matches!(group.next().await, ClusterEvent::Message { message, .. } if message == sent));
+    }
 
     Shutdown::force().await.unwrap();
     assert!(shutdown.next_request().await.is_err());

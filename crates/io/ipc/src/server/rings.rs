@@ -55,7 +55,8 @@ impl Rings {
             Lane::Calls => self.responses.write(message)?,
             Lane::Events => {
                 self.events.write(message)?;
-                self.wake_ups.add(stream)?;
+                self.wake_ups.add();
+                self.wake_ups.flush(stream)?;
             }
         }
         self.sent_at = Instant::now();
