@@ -6,6 +6,7 @@
 //! the message, and messages that are sent together share them.
 
 use crate::core::HistoryUpdate;
+use runtime::Burst;
 use std::time::{Duration, Instant};
 
 /// The longest delay. Batches leave at multiples of this on the wall clock, so that nodes with synchronised clocks
@@ -19,8 +20,7 @@ const QUIET_TIME: Duration = Duration::from_secs(1);
 /// The current burst of the local controller's history updates.
 #[derive(Debug, Default)]
 pub(crate) struct Pacing {
-    last_update: Option<Instant>,
-    updates: usize,
+    burst: Burst,
     /// The operations that began in this burst and have no result yet.
     running: usize,
 }
@@ -28,17 +28,16 @@ pub(crate) struct Pacing {
 impl Pacing {
     /// Counts an update, and returns its delay. `wall` is the time since the Unix epoch.
     pub fn delay(&mut self, update: HistoryUpdate, now: Instant, wall: Duration) -> Duration {
-        if self.last_update.is_none_or(|last| now.duration_since(last) >= QUIET_TIME) {
-            *self = Pacing::default();
+        let updates = self.burst.count(now, QUIET_TIME);
+        if updates == 1 {
+            self.running = 0;
         }
-        self.last_update = Some(now);
-        self.updates += 1;
         self.running = match update {
             HistoryUpdate::Pending => self.running + 1,
             HistoryUpdate::Result => self.running.saturating_sub(1),
         };
         // With no operation running, no further update is to be expected before the DC has this one.
-        if self.updates <= UNDELAYED_UPDATES || self.running == 0 {
+        if updates <= UNDELAYED_UPDATES || self.running == 0 {
             return Duration::ZERO;
         }
         PERIOD - Duration::from_nanos(u64::try_from(wall.as_nanos() % PERIOD.as_nanos()).unwrap_or(0))

@@ -163,7 +163,6 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
     async fn step(&mut self) {
         let alarm = self.core.next_timeout().and_then(|deadline| self.core_clock.alarm(deadline));
         let alarm = alarm.map(|instant| Instant::from_std(self.clock.std_instant(instant)));
-        let batch_deadline = self.batch.deadline();
         let input = tokio::select! {
             Some((effect, event)) = self.outcomes_in.recv() => Input::Done { effect, event },
             Some(event) = self.clients.recv() => from_client(event),
@@ -190,11 +189,9 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
                 SignalAction::Record => return self.log.write_blackbox(Reason::Asked),
             },
             () = sleep_until(alarm.unwrap_or_else(Instant::now)), if alarm.is_some() => Input::Tick,
-            () = sleep_until(batch_deadline.unwrap_or_else(Instant::now)), if batch_deadline.is_some() => {
-                return self.send_batch();
-            }
+            () = self.batch.ready() => return self.send_batch(),
         };
-        let mut now = self.clock.now();
+        let mut now = self.clock.now_with_recent_cpu();
         now.instant = self.core_clock.advance(now.instant, &input);
         self.core.handle(now, input);
     }
@@ -205,6 +202,9 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
             if self.exit.is_none() || matches!(output, Output::Effect { .. } | Output::Log { .. }) {
                 self.perform(output);
             }
+        }
+        if self.batch.is_overdue(Instant::now()) {
+            self.send_batch();
         }
     }
 
@@ -225,25 +225,29 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
                 self.services.call(service, call, respond, message);
             }
             Output::Send { to, message } => {
-                let now = Instant::now();
-                let deadline = now + self.effects.send_delay(&message);
-                if self.batch.push(to, message, deadline) <= now {
-                    self.send_batch();
-                }
+                let deadline = Instant::now() + self.effects.send_delay(&message);
+                self.batch.push(to, message, deadline);
             }
             Output::Log { level, text } => self.log.write("core", level, &text),
-            Output::Effect { id, effect } => self.effects.start(id, effect, &self.outcomes),
+            Output::Effect { id, effect } => {
+                // An effect may block or end the process, so it does not overtake a message.
+                if self.batch.is_due(Instant::now()) {
+                    self.send_batch();
+                }
+                self.effects.start(id, effect, &self.outcomes);
+            }
             Output::Exit { code } => self.exit = Some(code),
         }
     }
 
     fn send_batch(&mut self) {
         for (to, message) in self.batch.take() {
-            if let Err(problem) = self.group.send(to.as_ref(), &message) {
+            if let Err(problem) = self.group.hold(to.as_ref(), &message) {
                 let text = format!("Could not send <{}> to the cluster: {problem}", message.name());
                 self.log.write("shell", Level::Warning, &text);
             }
         }
+        self.group.release();
     }
 
     async fn end(mut self, code: ExitCode) -> ExitCode {

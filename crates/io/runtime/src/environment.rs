@@ -76,11 +76,13 @@ pub struct LogOptions {
 #[derive(Clone, Copy, Debug)]
 pub struct Clock {
     origin: std::time::Instant,
+    /// The last reading that included the CPU time.
+    last_full: Option<Now>,
 }
 
 impl Default for Clock {
     fn default() -> Clock {
-        Clock { origin: std::time::Instant::now() }
+        Clock { origin: std::time::Instant::now(), last_full: None }
     }
 }
 
@@ -91,6 +93,16 @@ impl Clock {
             instant: Instant::since_origin(self.origin.elapsed()),
             wall: wall_time(SystemTime::now()),
             cpu: cpu_time(),
+        }
+    }
+
+    /// Like [`Clock::now`], but the CPU time may be older. It takes a system call, and only ranks the candidates of an election.
+    pub(crate) fn now_with_recent_cpu(&mut self) -> Now {
+        const CPU_AGE_MAX: Duration = Duration::from_millis(100);
+        let instant = Instant::since_origin(self.origin.elapsed());
+        match self.last_full.filter(|last| instant.since(last.instant) < CPU_AGE_MAX) {
+            Some(last) => Now { instant, wall: wall_time(SystemTime::now()), ..last },
+            None => *self.last_full.insert(self.now()),
         }
     }
 

@@ -58,15 +58,22 @@ impl Group {
         }
     }
 
-    /// Queues a message for one node, or for all if `to` is `None`.
-    pub fn send(&mut self, to: Option<&Arc<str>>, message: &Element) -> Result<(), String> {
+    /// Queues a message for one node, or for all if `to` is `None`. [`Group::release`] must follow.
+    pub fn hold(&mut self, to: Option<&Arc<str>>, message: &Element) -> Result<(), String> {
         match self {
             Group::Joined(cluster) => {
-                cluster.send(to.map(AsRef::as_ref), message).map_err(|error| error.to_string())
+                cluster.hold(to.map(AsRef::as_ref), message).map_err(|error| error.to_string())
             }
             Group::Alone | Group::Joining(_) | Group::Lost => {
                 Err("the cluster has not been joined".to_owned())
             }
+        }
+    }
+
+    /// Sends the held messages together.
+    pub fn release(&mut self) {
+        if let Group::Joined(cluster) = self {
+            cluster.release();
         }
     }
 

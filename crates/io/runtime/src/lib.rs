@@ -6,6 +6,7 @@
 //! daemon-specific ones to an implementation of [`Effects`].
 
 mod batch;
+mod burst;
 mod command_line;
 mod core_clock;
 mod core_files;
@@ -28,6 +29,7 @@ mod syslog;
 mod tests;
 mod traced;
 
+pub use burst::Burst;
 pub use command_line::{answer, command_line, flag};
 pub use core_clock::CoreClock;
 pub use detection::{DEFAULT_SYNC_TIMEOUT_MS, detection_time, last_pause, quorum_uncertainty};
