@@ -355,6 +355,23 @@ mod tests {
     }
 
     #[test]
+    fn agents_do_not_inherit_the_schedulers_purge_delay() {
+        let processes =
+            Processes::new("/".into(), &Environment::load("pacemakerd"), cluster::Address::Corosync, false);
+        let has_delay = |service| {
+            processes
+                .command(service, false)
+                .as_std()
+                .get_envs()
+                .any(|(name, _)| name == "MIMALLOC_PURGE_DELAY")
+        };
+        assert_eq!(
+            [Service::Schedulerd, Service::Execd, Service::Fenced].map(has_delay),
+            [true, false, false]
+        );
+    }
+
+    #[test]
     fn agents_inherit_pacemakers_variables() {
         let text = |has_sbd, set: &str| {
             let all = inherited_variables(has_sbd, |name| name == set);

@@ -183,6 +183,22 @@ mod tests {
     }
 
     #[test]
+    fn an_input_is_not_saved_before_its_delay_is_over() {
+        let folder = tempfile::tempdir().unwrap();
+        let writer = Writer::start(folder.path().to_owned()).unwrap();
+        // A really large input would take as long without the delay.
+        let queued = Instant::now();
+        writer.0.lock().push(Job {
+            effect: effect(0),
+            elements: BACKLOG_ELEMENTS_MAX,
+            queued,
+            done: Box::new(Result::unwrap),
+        });
+        assert_eq!(writer.close(LONG), 0);
+        assert!(queued.elapsed() >= DELAY_MAX);
+    }
+
+    #[test]
     fn a_full_backlog_drops_the_oldest_inputs() {
         let mut backlog = Backlog::default();
         let mut push = |number, elements| {
