@@ -51,7 +51,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("fenced", "model xml rules messages scheduler fencing-topology history agents runtime node-state"),
     ("pacemakerd", "model xml messages sys compat ipc cluster runtime"),
     ("sbd", "model xml cib messages scheduler sys ipc cluster runtime compat"),
-    ("schedulerd", "model rules xml cib graph messages scheduler agents runtime"),
+    ("schedulerd", "model rules xml cib graph messages scheduler agents runtime sys"),
     // ui: none depends on `tools`, `admin` or a daemon
     ("output", "model xml rules shell-quoting diagnostics compat"),
     ("status", "model xml messages scheduler cib-client output diagnostics graph node-state"),

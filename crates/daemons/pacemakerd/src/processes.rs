@@ -22,8 +22,8 @@ pub const CLUSTER_USER: &str = "hacluster";
 /// The file by which a privileged process restarts a Linux machine at once.
 const SYSRQ: &str = "/proc/sysrq-trigger";
 
-/// How long the scheduler keeps freed memory, in milliseconds, so that the transitions of one recovery do not each page it in again.
-/// mimalloc's default is 1 s (`purge_delay` in its `options.c`).
+/// How long a large cluster's scheduler keeps freed memory, in milliseconds, so that the transitions of one recovery do not each page it
+/// in again. mimalloc's default is 1 s (`purge_delay` in its `options.c`).
 const SCHEDULER_PURGE_DELAY: (&str, &str) = ("MIMALLOC_PURGE_DELAY", "30000");
 
 /// Returns the variables that resource, fence and alert agents inherit through their daemons, as from Pacemaker 2.1.5

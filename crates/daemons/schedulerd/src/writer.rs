@@ -19,6 +19,8 @@ const NICE: i32 = 10;
 const DELAY_PER_ELEMENT: Duration = Duration::from_micros(5);
 /// A power cut during the delay loses the input.
 const DELAY_MAX: Duration = Duration::from_millis(100);
+/// Up to this size, free memory is released after a save. Most of it is bzip2's, and the next transition has little to page in again.
+const SMALL_INPUT_ELEMENTS: usize = 1000;
 
 fn delay(elements: usize) -> Duration {
     (DELAY_PER_ELEMENT * u32::try_from(elements).unwrap_or(u32::MAX)).min(DELAY_MAX)
@@ -99,6 +101,9 @@ impl Writer {
                 let Effect::Save { input, file, counter_file, next } = effect;
                 let result = save::save(&mut compressor, &directory, &input, &file, &counter_file, next);
                 done(result.map_err(|error| format!("{}/{file}: {error}", directory.display())));
+                if elements <= SMALL_INPUT_ELEMENTS {
+                    sys::release_free_memory();
+                }
                 shared.lock().unsaved -= 1;
                 shared.changed.notify_all();
             }

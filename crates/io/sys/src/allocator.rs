@@ -62,6 +62,15 @@ pub fn expect_heap_growth(bytes: usize) {
     unsafe { libc::madvise(start.cast(), bytes, libc::MADV_HUGEPAGE) };
 }
 
+/// Returns mimalloc's free pages to the kernel. By itself it does that only during later allocations, so not in an idle process.
+pub fn release_free_memory() {
+    // SAFETY: this is the declaration in mimalloc.h. The function touches no allocated block, and any thread may call it.
+    unsafe extern "C" {
+        safe fn mi_collect(force: bool);
+    }
+    mi_collect(true);
+}
+
 /// Whether the executable is a daemon other than the scheduler, or such a tool. Must not allocate.
 #[cold]
 fn is_small_program() -> bool {
@@ -172,6 +181,24 @@ mod tests {
         // Unlike /sys, this file is there in every container.
         let has_huge_pages = std::fs::read_to_string("/proc/meminfo").unwrap().contains("AnonHugePages");
         assert_eq!(blocks.len() > BLOCKS / 2, has_huge_pages, "{} blocks in {ranges:x?}", blocks.len());
+    }
+
+    #[test]
+    fn freed_memory_is_released_on_request() {
+        // Other tests would allocate meanwhile.
+        if !dev_support::is_rerun() {
+            return dev_support::rerun(&[]);
+        }
+        let kilobytes = || {
+            let text = std::fs::read_to_string("/proc/self/smaps_rollup").unwrap();
+            let line = text.lines().find_map(|line| line.strip_prefix("Anonymous:")).unwrap();
+            line.split_whitespace().next().unwrap().parse::<usize>().unwrap()
+        };
+        let blocks = std::hint::black_box(vec![vec![1_u8; 400 << 10]; 50]);
+        let before = kilobytes();
+        drop(blocks);
+        release_free_memory();
+        assert!(kilobytes() + 10_000 < before);
     }
 
     #[test]

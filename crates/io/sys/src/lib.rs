@@ -19,7 +19,7 @@ mod shadow;
 mod tls;
 
 pub use access_list::share_with_user;
-pub use allocator::{Allocator, expect_heap_growth};
+pub use allocator::{Allocator, expect_heap_growth, release_free_memory};
 pub use pam::{Applicant, PamError, Prompt, authenticate, check_account};
 pub use ring::{Ring, RingPaths};
 pub use shadow::shadow_password;
