@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 const BYTES_MAX: usize = 8 << 20;
 /// In a flood, lines wait this long for others: waking the thread costs more than writing one.
 const FLOOD_PAUSE: Duration = Duration::from_millis(20);
-/// Before a flood nothing waits, so that the lines of different daemons keep their order in the file.
+/// Before a flood nothing waits, so that the lines of different daemons mostly keep their order in the file.
 const UNDELAYED_WAKE_UPS: usize = 200;
 /// The time without a line that ends a flood.
 const QUIET_TIME: Duration = Duration::from_millis(500);
