@@ -204,6 +204,9 @@ impl Attrd {
         }
         self.voter().drain_election(now);
         self.voter().expire_presumed_writer(now);
+        if self.writership.elect_at.take_if(|at| *at <= now.instant).is_some() {
+            self.voter().elect_if_needed(now);
+        }
         self.voter().yield_if_due(now);
         self.cib_timeouts(now);
         self.replicator().expire_absences(now);
@@ -282,6 +285,7 @@ impl Core for Attrd {
             election,
             outage,
             self.writership.presumed_until,
+            self.writership.elect_at,
             self.cib.next_timeout(),
             self.waiting.next_timeout(),
             self.sessions.next_timeout(),

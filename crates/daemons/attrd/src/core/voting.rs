@@ -19,6 +19,9 @@ pub(super) const WRITER: i32 = 3;
 /// could keep it from winning.
 const ANNOUNCEMENT_TIMEOUT: Duration = election::DEFAULT_TIMEOUT.saturating_add(Duration::from_secs(15));
 
+/// Time for an existing writer to send its values to a new peer, and so to make itself known.
+const SYNC_WAIT: Duration = Duration::from_secs(1);
+
 /// The choice of the writer, and the work that is left for the next one.
 #[derive(Debug, Default)]
 pub(super) struct Writership {
@@ -27,6 +30,8 @@ pub(super) struct Writership {
     pub writer: Option<NodeName>,
     /// The deadline for an announcement, while `writer` is only the last node that this one conceded to.
     pub presumed_until: Option<Instant>,
+    /// The time at which to call an election if there is still no writer.
+    pub elect_at: Option<Instant>,
     /// Nodes whose attributes were dropped here, and which the next writer must erase from the CIB.
     pub removed: BTreeSet<NodeName>,
     /// The peers that have joined during this node's candidacy, and so do not know `removed`.
@@ -64,6 +69,16 @@ impl Voter<'_> {
         election.start(now);
         self.outbox.log(Level::Info, "Starting an election to determine the writer".into());
         self.drain_election(now);
+    }
+
+    /// Like [`Self::elect_if_needed`], but gives a writer among the peers time to make itself known. An election suspends
+    /// all writes, and its winner sends and writes every value again.
+    pub(super) fn elect_after_sync_wait(&mut self, now: Now) {
+        if self.writership.writer.is_none() && self.view.peers.len() > 1 {
+            self.writership.elect_at.get_or_insert(now.instant + SYNC_WAIT);
+        } else {
+            self.elect_if_needed(now);
+        }
     }
 
     pub(super) fn election_message(&mut self, now: Now, from: &ClusterNode, message: &Element) {

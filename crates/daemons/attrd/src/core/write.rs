@@ -114,6 +114,9 @@ impl Voter<'_> {
     pub(super) fn write_or_elect(&mut self, now: Now, name: &str) {
         if self.writership.is_writer() {
             self.cib_writer().write(now, name, false);
+        } else if self.attributes.get(name).is_some_and(|attribute| attribute.is_private) {
+            // No write is waiting.
+            self.elect_after_sync_wait(now);
         } else {
             self.elect_if_needed(now);
         }

@@ -183,3 +183,39 @@ fn two_writers_find_out() {
         assert_eq!(attrd.writer(), Some("node1"), "{:#?}", world.logs);
     }
 }
+
+#[test]
+fn a_newcomer_calls_no_election_before_the_writers_sync() {
+    let mut world = World::new(4);
+    world.update(0, Update::set("ping", "1"));
+    world.kill(3);
+    world.pass(Duration::from_secs(3));
+    world.logs.clear();
+    world.cib.clear();
+    world.boot(3);
+    world.pass(Duration::from_secs(10));
+    assert_eq!((world.nodes[3].writer(), world.nodes[3].value("ping", "node1")), (Some("node1"), Some("1")));
+    assert!(!world.logs.iter().any(|line| line.contains("election")), "{:#?}", world.logs);
+    assert_eq!(world.cib_about("ping"), []);
+}
+
+#[test]
+fn nodes_that_start_together_elect_a_writer_soon_or_at_the_first_write() {
+    let start_together = || {
+        let mut world = World::new(2);
+        (0..2).for_each(|index| world.kill(index));
+        world.up[0] = true;
+        world.feed(0, Input::ServiceUp { service: Service::Based });
+        world.feed(0, Input::ClusterJoined { local: node(0) });
+        world.boot(1);
+        assert_eq!(world.nodes[1].writer(), None);
+        world
+    };
+    let mut idle = start_together();
+    idle.pass(Duration::from_secs(1));
+    assert_eq!(idle.nodes[1].writer(), Some("node1"));
+
+    let mut busy = start_together();
+    busy.update(1, Update::set("ping", "1"));
+    assert_eq!(busy.written("node2"), pairs(&[("ping", "1")]));
+}
