@@ -105,6 +105,7 @@ impl Attrd {
         self.replicator().forget_lost_machines(now, membership);
         self.voter().voters_changed(now, &lost);
         let joined = Vec::from_iter(joined.into_iter().filter(|node| !self.view.is_local(node)));
+        let mut unsynced = Vec::new();
         for node in &joined {
             if self.writership.is_electing() {
                 self.writership.newcomers.insert(node.clone());
@@ -116,8 +117,15 @@ impl Attrd {
             self.outbox.log(Level::Debug, format!("Node {node} is now a peer"));
             // A respawned manager may be elected writer, so it cannot wait for a writer's sync.
             if self.writership.is_writer() || is_back && !self.sessions.is_recovering() {
-                self.voter().sync_peers(Some(node));
+                unsynced.push(node);
             }
+        }
+        // A node that boots is often the writer of its own ring before it meets the others. A broadcast must reach no
+        // earlier peer, where it could undo an update that is in flight.
+        if unsynced.len() > 1 && unsynced.len() + 1 == self.view.peers.len() {
+            self.voter().sync_peers(None);
+        } else {
+            unsynced.into_iter().for_each(|node| self.voter().sync_peers(Some(node)));
         }
         // New peers need this node's protocol version. Every node reads every message, so several peers share one.
         if self.view.is_started && !self.writership.is_writer() {

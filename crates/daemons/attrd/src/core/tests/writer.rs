@@ -219,3 +219,19 @@ fn nodes_that_start_together_elect_a_writer_soon_or_at_the_first_write() {
     busy.update(1, Update::set("ping", "1"));
     assert_eq!(busy.written("node2"), pairs(&[("ping", "1")]));
 }
+
+#[test]
+fn a_writer_that_was_alone_sends_one_sync_to_all_new_peers() {
+    let mut world = World::new(4);
+    world.update(0, Update::set("ping", "1"));
+    (1..4).for_each(|index| world.kill(index));
+    for index in 1..4 {
+        world.up[index] = true;
+        world.feed(index, Input::ServiceUp { service: Service::Based });
+        world.feed(index, Input::ClusterJoined { local: node(index) });
+    }
+    world.membership();
+    assert_eq!(world.in_flight.iter().filter(|(from, ..)| *from == 0).count(), 1);
+    world.run();
+    assert!(world.nodes.iter().all(|node| node.value("ping", "node1") == Some("1")));
+}
