@@ -255,8 +255,12 @@ impl Link {
     pub async fn call_all(&mut self, requests: &[Vec<u8>]) -> Result<Vec<Vec<u8>>, RequestError> {
         for request in requests {
             self.expect_response();
-            self.send(request).await?;
+            // A server with real-time priority would preempt this thread at each wake-up.
+            if !matches!(self.channels, Channels::Rings { .. }) || !self.try_queue(request)? {
+                self.send(request).await?;
+            }
         }
+        self.wake_server()?;
         let mut responses = Vec::with_capacity(requests.len());
         for _ in requests {
             responses.push(self.next_response().await?);
