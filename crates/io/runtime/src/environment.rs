@@ -269,6 +269,21 @@ mod tests {
     }
 
     #[test]
+    fn cpu_time_is_read_again_only_when_it_is_old() {
+        let hour = Duration::from_secs(3600);
+        let mut clock = Clock::default();
+        let reading = Now { cpu: hour, ..clock.now() };
+        // A reading from the future stays recent however slowly the test runs.
+        clock.last_full = Some(Now { instant: reading.instant + hour, ..reading });
+        let cached = clock.now_with_recent_cpu();
+        assert!(cached.cpu == hour && cached.instant < reading.instant + hour);
+
+        clock.last_full = Some(reading);
+        clock.origin -= Duration::from_secs(1);
+        assert!(clock.now_with_recent_cpu().cpu < hour);
+    }
+
+    #[test]
     fn without_a_word_it_is_pacemaker() {
         let environment = load(&[]);
         assert_eq!(environment.paths.cib, Path::new("/var/lib/pacemaker/cib"));
