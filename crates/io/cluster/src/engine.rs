@@ -50,15 +50,11 @@ pub trait Cluster: Send {
     /// Waits for the next event. Cancel-safe.
     fn next(&mut self) -> Pending<'_, ClusterEvent>;
 
-    /// Queues a message for the named node, or for all nodes including the local one. Does not block.
-    fn send(&mut self, to: Option<&str>, message: &Element) -> Result<(), SendError>;
+    /// Queues a message for the named node, or for all nodes including the local one. Does not block. The message may wait
+    /// for [`Cluster::release`], to leave together with later ones.
+    fn queue(&mut self, to: Option<&str>, message: &Element) -> Result<(), SendError>;
 
-    /// Like [`Cluster::send`], but the message may wait for [`Cluster::release`], to leave together with later ones.
-    fn hold(&mut self, to: Option<&str>, message: &Element) -> Result<(), SendError> {
-        self.send(to, message)
-    }
-
-    /// Sends the held messages. Does not block.
+    /// Sends the messages that wait. Does not block.
     fn release(&mut self) {}
 
     /// Waits until all queued messages have been sent.

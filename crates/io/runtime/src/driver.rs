@@ -156,6 +156,11 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
             }
             self.step().await;
             self.drain();
+            if self.batch.is_overdue(Instant::now()) {
+                self.send_batch();
+                // The cluster's task shares this thread, and would wait for further inputs.
+                tokio::task::yield_now().await;
+            }
         }
     }
 
@@ -203,9 +208,6 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
                 self.perform(output);
             }
         }
-        if self.batch.is_overdue(Instant::now()) {
-            self.send_batch();
-        }
     }
 
     fn perform(&mut self, output: Output<C::Effect>) {
@@ -230,7 +232,7 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
             }
             Output::Log { level, text } => self.log.write("core", level, &text),
             Output::Effect { id, effect } => {
-                // An effect may block or end the process, so it does not overtake a message.
+                // Tasks run in the order of their wake-ups, so the message goes before the effect's task.
                 if self.batch.is_due(Instant::now()) {
                     self.send_batch();
                 }
@@ -242,7 +244,7 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
 
     fn send_batch(&mut self) {
         for (to, message) in self.batch.take() {
-            if let Err(problem) = self.group.hold(to.as_ref(), &message) {
+            if let Err(problem) = self.group.queue(to.as_ref(), &message) {
                 let text = format!("Could not send <{}> to the cluster: {problem}", message.name());
                 self.log.write("shell", Level::Warning, &text);
             }

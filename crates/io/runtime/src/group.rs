@@ -59,10 +59,10 @@ impl Group {
     }
 
     /// Queues a message for one node, or for all if `to` is `None`. [`Group::release`] must follow.
-    pub fn hold(&mut self, to: Option<&Arc<str>>, message: &Element) -> Result<(), String> {
+    pub fn queue(&mut self, to: Option<&Arc<str>>, message: &Element) -> Result<(), String> {
         match self {
             Group::Joined(cluster) => {
-                cluster.hold(to.map(AsRef::as_ref), message).map_err(|error| error.to_string())
+                cluster.queue(to.map(AsRef::as_ref), message).map_err(|error| error.to_string())
             }
             Group::Alone | Group::Joining(_) | Group::Lost => {
                 Err("the cluster has not been joined".to_owned())
@@ -70,7 +70,7 @@ impl Group {
         }
     }
 
-    /// Sends the held messages together.
+    /// Sends the queued messages together.
     pub fn release(&mut self) {
         if let Group::Joined(cluster) = self {
             cluster.release();

@@ -106,7 +106,7 @@ impl Cluster for Link {
         Box::pin(self.receive())
     }
 
-    fn send(&mut self, to: Option<&str>, message: &Element) -> Result<(), SendError> {
+    fn queue(&mut self, to: Option<&str>, message: &Element) -> Result<(), SendError> {
         let text: Arc<str> = Arc::from(xml::write_compact(message));
         if text.len() > TEXT_BYTES_MAX {
             return Err(SendError::TooLarge { bytes: text.len(), max: TEXT_BYTES_MAX });

@@ -75,7 +75,8 @@ async fn converse() {
     // Enough bytes to wrap around the shared rings.
     for round in 0..25 {
         let sent = Element::new("m").with_attr("round", round).with_attr("text", "x".repeat(100_001));
-        group.send(None, &sent).unwrap();
+        group.queue(None, &sent).unwrap();
+        group.release();
         let received = loop {
             if let ClusterEvent::Message { from, message } = group.next().await {
                 break (from, message);
@@ -85,7 +86,7 @@ async fn converse() {
     }
     // More than may be in flight, and more wake-ups than one system call sends.
     let batch = Vec::from_iter((0..2000).map(|number| Element::new("m").with_attr("number", number)));
-    batch.iter().for_each(|message| group.hold(None, message).unwrap());
+    batch.iter().for_each(|message| group.queue(None, message).unwrap());
     group.release();
     for sent in batch {
         assert!(matches!(group.next().await, ClusterEvent::Message { message, .. } if message == sent));

@@ -65,7 +65,7 @@ async fn all_hear_all_in_one_order() {
     }
     for n in 0..200 {
         for daemon in &mut daemons {
-            daemon.send(None, &Element::new("m").with_attr("n", n)).unwrap();
+            daemon.queue(None, &Element::new("m").with_attr("n", n)).unwrap();
         }
         tokio::task::yield_now().await;
     }
@@ -83,11 +83,11 @@ async fn directed_messages_and_groups_stay_apart() {
     let mut a = lab.join("a", "crmd").await.unwrap();
     let mut b = lab.join("b", "crmd").await.unwrap();
     let mut cib = lab.join("b", "cib").await.unwrap();
-    a.send(Some("B"), &Element::new("m").with_attr("n", "to b")).unwrap();
-    a.send(None, &Element::new("m").with_attr("n", "to all")).unwrap();
+    a.queue(Some("B"), &Element::new("m").with_attr("n", "to b")).unwrap();
+    a.queue(None, &Element::new("m").with_attr("n", "to all")).unwrap();
     assert_eq!(messages(&mut b, 2).await, ["a:to b", "a:to all"]);
     assert_eq!(messages(&mut a, 1).await, ["a:to all"]);
-    cib.send(None, &Element::new("m").with_attr("n", "cib")).unwrap();
+    cib.queue(None, &Element::new("m").with_attr("n", "cib")).unwrap();
     assert_eq!(messages(&mut cib, 1).await, ["b:cib"]);
 }
 
@@ -97,7 +97,7 @@ async fn megabytes_pass() {
     let mut a = lab.join("a", "cib").await.unwrap();
     let mut b = lab.join("b", "cib").await.unwrap();
     let large = Element::new("cib").with_attr("n", "x".repeat(8 << 20));
-    a.send(None, &large).unwrap();
+    a.queue(None, &large).unwrap();
     a.flush().await;
     assert_eq!(messages(&mut b, 1).await[0].len(), (8 << 20) + 2);
 }
@@ -173,7 +173,7 @@ async fn hostile_bytes_do_not_harm_the_others() {
         let mut stream = tokio::net::UnixStream::connect(lab.folder.path().join("hub")).await.unwrap();
         let _ = stream.write_all(bytes).await;
     }
-    a.send(None, &Element::new("m").with_attr("n", 1)).unwrap();
+    a.queue(None, &Element::new("m").with_attr("n", 1)).unwrap();
     assert_eq!(messages(&mut a, 1).await, ["a:1"]);
 }
 
