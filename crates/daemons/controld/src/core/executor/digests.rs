@@ -2,7 +2,7 @@
 //! The parameter digests in a history entry. The scheduler compares them with the configuration to decide on a restart or reload.
 
 use messages::execd::{OpResult, Parameters};
-use model::FeatureSet;
+use model::{CompatLevel, FeatureSet};
 use xml::{Element, Escaping};
 
 /// Adds the digests to a history entry.
@@ -32,7 +32,7 @@ fn digest(parameters: &Parameters, version: FeatureSet, is_wanted: impl Fn(&str)
     let is_covered = |name: &str| model::is_digested(name) || recurs && name == "CRM_meta_timeout";
     let pairs = parameters.iter().map(|(name, value)| (name.as_str(), value.as_str()));
     let pairs = pairs.filter(|(name, _)| is_covered(name) && is_wanted(name));
-    let modern = version >= FeatureSet::new(3, 19, 5);
+    let modern = CompatLevel::of_feature_set(version).is_none_or(CompatLevel::has_modern_escaping);
     xml::digest_of_parameters(pairs, if modern { Escaping::Modern } else { Escaping::Legacy })
 }
 

@@ -56,7 +56,8 @@ impl Controld {
             self.cx.cib().write_nodes(Fields { join: false, ..Fields::ALL }, "post_cache_update");
         }
         self.shorten_dc_deadtime();
-        // After a partition heals, the two DCs detect each other by this message.
+        // After a partition heals, the two DCs detect each other by this message. A new peer learns from it the names
+        // that corosync.conf lacks.
         let noop = self.cx.io.request("noop", "crmd", if self.state.is_dc() { "dc" } else { "crmd" });
         self.cx.io.send(&noop, "post_cache_update");
         self.quorum_changed(had_quorum);
