@@ -31,15 +31,17 @@ impl Suite {
     /// Builds the suite, with Cargo's progress on stderr, and returns its tests.
     pub fn tests(self) -> Result<Vec<Test>> {
         let mut build = cargo();
-        build.args(["build", "--locked", "--tests", "--message-format=json-render-diagnostics"]);
+        build.args(["build", "--locked", "--message-format=json-render-diagnostics"]);
         let mut tests = Vec::new();
         match self {
             // The manual's tests ask the development programs for their options.
             Suite::Workspace => {
-                build.args(["--workspace", "--bins"]);
+                build.args(["--workspace", "--tests", "--bins"]);
                 tests.push(Test::Examples);
             }
+            // The unit tests have neither a larger size nor mutants, and would compile the simulator a second time.
             Suite::Long => {
+                build.arg("--test=integration");
                 build.args(["--config=.cargo/simulator.toml", "--package=simulator", "--features=flaws"]);
             }
         }
