@@ -156,11 +156,6 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
             }
             self.step().await;
             self.drain();
-            if self.batch.is_overdue(Instant::now()) {
-                self.send_batch();
-                // The cluster's task shares this thread, and would wait for further inputs.
-                tokio::task::yield_now().await;
-            }
         }
     }
 
@@ -208,6 +203,9 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
                 self.perform(output);
             }
         }
+        if self.batch.is_overdue(Instant::now()) {
+            self.send_batch();
+        }
     }
 
     fn perform(&mut self, output: Output<C::Effect>) {
@@ -232,7 +230,7 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
             }
             Output::Log { level, text } => self.log.write("core", level, &text),
             Output::Effect { id, effect } => {
-                // Tasks run in the order of their wake-ups, so the message goes before the effect's task.
+                // An effect may block or end the process, so it does not overtake a message.
                 if self.batch.is_due(Instant::now()) {
                     self.send_batch();
                 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The Corosync I/O task: joins the group, receives its events, and sends queued messages with flow control.
+//! The Corosync I/O thread: joins the group, receives its events, and sends queued messages with flow control.
 //!
 //! Corosync drops messages when its queues are full, and reports that only in its log. The engine therefore limits
 //! the bytes in flight. Its own messages are delivered back in order, so it detects gaps and retransmits.
@@ -27,7 +27,7 @@ const SEND_PAUSE: Duration = Duration::from_millis(2);
 /// The maximum bytes in flight. A single message may exceed it.
 const IN_FLIGHT_BYTES_MAX: usize = 512 << 10;
 
-/// A request from the daemon to the engine.
+/// A request from the daemon to the engine thread.
 #[derive(Debug)]
 pub enum Command {
     /// Send messages together.

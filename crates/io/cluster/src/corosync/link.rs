@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The daemon's handle to the Corosync engine, which exchanges messages and events with the engine's task.
+//! The daemon's handle to the Corosync engine, which exchanges messages and events with the I/O thread.
 
-use super::engine::{Command, Engine, Text};
+use super::engine::{self, Command, Text};
 use super::envelope::TEXT_BYTES_MAX;
 use crate::{Cluster, ClusterEvent, JoinError, Pending, SendError};
 use std::sync::Arc;
@@ -19,7 +19,7 @@ const WAITING_BYTES_MAX: usize = 2 * TEXT_BYTES_MAX;
 pub struct Group {
     events: mpsc::Receiver<ClusterEvent>,
     commands: mpsc::UnboundedSender<Command>,
-    /// Bytes of text that the engine has not picked up yet.
+    /// Bytes of text that the engine thread has not picked up yet.
     waiting: Arc<AtomicUsize>,
     held: Vec<Text>,
 }
@@ -29,9 +29,29 @@ impl Group {
     pub async fn join(node: &str, group: &str) -> Result<Group, JoinError> {
         let (commands, commands_in) = mpsc::unbounded_channel();
         let (events_out, events) = mpsc::channel(EVENTS_MAX);
+        let (joined, is_joined) = oneshot::channel();
         let waiting = Arc::new(AtomicUsize::new(0));
-        let engine = Engine::join(node, group, commands_in, events_out, Arc::clone(&waiting)).await?;
-        tokio::spawn(engine.run());
+        let (node, group, counter) = (node.to_owned(), group.to_owned(), Arc::clone(&waiting));
+        let failed = |error: std::io::Error| JoinError::Corosync {
+            reason: format!("cannot start the I/O thread: {error}"),
+        };
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(failed)?;
+        let run = move || {
+            runtime.block_on(async {
+                match engine::Engine::join(&node, &group, commands_in, events_out, counter).await {
+                    Ok(engine) => {
+                        if joined.send(Ok(())).is_ok() {
+                            engine.run().await;
+                        }
+                    }
+                    Err(error) => {
+                        let _ = joined.send(Err(error));
+                    }
+                }
+            });
+        };
+        std::thread::Builder::new().name("corosync".into()).spawn(run).map_err(failed)?;
+        is_joined.await.unwrap_or(Err(JoinError::CorosyncUnreachable))?;
         Ok(Group { events, commands, waiting, held: Vec::new() })
     }
 }

@@ -3,10 +3,10 @@
 //!
 //! Each daemon joins one closed process group (CPG), using Pacemaker's group names and message header, so that
 //! Pacemaker daemons can be its peers. Node names come from cmap, and quorum from the quorum service. `tracker`,
-//! `view`, `names`, `envelope` and `packet` are pure; `engine` does the I/O.
+//! `view`, `names`, `envelope` and `packet` are pure; `engine` does the I/O on its own thread.
 //!
-//! The engine is a task on the caller's thread, because another thread would double the wake-ups for each message. A busy
-//! daemon does not stall the ring: Corosync queues its events (`msg_send_or_queue` in `exec/ipc_glue.c`).
+//! Corosync would queue the events of a busy daemon (`msg_send_or_queue` in `exec/ipc_glue.c`), and sharing the daemon's thread
+//! would save a wake-up for each message. But a large transition then costs Corosync a third more CPU time.
 
 mod engine;
 mod envelope;
