@@ -171,7 +171,7 @@ pub struct ResourceState {
     pub next_role: Role,
     /// In history order.
     pub active_on: Vec<NodeId>,
-    /// Treated as active only because a probe failed.
+    /// Treated as active only because a probe failed, or a migration to an unclean node is unfinished.
     pub only_suspected: bool,
     /// Nodes on which a probe or another result has established the state, active or not.
     pub known_on: Vec<NodeId>,

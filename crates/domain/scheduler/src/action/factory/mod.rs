@@ -173,7 +173,7 @@ impl ActionFactory<'_> {
             }
             QuorumPolicy::Freeze => {
                 let state = self.status.resource(resource);
-                // Pacemaker starts a resource whose probe failed, although a quorate partition may be running it.
+                // Pacemaker starts a resource that is only suspected here, although a quorate partition may be running it.
                 let begins = state.next_role > state.role || state.only_suspected;
                 if begins || !self.status.is_active(self.cluster, resource, true) {
                     let action = &mut self.actions[id];

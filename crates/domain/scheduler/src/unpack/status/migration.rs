@@ -91,6 +91,13 @@ impl StatusReader<'_> {
         fits.then(|| (source.to_owned(), target.to_owned()))
     }
 
+    /// Whether a `migrate_to` may have handed the resource to a node whose state is unknown. The target's history cannot
+    /// refute that: it is outdated, and only the two nodes' clocks order it.
+    pub(super) fn has_unclean_target(&self, outcome: &Outcome<'_>) -> bool {
+        let target = outcome.xml.attr("migrate_target").and_then(|name| self.cluster.node_named(name));
+        target.is_some_and(|node| self.status.node(node).unclean)
+    }
+
     fn fail_and_stop(&mut self, resource: ResourceId) {
         let state = self.status.resource_mut(resource);
         state.failed = true;

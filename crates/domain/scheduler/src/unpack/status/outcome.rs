@@ -20,7 +20,7 @@ pub(crate) struct Failure {
     pub on_fail: OnFail,
     /// The last operation that failed.
     pub last: Option<Element>,
-    /// A failed probe is the only evidence that the resource is active.
+    /// The only evidence that the resource is active is a failed probe, or a migration to an unclean node.
     pub only_suspected: bool,
 }
 
@@ -486,7 +486,10 @@ impl StatusReader<'_> {
                     clears_failure = failure.on_fail == OnFail::Demote;
                     self.status.resource_mut(resource).role = Role::Unpromoted;
                 }
-                Task::MigrateTo => self.migrate_to_succeeded(outcome),
+                Task::MigrateTo => {
+                    self.migrate_to_succeeded(outcome);
+                    failure.only_suspected = self.has_unclean_target(outcome);
+                }
                 _ if self.status.resource(resource).role < Role::Started => self.set_active_role(resource),
                 _ => {}
             }
@@ -558,7 +561,10 @@ impl StatusReader<'_> {
                     cause,
                 );
             }
-            Task::MigrateTo => self.migrate_to_failed(outcome),
+            Task::MigrateTo => {
+                self.migrate_to_failed(outcome);
+                failure.only_suspected = self.has_unclean_target(outcome);
+            }
             Task::MigrateFrom => self.migrate_from_failed(outcome),
             Task::Promote => self.status.resource_mut(resource).role = Role::Promoted,
             Task::Demote => {

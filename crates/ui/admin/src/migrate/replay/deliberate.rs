@@ -18,7 +18,7 @@ pub(super) struct Situation {
 const SITUATIONS: [Situation; 8] = [
     Situation {
         name: "start-without-probe",
-        text: "Pacemaker starts a resource without quorum although it could not be probed everywhere; Systole waits",
+        text: "Pacemaker starts a resource without quorum although another partition may be running it; Systole waits",
         is_present: starts_what_others_may_run,
         accounts_for: |difference| has(&difference.only_pacemaker, "start"),
     },
