@@ -1,7 +1,6 @@
 <!-- SPDX-License-Identifier: GPL-2.0-or-later -->
 <!-- The lost n2 may be running what n1 has migrated to it, even if migrate_to has failed. n3 has shut down cleanly. -->
 <cib crm_feature_set="3.20.5" validate-with="pacemaker-4.0" epoch="5" num_updates="9" admin_epoch="0" have-quorum="0" dc-uuid="1">
-  <!-- Cut off and started anew, these two do not know what the others run. That a probe failed does not mean that they may start it. -->
   <configuration>
     <crm_config>
       <cluster_property_set id="options">
