@@ -4,8 +4,8 @@
 use super::StatusReader;
 use super::history::compare_operations;
 use super::outcome::Outcome;
-use crate::ResourceId;
 use crate::parse::number;
+use crate::{NodeId, ResourceId};
 use model::{ExecStatus, NodeName, OcfCode, Role};
 use xml::Element;
 
@@ -91,11 +91,14 @@ impl StatusReader<'_> {
         fits.then(|| (source.to_owned(), target.to_owned()))
     }
 
+    pub(super) fn migration_target(&self, outcome: &Outcome<'_>) -> Option<NodeId> {
+        self.cluster.node_named(outcome.xml.attr("migrate_target")?)
+    }
+
     /// Whether a `migrate_to` may have handed the resource to a node whose state is unknown. The target's history cannot
     /// refute that: it is outdated, and only the two nodes' clocks order it.
     pub(super) fn has_unclean_target(&self, outcome: &Outcome<'_>) -> bool {
-        let target = outcome.xml.attr("migrate_target").and_then(|name| self.cluster.node_named(name));
-        target.is_some_and(|node| self.status.node(node).unclean)
+        self.migration_target(outcome).is_some_and(|node| self.status.node(node).unclean)
     }
 
     fn fail_and_stop(&mut self, resource: ResourceId) {

@@ -654,10 +654,8 @@ impl StatusReader<'_> {
             Task::Promote => self.status.resource_mut(resource).role = Role::Promoted,
             Task::Monitor if outcome.is_probe() => self.fence_if_left_unprobed(resource, outcome.node),
             Task::MigrateTo if self.status.node(outcome.node).unclean => {
-                let target =
-                    outcome.xml.attr("migrate_target").and_then(|name| self.cluster.node_named(name));
-                if target.is_some() {
-                    self.factory().stop_action(resource, target, false);
+                if let Some(target) = self.migration_target(outcome) {
+                    self.factory().stop_action(resource, Some(target), false);
                 }
             }
             _ => {}
