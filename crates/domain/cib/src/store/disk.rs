@@ -48,8 +48,11 @@ pub(super) struct RealDisk;
 
 impl Disk for RealDisk {
     fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
-        let mut bytes = Vec::new();
-        File::open(path)?.take(MAX_BYTES).read_to_end(&mut bytes)?;
+        let file = File::open(path)?;
+        // `take` hides the size, so `read_to_end` would grow its buffer from 32 bytes.
+        let mut bytes =
+            Vec::with_capacity(usize::try_from(file.metadata()?.len().min(MAX_BYTES)).unwrap_or(0));
+        file.take(MAX_BYTES).read_to_end(&mut bytes)?;
         Ok(bytes)
     }
 
