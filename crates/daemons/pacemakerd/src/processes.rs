@@ -3,18 +3,21 @@
 
 use crate::core::{CheckResult, Effect, Endpoint, Event, Pacemakerd, ProcessExit, StopSignal};
 use crate::membership;
-use ipc::{ClientOptions, ConnectError};
+use ipc::{ClientOptions, ConnectError, Probe};
 use messages::core::{EffectId, Service};
 use model::ExitCode;
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Gid, Pid, User, geteuid, getgrouplist};
 use runtime::{Effects, Environment, Outcomes, Paths};
+use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::ffi::CString;
 use std::io;
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
+use std::rc::Rc;
 use tokio::process::Command;
 
 /// The user of those daemons that need not be root.
@@ -43,6 +46,8 @@ pub struct Processes {
     libexec: PathBuf,
     paths: Paths,
     options: ClientOptions,
+    /// A check removes its subdaemon's probe while it runs.
+    probes: Rc<RefCell<BTreeMap<Service, Probe>>>,
     /// The user for subdaemons that do not need root; `None` to run all as the current user.
     cluster_user: Option<User>,
     /// Whether this is a real node, on which a panic resets the host.
@@ -64,6 +69,7 @@ impl Processes {
             libexec: std::path::absolute(&libexec).unwrap_or(libexec),
             paths: environment.paths.clone(),
             options: environment.client_options(),
+            probes: Rc::default(),
             cluster_user: cluster_user(environment),
             is_machine: is_machine(environment),
             standby,
@@ -138,9 +144,12 @@ impl Effects<Pacemakerd> for Processes {
             }
             Effect::Check { service, pid } => {
                 let (options, program) = (self.options.clone(), self.program(service));
-                let (outcomes, paths) = (outcomes.clone(), self.paths.clone());
+                let (outcomes, paths, probes) =
+                    (outcomes.clone(), self.paths.clone(), Rc::clone(&self.probes));
                 tokio::task::spawn_local(async move {
-                    let endpoint = find_endpoint(service, &options, &program).await;
+                    let mut probe = probes.borrow_mut().remove(&service).unwrap_or_default();
+                    let endpoint = find_endpoint(&mut probe, service, &options, &program).await;
+                    probes.borrow_mut().insert(service, probe);
                     let is_alive = pid.is_some_and(|pid| runs(pid, &program));
                     // Last, so that a process that was found gone has left its request.
                     let is_panic_requested = runtime::panic_request::take(&paths);
@@ -267,8 +276,13 @@ fn send_signal(pid: u32, signal: StopSignal) -> Result<(), Errno> {
     }
 }
 
-async fn find_endpoint(service: Service, options: &ClientOptions, program: &Path) -> Endpoint {
-    match ipc::probe(service.ipc_name(), options).await {
+async fn find_endpoint(
+    probe: &mut Probe,
+    service: Service,
+    options: &ClientOptions,
+    program: &Path,
+) -> Endpoint {
+    match probe.check(service.ipc_name(), options).await {
         Ok(server) => Endpoint::Trusted { pid: server.pid, is_program: runs(server.pid, program) },
         Err(ConnectError::Untrusted { pid, uid, .. }) => Endpoint::Unauthorized { pid, uid },
         Err(_) => Endpoint::Unresponsive,

@@ -62,7 +62,11 @@ impl Client {
         let mut link = Link::connect_in(
             options.sockets.folders(&options.name_prefix),
             &name,
-            SetupRequest { message_size: REQUESTED_MESSAGE_SIZE, transport: Some(options.transport) },
+            SetupRequest {
+                message_size: REQUESTED_MESSAGE_SIZE,
+                transport: Some(options.transport),
+                is_probe: false,
+            },
             options.connect_timeout,
             lookup,
         )
@@ -215,10 +219,4 @@ impl Client {
             return Ok(ClientEvent::Response { request: id, message: message? });
         }
     }
-}
-
-/// Checks that a trusted server responds at a name, with any transport. Returns its credentials and disconnects.
-pub async fn probe(name: &str, options: &ClientOptions) -> Result<Peer, ConnectError> {
-    let folders = options.sockets.folders(&options.name_prefix);
-    crate::link::probe(folders, &format!("{}{name}", options.name_prefix), options.connect_timeout).await
 }

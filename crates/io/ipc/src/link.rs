@@ -87,7 +87,7 @@ impl Link {
     /// Connects to a server, checks its credentials, and performs the handshake. `message_size` is the requested
     /// maximum, in bytes.
     pub async fn connect(name: &str, message_size: u32, timeout: Duration) -> Result<Link, ConnectError> {
-        let request = SetupRequest { message_size, transport: None };
+        let request = SetupRequest { message_size, transport: None, is_probe: false };
         Link::connect_in(Sockets::AsLibqb.folders(""), name, request, timeout, Lookup::OnThread).await
     }
 
@@ -303,24 +303,6 @@ impl Link {
     }
 }
 
-/// Checks that a trusted server responds at a name. Returns its credentials and disconnects.
-pub async fn probe(folders: &[PathBuf], name: &str, timeout: Duration) -> Result<Peer, ConnectError> {
-    let look = async {
-        let mut stream = dial(folders, name).await?;
-        let server = check_server(name, &stream, Lookup::OnThread).await?;
-        let request =
-            SetupRequest { message_size: crate::options::MESSAGE_SIZE, transport: Some(Transport::Stream) };
-        let answer = perform_handshake(name, &mut stream, request).await?;
-        match answer.error {
-            0 => Ok(server),
-            error if error == -nix::libc::EAGAIN => Ok(server),
-            error => Err(refused(name, error)),
-        }
-    };
-    let result = tokio::time::timeout(timeout, look).await;
-    result.unwrap_or_else(|_elapsed| Err(ConnectError::Timeout { name: name.to_owned(), timeout }))
-}
-
 /// Whether the server has set flow control on the request channel. False if the control file is unreadable or
 /// truncated.
 fn is_held_off(control: &File) -> bool {
@@ -392,15 +374,10 @@ async fn connect(
     lookup: Lookup,
 ) -> Result<Link, ConnectError> {
     loop {
-        let mut stream = dial(folders, name).await?;
-        let server = check_server(name, &stream, lookup).await?;
-        let answer = perform_handshake(name, &mut stream, request).await?;
-        if answer.error == -nix::libc::EAGAIN {
+        let (stream, server, answer) = greet(folders, name, request, lookup).await?;
+        if answer.error != 0 {
             sleep(RETRY_PAUSE).await;
             continue;
-        }
-        if answer.error != 0 {
-            return Err(refused(name, answer.error));
         }
         if !(4096..=MESSAGE_SIZE_MAX).contains(&answer.message_size) {
             let what = "message size is out of range";
@@ -421,6 +398,22 @@ async fn connect(
             broken: false,
         });
     }
+}
+
+/// Connects, checks the server's credentials, and performs the handshake. The response has an error only if the server is busy.
+pub(crate) async fn greet(
+    folders: &[PathBuf],
+    name: &str,
+    request: SetupRequest,
+    lookup: Lookup,
+) -> Result<(UnixStream, Peer, SetupAnswer), ConnectError> {
+    let mut stream = dial(folders, name).await?;
+    let server = check_server(name, &stream, lookup).await?;
+    let answer = perform_handshake(name, &mut stream, request).await?;
+    if ![0, -nix::libc::EAGAIN].contains(&answer.error) {
+        return Err(refused(name, answer.error));
+    }
+    Ok((stream, server, answer))
 }
 
 fn refused(name: &str, error: i32) -> ConnectError {

@@ -10,6 +10,8 @@ const NAME_BYTES: usize = 4096;
 /// Marks a request that names a transport. Both are in padding, which libqb's clients zero and its servers ignore
 /// (`qb_ipcc_us_setup_connect` in `lib/ipc_setup.c`).
 const WISH_MARK: &[u8] = b"syst";
+/// Marks the request of a [`crate::Probe`], also in padding, and the response of a server that will echo its pings.
+pub const PROBE_MARK: &str = "ping";
 
 /// The way in which messages travel after the handshake, with its number there.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,6 +56,8 @@ pub struct SetupRequest {
     pub message_size: u32,
     /// `None` from libqb and from our earlier releases.
     pub transport: Option<Transport>,
+    /// Whether the client only checks that the server is alive.
+    pub is_probe: bool,
 }
 
 impl SetupRequest {
@@ -66,13 +70,17 @@ impl SetupRequest {
             put(&mut bytes, 12, WISH_MARK);
             put(&mut bytes, 20, &(transport as i32).to_ne_bytes());
         }
+        if self.is_probe {
+            put(&mut bytes, 4, PROBE_MARK.as_bytes());
+        }
         bytes
     }
 
     /// `None` unless the bytes have the ID and size of a handshake request.
     pub fn from_bytes(bytes: &[u8; SETUP_REQUEST_BYTES]) -> Option<SetupRequest> {
         let transport = Transport::from_number(i32_at(bytes, 20)?).filter(|_| &bytes[12..16] == WISH_MARK);
-        let request = SetupRequest { message_size: u32_at(bytes, 16)?, transport };
+        let is_probe = transport.is_some() && &bytes[4..8] == PROBE_MARK.as_bytes();
+        let request = SetupRequest { message_size: u32_at(bytes, 16)?, transport, is_probe };
         (i32_at(bytes, 0)? == AUTHENTICATE && i32_at(bytes, 8)? == 24).then_some(request)
     }
 }
@@ -165,7 +173,7 @@ mod tests {
 
     #[test]
     fn the_handshake_is_laid_out_as_c_does() {
-        let plain = SetupRequest { message_size: 131_072, transport: None };
+        let plain = SetupRequest { message_size: 131_072, transport: None, is_probe: false };
         let request = plain.to_bytes();
         assert_eq!(SetupRequest::from_bytes(&request), Some(plain));
         let header = |name| {

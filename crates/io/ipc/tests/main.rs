@@ -7,4 +7,5 @@ mod conversation;
 mod hostile;
 mod libqb;
 mod peers;
+mod probe;
 mod transports;

@@ -183,7 +183,7 @@ fn strangers_are_kept_out() {
         assert!(lines.any(|line| line.unwrap().starts_with(ANSWER)));
         let refused = ipc::Client::connect("crmd", &options(&prefix)).await.unwrap_err();
         assert!(matches!(refused, ConnectError::Untrusted { uid: NOBODY, .. }), "{refused}");
-        assert!(ipc::probe("crmd", &options(&prefix)).await.is_err());
+        assert!(ipc::Probe::default().check("crmd", &options(&prefix)).await.is_err());
         drop(stranger.stdin.take());
         assert!(stranger.wait().unwrap().success());
     });
@@ -324,7 +324,10 @@ fn ask_executor() {
                 assert_eq!(client.dialect(), ipc::Dialect::Compressed, "by {transport}");
                 talk_to_executor(client);
                 let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-                assert_eq!(runtime.block_on(ipc::probe("lrmd", &options)).unwrap().pid, executor.0.id());
+                let mut probe = ipc::Probe::default();
+                for _ in 0..2 {
+                    assert_eq!(runtime.block_on(probe.check("lrmd", &options)).unwrap().pid, executor.0.id());
+                }
             }
             other => panic!("by {transport}: {other:?}"),
         }

@@ -9,9 +9,10 @@ use super::rings::Rings;
 use super::{Handle, ServerEvent, Shared, Slot, negotiation};
 use crate::dialect::UNDERSTANDS_BOTH;
 use crate::options::MESSAGE_SIZE;
+use crate::probe::read_byte;
 use crate::stream::Framing;
 use crate::trust::Peer;
-use crate::wire::{SETUP_REQUEST_BYTES, SetupAnswer, SetupRequest, Transport};
+use crate::wire::{PROBE_MARK, SETUP_REQUEST_BYTES, SetupAnswer, SetupRequest, Transport};
 use messages::core::{ClientId, Credentials};
 use nix::libc::{EACCES, EAGAIN, EIO};
 use std::io;
@@ -34,6 +35,9 @@ pub async fn admit(shared: Arc<Shared>, mut stream: UnixStream, name: &'static s
     let Ok(Some(request)) = tokio::time::timeout(time_limit, read_setup_request(&mut stream)).await else {
         return;
     };
+    if request.is_probe && credentials.privileged {
+        return drop(echo(&shared, stream).await);
+    }
     let (carrier, answer) = match open(&shared, &stream, request, peer, credentials.privileged).await {
         Ok(opened) => opened,
         Err(error) => {
@@ -51,6 +55,21 @@ pub async fn admit(shared: Arc<Shared>, mut stream: UnixStream, name: &'static s
         return;
     };
     start(shared, slot, Channels::new(stream, carrier, answer.message_size), name, credentials).await;
+}
+
+/// Serves a [`crate::Probe`], of which the daemon learns nothing. This runs on the daemon's thread, so a hung daemon does not answer.
+async fn echo(shared: &Shared, mut stream: UnixStream) -> io::Result<()> {
+    let answer =
+        SetupAnswer { request: PROBE_MARK.to_owned(), ..SetupAnswer::of(Transport::Stream, MESSAGE_SIZE) };
+    stream.write_all(&answer.to_bytes()).await?;
+    loop {
+        read_byte(&mut stream).await?;
+        // The probe then connects anew, and fares as other clients do.
+        if !shared.is_accepting.load(Ordering::Relaxed) {
+            return Ok(());
+        }
+        stream.write_u8(0).await?;
+    }
 }
 
 async fn identify(shared: &Arc<Shared>, stream: &UnixStream) -> Option<(Peer, Credentials)> {

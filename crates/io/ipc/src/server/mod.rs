@@ -20,7 +20,7 @@ use messages::core::{ClientId, Credentials};
 use socket_file::SocketFile;
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::net::UnixListener;
@@ -75,6 +75,8 @@ struct Shared {
     server_events: mpsc::Sender<ServerEvent>,
     connections: Mutex<BTreeMap<ClientId, Handle>>,
     next_client: AtomicU64,
+    /// Whether the last `accept` has succeeded, and the server is still listening.
+    is_accepting: AtomicBool,
     /// The number of connections, including those still in the handshake.
     connected: AtomicUsize,
     /// Connections that are being refused.
@@ -102,6 +104,7 @@ impl Server {
             server_events,
             connections: Mutex::default(),
             next_client: AtomicU64::new(1),
+            is_accepting: AtomicBool::new(false),
             connected: AtomicUsize::new(0),
             refusing: AtomicUsize::new(0),
             look_ups: Semaphore::new(LOOK_UPS_MAX),
@@ -175,6 +178,7 @@ impl Server {
     }
 
     fn stop_listening(&mut self) {
+        self.shared.is_accepting.store(false, Ordering::Relaxed);
         for (listener, _socket_file) in self.listeners.drain(..) {
             listener.abort();
         }
@@ -198,7 +202,9 @@ impl Shared {
 
 async fn accept(shared: Arc<Shared>, listener: UnixListener, name: &'static str) {
     loop {
-        match listener.accept().await {
+        let accepted = listener.accept().await;
+        shared.is_accepting.store(accepted.is_ok(), Ordering::Relaxed);
+        match accepted {
             Ok((stream, _address)) => {
                 tokio::spawn(handshake::admit(Arc::clone(&shared), stream, name));
             }
