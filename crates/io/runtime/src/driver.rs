@@ -32,6 +32,8 @@ pub struct Driver<C: Core, E> {
     clock: Clock,
     core_clock: CoreClock,
     log: Log,
+    /// The core's messages about the present input, which are logged together.
+    unlogged: Vec<(Level, String)>,
     server: Server,
     clients: mpsc::Receiver<ServerEvent>,
     guests: mpsc::Receiver<ServerEvent>,
@@ -128,6 +130,7 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
             clock: environment.clock,
             core_clock: CoreClock::default(),
             log,
+            unlogged: Vec::new(),
             server,
             clients,
             guests,
@@ -203,6 +206,7 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
                 self.perform(output);
             }
         }
+        self.write_log();
         if self.batch.is_overdue(Instant::now()) {
             self.send_batch();
         }
@@ -228,9 +232,10 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
                 let deadline = Instant::now() + self.effects.send_delay(&message);
                 self.batch.push(to, message, deadline);
             }
-            Output::Log { level, text } => self.log.write("core", level, &text),
+            Output::Log { level, text } => self.unlogged.push((level, text)),
             Output::Effect { id, effect } => {
-                // An effect may block or end the process, so it does not overtake a message.
+                // An effect may block or end the process, so it overtakes neither a message nor the log.
+                self.write_log();
                 if self.batch.is_due(Instant::now()) {
                     self.send_batch();
                 }
@@ -238,6 +243,10 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
             }
             Output::Exit { code } => self.exit = Some(code),
         }
+    }
+
+    fn write_log(&mut self) {
+        self.log.write_all("core", std::mem::take(&mut self.unlogged));
     }
 
     fn send_batch(&mut self) {

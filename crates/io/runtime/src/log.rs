@@ -195,6 +195,33 @@ impl Log {
 
     /// Logs each line of `text`. `origin` takes the place of Pacemaker's function name.
     pub fn write(&self, origin: &str, level: Level, text: &str) {
+        self.write_all(origin, [(level, text)]);
+    }
+
+    /// Like [`Log::write`] for several messages, which then share one wake-up of the log's thread.
+    pub(crate) fn write_all(
+        &self,
+        origin: &str,
+        messages: impl IntoIterator<Item = (Level, impl AsRef<str>)>,
+    ) {
+        let (mut lines, mut count, mut is_critical) = (String::new(), 0, false);
+        for (level, text) in messages {
+            let length = lines.len();
+            self.record(origin, level, text.as_ref(), &mut lines);
+            count += usize::from(lines.len() > length);
+            is_critical |= level == Level::Critical;
+        }
+        if count > 0 {
+            self.submit(lines, count);
+        }
+        if is_critical {
+            self.write_blackbox(Reason::Problem);
+            self.flush(CRITICAL_FLUSH_TIMEOUT);
+        }
+    }
+
+    /// Passes a message to the blackbox and to syslog, and appends its lines for the file.
+    fn record(&self, origin: &str, level: Level, text: &str, lines: &mut String) {
         let blackbox = self.0.blackbox.as_ref().filter(|_| self.0.records.load(Ordering::Relaxed));
         let is_wanted =
             level != Level::Debug || self.0.debug.load(Ordering::Relaxed) || self.0.traced.has(origin, text);
@@ -212,7 +239,6 @@ impl Log {
         }
         let now =
             jiff::Timestamp::now().to_zoned(compat::time_zone()).strftime("%b %d %H:%M:%S%.3f").to_string();
-        let mut lines = String::new();
         for part in text.lines() {
             let start = lines.len();
             let Inner { node, program, .. } = &*self.0;
@@ -228,18 +254,18 @@ impl Log {
                 syslog.write(program, level, word(level), part);
             }
         }
+    }
+
+    /// Queues the lines of `count` messages.
+    fn submit(&self, lines: String, count: usize) {
         if !self.defer(lines.len(), move |log| log.append(&lines)) {
-            self.0.dropped.fetch_add(1, Ordering::Relaxed);
+            self.0.dropped.fetch_add(count, Ordering::Relaxed);
         } else if let count @ 1.. = self.0.dropped.swap(0, Ordering::Relaxed) {
             self.write(
                 "shell",
                 Level::Warning,
                 &format!("Dropped {count} messages while the log took no writes"),
             );
-        }
-        if level == Level::Critical {
-            self.write_blackbox(Reason::Problem);
-            self.flush(CRITICAL_FLUSH_TIMEOUT);
         }
     }
 
@@ -336,14 +362,17 @@ mod tests {
         log.write("core", Level::Critical, "first");
         log.reopen();
         log.defer(1 << 30, |_| {});
-        log.write("core", Level::Info, "lost");
+        log.write_all(
+            "core",
+            [(Level::Info, "lost"), (Level::Debug, "not wanted"), (Level::Info, "lost too")],
+        );
         drop(hang);
         log.flush(Duration::MAX);
-        log.write("core", Level::Info, "last");
+        log.write_all("core", [(Level::Info, "second"), (Level::Notice, "last")]);
         log.flush(Duration::MAX);
         let text = fs::read_to_string(path).unwrap();
         let messages: Vec<_> = text.lines().filter_map(|line| line.rsplit(": ").next()).collect();
-        assert_eq!(messages, ["first", "last", "Dropped 1 messages while the log took no writes"]);
+        assert_eq!(messages, ["first", "second", "last", "Dropped 2 messages while the log took no writes"]);
     }
 
     #[test]
