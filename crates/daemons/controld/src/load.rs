@@ -4,18 +4,28 @@
 use crate::core::Load;
 use messages::core::Service;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 /// The unit of processor times in `/proc`, the same on all machines that matter.
 const TICKS_PER_SECOND: u64 = 100;
 
-/// Reads it; what cannot be read is not known.
-pub fn read() -> Load {
-    read_below(Path::new("/proc"))
+/// Measures the load. Clones share their state.
+#[derive(Clone, Default)]
+pub struct Meter {
+    /// The CIB manager's folder at the last measurement. A search reads every process, and a database server has thousands.
+    cib_manager: Arc<Mutex<Option<PathBuf>>>,
 }
 
-fn read_below(proc: &Path) -> Load {
+impl Meter {
+    /// Values that cannot be read are `None`.
+    pub fn read(&self) -> Load {
+        read_below(Path::new("/proc"), &mut self.cib_manager.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+}
+
+fn read_below(proc: &Path, cib_manager: &mut Option<PathBuf>) -> Load {
     let text = |file: &str| fs::read_to_string(proc.join(file)).unwrap_or_default();
     let is_core = |line: &str| {
         line.strip_prefix("cpu").is_some_and(|rest| rest.starts_with(|digit: char| digit.is_ascii_digit()))
@@ -24,7 +34,7 @@ fn read_below(proc: &Path) -> Load {
     Load {
         cores: u32::try_from(cores).unwrap_or(u32::MAX).max(1),
         average: text("loadavg").split_whitespace().next().and_then(hundredths),
-        cib_time: cib_time(proc),
+        cib_time: cib_time(proc, cib_manager),
     }
 }
 
@@ -35,15 +45,22 @@ fn hundredths(text: &str) -> Option<u32> {
     whole.parse::<u32>().ok()?.checked_mul(100)?.checked_add(rest.get(..2)?.parse().ok()?)
 }
 
-/// What this node's CIB manager has used: it has the same parent as this process.
-fn cib_time(proc: &Path) -> Option<Duration> {
+/// Returns the CPU time of this node's CIB manager, which has the same parent as this process. Looks in the folder `known` first, and
+/// updates that.
+fn cib_time(proc: &Path, known: &mut Option<PathBuf>) -> Option<Duration> {
     let own = Process::read(&proc.join("self"))?;
-    let processes = fs::read_dir(proc).ok()?.flatten();
-    let numbered = processes.filter(|entry| entry.file_name().to_string_lossy().parse::<u32>().is_ok());
-    let mut others = numbered.filter_map(|entry| Process::read(&entry.path()));
-    let program = Service::Based.program();
-    let cib_manager = others.find(|other| other.parent == own.parent && other.name == program)?;
-    Some(cib_manager.used)
+    let read = |folder: PathBuf| {
+        let process = Process::read(&folder)?;
+        (process.parent == own.parent && process.name == Service::Based.program())
+            .then_some((folder, process.used))
+    };
+    let (folder, used) = known.take().and_then(read).or_else(|| {
+        let processes = fs::read_dir(proc).ok()?.flatten();
+        let numbered = processes.filter(|entry| entry.file_name().to_string_lossy().parse::<u32>().is_ok());
+        numbered.map(|entry| entry.path()).find_map(read)
+    })?;
+    *known = Some(folder);
+    Some(used)
 }
 
 struct Process {
@@ -80,7 +97,8 @@ mod tests {
             fs::create_dir_all(file.parent().unwrap()).unwrap();
             fs::write(file, text).unwrap();
         };
-        assert_eq!(read_below(proc.path()), Load { cores: 1, average: None, cib_time: None });
+        let mut known = None;
+        assert_eq!(read_below(proc.path(), &mut known), Load { cores: 1, average: None, cib_time: None });
         let stat = |name: &str, parent: u32, user: u32, system: u32| {
             format!("7 ({name}) S {parent} 7 7 0 -1 4194560 100 0 0 0 {user} {system} 0 0 20 0 1 0 99 1 1")
         };
@@ -92,6 +110,11 @@ mod tests {
         write("61/stat", &stat("odd) name (", 50, 900, 900));
         write("62/stat", &stat("pacemaker-based", 50, 120, 30));
         let cib_time = Some(Duration::from_millis(1500));
-        assert_eq!(read_below(proc.path()), Load { cores: 2, average: Some(307), cib_time });
+        assert_eq!(read_below(proc.path(), &mut known), Load { cores: 2, average: Some(307), cib_time });
+        assert_eq!(known, Some(proc.path().join("62")));
+        // It is respawned, and another process gets its ID.
+        write("62/stat", &stat("postgres", 50, 900, 900));
+        write("63/stat", &stat("pacemaker-based", 50, 1, 1));
+        assert_eq!(read_below(proc.path(), &mut known).cib_time, Some(Duration::from_millis(20)));
     }
 }

@@ -20,6 +20,7 @@ const BUILD: &str = concat!("systole-", env!("CARGO_PKG_VERSION"));
 struct Machine {
     remote_connections: RemoteConnections,
     examiner: Arc<Mutex<Examiner>>,
+    meter: load::Meter,
 }
 
 impl Effects<Controld> for Machine {
@@ -32,8 +33,8 @@ impl Effects<Controld> for Machine {
                         outcomes.send(id, Event::Checkup(examiner.examine().await))
                     });
                 }
-                let outcomes = outcomes.clone();
-                tokio::task::spawn_blocking(move || outcomes.send(id, Event::Load(load::read())));
+                let (outcomes, meter) = (outcomes.clone(), self.meter.clone());
+                tokio::task::spawn_blocking(move || outcomes.send(id, Event::Load(meter.read())));
             }
             effect => self.remote_connections.start(id, effect, outcomes),
         }
@@ -86,6 +87,10 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
         Daemon::of(Service::Controld),
         &environment,
         core,
-        Machine { remote_connections: RemoteConnections::new(environment.client_options()), examiner },
+        Machine {
+            remote_connections: RemoteConnections::new(environment.client_options()),
+            examiner,
+            meter: load::Meter::default(),
+        },
     )
 }
