@@ -2,8 +2,10 @@
 //! Reports of trouble with a machine.
 
 use crate::idle_cluster;
+use crate::world::World;
 use controld::core::{Checkup, Event};
 use messages::core::{EffectId, Input};
+use std::time::Duration;
 
 #[test]
 fn a_wrong_clock_and_a_hung_disk_are_reported_until_they_are_repaired() {
@@ -26,4 +28,33 @@ fn a_wrong_clock_and_a_hung_disk_are_reported_until_they_are_repaired() {
             world.attributes.iter().map(|(_, name, value)| format!("{name}={value}")).collect();
         assert_eq!(updates, expected);
     }
+}
+
+/// Runs a checkup on a node, and returns the number of messages that it has caused.
+fn examine(world: &mut World, index: usize) -> usize {
+    world.messages = 0;
+    world.input(index, Input::Done { effect: EffectId(1), event: Event::Checkup(Checkup::default()) });
+    world.messages
+}
+
+#[test]
+fn followers_ask_for_the_time_only_if_the_dcs_announcement_is_missing_or_differs() {
+    let mut world = idle_cluster();
+    let dc = world.dc().unwrap();
+    let (follower, followers) = (usize::from(dc == 0), world.nodes.len() - 1);
+    assert_eq!(examine(&mut world, follower), 0, "the join has told the time");
+    for _ in 0..3 {
+        assert_eq!(examine(&mut world, dc), 1);
+        world.run_for(Duration::from_secs(30));
+        assert_eq!(examine(&mut world, follower), 0);
+    }
+    world.run_for(Duration::from_secs(15));
+    assert_eq!(examine(&mut world, follower), 2);
+
+    world.attributes.clear();
+    world.clock_leads_s.insert(dc, 60);
+    assert_eq!(examine(&mut world, dc), 1 + 2 * followers);
+    let reports = Vec::from_iter(world.attributes.iter().map(|(_, _, value)| value.as_str()));
+    assert_eq!(reports, vec!["its clock is 60 s behind the DC's"; followers]);
+    assert_eq!([examine(&mut world, dc), examine(&mut world, follower)], [1, 0]);
 }

@@ -87,6 +87,8 @@ pub struct World {
     /// The number of CIB queries for those policies.
     pub watch_queries: usize,
     pub plans: usize,
+    /// The number of messages between controllers.
+    pub messages: usize,
     pub clock_leads_s: BTreeMap<usize, i64>,
     /// So many plans were made by schedulers that are no more: the present one counts from 1.
     pub forgotten: usize,
@@ -133,6 +135,7 @@ impl World {
             watch_policies: Vec::new(),
             watch_queries: 0,
             plans: 0,
+            messages: 0,
             clock_leads_s: BTreeMap::new(),
             forgotten: 0,
             freeze_at: None,
@@ -386,6 +389,7 @@ impl World {
                 self.membership();
             }
             Output::Send { to, message, .. } => {
+                self.messages += 1;
                 let from = self.nodes[index].node.clone();
                 // As it travels.
                 let message = xml::parse(&message.to_string()).unwrap();

@@ -16,5 +16,5 @@ pub(super) use alerts::Alerts;
 pub(super) use heartbeat::Heartbeat;
 pub(super) use shutdown::Shutdown;
 pub use sickness::{Checkup, SbdTimeouts};
-pub(super) use sickness::{Sickness, add_time};
+pub(super) use sickness::{Sickness, add_time, with_time};
 pub(super) use throttle::Throttle;

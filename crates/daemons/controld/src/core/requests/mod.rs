@@ -58,7 +58,10 @@ impl Controld {
                 self.cx.follower().verify_feature_set(&message);
                 self.cx.io.raise(Signal::JoinOffer(Box::new(message)));
             }
-            "join_ack_nack" => self.cx.io.raise(Signal::JoinResult(Box::new(message))),
+            "join_ack_nack" => {
+                self.cx.sickness_reporter().note_time(&message);
+                self.cx.io.raise(Signal::JoinResult(Box::new(message)));
+            }
             "clear_failcount" => self.clear_failures(&message),
             "lrm_delete" if only_in_cib(&message) => self.erase_from_cib(&message),
             "lrm_delete" | "lrm_fail" | "probe_again" => self.cx.operations().invoke(&message),
@@ -81,7 +84,10 @@ impl Controld {
             }
             "remote_state" => self.remote_state(&message),
             "maintenance_nodes" => self.maintenance_nodes(&message),
-            "noop" => witness::read_announcement(&mut self.cx.view, &message),
+            "noop" => {
+                witness::read_announcement(&mut self.cx.view, &message);
+                self.cx.sickness_reporter().time_announced(&message);
+            }
             "join_announce" | "join_request" | "join_confirm" => {}
             other => {
                 let what = if self.state.is_dc() { "the DC" } else { "non-DC node" };

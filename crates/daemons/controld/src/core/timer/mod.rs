@@ -10,7 +10,7 @@ use std::time::Duration;
 
 /// The wait for a DC's offer when no node is missing. `dc-deadtime` is only needed for nodes that are still booting.
 pub(super) const DC_REPLY_TIMEOUT: Duration = Duration::from_secs(1);
-/// The silence after which a follower pings the DC. An idle DC sends nothing.
+/// The silence after which a follower pings the DC. An idle DC sends only its time, and Pacemaker's nothing.
 pub(super) const DC_HEARTBEAT_INTERVAL: Duration = Duration::from_secs(60);
 /// The wait for the DC's reply. Long, because a timeout gets the DC fenced.
 pub(super) const DC_PING_TIMEOUT: Duration = Duration::from_secs(60);

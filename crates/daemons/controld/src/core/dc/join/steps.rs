@@ -6,7 +6,7 @@ use crate::core::daemons::{CibReply, ParkMark, Purpose};
 use crate::core::dc::{Dc, Phase};
 use crate::core::liveness::Fields;
 use crate::core::liveness::{Event, JoinPhase, Peer, Peers};
-use crate::core::node::witness;
+use crate::core::node::{with_time, witness};
 use crate::core::signal::Signal;
 use crate::core::{Io, NodeId, View};
 use graph::walk::Next;
@@ -351,7 +351,7 @@ fn acknowledge(cx: &mut Roster<'_>, name: &str) {
     if is_accepted {
         cx.view.observe(cx.io, name, Event::JoinAcknowledged);
     }
-    cx.io.send(&witness::with_doubts(answer, &cx.view.peers), "finalize_join_for");
+    cx.io.send(&witness::with_doubts(with_time(answer, cx.io.now), &cx.view.peers), "finalize_join_for");
 }
 
 fn names(view: &View) -> Vec<NodeName> {

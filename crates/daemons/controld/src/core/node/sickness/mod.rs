@@ -2,23 +2,14 @@
 //! Reports a sick disk, exhausted memory, pauses, a wrong clock and unsafe SBD timeouts, in the log and as node attributes.
 //! No decision depends on them.
 
+mod clocks;
 mod reporter;
 
-use messages::controller::Envelope;
+pub(in crate::core) use clocks::{add_time, with_time};
 use model::sbd::reset_within_s;
-use model::{Instant, Now, lenient};
+use model::{Instant, lenient};
 use std::collections::BTreeMap;
-use std::time::Duration;
-use xml::Element;
 
-/// The payload of a `node-info` request that asks for the time, and the attribute of the reply.
-const TIME: &str = "systole_time";
-/// A slower reply says too little about the DC's clock.
-const ROUND_TRIP_MAX: Duration = Duration::from_secs(1);
-/// The least skew that is reported, and the least change of it: each new value aborts the transition.
-const SKEW_STEP_S: u64 = 5;
-/// The error from the round trip and from whole seconds.
-const SKEW_ERROR_S: u64 = 2;
 /// How long an OOM kill or a pause is reported: two of the 5-minute checks that monitoring systems make by default.
 const REPORT_MINUTES: u64 = 10;
 
@@ -67,10 +58,7 @@ impl SbdTimeouts {
 pub(in crate::core) struct Sickness {
     /// By attribute name.
     published: BTreeMap<&'static str, Option<String>>,
-    /// The reference and the time of the last request for the DC's clock.
-    asked: Option<(String, Instant)>,
-    /// The reported lead of the local clock.
-    lead_s: i64,
+    clocks: clocks::Comparison,
     oom_kills: Occurrences,
     pauses: Occurrences,
 }
@@ -93,16 +81,10 @@ impl Occurrences {
     }
 }
 
-/// Adds this node's time to a reply, if the request asks for it.
-pub(in crate::core) fn add_time(request: &Envelope, reply: &mut Element, now: Now) {
-    if request.payload.as_ref().is_some_and(|payload| payload.name() == TIME) {
-        reply.set_attr(TIME, now.wall.secs);
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::time::Duration;
 
     #[test]
     fn only_a_new_oom_kill_is_reported_and_only_for_a_while() {
