@@ -81,6 +81,7 @@ impl Attrd {
     }
 
     pub(super) fn membership(&mut self, now: Now, membership: &Membership) {
+        self.view.lacks_quorum = !membership.quorate;
         let before = std::mem::take(&mut self.view.peers);
         for node in membership.peers() {
             let protocol = before.get(&node.name).and_then(|peer| peer.protocol);
@@ -120,8 +121,8 @@ impl Attrd {
                 unsynced.push(node);
             }
         }
-        // A node that boots is often the writer of its own ring before it meets the others. A broadcast must reach no
-        // earlier peer, where it could undo an update that is in flight.
+        // A node may be the writer of its own ring before it meets the others. A broadcast must reach no earlier peer,
+        // where it could undo an update that is in flight.
         if unsynced.len() > 1 && unsynced.len() + 1 == self.view.peers.len() {
             self.voter().sync_peers(None);
         } else {

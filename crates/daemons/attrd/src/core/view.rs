@@ -19,6 +19,7 @@ pub(super) struct View {
     pub peers: BTreeMap<NodeName, Peer>,
     /// The cluster members, with or without an attribute manager.
     pub machines: BTreeSet<NodeName>,
+    pub lacks_quorum: bool,
 }
 
 impl View {

@@ -73,10 +73,12 @@ impl Voter<'_> {
 
     /// Like [`Self::elect_if_needed`], but gives a writer among the peers time to make itself known. An election suspends
     /// all writes, and its winner sends and writes every value again.
+    ///
+    /// A node that boots often has a ring of its own at first. As its writer, it would force an election on the ring that it joins.
     pub(super) fn elect_after_sync_wait(&mut self, now: Now) {
         if self.writership.writer.is_none() && self.view.peers.len() > 1 {
             self.writership.elect_at.get_or_insert(now.instant + SYNC_WAIT);
-        } else {
+        } else if !self.view.lacks_quorum || !self.sessions.is_new() {
             self.elect_if_needed(now);
         }
     }

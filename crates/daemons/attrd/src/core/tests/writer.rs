@@ -200,6 +200,39 @@ fn a_newcomer_calls_no_election_before_the_writers_sync() {
 }
 
 #[test]
+fn a_node_that_boots_into_its_own_ring_elects_only_for_a_write() {
+    let boot_alone = || {
+        let mut world = World::new(3);
+        world.kill(2);
+        world.logs.clear();
+        world.up = vec![false, false, true];
+        world.feed(2, Input::ServiceUp { service: Service::Based });
+        world.feed(2, Input::ClusterJoined { local: node(2) });
+        let nodes = vec![Member::new(node(2), true, true)];
+        world.feed(2, Input::Membership(Membership { generation: 9, ring: 0, quorate: false, nodes }));
+        world.feed(
+            2,
+            Input::ClientConnected { client: CLIENT, channel: "attrd", credentials: credentials(true) },
+        );
+        world.run();
+        world.pass(Duration::from_secs(3));
+        world
+    };
+    let mut idle = boot_alone();
+    idle.up = vec![true; 3];
+    idle.membership();
+    idle.run();
+    idle.pass(Duration::from_secs(10));
+    assert_eq!(idle.nodes[2].writer(), Some("node1"));
+    assert!(idle.nodes[0].value("#attrd-session", "node3").is_some());
+    assert!(!idle.logs.iter().any(|line| line.contains("election")), "{:#?}", idle.logs);
+
+    let mut busy = boot_alone();
+    busy.update(2, Update::set("ping", "1"));
+    assert_eq!(busy.written("node3"), pairs(&[("ping", "1")]));
+}
+
+#[test]
 fn nodes_that_start_together_elect_a_writer_soon_or_at_the_first_write() {
     let start_together = || {
         let mut world = World::new(2);
