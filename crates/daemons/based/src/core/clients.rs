@@ -60,9 +60,9 @@ impl Client {
         matches!(self.name.as_deref(), Some("crmd" | "pacemaker-controld"))
     }
 
-    /// Whether this is the attribute manager or the fencer. Neither keeps a copy of the CIB or reacts to a controller's
-    /// history updates (`attrd/src/core/notifications.rs`, `fenced/src/core/cib.rs`).
-    fn ignores_history(&self) -> bool {
+    /// Whether this is the attribute manager or the fencer. Neither keeps a copy of the CIB or reacts to the daemons' routine
+    /// changes of the status (`attrd/src/core/notifications.rs`, `fenced/src/core/cib.rs`).
+    fn ignores_routine(&self) -> bool {
         self.is_daemon() && matches!(self.name.as_deref(), Some("attrd" | "pacemaker-fenced"))
     }
 
@@ -164,11 +164,11 @@ impl Clients {
         self.connected.iter_mut().find(|(_, known)| known.id == id).map(|(client, known)| (*client, known))
     }
 
-    /// Returns the subscribers to diffs with their users, and whether they are daemons. A history update leaves out those that
+    /// Returns the subscribers to diffs with their users, and whether they are daemons. A routine change leaves out those that
     /// would ignore it.
-    pub fn subscribers(&self, is_history_update: bool) -> impl Iterator<Item = (ClientId, &str, bool)> {
+    pub fn subscribers(&self, is_routine: bool) -> impl Iterator<Item = (ClientId, &str, bool)> {
         let interested =
-            self.connected.iter().filter(move |(_, known)| !(is_history_update && known.ignores_history()));
+            self.connected.iter().filter(move |(_, known)| !(is_routine && known.ignores_routine()));
         interested
             .filter_map(|(&client, known)| Some((client, known.subscribed_as.as_deref()?, known.is_daemon())))
     }

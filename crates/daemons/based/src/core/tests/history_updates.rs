@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The recognition of a controller's history updates, and who is notified of them.
+//! The recognition of a controller's history updates, and who is notified of routine changes.
 
 use super::*;
 use crate::core::HistoryUpdate;
@@ -29,7 +29,7 @@ fn forwarded_requests_are_classified() {
 }
 
 #[test]
-fn only_the_attribute_manager_and_the_fencer_are_spared_history_updates() {
+fn only_the_attribute_manager_and_the_fencer_are_spared_routine_changes() {
     for (subscriber, is_spared) in
         [("attrd", true), ("pacemaker-fenced", true), ("crmd", false), ("crm_mon", false), ("sbd", false)]
     {
@@ -47,5 +47,15 @@ fn only_the_attribute_manager_and_the_fencer_are_spared_history_updates() {
         // The attribute manager rewrites its values after an untrusted client's change (rule A2).
         assert!(is_notified("cibadmin", update(1, "")), "{subscriber}");
         assert!(is_notified("crmd", create("p")), "{subscriber}");
+        let delete = |xpath| Command::new("cib_delete", 7, option::XPATH).section(xpath);
+        assert_eq!(is_notified("crmd", delete("//lrm")), !is_spared, "{subscriber}");
+        assert_eq!(
+            is_notified("attrd", update(0, "<transient_attributes id='1'/>")),
+            !is_spared,
+            "{subscriber}"
+        );
+        // The writer restores what a starting attribute manager erases.
+        assert!(is_notified("attrd", delete("//transient_attributes")), "{subscriber}");
+        assert!(is_notified("crmd", delete("//primitive[@id='p']")), "{subscriber}");
     }
 }
