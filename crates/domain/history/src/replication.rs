@@ -6,7 +6,9 @@
 //! that differ.
 //!
 //! Corosync delivers every message to all nodes, so exchanges between all pairs would cost each node the square of their number. A node
-//! therefore answers the latest offer first, which is the same for all: its sender collects the union, and offers that.
+//! therefore answers the latest offer first, which is the same for all: its sender collects the union, and offers that. Usually all
+//! journals but one are equal. So nodes offer in turn and not what another has, only a few answer at once, and these push what they
+//! have pulled to the rest.
 
 use crate::line::{self, Hour, Line};
 use crate::request::{Cursor, PAGE_BYTES_MAX, read_texts, texts};
@@ -24,6 +26,10 @@ pub const MARK: &str = "systole_history";
 const PUSH_DELAY: Duration = Duration::from_secs(1);
 /// The delay of an offer. The pushes of all peers precede it, so that the digests are mostly equal.
 const OFFER_DELAY: Duration = Duration::from_millis(1500);
+/// The time between the offers of two nodes, in which the first reaches the second.
+const TURN: Duration = Duration::from_millis(50);
+/// The number of nodes that answer an offer at once; one of them may be its sender, and another sick.
+const PROMPT_NODES: u32 = 3;
 /// The time that the sender of an answered offer has to collect the union and offer it, before this node turns to others.
 const COLLECTION_TIME: Duration = Duration::from_secs(5);
 /// The time without a new line before an offer, and without a new offer before an answer.
@@ -77,9 +83,14 @@ struct Pull {
 /// One node's part in the protocol.
 #[derive(Debug, Default)]
 pub struct Replicator {
+    /// The number of peers that take their turn before this node.
+    position: u32,
     /// The local observations that peers have not been sent yet, and the time to send them.
     unsent: Option<(Instant, Vec<String>)>,
+    /// The time of an offer, unless a peer makes the same before.
     offer_at: Option<Instant>,
+    /// The time of an offer that asks for missed lines. A peer that lacks them too may be unable to fetch them.
+    retry_at: Option<Instant>,
     /// The journal's digest, and the time since which it has been that.
     content: (String, Instant),
     /// The last unanswered offer of each peer since this node's own, in the order of arrival.
@@ -101,14 +112,20 @@ impl Replicator {
         self.offer_after(now, OFFER_DELAY);
     }
 
-    /// Notes that the journal may differ from a peer's, as after a change of the membership.
+    /// Notes a change of the membership, in which this node now has this position.
+    pub fn members_changed(&mut self, now: Instant, position: u32) {
+        self.position = position;
+        self.may_differ(now);
+    }
+
+    /// Notes that the journal may differ from a peer's.
     pub fn may_differ(&mut self, now: Instant) {
         self.offer_after(now, OFFER_DELAY);
     }
 
     /// Notes that lines could not be recorded.
     pub fn missed(&mut self, now: Instant) {
-        self.offer_after(now, RETRY_DELAY);
+        self.retry_at.get_or_insert(now + RETRY_DELAY);
     }
 
     fn offer_after(&mut self, now: Instant, delay: Duration) {
@@ -124,12 +141,7 @@ impl Replicator {
     pub fn receive(&mut self, now: Instant, peer: &Arc<str>, message: &Element, journal: &mut impl Journal) {
         let Some(data) = message.child("cib_calldata").and_then(Element::first_element) else { return };
         match message.attr(MARK).unwrap_or_default() {
-            "offer" => {
-                self.offers.retain(|(other, _)| other != peer);
-                self.offers.push((Arc::clone(peer), data.attr("digest").unwrap_or_default().to_owned()));
-                self.answer_at = self.answer_at.max(now + QUIET_TIME);
-                self.collector.take_if(|(collector, _)| collector == peer);
-            }
+            "offer" => self.offer_received(now, peer, data.attr("digest").unwrap_or_default(), journal),
             "index" => {
                 // This exchange does what an answer would.
                 self.offers.retain(|(other, _)| other != peer || data.attr("wants-index").is_none());
@@ -150,21 +162,50 @@ impl Replicator {
         }
     }
 
+    fn offer_received(&mut self, now: Instant, peer: &Arc<str>, theirs: &str, journal: &impl Journal) {
+        let is_equal = theirs == digest(journal);
+        if is_equal {
+            self.offer_at = None;
+        }
+        // The prompt nodes' exchanges mostly leave nothing to answer. Further offers must not prolong that wait for ever.
+        let waits = !is_equal && self.position >= PROMPT_NODES && self.offers.is_empty();
+        self.answer_at = self.answer_at.max(now + if waits { COLLECTION_TIME } else { QUIET_TIME });
+        self.offers.retain(|(other, _)| other != peer);
+        self.offers.push((Arc::clone(peer), theirs.to_owned()));
+        self.collector.take_if(|(collector, _)| collector == peer);
+    }
+
+    /// An offer of this node's digest stands for its own: the senders of earlier offers answer it, if they still differ.
+    fn drop_settled_offers(&mut self, now: Instant, ours: &str) {
+        let Some(last) = self.offers.iter().rposition(|(_, theirs)| theirs == ours) else { return };
+        if self.offers.drain(..=last).any(|(_, theirs)| theirs != ours) {
+            // That peer may fail to collect their lines.
+            self.offer_after(now, COLLECTION_TIME);
+        }
+    }
+
+    fn planned_offer(&self) -> Option<Instant> {
+        self.offer_at.into_iter().chain(self.retry_at).min()
+    }
+
     fn next_offer(&self) -> Option<Instant> {
-        self.offer_at.map(|at| (self.content.1 + QUIET_TIME).clamp(at, at + POSTPONEMENT_MAX))
+        let at = self.planned_offer()?;
+        // Before their pushes, all journals differ.
+        let changed_at = self.unsent.iter().fold(self.content.1, |latest, (push_at, _)| latest.max(*push_at));
+        Some((changed_at + QUIET_TIME).clamp(at, at + POSTPONEMENT_MAX) + TURN * self.position)
     }
 
     /// There is none while an offer is imminent, which makes the peers answer instead.
     fn next_answer(&self) -> Option<Instant> {
         let answer_at =
             self.collector.as_ref().map_or(self.answer_at, |(_, until)| self.answer_at.max(*until));
-        let will_offer = self.offer_at.is_some_and(|at| at <= answer_at + OFFER_DELAY);
+        let will_offer = self.planned_offer().is_some_and(|at| at <= answer_at + OFFER_DELAY);
         (!self.offers.is_empty() && !will_offer).then_some(answer_at)
     }
 
     fn offer_or_answer(&mut self, now: Instant, journal: &impl Journal) {
         if self.next_offer().is_some_and(|at| at <= now) {
-            self.offer_at = None;
+            (self.offer_at, self.retry_at) = (None, None);
             self.offers.clear();
             self.send(None, Element::new("offer").with_attr("digest", &self.content.0));
         } else if self.next_answer().is_some_and(|at| at <= now)
@@ -205,7 +246,8 @@ impl Replicator {
         let is_awaited =
             |pull: &mut Pull| pull.is_asked && pull.peer == *peer && Cursor::read(page) == Some(pull.next);
         let Some(pull) = self.pull.take_if(is_awaited) else { return };
-        let Some(added) = journal.append(&read_texts(page, "line")) else {
+        let lines = read_texts(page, "line");
+        let Some(added) = journal.append(&lines) else {
             self.wanted.clear();
             return self.missed(now);
         };
@@ -215,6 +257,11 @@ impl Replicator {
             self.offer_after(now, if is_collector { COLLECTION_TIME } else { OFFER_DELAY });
         }
         let offset = page.attr("next").and_then(|offset| offset.parse().ok());
+        // A small difference in the latest hour is typically what a node recorded while it booted. One push is cheaper than everyone's pull.
+        let is_latest = journal.hours().keys().next_back() == Some(&pull.next.hour);
+        if added > 0 && is_latest && pull.next.offset == 0 && offset.is_none() {
+            self.push(&lines);
+        }
         self.pull = offset.filter(|offset| *offset > pull.next.offset).map(|offset| Pull {
             next: Cursor { offset, ..pull.next },
             is_asked: false,
@@ -226,12 +273,12 @@ impl Replicator {
     /// Runs the timers, and returns the messages to send. Call it after every other method, and at [`Self::deadline`].
     pub fn poll(&mut self, now: Instant, journal: &impl Journal) -> Vec<Outgoing> {
         let ours = digest(journal);
-        self.offers.retain(|(_, theirs)| *theirs != ours);
+        self.drop_settled_offers(now, &ours);
         if self.content.0 != ours {
             self.content = (ours, now);
         }
         if let Some((_, lines)) = self.unsent.take_if(|(at, _)| *at <= now) {
-            self.send(None, Element::new("push").with_children(texts("line", &lines)));
+            self.push(&lines);
         }
         if let Some(Pull { peer, .. }) = self.pull.take_if(|pull| pull.is_asked && pull.deadline <= now) {
             self.wanted.values_mut().for_each(|peers| peers.retain(|other| *other != peer));
@@ -263,6 +310,10 @@ impl Replicator {
     pub fn deadline(&self) -> Option<Instant> {
         let next = self.pull.as_ref().map(|pull| pull.deadline).or(self.next_answer()).or(self.next_offer());
         self.unsent.iter().map(|(at, _)| *at).chain(next).min()
+    }
+
+    fn push(&mut self, lines: &[String]) {
+        self.send(None, Element::new("push").with_children(texts("line", lines)));
     }
 
     /// Sends data as a `noop` without a reply, which Pacemaker and earlier releases execute without a warning.

@@ -48,6 +48,8 @@ pub enum HistoryJob {
     Membership {
         at_us: i64,
         observer: Arc<str>,
+        /// The number of CIB managers with a lower node ID.
+        position: u32,
         /// The names of the members that have left, separated by spaces.
         lost: String,
         /// The time since the new ring formed, for which a quorum device has delayed it.
@@ -196,9 +198,11 @@ impl Recording {
             .map(|name| &**name)
             .collect();
         self.is_quorate = membership.quorate;
+        let position = membership.peers().take_while(|peer| peer.name != *observer).count();
         let job = HistoryJob::Membership {
             at_us: self.tick(now),
             observer,
+            position: u32::try_from(position).unwrap_or(0),
             lost: lost.join(" "),
             delay_ms: self.ring_formed_us.take().map_or(0, |formed| (wall_us(now) - formed).max(0) / 1000),
             is_quorate: self.is_quorate,

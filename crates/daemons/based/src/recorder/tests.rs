@@ -5,7 +5,7 @@ use super::*;
 use crate::core::HistoryQuery;
 use history::line::{self, Line};
 use history::observe::Commit;
-use history::replication::{Journal, Replicator};
+use history::replication::{Journal, MARK, Replicator};
 use history::request::{Cursor, Page};
 use history::{Fact, NodeChange};
 use model::Instant;
@@ -48,8 +48,8 @@ fn exchange(stores: &mut [Store], offers: usize) -> Vec<usize> {
     let names: Vec<Arc<str>> = (0..stores.len()).map(|index| index.to_string().into()).collect();
     let mut nodes: Vec<Replicator> = names.iter().map(|_| Replicator::default()).collect();
     let (mut now, mut sizes) = (Instant::default(), Vec::new());
-    for (node, lag_ms) in nodes[..offers].iter_mut().zip((0..).step_by(7)) {
-        node.may_differ(now + Duration::from_millis(lag_ms));
+    for (node, position) in nodes[..offers].iter_mut().zip(0..) {
+        node.members_changed(now + Duration::from_millis(7) * (position % 5), position);
     }
     for _ in 0..10_000 {
         let sent: Vec<_> =
@@ -95,6 +95,65 @@ fn the_traffic_of_many_different_journals_is_about_linear() {
         assert!(stores.iter().all(|store| content(store) == lines(0..count)));
         assert!(messages <= 14 * stores.len(), "{messages} among {count} nodes");
     }
+}
+
+#[test]
+fn the_traffic_for_one_returning_node_does_not_grow_with_the_cluster() {
+    for (count, returning) in [(8, 0), (8, 7), (32, 0), (32, 2), (32, 20)] {
+        let (_folders, mut stores): (Vec<_>, Vec<_>) =
+            (0..count).map(|it| store(1 << 20, &lines(if it == returning { 0..5 } else { 3..9 }))).unzip();
+        let messages = exchange(&mut stores, count).len();
+        assert!(stores.iter().all(|store| content(store) == lines(0..9)));
+        assert!(messages <= 25, "{messages} among {count} nodes, for node {returning}");
+        assert_eq!(exchange(&mut stores, count).len(), 1, "equal journals need one offer");
+    }
+}
+
+#[test]
+fn random_journals_become_their_union_although_some_nodes_keep_nothing() {
+    for seed in 0..40 {
+        let mut rng = rng::Rng::new(seed);
+        // Few kinds, so that offers are omitted; two hours, so that not everything is pushed.
+        let kinds = [&[][..], &[1], &[2, 3601], &[1, 3602], &[3, 3603]];
+        let chosen = Vec::from_iter((0..4 + rng.below(8)).map(|_| kinds[rng.below(kinds.len())]));
+        let limit = |kind: &[i64]| if kind.is_empty() && seed % 2 == 0 { 0 } else { 1 << 20 };
+        let (_folders, mut stores): (Vec<_>, Vec<_>) =
+            chosen.iter().map(|kind| store(limit(kind), &lines(kind.iter().copied()))).unzip();
+        exchange(&mut stores, chosen.len());
+        let union = lines(std::collections::BTreeSet::from_iter(chosen.concat()));
+        for (store, kind) in stores.iter().zip(&chosen).filter(|(_, kind)| limit(kind) > 0) {
+            assert_eq!(content(store), union, "seed {seed}: {kind:?} among {chosen:?}");
+        }
+    }
+}
+
+#[test]
+fn a_peers_equal_offer_does_not_replace_a_retry() {
+    let offers_after = |note: fn(&mut Replicator, Instant)| {
+        let ((_folder, mut store), later) =
+            (store(1 << 20, &[]), Instant::since_origin(Duration::from_secs(60)));
+        let [mut node, mut peer] = [(); 2].map(|()| Replicator::default());
+        note(&mut node, Instant::default());
+        note(&mut peer, Instant::default());
+        let (_, offer) = peer.poll(later, &store).remove(0);
+        node.receive(later, &"peer".into(), &offer, &mut store);
+        node.poll(later, &store).len()
+    };
+    assert_eq!([offers_after(Replicator::may_differ), offers_after(Replicator::missed)], [0, 1]);
+}
+
+#[test]
+fn an_offer_follows_the_pushes() {
+    let ((_folder, store), mut node) = (store(1 << 20, &[]), Replicator::default());
+    let mut kinds = Vec::new();
+    for tenth in 0..100 {
+        let now = Instant::since_origin(Duration::from_millis(100) * tenth);
+        if [0, 12].contains(&tenth) {
+            node.observed(now, "line".to_owned());
+        }
+        kinds.extend(node.poll(now, &store).iter().filter_map(|(_, it)| it.attr(MARK).map(str::to_owned)));
+    }
+    assert_eq!(kinds, ["push", "push", "offer"]);
 }
 
 #[test]

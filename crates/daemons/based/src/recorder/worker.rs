@@ -169,8 +169,8 @@ impl Worker {
                     self.write_durably();
                 }
             }
-            HistoryJob::Membership { at_us, observer, lost, delay_ms, is_quorate, is_alone } => {
-                self.replicator.may_differ(self.now());
+            HistoryJob::Membership { at_us, observer, position, lost, delay_ms, is_quorate, is_alone } => {
+                self.replicator.members_changed(self.now(), position);
                 // A node that may be fenced at any moment first records that it is running.
                 let is_urgent = !lost.is_empty() && (is_alone || !is_quorate);
                 if !is_urgent && (!lost.is_empty() || self.detection_time_expires_at <= self.now()) {
