@@ -42,7 +42,7 @@ impl Probe {
             Ok(server)
         };
         let result = tokio::time::timeout(timeout, check).await;
-        result.unwrap_or_else(|_elapsed| Err(ConnectError::Timeout { name, timeout }))
+        result.unwrap_or(Err(ConnectError::Timeout { name, timeout }))
     }
 }
 
