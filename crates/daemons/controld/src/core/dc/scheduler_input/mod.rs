@@ -68,7 +68,7 @@ pub(super) fn prepare(
         }
     }
     unresolved::keep_failures_current(cib, now);
-    unresolved::show_unfinished_as_active(cib);
+    unresolved::show_abandoned_as_active(cib, unfinished);
     uncounted::keep_failures_current(cib, now);
     migrated::hide_completed(cib);
     UnfinishedAction::write_all(cib, unfinished);

@@ -6,9 +6,11 @@
 //! unreachable node cannot be probed, so its failures must not expire. They are redated only if the option is set somewhere,
 //! because the scheduler logs that time.
 
-use super::{has_failure_timeout, history_mut, is_reachable, number};
-use model::{OcfCode, WallTime};
+use super::{entries, has_failure_timeout, history_mut, is_reachable, number};
+use graph::UnfinishedAction;
+use model::{NodeName, OcfCode, TransitionKey, WallTime};
 use node_state::history::is_probe;
+use std::collections::BTreeSet;
 use xml::Element;
 
 /// Whether the resource may be partly active after this operation.
@@ -79,23 +81,50 @@ pub(super) fn keep_failures_current(cib: &mut Element, now: WallTime) {
     }
 }
 
-/// Shows a pending stop or demotion on a node without a controller as a pending start or promotion. The pending entry has
-/// replaced the one that showed the resource as active, so a node that requested shutdown would be treated as clean.
-pub(super) fn show_unfinished_as_active(cib: &mut Element) {
-    let undoes = |operation: &Element| match (operation.attr("op-status")?, operation.attr("operation")?) {
-        ("-1", "stop") => Some("start"),
-        ("-1", "demote") => Some("promote"),
+/// Returns the operation that shows the resource's state before a pending one, if the pending entry hides that it is active.
+fn hidden_by(operation: &Element) -> Option<&'static str> {
+    if operation.attr("op-status")? != "-1" {
+        return None;
+    }
+    match operation.attr("operation")? {
+        "stop" => Some("start"),
+        "demote" => Some("promote"),
+        // A reload is recorded as a probe that expects success.
+        _ if is_probe(operation) => {
+            let key: TransitionKey = operation.attr("transition-key")?.parse().ok()?;
+            (key.target_rc == OcfCode::OK).then_some("start")
+        }
         _ => None,
-    };
+    }
+}
+
+/// Shows a pending stop, demotion or reload whose result may never come as a pending start or promotion (rule L2). The pending entry
+/// has replaced the one that showed the resource as active, so a node that requested shutdown would be treated as clean.
+///
+/// That concerns a node without a controller, and a remote node's operations for which no transition waits: they outlive their
+/// connection, which is not started again if the node is shutting down or the connection is disabled.
+pub(super) fn show_abandoned_as_active(cib: &mut Element, unfinished: &BTreeSet<UnfinishedAction>) {
     for state in cib.child_mut("status").into_iter().flat_map(Element::elements_mut) {
         let is_gone = node_state::Entry::read(state).is_offline();
-        if !is_gone || state.descendants().all(|element| undoes(element).is_none()) {
+        if !is_gone && !node_state::is_remote(state) {
             continue;
         }
-        let resources = state.child_mut("lrm").and_then(|lrm| lrm.child_mut("lrm_resources"));
-        for operation in resources.into_iter().flat_map(Element::elements_mut).flat_map(Element::elements_mut)
-        {
-            operation.set_attr_opt("operation", undoes(operation));
+        let is_awaited = |resource: &str| {
+            unfinished.iter().any(|action| {
+                action.resource.as_deref() == Some(resource)
+                    && action
+                        .node
+                        .as_deref()
+                        .zip(state.attr("uname"))
+                        .is_some_and(|(a, b)| NodeName::same(a, b))
+            })
+        };
+        let hiding = entries(state).filter(|entry| entry.elements().any(|it| hidden_by(it).is_some()));
+        let abandoned = hiding.filter_map(Element::id).filter(|id| is_gone || !is_awaited(id));
+        for id in Vec::from_iter(abandoned.map(str::to_owned)) {
+            for operation in history_mut(state, &id).into_iter().flat_map(Element::elements_mut) {
+                operation.set_attr_opt("operation", hidden_by(operation));
+            }
         }
     }
 }
@@ -181,23 +210,30 @@ mod tests {
     }
 
     #[test]
-    fn what_a_node_was_ending_when_its_controller_went_is_still_there() {
-        for (crmd, action, status, shown) in [
-            ("0", "stop", -1, "start"),
-            ("offline", "demote", -1, "promote"),
-            ("0", "stop", 0, "stop"),
-            ("online", "stop", -1, "stop"),
+    fn a_pending_entry_that_nobody_waits_for_shows_the_resource_as_active() {
+        const REMOTE: &str = "remote_node='true'";
+        for (node, action, status, target_rc, awaited, shown) in [
+            ("crmd='0'", "stop", -1, 0, "db", "start"),
+            ("crmd='offline'", "demote", -1, 0, "web", "promote"),
+            ("crmd='0'", "stop", 0, 0, "web", "stop"),
+            ("crmd='online'", "stop", -1, 0, "web", "stop"),
+            (REMOTE, "stop", -1, 0, "web", "start"),
+            (REMOTE, "stop", -1, 0, "db", "stop"),
+            (REMOTE, "monitor", -1, 0, "web", "start"),
+            (REMOTE, "monitor", -1, 7, "web", "monitor"),
         ] {
             let cib = |action: &str| {
                 let text = format!(
-                    "<cib><status><node_state crmd='{crmd}'><lrm><lrm_resources><lrm_resource id='db'><lrm_rsc_op \
-                     operation='{action}' op-status='{status}'/></lrm_resource></lrm_resources></lrm></node_state></status></cib>"
+                    "<cib><status><node_state uname='n' {node}><lrm><lrm_resources><lrm_resource id='db'><lrm_rsc_op \
+                     operation='{action}' interval='0' op-status='{status}' transition-key='1:1:{target_rc}:x'/>\
+                     </lrm_resource></lrm_resources></lrm></node_state></status></cib>"
                 );
                 xml::parse(&text).unwrap()
             };
-            let mut given = cib(action);
-            show_unfinished_as_active(&mut given);
-            assert_eq!(given, cib(shown));
+            let (mut given, resource) = (cib(action), Some(awaited.to_owned()));
+            let unfinished = UnfinishedAction { operation: action.into(), resource, node: Some("n".into()) };
+            show_abandoned_as_active(&mut given, &[unfinished].into());
+            assert_eq!(given, cib(shown), "{node} {action} {awaited}");
         }
     }
 }
