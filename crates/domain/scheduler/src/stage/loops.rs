@@ -3,12 +3,12 @@
 //!
 //! Contradictory constraints create cycles, which block their actions and all successors. The weakest ordering of
 //! each cycle is dropped and reported. Orderings that keep a resource from running twice are never dropped; the
-//! action is dropped instead.
+//! action is dropped instead. An action is also dropped if it waits for one that cannot run, unless the two are only serialized.
 
 use crate::action::relation;
 use crate::handler::handler;
 use crate::{ActionId, ConfigIssue, ResourceId, Task};
-use graph::TransitionGraph;
+use graph::{Synapse, TransitionGraph};
 
 /// An ordering's strength; lower is stronger.
 type Rank = u8;
@@ -57,7 +57,9 @@ impl LoopBreaker<'_> {
     fn drop_unsatisfiable(&mut self, graph: &mut TransitionGraph) {
         let places = self.places(graph);
         let missing = |id: i32| places.get(index_of(id)).copied().flatten().is_none();
-        let waits = |synapse: &graph::Synapse| synapse.inputs.iter().any(|input| missing(input.id));
+        let waits = |synapse: &Synapse| {
+            synapse.inputs.iter().any(|input| missing(input.id) && !self.is_serialized(input.id, synapse))
+        };
         let gone: Vec<usize> = graph
             .synapses
             .iter()
@@ -68,6 +70,27 @@ impl LoopBreaker<'_> {
         if !gone.is_empty() {
             self.drop_synapses(graph, &places, gone, "it depends on an action that cannot run");
         }
+        // The inputs that are still missing only serialize.
+        let places = self.places(graph);
+        for synapse in &mut graph.synapses {
+            let inputs = synapse.inputs.iter().map(|input| index_of(input.id));
+            let missing: Vec<usize> =
+                inputs.filter(|&at| places.get(at).copied().flatten().is_none()).collect();
+            for first in missing {
+                self.drop_ordering(ActionId::new(first), synapse, "the former cannot run");
+            }
+        }
+    }
+
+    /// Whether a `Serialize` constraint is all that makes a synapse wait for this input. It only keeps the two from running at once.
+    /// A collective's pseudo-action does not count, because actions of its members may run without it.
+    fn is_serialized(&self, input: i32, synapse: &Synapse) -> bool {
+        let Some(then) = action_of(synapse) else { return false };
+        let relations = self.actions[then].before.iter().filter(|it| it.action.index() == index_of(input));
+        let flags = relations.fold(relation::NONE, |flags, it| flags | it.flags);
+        let first = || self.actions[ActionId::new(index_of(input))].resource;
+        flags == relation::SERIALIZE
+            && first().is_some_and(|id| self.cluster.resource(id).children.is_empty())
     }
 
     /// Drops synapses and everything that depends on them.
@@ -80,7 +103,7 @@ impl LoopBreaker<'_> {
     ) {
         let mut dependents: Vec<Vec<usize>> = vec![Vec::new(); graph.synapses.len()];
         for (at, synapse) in graph.synapses.iter().enumerate() {
-            for input in &synapse.inputs {
+            for input in synapse.inputs.iter().filter(|input| !self.is_serialized(input.id, synapse)) {
                 if let Some(first) = places.get(index_of(input.id)).copied().flatten() {
                     dependents[first].push(at);
                 }
@@ -133,7 +156,9 @@ impl LoopBreaker<'_> {
             }
         }
         for edge in given_up {
-            self.drop_ordering(graph, edge);
+            if let Some(first) = action_of(&graph.synapses[edge.first]) {
+                self.drop_ordering(first, &mut graph.synapses[edge.then], "orderings form a loop");
+            }
         }
         if !left_out.is_empty() {
             self.drop_synapses(graph, &places, left_out, "it is blocked by an ordering loop");
@@ -184,12 +209,9 @@ impl LoopBreaker<'_> {
         if weak.contains(flags) { 4 } else { 3 }
     }
 
-    fn drop_ordering(&mut self, graph: &mut TransitionGraph, edge: Edge) {
-        let id = |at: usize, graph: &TransitionGraph| {
-            graph.synapses[at].actions.first().map(|action| ActionId::new(index_of(action.identity.id)))
-        };
-        let (Some(first), Some(then)) = (id(edge.first, graph), id(edge.then, graph)) else { return };
-        graph.synapses[edge.then].inputs.retain(|input| index_of(input.id) != first.index());
+    fn drop_ordering(&mut self, first: ActionId, synapse: &mut Synapse, why: &str) {
+        let Some(then) = action_of(synapse) else { return };
+        synapse.inputs.retain(|input| index_of(input.id) != first.index());
         for relation in &mut self.actions[then].before {
             if relation.action == first {
                 relation.graphed = false;
@@ -197,7 +219,7 @@ impl LoopBreaker<'_> {
             }
         }
         let issue = format!(
-            "Giving up the ordering of {} before {} because orderings form a loop",
+            "Giving up the ordering of {} before {} because {why}",
             self.display_name(first),
             self.display_name(then)
         );
@@ -212,6 +234,10 @@ impl LoopBreaker<'_> {
             None => action.key.to_string(),
         }
     }
+}
+
+fn action_of(synapse: &Synapse) -> Option<ActionId> {
+    synapse.actions.first().map(|action| ActionId::new(index_of(action.identity.id)))
 }
 
 fn index_of(id: i32) -> usize {
