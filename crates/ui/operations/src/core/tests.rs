@@ -196,6 +196,42 @@ fn a_rolling_restart_waits_for_each_replica_and_hands_the_role_over() {
 }
 
 #[test]
+fn a_restart_leaves_an_address_with_the_instance_that_is_promoted_first() {
+    let mut site = Site::new("galera", ["100", "100", "100"]);
+    let [resources, constraints] = [
+        "<primitive id='vip' class='ocf' provider='heartbeat' type='IPaddr2'><meta_attributes id='v'>\
+         <nvpair id='v-s' name='resource-stickiness' value='10'/></meta_attributes></primitive>",
+        "<rsc_colocation id='with' rsc='vip' with-rsc='c' with-rsc-role='Promoted' score='INFINITY'/>",
+    ]
+    .map(|text| xml::parse(text).unwrap());
+    let configuration = site.cib.child_or_insert("configuration");
+    let options = configuration.child_or_insert("resources").child_or_insert("clone");
+    let limit = xml::parse("<nvpair id='max' name='promoted-max' value='3'/>").unwrap();
+    options.child_or_insert("meta_attributes").push(limit);
+    configuration.child_or_insert("resources").push(resources);
+    configuration.child_or_insert("constraints").push(constraints);
+    let score = |site: &mut Site, value| ["n1", "n2"].map(|node| site.set(node, "master-db", value));
+    for value in ["-1", "100"] {
+        score(&mut site, value);
+        site.sleep(Duration::ZERO);
+    }
+    let address = |site: &Site| Snapshot::settled(site.cib.clone(), EPOCH).hosts("vip", false);
+    assert_eq!(Vec::from_iter(address(&site)), ["n3"]);
+
+    // The agent bootstraps on n2, and then lets the others join.
+    site.agent = |site| {
+        let scores = if site.is("/") { ["-1", "100", "-1"] } else { ["100"; 3] };
+        ["n1", "n2", "n3"].iter().zip(scores).for_each(|(node, score)| site.set(node, "master-db", score));
+    };
+    site.states.clear();
+    let (resource, care) = ("c".to_owned(), Care::Full);
+    let restart = Restart { resource, node: None, is_demotion: false, care, role_holders: Vec::new() };
+    site.run(Operation::Restart(restart)).unwrap();
+    assert!(site.course().ends_with("/ 2/123 123/123"), "{}", site.course());
+    assert_eq!(Vec::from_iter(address(&site)), ["n2"]);
+}
+
+#[test]
 fn redis_loses_its_old_score_by_a_restart_after_the_handover() {
     let mut site = Site::new("redis", ["1001", "2", "2"]);
     site.agent = |site| {

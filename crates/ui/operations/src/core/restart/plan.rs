@@ -176,7 +176,7 @@ fn prepare_direct(snapshot: &Snapshot, request: &Restart, kept: &[Hold]) -> Resu
         let held = stage.settled();
         let lost: Places = before.difference(&held.active()).cloned().collect();
         let mut back = settled_with(&held.raw, kept, cluster.now).active();
-        let pins = pins(&lost, &held, &back, &root.id);
+        let pins = without_late_pins(pins(&lost, &held, &back, &root.id), &lost, &held, kept);
         if !pins.is_empty() {
             back = settled_with(&held.raw, &[kept, &pins].concat(), cluster.now).active();
         }
@@ -226,4 +226,24 @@ fn pins(lost: &Places, held: &Snapshot, released: &Places, subject: &str) -> Vec
     let strayed = strayed.filter(|place| !is_crowding(&place.root));
     let pins: BTreeSet<(&str, &str)> = strayed.map(|place| (&*place.root, &*place.node)).collect();
     pins.into_iter().map(|(root, node)| Hold::pin(root, node, false)).collect()
+}
+
+/// Leaves out the pins that would move a resource after its start. The agent decides which instance is promoted first, and what is
+/// colocated with the role starts there.
+fn without_late_pins(mut pins: Vec<Hold>, lost: &Places, held: &Snapshot, kept: &[Hold]) -> Vec<Hold> {
+    for promoted in lost.iter().filter(|place| place.is_promoted) {
+        let pin = |root: &str| Hold::pin(root, &promoted.node, false);
+        let is_pinned = |place: &Place| place.root != promoted.root && pins.contains(&pin(&place.root));
+        if !lost.iter().any(is_pinned) {
+            continue;
+        }
+        let delay = [Hold::ban(&promoted.root, Some(&promoted.node), true)];
+        let early = settled_with(&held.raw, &[kept, &pins, &delay].concat(), held.cluster.now).active();
+        let here: BTreeSet<&str> =
+            early.iter().filter(|place| place.node == promoted.node).map(|place| &*place.root).collect();
+        let strayed = early.iter().filter(|place| !here.contains(&*place.root) && is_pinned(place));
+        let late: Vec<Hold> = strayed.map(|place| pin(&place.root)).collect();
+        pins.retain(|pin| !late.contains(pin));
+    }
+    pins
 }
