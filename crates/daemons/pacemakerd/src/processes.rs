@@ -150,7 +150,9 @@ impl Effects<Pacemakerd> for Processes {
                     let mut probe = probes.borrow_mut().remove(&service).unwrap_or_default();
                     let endpoint = find_endpoint(&mut probe, service, &options, &program).await;
                     probes.borrow_mut().insert(service, probe);
-                    let is_alive = pid.is_some_and(|pid| runs(pid, &program));
+                    let is_alive = pid.is_some_and(|pid| {
+                        endpoint == Endpoint::Trusted { pid, is_program: true } || runs(pid, &program)
+                    });
                     // Last, so that a process that was found gone has left its request.
                     let is_panic_requested = runtime::panic_request::take(&paths);
                     outcomes.send(id, Event::Checked(CheckResult { endpoint, is_alive, is_panic_requested }));
