@@ -3,7 +3,7 @@
 
 use super::Based;
 use ::cib::acl::{self, Facts};
-use ::cib::{Operation, Request, patch};
+use ::cib::{Operation, Request, Version, patch};
 use messages::cib::Notification;
 use messages::core::Output;
 use model::limits::{CIB_BYTES_MAX, DOCUMENT_BYTES_MAX};
@@ -66,8 +66,10 @@ fn is_routine(request: &Request, [old, new]: [&Element; 2]) -> bool {
         (Some("crmd"), Operation::Modify | Operation::Delete | Operation::CommitTransaction)
             | (Some("attrd"), Operation::Modify)
     );
+    let generation = |cib| Version { num_updates: 0, ..Version::of(cib) };
     is_usual
-        && ["admin_epoch", "epoch", "crm_feature_set"].iter().all(|name| old.attr(name) == new.attr(name))
+        && generation(old) == generation(new)
+        && old.attr("crm_feature_set") == new.attr("crm_feature_set")
         && old
             .child("configuration")
             .zip(new.child("configuration"))

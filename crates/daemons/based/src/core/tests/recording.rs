@@ -32,6 +32,19 @@ fn all_nodes_record_a_change_with_the_time_of_its_sender() {
 }
 
 #[test]
+fn a_node_moves_up_in_the_order_of_offers_when_an_earlier_one_leaves() {
+    let mut cluster = recording(3);
+    let positions = [1, 2].map(|index| {
+        cluster.sees(index, &[1, 2], true);
+        match &cluster.nodes[index].history[..] {
+            [(_, HistoryJob::Membership { position, .. })] => *position,
+            jobs => panic!("{jobs:?}"),
+        }
+    });
+    assert_eq!(positions, [0, 1]);
+}
+
+#[test]
 fn a_client_cannot_add_events() {
     let mut cluster = recording(2);
     let forged = Command::new("noop", 1, option::NONE).host("node2").data(Element::new("push")).to_xml();
