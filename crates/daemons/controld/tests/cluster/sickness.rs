@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Reports of trouble with a machine.
 
-use crate::idle_cluster;
 use crate::world::World;
+use crate::{idle_cluster, set_option};
 use controld::core::{Checkup, Event};
 use messages::core::{EffectId, Input};
 use std::time::Duration;
@@ -57,4 +57,21 @@ fn followers_ask_for_the_time_only_if_the_dcs_announcement_is_missing_or_differs
     let reports = Vec::from_iter(world.attributes.iter().map(|(_, _, value)| value.as_str()));
     assert_eq!(reports, vec!["its clock is 60 s behind the DC's"; followers]);
     assert_eq!([examine(&mut world, dc), examine(&mut world, follower)], [1, 0]);
+}
+
+#[test]
+fn the_dc_announces_no_time_while_a_node_is_unresponsive() {
+    let mut world = idle_cluster();
+    world.stuck = u32::MAX;
+    set_option(&mut world, "join-integration-timeout", "5s");
+    world.freeze_at = Some(("Sending join-1 offer to n3", 2));
+    world.kill(0);
+    world.run_for(Duration::from_secs(10));
+    let dc = world.dc().unwrap();
+    assert_eq!(examine(&mut world, dc), 0);
+
+    world.thaw(2);
+    world.run_for(Duration::from_secs(10));
+    let dc = world.dc().unwrap();
+    assert_eq!(examine(&mut world, dc), 1);
 }
