@@ -22,8 +22,8 @@ use std::path::{Path, PathBuf};
 const WORD: usize = 4;
 /// The magic number that follows the length of a complete chunk.
 const COMPLETE: u32 = 0xA1A1_A1A1;
-/// The magic number of a chunk that has been read.
-const CONSUMED: u32 = 0xD0D0_D0D0;
+/// The most that is read before a chunk's length is known, so that most chunks take one system call.
+const READ_AHEAD_BYTES: usize = 512 * WORD;
 /// Words before a chunk's data.
 const CHUNK_HEADER: usize = 2;
 /// Words kept free after a chunk: the next header, and one word to distinguish a full ring from an empty one.
@@ -145,23 +145,20 @@ impl Ring {
             return Ok(None);
         }
         let read = self.position(self.header.read()?)?;
-        let mut start = [0; CHUNK_HEADER * WORD];
-        self.get(read, &mut start)?;
-        let [length, mark] = [0, WORD].map(|at| {
-            start.get(at..at + WORD).and_then(|word| word.try_into().ok()).map_or(0, u32::from_ne_bytes)
-        });
-        let length = length as usize;
-        if mark != COMPLETE || length.div_ceil(WORD) + CHUNK_HEADER > self.words {
+        // Writers keep a margin, so equal positions do not mean a full ring here.
+        let used_bytes = (self.position(self.header.written()?)? + self.words - read) % self.words * WORD;
+        let mut message = vec![0; used_bytes.min(READ_AHEAD_BYTES)];
+        self.get(read, &mut message)?;
+        let [length, mark] =
+            [0, 1].map(|at| message.as_chunks().0.get(at).copied().map_or(0, u32::from_ne_bytes));
+        let (length, filled) = (length as usize, message.len());
+        if mark != COMPLETE || CHUNK_HEADER * WORD + length > used_bytes {
             return Err(invalid("the ring buffer is corrupt"));
         }
-        let mut message = vec![0; length];
-        self.get((read + CHUNK_HEADER) % self.words, &mut message)?;
-        let mut end = [0; CHUNK_HEADER * WORD];
-        if let Some(mark) = end.get_mut(WORD..) {
-            mark.copy_from_slice(&CONSUMED.to_ne_bytes());
-        }
-        // Mark the chunk before advancing the position, which lets the writer reuse the space.
-        self.put(read, &end)?;
+        message.resize(CHUNK_HEADER * WORD + length, 0);
+        self.get((read + filled / WORD) % self.words, message.get_mut(filled..).unwrap_or_default())?;
+        message.drain(..CHUNK_HEADER * WORD);
+        // libqb's reader also erases the mark, which no writer looks at (`qb_rb_chunk_alloc`). The positions exclude an old chunk.
         self.header.set_read(self.after(read, length))?;
         Ok(Some(message))
     }

@@ -26,6 +26,8 @@ const USERS: usize = DATA_PATH + PATH_BYTES;
 const SEMAPHORE: usize = 8208;
 /// The semaphore's value, on which waiters sleep: the lower half of its first 64 bits.
 const UNREAD: usize = SEMAPHORE + if cfg!(target_endian = "big") { 4 } else { 0 };
+/// The number of waiters: the upper half (`SEM_NWAITERS_SHIFT` in glibc).
+const WAITERS: usize = SEMAPHORE + if cfg!(target_endian = "big") { 0 } else { 4 };
 const FLOW_CONTROL: usize = SEMAPHORE + size_of::<sem_t>();
 
 const PATH_BYTES: usize = 4096;
@@ -111,8 +113,12 @@ impl Header {
 
     /// Signals a new chunk to the reader.
     pub fn post(&self) -> io::Result<()> {
+        self.0.with_word(UNREAD, |unread| unread.fetch_add(1, Ordering::SeqCst))?;
+        // A waiter that counts itself after this does not fall asleep: the kernel finds the new value.
+        if self.0.with_word(WAITERS, |waiters| waiters.load(Ordering::SeqCst))? == 0 {
+            return Ok(());
+        }
         self.0.with_word(UNREAD, |unread| {
-            unread.fetch_add(1, Ordering::SeqCst);
             // SAFETY: the kernel uses the address only to find waiters. It fails only if the file is truncated, which
             // the next access reports.
             unsafe { libc::syscall(libc::SYS_futex, unread.as_ptr(), libc::FUTEX_WAKE, 1) };

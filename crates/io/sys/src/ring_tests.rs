@@ -25,7 +25,7 @@ fn what_is_written_is_read_around_the_end_and_back() {
     assert!(near.is_shared());
     assert_eq!(far.read().unwrap(), None);
     for round in 0..2000usize {
-        let message: Vec<u8> = (0..round % 997).map(|byte| (byte * round) as u8).collect();
+        let message: Vec<u8> = (0..round * 3 % 2999).map(|byte| (byte * round) as u8).collect();
         near.write(&message).unwrap();
         near.write(b"and").unwrap();
         assert_eq!(far.read().unwrap().as_deref(), Some(&*message));
@@ -71,6 +71,20 @@ fn damage_is_an_error() {
     drop((near, far));
     header.set_len(100).unwrap();
     assert!(Ring::open(&name).unwrap_err().to_string().contains("too short"));
+}
+
+#[test]
+fn an_old_chunk_is_not_read_again() {
+    let folder = tempfile::tempdir().unwrap();
+    let name = ring(folder.path(), 1024);
+    let (near, far) = (Ring::open(&name).unwrap(), Ring::open(&name).unwrap());
+    // These end where the first one began.
+    for _ in 0..4 {
+        near.write(&[7; 1024 - CHUNK_HEADER * WORD]).unwrap();
+        far.read().unwrap().unwrap();
+    }
+    near.header.post().unwrap();
+    assert!(far.read().unwrap_err().to_string().contains("corrupt"));
 }
 
 #[test]
