@@ -28,7 +28,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("compat", "model"),
     ("archive", ""),
     ("agents", "model xml sys"),
-    ("triggers", "model messages agents"),
+    ("triggers", "model messages agents sys"),
     ("address", "model sys"),
     ("ipc", "model xml messages sys compat"),
     ("remote", "model xml messages sys"),

@@ -13,6 +13,7 @@ mod mapping;
 pub mod network;
 mod pam;
 pub mod process;
+mod readiness;
 mod ring;
 mod ring_header;
 mod shadow;
@@ -21,6 +22,7 @@ mod tls;
 pub use access_list::share_with_user;
 pub use allocator::{Allocator, expect_heap_growth, release_free_memory};
 pub use pam::{Applicant, PamError, Prompt, authenticate, check_account};
+pub use readiness::register;
 pub use ring::{Ring, RingPaths};
 pub use shadow::shadow_password;
 pub use tls::{

@@ -95,7 +95,7 @@ fn open() -> io::Result<AsyncFd<Socket>> {
     let mut socket = Socket::new(NETLINK_ROUTE)?;
     socket.bind(&SocketAddr::new(0, groups.unsigned_abs()))?;
     socket.set_non_blocking(true)?;
-    crate::register(socket, Interest::READABLE)
+    sys::register(socket, Interest::READABLE)
 }
 
 async fn serve(socket: AsyncFd<Socket>, subscribers: Arc<Subscribers<IpAddr>>) {

@@ -28,13 +28,10 @@ pub use target::{PidFile, Target};
 use agents::systemd::Units;
 use hub::Hub;
 use std::future::Future;
-use std::os::fd::{AsFd, AsRawFd};
 use std::path::PathBuf;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::io::Interest;
-use tokio::io::unix::AsyncFd;
 use tokio::sync::Semaphore;
 
 /// The time in which a service that has stopped cleanly may return without an event. Covers a stop followed by a
@@ -131,12 +128,6 @@ impl Sources {
 }
 
 /// Registers a descriptor that `owner` owns with the event loop.
-// Tokio's replacement is `unsafe`, because a type might close or change its descriptor while it is registered. The
-// owners here (`File`, `OwnedFd` and a netlink socket) keep theirs until they are dropped.
-#[allow(deprecated)]
-fn register<T: AsFd + AsRawFd>(owner: T, interest: Interest) -> std::io::Result<AsyncFd<T>> {
-    AsyncFd::with_interest(owner, interest)
-}
 
 /// Returns a subscription for an event that has already happened.
 fn completed(event: String) -> Subscription {

@@ -20,7 +20,7 @@ const READ_PAUSE: Duration = Duration::from_millis(25);
 
 pub(crate) async fn subscribe(sources: Arc<Sources>, directory: String) -> Result<Subscription, Unavailable> {
     let open = async {
-        File::open(TABLE).and_then(|file| crate::register(file, Interest::PRIORITY)).map_err(no_table)
+        File::open(TABLE).and_then(|file| sys::register(file, Interest::PRIORITY)).map_err(no_table)
     };
     let subscribers = sources.mounts.open(open, serve).await?;
     let resolve = move || {

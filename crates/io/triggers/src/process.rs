@@ -80,7 +80,7 @@ impl Process {
             Err(error) => return Err(no_pidfd(format!("pidfd_open: {error}"))),
         };
         let Some(Stat { start_ticks, .. }) = Stat::read(pid) else { return Ok(None) };
-        let pidfd = crate::register(pidfd, Interest::READABLE).map_err(no_pidfd)?;
+        let pidfd = sys::register(pidfd, Interest::READABLE).map_err(no_pidfd)?;
         Ok(Some(Process { pid, start_ticks, pidfd, _counted: Arc::clone(&sources.pidfds) }))
     }
 
