@@ -35,6 +35,7 @@ mod server;
 mod snapshots;
 mod sockets;
 mod stream;
+mod stream_socket;
 mod trust;
 mod wake_ups;
 mod wire;

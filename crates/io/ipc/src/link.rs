@@ -8,6 +8,7 @@ use crate::address::{address, datagram_socket};
 use crate::datagram::{receive, receive_now};
 use crate::sockets::{Sockets, called};
 use crate::stream::{Framing, Lane};
+use crate::stream_socket::StreamSocket;
 use crate::trust::{Lookup, Peer};
 use crate::wake_ups::{WakeUps, hang_up, woken};
 use crate::wire::{SETUP_ANSWER_BYTES, SetupAnswer, SetupRequest, Transport, i32_at};
@@ -42,6 +43,15 @@ pub enum Incoming {
     Event(Vec<u8>),
 }
 
+impl Incoming {
+    fn of((lane, bytes): (Lane, Vec<u8>)) -> Incoming {
+        match lane {
+            Lane::Calls => Incoming::Response(bytes),
+            Lane::Events => Incoming::Event(bytes),
+        }
+    }
+}
+
 /// A libqb client connection, closed on drop.
 #[derive(Debug)]
 pub struct Link {
@@ -50,7 +60,7 @@ pub struct Link {
     message_size: usize,
     answer: SetupAnswer,
     /// The handshake stream, which stays open. Its EOF signals the end of the connection.
-    stream: UnixStream,
+    stream: StreamSocket,
     channels: Channels,
     /// The number of outstanding responses. Rings must be polled for them.
     due: usize,
@@ -244,6 +254,17 @@ impl Link {
         self.take(incoming)
     }
 
+    /// Like [`Link::receive`], but returns `None` instead of waiting.
+    pub fn try_receive(&mut self) -> Result<Option<Incoming>, RequestError> {
+        if let Some(incoming) = self.waiting.pop_front() {
+            return Ok(Some(incoming));
+        }
+        if self.broken {
+            return Err(self.disconnected());
+        }
+        receive_queued(&self.stream, &self.channels).map_err(|error| self.failed(error))
+    }
+
     /// Sends a request and returns the next response, for services that respond in order. Events stay queued.
     pub async fn call(&mut self, request: &[u8]) -> Result<Vec<u8>, RequestError> {
         self.expect_response();
@@ -311,7 +332,7 @@ fn is_held_off(control: &File) -> bool {
 }
 
 /// Waits until it is worth trying again to send.
-async fn wait_writable(stream: &UnixStream, channels: &Channels, lacks_buffers: bool) -> io::Result<()> {
+async fn wait_writable(stream: &StreamSocket, channels: &Channels, lacks_buffers: bool) -> io::Result<()> {
     match channels {
         Channels::Stream(_) => stream.writable().await?,
         Channels::Sockets { control, .. } if is_held_off(control) => sleep(RETRY_PAUSE).await,
@@ -324,34 +345,27 @@ async fn wait_writable(stream: &UnixStream, channels: &Channels, lacks_buffers: 
 }
 
 /// Waits for a response or event; `None` if the server has disconnected. Cancel-safe.
-async fn receive_any(stream: &UnixStream, channels: &Channels, is_due: bool) -> io::Result<Option<Incoming>> {
+async fn receive_any(
+    stream: &StreamSocket,
+    channels: &Channels,
+    is_due: bool,
+) -> io::Result<Option<Incoming>> {
     match channels {
-        Channels::Stream(framing) => Ok(Some(match framing.receive(stream).await? {
-            (Lane::Calls, bytes) => Incoming::Response(bytes),
-            (Lane::Events, bytes) => Incoming::Event(bytes),
-        })),
+        Channels::Stream(framing) => Ok(Some(Incoming::of(framing.receive(stream).await?))),
         Channels::Sockets { requests, events, .. } => {
             tokio::select! {
                 biased;
                 datagram = receive(requests) => Ok(Some(Incoming::Response(datagram?.bytes))),
                 datagram = receive(events) => Ok(Some(Incoming::Event(datagram?.bytes))),
-                () = hang_up(stream) => {
-                    // Deliver messages sent before the disconnect first.
-                    if let Ok(datagram) = receive_now(requests.as_raw_fd()) {
-                        return Ok(Some(Incoming::Response(datagram.bytes)));
-                    }
-                    Ok(receive_now(events.as_raw_fd()).ok().map(|datagram| Incoming::Event(datagram.bytes)))
-                }
+                // Deliver messages sent before the disconnect first.
+                () = hang_up(stream) => receive_queued(stream, channels),
             }
         }
-        Channels::Rings { responses, events, wake_ups, .. } => {
+        Channels::Rings { wake_ups, .. } => {
             let mut is_over = false;
             loop {
-                if let Some(bytes) = responses.read()? {
-                    return Ok(Some(Incoming::Response(bytes)));
-                }
-                if let Some(bytes) = events.read()? {
-                    return Ok(Some(Incoming::Event(bytes)));
+                if let Some(incoming) = receive_queued(stream, channels)? {
+                    return Ok(Some(incoming));
                 }
                 if is_over {
                     return Ok(None);
@@ -364,6 +378,25 @@ async fn receive_any(stream: &UnixStream, channels: &Channels, is_due: bool) -> 
                 }
             }
         }
+    }
+}
+
+/// Returns a response or event that has arrived.
+fn receive_queued(stream: &StreamSocket, channels: &Channels) -> io::Result<Option<Incoming>> {
+    match channels {
+        Channels::Stream(framing) => match framing.receive_now(stream) {
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok(None),
+            message => Ok(Some(Incoming::of(message?))),
+        },
+        Channels::Sockets { requests, events, .. } => {
+            let next =
+                |socket: &UnixDatagram| receive_now(socket.as_raw_fd()).ok().map(|datagram| datagram.bytes);
+            Ok(next(requests).map(Incoming::Response).or_else(|| next(events).map(Incoming::Event)))
+        }
+        Channels::Rings { responses, events, .. } => match responses.read()? {
+            Some(bytes) => Ok(Some(Incoming::Response(bytes))),
+            None => Ok(events.read()?.map(Incoming::Event)),
+        },
     }
 }
 
@@ -406,13 +439,15 @@ pub(crate) async fn greet(
     name: &str,
     request: SetupRequest,
     lookup: Lookup,
-) -> Result<(UnixStream, Peer, SetupAnswer), ConnectError> {
+) -> Result<(StreamSocket, Peer, SetupAnswer), ConnectError> {
     let mut stream = dial(folders, name).await?;
     let server = check_server(name, &stream, lookup).await?;
     let answer = perform_handshake(name, &mut stream, request).await?;
     if ![0, -nix::libc::EAGAIN].contains(&answer.error) {
         return Err(refused(name, answer.error));
     }
+    let stream =
+        StreamSocket::new(stream).map_err(|source| ConnectError::Io { name: name.to_owned(), source })?;
     Ok((stream, server, answer))
 }
 
@@ -474,7 +509,7 @@ async fn perform_handshake(
 }
 
 /// Opens the channels named in the handshake.
-fn open(name: &str, stream: &UnixStream, answer: &SetupAnswer) -> Result<Channels, ConnectError> {
+fn open(name: &str, stream: &StreamSocket, answer: &SetupAnswer) -> Result<Channels, ConnectError> {
     let io = |source: io::Error| match source.kind() {
         io::ErrorKind::PermissionDenied => ConnectError::Refused { name: name.to_owned(), reason: source },
         _ => ConnectError::Io { name: name.to_owned(), source },

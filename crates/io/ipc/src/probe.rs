@@ -6,18 +6,18 @@
 
 use crate::link::greet;
 use crate::options::MESSAGE_SIZE;
+use crate::stream_socket::StreamSocket;
 use crate::trust::Lookup;
+use crate::wake_ups::woken;
 use crate::wire::{PROBE_MARK, SetupRequest};
 use crate::{ClientOptions, ConnectError, Peer, Transport};
 use std::io;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::UnixStream;
 
 /// The liveness check of one server.
 #[derive(Debug, Default)]
 pub struct Probe {
     /// The connection of the last check, if that succeeded and the server echoes.
-    kept: Option<(UnixStream, Peer)>,
+    kept: Option<(StreamSocket, Peer)>,
 }
 
 impl Probe {
@@ -27,8 +27,8 @@ impl Probe {
         let (name, timeout) = (format!("{}{name}", options.name_prefix), options.connect_timeout);
         let folders = options.sockets.folders(&options.name_prefix);
         let check = async {
-            if let Some((mut stream, server)) = self.kept.take()
-                && ping(&mut stream).await.is_ok()
+            if let Some((stream, server)) = self.kept.take()
+                && ping(&stream).await.is_ok()
             {
                 self.kept = Some((stream, server));
                 return Ok(server);
@@ -46,16 +46,8 @@ impl Probe {
     }
 }
 
-async fn ping(stream: &mut UnixStream) -> io::Result<()> {
-    stream.write_u8(0).await?;
-    read_byte(stream).await
-}
-
-/// Waits for a ping or its echo; at most one is under way.
-pub(crate) async fn read_byte(stream: &mut UnixStream) -> io::Result<()> {
-    // After a read that fills its buffer, Tokio would try another before it waits.
-    match stream.read(&mut [0; 2]).await? {
-        0 => Err(io::ErrorKind::ConnectionReset.into()),
-        _ => Ok(()),
-    }
+/// At most one byte is under way, so there is room for it.
+async fn ping(stream: &StreamSocket) -> io::Result<()> {
+    stream.send_some(&[0])?;
+    woken(stream).await
 }

@@ -2,15 +2,15 @@
 //! Systole's own transport: messages follow the handshake on its stream, each after a word with its lane and length.
 
 use crate::options::MESSAGE_SIZE;
-use nix::sys::socket::{MsgFlags, recv, send};
+use crate::stream_socket::{Received, StreamSocket};
 use std::io;
-use std::os::fd::AsRawFd;
 use std::sync::{Mutex, PoisonError};
-use tokio::io::Interest;
-use tokio::net::UnixStream;
 
 /// The bit of the leading word that marks an event.
 const EVENT_BIT: u32 = 1 << 31;
+const WORD: usize = size_of::<u32>();
+/// The bytes read beyond those that are known to be due, so that most messages take one system call.
+const READ_AHEAD_BYTES: usize = 4096;
 
 /// The two sequences of messages in a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,32 +25,24 @@ pub enum Lane {
 pub struct Framing {
     unsent: Vec<u8>,
     /// A client receives while it waits to send, and so shares this value.
-    partial: Mutex<Partial>,
-}
-
-#[derive(Debug, Default)]
-struct Partial {
-    word: [u8; 4],
-    word_filled: usize,
-    body: Vec<u8>,
-    body_filled: usize,
+    received: Mutex<Vec<u8>>,
 }
 
 impl Framing {
-    pub fn new(stream: &UnixStream) -> Framing {
+    pub fn new(stream: &impl std::os::fd::AsFd) -> Framing {
         crate::address::enlarge_send_buffer(stream, MESSAGE_SIZE);
         Framing::default()
     }
 
     /// Begins to send a message, which [`Framing::flush`] completes. Returns false if there is no room to begin.
-    pub fn try_send(&mut self, stream: &UnixStream, lane: Lane, message: &[u8]) -> io::Result<bool> {
+    pub fn try_send(&mut self, stream: &StreamSocket, lane: Lane, message: &[u8]) -> io::Result<bool> {
         self.flush(stream)?;
         if !self.is_flushed() {
             return Ok(false);
         }
         let word = checked_length(message.len())? as u32 | if lane == Lane::Events { EVENT_BIT } else { 0 };
         let mut bytes = [&word.to_ne_bytes(), message].concat();
-        let sent = send_some(stream, &bytes)?;
+        let sent = stream.send_some(&bytes)?;
         if sent > 0 {
             self.unsent = bytes.split_off(sent);
         }
@@ -58,8 +50,8 @@ impl Framing {
     }
 
     /// Sends as much of the last message as fits.
-    pub fn flush(&mut self, stream: &UnixStream) -> io::Result<()> {
-        let sent = send_some(stream, &self.unsent)?;
+    pub fn flush(&mut self, stream: &StreamSocket) -> io::Result<()> {
+        let sent = stream.send_some(&self.unsent)?;
         if sent > 0 {
             self.unsent = self.unsent.split_off(sent);
         }
@@ -71,21 +63,53 @@ impl Framing {
     }
 
     /// Waits for the next message. Fails with [`io::ErrorKind::ConnectionReset`] after the last. Cancel-safe.
-    pub async fn receive(&self, stream: &UnixStream) -> io::Result<(Lane, Vec<u8>)> {
-        stream.async_io(Interest::READABLE, || self.receive_now(stream)).await
+    pub async fn receive(&self, stream: &StreamSocket) -> io::Result<(Lane, Vec<u8>)> {
+        loop {
+            if let Some(message) = self.take()? {
+                return Ok(message);
+            }
+            stream.receive(|| self.read(stream)).await?;
+        }
     }
 
     /// Like [`Framing::receive`], but fails with [`io::ErrorKind::WouldBlock`] instead of waiting.
-    pub fn receive_now(&self, stream: &UnixStream) -> io::Result<(Lane, Vec<u8>)> {
-        let partial = &mut *self.partial.lock().unwrap_or_else(PoisonError::into_inner);
-        fill(stream, &mut partial.word, &mut partial.word_filled)?;
-        let word = u32::from_ne_bytes(partial.word);
-        if partial.body.is_empty() {
-            partial.body = vec![0; checked_length((word & !EVENT_BIT) as usize)?];
+    pub fn receive_now(&self, stream: &StreamSocket) -> io::Result<(Lane, Vec<u8>)> {
+        loop {
+            if let Some(message) = self.take()? {
+                return Ok(message);
+            }
+            self.read(stream)?;
         }
-        fill(stream, &mut partial.body, &mut partial.body_filled)?;
-        Ok((if word & EVENT_BIT == 0 { Lane::Calls } else { Lane::Events }, std::mem::take(partial).body))
     }
+
+    /// Removes the first message, if it is complete.
+    fn take(&self) -> io::Result<Option<(Lane, Vec<u8>)>> {
+        let mut received = self.received.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some((lane, end)) = first_message(&received)? else { return Ok(None) };
+        let Some(message) = received.get(WORD..end).map(<[u8]>::to_vec) else { return Ok(None) };
+        *received = received.split_off(end);
+        Ok(Some((lane, message)))
+    }
+
+    /// Reads more of the first message, which is incomplete.
+    fn read(&self, stream: &StreamSocket) -> io::Result<Received> {
+        let mut received = self.received.lock().unwrap_or_else(PoisonError::into_inner);
+        let (filled, end) = (received.len(), first_message(&received)?.map_or(WORD, |(_, end)| end));
+        received.resize(end + READ_AHEAD_BYTES, 0);
+        let result = stream.receive_now(&mut received[filled..]);
+        received.truncate(filled + result.as_ref().map_or(0, |more| more.bytes));
+        if received.is_empty() {
+            received.shrink_to_fit();
+        }
+        result
+    }
+}
+
+/// Returns the first message's lane and the offset of its end; `None` if its leading word is incomplete.
+fn first_message(received: &[u8]) -> io::Result<Option<(Lane, usize)>> {
+    let Some(word) = received.first_chunk().copied().map(u32::from_ne_bytes) else { return Ok(None) };
+    let lane = if word & EVENT_BIT == 0 { Lane::Calls } else { Lane::Events };
+    Ok(Some((lane, WORD + checked_length((word & !EVENT_BIT) as usize)?)))
 }
 
 fn checked_length(bytes: usize) -> io::Result<usize> {
@@ -95,31 +119,37 @@ fn checked_length(bytes: usize) -> io::Result<usize> {
     Ok(bytes)
 }
 
-fn fill(stream: &UnixStream, buffer: &mut [u8], filled: &mut usize) -> io::Result<()> {
-    while let Some(rest @ [_, ..]) = buffer.get_mut(*filled..) {
-        *filled += receive_some(stream, rest)?;
-    }
-    Ok(())
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::stream_socket::tests::pair;
 
-/// Reads at least one byte without blocking. The end of the stream is [`io::ErrorKind::ConnectionReset`].
-pub fn receive_some(stream: &UnixStream, buffer: &mut [u8]) -> io::Result<usize> {
-    match recv(stream.as_raw_fd(), buffer, MsgFlags::MSG_DONTWAIT)? {
-        0 => Err(io::ErrorKind::ConnectionReset.into()),
-        received => Ok(received),
-    }
-}
-
-/// Sends until the stream is full, and returns the number of bytes sent.
-pub fn send_some(stream: &UnixStream, bytes: &[u8]) -> io::Result<usize> {
-    let flags = MsgFlags::MSG_DONTWAIT | MsgFlags::MSG_NOSIGNAL;
-    let mut sent = 0;
-    while let Some(rest @ [_, ..]) = bytes.get(sent..) {
-        match stream.try_io(Interest::WRITABLE, || Ok(send(stream.as_raw_fd(), rest, flags)?)) {
-            Ok(more) => sent += more,
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => break,
-            Err(error) => return Err(error),
+    #[tokio::test]
+    async fn messages_arrive_whole_however_the_stream_is_divided() {
+        let lengths =
+            [0, 1, 300, READ_AHEAD_BYTES - 1, READ_AHEAD_BYTES, READ_AHEAD_BYTES + 1, MESSAGE_SIZE as usize];
+        for seed in 0..20 {
+            let (mut rng, [near, far]) = (rng::Rng::new(seed), pair());
+            let messages = Vec::from_iter((0..20).map(|byte| vec![byte; lengths[rng.below(lengths.len())]]));
+            let framed = |message: &Vec<u8>| [&(message.len() as u32).to_ne_bytes(), &message[..]].concat();
+            let bytes = Vec::from_iter(messages.iter().map(framed)).concat();
+            let send = async move {
+                let mut rest = &bytes[..];
+                while !rest.is_empty() {
+                    let piece = rest.len().min(1 << rng.below(18));
+                    rest = &rest[near.send_some(&rest[..piece]).unwrap()..];
+                    tokio::task::yield_now().await;
+                }
+            };
+            let receive = async {
+                let framing = Framing::default();
+                for message in messages {
+                    assert_eq!(framing.receive(&far).await.unwrap(), (Lane::Calls, message));
+                }
+                assert_eq!(framing.receive(&far).await.unwrap_err().kind(), io::ErrorKind::ConnectionReset);
+                assert_eq!(framing.received.lock().unwrap().capacity(), 0);
+            };
+            tokio::join!(send, receive);
         }
     }
-    Ok(sent)
 }

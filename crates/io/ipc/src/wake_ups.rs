@@ -4,11 +4,9 @@
 //! libqb reads exactly one for each message (`qb_ipcc_event_recv` in `lib/ipcc.c`), so none may be lost. Our readers
 //! ignore the count, and check the ring before each wait.
 
-use crate::stream::{receive_some, send_some};
+use crate::stream_socket::StreamSocket;
 use std::io;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use tokio::io::Interest;
-use tokio::net::UnixStream;
 
 /// The bytes that one system call sends or discards.
 const BATCH: usize = 256;
@@ -24,9 +22,9 @@ impl WakeUps {
     }
 
     /// Sends as many as fit.
-    pub fn flush(&self, stream: &UnixStream) -> io::Result<()> {
+    pub fn flush(&self, stream: &StreamSocket) -> io::Result<()> {
         loop {
-            match send_some(stream, &[1; BATCH][..self.0.load(Ordering::Relaxed).min(BATCH)])? {
+            match stream.send_some(&[1; BATCH][..self.0.load(Ordering::Relaxed).min(BATCH)])? {
                 0 => return Ok(()),
                 sent => self.0.fetch_sub(sent, Ordering::Relaxed),
             };
@@ -39,11 +37,11 @@ impl WakeUps {
 }
 
 /// Waits for bytes, and discards some. Fails if the peer has disconnected.
-pub async fn woken(stream: &UnixStream) -> io::Result<()> {
-    stream.async_io(Interest::READABLE, || receive_some(stream, &mut [0; BATCH])).await.map(drop)
+pub async fn woken(stream: &StreamSocket) -> io::Result<()> {
+    stream.receive(|| stream.receive_now(&mut [0; BATCH])).await
 }
 
 /// Waits until the peer closes the stream, discarding its data.
-pub async fn hang_up(stream: &UnixStream) {
+pub async fn hang_up(stream: &StreamSocket) {
     while woken(stream).await.is_ok() {}
 }

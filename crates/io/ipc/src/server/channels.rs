@@ -4,10 +4,10 @@
 use super::datagrams::Datagrams;
 use super::rings::Rings;
 use crate::stream::{Framing, Lane};
+use crate::stream_socket::StreamSocket;
 use nix::sys::socket::{Shutdown, shutdown};
 use std::io;
-use std::os::fd::AsRawFd;
-use tokio::net::UnixStream;
+use std::os::fd::{AsFd, AsRawFd};
 
 /// The conditions that a connection waits for.
 #[derive(Clone, Copy, Debug)]
@@ -30,12 +30,12 @@ pub enum Carrier {
 pub struct Channels {
     /// Dropped first, so that no file is left when the client sees the stream close.
     carrier: Carrier,
-    stream: UnixStream,
+    stream: StreamSocket,
     message_size: u32,
 }
 
 impl Channels {
-    pub fn new(stream: UnixStream, carrier: Carrier, message_size: u32) -> Channels {
+    pub fn new(stream: StreamSocket, carrier: Carrier, message_size: u32) -> Channels {
         Channels { carrier, stream, message_size }
     }
 
@@ -90,7 +90,7 @@ impl Channels {
         match &mut self.carrier {
             Carrier::Stream(framing) => {
                 // A client that has closed only its reading side must not go on sending.
-                shutdown(self.stream.as_raw_fd(), Shutdown::Read).ok()?;
+                shutdown(self.stream.as_fd().as_raw_fd(), Shutdown::Read).ok()?;
                 framing.receive_now(&self.stream).ok().map(|(_, request)| request)
             }
             Carrier::Rings(rings) => rings.leftover(),

@@ -8,12 +8,13 @@ use crate::datagram::{receive, receive_now};
 use crate::dialect::UNDERSTANDS_BOTH;
 use crate::options::MESSAGE_SIZE;
 use crate::stream::Lane;
+use crate::stream_socket::StreamSocket;
 use crate::wake_ups::hang_up;
 use crate::wire::{SetupAnswer, Transport};
 use nix::sys::socket::{Shutdown, setsockopt, shutdown, sockopt};
 use std::io::{self, Write};
 use std::os::fd::{AsFd, AsRawFd};
-use tokio::net::{UnixDatagram, UnixStream};
+use tokio::net::UnixDatagram;
 
 /// Three pairs of 32-bit integers: the message count and flow control flag for requests, responses and events.
 const CONTROL_BYTES: [u8; 24] = [0; 24];
@@ -56,7 +57,7 @@ impl Datagrams {
         socket.try_send(message).map(drop)
     }
 
-    pub async fn wait(&mut self, stream: &UnixStream, wanted: Wanted) -> io::Result<Option<Vec<u8>>> {
+    pub async fn wait(&mut self, stream: &StreamSocket, wanted: Wanted) -> io::Result<Option<Vec<u8>>> {
         let datagram = tokio::select! {
             biased;
             () = hang_up(stream) => return Err(io::ErrorKind::ConnectionReset.into()),

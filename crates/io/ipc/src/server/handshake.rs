@@ -9,9 +9,10 @@ use super::rings::Rings;
 use super::{Handle, ServerEvent, Shared, Slot, negotiation};
 use crate::dialect::UNDERSTANDS_BOTH;
 use crate::options::MESSAGE_SIZE;
-use crate::probe::read_byte;
 use crate::stream::Framing;
+use crate::stream_socket::StreamSocket;
 use crate::trust::Peer;
+use crate::wake_ups::woken;
 use crate::wire::{PROBE_MARK, SETUP_REQUEST_BYTES, SetupAnswer, SetupRequest, Transport};
 use messages::core::{ClientId, Credentials};
 use nix::libc::{EACCES, EAGAIN, EIO};
@@ -54,6 +55,7 @@ pub async fn admit(shared: Arc<Shared>, mut stream: UnixStream, name: &'static s
     let Ok(Ok(())) = tokio::time::timeout(time_limit, stream.write_all(&answer.to_bytes())).await else {
         return;
     };
+    let Ok(stream) = StreamSocket::new(stream) else { return };
     start(shared, slot, Channels::new(stream, carrier, answer.message_size), name, credentials).await;
 }
 
@@ -62,13 +64,14 @@ async fn echo(shared: &Shared, mut stream: UnixStream) -> io::Result<()> {
     let answer =
         SetupAnswer { request: PROBE_MARK.to_owned(), ..SetupAnswer::of(Transport::Stream, MESSAGE_SIZE) };
     stream.write_all(&answer.to_bytes()).await?;
+    let stream = StreamSocket::new(stream)?;
     loop {
-        read_byte(&mut stream).await?;
+        woken(&stream).await?;
         // The probe then connects anew, and fares as other clients do.
         if !shared.is_accepting.load(Ordering::Relaxed) {
             return Ok(());
         }
-        stream.write_u8(0).await?;
+        stream.send_some(&[0])?;
     }
 }
 

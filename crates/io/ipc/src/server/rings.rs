@@ -4,13 +4,13 @@
 use super::channels::Wanted;
 use super::files::ConnectionFiles;
 use crate::stream::Lane;
+use crate::stream_socket::StreamSocket;
 use crate::wake_ups::{WakeUps, woken};
 use crate::wire::{SetupAnswer, Transport};
 use std::io;
 use std::path::Path;
 use std::time::Duration;
 use sys::{Ring, RingPaths};
-use tokio::net::UnixStream;
 use tokio::time::{Instant, sleep};
 
 /// The bounds of the polling interval. A client announces neither that it has opened a ring, nor that it has read from one.
@@ -50,7 +50,7 @@ impl Rings {
         Ok((rings, SetupAnswer { error: 0, transport, message_size, request, response, event }))
     }
 
-    pub fn try_send(&mut self, stream: &UnixStream, lane: Lane, message: &[u8]) -> io::Result<()> {
+    pub fn try_send(&mut self, stream: &StreamSocket, lane: Lane, message: &[u8]) -> io::Result<()> {
         match lane {
             Lane::Calls => self.responses.write(message)?,
             Lane::Events => {
@@ -68,7 +68,7 @@ impl Rings {
         !self.events.has_unread()
     }
 
-    pub async fn wait(&mut self, stream: &UnixStream, wanted: Wanted) -> io::Result<Option<Vec<u8>>> {
+    pub async fn wait(&mut self, stream: &StreamSocket, wanted: Wanted) -> io::Result<Option<Vec<u8>>> {
         let request = if wanted.request { self.requests.read()? } else { None };
         // Clients open the event ring last.
         self.files.take_if(|_| self.events.is_shared());
