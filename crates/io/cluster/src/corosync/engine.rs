@@ -447,7 +447,7 @@ impl Engine {
         }
         // The node list arrives on another connection. A node that a reload has admitted must not appear under a
         // stale name.
-        if self.map.take_changes().await.map_err(|error| error.to_string())? {
+        if self.map.take_changes().map_err(|error| error.to_string())? {
             self.read_list().await?;
         }
         for membership in self.tracker.take_memberships() {

@@ -6,7 +6,6 @@ use super::packet::{self, Packet};
 use super::{CONNECT_TIMEOUT, call, error_of, is_deferred};
 use crate::JoinError;
 use ipc::Link;
-use std::time::Duration;
 
 /// Limits the keys that one iteration reads.
 const KEYS_MAX: usize = 100_000;
@@ -91,10 +90,9 @@ impl Map {
     }
 
     /// Consumes the notifications that have arrived, one per changed key, and returns whether there were any.
-    pub(super) async fn take_changes(&mut self) -> Result<bool, JoinError> {
+    pub(super) fn take_changes(&mut self) -> Result<bool, JoinError> {
         let mut is_changed = false;
-        while let Ok(change) = tokio::time::timeout(Duration::ZERO, self.nodes_changed()).await {
-            change?;
+        while self.0.try_receive().map_err(error_of)?.is_some() {
             is_changed = true;
         }
         Ok(is_changed)
@@ -104,10 +102,10 @@ impl Map {
     /// and after a reload: Corosync reloads between two requests, and has queued the notifications before the next
     /// response.
     pub(super) async fn nodes(&mut self) -> Result<Vec<Listed>, JoinError> {
-        self.take_changes().await?;
+        self.take_changes()?;
         loop {
             let nodes = self.read_nodes().await?;
-            if !self.take_changes().await? {
+            if !self.take_changes()? {
                 return Ok(nodes);
             }
         }
