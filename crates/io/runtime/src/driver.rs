@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The event loop: waits for one input, feeds it to the core, executes the outputs, and resets the timer.
 
+use crate::alarm::Alarm;
 use crate::batch::Batch;
 use crate::core_clock::CoreClock;
 use crate::group::Group;
@@ -8,15 +9,15 @@ use crate::log::{Log, Reason};
 use crate::run::FIRST_REMOTE_CLIENT;
 use crate::self_check::SelfCheck;
 use crate::services::{ServiceEvent, Services};
+use crate::signals::{self, SignalAction};
 use crate::{Clock, Daemon, DaemonNames, Effects, Environment, Outcomes};
 use cluster::ClusterEvent;
 use ipc::{ListenError, Server, ServerEvent};
 use messages::core::{Core, EffectId, Input, Level, Output};
 use model::ExitCode;
 use std::time::Duration;
-use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::mpsc;
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::{Instant, timeout};
 
 /// The time to wait for a previous instance to release the IPC name.
 const LISTEN_TIMEOUT: Duration = Duration::from_secs(5);
@@ -42,53 +43,9 @@ pub struct Driver<C: Core, E> {
     batch: Batch,
     outcomes: Outcomes<C::Event>,
     outcomes_in: mpsc::UnboundedReceiver<(EffectId, C::Event)>,
-    signals: Signals,
+    signals: mpsc::Receiver<SignalAction>,
+    alarm: Alarm,
     exit: Option<ExitCode>,
-}
-
-/// The signals that a daemon handles.
-struct Signals {
-    terminate: Signal,
-    interrupt: Signal,
-    more: Signal,
-    less: Signal,
-    hang_up: Signal,
-    trap: Signal,
-}
-
-/// The action that a signal requests.
-enum SignalAction {
-    End,
-    Log {
-        debug: bool,
-    },
-    ReopenLog,
-    /// Dump the blackbox.
-    Record,
-}
-
-impl Signals {
-    fn listen() -> std::io::Result<Signals> {
-        Ok(Signals {
-            terminate: signal(SignalKind::terminate())?,
-            interrupt: signal(SignalKind::interrupt())?,
-            more: signal(SignalKind::user_defined1())?,
-            less: signal(SignalKind::user_defined2())?,
-            hang_up: signal(SignalKind::hangup())?,
-            trap: signal(SignalKind::from_raw(nix::libc::SIGTRAP))?,
-        })
-    }
-
-    async fn next(&mut self) -> SignalAction {
-        tokio::select! {
-            _ = self.terminate.recv() => SignalAction::End,
-            _ = self.interrupt.recv() => SignalAction::End,
-            _ = self.more.recv() => SignalAction::Log { debug: true },
-            _ = self.less.recv() => SignalAction::Log { debug: false },
-            _ = self.hang_up.recv() => SignalAction::ReopenLog,
-            _ = self.trap.recv() => SignalAction::Record,
-        }
-    }
 }
 
 impl<C: Core, E: Effects<C>> Driver<C, E> {
@@ -106,7 +63,8 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
             ExitCode::FATAL
         };
         let signals =
-            Signals::listen().map_err(|error| fatal(format!("Cannot install signal handlers: {error}")))?;
+            signals::listen().map_err(|error| fatal(format!("Cannot install signal handlers: {error}")))?;
+        let alarm = Alarm::new().map_err(|error| fatal(format!("Cannot create a timer: {error}")))?;
         let (mut server, clients) = Server::new(environment.server_options());
         for name in guise.ipc_names {
             listen(&mut server, name).await.map_err(|error| fatal(format!("Cannot start: {error}")))?;
@@ -140,6 +98,7 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
             outcomes: Outcomes(sender),
             outcomes_in,
             signals,
+            alarm,
             exit: None,
         })
     }
@@ -165,7 +124,7 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
     /// Waits for one input, and feeds it to the core.
     async fn step(&mut self) {
         let alarm = self.core.next_timeout().and_then(|deadline| self.core_clock.alarm(deadline));
-        let alarm = alarm.map(|instant| Instant::from_std(self.clock.std_instant(instant)));
+        let alarm = alarm.map(|instant| self.clock.std_instant(instant));
         let input = tokio::select! {
             Some((effect, event)) = self.outcomes_in.recv() => Input::Done { effect, event },
             Some(event) = self.clients.recv() => from_client(event),
@@ -182,7 +141,7 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
                 // A respawn would fail too; this code makes pacemakerd stop the node.
                 None => return self.exit = Some(ExitCode::FATAL),
             },
-            requested = self.signals.next() => match requested {
+            Some(requested) = self.signals.recv() => match requested {
                 SignalAction::End => Input::Shutdown,
                 SignalAction::Log { debug } => {
                     self.log.set_debug(debug);
@@ -191,7 +150,13 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
                 SignalAction::ReopenLog => return self.log.reopen(),
                 SignalAction::Record => return self.log.write_blackbox(Reason::Asked),
             },
-            () = sleep_until(alarm.unwrap_or_else(Instant::now)), if alarm.is_some() => Input::Tick,
+            expired = self.alarm.wait(alarm) => match expired {
+                Ok(()) => Input::Tick,
+                Err(error) => {
+                    self.log.write("shell", Level::Critical, &format!("Cannot wait for the timer: {error}"));
+                    return self.exit = Some(ExitCode::OSERR);
+                }
+            },
             () = self.batch.ready() => return self.send_batch(),
         };
         let mut now = self.clock.now_with_recent_cpu();

@@ -5,6 +5,7 @@
 //! The loop makes no cluster decisions. It feeds inputs to the core and executes the outputs, passing
 //! daemon-specific ones to an implementation of [`Effects`].
 
+mod alarm;
 mod batch;
 mod burst;
 mod command_line;
@@ -24,6 +25,7 @@ mod run;
 pub mod sbd;
 mod self_check;
 mod services;
+mod signals;
 mod syslog;
 #[cfg(test)]
 mod tests;

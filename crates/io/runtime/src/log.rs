@@ -35,6 +35,7 @@ pub struct Log(Arc<Inner>);
 struct Inner {
     node: String,
     program: &'static str,
+    pid: u32,
     file: Option<Mutex<File>>,
     path: Option<PathBuf>,
     mode: u32,
@@ -75,6 +76,7 @@ impl Log {
         let log = Log(Arc::new(Inner {
             node: node.to_owned(),
             program,
+            pid: std::process::id(),
             stderr: options.stderr || problem.is_some(),
             path: file.is_some().then(|| options.file.clone()).flatten(),
             file,
@@ -241,8 +243,7 @@ impl Log {
             jiff::Timestamp::now().to_zoned(compat::time_zone()).strftime("%b %d %H:%M:%S%.3f").to_string();
         for part in text.lines() {
             let start = lines.len();
-            let Inner { node, program, .. } = &*self.0;
-            let pid = std::process::id();
+            let Inner { node, program, pid, .. } = &*self.0;
             let _ = write!(lines, "{now} {node} {program:<20}[{pid}] ({origin}) \t{}: {part}", word(level));
             let mut end = lines.len().min(start + LINE_BYTES_MAX);
             while !lines.is_char_boundary(end) {

@@ -31,6 +31,7 @@ impl LogQueue {
         let bytes = Arc::new(AtomicUsize::new(0));
         let queue = LogQueue { jobs, bytes: Arc::clone(&bytes) };
         std::thread::Builder::new().name("log".into()).spawn(move || {
+            sys::process::wake_without_preempting();
             let mut burst = Burst::default();
             for first in &waiting {
                 if burst.count(Instant::now(), QUIET_TIME) > UNDELAYED_WAKE_UPS {

@@ -57,6 +57,7 @@ impl SyslogOptions {
 pub struct Syslog {
     options: SyslogOptions,
     socket: UnixDatagram,
+    pid: u32,
 }
 
 impl Syslog {
@@ -65,7 +66,7 @@ impl Syslog {
         let socket = UnixDatagram::unbound().ok()?;
         // A slow syslog daemon must not block the cluster.
         socket.set_nonblocking(true).ok()?;
-        Some(Syslog { options, socket })
+        Some(Syslog { options, socket, pid: std::process::id() })
     }
 
     /// Sends a line, unless its level is filtered out.
@@ -81,7 +82,7 @@ impl Syslog {
         let priority = u16::from(self.options.facility) * 8 + u16::from(severity(level));
         // Omit the debugging details.
         let text = line.split(" | ").next().unwrap_or(line);
-        format!("<{priority}>{program}[{}]:  {word}: {text}", std::process::id())
+        format!("<{priority}>{program}[{}]:  {word}: {text}", self.pid)
     }
 }
 

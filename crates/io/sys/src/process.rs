@@ -55,6 +55,15 @@ pub fn reset_priority() -> io::Result<()> {
     set_nice(0).and(policy)
 }
 
+/// Keeps the calling thread from preempting another when it wakes (`SCHED_BATCH`); its share of the processor stays the same. A priority that
+/// the administrator has set is left alone.
+pub fn wake_without_preempting() {
+    if has_default_priority() {
+        // A refusal only costs time.
+        let _ = set_policy(libc::SCHED_BATCH, 0);
+    }
+}
+
 /// Gives the calling thread the scheduling policy, the real-time priority and the nice value of a process's main thread.
 pub fn copy_priority(pid: u32) -> io::Result<()> {
     // SAFETY: the call takes no pointers.
