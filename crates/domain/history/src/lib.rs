@@ -8,6 +8,7 @@
 //! 5. [`timeline`] groups them into incidents and outages. Equal sets of lines give equal timelines.
 
 pub mod access;
+mod digests;
 mod fact;
 pub mod line;
 pub mod observe;

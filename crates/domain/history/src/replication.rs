@@ -2,7 +2,7 @@
 //! Makes the journals of all nodes equal, by anti-entropy (rule H2 of `docs/protocol.md`).
 //!
 //! A node offers its journal's digest after anything that may have made it differ. Peers with another digest exchange the digests of
-//! their hours with it. Each side then pulls the hours that differ, newest first and one page at a time, and receives only the minutes
+//! their hours with it. Each side then pulls the hours that differ, newest first and one page at a time, and receives only the parts
 //! that differ.
 //!
 //! Corosync delivers every message to all nodes, so exchanges between all pairs would cost each node the square of their number. A node
@@ -10,7 +10,8 @@
 //! journals but one are equal. So nodes offer in turn and not what another has, only a few answer at once, and these push what they
 //! have pulled to the rest.
 
-use crate::line::{self, Hour, Line};
+use crate::digests::Digests;
+use crate::line::Hour;
 use crate::request::{Cursor, PAGE_BYTES_MAX, read_texts, texts};
 use messages::cib::{Command, option};
 use model::Instant;
@@ -73,8 +74,8 @@ pub type Outgoing = (Option<Arc<str>>, Element);
 struct Pull {
     peer: Arc<str>,
     next: Cursor,
-    /// The local digests of the hour's minutes when the pull began.
-    minutes: String,
+    /// The local digests of the hour when the pull began.
+    digests: Digests,
     /// Whether a request is outstanding. `deadline` is then its timeout, and otherwise the time to send it.
     is_asked: bool,
     deadline: Instant,
@@ -226,12 +227,10 @@ impl Replicator {
 
     fn answer_pull(&mut self, peer: &Arc<str>, request: &Element, journal: &impl Journal) {
         let Some(from) = Cursor::read(request) else { return };
-        let theirs: Vec<&str> = request.attr("minutes").unwrap_or_default().split(' ').collect();
-        let ours = minute_digests(journal, from.hour);
+        let (theirs, ours) = (Digests::read(request), Digests::of(journal, from.hour));
         let (mut lines, mut bytes) = (Vec::new(), 0);
         let next = journal.read(from, &mut |text| {
-            let minute = Line::parse(text).map_or(0, |line| line.minute());
-            if theirs.get(minute).copied() != ours.get(minute).map(String::as_str) {
+            if theirs.may_lack(text, &ours) {
                 bytes += text.len();
                 lines.push(text.to_owned());
             }
@@ -287,7 +286,7 @@ impl Replicator {
         self.pull = self.pull.take().or_else(|| self.next_pull(now, journal));
         if let Some(pull) = self.pull.as_mut().filter(|pull| !pull.is_asked && pull.deadline <= now) {
             (pull.is_asked, pull.deadline) = (true, now + PULL_TIMEOUT);
-            let request = pull.next.write(Element::new("pull")).with_attr("minutes", &pull.minutes);
+            let request = pull.digests.write(pull.next.write(Element::new("pull")));
             let peer = Arc::clone(&pull.peer);
             self.send(Some(&peer), request);
         }
@@ -301,8 +300,8 @@ impl Replicator {
         let mut wanted = std::iter::from_fn(|| self.wanted.pop_last());
         wanted.find_map(|((hour, theirs), mut peers)| {
             let peer = peers.pop_first().filter(|_| is_wanted(journal, hour, theirs))?;
-            let (next, minutes) = (Cursor { hour, offset: 0 }, minute_digests(journal, hour).join(" "));
-            Some(Pull { peer, next, minutes, is_asked: false, deadline: now + PULL_PAUSE })
+            let (next, digests) = (Cursor { hour, offset: 0 }, Digests::of(journal, hour));
+            Some(Pull { peer, next, digests, is_asked: false, deadline: now + PULL_PAUSE })
         })
     }
 
@@ -330,17 +329,6 @@ fn is_wanted(journal: &impl Journal, hour: Hour, theirs: Summary) -> bool {
 
 fn digest(journal: &impl Journal) -> String {
     format!("{:x}", journal.hours().values().fold(0, |sum: u64, hour| sum.wrapping_add(hour.digest)))
-}
-
-fn minute_digests(journal: &impl Journal, hour: Hour) -> [String; 60] {
-    let mut digests = [0_u64; 60];
-    journal.read(Cursor { hour, offset: 0 }, &mut |text| {
-        if let Some(digest) = Line::parse(text).and_then(|line| digests.get_mut(line.minute())) {
-            *digest = digest.wrapping_add(line::hash(&[text]));
-        }
-        true
-    });
-    digests.map(|digest| format!("{digest:x}"))
 }
 
 fn parse_hour(text: &str) -> Option<(Hour, Summary)> {

@@ -86,6 +86,31 @@ fn journals_become_their_union_and_only_differences_are_sent() {
     assert!(stores.iter().all(|store| content(store) == lines(0..8001)));
 }
 
+/// Returns so many lines of one minute.
+fn burst(count: i64) -> Vec<String> {
+    let fact = Fact::Node { name: "n1", change: NodeChange::Online };
+    (0..count).map(|at_us| line::write(at_us, at_us.unsigned_abs(), &fact)).collect()
+}
+
+#[test]
+fn one_missing_line_does_not_cost_its_whole_minute() {
+    let (_folders, mut stores): (Vec<_>, Vec<_>) =
+        [3000, 3001].map(|it| store(1 << 24, &burst(it))).into_iter().unzip();
+    let bytes = replicate(&mut stores);
+    assert!(stores.iter().all(|store| content(store) == burst(3001)));
+    assert!(bytes < 20_000, "{bytes}");
+}
+
+#[test]
+fn a_pull_of_an_earlier_release_gets_whole_minutes() {
+    let ((_folder, mut store), mut node) = (store(1 << 20, &burst(100)), Replicator::default());
+    let pull =
+        format!("<m {MARK}='pull'><cib_calldata><pull hour='0' offset='0' minutes='1'/></cib_calldata></m>");
+    node.receive(Instant::default(), &"peer".into(), &xml::parse(&pull).unwrap(), &mut store);
+    let (_, page) = node.poll(Instant::default(), &store).remove(0);
+    assert_eq!(xml::write_compact(&page).matches("<line ").count(), 100);
+}
+
 #[test]
 fn the_traffic_of_many_different_journals_is_about_linear() {
     for (count, offers) in [(8, 1), (8, 8), (32, 1), (32, 32)] {
