@@ -127,8 +127,6 @@ impl Sources {
     }
 }
 
-/// Registers a descriptor that `owner` owns with the event loop.
-
 /// Returns a subscription for an event that has already happened.
 fn completed(event: String) -> Subscription {
     Box::pin(std::future::ready(Ok(event.into())))
