@@ -309,7 +309,7 @@ impl Dc {
         };
         let version = cx.view.feature_set();
         let origin = "controld_record_action_event";
-        let update = status_update(&node.id, &node.name, &agent, &result, None, version, origin);
+        let update = status_update(&node.id, &node.name, &agent, (&result, None), None, version, origin);
         let operation = OpKey::new(&result.resource, &result.action, result.interval).to_string();
         cx.modify("status", update, Purpose::History { operation });
     }

@@ -91,6 +91,12 @@ impl ResourceHistory {
         self.last.iter().chain(&self.latest).max_by_key(|result| result.call_id)
     }
 
+    /// Returns the last failure if it is of a recurring operation that still runs, and so will not report it again. It must be written
+    /// after [`Self::newest`]: a probe that has found the resource active has the entry `..._last_failure_0` too.
+    pub fn recurring_failure(&self) -> Option<&OpResult> {
+        self.failed.as_ref().filter(|failed| self.recurring.iter().any(|it| it.call_id == failed.call_id))
+    }
+
     /// Whether the resource may be active.
     pub fn is_active(&self) -> bool {
         self.last.as_ref().is_some_and(|last| may_run_after(&last.action, last.interval, last.rc))
@@ -133,7 +139,8 @@ pub(in crate::core) fn to_lrm(
         // Migrations have entries of their own. The last failure may hide an earlier failed start that left the resource partly
         // active.
         let migration = known.last.iter().filter(|last| is_migration(last));
-        for result in known.failed.iter().chain(&known.latest).chain(migration).chain(&known.recurring) {
+        let recurring = known.recurring_failure().into_iter().chain(&known.recurring);
+        for result in known.failed.iter().chain(&known.latest).chain(migration).chain(recurring) {
             add_operation(&mut resource, result, node, ORIGIN, version);
         }
         resources.push(resource);
@@ -155,12 +162,13 @@ pub(in crate::core) fn to_lrm(
     Element::new("lrm").with_attr("id", node_id).with_child(resources)
 }
 
-/// Returns the `<status>` update for one result, with the new value of the resource's shutdown lock if it had one.
+/// Returns the `<status>` update for a result and perhaps a later one of its resource, with the new value of the resource's shutdown lock
+/// if it had one.
 pub(in crate::core) fn status_update(
     node_id: &str,
     node: &str,
     agent: &Agent,
-    result: &OpResult,
+    (result, later): (&OpResult, Option<&OpResult>),
     lock: Option<i64>,
     version: FeatureSet,
     origin: &str,
@@ -171,7 +179,9 @@ pub(in crate::core) fn status_update(
     resource.set_attr("type", &agent.kind);
     resource.set_attr_opt("shutdown-lock", lock);
     resource.set_attr_opt("container", container_of(result));
-    add_operation(&mut resource, result, node, origin, version);
+    for result in std::iter::once(result).chain(later) {
+        add_operation(&mut resource, result, node, origin, version);
+    }
     Element::new("status")
         .with_child(with_entries(node_id, node, vec![resource]).with_attr("crm-debug-origin", origin))
 }
@@ -455,6 +465,25 @@ mod tests {
         assert_eq!(history.stop_parameters.as_ref().unwrap().len(), 2);
         history.record(&result("stop", 0, 0));
         assert!(!history.is_active() && history.recurring.is_empty() && history.failed.is_some());
+    }
+
+    #[test]
+    fn a_probe_does_not_hide_the_failure_of_a_running_monitor() {
+        let mut history =
+            ResourceHistory::new(Agent { class: "ocf".into(), provider: None, kind: "x".into() });
+        history.record(&OpResult {
+            call_id: 11,
+            user_data: Some(format!("5:3:7:{UUID}")),
+            ..result("monitor", 0, 0)
+        });
+        for rc in [0, 7, 0] {
+            history.record(&result("monitor", 10_000, rc));
+        }
+        let lrm = to_lrm(&NodeHistory::from([("web".to_owned(), history.clone())]), &[], "1", "n1", VERSION);
+        let failure = lrm.descendants().find(|it| it.id() == Some("web_last_failure_0")).unwrap();
+        assert_eq!(failure.attr("rc-code"), Some("7"));
+        history.record(&result("stop", 0, 0));
+        assert!(history.recurring_failure().is_none());
     }
 
     #[test]

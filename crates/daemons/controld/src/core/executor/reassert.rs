@@ -20,8 +20,8 @@ impl Executor {
 }
 
 impl Operations<'_> {
-    /// Records the last operation of each resource on the hosted remote nodes again. The join's CIB may come from a partition
-    /// that has not seen it, and remote nodes do not join. An entry that the CIB has already does not change.
+    /// Records the last operation of each resource on the hosted remote nodes again, and its monitor's failure. The join's CIB may come
+    /// from a partition that has not seen them, and remote nodes do not join. An entry that the CIB has already does not change.
     pub fn reassert_remote_results(&mut self) {
         let connected = self.remotes.connected();
         for name in self.remotes.hosted().iter().filter(|name| connected.contains(name)) {
@@ -36,7 +36,9 @@ impl Operations<'_> {
                 for (agent, result) in
                     last.values().filter(|(_, it)| it.status != ExecStatus::Pending || brings_up(&it.action))
                 {
-                    remote.record(agent, result, None);
+                    let known = remote.executor.history.get(&result.resource);
+                    let failure = known.and_then(|known| known.recurring_failure().cloned());
+                    remote.write_results(agent, result, failure.as_ref(), None);
                 }
             });
         }

@@ -158,11 +158,23 @@ impl Operations<'_> {
     /// Writes a result to the CIB, and returns the call's number. `lock` is the time of the resource's shutdown lock so far.
     pub(super) fn record(&mut self, agent: &Agent, result: &OpResult, lock: Option<i64>) -> i32 {
         self.note_since_history(result);
+        self.write_results(agent, result, None, lock)
+    }
+
+    /// Writes a result and perhaps a later one in one update, so that the DC sees no state in between.
+    pub(super) fn write_results(
+        &mut self,
+        agent: &Agent,
+        result: &OpResult,
+        later: Option<&OpResult>,
+        lock: Option<i64>,
+    ) -> i32 {
         let (Site { id, name }, version) = (self.executor.site.clone(), self.view.feature_set());
         let origin = "controld_update_resource_history";
         let lock = lock
             .map(|since| if locks::outlives(result) && self.view.options.shutdown_lock { since } else { 0 });
-        let update = history::status_update(&id.to_string(), &name, agent, result, lock, version, origin);
+        let update =
+            history::status_update(&id.to_string(), &name, agent, (result, later), lock, version, origin);
         let operation = OpKey::new(&result.resource, &result.action, result.interval).to_string();
         self.cib().modify("status", update, Purpose::History { operation })
     }
