@@ -85,9 +85,11 @@ impl Framing {
     /// Removes the first message, if it is complete.
     fn take(&self) -> io::Result<Option<(Lane, Vec<u8>)>> {
         let mut received = self.received.lock().unwrap_or_else(PoisonError::into_inner);
-        let Some((lane, end)) = first_message(&received)? else { return Ok(None) };
-        let Some(message) = received.get(WORD..end).map(<[u8]>::to_vec) else { return Ok(None) };
-        *received = received.split_off(end);
+        let complete = first_message(&received)?.filter(|(_, end)| *end <= received.len());
+        let Some((lane, end)) = complete else { return Ok(None) };
+        let rest = received.split_off(end);
+        let mut message = std::mem::replace(&mut *received, rest);
+        message.drain(..WORD);
         Ok(Some((lane, message)))
     }
 

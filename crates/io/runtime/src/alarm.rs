@@ -62,6 +62,23 @@ mod tests {
     use super::*;
     use tokio::time::timeout;
 
+    #[test]
+    fn a_timeout_wakes_the_thread_once() {
+        use std::sync::atomic::{AtomicUsize, Ordering};
+        static WAKE_UPS: AtomicUsize = AtomicUsize::new(0);
+        let count = || _ = WAKE_UPS.fetch_add(1, Ordering::Relaxed);
+        let runtime =
+            tokio::runtime::Builder::new_current_thread().enable_io().on_thread_unpark(count).build();
+        runtime.unwrap().block_on(async {
+            let mut alarm = Alarm::new().unwrap();
+            for _ in 0..5 {
+                alarm.wait(Some(Instant::now() + Duration::from_millis(100))).await.unwrap();
+            }
+        });
+        // A signal for another test may interrupt a wait.
+        assert!(WAKE_UPS.load(Ordering::Relaxed) < 8, "{WAKE_UPS:?}");
+    }
+
     #[tokio::test]
     async fn a_deadline_holds_whichever_was_awaited_before() {
         let mut alarm = Alarm::new().unwrap();

@@ -152,6 +152,21 @@ mod tests {
     }
 
     #[test]
+    fn only_a_thread_with_the_default_priority_stops_preempting() {
+        // The tests may run under nice(1).
+        let usual = if has_default_priority() { libc::SCHED_BATCH } else { libc::SCHED_OTHER };
+        for (before, after) in [(libc::SCHED_OTHER, usual), (libc::SCHED_IDLE, libc::SCHED_IDLE)] {
+            let in_own_thread = move || {
+                set_policy(before, 0).unwrap();
+                wake_without_preempting();
+                // SAFETY: the call takes no pointers.
+                unsafe { libc::sched_getscheduler(0) }
+            };
+            assert_eq!(std::thread::spawn(in_own_thread).join().unwrap(), after);
+        }
+    }
+
+    #[test]
     fn nice_value_and_io_class_are_raised_when_sched_rr_is_refused() {
         let output = |program, arguments: &[&str]| {
             let bytes = Command::new(program).args(arguments).output().unwrap().stdout;

@@ -55,7 +55,15 @@ pub async fn admit(shared: Arc<Shared>, mut stream: UnixStream, name: &'static s
     let Ok(Ok(())) = tokio::time::timeout(time_limit, stream.write_all(&answer.to_bytes())).await else {
         return;
     };
-    let Ok(stream) = StreamSocket::new(stream) else { return };
+    let stream = match StreamSocket::new(stream) {
+        Ok(stream) => stream,
+        Err(error) => {
+            return tracing::error!(
+                "Closed a connection to {name} from process {}: cannot poll its socket: {error}",
+                peer.pid
+            );
+        }
+    };
     start(shared, slot, Channels::new(stream, carrier, answer.message_size), name, credentials).await;
 }
 
