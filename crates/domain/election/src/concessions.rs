@@ -22,7 +22,7 @@ pub(crate) struct Held {
 
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Concessions {
-    /// The best candidate that the local node has just conceded to.
+    /// The best candidate that the local node has just conceded to, or is about to.
     favourite: Option<Rank>,
     /// The worse votes since the favourite's, by sender.
     held: BTreeMap<NodeName, Held>,
@@ -41,6 +41,11 @@ impl Concessions {
         }
         *self = Concessions { favourite: Some(rank), held: BTreeMap::new() };
         false
+    }
+
+    /// Notes a better vote that needs no answer, because the local one follows it.
+    pub fn favour(&mut self, from: &str, vote: &Vote) {
+        self.favourite = self.favourite.take().max(Some(Rank::of_vote(from, vote)));
     }
 
     pub fn forget_favourite(&mut self) {

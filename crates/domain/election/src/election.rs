@@ -68,6 +68,7 @@ pub struct Election {
     state: State,
     /// The time since which each member has owed an answer, across elections.
     unanswered_since: BTreeMap<NodeName, Instant>,
+    /// The time of the last concession, or of a better vote that has crossed the local one.
     last_loss: Option<Instant>,
     concessions: Concessions,
     age: CachedAge,
@@ -337,8 +338,13 @@ impl Election {
             self.log(Level::Warning, warning);
         }
         if let State::InProgress(Round { is_vote_in_flight: true, started_at, .. }) = self.state {
-            // As in `start`, no answers are owed after a better vote.
-            self.unanswered_since.retain(|_, since| is_better || *since != started_at);
+            if !is_better {
+                // As in `start`, no answers are owed after a better vote.
+                self.unanswered_since.retain(|_, since| *since != started_at);
+                // That peer will outvote this node, and all worse ones (rule E8).
+                self.last_loss = Some(now.instant);
+                self.concessions.favour(from, vote);
+            }
             // The peer receives our vote after its own, and either concedes or votes again (rule E2).
             self.log_processed(vote, from, "We have just voted");
         } else if !is_better {
@@ -415,6 +421,7 @@ impl Election {
 
     fn win(&mut self, text: String) {
         self.log(Level::Info, text);
+        self.last_loss = None;
         self.state = State::Won;
         self.outputs.push_back(Output::Won);
     }

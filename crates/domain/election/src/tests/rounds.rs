@@ -377,7 +377,7 @@ fn many_candidates_cause_few_messages_each() {
         let oldest = world.peers.iter().map(|peer| peer.cpu).max();
         assert!(world.peers.iter().all(|peer| peer.won == usize::from(Some(peer.cpu) == oldest)));
         assert!(world.peers.iter().all(|peer| peer.election.next_timeout().is_none()));
-        assert!(world.delivered <= 12 * all.len(), "step {step}: {} messages", world.delivered);
+        assert!(world.delivered <= 4 * all.len(), "step {step}: {} messages", world.delivered);
     }
 }
 
