@@ -15,7 +15,7 @@ use crate::line::Hour;
 use crate::request::{Cursor, PAGE_BYTES_MAX, read_texts, texts};
 use messages::cib::{Command, option};
 use model::Instant;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 use xml::Element;
@@ -25,6 +25,8 @@ pub const MARK: &str = "systole_history";
 
 /// The delay of a node's own observations. It keeps them out of the way of the recovery that they precede.
 const PUSH_DELAY: Duration = Duration::from_secs(1);
+/// The most of its last lines that a starting node sends, in bytes: the events of a shutdown's last moments.
+const TAIL_BYTES_MAX: usize = 2 << 10;
 /// The delay of an offer. The pushes of all peers precede it, so that the digests are mostly equal.
 const OFFER_DELAY: Duration = Duration::from_millis(1500);
 /// The time between the offers of two nodes, in which the first reaches the second.
@@ -35,7 +37,7 @@ const PROMPT_NODES: u32 = 3;
 const COLLECTION_TIME: Duration = Duration::from_secs(5);
 /// The time without a new line before an offer, and without a new offer before an answer.
 const QUIET_TIME: Duration = Duration::from_millis(300);
-/// The longest that new lines postpone an offer. Nodes record a change at slightly different times, so busy journals look different.
+/// The longest that new members postpone a push, or new lines an offer. Nodes record a change at slightly different times, so busy journals look different.
 const POSTPONEMENT_MAX: Duration = Duration::from_secs(3);
 /// The pause between two pages, which leaves the ring to CIB changes.
 const PULL_PAUSE: Duration = Duration::from_millis(20);
@@ -86,7 +88,8 @@ struct Pull {
 pub struct Replicator {
     /// The number of peers that take their turn before this node.
     position: u32,
-    /// The local observations that peers have not been sent yet, and the time to send them.
+    members_changed_at: Instant,
+    /// The local observations that peers have not been sent yet, and the earliest time to send them.
     unsent: Option<(Instant, Vec<String>)>,
     /// The time of an offer, unless a peer makes the same before.
     offer_at: Option<Instant>,
@@ -107,6 +110,26 @@ pub struct Replicator {
 }
 
 impl Replicator {
+    /// Starts with an earlier process's journal. That process could not send its last observations, and the peers that stopped before it
+    /// have missed its last changes. After a restart of the cluster, each node would have to pull those.
+    pub fn resume(now: Instant, journal: &impl Journal) -> Replicator {
+        let (mut tail, mut bytes) = (VecDeque::new(), 0);
+        if let Some(&hour) = journal.hours().keys().next_back() {
+            journal.read(Cursor { hour, offset: 0 }, &mut |text| {
+                bytes += text.len();
+                tail.push_back(text.to_owned());
+                while bytes > TAIL_BYTES_MAX
+                    && let Some(oldest) = tail.pop_front()
+                {
+                    bytes -= oldest.len();
+                }
+                true
+            });
+        }
+        let unsent = (!tail.is_empty()).then(|| (now + PUSH_DELAY, tail.into()));
+        Replicator { unsent, ..Replicator::default() }
+    }
+
     /// Notes a line that only this node has.
     pub fn observed(&mut self, now: Instant, line: String) {
         self.unsent.get_or_insert_with(|| (now + PUSH_DELAY, Vec::new())).1.push(line);
@@ -115,7 +138,7 @@ impl Replicator {
 
     /// Notes a change of the membership, in which this node now has this position.
     pub fn members_changed(&mut self, now: Instant, position: u32) {
-        self.position = position;
+        (self.position, self.members_changed_at) = (position, now);
         self.may_differ(now);
     }
 
@@ -185,6 +208,12 @@ impl Replicator {
         }
     }
 
+    /// A node that is about to join would miss the push.
+    fn next_push(&self) -> Option<Instant> {
+        let (at, _) = self.unsent.as_ref()?;
+        Some((self.members_changed_at + PUSH_DELAY).clamp(*at, *at + POSTPONEMENT_MAX))
+    }
+
     fn planned_offer(&self) -> Option<Instant> {
         self.offer_at.into_iter().chain(self.retry_at).min()
     }
@@ -192,7 +221,7 @@ impl Replicator {
     fn next_offer(&self) -> Option<Instant> {
         let at = self.planned_offer()?;
         // Before their pushes, all journals differ.
-        let changed_at = self.unsent.iter().fold(self.content.1, |latest, (push_at, _)| latest.max(*push_at));
+        let changed_at = self.next_push().into_iter().fold(self.content.1, Instant::max);
         Some((changed_at + QUIET_TIME).clamp(at, at + POSTPONEMENT_MAX) + TURN * self.position)
     }
 
@@ -276,7 +305,9 @@ impl Replicator {
         if self.content.0 != ours {
             self.content = (ours, now);
         }
-        if let Some((_, lines)) = self.unsent.take_if(|(at, _)| *at <= now) {
+        if self.next_push().is_some_and(|at| at <= now)
+            && let Some((_, lines)) = self.unsent.take()
+        {
             self.push(&lines);
         }
         if let Some(Pull { peer, .. }) = self.pull.take_if(|pull| pull.is_asked && pull.deadline <= now) {
@@ -308,7 +339,7 @@ impl Replicator {
     /// The time of the next call of [`Self::poll`]; `None` if no timer is running.
     pub fn deadline(&self) -> Option<Instant> {
         let next = self.pull.as_ref().map(|pull| pull.deadline).or(self.next_answer()).or(self.next_offer());
-        self.unsent.iter().map(|(at, _)| *at).chain(next).min()
+        self.next_push().into_iter().chain(next).min()
     }
 
     fn push(&mut self, lines: &[String]) {
@@ -321,6 +352,11 @@ impl Replicator {
         let message = Command::new("noop", 0, option::DISCARD_REPLY).data(data).to_xml();
         self.outgoing.push((to.cloned(), message.with_attr(MARK, kind)));
     }
+}
+
+/// Whether a message only brings lines, so that its sender waits for nothing.
+pub fn is_push(message: &Element) -> bool {
+    message.attr(MARK) == Some("push")
 }
 
 fn is_wanted(journal: &impl Journal, hour: Hour, theirs: Summary) -> bool {

@@ -45,8 +45,11 @@ fn replicate(stores: &mut [Store]) -> usize {
 
 /// Runs the protocol from the offers of so many nodes until it is at rest, and returns the size of each message.
 fn exchange(stores: &mut [Store], offers: usize) -> Vec<usize> {
+    exchange_among(stores.iter().map(|_| Replicator::default()).collect(), stores, offers)
+}
+
+fn exchange_among(mut nodes: Vec<Replicator>, stores: &mut [Store], offers: usize) -> Vec<usize> {
     let names: Vec<Arc<str>> = (0..stores.len()).map(|index| index.to_string().into()).collect();
-    let mut nodes: Vec<Replicator> = names.iter().map(|_| Replicator::default()).collect();
     let (mut now, mut sizes) = (Instant::default(), Vec::new());
     for (node, position) in nodes[..offers].iter_mut().zip(0..) {
         node.members_changed(now + Duration::from_millis(7) * (position % 5), position);
@@ -132,6 +135,31 @@ fn the_traffic_for_one_returning_node_does_not_grow_with_the_cluster() {
         assert!(messages <= 25, "{messages} among {count} nodes, for node {returning}");
         assert_eq!(exchange(&mut stores, count).len(), 1, "equal journals need one offer");
     }
+}
+
+#[test]
+fn a_restarted_cluster_needs_one_small_push_from_each_node_and_one_offer() {
+    // The nodes have stopped one after the other, each with a last line of its own.
+    let (_folders, mut stores): (Vec<_>, Vec<_>) =
+        (0..16).map(|it| store(1 << 20, &lines((0..500 + 5 * it).chain([1000 + it])))).unzip();
+    let nodes = stores.iter().map(|store| Replicator::resume(Instant::default(), store)).collect();
+    let sizes = exchange_among(nodes, &mut stores, 16);
+    assert!(stores.iter().all(|store| content(store) == lines((0..575).chain(1000..1016))));
+    assert!(sizes.len() == 17 && sizes.iter().all(|size| *size < 8 << 10), "{sizes:?}");
+}
+
+#[test]
+fn new_members_postpone_a_push_for_a_limited_time() {
+    let pushed_after = |busy_tenths: u32| {
+        let ((_folder, store), mut node) = (store(1 << 20, &[]), Replicator::default());
+        node.observed(Instant::default(), "line".to_owned());
+        let time = |tenth| Instant::since_origin(Duration::from_millis(100) * tenth);
+        (0..100).find(|&tenth| {
+            node.members_changed(time(busy_tenths.min(tenth)), 0);
+            node.poll(time(tenth), &store).iter().any(|(_, message)| message.attr(MARK) == Some("push"))
+        })
+    };
+    assert_eq!([0, 20, 100].map(pushed_after), [10, 30, 40].map(Some));
 }
 
 #[test]

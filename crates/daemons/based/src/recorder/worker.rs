@@ -7,7 +7,7 @@ use crate::core::{HistoryEvent, HistoryJob, HistoryQuery};
 use cib::{Operation, Request, acl};
 use history::access::Access;
 use history::line::{self, Line};
-use history::replication::{Journal, Replicator};
+use history::replication::{self, Journal, Replicator};
 use history::request::{Cursor, PAGE_BYTES_MAX, Page};
 use history::secrets::Secrets;
 use history::{Fact, Fencing, Loss, NodeChange};
@@ -51,8 +51,8 @@ pub(super) struct Worker {
 impl Worker {
     pub fn new(store: Store, output: Output, read_detection_time: DetectionTime) -> Worker {
         Worker {
+            replicator: Replicator::resume(Instant::default(), &store),
             store,
-            replicator: Replicator::default(),
             output,
             read_detection_time,
             detection_time: Duration::ZERO,
@@ -78,7 +78,7 @@ impl Worker {
                 Err(RecvTimeoutError::Disconnected) => return,
                 received => received.ok(),
             };
-            if first.as_ref().is_some_and(|(_, job)| matches!(**job, HistoryJob::Change(_))) {
+            if first.as_ref().is_some_and(|(_, job)| comes_in_batches(job)) {
                 std::thread::sleep(BATCH_PAUSE);
             }
             let mut count = 0;
@@ -247,5 +247,14 @@ impl Worker {
         });
         page.notes = [failure.or(dropped), unsynced, pulling, hidden].into_iter().flatten().collect();
         Ok(page.to_xml())
+    }
+}
+
+/// Whether more such jobs are likely to follow at once. All nodes push what they have seen of one event.
+fn comes_in_batches(job: &HistoryJob) -> bool {
+    match job {
+        HistoryJob::Change(_) => true,
+        HistoryJob::Peer { message, .. } => replication::is_push(message),
+        _ => false,
     }
 }
