@@ -53,6 +53,7 @@ pub struct Processes {
     /// Whether this is a real node, on which a panic resets the host.
     is_machine: bool,
     standby: bool,
+    has_sbd: bool,
     address: cluster::Address,
 }
 
@@ -73,8 +74,14 @@ impl Processes {
             cluster_user: cluster_user(environment),
             is_machine: is_machine(environment),
             standby,
+            has_sbd: runtime::sbd::locate(&environment.paths).is_some(),
             address,
         }
+    }
+
+    /// Whether SBD was running at start-up. The search reads all of /proc.
+    pub fn has_sbd(&self) -> bool {
+        self.has_sbd
     }
 
     fn program(&self, service: Service) -> PathBuf {
@@ -86,8 +93,7 @@ impl Processes {
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
         // These show a daemon that pacemakerd has started it, so it begins its own session.
         command.env("PCMK_mcp", "true").env("HA_mcp", "true");
-        let has_sbd = runtime::sbd::locate(&self.paths).is_some();
-        command.envs(inherited_variables(has_sbd, |name| std::env::var_os(name).is_some()));
+        command.envs(inherited_variables(self.has_sbd, |name| std::env::var_os(name).is_some()));
         if respawned {
             command.env("PCMK_respawned", "true").env("HA_respawned", "true");
         }
@@ -148,7 +154,7 @@ impl Effects<Pacemakerd> for Processes {
                     (outcomes.clone(), self.paths.clone(), Rc::clone(&self.probes));
                 tokio::task::spawn_local(async move {
                     let mut probe = probes.borrow_mut().remove(&service).unwrap_or_default();
-                    let endpoint = find_endpoint(&mut probe, service, &options, &program).await;
+                    let endpoint = find_endpoint(&mut probe, service, pid, &options, &program).await;
                     probes.borrow_mut().insert(service, probe);
                     let is_alive = pid.is_some_and(|pid| {
                         endpoint == Endpoint::Trusted { pid, is_program: true } || runs(pid, &program)
@@ -281,11 +287,15 @@ fn send_signal(pid: u32, signal: StopSignal) -> Result<(), Errno> {
 async fn find_endpoint(
     probe: &mut Probe,
     service: Service,
+    known: Option<u32>,
     options: &ClientOptions,
     program: &Path,
 ) -> Endpoint {
     match probe.check(service.ipc_name(), options).await {
-        Ok(server) => Endpoint::Trusted { pid: server.pid, is_program: runs(server.pid, program) },
+        Ok(server) => Endpoint::Trusted {
+            pid: server.pid,
+            is_program: known == Some(server.pid) || runs(server.pid, program),
+        },
         Err(ConnectError::Untrusted { pid, uid, .. }) => Endpoint::Unauthorized { pid, uid },
         Err(_) => Endpoint::Unresponsive,
     }

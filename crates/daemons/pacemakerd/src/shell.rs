@@ -130,10 +130,10 @@ fn run(environment: &Environment, address: cluster::Address, standby: bool) -> E
     let fail_fast =
         std::env::var("PCMK_fail_fast").ok().as_deref().and_then(model::parse_bool).unwrap_or(false);
     let mut core = Pacemakerd::new(Config { compat: environment.level, fail_fast });
-    if runtime::sbd::locate(&environment.paths).is_some() && runtime::sbd::syncs_startup() {
-        core = core.with_sbd_sync();
-    }
     let processes = Processes::new(libexec, environment, address, standby);
+    if processes.has_sbd() {
+        core = core.with_sbd(runtime::sbd::syncs_startup());
+    }
     runtime::run(Daemon::of(Service::Pacemakerd), environment, core, processes)
 }
 

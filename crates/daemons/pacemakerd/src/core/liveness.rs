@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Handles the results of liveness checks: adopts, kills or respawns subdaemons.
 
-use super::child::{Liveness, Process};
-use super::{CHECKS_MAX, CheckResult, Endpoint, Pacemakerd, Phase, Purpose, StopSignal};
+use super::child::{Child, Liveness, Process};
+use super::{
+    CHECK_INTERVAL, CHECKS_MAX, CheckResult, Endpoint, Pacemakerd, Phase, Purpose, SUBDAEMONS, StopSignal,
+};
 use messages::core::{Level, Output};
 use model::{ExitCode, Now};
 
@@ -97,6 +99,7 @@ impl Pacemakerd {
             Liveness::Serving => {
                 child.checks_failed = 0;
                 self.last_good = Some(now.instant);
+                self.continue_round(now, index);
             }
             Liveness::NotServing if child.is_stopping => {
                 let text =
@@ -119,6 +122,25 @@ impl Pacemakerd {
             }
             // The exit of a child process arrives as its own event.
             Liveness::Gone => {}
+        }
+    }
+
+    /// Checks healthy subdaemons in a row, each as often as otherwise, so that an idle node sleeps in between. There are no such rounds
+    /// with SBD, which needs a recent check, or with an adopted process, whose exit only a check shows.
+    fn continue_round(&mut self, now: Now, checked: usize) {
+        let is_healthy_child = |child: &Child| {
+            child.checks_failed == 0 && matches!(child.process, Process::Running { by: Some(_), .. })
+        };
+        if self.has_sbd
+            || !matches!(self.phase, Phase::Running)
+            || !self.children.iter().all(is_healthy_child)
+        {
+            return;
+        }
+        if checked + 1 < SUBDAEMONS.len() {
+            self.check_next();
+        } else {
+            self.next_check = Some(now.instant + CHECK_INTERVAL * SUBDAEMONS.len() as u32);
         }
     }
 

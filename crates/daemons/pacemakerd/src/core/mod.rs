@@ -27,7 +27,7 @@ use std::time::Duration;
 pub const SUBDAEMONS: [Service; 6] =
     [Service::Based, Service::Fenced, Service::Execd, Service::Attrd, Service::Schedulerd, Service::Controld];
 
-/// The interval between liveness checks, each of one subdaemon.
+/// The interval between liveness checks, each of one subdaemon, unless they come in rounds.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Consecutive failed checks after which a subdaemon is killed.
 const CHECKS_MAX: u32 = 5;
@@ -139,7 +139,7 @@ pub enum Endpoint {
     /// An authorized process serves the endpoint.
     Trusted {
         pid: u32,
-        /// Whether the process runs the subdaemon's program.
+        /// Whether the process is the known one, or runs the subdaemon's program.
         is_program: bool,
     },
     /// An unauthorized process serves the IPC endpoint.
@@ -218,6 +218,8 @@ pub struct Pacemakerd {
     is_cluster_up: bool,
     /// A subdaemon had a fatal failure.
     is_fatal: bool,
+    /// SBD was running at start-up, or has pinged since.
+    has_sbd: bool,
     /// See `sbd`.
     waits_for_sbd: bool,
     /// SBD has pinged before the daemons could start. ClusterLabs' sbd sends that ping only once (`servant_pcmk()`).
@@ -243,6 +245,7 @@ impl Pacemakerd {
             phase: Phase::Waiting,
             is_cluster_up: false,
             is_fatal: false,
+            has_sbd: false,
             waits_for_sbd: false,
             has_early_ping: false,
             notified_sbd: None,

@@ -10,9 +10,9 @@ use messages::core::{ClientId, Level, Service};
 use model::Now;
 
 impl Pacemakerd {
-    /// Enables start-up and shutdown synchronization with the local SBD.
-    pub fn with_sbd_sync(mut self) -> Pacemakerd {
-        self.waits_for_sbd = true;
+    /// Notes that SBD is running, and whether start-up and shutdown are synchronized with it.
+    pub fn with_sbd(mut self, is_synchronized: bool) -> Pacemakerd {
+        (self.has_sbd, self.waits_for_sbd) = (true, is_synchronized);
         self
     }
 
@@ -46,6 +46,10 @@ impl Pacemakerd {
         let is_trusted = self.clients.get(&client).is_some_and(|who| who.privileged);
         if !name.contains("sbd") || !is_trusted {
             return;
+        }
+        if !std::mem::replace(&mut self.has_sbd, true) {
+            // The next round of checks may be too far away for its watchdog.
+            self.next_check = self.next_check.map(|_| now.instant);
         }
         match self.phase {
             Phase::Waiting | Phase::Looking => self.has_early_ping = true,

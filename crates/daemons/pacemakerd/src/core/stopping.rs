@@ -98,7 +98,7 @@ impl Pacemakerd {
         }
     }
 
-    fn check_next(&mut self) {
+    pub(super) fn check_next(&mut self) {
         if self.is_checking {
             return;
         }

@@ -375,6 +375,35 @@ fn one_that_does_not_answer_is_killed_after_five_looks() {
 }
 
 #[test]
+fn a_hang_between_two_rounds_of_checks_ends_within_half_a_minute() {
+    for (service, healthy_s) in SUBDAEMONS.into_iter().flat_map(|service| (1..8).map(move |s| (service, s))) {
+        let mut machine = Machine::booted();
+        machine.wait(healthy_s);
+        machine.now.instant = Instant::since_origin(Duration::from_secs(healthy_s));
+        machine.deaf.push(service);
+        machine.wait(30);
+        assert_eq!(machine.did("signal"), [format!("signal {} Kill", service.program())], "{healthy_s} s");
+    }
+}
+
+#[test]
+fn only_sbd_gets_a_check_each_second() {
+    let pause_s = |machine: &mut Machine| {
+        machine.wait(1);
+        machine.core.next_timeout().unwrap().since(machine.core.last_good.unwrap()).as_secs()
+    };
+    let mut machine = Machine::booted();
+    assert_eq!(pause_s(&mut machine), 6);
+    machine.ask_as("7_sbd:pcmk", "ping", true);
+    assert!((0..12).all(|_| pause_s(&mut machine) == 1));
+
+    let mut machine = Machine::off();
+    machine.core = machine.core.with_sbd(false);
+    machine.settle();
+    assert!((0..12).all(|_| pause_s(&mut machine) == 1));
+}
+
+#[test]
 fn one_that_does_not_stop_is_forced_but_the_controller_waited_for() {
     let mut machine = Machine::booted();
     machine.stubborn = vec![Service::Controld, Service::Execd];
@@ -467,7 +496,7 @@ fn nothing_starts_before_the_cluster_layer_and_comes_back_with_it() {
 #[test]
 fn a_ping_of_sbd_counts_although_it_comes_before_corosync() {
     let mut machine = Machine::off();
-    machine.core = Pacemakerd::new(Config { compat: CompatLevel::NEWEST, fail_fast: false }).with_sbd_sync();
+    machine.core = Pacemakerd::new(Config { compat: CompatLevel::NEWEST, fail_fast: false }).with_sbd(true);
     machine.ask_as("7_sbd:pcmk", "ping", true);
     assert_eq!(machine.did("start").len(), SUBDAEMONS.len());
 }
@@ -476,7 +505,7 @@ fn a_ping_of_sbd_counts_although_it_comes_before_corosync() {
 fn startup_and_shutdown_are_synchronized_with_sbd() {
     let mut machine = Machine::off();
     let core = Pacemakerd::new(Config { compat: CompatLevel::NEWEST, fail_fast: false });
-    machine.core = core.with_sbd_sync();
+    machine.core = core.with_sbd(true);
     machine.settle();
     let state = |said: Vec<(String, Element)>| {
         let reply = Envelope::from_xml(&said.last().unwrap().1).unwrap();

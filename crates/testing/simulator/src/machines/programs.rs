@@ -36,7 +36,7 @@ impl Machines {
                 self.booted(at, node);
                 let config = pacemakerd::core::Config { compat, fail_fast: false };
                 let core = pacemakerd::core::Pacemakerd::new(config);
-                erase(if self.has_sbd(node) { core.with_sbd_sync() } else { core })
+                erase(if self.has_sbd(node) { core.with_sbd(true) } else { core })
             }
             Service::Based => erase(based::core::Based::new(self.manager(compat, node))),
             Service::Fenced => {
