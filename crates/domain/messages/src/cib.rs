@@ -184,6 +184,9 @@ pub fn is_systole_server(answer: &Element) -> bool {
     answer.attr("cib_server") == Some(SERVER)
 }
 
+/// The attribute of a subscription that leaves out the diffs of other nodes' resource histories, if it is true.
+pub const LOCAL_HISTORY_ONLY: &str = "systole_local_history_only";
+
 /// Builds a request to enable or disable a notification type, such as [`DIFF_NOTIFY`]. The response is an ack.
 pub fn subscribe(notify_type: &str, activate: bool) -> Element {
     Element::new("cib-callback")

@@ -5,9 +5,10 @@ use super::groups::GROUPS;
 use super::ids;
 use super::outbox::Outbox;
 use super::recording;
+use super::relevance::Relevance;
 use super::replication::sync;
 use ::cib::acl::is_restricted;
-use messages::cib::DIFF_NOTIFY;
+use messages::cib::{DIFF_NOTIFY, LOCAL_HISTORY_ONLY};
 use messages::core::{ClientId, Credentials, Level, Output};
 use model::{CompatLevel, ExitCode, Now};
 use std::collections::BTreeMap;
@@ -39,6 +40,7 @@ pub(super) struct Client {
     is_read_only: bool,
     /// The user whose ACLs apply to notifications; `None` without a subscription.
     subscribed_as: Option<String>,
+    reads_peer_history: bool,
     /// The IPC request numbers of unanswered calls, by call ID; `None` where the client expects an event.
     pending: BTreeMap<i32, Option<i32>>,
 }
@@ -60,10 +62,13 @@ impl Client {
         matches!(self.name.as_deref(), Some("crmd" | "pacemaker-controld"))
     }
 
-    /// Whether this is the attribute manager or the fencer. Neither keeps a copy of the CIB or reacts to the daemons' routine
-    /// changes of the status (`attrd/src/core/notifications.rs`, `fenced/src/core/cib.rs`).
-    fn ignores_routine(&self) -> bool {
-        self.is_daemon() && matches!(self.name.as_deref(), Some("attrd" | "pacemaker-fenced"))
+    /// Whether a subscriber gets the diff of such a change. Neither the attribute manager nor the fencer keeps a copy of the CIB or
+    /// reacts to a routine one (`attrd/src/core/notifications.rs`, `fenced/src/core/cib.rs`).
+    fn reads(&self, change: Relevance) -> bool {
+        if self.is_daemon() && matches!(self.name.as_deref(), Some("attrd" | "pacemaker-fenced")) {
+            return change == Relevance::General;
+        }
+        change != Relevance::PeerHistory || self.reads_peer_history
     }
 
     /// Takes the client's name from its first message. A registration overrides it, because a request may arrive first.
@@ -82,6 +87,7 @@ impl Client {
         match message.attr("cib_notify_type") {
             Some(DIFF_NOTIFY) => {
                 self.subscribed_as = activate.then(|| self.user_of(message));
+                self.reads_peer_history = message.attr(LOCAL_HISTORY_ONLY) != Some("true");
                 ExitCode::OK
             }
             Some(kind) if level.accepts_retired_notifications() && RETIRED_NOTIFICATIONS.contains(&kind) => {
@@ -146,6 +152,7 @@ impl Clients {
             credentials,
             is_read_only,
             subscribed_as: None,
+            reads_peer_history: true,
             pending: BTreeMap::new(),
         };
         self.connected.insert(client, new);
@@ -164,11 +171,9 @@ impl Clients {
         self.connected.iter_mut().find(|(_, known)| known.id == id).map(|(client, known)| (*client, known))
     }
 
-    /// Returns the subscribers to diffs with their users, and whether they are daemons. A routine change leaves out those that
-    /// would ignore it.
-    pub fn subscribers(&self, is_routine: bool) -> impl Iterator<Item = (ClientId, &str, bool)> {
-        let interested =
-            self.connected.iter().filter(move |(_, known)| !(is_routine && known.ignores_routine()));
+    /// Returns the subscribers that read a change with their users, and whether they are daemons.
+    pub fn subscribers(&self, change: Relevance) -> impl Iterator<Item = (ClientId, &str, bool)> {
+        let interested = self.connected.iter().filter(move |(_, known)| known.reads(change));
         interested
             .filter_map(|(&client, known)| Some((client, known.subscribed_as.as_deref()?, known.is_daemon())))
     }

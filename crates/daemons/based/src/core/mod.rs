@@ -14,6 +14,7 @@ mod notify;
 mod outbox;
 mod peers;
 mod recording;
+mod relevance;
 mod replication;
 mod requests;
 mod revisions;

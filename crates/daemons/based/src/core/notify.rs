@@ -2,8 +2,9 @@
 //! Notifies subscribers of a change, each within the ACLs of its user. Pacemaker sends all of them the whole patchset.
 
 use super::Based;
+use super::relevance::Relevance;
 use ::cib::acl::{self, Facts};
-use ::cib::{Operation, Request, Version, patch};
+use ::cib::{Request, patch};
 use messages::cib::Notification;
 use messages::core::Output;
 use model::limits::{CIB_BYTES_MAX, DOCUMENT_BYTES_MAX};
@@ -33,7 +34,8 @@ impl Based {
             Facts { now: now.wall, utc_offset_s: self.config.utc_offset_secs, groups: self.groups.known() };
         let cibs = [old, &self.cib];
         let mut by_user: BTreeMap<(&str, bool), Option<Element>> = BTreeMap::new();
-        for (client, user, is_daemon) in self.clients.subscribers(is_routine(request, cibs)) {
+        let relevance = Relevance::of(request, cibs, patch, self.local.as_ref().map(|local| local.id));
+        for (client, user, is_daemon) in self.clients.subscribers(relevance) {
             // The older format repeats the input, which no daemon reads.
             let has_legacy_parts = is_legacy && !is_daemon;
             let event = by_user.entry((user, has_legacy_parts)).or_insert_with(|| {
@@ -57,23 +59,6 @@ impl Based {
             }
         }
     }
-}
-
-/// Whether a controller has updated or erased a part of the status, or an attribute manager has set values there.
-fn is_routine(request: &Request, [old, new]: [&Element; 2]) -> bool {
-    let is_usual = matches!(
-        (request.origin.client.as_deref(), request.operation),
-        (Some("crmd"), Operation::Modify | Operation::Delete | Operation::CommitTransaction)
-            | (Some("attrd"), Operation::Modify)
-    );
-    let generation = |cib| Version { num_updates: 0, ..Version::of(cib) };
-    is_usual
-        && generation(old) == generation(new)
-        && old.attr("crm_feature_set") == new.attr("crm_feature_set")
-        && old
-            .child("configuration")
-            .zip(new.child("configuration"))
-            .is_some_and(|(old, new)| old.ptr_eq(new))
 }
 
 /// Returns a patchset with the same versions that applies to no CIB, which makes a client query again.

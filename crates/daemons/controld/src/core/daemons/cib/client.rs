@@ -4,7 +4,7 @@
 use super::Purpose;
 use crate::core::context::CibClient;
 use crate::core::timer::{CIB_TIMEOUT_MIN, CIB_TIMEOUT_PER_NODE, SYNC_BACKOFF};
-use messages::cib::{Command, DIFF_NOTIFY, option, register, subscribe, transaction};
+use messages::cib::{Command, DIFF_NOTIFY, LOCAL_HISTORY_ONLY, option, register, subscribe, transaction};
 use messages::core::Service;
 use xml::Element;
 
@@ -142,8 +142,18 @@ impl CibClient<'_> {
         }
     }
 
-    /// Makes the local CIB manager the primary one, or a secondary.
+    /// Makes the local CIB manager the primary one, or a secondary. Only the DC reads the results of other nodes.
     pub fn set_primary(&mut self, primary: bool) {
+        // A node concedes many times in one election.
+        if self.cib.is_secondary && !primary {
+            return;
+        }
+        self.cib.is_secondary = !primary;
+        self.io.call(
+            Service::Based,
+            true,
+            subscribe(DIFF_NOTIFY, true).with_attr(LOCAL_HISTORY_ONLY, !primary),
+        );
         self.call(
             if primary { "cib_master" } else { "cib_slave" },
             option::NONE,

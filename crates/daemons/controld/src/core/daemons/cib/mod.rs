@@ -84,6 +84,8 @@ pub(in crate::core) struct CibReply {
 #[derive(Clone, Debug, Default)]
 pub(in crate::core) struct CibCalls {
     connected: bool,
+    /// The CIB manager has been made a secondary on this connection, and not the primary since.
+    is_secondary: bool,
     /// The cluster options have been read at least once.
     has_options: bool,
     /// They changed while a query for them was open.
