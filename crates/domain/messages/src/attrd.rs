@@ -10,6 +10,9 @@ use xml::Element;
 /// The protocol version we announce: updates in one message (4), confirmations (5), reaping (6), no flush (7).
 pub const PROTOCOL: u32 = 7;
 
+/// The private node attribute that tells a respawned controller that its node is a witness (rule L6).
+pub const WITNESS_ATTRIBUTE: &str = "#witness";
+
 /// The private attribute in which each attribute manager announces its protocol version.
 pub const PROTOCOL_ATTRIBUTE: &str = "#attrd-protocol";
 

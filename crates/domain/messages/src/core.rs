@@ -193,13 +193,21 @@ pub struct Member {
     pub process: Option<Incarnation>,
     /// The node's quorum votes.
     pub votes: u32,
+    /// Whether the cluster layer's configuration has this name. Otherwise, peers learn it only from the node's messages.
+    pub is_name_configured: bool,
 }
 
 impl Member {
-    /// Creates a current or lost member with one vote and, if `in_group`, incarnation 1.
+    /// Creates a current or lost member with one vote, a configured name and, if `in_group`, incarnation 1.
     pub fn new(node: ClusterNode, is_member: bool, in_group: bool) -> Member {
         let presence = if is_member { Presence::Member } else { Presence::Lost };
-        Member { node, presence, process: in_group.then_some(Incarnation(1)), votes: 1 }
+        Member {
+            node,
+            presence,
+            process: in_group.then_some(Incarnation(1)),
+            votes: 1,
+            is_name_configured: true,
+        }
     }
 
     /// Whether the node is a cluster-layer member.
@@ -231,6 +239,11 @@ impl Membership {
     /// The nodes that are members and in the group.
     pub fn peers(&self) -> impl Iterator<Item = &ClusterNode> {
         self.nodes.iter().filter(|member| member.is_member() && member.in_group()).map(|member| &member.node)
+    }
+
+    /// Whether a new peer knows this node's name before it has received a message from it.
+    pub fn is_name_configured(&self, name: &str) -> bool {
+        self.nodes.iter().any(|member| member.is_name_configured && member.node.name == name)
     }
 
     /// Whether quorum, if there is any, does not depend on members that lack a daemon.

@@ -34,7 +34,13 @@ impl NodeHistory {
             (false, true) => Presence::Lost,
             (false, false) => Presence::NeverSeen,
         };
-        Member { node, presence, votes: 1, process: process.map(|_| Incarnation(seen.lives)) }
+        Member {
+            node,
+            presence,
+            votes: 1,
+            is_name_configured: true,
+            process: process.map(|_| Incarnation(seen.lives)),
+        }
     }
 }
 

@@ -10,6 +10,7 @@ mod alerts;
 mod cib;
 mod clients;
 mod expiry;
+mod greeting;
 mod handlers;
 mod handover;
 mod ids;
@@ -80,6 +81,8 @@ struct Peer {
     node: ClusterNode,
     /// The protocol version; `None` until announced.
     protocol: Option<u32>,
+    /// The time at which it gets this node's version, unless it has announced a session.
+    greet_at: Option<Instant>,
 }
 
 /// A client request that waits for start-up.
@@ -208,6 +211,7 @@ impl Attrd {
             self.voter().elect_if_needed(now);
         }
         self.voter().yield_if_due(now);
+        self.greet_if_due(now);
         self.cib_timeouts(now);
         self.replicator().expire_absences(now);
         let due = |attribute: &Attribute| attribute.write_at.is_some_and(|at| at <= now.instant);
@@ -286,6 +290,7 @@ impl Core for Attrd {
             outage,
             self.writership.presumed_until,
             self.writership.elect_at,
+            self.ungreeted().map(|(_, at)| at).min(),
             self.cib.next_timeout(),
             self.waiting.next_timeout(),
             self.sessions.next_timeout(),

@@ -7,10 +7,10 @@ use super::table::value_of;
 use super::table::{Attribute, Value, logged_value, readable};
 use super::write::Scope;
 use super::{Attrd, Peer};
-use messages::attrd::{Body, Message, PROTOCOL_ATTRIBUTE, SyncPoint, Update, UpdateKind};
+use messages::attrd::{Body, Message, PROTOCOL_ATTRIBUTE, SyncPoint, Update, UpdateKind, WITNESS_ATTRIBUTE};
 use messages::core::{ClusterNode, Level, Membership};
 use messages::failures::is_failure;
-use model::{Interval, NodeName, Now};
+use model::{CompatLevel, Interval, NodeName, Now};
 use std::collections::BTreeMap;
 use xml::Element;
 
@@ -23,6 +23,17 @@ pub(super) enum Removal<'a> {
     Restart,
     /// A client of this peer has asked for it.
     Request { peer: &'a str },
+}
+
+/// Every node logs every node's values, so those that Systole adds to each start stay out of the system log.
+fn level_of_change(attribute: &str) -> Level {
+    let routine = [
+        SESSION_ATTRIBUTE,
+        WITNESS_ATTRIBUTE,
+        CompatLevel::HIGHEST_ATTRIBUTE,
+        CompatLevel::READABLE_ATTRIBUTE,
+    ];
+    if routine.contains(&attribute) { Level::Info } else { Level::Notice }
 }
 
 impl Attrd {
@@ -84,8 +95,9 @@ impl Attrd {
         self.view.lacks_quorum = !membership.quorate;
         let before = std::mem::take(&mut self.view.peers);
         for node in membership.peers() {
-            let protocol = before.get(&node.name).and_then(|peer| peer.protocol);
-            self.view.peers.insert(node.name.clone(), Peer { node: node.clone(), protocol });
+            let (protocol, greet_at) =
+                before.get(&node.name).map_or((None, None), |peer| (peer.protocol, peer.greet_at));
+            self.view.peers.insert(node.name.clone(), Peer { node: node.clone(), protocol, greet_at });
         }
         let names = |of: &BTreeMap<NodeName, Peer>, than: &BTreeMap<NodeName, Peer>| -> Vec<NodeName> {
             let new = of.iter().filter(|(key, _)| !than.contains_key(*key));
@@ -128,14 +140,7 @@ impl Attrd {
         } else {
             unsynced.into_iter().for_each(|node| self.voter().sync_peers(Some(node)));
         }
-        // New peers need this node's protocol version. Every node reads every message, so several peers share one.
-        if self.view.is_started && !self.writership.is_writer() {
-            match joined.as_slice() {
-                [] => {}
-                [node] => self.sender().announce_protocol(Some(node)),
-                _ => self.sender().announce_protocol(None),
-            }
-        }
+        self.plan_greeting(now, &joined, membership);
     }
 }
 
@@ -296,7 +301,7 @@ impl Replicator<'_> {
             if is_delayed {
                 attribute.delay_write(now.instant);
             }
-            self.outbox.log(Level::Notice, text);
+            self.outbox.log(level_of_change(name), text);
             if !is_delayed {
                 self.voter().write_or_elect(now, name);
             }

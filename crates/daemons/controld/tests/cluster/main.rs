@@ -510,6 +510,20 @@ fn of_two_halves_each_has_a_leader_and_only_one_after_they_meet() {
 }
 
 #[test]
+fn a_follower_answers_a_new_membership_only_to_make_its_name_known() {
+    let messages = |unnamed: bool| {
+        let mut world = idle_cluster();
+        world.unnamed.extend((0..world.nodes.len()).filter(|_| unnamed));
+        world.messages = 0;
+        world.membership();
+        world.run_for(Duration::from_millis(100));
+        (world.messages, world.nodes.len())
+    };
+    let ((with_names, nodes), (without_names, _)) = (messages(false), messages(true));
+    assert_eq!([with_names, without_names], [1, nodes]);
+}
+
+#[test]
 fn clients_are_answered_and_kept_in_their_place() {
     let mut world = idle_cluster();
     let admin = world.connect(1, 1, true);

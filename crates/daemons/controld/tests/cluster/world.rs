@@ -51,6 +51,8 @@ pub struct World {
     pub frozen: BTreeSet<usize>,
     /// Nodes that are not in the cluster layer's node list.
     pub unlisted: BTreeSet<usize>,
+    /// Nodes that have no name in that list.
+    pub unnamed: BTreeSet<usize>,
     /// Nodes that run, and whose controller has ended.
     headless: BTreeSet<usize>,
     /// Nodes whose attribute manager takes what it is told, and has done nothing about it when it dies.
@@ -115,6 +117,7 @@ impl World {
             silent: BTreeSet::new(),
             frozen: BTreeSet::new(),
             unlisted: BTreeSet::new(),
+            unnamed: BTreeSet::new(),
             headless: BTreeSet::new(),
             forgetful: BTreeSet::new(),
             thoughtful: BTreeSet::new(),
@@ -243,6 +246,7 @@ impl World {
                 },
                 process: node.up.then_some(Incarnation(node.lives)),
                 votes: 1,
+                is_name_configured: !self.unnamed.contains(&other),
             };
             let listed = self.nodes.iter().enumerate().filter(|(other, _)| !self.unlisted.contains(other));
             let nodes: Vec<Member> = listed.map(member).collect();

@@ -109,6 +109,11 @@ impl Names {
         self.listed(id)?.name().filter(|name| self.of(id).is_some_and(|current| **current != **name))
     }
 
+    /// Whether the list has the name that is in effect for a node.
+    pub fn is_configured(&self, id: u32) -> bool {
+        self.listed(id).and_then(Listed::name).is_some() && self.pending(id).is_none()
+    }
+
     /// Returns a node's votes. The default is that of `votequorum_read_nodelist_configuration` in Corosync's
     /// `votequorum.c`.
     pub fn votes(&self, id: u32) -> u32 {

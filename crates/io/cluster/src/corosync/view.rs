@@ -169,7 +169,7 @@ impl View {
                     snapshot.nodes.contains(&id),
                     snapshot.processes.get(&id).copied(),
                 );
-                Member { votes: names.votes(id), ..member }
+                Member { votes: names.votes(id), is_name_configured: names.is_configured(id), ..member }
             };
             let nodes = names.iter().map(member).collect();
             memberships.push(Membership {

@@ -123,3 +123,35 @@ fn a_value_is_written_once_under_the_id_of_the_level() {
         assert!(world.real.descendants().any(|pair| pair.id() == Some(after)), "{level}");
     }
 }
+
+#[test]
+fn a_new_peer_is_greeted_unless_it_has_a_session_and_knows_the_name() {
+    for (has_session, is_name_configured, greetings) in [(true, true, 0), (false, true, 1), (true, false, 1)]
+    {
+        let mut world = mixed(CompatLevel::V3_0_0);
+        takes_over(&mut world, 1, "");
+        sees(&mut world, &[0, 1]);
+        let nodes = (0..3)
+            .map(|index| Member { is_name_configured, ..Member::new(node(index), true, true) })
+            .collect();
+        world.feed(0, Input::Membership(Membership { generation: 10, ring: 0, quorate: true, nodes }));
+        if has_session {
+            let update = Update { is_private: true, ..Update::set("#attrd-session", "1").on("node3") };
+            let message = Message::new("node3", Body::Update(vec![update])).to_xml("test");
+            world.feed(0, Input::ClusterMessage { from: node(2), message });
+        }
+        for _ in 0..3 {
+            world.elapsed += Duration::from_millis(250);
+            if world.nodes[0].next_timeout().is_some_and(|at| at <= world.now(0).instant) {
+                world.feed(0, Input::Tick);
+            }
+        }
+        let sent = world.in_flight.iter().map(|(_, to, message)| (to.as_deref(), message.attr("attr_name")));
+        assert_eq!(Vec::from_iter(sent), [(Some("node3"), Some("#attrd-protocol"))].repeat(greetings));
+    }
+}
+
+#[test]
+fn a_new_peer_learns_all_versions_without_a_greeting() {
+    assert_eq!(World::new(4).nodes[3].view.confirming_peers().len(), 4);
+}

@@ -306,7 +306,8 @@ mod tests {
 
     fn membership(presence: Presence, process: Option<u64>) -> Membership {
         let node = ClusterNode { id: 3, name: "n3".into() };
-        let member = Member { node, presence, process: process.map(Incarnation), votes: 1 };
+        let member =
+            Member { node, presence, process: process.map(Incarnation), votes: 1, is_name_configured: true };
         Membership { generation: 1, ring: 0, quorate: true, nodes: vec![member] }
     }
 

@@ -57,9 +57,11 @@ impl Controld {
         }
         self.shorten_dc_deadtime();
         // After a partition heals, the two DCs detect each other by this message. A new peer learns from it the names
-        // that corosync.conf lacks.
-        let noop = self.cx.io.request("noop", "crmd", if self.state.is_dc() { "dc" } else { "crmd" });
-        self.cx.io.send(&noop, "post_cache_update");
+        // that corosync.conf lacks. Pacemaker sends it from all nodes, which makes a cluster's start quadratic.
+        if self.state.is_dc() || !membership.is_name_configured(&self.cx.view.local_name()) {
+            let noop = self.cx.io.request("noop", "crmd", if self.state.is_dc() { "dc" } else { "crmd" });
+            self.cx.io.send(&noop, "post_cache_update");
+        }
         self.quorum_changed(had_quorum);
     }
 

@@ -5,7 +5,7 @@ use crate::core::context::AttrdClient;
 use crate::core::daemons::Attribute;
 use crate::core::liveness::Peers;
 use crate::core::{Io, NodeId, View};
-use messages::attrd::QueryReply;
+use messages::attrd::{QueryReply, WITNESS_ATTRIBUTE};
 use messages::controller::Envelope;
 use xml::Element;
 
@@ -14,9 +14,6 @@ const DOUBTS: &str = "systole_doubts";
 
 /// The attribute of the DC's `noop` that lists the nodes which have become witnesses.
 const WITNESSES: &str = "systole_witnesses";
-
-/// The private node attribute that tells a respawned controller that its node is a witness.
-const ATTRIBUTE: &str = "#witness";
 
 pub(in crate::core) fn with_doubts(message: Envelope, peers: &Peers) -> Envelope {
     message.with_extra(DOUBTS, NodeId::write_list(&peers.doubts()))
@@ -46,19 +43,19 @@ pub(in crate::core) fn read_announcement(view: &mut View, message: &Envelope) {
 /// Handles any reply of the attribute manager.
 pub(in crate::core) fn read_attribute(peers: &mut Peers, reply: &Element) {
     let Ok(QueryReply { name, values }) = QueryReply::from_xml(reply) else { return };
-    if name.as_deref() == Some(ATTRIBUTE) && values.iter().any(|(_, value)| value.is_some()) {
+    if name.as_deref() == Some(WITNESS_ATTRIBUTE) && values.iter().any(|(_, value)| value.is_some()) {
         peers.become_witness();
     }
 }
 
 impl AttrdClient<'_> {
     pub fn store_witness(&mut self) {
-        self.set(&[Attribute::private(&self.view.local_name(), ATTRIBUTE, "true")]);
+        self.set(&[Attribute::private(&self.view.local_name(), WITNESS_ATTRIBUTE, "true")]);
     }
 
     pub fn restore_witness(&mut self) {
         if self.view.config.respawned {
-            self.query_local(ATTRIBUTE);
+            self.query_local(WITNESS_ATTRIBUTE);
         }
     }
 }

@@ -405,6 +405,7 @@ impl World {
                     .filter(|_| partition.contains(&node))
                     .map(|_| Incarnation(1)),
                 votes: 1,
+                is_name_configured: true,
             };
             let (quorate, nodes) = (self.is_quorate(local), ALL.map(member).into());
             let membership = Membership { generation: 0, ring: self.ring, quorate, nodes };
