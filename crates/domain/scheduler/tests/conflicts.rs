@@ -101,11 +101,17 @@ impl Case {
         let action = UnfinishedAction { operation: operation.into(), resource, node: Some(node.into()) };
         let mut cib = self.cib();
         UnfinishedAction::write_all(&mut cib, &BTreeSet::from([action]));
-        let graph = graph::TransitionGraph::from_xml(&plan(&cib).to_xml()).unwrap();
+        Case::free_in(&cib, |_| true)
+    }
+
+    fn free_in(cib: &xml::Element, counts: fn(&graph::Action) -> bool) -> String {
+        let graph = graph::TransitionGraph::from_xml(&plan(cib).to_xml()).unwrap();
         let held = graph.options.held.unwrap();
         let actions = graph.synapses.iter().flat_map(|synapse| &synapse.actions);
         let free = actions.filter(|action| {
-            action.identity.kind != ActionKind::Pseudo && !held.contains(&action.identity.id)
+            action.identity.kind != ActionKind::Pseudo
+                && counts(action)
+                && !held.contains(&action.identity.id)
         });
         let name = |action: &graph::Action| match &action.resource {
             Some(resource) => resource.id.clone(),
@@ -314,5 +320,31 @@ fn the_dc_is_told_which_monitors_follow_a_failure_on_any_node() {
         let actions = graph.synapses.iter().flat_map(|synapse| &synapse.actions);
         let marked = actions.filter(|action| action.meta("systole_has_failed") == Some("true"));
         assert_eq!(marked.map(|action| &*action.identity.operation_key).collect::<Vec<_>>(), expected);
+    }
+}
+
+#[test]
+fn a_move_that_only_spreads_the_load_waits_for_the_probe_after_a_clean_up() {
+    let loose =
+        format!("<meta_attributes id='m'>{}</meta_attributes>", pairs("m", &[("resource-stickiness", "0")]));
+    let cleaned =
+        "<lrm_resource id='cleaned' class='ocf' provider='pacemaker' type='Dummy' systole-unprobed='1'/>";
+    let preference = "<rsc_location id='l' rsc='web' node='n2' score='1'/>";
+    for (constraints, status, is_free) in [
+        (String::new(), 0, false),
+        (order("db", "web"), 0, false),
+        (preference.to_owned(), 0, true),
+        (order("web", "new"), 0, true),
+        // The start has timed out.
+        (String::new(), 2, true),
+    ] {
+        let case = Case {
+            resources: primitives("db") + &primitive("web", &loose) + &primitives("cleaned new"),
+            history: started("db", 0) + &started("web", status) + cleaned,
+            constraints,
+            ..Case::default()
+        };
+        let free = Case::free_in(&case.cib(), |action| !action.identity.is_probe());
+        assert!(free.contains("new") && free.contains("web") == is_free, "{}: {free}", case.constraints);
     }
 }

@@ -6,8 +6,11 @@
 //! that the next stop, or a start elsewhere, would wait for. So the plan is divided into parts by the configuration, and each
 //! part either runs or is held as a whole.
 
+use super::balancing;
 use super::parts::{Member, Part, Parts};
 use crate::plan::actions::ActionGraph;
+use crate::plan::placement::Placement;
+use crate::plan::status::Status;
 use crate::{Action, Cluster, NodeId, ResourceId, Task};
 use graph::{TransitionGraph, UnfinishedAction};
 use model::status::{UNPROBED_META, base_name};
@@ -23,15 +26,18 @@ struct Busy {
 /// Returns the IDs of the held actions; `None` if nothing is unfinished or unprobed.
 pub(super) fn held_actions(
     cluster: &Cluster,
+    status: &Status,
+    placement: &Placement,
     actions: &ActionGraph,
     graph: &TransitionGraph,
 ) -> Option<Vec<i32>> {
     let mut unfinished = UnfinishedAction::read_all(&cluster.cib);
+    let planned = || Vec::from_iter(actions.all.iter().filter(|action| action.in_graph));
     let held_for = |unfinished: &[UnfinishedAction]| {
         if unfinished.is_empty() || flaw::has(Flaw::NoConflicts) {
             return BTreeSet::new();
         }
-        let planned: Vec<&Action> = actions.all.iter().filter(|action| action.in_graph).collect();
+        let planned = planned();
         let held = held_with_busy_parts(cluster, unfinished, &planned, graph);
         held.unwrap_or_else(|| planned.iter().map(|action| action.id).collect())
     };
@@ -42,10 +48,32 @@ pub(super) fn held_actions(
         let ready = graph.synapses.iter().filter(|it| it.inputs.is_empty()).flat_map(|it| &it.actions);
         let probes = ready.filter(|it| it.identity.is_probe());
         let marked = probes.clone().filter(|probe| probe.meta(UNPROBED_META).is_some());
-        unfinished.extend(marked.map(UnfinishedAction::from));
-        held.extend(&held_for(&unfinished) - &probes.map(|probe| probe.identity.id).collect());
+        unfinished.extend(marked.clone().map(UnfinishedAction::from));
+        let mut waiting = held_for(&unfinished);
+        if marked.count() > 0 {
+            // Nor do they count for the load of their nodes.
+            let planned = planned();
+            let moves = balancing::actions(cluster, status, placement, &planned);
+            waiting = with_postponed(waiting, &moves, &planned, graph);
+        }
+        held.extend(&waiting - &probes.map(|probe| probe.identity.id).collect());
     }
     (!unfinished.is_empty()).then(|| held.into_iter().collect())
+}
+
+/// Adds `more` to the held actions, unless that would make an action of yet another part wait.
+fn with_postponed(
+    held: BTreeSet<i32>,
+    more: &BTreeSet<i32>,
+    planned: &[&Action],
+    graph: &TransitionGraph,
+) -> BTreeSet<i32> {
+    let chosen = &held | more;
+    let all = with_waiting(graph, chosen.iter().copied().collect());
+    let is_delayed = |action: &&Action| {
+        member_of(action).is_some() && all.contains(&action.id) && !chosen.contains(&action.id)
+    };
+    if planned.iter().any(is_delayed) { held } else { all }
 }
 
 /// Whether the input lists an unfinished action of a primitive, whose history then shows an intermediate state.

@@ -4,6 +4,7 @@
 
 mod actions;
 mod assign;
+mod balancing;
 mod changes;
 mod conflicts;
 mod failed;
@@ -92,7 +93,7 @@ pub(crate) fn run(cluster: &Cluster, options: &Options, begins: &mut dyn FnMut(S
         GraphBuilder::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report)
             .create_graph(options);
     LoopBreaker::new(cluster, &mut actions, &mut report).repair(&mut graph);
-    graph.options.held = conflicts::held_actions(cluster, &actions, &graph);
+    graph.options.held = conflicts::held_actions(cluster, &status, &placement, &actions, &graph);
     Plan { status, placement, actions, cache, report }.into_schedule(cluster, graph)
 }
 
