@@ -222,6 +222,7 @@ impl Controld {
 
     fn start_election(&mut self, input: &str) {
         let from = self.state.name();
+        self.held_join = None;
         self.state = State::Election { former: self.take_dc() };
         self.record_transition(from, StateName::Election, input);
         self.cx.follower().set_dc(None);
