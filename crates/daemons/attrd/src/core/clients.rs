@@ -3,11 +3,14 @@
 
 use super::handlers::ClientServer;
 use super::session::SESSION_ATTRIBUTE;
-use super::table::{incremented, is_increment};
+use super::table::{incremented, is_increment, value_of};
 use super::waiting::Answer;
 use super::write::Scope;
 use super::{HELD_MAX, Held};
-use messages::attrd::{Body, Message, PROTOCOL_MULTIPLE, QueryReply, SyncPoint, Update, UpdateKind, ack};
+use messages::attrd::{
+    Body, Message, PROTOCOL_ATTRIBUTE, PROTOCOL_CONFIRM, PROTOCOL_MULTIPLE, QueryReply, SyncPoint, Update,
+    UpdateKind, ack,
+};
 use messages::core::{ClientId, Level, Output};
 use model::{ExitCode, Now};
 use rules::Pattern;
@@ -172,8 +175,11 @@ impl ClientServer<'_> {
             return;
         }
         let by_level = self.view.config.compat.level().has_multiple_attribute_updates();
-        let can_take_several =
-            self.view.peers.values().all(|peer| peer.protocol.map_or(by_level, |v| v >= PROTOCOL_MULTIPLE));
+        let can_take_several = self
+            .view
+            .peers
+            .keys()
+            .all(|peer| self.protocol_of(peer).map_or(by_level, |v| v >= PROTOCOL_MULTIPLE));
         if complete.len() > 1 && !can_take_several {
             // Older peers accept one update per message, and no sync point that spans several.
             self.acknowledge(answer, ExitCode::INDETERMINATE);
@@ -215,13 +221,23 @@ impl ClientServer<'_> {
         Ok(())
     }
 
+    fn protocol_of(&self, node: &str) -> Option<u32> {
+        value_of(self.attributes, PROTOCOL_ATTRIBUTE, node)?.parse().ok()
+    }
+
+    /// Whether to wait for a node's confirmations. An unknown version is no reason to report success without them (rule A7).
+    pub(super) fn may_confirm(&self, node: &str) -> bool {
+        self.view.is_local(node) || self.protocol_of(node).is_none_or(|version| version >= PROTOCOL_CONFIRM)
+    }
+
     /// Broadcasts a request, and answers the client at once or at its sync point.
     fn broadcast(&mut self, now: Now, answer: Option<Answer>, src: Option<String>, body: Body) {
         let point = body.sync_point();
         let call_id = match (answer, point) {
             (Some(answer), Some(SyncPoint::Local)) => Some(self.waiting.for_local(answer)),
             (Some(answer), Some(SyncPoint::Cluster)) => {
-                let confirming = self.view.confirming_peers();
+                let nodes = self.view.peers.keys().chain(self.view.local.iter().map(|local| &local.name));
+                let confirming = nodes.filter(|node| self.may_confirm(node)).cloned().collect();
                 Some(self.waiting.for_cluster(answer, confirming, now.instant))
             }
             (answer, _) => {

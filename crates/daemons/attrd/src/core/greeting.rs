@@ -4,8 +4,7 @@
 //! Every node reads every message. If all greeted each new peer, a cluster's start would cost each the square of their number.
 
 use super::Attrd;
-use super::session::SESSION_ATTRIBUTE;
-use super::table::value_of;
+use super::session::has_session;
 use messages::core::Membership;
 use model::{Instant, NodeName, Now};
 use std::time::Duration;
@@ -32,7 +31,7 @@ impl Attrd {
     /// Returns the peers that need a greeting, each with its time.
     pub(super) fn ungreeted(&self) -> impl Iterator<Item = (&NodeName, Instant)> {
         let planned = self.view.peers.iter().filter_map(|(name, peer)| Some((name, peer.greet_at?)));
-        planned.filter(|(name, _)| value_of(&self.attributes, SESSION_ATTRIBUTE, name).is_none())
+        planned.filter(|(name, _)| !has_session(&self.attributes, name))
     }
 
     pub(super) fn greet_if_due(&mut self, now: Now) {

@@ -79,8 +79,6 @@ pub enum Event {}
 #[derive(Clone, Debug)]
 struct Peer {
     node: ClusterNode,
-    /// The protocol version; `None` until announced.
-    protocol: Option<u32>,
     /// The time at which it gets this node's version, unless it has announced a session.
     greet_at: Option<Instant>,
 }

@@ -2,16 +2,15 @@
 //! Messages from peers, and membership changes.
 
 use super::handlers::{ClientServer, Replicator, Voter};
-use super::session::SESSION_ATTRIBUTE;
-use super::table::value_of;
+use super::session::{SESSION_ATTRIBUTE, has_session};
 use super::table::{Attribute, Value, logged_value, readable};
 use super::write::Scope;
 use super::{Attrd, Peer};
-use messages::attrd::{Body, Message, PROTOCOL_ATTRIBUTE, SyncPoint, Update, UpdateKind, WITNESS_ATTRIBUTE};
+use messages::attrd::{Body, Message, SyncPoint, Update, UpdateKind, WITNESS_ATTRIBUTE};
 use messages::core::{ClusterNode, Level, Membership};
 use messages::failures::is_failure;
 use model::{CompatLevel, Interval, NodeName, Now};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
 /// The reason for removing all of a node's values.
@@ -95,9 +94,8 @@ impl Attrd {
         self.view.lacks_quorum = !membership.quorate;
         let before = std::mem::take(&mut self.view.peers);
         for node in membership.peers() {
-            let (protocol, greet_at) =
-                before.get(&node.name).map_or((None, None), |peer| (peer.protocol, peer.greet_at));
-            self.view.peers.insert(node.name.clone(), Peer { node: node.clone(), protocol, greet_at });
+            let greet_at = before.get(&node.name).and_then(|peer| peer.greet_at);
+            self.view.peers.insert(node.name.clone(), Peer { node: node.clone(), greet_at });
         }
         let names = |of: &BTreeMap<NodeName, Peer>, than: &BTreeMap<NodeName, Peer>| -> Vec<NodeName> {
             let new = of.iter().filter(|(key, _)| !than.contains_key(*key));
@@ -111,9 +109,7 @@ impl Attrd {
         for node in lost.iter().filter(|node| !self.view.is_local(node)).cloned().collect::<Vec<_>>() {
             self.outbox.log(Level::Debug, format!("Node {node} is no longer a peer"));
             self.replicator().manager_left(now, &node, membership);
-            for answer in self.waiting.gone(&NodeName::from(&node)) {
-                self.client_server().reached(Some(answer), SyncPoint::Cluster);
-            }
+            self.client_server().stop_waiting_for(&node);
         }
         self.replicator().forget_lost_machines(now, membership);
         self.voter().voters_changed(now, &lost);
@@ -154,6 +150,17 @@ impl ClientServer<'_> {
         if self.view.is_local(peer) {
             let answer = message.call_id.and_then(|call| self.waiting.done_here(call));
             self.reached(answer, SyncPoint::Local);
+        }
+        // The message may have brought a peer's version.
+        let unable = self.waiting.unconfirmed().filter(|node| !self.may_confirm(node));
+        for node in BTreeSet::from_iter(unable.cloned()) {
+            self.stop_waiting_for(&node);
+        }
+    }
+
+    fn stop_waiting_for(&mut self, node: &NodeName) {
+        for answer in self.waiting.gone(node) {
+            self.reached(Some(answer), SyncPoint::Cluster);
         }
     }
 }
@@ -206,13 +213,6 @@ impl Replicator<'_> {
                     self.update_value(now, peer, name, &host, &update, filter);
                 }
             }
-        }
-        // A sync response has the versions of all nodes, not only its sender's.
-        if name == PROTOCOL_ATTRIBUTE
-            && let Some(peer) =
-                self.view.peers.get_mut(&NodeName::from(update.host.as_deref().unwrap_or(peer)))
-        {
-            peer.protocol = update.value.as_deref().and_then(|value| value.parse().ok());
         }
     }
 
@@ -351,7 +351,7 @@ impl Replicator<'_> {
     /// Whether the writer is Pacemaker's, of a release that leaves the erasure of removed nodes to controllers. Our
     /// controllers leave it to attribute managers.
     pub(super) fn writer_never_erases(&self) -> bool {
-        let is_pacemaker = |writer: &NodeName| value_of(self.attributes, SESSION_ATTRIBUTE, writer).is_none();
+        let is_pacemaker = |writer: &NodeName| !has_session(self.attributes, writer);
         !self.view.config.compat.level().writer_erases_removed_nodes()
             && self.writership.writer.as_ref().is_some_and(is_pacemaker)
     }
@@ -383,7 +383,7 @@ impl Voter<'_> {
     pub(super) fn hand_over_removed(&mut self, now: Now, candidate: &str) {
         let is_newcomer = std::mem::take(&mut self.writership.newcomers).contains(&candidate.into());
         // Unlike ours, Pacemaker's writer would not restore new values that the erasure overtakes.
-        if is_newcomer && value_of(self.attributes, SESSION_ATTRIBUTE, candidate).is_some() {
+        if is_newcomer && has_session(self.attributes, candidate) {
             return self.erase_removed(now);
         }
         // The candidate erases the nodes that have values again. A later erasure would hide those for a moment.

@@ -18,8 +18,8 @@
 use super::handlers::{Replicator, Voter};
 use super::journal;
 use super::peers::Removal;
-use super::table::value_of;
 use super::table::{Attribute, Value};
+use super::table::{Attributes, value_of};
 use messages::attrd::{Body, Update};
 use messages::core::{ClusterNode, Level, Membership};
 use model::{Instant, NodeName, Now};
@@ -101,6 +101,11 @@ impl Sessions {
     }
 }
 
+/// Whether a node has announced a session, which only Systole does.
+pub(super) fn has_session(attributes: &Attributes, node: &str) -> bool {
+    value_of(attributes, SESSION_ATTRIBUTE, node).is_some()
+}
+
 /// Returns the node and the session, if the update states one.
 fn session_of(update: &Update) -> Option<(&str, &str)> {
     let is_session = update.name.as_deref() == Some(SESSION_ATTRIBUTE);
@@ -156,7 +161,7 @@ impl Replicator<'_> {
         let is_member = membership.nodes.iter().any(|m| m.is_member() && m.node.name == node);
         // Pacemakerd respawns nothing during shutdown.
         let is_leaving = self.sessions.leaving.contains(&node.into());
-        if is_member && !is_leaving && value_of(self.attributes, SESSION_ATTRIBUTE, node).is_some() {
+        if is_member && !is_leaving && has_session(self.attributes, node) {
             self.outbox.log(
                 Level::Notice,
                 format!("Keeping {node} attributes while its attribute manager respawns"),

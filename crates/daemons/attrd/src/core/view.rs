@@ -3,7 +3,7 @@
 
 use super::ids::NodeIds;
 use super::{Config, Peer};
-use messages::attrd::{Body, Message, PROTOCOL_CONFIRM};
+use messages::attrd::{Body, Message};
 use messages::core::ClusterNode;
 use model::NodeName;
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,13 +29,6 @@ impl View {
 
     pub fn body(&self, body: Body) -> Message {
         Message::new(self.local.as_ref().map_or("pacemaker-attrd", |local| &local.name), body)
-    }
-
-    /// The peers that will confirm a message; this node among them.
-    pub fn confirming_peers(&self) -> BTreeSet<NodeName> {
-        let able = self.peers.iter().filter(|(_, peer)| peer.protocol.is_some_and(|v| v >= PROTOCOL_CONFIRM));
-        let own = self.local.iter().map(|local| NodeName::from(&local.name));
-        able.map(|(key, _)| key.clone()).chain(own).collect()
     }
 
     /// The node that a removal request names, by name or else by ID.

@@ -70,7 +70,12 @@ impl Waiting {
         self.waiters.remove(&call).map(|waiter| waiter.answer)
     }
 
-    /// Stops waiting for a lost node, by its key. Returns the clients to answer.
+    /// Returns the nodes that clients wait for, once for each client.
+    pub fn unconfirmed(&self) -> impl Iterator<Item = &NodeName> {
+        self.waiters.values().flat_map(|waiter| &waiter.unconfirmed)
+    }
+
+    /// Stops waiting for a node that cannot confirm. Returns the clients to answer.
     pub fn gone(&mut self, node: &NodeName) -> Vec<Answer> {
         let calls: Vec<i32> = self.waiters.keys().copied().collect();
         calls.into_iter().filter_map(|call| self.confirmed(call, node)).collect()

@@ -153,5 +153,22 @@ fn a_new_peer_is_greeted_unless_it_has_a_session_and_knows_the_name() {
 
 #[test]
 fn a_new_peer_learns_all_versions_without_a_greeting() {
-    assert_eq!(World::new(4).nodes[3].view.confirming_peers().len(), 4);
+    assert!(World::new(4).values("#attrd-protocol", "node2")[3].is_some());
+}
+
+#[test]
+fn a_peer_must_confirm_until_its_version_is_known_to_be_too_old() {
+    for (version, status) in [("4", Some("112")), ("5", None)] {
+        let mut world = mixed(CompatLevel::V2_1_5);
+        let update = Update { sync_point: Some(SyncPoint::Cluster), ..Update::set("a", "1") };
+        world.ask(0, 1, Body::Update(vec![update.clone()]));
+        assert_eq!(world.status(1), None);
+        takes_over(
+            &mut world,
+            1,
+            &(value("#attrd-protocol", 1, "4") + &value("#attrd-protocol", 2, version)),
+        );
+        world.ask(0, 2, Body::Update(vec![update]));
+        assert_eq!([world.status(1), world.status(2)], [status; 2], "{version}");
+    }
 }
