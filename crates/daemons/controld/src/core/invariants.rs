@@ -23,10 +23,6 @@ pub(super) fn check(controller: &Controld) -> Result<(), String> {
         "the election does not match the local node",
     )?;
     require(!cx.executor.site.is_remote(), "a remote node's executor is left in the place of the local one")?;
-    require(
-        controller.held_join.is_none() || matches!(state, State::Pending { .. }),
-        "the confirmation of an abandoned join is held",
-    )?;
     match state {
         State::Starting => require(cx.view.dc.is_none() && !cx.view.has_joined, "the node has a DC"),
         State::Election { .. } => require(cx.view.dc.is_none(), "the node follows a DC"),

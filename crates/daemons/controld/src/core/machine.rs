@@ -39,7 +39,7 @@ impl Controld {
                 self.cx.follower().answer_offer(&offer, false);
             }
             (State::Pending { .. }, Signal::JoinOffer(offer)) => {
-                (self.state, self.held_join) = (self.offered(), None);
+                self.state = self.offered();
                 self.cx.follower().answer_offer(&offer, false);
             }
             (State::Dc(_), Signal::JoinOffer(offer)) => self.cx.follower().answer_offer(&offer, true),
@@ -140,7 +140,6 @@ impl Controld {
 
     /// Enters a state other than `S_ELECTION` and the DC's.
     pub(super) fn enter(&mut self, state: State, input: &str) {
-        self.held_join = None;
         let (from, to) = (self.state.name(), state.name());
         self.state = state;
         self.record_transition(from, to, input);
@@ -173,7 +172,7 @@ impl Controld {
 
     fn wait_for_dc(&mut self, input: &str) {
         let dc_deadline = self.cx.io.now.instant + self.cx.candidacy.dc_deadtime(&self.cx.view.options);
-        self.enter(State::Pending { dc_deadline, offered: false }, input);
+        self.enter(State::Pending { dc_deadline, offered: false, held_join: None }, input);
         self.cx.cib().set_primary(false);
         self.cx.follower().set_dc(None);
         self.shorten_dc_deadtime();
@@ -183,7 +182,7 @@ impl Controld {
     /// ineligible node waits the full time, so that another starts the election.
     pub(super) fn shorten_dc_deadtime(&mut self) {
         let cx = &self.cx;
-        if let State::Pending { dc_deadline, offered: false } = &mut self.state
+        if let State::Pending { dc_deadline, offered: false, .. } = &mut self.state
             && cx.candidacy.is_eligible()
             && cx.view.peers.iter().all(Peer::is_active)
         {
@@ -196,11 +195,11 @@ impl Controld {
     fn offered(&self) -> State {
         let options = &self.cx.view.options;
         let dc_deadline = self.cx.io.now.instant + options.join_integration_timeout + options.dc_deadtime;
-        State::Pending { dc_deadline, offered: true }
+        State::Pending { dc_deadline, offered: true, held_join: None }
     }
 
     pub(super) fn dc_timed_out(&mut self) {
-        let State::Pending { dc_deadline, offered } = &mut self.state else { return };
+        let State::Pending { dc_deadline, offered, .. } = &mut self.state else { return };
         if std::mem::take(offered) {
             *dc_deadline = self.cx.io.now.instant + self.cx.view.options.dc_deadtime;
             self.cx.io.log(Level::Warning, "The DC has not answered our join request: announcing again");
@@ -222,7 +221,6 @@ impl Controld {
 
     fn start_election(&mut self, input: &str) {
         let from = self.state.name();
-        self.held_join = None;
         self.state = State::Election { former: self.take_dc() };
         self.record_transition(from, StateName::Election, input);
         self.cx.follower().set_dc(None);
@@ -277,15 +275,18 @@ impl Controld {
     fn confirm_join(&mut self, result: &Envelope, is_dc: bool) {
         self.cx.operations().reassert_remote_results();
         // The DC's own scheduler waits for all updates anyway.
-        let must_wait = !is_dc && !self.cx.remotes.connected().is_empty();
-        match self.cx.cib.last_history_update().filter(|_| must_wait) {
-            Some(call) => self.held_join = Some((result.clone(), call)),
-            None => self.cx.follower().confirm(result, is_dc),
+        match (&mut self.state, self.cx.cib.last_history_update()) {
+            (State::Pending { held_join, .. }, Some(call)) if !self.cx.remotes.connected().is_empty() => {
+                *held_join = Some((Box::new(result.clone()), call));
+            }
+            _ => self.cx.follower().confirm(result, is_dc),
         }
     }
 
     pub(super) fn release_join(&mut self, answered: i32) {
-        if let Some((result, _)) = self.held_join.take_if(|(_, call)| *call == answered) {
+        if let State::Pending { held_join, .. } = &mut self.state
+            && let Some((result, _)) = held_join.take_if(|(_, call)| *call == answered)
+        {
             self.cx.follower().confirm(&result, false);
         }
     }

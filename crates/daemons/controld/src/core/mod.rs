@@ -59,8 +59,6 @@ pub struct Controld {
     /// The cluster layer has reported the current membership and its quorum. Otherwise no action is initiated.
     quorum_known: bool,
     shutdown: Shutdown,
-    /// The DC's acknowledgement of a join, and the CIB call that its confirmation waits for (rule J2).
-    held_join: Option<(messages::controller::Envelope, i32)>,
 }
 
 impl Controld {
@@ -72,7 +70,6 @@ impl Controld {
             election: None,
             quorum_known: false,
             shutdown: Shutdown::default(),
-            held_join: None,
         }
     }
 

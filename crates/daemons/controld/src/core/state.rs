@@ -3,6 +3,7 @@
 
 use super::dc::Dc;
 use super::signal::StateName;
+use messages::controller::Envelope;
 use model::Instant;
 
 /// A state, with the data that exists only in it.
@@ -14,6 +15,8 @@ pub(super) enum State {
         dc_deadline: Instant,
         /// A DC has made an offer. On a timeout the node announces itself again and starts no election.
         offered: bool,
+        /// The DC's acknowledgement of a join, and the CIB call that its confirmation waits for (rule J2).
+        held_join: Option<(Box<Envelope>, i32)>,
     },
     /// Voting. A DC keeps its state until it has lost.
     Election {
