@@ -175,6 +175,7 @@ mod tests {
         assert_eq!(names.learn(3, "").as_deref(), Ok(""));
         assert_eq!(names.learn(3, "C").as_deref(), Ok("C"));
         assert_eq!(names.learn(4, "c"), Err(3));
+        assert_eq!([1, 2, 3, 4].map(|id| names.is_configured(id)), [true, true, false, false]);
         assert_eq!(reload(&mut names, &[(1, "a"), (3, "")], &[], &[]), "1a 3C");
     }
 
@@ -194,6 +195,7 @@ mod tests {
         let renamed = [(1, "a"), (2, "B2"), (3, "C")];
         assert_eq!(reload(&mut names, &renamed, &[1, 2], &[1, 2]), "1a 2b 3C");
         assert_eq!((names.pending(2), names.pending(3)), (Some("B2"), None));
+        assert_eq!([2, 3].map(|id| names.is_configured(id)), [false, true]);
         assert_eq!(reload(&mut names, &renamed, &[1, 2], &[1]), "1a 2B2 3C");
         // This daemon started after the reload, the peer before it.
         assert_eq!(names.learn(2, "b").as_deref(), Ok("b"));
