@@ -37,7 +37,8 @@ const PROMPT_NODES: u32 = 3;
 const COLLECTION_TIME: Duration = Duration::from_secs(5);
 /// The time without a new line before an offer, and without a new offer before an answer.
 const QUIET_TIME: Duration = Duration::from_millis(300);
-/// The longest that new members postpone a push, or new lines an offer. Nodes record a change at slightly different times, so busy journals look different.
+/// The longest that new members postpone a push, or new lines an offer. Nodes record a change at slightly different times,
+/// so busy journals look different.
 const POSTPONEMENT_MAX: Duration = Duration::from_secs(3);
 /// The pause between two pages, which leaves the ring to CIB changes.
 const PULL_PAUSE: Duration = Duration::from_millis(20);

@@ -48,7 +48,8 @@ impl Pacemakerd {
             return;
         }
         if !std::mem::replace(&mut self.has_sbd, true) {
-            // The next round of checks may be too far away for its watchdog.
+            // The next round of checks may be too far away for its watchdog. If the reply just sent was too old, SBD
+            // skips one heartbeat and pings again a second later (`mon_timer_notify` in its `sbd-pacemaker.c`).
             self.next_check = self.next_check.map(|_| now.instant);
         }
         match self.phase {
