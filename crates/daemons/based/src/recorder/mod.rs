@@ -3,6 +3,7 @@
 //!
 //! The event loop never waits for that thread. If the disk is full or hangs, events are dropped, and are later copied from the peers.
 
+mod index;
 mod store;
 mod worker;
 

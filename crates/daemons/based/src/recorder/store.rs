@@ -4,6 +4,7 @@
 //! A damaged line is skipped, and an unfinished last one is removed before the next write. Both make the hour's digest differ from the
 //! peers', so the lines are copied again.
 
+use super::index::Index;
 use history::line::{self, Hour, LINE_BYTES_MAX, Line};
 use history::replication::{Journal, Summary};
 use history::request::Cursor;
@@ -23,17 +24,17 @@ const BLOCK_BYTES: u64 = 4096;
 /// An hour that is being appended to.
 struct OpenHour {
     hour: Hour,
-    /// The hashes of its lines, sorted. A hash table would take twice the memory, and the limit on an hour keeps insertions cheap.
-    hashes: Vec<u64>,
+    index: Index,
     /// The file's length up to the end of its last intact line.
     length: u64,
 }
 
 impl OpenHour {
     /// Counts a line of `bytes` bytes without its newline. Returns false if it is known already.
-    fn add(&mut self, hash: u64, bytes: usize, summary: &mut Summary) -> bool {
-        let Err(at) = self.hashes.binary_search(&hash) else { return false };
-        self.hashes.insert(at, hash);
+    fn add(&mut self, minute: usize, hash: u64, bytes: usize, summary: &mut Summary) -> bool {
+        if !self.index.insert(minute, hash) {
+            return false;
+        }
         *summary =
             Summary { digest: summary.digest.wrapping_add(hash), bytes: summary.bytes + bytes as u64 + 1 };
         true
@@ -89,8 +90,8 @@ impl Store {
         self.bytes_max / HOUR_SHARE
     }
 
-    /// Visits the intact lines, each with the position after it. Returns that position if `visit` has ended the scan.
-    fn scan(&self, from: Cursor, mut visit: impl FnMut(&str, u64) -> bool) -> io::Result<Option<u64>> {
+    /// Visits the intact lines, each with its minute and the position after it. Returns that position if `visit` has ended the scan.
+    fn scan(&self, from: Cursor, mut visit: impl FnMut(&str, usize, u64) -> bool) -> io::Result<Option<u64>> {
         let mut file = File::open(self.path(from.hour))?;
         let length = file.metadata()?.len().saturating_sub(from.offset);
         file.seek(SeekFrom::Start(from.offset))?;
@@ -103,8 +104,8 @@ impl Store {
             }
             position += bytes.len() as u64;
             let text = str::from_utf8(&bytes).ok().and_then(|text| text.strip_suffix('\n'));
-            let text = text.filter(|text| Line::parse(text).is_some_and(|line| line.hour() == from.hour));
-            if text.is_some_and(|text| !visit(text, position)) {
+            let line = text.and_then(Line::parse).filter(|line| line.hour() == from.hour);
+            if text.zip(line).is_some_and(|(text, line)| !visit(text, line.minute(), position)) {
                 return Ok(Some(position));
             }
         }
@@ -112,38 +113,48 @@ impl Store {
 
     fn load(&mut self, hour: Hour) -> io::Result<OpenHour> {
         let (mut lines, mut length) = (BTreeMap::new(), 0);
-        self.scan(Cursor { hour, offset: 0 }, |text, end| {
+        self.scan(Cursor { hour, offset: 0 }, |text, minute, end| {
             length = end;
-            lines.insert(line::hash(&[text]), text.len());
+            lines.insert(line::hash(&[text]), (minute, text.len()));
             true
         })?;
-        let (mut open, mut summary) = (OpenHour { hour, hashes: Vec::new(), length }, Summary::default());
+        let (mut open, mut summary) =
+            (OpenHour { hour, index: Index::default(), length }, Summary::default());
         // In this order, each hash is appended.
-        for (hash, bytes) in lines {
-            open.add(hash, bytes, &mut summary);
+        for (hash, (minute, bytes)) in lines {
+            open.add(minute, hash, bytes, &mut summary);
         }
         self.hours.insert(hour, summary);
         Ok(open)
     }
 
-    fn append_to(&mut self, hour: Hour, lines: &[&str]) -> io::Result<usize> {
+    /// Appends lines of one hour, each given with its minute.
+    fn append_to(&mut self, hour: Hour, lines: &[(usize, &str)]) -> io::Result<usize> {
         DirBuilder::new().recursive(true).mode(0o700).create(&self.folder)?;
         let mut file = OpenOptions::new().append(true).create(true).mode(0o600).open(self.path(hour))?;
         let length = file.metadata()?.len();
         let cached = self.open.iter().position(|open| open.hour == hour).map(|at| self.open.remove(at));
-        let mut open = cached.filter(|open| open.length == length).map_or_else(|| self.load(hour), Ok)?;
+        let is_usable = |open: &OpenHour| {
+            open.length == length && lines.iter().all(|(minute, _)| open.index.covers(*minute))
+        };
+        let mut open = cached.filter(is_usable).map_or_else(|| self.load(hour), Ok)?;
+        let last_minute = open.index.last_minute();
         if open.length < length {
             file.set_len(open.length)?;
         }
         let (mut summary, mut text, mut added) =
             (self.hours.get(&hour).copied().unwrap_or_default(), String::new(), 0);
-        for line in lines {
+        for &(minute, line) in lines {
             if summary.bytes < self.hour_bytes_max()
-                && open.add(line::hash(&[line]), line.len(), &mut summary)
+                && open.add(minute, line::hash(&[line]), line.len(), &mut summary)
             {
                 text.extend([line, "\n"]);
                 added += 1;
             }
+        }
+        // Late lines then make the hour be loaded at most once for each of its minutes.
+        if open.index.last_minute() > last_minute {
+            open.index.trim();
         }
         // After a failure the hour is not cached, so the next write finds out how much of this one is on the disk.
         file.write_all(text.as_bytes())?;
@@ -184,13 +195,13 @@ impl Journal for Store {
 
     fn read(&self, from: Cursor, visit: &mut dyn FnMut(&str) -> bool) -> Option<Cursor> {
         // A file that cannot be read counts as empty.
-        self.scan(from, |text, _| visit(text)).ok()?.map(|offset| Cursor { offset, ..from })
+        self.scan(from, |text, _, _| visit(text)).ok()?.map(|offset| Cursor { offset, ..from })
     }
 
     fn append(&mut self, lines: &[String]) -> Option<usize> {
-        let mut by_hour: BTreeMap<Hour, Vec<&str>> = BTreeMap::new();
-        for (hour, text) in lines.iter().filter_map(|text| Some((Line::parse(text)?.hour(), text))) {
-            by_hour.entry(hour).or_default().push(text);
+        let mut by_hour: BTreeMap<Hour, Vec<(usize, &str)>> = BTreeMap::new();
+        for (line, text) in lines.iter().filter_map(|text| Some((Line::parse(text)?, text))) {
+            by_hour.entry(line.hour()).or_default().push((line.minute(), text));
         }
         let mut added = Some(0);
         for (hour, lines) in by_hour {

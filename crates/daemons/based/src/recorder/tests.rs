@@ -89,6 +89,15 @@ fn journals_become_their_union_and_only_differences_are_sent() {
     assert!(stores.iter().all(|store| content(store) == lines(0..8001)));
 }
 
+#[test]
+fn a_duplicate_is_recognized_however_late_it_comes() {
+    let (_folder, mut store) = store(1 << 20, &lines([0, 60, 120, 180]));
+    for (seconds, added) in [([120, 180], 0), ([60, 61], 1), ([600, 0], 1), ([61, 600], 0)] {
+        assert_eq!(store.append(&lines(seconds)), Some(added), "{seconds:?}");
+    }
+    assert_eq!(content(&store), lines([0, 60, 61, 120, 180, 600]));
+}
+
 /// Returns so many lines of one minute.
 fn burst(count: i64) -> Vec<String> {
     let fact = Fact::Node { name: "n1", change: NodeChange::Online };
