@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A remote node beside two cluster nodes. It has the real executor of remote nodes; the test carries what both sides say.
 
+mod batches;
 mod life_cycle;
 
 use crate::plan::Plan;

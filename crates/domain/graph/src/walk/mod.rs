@@ -24,6 +24,7 @@
 mod due;
 mod load;
 mod overlap;
+mod spared;
 mod step;
 #[cfg(test)]
 mod tests;
@@ -34,6 +35,7 @@ use due::Due;
 use load::Loads;
 pub use load::Usage;
 use model::{Flaw, Instant, Score, flaw};
+use spared::Spared;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 use step::{Progress, Step, StepState};
@@ -68,6 +70,7 @@ pub struct Walk {
     deadlines: BTreeSet<(Instant, ActionId)>,
     abort_priority: i32,
     abort_reason: Option<String>,
+    spared: Option<Spared>,
     next: Next,
     outputs: VecDeque<Output>,
     ending: Option<Ending>,
@@ -114,6 +117,7 @@ impl Walk {
             deadlines: BTreeSet::new(),
             abort_priority: 0,
             abort_reason: None,
+            spared: None,
             next: Next::Done,
             outputs: VecDeque::new(),
             ending: None,
@@ -200,9 +204,10 @@ impl Walk {
         counts
     }
 
-    /// Returns the earliest action deadline, at which [`Walk::poll`] must be called.
+    /// Returns the earliest deadline, at which [`Walk::poll`] must be called.
     pub fn next_timeout(&self) -> Option<Instant> {
-        self.deadlines.first().map(|&(deadline, _)| deadline)
+        let of_action = self.deadlines.first().map(|&(deadline, _)| deadline);
+        of_action.into_iter().chain(self.spared.as_ref().map(|spared| spared.until)).min()
     }
 
     // --- inputs -------------------------------------------------------------------------------------------------
@@ -234,6 +239,7 @@ impl Walk {
         if self.ending.is_some() {
             return false;
         }
+        self.stop_sparing();
         let mut changed = false;
         if self.abort_priority < priority {
             self.raise_abort_priority(priority);
@@ -293,6 +299,9 @@ impl Walk {
 
     /// Returns the next output; `None` until there is new input or [`Walk::next_timeout`] is reached.
     pub fn poll(&mut self, now: Instant) -> Option<Output> {
+        if self.spared.as_ref().is_some_and(|spared| spared.until <= now) {
+            self.stop_sparing();
+        }
         loop {
             if let Some(output) = self.outputs.pop_front() {
                 return Some(output);
@@ -324,7 +333,7 @@ impl Walk {
 
     /// Raises the abort priority, and drops ready synapses below it: the priority never decreases.
     fn raise_abort_priority(&mut self, priority: i32) {
-        self.abort_priority = priority;
+        (self.abort_priority, self.spared) = (priority, None);
         let cancelled = Vec::from_iter(self.due.iter().filter(|&at| self.is_cancelled(at)));
         cancelled.into_iter().for_each(|at| self.due.remove(at));
     }
@@ -373,7 +382,8 @@ impl Walk {
 
     /// Whether an abort keeps a synapse from firing.
     fn is_cancelled(&self, at: usize) -> bool {
-        let obeys = self.steps.get(at).is_some_and(|step| step.obeys_aborts);
+        let obeys = self.steps.get(at).is_some_and(|step| step.obeys_aborts)
+            && !self.spared.as_ref().is_some_and(|spared| spared.synapses.contains(&at));
         obeys && self.graph.synapses.get(at).is_some_and(|synapse| synapse.priority < self.abort_priority)
     }
 
@@ -480,7 +490,8 @@ impl Walk {
                 if flaw::has(Flaw::FirstInputIsEnough) {
                     step.inputs_left.clear();
                 }
-                if step.inputs_left.is_empty() {
+                // A cancelled synapse would hide the spared ones of its class.
+                if step.inputs_left.is_empty() && !self.is_cancelled(at) {
                     self.due.insert(at);
                 }
             }
@@ -488,6 +499,7 @@ impl Walk {
     }
 
     fn finish(&mut self) {
+        self.stop_sparing();
         let counts = self.counts();
         let ending = if counts.incomplete > 0 && counts.skipped == 0 && !self.is_aborted() {
             Ending::Terminated

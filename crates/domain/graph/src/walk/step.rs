@@ -52,12 +52,15 @@ pub(super) struct Step {
 /// because the scheduler routes actions through the target of a partial one, which is not connected yet: they
 /// would fail, and get the node fenced.
 fn survives_abort(action: &Action) -> bool {
+    action.identity.kind == ActionKind::Pseudo || is_connection_action(action, "migrate_from")
+}
+
+/// Whether an action is this operation of a remote connection.
+pub(super) fn is_connection_action(action: &Action, operation: &str) -> bool {
     let is_connection = |resource: &GraphResource| {
         (resource.provider.as_deref(), resource.agent.as_deref()) == (Some("pacemaker"), Some("remote"))
     };
-    action.identity.kind == ActionKind::Pseudo
-        || action.identity.operation == "migrate_from"
-            && action.resource.as_deref().is_some_and(is_connection)
+    action.identity.operation == operation && action.resource.as_deref().is_some_and(is_connection)
 }
 
 impl Step {

@@ -161,21 +161,74 @@ fn an_abort_lets_pseudo_and_more_important_actions_pass() {
     assert!(!walk.abort(1_000_000, Next::Shutdown, "too late"));
 }
 
+/// Walks a graph in which each resource has the `ocf:pacemaker` agent that it is named after.
+fn walk_with_agents(options: &str, lines: &str) -> Walk {
+    let mut graph = graph(options, lines);
+    for action in graph.synapses.iter_mut().flat_map(|synapse| &mut synapse.actions) {
+        let name = action.identity.operation_key.split('_').next().unwrap();
+        action.resource = Some(std::sync::Arc::new(crate::GraphResource {
+            element: "primitive".into(),
+            id: name.into(),
+            long_id: None,
+            class: Some("ocf".into()),
+            provider: Some("pacemaker".into()),
+            agent: Some(name.into()),
+        }));
+    }
+    Walk::new(graph, Limits::default())
+}
+
+/// Returns a walk with one job slot, after the arrival of its first remote node.
+fn after_first_arrival() -> Walk {
+    let mut walk = walk_with_agents(
+        "batch-limit='1'",
+        "1 remote_start_0 n1
+         2 remote_start_0 n1 after 1
+         3 Dummy_start_0 n1
+         4 remote_stop_0 n1
+         5 remote_monitor_0 n1
+         6 remote_start_0 n2 after 5",
+    );
+    assert_eq!(drain(&mut walk, 0), [Run(1)]);
+    assert!(walk.abort_sparing_connections(at(250), "arrival"));
+    walk.confirm(1, Outcome::Done);
+    walk
+}
+
+#[test]
+fn an_arrival_spares_only_the_connections_that_wait_for_a_limit_or_a_probe() {
+    let mut walk = after_first_arrival();
+    assert_eq!(BTreeSet::from_iter(walk.unfinished().iter().map(|it| it.identity.id)), [5, 6].into());
+    for id in [5, 6] {
+        assert_eq!(drain(&mut walk, 10), [Run(id)]);
+        walk.abort_sparing_connections(at(260), "arrival");
+        walk.confirm(id, Outcome::Done);
+    }
+    assert_eq!(drain(&mut walk, 20), [Finished(Ending::Stopped)]);
+    assert_eq!((walk.next(), walk.next_timeout()), (Next::Restart, None));
+}
+
+#[test]
+fn further_arrivals_do_not_extend_the_time_for_connections() {
+    let mut walk = after_first_arrival();
+    walk.abort_sparing_connections(at(400), "arrival");
+    assert_eq!(walk.next_timeout(), Some(at(250)));
+    assert_eq!(drain(&mut walk, 250), [Finished(Ending::Stopped)]);
+}
+
+#[test]
+fn any_other_abort_cancels_the_connections_for_good() {
+    let mut walk = after_first_arrival();
+    walk.abort(1_000_000, Next::Restart, "Quorum lost");
+    walk.abort_sparing_connections(at(260), "arrival");
+    assert_eq!(drain(&mut walk, 10), [Finished(Ending::Stopped)]);
+}
+
 #[test]
 fn an_abort_does_not_interrupt_the_migration_of_a_connection() {
     for (agent, next) in [("remote", Run(2)), ("Dummy", Finished(Ending::Stopped))] {
-        let mut graph = graph("", "1 r_migrate_to_0 n1\n2 r_migrate_from_0 n2 after 1");
-        for action in graph.synapses.iter_mut().flat_map(|synapse| &mut synapse.actions) {
-            action.resource = Some(std::sync::Arc::new(crate::GraphResource {
-                element: "primitive".into(),
-                id: "r".into(),
-                long_id: None,
-                class: Some("ocf".into()),
-                provider: Some("pacemaker".into()),
-                agent: Some(agent.into()),
-            }));
-        }
-        let mut walk = Walk::new(graph, Limits::default());
+        let mut walk =
+            walk_with_agents("", &format!("1 {agent}_migrate_to_0 n1\n2 {agent}_migrate_from_0 n2 after 1"));
         assert_eq!(drain(&mut walk, 0), [Run(1)]);
         walk.abort(1_000_000, Next::Restart, "Transient attribute change");
         walk.confirm(1, Outcome::Done);

@@ -4,15 +4,20 @@
 use super::Dc;
 use crate::core::Io;
 use crate::core::signal::Signal;
-use graph::walk::Next;
+use crate::core::timer::CONNECTION_BATCH_TIME;
+use graph::walk::{Next, Walk};
 use messages::core::Level;
 use model::Score;
+
+fn level_of(is_new: bool) -> Level {
+    if is_new { Level::Notice } else { Level::Info }
+}
 
 impl Dc {
     /// Aborts the transitions; `Next::Restart` also triggers a scheduler run. `by` names the cause for the log.
     pub fn abort(&mut self, io: &mut Io, priority: i32, next: Next, reason: &str, by: Option<&str>) {
         let is_new = self.abort_walks(io, priority, next, reason);
-        self.log_abort(io, if is_new { Level::Notice } else { Level::Info }, reason, by);
+        self.log_abort(io, level_of(is_new), reason, by);
     }
 
     /// Aborts the transitions at once, and runs the scheduler again.
@@ -25,20 +30,37 @@ impl Dc {
         self.abort_walks(io, Score::INFINITY.value(), Next::Restart, reason);
     }
 
-    /// Returns whether that changed any transition.
+    /// Like [`Dc::restart`], but the other remote nodes in the queue are still connected (rule T10).
+    pub(super) fn restart_for_arrival(&mut self, io: &mut Io, reason: &str, by: &str) {
+        let until = io.now.instant + CONNECTION_BATCH_TIME;
+        let is_new = self.abort_each(|walk| walk.abort_sparing_connections(until, reason));
+        self.replan(io);
+        self.log_abort(io, level_of(is_new), reason, Some(by));
+    }
+
     fn abort_walks(&mut self, io: &mut Io, priority: i32, next: Next, reason: &str) -> bool {
+        let is_new = self.abort_each(|walk| walk.abort(priority, next, reason));
+        // With priority 0 the transitions finish first, and their end triggers the run.
+        if next == Next::Restart && (priority > 0 || self.is_complete()) {
+            self.replan(io);
+        }
+        is_new
+    }
+
+    /// Returns whether that changed any transition.
+    fn abort_each(&mut self, abort: impl Fn(&mut Walk) -> bool) -> bool {
         self.quorum_recheck = None;
         self.fencing_retry.abort();
         let mut is_new = false;
         for walk in self.transitions.walks_mut() {
-            is_new |= walk.abort(priority, next, reason);
-        }
-        // With priority 0 the transitions finish first, and their end triggers the run.
-        if next == Next::Restart && (priority > 0 || self.is_complete()) {
-            self.restarted_at = Some(io.now.instant);
-            io.raise(Signal::PeCalc);
+            is_new |= abort(walk);
         }
         is_new
+    }
+
+    fn replan(&mut self, io: &mut Io) {
+        self.restarted_at = Some(io.now.instant);
+        io.raise(Signal::PeCalc);
     }
 
     pub(super) fn log_abort(&self, io: &mut Io, level: Level, reason: &str, by: Option<&str>) {

@@ -99,7 +99,7 @@ impl Dc {
     /// Handles a `remote_state` message.
     pub fn remote_node_changed(&mut self, io: &mut Io, name: &str, is_member: bool) {
         if is_member {
-            return self.restart(io, "Pacemaker Remote node integrated", Some(name));
+            return self.restart_for_arrival(io, "Pacemaker Remote node integrated", name);
         }
         self.backoff.node_lost(io.now.instant);
         if self.down_action(name).is_none() {

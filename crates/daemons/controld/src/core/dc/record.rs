@@ -106,6 +106,12 @@ pub(super) fn in_path(path: &str, element: &str) -> Option<String> {
     rest.split('\'').next().map(str::to_owned)
 }
 
+/// Returns a diff's changes, except that of the CIB's version.
+pub(super) fn changes_of(diff: &Element) -> impl Iterator<Item = &Element> {
+    diff.elements_named("change")
+        .filter(|change| (change.attr("operation"), change.attr("path")) != (Some("modify"), Some("/cib")))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

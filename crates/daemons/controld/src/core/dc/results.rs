@@ -4,7 +4,7 @@
 //! A recordable result counts only when it appears in the DC's own CIB, because the next scheduler run reads it there (rule T2).
 
 use super::Dc;
-use super::record::{Record, effective, in_path};
+use super::record::{Record, changes_of, effective, in_path};
 use crate::core::context::ResultRecorder;
 use crate::core::daemons::{Attribute, failcount_name, lastfailure_name};
 use crate::core::executor::is_lock_cleared;
@@ -15,6 +15,18 @@ use messages::core::Level;
 use model::status::UNPROBED_META;
 use model::{ExecStatus, Flaw, OcfCode, TransitionKey, flaw};
 use xml::Element;
+
+const ATTRIBUTE_CHANGE: &str = "Transient attribute change";
+
+/// Describes a diff that only gives remote nodes their first attributes, which follow their arrival; `None` for any other.
+fn first_remote_attributes(view: &View, diff: &Element) -> Option<String> {
+    let described = |change: &Element| {
+        let created = change.child("transient_attributes")?;
+        view.remote_nodes.is_known(created.id()?).then_some(())?;
+        Some(describe(change.attr("operation")?, change.attr("path")?, Some(created)))
+    };
+    changes_of(diff).map(described).collect::<Option<Vec<_>>>()?.into_iter().next()
+}
 
 impl Dc {
     /// Handles a diff notification.
@@ -30,6 +42,9 @@ impl Dc {
         self.fail_counts.confirm(diff);
         if self.defers_change(cx.io.now.instant, diff) {
             return;
+        }
+        if let Some(by) = first_remote_attributes(cx.view, diff) {
+            return self.restart_for_arrival(cx.io, ATTRIBUTE_CHANGE, &by);
         }
         for change in diff.elements_named("change") {
             // No result follows a configuration change in the same diff.
@@ -62,7 +77,7 @@ impl Dc {
             return Seen::Enough;
         }
         if path.contains("/transient_attributes[") || name == "transient_attributes" {
-            self.abort_unless_down(cx.io, cx.view, operation, path, "Transient attribute change", &by);
+            self.abort_unless_down(cx.io, cx.view, operation, path, ATTRIBUTE_CHANGE, &by);
             return Seen::Enough;
         }
         if operation == "delete" {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Keeps a stream of CIB changes from discarding every scheduler run (rule T6).
 
+use super::record::changes_of;
 use crate::core::timer::STARVATION_LIMIT;
 use model::Instant;
 use xml::Element;
@@ -45,9 +46,7 @@ impl Starvation {
 
 /// Whether a diff changes the configuration or node attributes, and nothing else but the CIB's version.
 pub(super) fn is_deferrable(diff: &Element) -> bool {
-    let changes = diff.elements_named("change").map(|change| (change.attr("operation"), change.attr("path")));
-    let mut paths =
-        changes.filter(|change| *change != (Some("modify"), Some("/cib"))).map(|(_, path)| path).peekable();
+    let mut paths = changes_of(diff).map(|change| change.attr("path")).peekable();
     let is_setting =
         |path: &str| path.starts_with("/cib/configuration") || path.contains("/transient_attributes[");
     paths.peek().is_some() && paths.all(|path| path.is_some_and(is_setting))

@@ -40,6 +40,8 @@ impl Transition {
     }
 
     fn mark_listed(&mut self) {
+        // A listed connection holds the whole plan, even if it never begins (rule T10).
+        self.walk.stop_sparing();
         self.listed_at = Some(self.walk.confirmed_count());
     }
 
@@ -204,7 +206,7 @@ impl Transitions {
         self.slow_at
     }
 
-    /// Returns the earliest timeout of an action.
+    /// Returns the earliest deadline for the result or the initiation of an action.
     pub fn action_deadline(&self) -> Option<Instant> {
         self.iter().filter_map(|transition| transition.walk.next_timeout()).min()
     }

@@ -102,7 +102,8 @@ impl Controld {
             Timer::HoldLease => dc?.holds.deadline(),
             Timer::DcPhase => dc?.phase.deadline(),
             Timer::TransitionDrain => dc?.transitions.drain_deadline(),
-            Timer::Action => dc?.transitions.action_deadline(),
+            // No transition advances while the quorum is unknown, so a deadline would stay due.
+            Timer::Action => dc.filter(|_| self.quorum_known)?.transitions.action_deadline(),
         }
     }
 
