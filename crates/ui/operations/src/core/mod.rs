@@ -6,6 +6,7 @@
 //! deletes them. Only a restart by `target-role` and the standby of a drained node last without it.
 
 mod agents;
+mod departure;
 mod drain;
 mod environment;
 mod expectation;

@@ -2,6 +2,7 @@
 //! Drains one node after the other and runs the administrator's command. From then on, the node stays drained unless the
 //! command is seen to succeed (rule O6).
 
+use super::departure::{Departure, departure};
 use super::environment::{CommandEnd, Event, Guard, Interruption};
 use super::runner::Runner;
 use super::snapshot::Snapshot;
@@ -12,7 +13,6 @@ use diagnostics::Failure;
 use merge::hold::HELD;
 use model::ExitCode;
 use model::flaw::{self, Flaw};
-use node_state::Since;
 use scheduler::NodeKind;
 use std::time::Duration;
 use xml::Element;
@@ -92,41 +92,6 @@ fn update_in_standby(
     })
 }
 
-/// How far a node's restart has come.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Departure {
-    NotYet,
-    Left,
-    /// The node has left without a shutdown.
-    Lost,
-}
-
-/// Returns what `now` shows of a node's departure since `before`.
-fn departure(before: &Snapshot, now: &Snapshot, name: &str) -> Departure {
-    match now.cluster.node_named(name).map(|node| &now.cluster.node(node).state) {
-        Some(state) if state.unclean => Departure::Lost,
-        Some(state) if state.shutdown || (!state.online && !state.pending) => Departure::Left,
-        _ if has_rejoined(before, now, name) => Departure::Left,
-        _ => Departure::NotYet,
-    }
-}
-
-/// Detects a restart between two polls. Each DC records when it saw a node join, if the status format has times.
-fn has_rejoined(before: &Snapshot, now: &Snapshot, name: &str) -> bool {
-    let joined =
-        |it: &Snapshot, name: &str| node_state::Entry::read(node_state::named(&it.raw, name)?).controller;
-    if before.cluster.dc == now.cluster.dc {
-        return joined(before, name) != joined(now, name);
-    }
-    // Another DC has other times, by another clock, so they count only if the node's restart explains the election. A DC that
-    // has just started has seen all nodes join then.
-    let is_recent =
-        |name: &str| matches!(joined(now, name), Some(Since::At(secs)) if secs >= before.cluster.now.secs);
-    before.cluster.dc == before.cluster.node_named(name)
-        && is_recent(name)
-        && now.cluster.dc.is_some_and(|dc| !is_recent(&now.cluster.node(dc).name))
-}
-
 /// Runs the command, and waits until it has succeeded, and the node has left, rejoined and been probed. Neither ctrl-C nor
 /// a failure elsewhere ends the wait: the cluster needs the node back.
 fn update(runner: &mut Runner<'_>, drained: &Snapshot, node: &str, command: &str) -> Result<(), Failure> {
@@ -192,37 +157,4 @@ fn check_end(node: &str, end: CommandEnd, departure: Departure, age: Duration) -
         _ => "",
     };
     Err(Failure::new(ExitCode::ERROR, format_args!("the command for {node} ended with {end}{problem}")))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use model::WallTime;
-
-    /// A cluster at the time 1000, with the times at which its DC has seen n1 and n2 join.
-    fn cluster(dc: u8, [n1, n2]: [i64; 2]) -> Snapshot {
-        let state = |id, at| {
-            format!(
-                "<node_state id='{id}' uname='n{id}' in_ccm='{at}' crmd='{at}' join='member' expected='member'/>"
-            )
-        };
-        let text = format!(
-            "<cib validate-with='pacemaker-4.0' have-quorum='1' dc-uuid='{dc}'><configuration><nodes><node id='1' uname='n1'/>\
-             <node id='2' uname='n2'/></nodes></configuration><status>{}{}</status></cib>",
-            state(1, n1),
-            state(2, n2)
-        );
-        Snapshot::settled(xml::parse(&text).unwrap(), WallTime::from_secs(1000))
-    }
-
-    #[test]
-    fn a_restart_between_two_polls_is_seen() {
-        let has_left = |old_dc, dc, joins| {
-            departure(&cluster(old_dc, [500, 500]), &cluster(dc, joins), "n1") == Departure::Left
-        };
-        assert!(has_left(2, 2, [1001, 500]) && !has_left(2, 2, [500, 500]));
-        assert!(has_left(1, 2, [1001, 400]), "the DC has restarted");
-        assert!(!has_left(1, 2, [501, 400]), "there was only an election");
-        assert!(!has_left(1, 2, [1001, 1001]), "the new DC has restarted");
-    }
 }
