@@ -153,7 +153,11 @@ fn a_new_peer_is_greeted_unless_it_has_a_session_and_knows_the_name() {
 
 #[test]
 fn a_new_peer_learns_all_versions_without_a_greeting() {
-    assert!(World::new(4).values("#attrd-protocol", "node2")[3].is_some());
+    let world = World::new(4);
+    for index in 0..4 {
+        let version = world.nodes[3].value("#attrd-protocol", &node(index).name).unwrap();
+        assert!(version.parse::<u32>().unwrap() >= messages::attrd::PROTOCOL_CONFIRM);
+    }
 }
 
 #[test]
