@@ -20,12 +20,12 @@ const ATTRIBUTE_CHANGE: &str = "Transient attribute change";
 
 /// Describes a diff that only gives remote nodes their first attributes, which follow their arrival; `None` for any other.
 fn first_remote_attributes(view: &View, diff: &Element) -> Option<String> {
-    let described = |change: &Element| {
-        let created = change.child("transient_attributes")?;
-        view.remote_nodes.is_known(created.id()?).then_some(())?;
-        Some(describe(change.attr("operation")?, change.attr("path")?, Some(created)))
+    let is_for_remote = |change: &Element| {
+        let node = change.child("transient_attributes").and_then(Element::id);
+        node.is_some_and(|node| view.remote_nodes.is_known(node))
     };
-    changes_of(diff).map(described).collect::<Option<Vec<_>>>()?.into_iter().next()
+    let first = changes_of(diff).next().filter(|_| changes_of(diff).all(is_for_remote))?;
+    Some(describe(first.attr("operation")?, first.attr("path")?, first.first_element()))
 }
 
 impl Dc {
