@@ -175,12 +175,8 @@ impl ClientServer<'_> {
             return;
         }
         let by_level = self.view.config.compat.level().has_multiple_attribute_updates();
-        let can_take_several = self
-            .view
-            .peers
-            .keys()
-            .all(|peer| self.protocol_of(peer).map_or(by_level, |v| v >= PROTOCOL_MULTIPLE));
-        if complete.len() > 1 && !can_take_several {
+        let takes_several = |peer| self.protocol_of(peer).map_or(by_level, |v| v >= PROTOCOL_MULTIPLE);
+        if complete.len() > 1 && !self.view.peers.keys().all(|peer| takes_several(peer)) {
             // Older peers accept one update per message, and no sync point that spans several.
             self.acknowledge(answer, ExitCode::INDETERMINATE);
             for update in complete {

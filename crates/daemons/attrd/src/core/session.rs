@@ -18,8 +18,7 @@
 use super::handlers::{Replicator, Voter};
 use super::journal;
 use super::peers::Removal;
-use super::table::{Attribute, Value};
-use super::table::{Attributes, value_of};
+use super::table::{Attribute, Attributes, Value, value_of};
 use messages::attrd::{Body, Update};
 use messages::core::{ClusterNode, Level, Membership};
 use model::{Instant, NodeName, Now};
