@@ -7,6 +7,10 @@ mod checks;
 mod cluster;
 mod models;
 
+/// The simulator's own allocator: with glibc's, the long tests spend much of their time in it.
+#[global_allocator]
+static ALLOCATOR: sys::Allocator = sys::Allocator::new();
+
 /// An unoptimized build is too slow for all seeds, scenarios and states. `cargo xtask test --long` has the full size.
 const IS_SAMPLE: bool = cfg!(debug_assertions);
 
