@@ -4,7 +4,7 @@
 use crate::random_cib;
 use crate::random_cib::claiming;
 use cib::schema::is_valid_for;
-use cib::upgrade::upgrade;
+use cib::upgrade::{acceptable, relabel_valid, upgrade};
 use cib::{CallOptions, Context, Operation, Request, perform};
 use model::CompatLevel;
 use proptest::prelude::*;
@@ -67,6 +67,28 @@ fn most_valid_configurations_reach_the_newest_schema() {
     assert!(arrived >= 180, "only {arrived}");
     let old_enough = samples.iter().filter(|old| old.attr("validate-with") < Some("pacemaker-3.0")).count();
     assert!(old_enough >= 40, "only {old_enough} begin before the third series");
+}
+
+#[test]
+fn the_shortcut_agrees_with_the_upgrade() {
+    let (mut relabeled, mut left) = (0, 0);
+    for sample in samples(200, CompatLevel::V2_1_5) {
+        // With all removed syntax that the sample has, and with none.
+        for compat in [CompatLevel::V2_1_5, CompatLevel::NEWEST] {
+            let old = upgrade(&sample, None, compat).cib.with_attr("validate-with", "pacemaker-3.9");
+            if !cib::schema::validate(&old).is_empty() {
+                continue;
+            }
+            let new = relabel_valid(old.clone());
+            if new == old {
+                left += 1;
+            } else {
+                relabeled += 1;
+                assert_eq!(new, acceptable(&old, CompatLevel::NEWEST).unwrap().cib);
+            }
+        }
+    }
+    assert!(relabeled >= 20 && left >= 20, "{relabeled} relabeled, {left} left");
 }
 
 const DEBIAN: &str = "/usr/sbin/cibadmin";

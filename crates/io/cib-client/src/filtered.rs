@@ -36,7 +36,7 @@ pub fn is_filtered(access: &mut CibAccess, view: &Element) -> bool {
 }
 
 /// Returns whether this is root's connection to the CIB manager, to which no ACL applies.
-pub(crate) fn is_live_root(access: &CibAccess) -> bool {
+pub fn is_live_root(access: &CibAccess) -> bool {
     matches!(access, CibAccess::Live { .. })
         && nix::unistd::geteuid().is_root()
         && std::env::var_os("CIB_user").is_none()

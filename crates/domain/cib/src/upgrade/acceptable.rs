@@ -124,7 +124,7 @@ fn without_legacy_syntax(cib: &Element, needed: SchemaVersion) -> Option<Element
     Some(new.with_attr("validate-with", "none"))
 }
 
-fn is_legacy(element: &Element) -> bool {
+pub(super) fn is_legacy(element: &Element) -> bool {
     match element.name() {
         "master" | "lifetime" => true,
         "node" => element.attr("type") == Some("ping"),

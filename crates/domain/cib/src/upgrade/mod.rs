@@ -10,6 +10,7 @@ mod first;
 mod note;
 mod retired;
 mod second;
+mod shortcut;
 mod steps;
 #[cfg(test)]
 mod test_support;
@@ -21,6 +22,7 @@ mod walk;
 pub use acceptable::{Acceptable, Unacceptable, acceptable, acceptable_after};
 pub use note::{AclScope, Holder, Note, Severity};
 pub use second::table::{Entry, Place, Table, When};
+pub use shortcut::relabel_valid;
 pub use steps::{Step, StepError, steps};
 
 use crate::schema::{self, DeclaredSchema, SchemaVersion, UnknownSchema};

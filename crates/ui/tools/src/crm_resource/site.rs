@@ -37,7 +37,7 @@ impl<'a> Site<'a> {
         out: &mut Output<'_>,
     ) -> Result<Site<'a>, Failure> {
         let (kept, cluster) = match sufficient_configuration(options, &mut session)? {
-            Some(cib) => (cib.clone(), unpack(&cib, now, options.common.verbose, out)?),
+            Some(cib) => (cib.clone(), unpack(cib, &session, now, options.common.verbose, out)?),
             None => read(&mut session, now, options.common.verbose, out)?,
         };
         if let Some(hint) = cib_client::status::hint(&kept)
@@ -152,11 +152,19 @@ pub(super) fn read(
         true => valid_part(without_definition_changes(kept.clone(), now)),
         false => kept.clone(),
     };
-    Ok((kept, unpack(&cib, now, verbose, out)?))
+    Ok((kept, unpack(cib, session, now, verbose, out)?))
 }
 
-fn unpack(cib: &Element, now: WallTime, verbose: u8, out: &mut Output<'_>) -> Result<Cluster, Failure> {
-    let cib = acceptable(cib, |line| out.warn(line)).map_err(|refusal| {
+fn unpack(
+    cib: Element,
+    session: &CibSession,
+    now: WallTime,
+    verbose: u8,
+    out: &mut Output<'_>,
+) -> Result<Cluster, Failure> {
+    // The CIB manager has validated its CIB, but not what ACLs leave of it.
+    let cib = if session.is_live_root() { ::cib::upgrade::relabel_valid(cib) } else { cib };
+    let cib = acceptable(&cib, |line| out.warn(line)).map_err(|refusal| {
         out.error(format_args!("Could not upgrade the current CIB XML: {refusal}"));
         Failure::bare(ExitCode::CONFIG)
     })?;
