@@ -5,8 +5,10 @@
 
 mod entry;
 pub mod history;
+mod tracker;
 
 pub use entry::{Entry, Expected, Fields, Join, Since};
+pub use tracker::{Replacement, Tracker};
 use xml::Element;
 
 /// The name of the element, for paths and patches.

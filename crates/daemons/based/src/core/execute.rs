@@ -180,7 +180,7 @@ impl Based {
         let may_add =
             matches!(request.operation, Operation::Create | Operation::Modify | Operation::CommitTransaction);
         context.has_pacemaker_peers =
-            may_add && !context.compat.counts_all_added_elements() && has_pacemaker_peers(&self.cib);
+            may_add && !context.compat.counts_all_added_elements() && self.pacemaker_peers.are_in(&self.cib);
         if request.keeps_version || ::cib::compat::sets_level(request) {
             context.feature_set = Some(self.config.compat.ceiling().feature_set());
         }
@@ -306,20 +306,6 @@ impl Based {
         }
         write
     }
-}
-
-/// Whether a node's controller is online without the attribute that ours set. The CIB decides, so that all our nodes
-/// agree.
-///
-/// A Systole release without compatibility levels looks the same in the CIB, and counts every change. Its epoch can
-/// then be ahead by one, with the same configuration, until the next digest check.
-fn has_pacemaker_peers(cib: &Element) -> bool {
-    let is_online = |state: &&Element| node_state::Entry::read(state).is_online();
-    let is_ours = |state: &Element| {
-        let mut pairs = state.child("transient_attributes").into_iter().flat_map(Element::descendants);
-        pairs.any(|pair| pair.attr("name") == Some(CompatLevel::HIGHEST_ATTRIBUTE))
-    };
-    !cib.child("status").into_iter().flat_map(Element::elements).filter(is_online).all(is_ours)
 }
 
 /// Whether a remote node that requests newer schema files already has every schema of the cluster's level.

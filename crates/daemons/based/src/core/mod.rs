@@ -12,6 +12,7 @@ mod history_update;
 mod ids;
 mod notify;
 mod outbox;
+mod pacemaker_peers;
 mod peers;
 mod recording;
 mod relevance;
@@ -153,6 +154,7 @@ pub struct Based {
     recording: Option<Recording>,
     shutdown: Shutdown,
     size_limit: size_limit::SizeLimit,
+    pacemaker_peers: pacemaker_peers::PacemakerPeers,
     timers: Timers,
     out: Outbox,
 }
@@ -176,6 +178,7 @@ impl Based {
             groups: GroupLookups::new(config.groups.clone()),
             recording: None,
             shutdown: Shutdown::default(),
+            pacemaker_peers: pacemaker_peers::PacemakerPeers::default(),
             size_limit: size_limit::SizeLimit::new(&config.cib, model::limits::CIB_BYTES_MAX),
             timers: Timers::default(),
             out: Outbox::default(),

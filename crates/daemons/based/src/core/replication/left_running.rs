@@ -9,30 +9,22 @@
 use super::unmanaged::Unmanaged;
 use messages::cib::CibMetadata;
 use node_state::history::may_run;
-use node_state::{Entry, Fields};
-use std::collections::BTreeMap;
+use node_state::{Entry, Fields, Tracker};
+use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
 #[derive(Clone, Debug, Default)]
 pub struct LeftRunning {
     /// The reduced `node_state` elements, by node ID.
     nodes: BTreeMap<String, Element>,
-    /// The `node_state` elements last examined, by node ID. Most changes leave most of them untouched.
-    seen: BTreeMap<String, Seen>,
+    /// The IDs of those that the status section shows too.
+    shown: BTreeSet<String>,
+    states: Tracker,
     /// `nodes` as a status section, cached.
     note: Option<Element>,
     /// The unmanaged resources of `configuration`, cached.
     unmanaged: Unmanaged,
     configuration: Option<Element>,
-}
-
-#[derive(Clone, Debug)]
-struct Seen {
-    state: Element,
-    /// Whether the state shows a resource left running.
-    has_left: bool,
-    /// Whether the state was found again in the current pass.
-    is_there: bool,
 }
 
 impl LeftRunning {
@@ -48,38 +40,34 @@ impl LeftRunning {
 
     /// Follows a change to `cib`. `synced` is the sender's metadata if the CIB came by a sync.
     pub fn follow(&mut self, cib: &Element, synced: Option<&CibMetadata>) {
-        let is_unchanged = !self.reconfigure(cib.child("configuration"));
+        let mut changed = self.states.follow(cib);
+        if self.reconfigure(cib.child("configuration")) || synced.is_some() {
+            changed.new = node_state::all(cib).cloned().collect();
+        }
         if let Some(metadata) = synced {
             // A missing state was not necessarily removed: the sender may never have had it.
-            self.seen.clear();
+            self.shown.clear();
             if !metadata.is_partial {
                 // The DC may not have restored the sender's stored history to the status section yet.
                 self.nodes = by_node(metadata.left.as_ref());
             }
         }
-        for state in node_state::all(cib) {
-            let Some(id) = state.id() else { continue };
-            let mut known = self.seen.get_mut(id);
-            if let Some(known) = known.as_mut().filter(|known| is_unchanged && known.state.ptr_eq(state)) {
-                known.is_there = true;
-                continue;
-            }
-            let left = left_by(state, &self.unmanaged);
-            let seen = Seen { state: state.clone(), has_left: left.is_some(), is_there: true };
-            if let Some(left) = left {
-                self.nodes.insert(id.to_owned(), left);
-            } else if state.child("lrm").is_some() || known.is_some_and(|known| known.has_left) {
-                // A state without history proves nothing, unless it had history before.
+        // A state that is missing or lacks history proves nothing, unless it had history before.
+        for id in changed.old.iter().filter_map(Element::id) {
+            if self.shown.remove(id) {
                 self.nodes.remove(id);
             }
-            self.seen.insert(id.to_owned(), seen);
         }
-        self.seen.retain(|id, seen| {
-            if seen.has_left && !seen.is_there {
+        for state in &changed.new {
+            let Some(id) = state.id() else { continue };
+            if let Some(left) = left_by(state, &self.unmanaged) {
+                self.shown.insert(id.to_owned());
+                self.nodes.insert(id.to_owned(), left);
+            } else if state.child("lrm").is_some() {
+                self.shown.remove(id);
                 self.nodes.remove(id);
             }
-            std::mem::take(&mut seen.is_there)
-        });
+        }
         if !self.nodes.values().eq(self.note.iter().flat_map(Element::elements)) {
             let status = || Element::new("status").with_children(self.nodes.values().cloned());
             self.note = (!self.nodes.is_empty()).then(status);

@@ -17,9 +17,9 @@ use xml::Element;
 /// The attribute of a `noop` request that announces the sender's term.
 pub const TERM: &str = "cib_term";
 
-/// IDs of the nodes that the status section does not show as down.
-fn active(cib: &Element) -> BTreeSet<u32> {
-    let active = node_state::all(cib).filter(|state| !is_down(state));
+/// IDs of the nodes that these states do not show as down.
+fn active<'s>(states: impl IntoIterator<Item = &'s Element>) -> BTreeSet<u32> {
+    let active = states.into_iter().filter(|state| !is_down(state));
     active.filter_map(|state| state.id()?.parse().ok()).collect()
 }
 
@@ -43,6 +43,7 @@ pub struct QuorumRecorder {
     is_uncounted: bool,
     /// IDs of the nodes that the local status section does not show as down.
     active: BTreeSet<u32>,
+    states: node_state::Tracker,
 }
 
 impl QuorumRecorder {
@@ -127,7 +128,10 @@ impl QuorumRecorder {
         if (self.is_uncounted || self.record.config_term == 0) && group.is_authoritative() && self.ring > 0 {
             (self.record.config_term, self.is_uncounted) = (self.term, false);
         }
-        let was_active = std::mem::replace(&mut self.active, active(new));
+        let (was_active, changed) = (self.active.clone(), self.states.follow(new));
+        if active(&changed.old) != active(&changed.new) {
+            self.active = active(node_state::all(new));
+        }
         if !group.has_quorum() || self.ring == 0 {
             return;
         }
