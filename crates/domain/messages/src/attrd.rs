@@ -120,6 +120,10 @@ impl Update {
 
     fn write(&self, element: &mut Element) {
         element.set_attr("task", self.kind.task());
+        self.write_fields(element);
+    }
+
+    fn write_fields(&self, element: &mut Element) {
         element.set_attr_opt("attr_name", self.name.as_ref());
         element.set_attr_opt("attr_regex", self.pattern.as_ref());
         element.set_attr_opt("attr_set_type", self.set_type.as_ref());
@@ -314,9 +318,8 @@ impl Message {
             Body::SyncResponse(values) => {
                 for value in values {
                     let mut child = Element::new("attrd_add_value_xml");
-                    value.write(&mut child);
                     // Values in a sync response have no task, so the receiver also applies their delay.
-                    child.remove_attr("task");
+                    value.write_fields(&mut child);
                     message.push(child);
                 }
             }

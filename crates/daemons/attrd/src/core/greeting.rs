@@ -9,7 +9,7 @@ use messages::core::Membership;
 use model::{Instant, NodeName, Now};
 use std::time::Duration;
 
-/// The time that a new peer has to announce a session, which Pacemaker does not.
+/// The time that a new peer has to announce a session, which Pacemaker does not, and the writer to make itself known.
 const SESSION_WAIT: Duration = Duration::from_millis(250);
 
 impl Attrd {
@@ -20,7 +20,7 @@ impl Attrd {
         }
         let is_known =
             self.view.local.as_ref().is_some_and(|local| membership.is_name_configured(&local.name));
-        if !is_known || self.writership.writer.is_none() {
+        if !is_known {
             return self.greet(joined);
         }
         for (_, peer) in self.view.peers.iter_mut().filter(|(name, _)| joined.contains(name)) {
@@ -31,7 +31,7 @@ impl Attrd {
     /// Returns the peers that need a greeting, each with its time.
     pub(super) fn ungreeted(&self) -> impl Iterator<Item = (&NodeName, Instant)> {
         let planned = self.view.peers.iter().filter_map(|(name, peer)| Some((name, peer.greet_at?)));
-        planned.filter(|(name, _)| !has_session(&self.attributes, name))
+        planned.filter(|(name, _)| self.writership.writer.is_none() || !has_session(&self.attributes, name))
     }
 
     pub(super) fn greet_if_due(&mut self, now: Now) {

@@ -332,10 +332,12 @@ impl Replicator<'_> {
             format!("Removing all {node} attributes for node {source} | {reaping} reaping node from cache");
         self.outbox.log(Level::Notice, text);
         for attribute in self.attributes.values_mut() {
-            attribute.values.remove(&node.into());
+            // Each remote node is purged when it connects, mostly without having a value.
+            if attribute.values.remove(&node.into()).is_some() {
+                self.journal.invalidate();
+            }
         }
         self.sessions.forget(node);
-        self.journal.invalidate();
         if erases {
             self.cib_writer().erase(now, node);
         } else {

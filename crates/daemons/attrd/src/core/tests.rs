@@ -860,3 +860,16 @@ fn a_rewritten_journal_of_several_lines_has_all_values() {
         200
     );
 }
+
+#[test]
+fn a_purge_rewrites_the_journal_only_if_it_removes_a_value() {
+    let mut world = World::new(1);
+    world.update(0, Update { is_remote: true, ..Update::set("mark", "1").on("remote1") });
+    let purge = |host: &str| Body::PeerRemove { host: Some(host.into()), host_id: None, reap: Some(true) };
+    let before = world.journals[0].clone();
+    assert!(before.contains("remote1") && before.lines().count() > 1);
+    world.ask(0, 1, purge("remote2"));
+    assert_eq!(world.journals[0], before);
+    world.ask(0, 2, purge("remote1"));
+    assert!(!world.journals[0].contains("remote1"));
+}

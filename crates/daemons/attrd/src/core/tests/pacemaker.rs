@@ -152,6 +152,27 @@ fn a_new_peer_is_greeted_unless_it_has_a_session_and_knows_the_name() {
 }
 
 #[test]
+fn a_node_without_a_writer_greets_unless_it_soon_has_one() {
+    for (finds_writer, greetings) in [(true, 0), (false, 1)] {
+        let mut world = mixed(CompatLevel::V3_0_0);
+        takes_over(&mut world, 1, "");
+        sees(&mut world, &[0, 1]);
+        let writer = world.nodes[0].writership.writer.take();
+        let member = |index| Member { is_name_configured: true, ..Member::new(node(index), true, true) };
+        let nodes = (0..3).map(member).collect();
+        world.feed(0, Input::Membership(Membership { generation: 10, ring: 0, quorate: true, nodes }));
+        let update = Update { is_private: true, ..Update::set("#attrd-session", "1").on("node3") };
+        let message = Message::new("node3", Body::Update(vec![update])).to_xml("test");
+        world.feed(0, Input::ClusterMessage { from: node(2), message });
+        world.nodes[0].writership.writer = writer.filter(|_| finds_writer);
+        world.elapsed += Duration::from_millis(250);
+        world.feed(0, Input::Tick);
+        let names = world.in_flight.iter().filter_map(|(_, _, message)| message.attr("attr_name"));
+        assert_eq!(Vec::from_iter(names), ["#attrd-protocol"].repeat(greetings));
+    }
+}
+
+#[test]
 fn a_new_peer_learns_all_versions_without_a_greeting() {
     let world = World::new(4);
     for index in 0..4 {
