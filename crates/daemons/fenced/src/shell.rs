@@ -11,10 +11,19 @@ use messages::core::{EffectId, Service};
 use messages::fencer::{ActionResult, SbdState};
 use model::options::Reader;
 use model::{ExecStatus, ExitCode};
-use runtime::{Daemon, Effects, Environment, Outcomes, Paths, command_line, flag};
+use runtime::{Burst, Daemon, Effects, Environment, Outcomes, Paths, command_line, flag};
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+/// The saves of the watchdog states after a quiet time that follow each other at once.
+const UNPACED_SAVES: usize = 8;
+/// The time after each further save for which the core takes the disk to be busy. The announcements of many nodes that start together
+/// then share the next one.
+const SAVE_PAUSE: Duration = Duration::from_millis(100);
+/// The time without a save that ends a burst.
+const QUIET_TIME: Duration = Duration::from_secs(1);
 
 /// Runs the daemon until it exits. `args[0]` is the program name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
@@ -48,13 +57,19 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     let log = &environment.log;
     let surroundings = AgentEnvironment::of_daemon(Service::Fenced.program(), log.file.as_deref(), log.debug);
     let agents = Agents { finder, surroundings, secrets: Secrets::of_this_node(), private: Arc::default() };
-    runtime::run(daemon, &environment, core, Machine { agents, paths: environment.paths.clone() })
+    runtime::run(
+        daemon,
+        &environment,
+        core,
+        Machine { agents, paths: environment.paths.clone(), saves: Burst::default() },
+    )
 }
 
 /// Carries out the core's effects.
 struct Machine {
     agents: Agents,
     paths: Paths,
+    saves: Burst,
 }
 
 /// Runs agents.
@@ -70,6 +85,8 @@ struct Agents {
 impl Effects<Fencer> for Machine {
     fn start(&mut self, id: EffectId, effect: Effect, outcomes: &Outcomes<Event>) {
         let (agents, paths, outcomes) = (self.agents.clone(), self.paths.clone(), outcomes.clone());
+        let is_paced = matches!(effect, Effect::SaveWatchdogs(_))
+            && self.saves.count(Instant::now(), QUIET_TIME) > UNPACED_SAVES;
         tokio::spawn(runtime::off_loop(async move {
             let event = match effect {
                 Effect::Run(wanted) => agents.perform(&wanted).await,
@@ -77,6 +94,9 @@ impl Effects<Fencer> for Machine {
                 Effect::InspectSbd => Event::SbdInspected(runtime::sbd::state(&paths)),
                 Effect::SaveWatchdogs(list) => Event::WatchdogsSaved(WatchdogFile::of(&paths).write(&list)),
             };
+            if is_paced {
+                tokio::time::sleep(SAVE_PAUSE).await;
+            }
             outcomes.send(id, event);
         }));
     }
@@ -86,7 +106,7 @@ impl Agents {
     async fn perform(&self, wanted: &Run) -> Event {
         let not_done =
             |status, reason| Event::Exited { pid: None, result: ActionResult::not_done(status, reason) };
-        let began = std::time::Instant::now();
+        let began = Instant::now();
         let (parameters, revealed) = self.secrets.reveal(&wanted.device, &wanted.parameters);
         if let Err(error) = revealed {
             return not_done(ExecStatus::NoSecrets, format!("Failed to get CIB secrets: {error}"));
