@@ -22,6 +22,8 @@ pub struct Owner {
 pub(super) trait Disk: fmt::Debug + Send + Sync {
     /// The content of a file.
     fn read(&self, path: &Path) -> io::Result<Vec<u8>>;
+    /// The first byte of a file that is not empty, and its length.
+    fn peek(&self, path: &Path) -> io::Result<(u8, usize)>;
     /// Creates an empty file with mode 0600. Fails if the path exists.
     fn create(&self, path: &Path, owner: Option<Owner>) -> io::Result<()>;
     /// Overwrites an existing file in place, reusing its blocks. The file must not be longer than `content`.
@@ -50,10 +52,15 @@ impl Disk for RealDisk {
     fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
         let file = File::open(path)?;
         // `take` hides the size, so `read_to_end` would grow its buffer from 32 bytes.
-        let mut bytes =
-            Vec::with_capacity(usize::try_from(file.metadata()?.len().min(MAX_BYTES)).unwrap_or(0));
+        let mut bytes = Vec::with_capacity(limited_length(&file)?);
         file.take(MAX_BYTES).read_to_end(&mut bytes)?;
         Ok(bytes)
+    }
+
+    fn peek(&self, path: &Path) -> io::Result<(u8, usize)> {
+        let (mut file, mut first) = (File::open(path)?, [0]);
+        file.read_exact(&mut first)?;
+        Ok((first[0], limited_length(&file)?))
     }
 
     fn create(&self, path: &Path, owner: Option<Owner>) -> io::Result<()> {
@@ -105,4 +112,8 @@ impl Disk for RealDisk {
         files.reverse();
         files.into_iter().map(|(_, path)| path).collect()
     }
+}
+
+fn limited_length(file: &File) -> io::Result<usize> {
+    Ok(usize::try_from(file.metadata()?.len().min(MAX_BYTES)).unwrap_or(0))
 }

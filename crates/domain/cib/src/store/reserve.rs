@@ -57,12 +57,12 @@ impl Store {
     /// Clears the reserve after `notes` were written to `cib.xml`, and grows it if necessary.
     pub(super) fn renew_reserve(&self, notes: &StoredMetadata) -> Result<(), StoreError> {
         let (disk, path) = (&*self.disk, self.reserve());
-        let content = files::read(disk, &path).unwrap_or_default();
-        if content.first().is_some_and(|byte| *byte != b' ') {
-            files::overwrite(disk, &path, &vec![b' '; content.len()])?;
+        let (first, length) = disk.peek(&path).unwrap_or((b' ', 0));
+        if first != b' ' {
+            files::overwrite(disk, &path, &vec![b' '; length])?;
         }
         let wanted = SMALLEST.max(2 * notes.write().len());
-        if content.len() < wanted {
+        if length < wanted {
             // The CIB is on disk, even if there is no room for this; the next write tries again.
             let new = self.folder.join("cib.reserve.new");
             let _ = files::write_new(disk, &new, &vec![b' '; wanted.next_power_of_two()], self.owner)

@@ -116,6 +116,11 @@ impl Disk for FakeDisk {
         self.state.lock().unwrap().inode(path).map(|inode| inode.content.clone())
     }
 
+    fn peek(&self, path: &Path) -> io::Result<(u8, usize)> {
+        let content = self.read(path)?;
+        Ok((*content.first().ok_or(io::ErrorKind::UnexpectedEof)?, content.len()))
+    }
+
     fn create(&self, path: &Path, _owner: Option<Owner>) -> io::Result<()> {
         self.call(&format!("create {}", path.display()), true, |state| {
             if state.names.contains_key(path) {
