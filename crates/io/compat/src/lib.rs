@@ -101,8 +101,10 @@ impl Host {
 
 /// Reads the first `limit` bytes of a regular file.
 fn read(path: &Path, limit: u64) -> Option<Vec<u8>> {
-    let mut bytes = Vec::new();
-    path.is_file().then(|| File::open(path).ok())??.take(limit).read_to_end(&mut bytes).ok()?;
+    let length = path.metadata().ok().filter(|it| it.is_file())?.len().min(limit);
+    // `take` hides the size, so `read_to_end` would grow its buffer from 32 bytes.
+    let mut bytes = Vec::with_capacity(usize::try_from(length).ok()?);
+    File::open(path).ok()?.take(limit).read_to_end(&mut bytes).ok()?;
     Some(bytes)
 }
 

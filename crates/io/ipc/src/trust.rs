@@ -49,8 +49,8 @@ impl Peer {
             return Ok(true);
         }
         let trust = match lookup {
-            Lookup::Inline => Trust::look_up(),
-            Lookup::OnThread => tokio::task::spawn_blocking(Trust::look_up).await?,
+            Lookup::Inline => Trust::look_up_for(self),
+            Lookup::OnThread => tokio::task::spawn_blocking(move || Trust::look_up_for(self)).await?,
         };
         KNOWN.get_or_init(|| trust);
         Ok(trust.trusts_server(self))
@@ -68,10 +68,24 @@ pub struct Trust {
 impl Trust {
     /// Looks up the IDs. May block on the user database.
     pub fn look_up() -> Trust {
+        Trust::look_up_users().with_group()
+    }
+
+    /// Looks up only what decides about this server. Agents call tools in each action, and each lookup takes a dozen system calls.
+    fn look_up_for(server: Peer) -> Trust {
+        let users = Trust::look_up_users();
+        if users.trusts_server(server) { users } else { users.with_group() }
+    }
+
+    fn look_up_users() -> Trust {
+        let cluster_uid = User::from_name(CLUSTER_USER).ok().flatten().map(|user| user.uid.as_raw());
+        Trust { own_uid: geteuid().as_raw(), cluster_uid, cluster_gid: None }
+    }
+
+    fn with_group(self) -> Trust {
         Trust {
-            own_uid: geteuid().as_raw(),
-            cluster_uid: User::from_name(CLUSTER_USER).ok().flatten().map(|user| user.uid.as_raw()),
             cluster_gid: Group::from_name(CLUSTER_GROUP).ok().flatten().map(|group| group.gid.as_raw()),
+            ..self
         }
     }
 
