@@ -36,10 +36,15 @@ pub fn is_filtered(access: &mut CibAccess, view: &Element) -> bool {
 }
 
 /// Returns whether this is root's connection to the CIB manager, to which no ACL applies.
-pub fn is_live_root(access: &CibAccess) -> bool {
+pub(crate) fn is_live_root(access: &CibAccess) -> bool {
     matches!(access, CibAccess::Live { .. })
         && nix::unistd::geteuid().is_root()
         && std::env::var_os("CIB_user").is_none()
+}
+
+/// Spares [`acceptable`] its work on a query's result where possible. The CIB manager has validated its CIB, but not what ACLs leave of it.
+pub fn relabel_if_validated(access: &CibAccess, view: Element) -> Element {
+    if is_live_root(access) { ::cib::upgrade::relabel_valid(view) } else { view }
 }
 
 /// Compares a view with the digest of the whole CIB in a ping response; `None` if that is of another version.

@@ -65,6 +65,11 @@ impl CibSession {
         crate::filtered::is_live_root(&self.access)
     }
 
+    /// See [`crate::filtered::relabel_if_validated`].
+    pub fn relabel_if_validated(&self, view: Element) -> Element {
+        crate::filtered::relabel_if_validated(&self.access, view)
+    }
+
     /// Returns the whole CIB.
     pub fn query(&mut self) -> Result<Element, Failure> {
         self.ask_for_data(Command::new(Operation::Query.as_str(), 0, option::SCOPE_LOCAL))

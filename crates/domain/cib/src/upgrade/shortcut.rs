@@ -80,6 +80,9 @@ mod tests {
             "id='p' name='stonith-action' value=' poweroff'",
             "id='p' name='stonith-action ' value='off'",
             "id='p' name='crmd-transition-delay' value='1'",
+            "id='p' name='crmd-finalization-timeout' value='1'",
+            "id='p' name='crmd-integration-timeout' value='1'",
+            "id='p' name='remove-after-stop' value='1'",
             "id='p' name='batch-limit'",
             "id-ref='r' name='other'",
         ] {
@@ -101,9 +104,16 @@ mod tests {
         };
         let location = |rules: String| format!("<rsc_location id='l' rsc='r'>{rules}</rsc_location>");
         assert!(is_relabeled("constraints", &location(rule("a", "hours"))));
+        let meta = |name| {
+            format!("<meta_attributes id='s'><nvpair id='p' name='{name}' value='x'/></meta_attributes>")
+        };
         for (section, content) in [
             ("nodes", "<node id='1' uname='n' type=' ping'/>"),
             ("resources", "<template id='t' class='upstart' type='x'/>"),
+            ("resources", "<template id='t' class='nagios' type='x'/>"),
+            ("rsc_defaults", &meta("restart-type")),
+            ("op_defaults", &meta("can_fail")),
+            ("op_defaults", &meta("role_after_failure")),
             ("resources", "<master id='m'><primitive id='p' class='lsb' type='x'/></master>"),
             ("resources", "<bundle id='b'><rkt image='i'/></bundle>"),
             ("resources", "<bundle id='b'><docker image='i' masters='1'/></bundle>"),

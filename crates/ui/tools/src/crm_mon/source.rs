@@ -3,7 +3,7 @@
 
 use super::settings::FenceLevel;
 use ::cib::Operation;
-use cib_client::filtered::{is_filtered, is_live_root, valid_part};
+use cib_client::filtered::{is_filtered, relabel_if_validated, valid_part};
 use cib_client::live;
 use cib_client::upgrade::acceptable;
 use cib_client::{AccessError, CibAccess, CibLocation};
@@ -120,11 +120,8 @@ fn query(place: CibLocation) -> Result<Result<Element, live::LiveError>, AccessE
         None if answer.rc.is_ok() => return Ok(Err(live::LiveError::Empty)),
         None => return Ok(Err(live::LiveError::Refused(answer.rc))),
     };
-    if is_live_root(&cib) {
-        return Ok(Ok(::cib::upgrade::relabel_valid(view)));
-    }
     // A view that violates the schema could not be upgraded.
-    Ok(Ok(if is_filtered(&mut cib, &view) { valid_part(view) } else { view }))
+    Ok(Ok(if is_filtered(&mut cib, &view) { valid_part(view) } else { relabel_if_validated(&cib, view) }))
 }
 
 /// Queries the fencing history.

@@ -162,8 +162,7 @@ fn unpack(
     verbose: u8,
     out: &mut Output<'_>,
 ) -> Result<Cluster, Failure> {
-    // The CIB manager has validated its CIB, but not what ACLs leave of it.
-    let cib = if session.is_live_root() { ::cib::upgrade::relabel_valid(cib) } else { cib };
+    let cib = session.relabel_if_validated(cib);
     let cib = acceptable(&cib, |line| out.warn(line)).map_err(|refusal| {
         out.error(format_args!("Could not upgrade the current CIB XML: {refusal}"));
         Failure::bare(ExitCode::CONFIG)
