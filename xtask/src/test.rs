@@ -39,7 +39,9 @@ pub fn build(suites: &[Suite]) -> Result<()> {
 pub fn run_suites(suites: &[Suite], filter: Option<&str>, no_skips: bool) -> Result<()> {
     let mut tests = Vec::new();
     for suite in suites {
-        tests.extend(suite.tests()?);
+        // The long suite runs first. At the end, its slowest test would leave the other processors idle for minutes.
+        let at = if matches!(suite, Suite::Long) { 0 } else { tests.len() };
+        tests.splice(at..at, suite.tests()?);
     }
     if let Some(filter) = filter {
         tests.retain(|test| test.to_string().contains(filter));
