@@ -10,7 +10,7 @@ pub struct Tracker {
     status: Option<Element>,
 }
 
-/// A run of states, and the run that has replaced it. All others are unchanged, and some of these may be.
+/// States, and those that have replaced them. All others are unchanged, and some of these may be.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Replacement {
     pub old: Vec<Element>,
@@ -25,10 +25,12 @@ impl Tracker {
         let status = self.status.insert(cib.child("status").cloned().unwrap_or_else(empty));
         let (old, new) = (last.children(), status.children());
         let begin = old.shared_begin(new);
-        let end = old.shared_end(new, old.len().min(new.len()) - begin);
+        let shorter = old.len().min(new.len());
+        let end = old.shared_end(new, shorter - begin);
         let [old, new] = [old, new].map(|children| {
-            let run = children.range(begin..children.len() - end).filter_map(Node::element);
-            run.filter(|state| state.name() == TAG).cloned().collect()
+            let places = old.unshared(new, begin..shorter - end).chain(shorter - end..children.len() - end);
+            let replaced = places.filter_map(|at| children.get(at).and_then(Node::element));
+            replaced.filter(|state| state.name() == TAG).cloned().collect()
         });
         Replacement { old, new }
     }
@@ -54,6 +56,10 @@ mod tests {
             assert_eq!(tracker.follow(&cib), Replacement { old: changed, new: Vec::new() });
             cib.child_or_insert("status").extend([Element::new("tickets"), crate::new("x")]);
             assert_eq!(tracker.follow(&cib), Replacement { old: Vec::new(), new: vec![crate::new("x")] });
+            for id in ["0", "x"] {
+                crate::find_mut(&mut cib, id).unwrap().set_attr("crmd", "online");
+            }
+            assert_eq!(tracker.follow(&cib).old, [crate::new(0), crate::new("x")]);
             assert_eq!(tracker.follow(&Element::new("cib")).old.len(), count);
         }
     }

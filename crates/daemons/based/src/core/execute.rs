@@ -179,8 +179,12 @@ impl Based {
         // Only these operations can add elements that older Pacemaker releases do not count.
         let may_add =
             matches!(request.operation, Operation::Create | Operation::Modify | Operation::CommitTransaction);
-        context.has_pacemaker_peers =
-            may_add && !context.compat.counts_all_added_elements() && self.pacemaker_peers.are_in(&self.cib);
+        if context.compat.counts_all_added_elements() {
+            // It would keep an old status section in memory.
+            self.pacemaker_peers = Default::default();
+        } else {
+            context.has_pacemaker_peers = may_add && self.pacemaker_peers.are_in(&self.cib);
+        }
         if request.keeps_version || ::cib::compat::sets_level(request) {
             context.feature_set = Some(self.config.compat.ceiling().feature_set());
         }

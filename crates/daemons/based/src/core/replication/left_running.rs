@@ -9,7 +9,7 @@
 use super::unmanaged::Unmanaged;
 use messages::cib::CibMetadata;
 use node_state::history::may_run;
-use node_state::{Entry, Fields, Tracker};
+use node_state::{Entry, Fields, Replacement};
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
@@ -19,7 +19,6 @@ pub struct LeftRunning {
     nodes: BTreeMap<String, Element>,
     /// The IDs of those that the status section shows too.
     shown: BTreeSet<String>,
-    states: Tracker,
     /// `nodes` as a status section, cached.
     note: Option<Element>,
     /// The unmanaged resources of `configuration`, cached.
@@ -39,8 +38,7 @@ impl LeftRunning {
     }
 
     /// Follows a change to `cib`. `synced` is the sender's metadata if the CIB came by a sync.
-    pub fn follow(&mut self, cib: &Element, synced: Option<&CibMetadata>) {
-        let mut changed = self.states.follow(cib);
+    pub fn follow(&mut self, cib: &Element, mut changed: Replacement, synced: Option<&CibMetadata>) {
         if self.reconfigure(cib.child("configuration")) || synced.is_some() {
             changed.new = node_state::all(cib).cloned().collect();
         }

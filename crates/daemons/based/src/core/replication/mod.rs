@@ -67,6 +67,7 @@ pub struct Replica {
     group: SyncGroup,
     recorder: QuorumRecorder,
     left_running: LeftRunning,
+    states: node_state::Tracker,
     replay: ReplayLog,
     deferred: DeferredReplies,
 }
@@ -91,6 +92,7 @@ impl Replica {
             group: SyncGroup::default(),
             recorder: QuorumRecorder::new(notes.quorum_record.clone()),
             left_running: LeftRunning::new(notes.left.as_ref()),
+            states: node_state::Tracker::default(),
             replay: ReplayLog::default(),
             deferred: DeferredReplies::default(),
         }
@@ -284,8 +286,9 @@ impl Replica {
         }
         let was_blank = synced.as_ref().and_then(|metadata| metadata.is_blank).unwrap_or(self.is_blank);
         self.is_blank = was_blank && !has_resources(new);
-        self.recorder.cib_changed([old, new], synced.as_ref(), self.has_quorum, &self.group);
-        self.left_running.follow(new, synced.as_ref());
+        let changed = self.states.follow(new);
+        self.recorder.cib_changed([old, new], &changed, synced.as_ref(), self.has_quorum, &self.group);
+        self.left_running.follow(new, changed, synced.as_ref());
         // Nodes on which Pacemaker is stopped vote for quorum, and may have a newer CIB.
         let has_quorum = self.has_quorum && self.group.partition_has_daemon_majority();
         self.agreed = match synced {

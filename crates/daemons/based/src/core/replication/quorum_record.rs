@@ -43,7 +43,6 @@ pub struct QuorumRecorder {
     is_uncounted: bool,
     /// IDs of the nodes that the local status section does not show as down.
     active: BTreeSet<u32>,
-    states: node_state::Tracker,
 }
 
 impl QuorumRecorder {
@@ -112,6 +111,7 @@ impl QuorumRecorder {
     pub fn cib_changed(
         &mut self,
         [old, new]: [&Element; 2],
+        changed: &node_state::Replacement,
         synced: Option<&CibMetadata>,
         has_quorum: bool,
         group: &SyncGroup,
@@ -128,7 +128,7 @@ impl QuorumRecorder {
         if (self.is_uncounted || self.record.config_term == 0) && group.is_authoritative() && self.ring > 0 {
             (self.record.config_term, self.is_uncounted) = (self.term, false);
         }
-        let (was_active, changed) = (self.active.clone(), self.states.follow(new));
+        let was_active = self.active.clone();
         if active(&changed.old) != active(&changed.new) {
             self.active = active(node_state::all(new));
         }
