@@ -34,6 +34,13 @@ impl Attrd {
         planned.filter(|(name, _)| self.writership.writer.is_none() || !has_session(&self.attributes, name))
     }
 
+    /// They have no timer, and the loss of the writer would revive them.
+    pub(super) fn expire_needless_greetings(&mut self, now: Now) {
+        if self.ungreeted().all(|(_, at)| at > now.instant) {
+            self.greet_if_due(now);
+        }
+    }
+
     pub(super) fn greet_if_due(&mut self, now: Now) {
         let due = self.ungreeted().filter(|(_, at)| *at <= now.instant).map(|(name, _)| name.clone());
         self.greet(&Vec::from_iter(due));

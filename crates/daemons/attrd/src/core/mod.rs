@@ -232,6 +232,7 @@ impl Core for Attrd {
     type Effect = Effect;
 
     fn handle(&mut self, now: Now, input: Input<Event>) {
+        self.expire_needless_greetings(now);
         match input {
             Input::ClientConnected { client, credentials, .. } => {
                 self.clients.insert(client, credentials);

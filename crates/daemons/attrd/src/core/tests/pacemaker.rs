@@ -148,6 +148,9 @@ fn a_new_peer_is_greeted_unless_it_has_a_session_and_knows_the_name() {
         }
         let sent = world.in_flight.iter().map(|(_, to, message)| (to.as_deref(), message.attr("attr_name")));
         assert_eq!(Vec::from_iter(sent), [(Some("node3"), Some("#attrd-protocol"))].repeat(greetings));
+
+        sees(&mut world, &[0, 2]);
+        assert_eq!(world.nodes[0].ungreeted().count(), 0, "the loss of the writer revives no greeting");
     }
 }
 
