@@ -85,8 +85,7 @@ struct Agents {
 impl Effects<Fencer> for Machine {
     fn start(&mut self, id: EffectId, effect: Effect, outcomes: &Outcomes<Event>) {
         let (agents, paths, outcomes) = (self.agents.clone(), self.paths.clone(), outcomes.clone());
-        let is_paced = matches!(effect, Effect::SaveWatchdogs(_))
-            && self.saves.count(Instant::now(), QUIET_TIME) > UNPACED_SAVES;
+        let is_paced = is_paced(&effect, &mut self.saves, Instant::now());
         tokio::spawn(runtime::off_loop(async move {
             let event = match effect {
                 Effect::Run(wanted) => agents.perform(&wanted).await,
@@ -100,6 +99,11 @@ impl Effects<Fencer> for Machine {
             outcomes.send(id, event);
         }));
     }
+}
+
+/// Whether an effect's outcome waits for [`SAVE_PAUSE`].
+fn is_paced(effect: &Effect, saves: &mut Burst, now: Instant) -> bool {
+    matches!(effect, Effect::SaveWatchdogs(_)) && saves.count(now, QUIET_TIME) > UNPACED_SAVES
 }
 
 impl Agents {
@@ -145,6 +149,16 @@ mod tests {
     use super::*;
     use std::os::unix::fs::PermissionsExt;
     use std::path::Path;
+
+    #[test]
+    fn only_the_late_saves_of_a_burst_are_paced() {
+        let (mut saves, now) = (Burst::default(), Instant::now());
+        let save = Effect::SaveWatchdogs(xml::Element::new("watchdogs"));
+        assert!((0..UNPACED_SAVES).all(|_| !is_paced(&save, &mut saves, now)));
+        assert!(is_paced(&save, &mut saves, now));
+        assert!(!is_paced(&Effect::InspectSbd, &mut saves, now));
+        assert!(!is_paced(&save, &mut saves, now + QUIET_TIME));
+    }
 
     /// Installs a script as the agent `fence_echo`.
     fn with_agent(folder: &Path, script: &str) -> Agents {
