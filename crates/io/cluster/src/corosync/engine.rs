@@ -221,7 +221,7 @@ impl Engine {
         self.next_number = number.wrapping_add(1);
         let name = to.as_deref().unwrap_or_default();
         let to = Party { id: self.tracker.names().id_of(name).unwrap_or(0), name };
-        match encode(number, to, &self.local.name, &text) {
+        match encode(number, to, &self.local.name, &text, self.tracker.ring_size()) {
             Some(bytes) => self.to_send.push_back(OutgoingMessage { number, bytes, sent: 0 }),
             None => tracing::error!("A message of {} bytes is too large for the cluster", text.len()),
         }

@@ -10,8 +10,10 @@ use std::io::Read;
 
 /// The header size in bytes.
 const HEADER: usize = 592;
-/// Payloads of at least this many bytes are compressed, as in Pacemaker.
+/// Pacemaker compresses payloads of at least this many bytes, and accepts both forms at any size.
 const COMPRESS_FROM: usize = 131_072;
+/// Larger ones stay uncompressed while a copy for each node of the ring adds up to less than this. Sending them is faster than bzip2.
+const UNCOMPRESSED_TOTAL_MAX: usize = 1 << 20;
 /// The largest payload that is sent or accepted, far above any known CIB.
 pub const TEXT_BYTES_MAX: usize = model::limits::DOCUMENT_BYTES_MAX;
 
@@ -43,13 +45,13 @@ pub struct Party<'a> {
 }
 
 /// Encodes a message; an empty `to` means all nodes. Returns `None` if the text is too large.
-pub fn encode(number: u32, to: Party<'_>, own_name: &str, text: &str) -> Option<Vec<u8>> {
+pub fn encode(number: u32, to: Party<'_>, own_name: &str, text: &str, ring_size: usize) -> Option<Vec<u8>> {
     let text_bytes = text.len() + 1;
     if text_bytes > TEXT_BYTES_MAX {
         return None;
     }
     let mut bytes = vec![0; HEADER];
-    if text_bytes >= COMPRESS_FROM {
+    if text_bytes >= COMPRESS_FROM.max(UNCOMPRESSED_TOTAL_MAX / ring_size.max(2)) {
         let whole = text.as_bytes().chain(&[0][..]);
         // In-memory compression does not fail.
         BzEncoder::new(whole, bzip2::Compression::new(4)).read_to_end(&mut bytes).ok()?;
@@ -171,7 +173,7 @@ mod tests {
     fn small_and_large_texts_survive() {
         for length in [0, 10, COMPRESS_FROM - 2, COMPRESS_FROM - 1, COMPRESS_FROM, 300_000] {
             let text = "<a/>".repeat(length / 4 + 1);
-            let bytes = encode(7, Party { id: 2, name: "n2" }, "n1", &text).unwrap();
+            let bytes = encode(7, Party { id: 2, name: "n2" }, "n1", &text, 8).unwrap();
             let envelope = Envelope::read(&bytes).unwrap();
             assert_eq!((envelope.number, envelope.from), (7, Party { id: 0, name: "n1" }));
             assert!(envelope.is_for(2, "N2") && !envelope.is_for(3, "n3") && envelope.is_for(2, "renamed"));
@@ -180,8 +182,19 @@ mod tests {
     }
 
     #[test]
+    fn small_rings_compress_later() {
+        for (ring_size, limit) in [(0, 512 << 10), (2, 512 << 10), (4, 256 << 10), (32, COMPRESS_FROM)] {
+            let is_compressed = |text_bytes: usize| {
+                let bytes = encode(1, ALL, "n1", &"a".repeat(text_bytes - 1), ring_size).unwrap();
+                Envelope::read(&bytes).unwrap().is_compressed
+            };
+            assert_eq!([limit - 1, limit].map(is_compressed), [false, true]);
+        }
+    }
+
+    #[test]
     fn lies_are_refused() {
-        let good = encode(1, ALL, "n1", "<a/>").unwrap();
+        let good = encode(1, ALL, "n1", "<a/>", 2).unwrap();
         let lie = |at: usize, value: &[u8]| {
             let mut bytes = good.clone();
             put(&mut bytes, at, value);
@@ -220,7 +233,7 @@ mod tests {
             .int("size", 5)
             .bytes("data", b"<a/>\0")
             .total_size("header.size");
-        assert_eq!(encode(7, Party { id: 2, name: "other" }, "n1", "<a/>").unwrap(), expected.build());
+        assert_eq!(encode(7, Party { id: 2, name: "other" }, "n1", "<a/>", 2).unwrap(), expected.build());
         let field = |name| crate::abi::field("pcmk__cpg_msg_s", name);
         assert_eq!(
             ["is_compressed", "compressed_size", "sender.id"].map(field),

@@ -32,6 +32,10 @@ impl Tracker {
         &self.names
     }
 
+    pub(super) fn ring_size(&self) -> usize {
+        self.view.ring_size()
+    }
+
     /// Replaces the node list after a reload, and returns its duplicate names.
     pub fn reload(&mut self, list: Vec<Listed>) -> Vec<DuplicateName> {
         if flaw::has(Flaw::NodeListIsFixed) {

@@ -114,6 +114,10 @@ impl View {
         self.ring
     }
 
+    pub fn ring_size(&self) -> usize {
+        self.now.nodes.len()
+    }
+
     /// Whether the current ring's quorum is unknown. The group must not be read until it is known.
     pub fn waits_for_quorum(&self) -> bool {
         !self.ring_is_due && self.ring.is_some_and(|ring| self.quorum.is_none_or(|(known, _)| known < ring))
