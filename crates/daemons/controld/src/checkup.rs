@@ -3,7 +3,7 @@
 
 use crate::core::{Checkup, SbdTimeouts};
 use messages::fencer::SbdState;
-use runtime::{Environment, Paths};
+use runtime::{Environment, Paths, Pauses};
 use std::io::{self, Write as _};
 use std::path::Path;
 use std::time::Duration;
@@ -16,6 +16,7 @@ pub struct Examiner {
     paths: Paths,
     cluster: Option<String>,
     has_sbd: bool,
+    pauses: Pauses,
     /// A write that has timed out. No other begins until it has ended.
     hung_write: Option<JoinHandle<io::Result<()>>>,
 }
@@ -26,6 +27,7 @@ impl Examiner {
             paths: environment.paths.clone(),
             cluster: environment.cluster.clone(),
             has_sbd,
+            pauses: Pauses::default(),
             hung_write: None,
         }
     }
@@ -34,7 +36,7 @@ impl Examiner {
         Checkup {
             disk_problem: self.disk_problem().await,
             oom_kills: oom_kills(),
-            last_pause: runtime::last_pause(self.cluster.as_deref()).await,
+            last_pause: self.pauses.last(self.cluster.as_deref()).await,
             sbd: if self.has_sbd { self.sbd_timeouts().await } else { None },
         }
     }

@@ -39,13 +39,30 @@ pub async fn quorum_uncertainty(cluster: Option<&str>) -> Option<Duration> {
     tokio::time::timeout(TIMEOUT, read).await.ok()?
 }
 
-/// Returns the mark of the last pause that Corosync has recorded, which is 0 before the first; `None` if it does not answer.
-/// Corosync records a timer that is late by about half the token timeout (`timer_function_scheduler_timeout` in `exec/main.c`), and
-/// keeps the latest as number 0 (cmap_keys(7)).
-pub async fn last_pause(cluster: Option<&str>) -> Option<u64> {
-    let Address::Corosync = cluster.unwrap_or_default().parse().ok()? else { return None };
-    let read = async { Map::open_statistics().await?.get("stats.schedmiss.0.timestamp").await };
-    tokio::time::timeout(TIMEOUT, read).await.ok()?.ok()?.map_or(Some(0), |mark| mark.parse().ok())
+/// Reads Corosync's record of its pauses.
+#[derive(Default)]
+pub struct Pauses {
+    /// The connection of the last reading, if that succeeded. A new one costs several times as much as the reading.
+    statistics: Option<Map>,
+}
+
+impl Pauses {
+    /// Returns the mark of the last pause, which is 0 before the first; `None` if Corosync does not answer.
+    /// Corosync records a timer that is late by about half the token timeout (`timer_function_scheduler_timeout` in `exec/main.c`), and
+    /// keeps the latest as number 0 (cmap_keys(7)).
+    pub async fn last(&mut self, cluster: Option<&str>) -> Option<u64> {
+        let Address::Corosync = cluster.unwrap_or_default().parse().ok()? else { return None };
+        let read = async {
+            let mut map = match self.statistics.take() {
+                Some(map) => map,
+                None => Map::open_statistics().await.ok()?,
+            };
+            let mark = map.get("stats.schedmiss.0.timestamp").await.ok()?;
+            self.statistics = Some(map);
+            mark.map_or(Some(0), |mark| mark.parse().ok())
+        };
+        tokio::time::timeout(TIMEOUT, read).await.ok()?
+    }
 }
 
 /// Reads a value in effect, with `token_coefficient` and the defaults applied; see cmap_keys(7).

@@ -34,7 +34,7 @@ mod traced;
 pub use burst::Burst;
 pub use command_line::{answer, command_line, flag};
 pub use core_clock::CoreClock;
-pub use detection::{DEFAULT_SYNC_TIMEOUT_MS, detection_time, last_pause, quorum_uncertainty};
+pub use detection::{DEFAULT_SYNC_TIMEOUT_MS, Pauses, detection_time, quorum_uncertainty};
 pub use environment::{Clock, Environment, LogOptions, Paths};
 pub use local_time::utc_offsets;
 pub use log::Log;

@@ -19,7 +19,7 @@ pub struct Checkup {
     pub disk_problem: Option<String>,
     /// The kernel's count since the boot.
     pub oom_kills: Option<u64>,
-    /// See `runtime::last_pause`.
+    /// See `runtime::Pauses::last`.
     pub last_pause: Option<u64>,
     /// `None` without SBD, or if a value cannot be read.
     pub sbd: Option<SbdTimeouts>,
