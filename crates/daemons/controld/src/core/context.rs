@@ -76,7 +76,7 @@ handlers! {
         as alerter for Context, Operations<'_>, RemoteNodes<'_>;
 
     /// Joins a DC.
-    Follower { mut [io: Io, view: View, cib: CibCalls, attrd: AttrdQueue, executor: Executor, heartbeat: Heartbeat], [] }
+    Follower { mut [io: Io, view: View, cib: CibCalls, attrd: AttrdQueue, executor: Executor, heartbeat: Heartbeat, throttle: Throttle], [] }
         as follower for Context;
 
     /// Records the membership of remote nodes.

@@ -56,6 +56,37 @@ fn a_node_that_has_calmed_down_is_given_more() {
     assert_eq!(world.executed.len(), 4, "{:#?}", world.tail());
 }
 
+#[test]
+fn a_dc_that_missed_an_announcement_learns_it_in_the_join() {
+    let planner = |_: &Element| {
+        let mut plan = Plan::new();
+        for number in 0..10 {
+            plan.operation(&format!("r{number}"), "start", 0, ("2", "n2"), &[]);
+        }
+        plan.graph()
+    };
+    let mut world = World::new(&["n1", "n2"], Box::new(planner));
+    world.silent.insert("n2".into());
+    world.busy.insert(1, 10_000);
+    world.older.insert(0);
+    world.boot(1);
+    world.run_for(Duration::from_millis(100));
+    world.boot(0);
+    world.run_for(Duration::from_secs(25));
+    assert_eq!((world.dc(), world.executed.len()), (Some(0), 1), "{:#?}", world.tail());
+}
+
+#[test]
+fn a_new_follower_causes_no_announcements_of_the_others() {
+    let mut world = World::new(&["n1", "n2", "n3"], Box::new(|_| Plan::new().graph()));
+    for index in 0..3 {
+        world.boot(index);
+        world.run_for(Duration::from_secs(60));
+    }
+    let received = world.log.iter().filter(|(node, _, text)| node == "n1" && text.contains("new job limit"));
+    assert_eq!(received.count(), 3);
+}
+
 /// A start that fails every time, and a scheduler that always hopes for the best.
 #[test]
 fn what_never_succeeds_is_not_tried_at_full_speed() {

@@ -52,6 +52,7 @@ impl Follower<'_> {
             return false;
         }
         self.set_dc(Some(KnownDc { name: NodeName::from(from), version }));
+        self.throttle.inform_dc(self.io, self.view);
         if message.extra("dc-leaving").and_then(model::parse_bool) == Some(true) {
             // The DC must not be fenced if this node succeeds it.
             self.view.observe(self.io, from, Event::ShutdownRequested);

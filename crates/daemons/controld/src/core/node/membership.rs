@@ -72,7 +72,7 @@ impl Controld {
             cx.fencer.target_returned(peer.name());
         }
         if change.online == Some(true) {
-            cx.throttle.announce_again();
+            cx.throttle.controller_appeared(change.id.clone());
             if self.state.is_dc() || cx.view.dc.is_none() {
                 cx.fencer.sync_history_by(cx.io.now.instant + HISTORY_SYNC_AFTER_JOIN);
             }

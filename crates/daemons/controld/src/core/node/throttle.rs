@@ -4,12 +4,12 @@
 
 use crate::core::liveness::Peers;
 use crate::core::timer::LOAD_INTERVAL;
-use crate::core::{Effect, Io, Load, View};
+use crate::core::{Effect, Io, Load, NodeId, View};
 use graph::walk::Walk;
 use messages::controller::Envelope;
 use messages::core::{EffectId, Level, Output};
 use model::{Instant, NodeName};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// The throttle mode.
@@ -76,6 +76,8 @@ pub(in crate::core) struct Throttle {
     measure_at: Option<Instant>,
     cib_time: Option<(Instant, Duration)>,
     announced: Option<Capacity>,
+    /// The controllers that have appeared since that announcement.
+    uninformed: BTreeSet<NodeId>,
     measured: u64,
 }
 
@@ -87,6 +89,7 @@ impl Default for Throttle {
             measure_at: None,
             cib_time: None,
             announced: None,
+            uninformed: BTreeSet::new(),
             measured: 0,
         }
     }
@@ -97,9 +100,8 @@ impl Throttle {
         self.measure_at
     }
 
-    /// Repeats the announcement at the next measurement, for a controller that has just appeared.
-    pub fn announce_again(&mut self) {
-        self.announced = None;
+    pub fn controller_appeared(&mut self, node: NodeId) {
+        self.uninformed.insert(node);
     }
 
     /// A node without an announcement is assumed to be like this one, under low load.
@@ -147,6 +149,20 @@ impl Throttle {
         let was =
             self.announced.replace(capacity).map_or("undetermined", |announced| announced.mode.as_str());
         io.log(Level::Info, format!("New throttle mode: {} load (was {was})", mode.as_str()));
+        self.announce(io);
+    }
+
+    /// Repeats the announcement if the DC has missed it. No other controller needs it, and each message wakes all nodes.
+    pub fn inform_dc(&mut self, io: &mut Io, view: &View) {
+        let dc = view.dc.as_ref().and_then(|dc| view.peers.by_name(&dc.name));
+        if dc.is_some_and(|dc| self.uninformed.contains(dc.id())) {
+            self.announce(io);
+        }
+    }
+
+    fn announce(&mut self, io: &mut Io) {
+        let Some(Capacity { mode, max }) = self.announced else { return };
+        self.uninformed.clear();
         let message = io
             .request("throttle", "crmd", "crmd")
             .with_extra("crm-limit-mode", mode.value())
