@@ -3,6 +3,7 @@
 
 mod batches;
 mod life_cycle;
+mod many;
 
 use crate::plan::Plan;
 use crate::world::World;

@@ -149,10 +149,19 @@ impl Operations<'_> {
 
     fn record_pending(&mut self, agent: &Agent, op: &OpResult) {
         let wanted = op.parameters.get("CRM_meta_record_pending").and_then(|text| model::parse_bool(text));
-        if !is_recordable(&op.action) || wanted == Some(false) {
+        if !is_recordable(&op.action) || wanted == Some(false) || self.ends_at_once(agent, op) {
             return;
         }
         self.record(agent, &OpResult { call_id: -1, ..op.clone() }, None);
+    }
+
+    /// Whether an operation has its result before the controller handles another input: a monitor of an unused connection.
+    fn ends_at_once(&self, agent: &Agent, op: &OpResult) -> bool {
+        is_connection(agent)
+            && op.action == "monitor"
+            && op.start_delay_ms == 0
+            && self.view.is_local(&self.executor.site.name)
+            && !self.remotes.is_connection_in_use(&op.resource)
     }
 
     /// Writes a result to the CIB, and returns the call's number. `lock` is the time of the resource's shutdown lock so far.

@@ -23,7 +23,7 @@ use model::{Instant, NodeName};
 pub(super) use nodes::RemoteTable;
 use proxy::Sessions;
 use std::collections::{BTreeMap, VecDeque};
-use watchdog::Watchdog;
+use watchdog::{ProblemBatch, Watchdog};
 use xml::Element;
 
 /// The first ID of this module's effects, and of its proxied clients. All others are small.
@@ -66,6 +66,7 @@ pub(super) struct Remotes {
     /// By node name, which is the ID of the connection resource.
     known: BTreeMap<NodeName, Remote>,
     sessions: Sessions,
+    pub watchdog_problems: ProblemBatch,
     /// The agents' replies and results, queued as if they came from an executor.
     outputs: VecDeque<AgentOutput>,
     last_call_id: i32,

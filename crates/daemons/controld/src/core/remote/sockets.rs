@@ -57,11 +57,7 @@ impl Connections<'_> {
 
     /// Handles the connections' timers.
     pub fn tick(&mut self) {
-        let due = self
-            .remotes
-            .known
-            .values()
-            .filter(|remote| remote.agent.next_timeout().is_some_and(|at| at <= self.io.now.instant));
+        let due = self.remotes.known.values().filter(|remote| remote.agent.has_work(self.io.now.instant));
         let due: Vec<NodeName> = due.map(|remote| remote.name.clone()).collect();
         for name in due {
             self.connection_tick(&name);

@@ -17,6 +17,7 @@ enum Timer {
     /// A rule on watching may select other resources by now, or a failed query is repeated.
     WatchPolicy,
     RemoteConnection,
+    WatchdogProblems,
     LoadSample,
     SchedulerAbsent,
     FencerAbsent,
@@ -40,7 +41,7 @@ enum Timer {
 }
 
 impl Timer {
-    const ALL: [Timer; 24] = [
+    const ALL: [Timer; 25] = [
         Timer::Election,
         Timer::SyncBackoff,
         Timer::CibCall,
@@ -48,6 +49,7 @@ impl Timer {
         Timer::FencingCall,
         Timer::WatchPolicy,
         Timer::RemoteConnection,
+        Timer::WatchdogProblems,
         Timer::LoadSample,
         Timer::SchedulerAbsent,
         Timer::FencerAbsent,
@@ -81,6 +83,7 @@ impl Controld {
             Timer::FencingCall => cx.fencer.call_deadline(),
             Timer::WatchPolicy => cx.watch_policies.next_timeout(),
             Timer::RemoteConnection => cx.remotes.next_timeout(),
+            Timer::WatchdogProblems => cx.remotes.watchdog_problems.deadline(),
             Timer::LoadSample => cx.throttle.deadline(),
             Timer::SchedulerAbsent => cx.candidacy.scheduler_deadline(),
             Timer::FencerAbsent => cx.fencer.absence.deadline(),
@@ -120,6 +123,7 @@ impl Controld {
             Timer::FencingCall => self.expire_fencing_calls(),
             Timer::WatchPolicy => self.cx.operations().expire_watch_policies(),
             Timer::RemoteConnection => self.cx.connections().tick(),
+            Timer::WatchdogProblems => self.cx.remote_watchdogs().write_problems(),
             Timer::LoadSample => self.cx.throttle.measure(&mut self.cx.io),
             Timer::SchedulerAbsent => self.scheduler_absent(),
             Timer::FencerAbsent => self.fencer_absent(),

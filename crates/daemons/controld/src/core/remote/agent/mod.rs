@@ -80,6 +80,11 @@ impl Agent {
         self.monitors.iter().map(Monitor::next_timeout).chain(start).chain(stop).chain(queued).min()
     }
 
+    pub fn has_work(&self, now: Instant) -> bool {
+        self.next_timeout().is_some_and(|at| at <= now)
+            || self.monitors.iter().any(|monitor| monitor.may_run(now))
+    }
+
     pub fn is_taken_over(&self) -> bool {
         self.takeover == Takeover::Done
     }

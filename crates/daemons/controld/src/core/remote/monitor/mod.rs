@@ -5,6 +5,10 @@ mod runs;
 
 use super::op::Op;
 use model::Instant;
+use std::time::Duration;
+
+/// A repeated run may be early by its interval divided by this, so that the connections of a controller share one wake-up.
+const SLACK_DIVISOR: u32 = 10;
 
 #[derive(Clone, Debug)]
 pub(super) struct Monitor {
@@ -23,6 +27,13 @@ enum Phase {
 impl Monitor {
     pub fn new(op: Op) -> Monitor {
         Monitor { phase: Phase::DueAt(op.not_before), op, has_reported: false }
+    }
+
+    /// Whether a run is due, or nearly so.
+    pub fn may_run(&self, now: Instant) -> bool {
+        let interval = Duration::from(self.op.exec.interval);
+        let slack = if self.has_reported { interval / SLACK_DIVISOR } else { Duration::ZERO };
+        matches!(self.phase, Phase::DueAt(at) if at <= now + slack)
     }
 
     pub fn next_timeout(&self) -> Instant {

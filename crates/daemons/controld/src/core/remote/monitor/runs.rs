@@ -12,7 +12,7 @@ use std::time::Duration;
 const POKE_TIMEOUT_MIN: Duration = Duration::from_secs(1);
 
 impl Connections<'_> {
-    /// Fails the connection if a poke has timed out; otherwise runs the monitors that are due.
+    /// Fails the connection if a poke has timed out; otherwise runs the monitors that may run.
     pub(in crate::core::remote) fn run_monitors(&mut self, name: &str) {
         let now = self.io.now.instant;
         let link = self.remotes.link_to(name);
@@ -25,7 +25,7 @@ impl Connections<'_> {
         }
         let mut monitors = std::mem::take(&mut remote.agent.monitors);
         monitors.retain_mut(|monitor| {
-            if monitor.next_timeout() > now {
+            if !monitor.may_run(now) {
                 return true;
             }
             let Some(effect) = link else {
@@ -53,11 +53,12 @@ impl Connections<'_> {
             |monitor: &Monitor| matches!(monitor.phase, Phase::Poked { call, .. } if call == answered);
         let Some(place) = monitors.iter().position(awaits) else { return false };
         let Monitor { op, has_reported, .. } = monitors.remove(place);
+        let unreported = (!has_reported).then(|| op.clone());
         if !op.exec.interval.is_zero() {
             let phase = Phase::DueAt(now + Duration::from(op.exec.interval));
-            monitors.push(Monitor { op: op.clone(), phase, has_reported: true });
+            monitors.push(Monitor { op, phase, has_reported: true });
         }
-        if !has_reported {
+        if let Some(op) = unreported {
             self.connection_result(&op, OcfCode::OK, ExecStatus::Done, None);
         }
         true

@@ -4,10 +4,12 @@
 //! A node that announces nothing is treated as Pacemaker treats it (`crmd_remote_proxy_cb` in `controld_execd_state.c`): when a
 //! program there connects to the cluster, its executor gets `fencing-watchdog-timeout` to validate, and exits if it cannot.
 
+mod problems;
 mod reports;
 
 use messages::fencer::SbdState;
 use model::CompatLevel;
+pub(in crate::core) use problems::ProblemBatch;
 use std::time::Duration;
 use xml::Element;
 

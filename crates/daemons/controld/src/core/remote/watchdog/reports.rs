@@ -3,11 +3,9 @@
 
 use super::Watchdog;
 use crate::core::context::RemoteWatchdogs;
-use crate::core::daemons::Attribute;
 use messages::core::Service;
 use messages::fencer::{Command, RemoteReport, Reply, Request, SbdState, WATCHDOG_ID, options};
 use model::NodeName;
-use scheduler::WATCHDOG_PROBLEM;
 use xml::Element;
 
 impl RemoteWatchdogs<'_> {
@@ -27,10 +25,7 @@ impl RemoteWatchdogs<'_> {
         let watchdog = watchdog.at(self.view.compat());
         self.report(name, RemoteReport::State(watchdog.state));
         if watchdog.state != SbdState::Unannounced {
-            self.attrd().set(&[match watchdog.problem() {
-                Some(problem) => Attribute::set(name, WATCHDOG_PROBLEM, problem),
-                None => Attribute::unset(name, WATCHDOG_PROBLEM),
-            }]);
+            self.publish_problem(name, watchdog.problem());
         }
     }
 
@@ -43,6 +38,7 @@ impl RemoteWatchdogs<'_> {
 
     /// Reports the end of a connection, unless another controller hosts it now.
     pub(in crate::core::remote) fn disconnected(&mut self, name: &str, report: RemoteReport) {
+        self.remotes.watchdog_problems.remove(name);
         let Some(remote) = self.remotes.get_mut(name) else { return };
         if remote.watchdog.take().is_some() && !remote.agent.is_taken_over() {
             self.report(name, report);

@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The work that the connections of one controller share.
+
+use crate::plan::Plan;
+use crate::world::World;
+use controld::core::{Effect, Event};
+use execd::core::remoted::{self, LinkId, Remoted};
+use messages::core::{Core, EffectId, Input, Output};
+use messages::fencer::SbdState;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use xml::Element;
+
+const STEP: Duration = Duration::from_millis(50);
+
+/// One cluster node, and an executor without SBD behind each connection.
+struct Site {
+    world: World,
+    executors: BTreeMap<EffectId, Remoted>,
+    pokes: Vec<Duration>,
+}
+
+impl Site {
+    /// Each connection that [`Site::add`] adds gets these actions, with their intervals.
+    fn new(actions: &'static [(&str, u64)]) -> Site {
+        let planner = move |cib: &Element| {
+            let has = |id: String| cib.descendants().any(|element| element.id() == Some(&id));
+            let mut plan = Plan::new();
+            for name in ["r1", "r2", "r3"].into_iter().filter(|name| has(format!("add-{name}"))) {
+                let mut before = Vec::new();
+                for &(action, interval_ms) in actions {
+                    let entry = if interval_ms == 0 { "last" } else { action };
+                    if !has(format!("{name}_{entry}_{interval_ms}")) {
+                        before = vec![plan.operation(name, action, interval_ms, ("1", "n1"), &before)];
+                        plan.last().child_mut("primitive").unwrap().set_attr("type", "remote");
+                    }
+                }
+            }
+            plan.graph()
+        };
+        let mut world = World::new(&["n1"], Box::new(planner));
+        world.boot_all();
+        world.run_for(Duration::from_secs(30));
+        Site { world, executors: BTreeMap::new(), pokes: Vec::new() }
+    }
+
+    fn add(&mut self, name: &str) {
+        let set = format!("<crm_config><cluster_property_set id='add-{name}'/></crm_config>");
+        self.world.modify("crm_config", &set);
+        self.run_for(5 * STEP);
+    }
+
+    fn run_for(&mut self, span: Duration) {
+        let end = self.world.now + span;
+        while self.world.now < end {
+            self.world.run_for(STEP);
+            while !self.world.lines.is_empty() {
+                let (_, id, effect) = self.world.lines.remove(0);
+                self.perform(id, effect);
+            }
+        }
+    }
+
+    fn perform(&mut self, id: EffectId, effect: Effect) {
+        let (link, now) = (LinkId(1), self.world.now());
+        let (effect, event) = match effect {
+            Effect::Open(_) => {
+                let config = remoted::Config { sbd: Some(SbdState::Absent), ..remoted::Config::default() };
+                self.executors.insert(id, Remoted::new(config, now));
+                self.world.input(0, Input::Done { effect: id, event: Event::Opened });
+                (id, remoted::Event::Connected { link, from: "n1".into() })
+            }
+            Effect::Send { on, message, .. } => {
+                self.pokes
+                    .extend((message.attr("lrmd_op") == Some("lrmd_rsc_poke")).then_some(self.world.now));
+                (on, remoted::Event::Received { link, message })
+            }
+            other => panic!("{other:?}"),
+        };
+        let executor = self.executors.get_mut(&effect).unwrap();
+        executor.handle(now, Input::Done { effect: EffectId(0), event });
+        while let Some(output) = executor.poll() {
+            if let Output::Effect { effect: remoted::Effect::Send { message, .. }, .. } = output {
+                self.world
+                    .input(0, Input::Done { effect, event: Event::Received { answers: None, message } });
+            }
+        }
+    }
+
+    fn watchdog_problems(&self) -> usize {
+        self.world.attributes.iter().filter(|(_, name, _)| name == "#watchdog-problem").count()
+    }
+}
+
+#[test]
+fn the_probe_of_an_unused_connection_is_one_update() {
+    let mut site = Site::new(&[("monitor", 0)]);
+    site.add("r1");
+    assert_eq!(site.world.history(0, "r1", "r1_last_0").unwrap().attr("rc-code"), Some("7"));
+    assert_eq!(site.world.cib.attr("num_updates"), Some("1"));
+}
+
+#[test]
+fn monitors_that_are_nearly_due_run_together() {
+    let mut site = Site::new(&[("start", 0), ("monitor", 10_000)]);
+    site.add("r1");
+    site.add("r2");
+    site.run_for(Duration::from_secs(3));
+    site.add("r3");
+    site.run_for(Duration::from_secs(21));
+    let (first, interval) = (&site.pokes[..3], Duration::from_secs(10));
+    assert!(first[0] < first[1]);
+    let expected = [1, 2].map(|round| [0, 0, 2].map(|at| first[at] + round * interval));
+    assert_eq!(site.pokes[3..], expected.concat());
+}
+
+#[test]
+fn watchdog_problems_wait_for_each_other_only_without_watchdog_fencing() {
+    for (timeout, at_once) in [("0", 1), ("10s", 3)] {
+        let mut site = Site::new(&[("start", 0)]);
+        let pair = format!("<nvpair id='t' name='stonith-watchdog-timeout' value='{timeout}'/>");
+        let set =
+            format!("<crm_config><cluster_property_set id='s'>{pair}</cluster_property_set></crm_config>");
+        site.world.modify("crm_config", &set);
+        ["r1", "r2", "r3"].into_iter().for_each(|name| site.add(name));
+        assert_eq!(
+            site.world.watchdog_reports.len(),
+            3,
+            "the fencer does not wait: {:#?}",
+            site.world.tail()
+        );
+        assert_eq!(site.watchdog_problems(), at_once);
+        site.run_for(Duration::from_millis(500));
+        assert_eq!(site.watchdog_problems(), 3);
+    }
+}
