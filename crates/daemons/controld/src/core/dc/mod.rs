@@ -17,6 +17,7 @@ mod nodes;
 mod outdated;
 mod parking;
 mod record;
+mod remote_attributes;
 mod remote_shutdown;
 mod results;
 mod scheduler_input;
@@ -105,6 +106,8 @@ pub(super) struct Dc {
     pub transitions: Transitions,
     /// The scheduler's `recheck-by`, in seconds since the epoch.
     recheck_by: Option<i64>,
+    /// The configuration section of the last scheduler input.
+    configuration: Option<xml::Element>,
     /// The verdicts against nodes in the last scheduler input, by node ID.
     fence_reasons: FenceReasons,
     /// The plan may recover a resource from outdated history, without the probe of a member that may run it (rule L6).
@@ -135,6 +138,7 @@ impl Dc {
             join: Join::default(),
             transitions: Transitions::default(),
             recheck_by: None,
+            configuration: None,
             fence_reasons: FenceReasons::new(),
             replans_after_fencing: false,
             unanswered: None,

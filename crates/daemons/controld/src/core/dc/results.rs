@@ -4,7 +4,8 @@
 //! A recordable result counts only when it appears in the DC's own CIB, because the next scheduler run reads it there (rule T2).
 
 use super::Dc;
-use super::record::{Record, changes_of, effective, in_path};
+use super::record::{Record, effective, in_path};
+use super::remote_attributes::first_remote_attributes;
 use crate::core::context::ResultRecorder;
 use crate::core::daemons::{Attribute, failcount_name, lastfailure_name};
 use crate::core::executor::is_lock_cleared;
@@ -17,16 +18,6 @@ use model::{ExecStatus, Flaw, OcfCode, TransitionKey, flaw};
 use xml::Element;
 
 const ATTRIBUTE_CHANGE: &str = "Transient attribute change";
-
-/// Describes a diff that only gives remote nodes their first attributes, which follow their arrival; `None` for any other.
-fn first_remote_attributes(view: &View, diff: &Element) -> Option<String> {
-    let is_for_remote = |change: &Element| {
-        let node = change.child("transient_attributes").and_then(Element::id);
-        node.is_some_and(|node| view.remote_nodes.is_known(node))
-    };
-    let first = changes_of(diff).next().filter(|_| changes_of(diff).all(is_for_remote))?;
-    Some(describe(first.attr("operation")?, first.attr("path")?, first.first_element()))
-}
 
 impl Dc {
     /// Handles a diff notification.
@@ -43,8 +34,12 @@ impl Dc {
         if self.defers_change(cx.io.now.instant, diff) {
             return;
         }
-        if let Some(by) = first_remote_attributes(cx.view, diff) {
-            return self.restart_for_arrival(cx.io, ATTRIBUTE_CHANGE, &by);
+        if let Some(first) = first_remote_attributes(cx.view, diff) {
+            if !self.is_unread(cx.view, diff) {
+                let by = describe("create", first.attr("path").unwrap_or_default(), first.first_element());
+                self.restart_for_arrival(cx.io, ATTRIBUTE_CHANGE, &by);
+            }
+            return;
         }
         for change in diff.elements_named("change") {
             // No result follows a configuration change in the same diff.

@@ -74,8 +74,11 @@ fn the_next_connection_starts_unless_something_else_has_changed() {
         if has_changed {
             world.write_attribute("n1", "standby", "on");
         }
+        world.write_attribute("r3", "site", "a");
+        world.settle();
+        remote.carry(&mut world);
         remote.run_for(&mut world, Duration::from_secs(1));
-        assert!(world.has_logged("aborted by transient_attributes.r1"), "{:#?}", world.tail());
+        assert!(world.has_logged("aborted by transient_attributes.r3"), "{:#?}", world.tail());
         assert_eq!(world.has_logged("Remote node r2: connected"), !has_changed, "{:#?}", world.tail());
     }
 }

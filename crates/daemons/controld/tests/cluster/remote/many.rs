@@ -134,3 +134,23 @@ fn watchdog_problems_wait_for_each_other_only_without_watchdog_fencing() {
         assert_eq!(site.watchdog_problems(), 3);
     }
 }
+
+#[test]
+fn a_first_attribute_causes_a_plan_unless_it_is_a_watchdog_problem_without_a_reader() {
+    let rule = "<rule id='r'><expression id='e' attribute='#watchdog-problem' operation='defined'/></rule>";
+    let watchdog = "<nvpair id='t' name='stonith-watchdog-timeout' value='10s'/>";
+    let problem = "#watchdog-problem";
+    for (content, name, plans) in
+        [("", problem, 0), (rule, problem, 1), (watchdog, problem, 1), ("", "site", 1)]
+    {
+        let mut world = Site::new(&[]).world;
+        world.modify("status", "<status><node_state id='r1' uname='r1' remote_node='true'/></status>");
+        let set = format!("<cluster_property_set id='s'>{content}</cluster_property_set>");
+        world.modify("crm_config", &format!("<crm_config>{set}</crm_config>"));
+        world.run_for(STEP);
+        let before = world.plans;
+        world.write_attribute("r1", name, "x");
+        world.run_for(STEP);
+        assert_eq!(world.plans - before, plans, "{content} {name}");
+    }
+}

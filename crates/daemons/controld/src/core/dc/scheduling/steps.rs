@@ -104,6 +104,7 @@ impl Dc {
             }
         }
         self.fence_reasons = reasons;
+        self.configuration = cib.child("configuration").cloned();
         let mut request = cx.io.request("pe_calc", "pengine", "tengine").with_payload(cib);
         if self.fencing_retry == FencingRetry::Scheduling {
             request = request.with_extra("systole_retry", true);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Maintains the attribute that says why a remote node's watchdog may not fire.
 //!
-//! Each change rewrites the attribute for all nodes, and aborts the transition. Without watchdog fencing every node has a problem, which
+//! Each change rewrites the attribute for all nodes. Without watchdog fencing every node has a problem, which
 //! the scheduler ignores, so those of nodes that connect together are written together.
 
 use crate::core::context::RemoteWatchdogs;
