@@ -10,7 +10,7 @@ use std::io::Read;
 
 /// The header size in bytes.
 const HEADER: usize = 592;
-/// Pacemaker compresses payloads of at least this many bytes, and accepts both forms at any size.
+/// Pacemaker compresses payloads of at least this many bytes, but accepts larger uncompressed ones (tried with 2.1.5).
 const COMPRESS_FROM: usize = 131_072;
 /// Larger ones stay uncompressed while a copy for each node of the ring adds up to less than this. Sending them is faster than bzip2.
 const UNCOMPRESSED_TOTAL_MAX: usize = 1 << 20;

@@ -38,7 +38,7 @@ impl Map {
     /// Whether this is Corosync 3. Ask before any request that 2.4 lacks (cmap's from 9, cfg's from 8): it would use the ID
     /// as an index unchecked, and crash. It has no knet, and keeps its members below `runtime.totem.pg.mrp.srp.`.
     pub(super) async fn is_corosync_3(&mut self) -> Result<bool, JoinError> {
-        // Listing keys takes dozens of requests, and the controller asks every 30 s.
+        // Listing keys takes dozens of requests.
         Ok(self.get("runtime.config.totem.knet_pmtud_interval").await?.is_some()
             || !self.keys("runtime.config.totem.knet_").await?.is_empty()
             || !self.keys("runtime.members.").await?.is_empty())
