@@ -29,11 +29,7 @@ pub(crate) fn change_exceeds(old: Option<&Element>, new: &Element, limit: usize)
             return true;
         }
         let children = new.children();
-        let (begin, end) = old.map_or((0, 0), |old| {
-            let before = old.children();
-            let begin = before.shared_begin(children);
-            (begin, before.shared_end(children, before.len().min(children.len()) - begin))
-        });
+        let (begin, end) = old.map_or((0, 0), |old| old.children().shared_ends(children));
         for (at, node) in (begin..).zip(children.range(begin..children.len() - end)) {
             if let Node::Element(child) = node {
                 // The old child at this position is the likely original. If it is not, the whole subtree is

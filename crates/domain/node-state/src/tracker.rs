@@ -23,16 +23,13 @@ impl Tracker {
         let empty = || Element::new("status");
         let last = self.status.take().unwrap_or_else(empty);
         let status = self.status.insert(cib.child("status").cloned().unwrap_or_else(empty));
-        let (old, new) = (last.children(), status.children());
-        let begin = old.shared_begin(new);
-        let shorter = old.len().min(new.len());
-        let end = old.shared_end(new, shorter - begin);
-        let [old, new] = [old, new].map(|children| {
-            let places = old.unshared(new, begin..shorter - end).chain(shorter - end..children.len() - end);
-            let replaced = places.filter_map(|at| children.get(at).and_then(Node::element));
-            replaced.filter(|state| state.name() == TAG).cloned().collect()
-        });
-        Replacement { old, new }
+        let state = |node: Option<&Node>| node?.element().filter(|state| state.name() == TAG).cloned();
+        let mut replacement = Replacement::default();
+        for (old, new) in last.children().unshared_pairs(status.children()) {
+            replacement.old.extend(state(old));
+            replacement.new.extend(state(new));
+        }
+        replacement
     }
 }
 

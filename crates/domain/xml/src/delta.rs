@@ -46,8 +46,7 @@ fn compare(old: &Element, new: &Element, depth: usize, steps: &mut Vec<char>) ->
     if before.iter().chain(after.iter()).any(|node| matches!(node, Node::Text(_))) {
         return None;
     }
-    let head = before.shared_begin(after);
-    let tail = before.shared_end(after, before.len().min(after.len()) - head);
+    let (head, tail) = before.shared_ends(after);
     let (mut changed, mut next, end) = (Vec::new(), head, before.len() - tail);
     steps.extend(repeat_n('=', head));
     for node in after.range(head..after.len() - tail) {

@@ -40,13 +40,9 @@ impl Size {
         while let Some((old, new)) = pairs.pop() {
             removed.add_tags(old);
             added.add_tags(new);
-            let (olds, news) = (old.children(), new.children());
-            let shorter = olds.len().min(news.len());
-            let begin = olds.shared_begin(news);
-            let end = olds.shared_end(news, shorter - begin);
             // Any pairing gives the right sum, and that by position usually finds what is shared.
-            for at in olds.unshared(news, begin..shorter - end) {
-                match (olds.get(at), news.get(at)) {
+            for pair in old.children().unshared_pairs(new.children()) {
+                match pair {
                     (Some(Node::Element(old)), Some(Node::Element(new))) => pairs.push((old, new)),
                     (old, new) => {
                         old.into_iter().for_each(|node| removed.add_node(node));
@@ -54,8 +50,6 @@ impl Size {
                     }
                 }
             }
-            olds.range(shorter - end..olds.len() - end).for_each(|node| removed.add_node(node));
-            news.range(shorter - end..news.len() - end).for_each(|node| added.add_node(node));
         }
         Size {
             bytes: added.bytes.saturating_sub(removed.bytes),

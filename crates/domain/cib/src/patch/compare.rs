@@ -59,9 +59,7 @@ const FEW: usize = 16;
 /// Compares the children of two elements, skipping their shared prefix and suffix. If the rest keep their
 /// names and IDs, only the unshared ones are examined.
 pub(super) fn children(old: &Element, new: &Element) -> Children {
-    let begin = old.children().shared_begin(new.children());
-    let rest = old.children().len().min(new.children().len()) - begin;
-    let end = old.children().shared_end(new.children(), rest);
+    let (begin, end) = old.children().shared_ends(new.children());
     let (old_end, new_end) = (old.children().len() - end, new.children().len() - end);
     if let Some(changed) = changed_in_place(old, new, begin..new_end) {
         return Children { deleted: Vec::new(), changed };

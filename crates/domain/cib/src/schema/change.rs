@@ -59,8 +59,7 @@ impl<'a> Walk<'a, '_> {
         self.gone.extend(marks(old, kind, self.compiled));
         let Some(mut state) = self.begin(new, id, depth) else { return false };
         let (before, after) = (old.children(), new.children());
-        let begin = before.shared_begin(after);
-        let end = before.shared_end(after, before.len().min(after.len()) - begin);
+        let (begin, end) = before.shared_ends(after);
         let mut replaced = Replaced::new(before.range(begin..before.len() - end));
         // Shared siblings are valid, but they determine which children are allowed between them.
         for (index, node) in after.iter().enumerate() {

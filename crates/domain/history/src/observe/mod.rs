@@ -110,11 +110,7 @@ struct Pair<'a> {
 fn changed_children<'a>(old: Option<&'a Element>, new: Option<&'a Element>) -> Vec<Pair<'a>> {
     let (begin, end) = match old.zip(new) {
         Some((old, new)) if old.ptr_eq(new) => return Vec::new(),
-        Some((old, new)) => {
-            let (old, new) = (old.children(), new.children());
-            let begin = old.shared_begin(new);
-            (begin, old.shared_end(new, old.len().min(new.len()) - begin))
-        }
+        Some((old, new)) => old.children().shared_ends(new.children()),
         None => (0, 0),
     };
     let middle = |parent: Option<&'a Element>| {

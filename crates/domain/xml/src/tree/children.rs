@@ -201,6 +201,25 @@ impl<'a> Children<'a> {
         count.min(most)
     }
 
+    /// Returns the lengths of the common prefix and suffix, which do not overlap.
+    pub fn shared_ends(&self, other: Children<'_>) -> (usize, usize) {
+        let begin = self.shared_begin(other);
+        (begin, self.shared_end(other, self.len().min(other.len()) - begin))
+    }
+
+    /// Pairs the nodes between the common prefix and suffix by position, and skips those that are shared. The surplus of the longer
+    /// list has no partners.
+    pub fn unshared_pairs(
+        &self,
+        other: Children<'a>,
+    ) -> impl Iterator<Item = (Option<&'a Node>, Option<&'a Node>)> {
+        let (begin, end) = self.shared_ends(other);
+        let paired = self.len().min(other.len()) - end;
+        let pairs = self.unshared(other, begin..paired).map(move |at| (self.get(at), other.get(at)));
+        let own = self.range(paired..self.len() - end).map(|node| (Some(node), None));
+        pairs.chain(own).chain(other.range(paired..other.len() - end).map(|node| (None, Some(node))))
+    }
+
     /// Iterates over the positions in `within` whose nodes are not shared. Shared blocks are skipped whole.
     pub fn unshared(&self, other: Children<'a>, within: Range<usize>) -> impl Iterator<Item = usize> {
         let (a, b) = (self.0, other.0);
