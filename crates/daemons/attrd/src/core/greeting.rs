@@ -5,12 +5,18 @@
 
 use super::Attrd;
 use super::session::has_session;
+use super::table::Attributes;
+use super::voting::Writership;
 use messages::core::Membership;
 use model::{Instant, NodeName, Now};
 use std::time::Duration;
 
 /// The time that a new peer has to announce a session, which Pacemaker does not, and the writer to make itself known.
 const SESSION_WAIT: Duration = Duration::from_millis(250);
+
+fn needs_greeting(writership: &Writership, attributes: &Attributes, peer: &NodeName) -> bool {
+    writership.writer.is_none() || !has_session(attributes, peer)
+}
 
 impl Attrd {
     /// Plans the greeting of these new peers.
@@ -31,13 +37,15 @@ impl Attrd {
     /// Returns the peers that need a greeting, each with its time.
     pub(super) fn ungreeted(&self) -> impl Iterator<Item = (&NodeName, Instant)> {
         let planned = self.view.peers.iter().filter_map(|(name, peer)| Some((name, peer.greet_at?)));
-        planned.filter(|(name, _)| self.writership.writer.is_none() || !has_session(&self.attributes, name))
+        planned.filter(|(name, _)| needs_greeting(&self.writership, &self.attributes, name))
     }
 
     /// They have no timer, and the loss of the writer would revive them.
     pub(super) fn expire_needless_greetings(&mut self, now: Now) {
-        if self.ungreeted().all(|(_, at)| at > now.instant) {
-            self.greet_if_due(now);
+        for (name, peer) in &mut self.view.peers {
+            peer.greet_at.take_if(|at| {
+                *at <= now.instant && !needs_greeting(&self.writership, &self.attributes, name)
+            });
         }
     }
 

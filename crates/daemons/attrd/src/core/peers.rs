@@ -167,20 +167,33 @@ impl ClientServer<'_> {
 
 impl Replicator<'_> {
     pub(super) fn peer_updates(&mut self, now: Now, peer: &str, updates: &[Update], filter: bool) {
-        for update in &self.check_sessions(now, peer, updates) {
-            if let Some(host) = update.host.as_ref().filter(|_| update.is_remote) {
-                // Not every client marks a remote node as such. A remote node's ID is its name.
-                self.view.ids.learn(host, host);
+        // A write has the values of all nodes, so successive updates of an attribute share one.
+        for updates in self.check_sessions(now, peer, updates).chunk_by(|first, next| first.name == next.name)
+        {
+            let mut needs_write = false;
+            for update in updates {
+                if let Some(host) = update.host.as_ref().filter(|_| update.is_remote) {
+                    // Not every client marks a remote node as such. A remote node's ID is its name.
+                    self.view.ids.learn(host, host);
+                }
+                needs_write |= self.peer_update(now, peer, update, filter);
             }
-            self.peer_update(now, peer, update, filter);
+            // A new node ID or dampening may have caused the write already.
+            if needs_write
+                && let Some(name) = &updates[0].name
+                && self.attributes.get(name).is_some_and(|attribute| attribute.is_changed)
+            {
+                self.voter().write_or_elect(now, name);
+            }
         }
     }
 
-    /// Applies one update. With `filter`, this node's own values take priority over the peer's.
-    fn peer_update(&mut self, now: Now, peer: &str, update: &Update, filter: bool) {
+    /// Applies one update, and returns whether it needs an immediate write. With `filter`, this node's own values take priority over
+    /// the peer's.
+    fn peer_update(&mut self, now: Now, peer: &str, update: &Update, filter: bool) -> bool {
         let Some(name) = &update.name else {
             self.outbox.log(Level::Warning, "Could not update attribute: peer did not specify name".into());
-            return;
+            return false;
         };
         if !self.attributes.contains_key(name) {
             self.forget_deleted(now.instant);
@@ -192,13 +205,16 @@ impl Replicator<'_> {
                 Ok(attribute) => {
                     self.attributes.insert(name.clone(), attribute);
                 }
-                Err(text) => return self.outbox.log(Level::Warning, text),
+                Err(text) => {
+                    self.outbox.log(Level::Warning, text);
+                    return false;
+                }
             }
         }
         if update.kind != UpdateKind::Value {
             let known = self.update_delay(now, name, update.dampening.as_deref());
             if !known || update.kind == UpdateKind::Delay {
-                return;
+                return false;
             }
         }
         match &update.host {
@@ -209,9 +225,11 @@ impl Replicator<'_> {
                 let hosts: Vec<String> =
                     values.into_iter().flatten().map(|(_, value)| value.node.clone()).collect();
                 let update = Update { host_id: None, ..update.clone() };
+                let mut needs_write = false;
                 for host in hosts {
-                    self.update_value(now, peer, name, &host, &update, filter);
+                    needs_write |= self.update_value(now, peer, name, &host, &update, filter);
                 }
+                needs_write
             }
         }
     }
@@ -244,13 +262,22 @@ impl Replicator<'_> {
         true
     }
 
-    fn update_value(&mut self, now: Now, peer: &str, name: &str, host: &str, update: &Update, filter: bool) {
+    /// Returns whether the value needs an immediate write.
+    fn update_value(
+        &mut self,
+        now: Now,
+        peer: &str,
+        name: &str,
+        host: &str,
+        update: &Update,
+        filter: bool,
+    ) -> bool {
         // During an election there may have been no writer to erase the old values.
         if !self.writership.is_electing() {
             self.writership.removed.remove(&host.into());
         }
         let is_local = self.view.is_local(host);
-        let Some(attribute) = self.attributes.get_mut(name) else { return };
+        let Some(attribute) = self.attributes.get_mut(name) else { return false };
         attribute.updated_at = now.instant;
         // During recovery, a value that the journal lacks was set while no manager ran.
         let unset = || Value { is_provisional: self.sessions.is_recovering(), ..Value::unset(host) };
@@ -269,6 +296,7 @@ impl Replicator<'_> {
             (old, new) => old.is_none() && new.is_none(),
         };
         let id = update.host_id.clone().or_else(|| self.view.ids.of(host).cloned());
+        let mut needs_write = false;
         if is_same {
             if update.force_write && !attribute.delay.is_zero() {
                 attribute.force_write = true;
@@ -297,18 +325,16 @@ impl Replicator<'_> {
             self.journal.changed(name, host);
             self.sessions.observe(host, name, update.value.as_deref());
             attribute.is_changed = true;
-            let is_delayed = !attribute.delay.is_zero();
-            if is_delayed {
+            needs_write = attribute.delay.is_zero();
+            if !needs_write {
                 attribute.delay_write(now.instant);
             }
             self.outbox.log(level_of_change(name), text);
-            if !is_delayed {
-                self.voter().write_or_elect(now, name);
-            }
         }
         if let Some(id) = &update.host_id {
             self.learn_id(now, host, id);
         }
+        needs_write
     }
 
     /// Records a node's ID, and writes the values that were waiting for it.

@@ -304,6 +304,20 @@ fn an_update_reaches_all_nodes_and_the_writer_alone_writes_it() {
 }
 
 #[test]
+fn successive_values_of_an_attribute_in_one_message_are_one_write() {
+    let mut world = World::new(3);
+    let set = |host: &str| Update { host: Some(host.into()), ..Update::set("ping", "100") };
+    world.update(2, set("node3"));
+    world.cib.clear();
+    // The last value is no change.
+    world.ask(2, 2, Body::Update(vec![set("node1"), set("node2"), set("node3")]));
+    assert_eq!(world.cib_about("ping").len(), 1);
+    for node in ["node1", "node2", "node3"] {
+        assert!(world.written(node).contains(&("ping".into(), "100".into())), "{node}");
+    }
+}
+
+#[test]
 fn the_cib_comes_to_hold_what_is_known() {
     for compat in [CompatLevel::NEWEST, CompatLevel::V2_1_5] {
         let mut world = World::with(3, Config { compat: compat.into(), stand_alone: false });
