@@ -122,50 +122,54 @@ impl Remote {
     fn carry(&mut self, world: &mut World) {
         while !world.lines.is_empty() {
             let (node, id, effect) = world.lines.remove(0);
-            let link_of = |on: EffectId| {
-                self.links.iter().find(|(_, known)| **known == (node, on)).map(|(link, _)| LinkId(*link))
-            };
-            match effect {
-                Effect::Open(RemoteEnd::Executor { host, port }) => {
-                    assert_eq!((host.as_str(), port.unwrap_or(3121)), ("10.0.0.9", 3121));
-                    if self.is_off {
-                        let event = Event::Closed { reason: "nobody is there".into(), is_permanent: false };
-                        world.input(node, Input::Done { effect: id, event });
-                        continue;
-                    }
-                    self.links.insert(id.0 & 0xffff | (node as u64) << 20, (node, id));
-                    let link = LinkId(id.0 & 0xffff | (node as u64) << 20);
-                    let event = remoted::Event::Connected { link, from: "there".into() };
-                    self.feed(world, Input::Done { effect: EffectId(0), event });
-                    world.input(node, Input::Done { effect: id, event: Event::Opened });
-                }
-                Effect::Open(RemoteEnd::Daemon { name }) => {
-                    self.daemons.push((id, name));
-                    world.input(node, Input::Done { effect: id, event: Event::Opened });
-                }
-                Effect::Send { on, message, number, .. } => match link_of(on) {
-                    Some(link) => {
-                        let message = xml::parse(&message.to_string()).unwrap();
-                        let event = remoted::Event::Received { link, message };
-                        self.feed(world, Input::Done { effect: EffectId(0), event });
-                    }
-                    None if self.daemons.iter().any(|(line, _)| *line == on) => {
-                        self.asked.push(message);
-                        let event =
-                            Event::Received { answers: Some(number), message: Element::new("answer") };
-                        world.input(node, Input::Done { effect: on, event });
-                    }
-                    None => {}
-                },
-                Effect::Close { on } => {
-                    if let Some(link) = link_of(on) {
-                        self.links.remove(&link.0);
-                        let event = remoted::Event::Disconnected { link, reason: "closed".into() };
-                        self.feed(world, Input::Done { effect: EffectId(0), event });
-                    }
-                }
-                Effect::MeasureLoad => unreachable!("the world does that"),
+            if let Effect::Open(RemoteEnd::Executor { host, port }) = &effect {
+                assert_eq!((host.as_str(), port.unwrap_or(3121)), ("10.0.0.9", 3121));
             }
+            self.perform(world, node, id, effect);
+        }
+    }
+
+    fn perform(&mut self, world: &mut World, node: usize, id: EffectId, effect: Effect) {
+        let link_of = |on: EffectId| {
+            self.links.iter().find(|(_, known)| **known == (node, on)).map(|(link, _)| LinkId(*link))
+        };
+        match effect {
+            Effect::Open(RemoteEnd::Executor { .. }) => {
+                if self.is_off {
+                    let event = Event::Closed { reason: "nobody is there".into(), is_permanent: false };
+                    return world.input(node, Input::Done { effect: id, event });
+                }
+                self.links.insert(id.0 & 0xffff | (node as u64) << 20, (node, id));
+                let link = LinkId(id.0 & 0xffff | (node as u64) << 20);
+                let event = remoted::Event::Connected { link, from: "there".into() };
+                self.feed(world, Input::Done { effect: EffectId(0), event });
+                world.input(node, Input::Done { effect: id, event: Event::Opened });
+            }
+            Effect::Open(RemoteEnd::Daemon { name }) => {
+                self.daemons.push((id, name));
+                world.input(node, Input::Done { effect: id, event: Event::Opened });
+            }
+            Effect::Send { on, message, number, .. } => match link_of(on) {
+                Some(link) => {
+                    let message = xml::parse(&message.to_string()).unwrap();
+                    let event = remoted::Event::Received { link, message };
+                    self.feed(world, Input::Done { effect: EffectId(0), event });
+                }
+                None if self.daemons.iter().any(|(line, _)| *line == on) => {
+                    self.asked.push(message);
+                    let event = Event::Received { answers: Some(number), message: Element::new("answer") };
+                    world.input(node, Input::Done { effect: on, event });
+                }
+                None => {}
+            },
+            Effect::Close { on } => {
+                if let Some(link) = link_of(on) {
+                    self.links.remove(&link.0);
+                    let event = remoted::Event::Disconnected { link, reason: "closed".into() };
+                    self.feed(world, Input::Done { effect: EffectId(0), event });
+                }
+            }
+            Effect::MeasureLoad => unreachable!("the world does that"),
         }
     }
 

@@ -162,6 +162,7 @@ impl Controld {
         });
         self.cx.view.options = Options::read(section, self.cx.io.now.wall, &self.cx.view.rule_time);
         self.cx.operations().repeat_watch_query();
+        self.cx.remote_watchdogs().write_due_problems();
         if self.cx.cib.options_read() {
             self.cx.cib().read_options();
         }

@@ -123,7 +123,7 @@ impl Controld {
             Timer::FencingCall => self.expire_fencing_calls(),
             Timer::WatchPolicy => self.cx.operations().expire_watch_policies(),
             Timer::RemoteConnection => self.cx.connections().tick(),
-            Timer::WatchdogProblems => self.cx.remote_watchdogs().write_problems(),
+            Timer::WatchdogProblems => self.cx.remote_watchdogs().write_due_problems(),
             Timer::LoadSample => self.cx.throttle.measure(&mut self.cx.io),
             Timer::SchedulerAbsent => self.scheduler_absent(),
             Timer::FencerAbsent => self.fencer_absent(),

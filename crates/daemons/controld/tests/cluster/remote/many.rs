@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The work that the connections of one controller share.
 
+use super::Remote;
 use crate::plan::Plan;
 use crate::world::World;
-use controld::core::{Effect, Event};
-use execd::core::remoted::{self, LinkId, Remoted};
-use messages::core::{Core, EffectId, Input, Output};
+use controld::core::Effect;
+use execd::core::remoted::{self, Remoted};
+use messages::core::EffectId;
 use messages::fencer::SbdState;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,7 +17,7 @@ const STEP: Duration = Duration::from_millis(50);
 /// One cluster node, and an executor without SBD behind each connection.
 struct Site {
     world: World,
-    executors: BTreeMap<EffectId, Remoted>,
+    remotes: BTreeMap<EffectId, Remote>,
     pokes: Vec<Duration>,
 }
 
@@ -41,7 +42,7 @@ impl Site {
         let mut world = World::new(&["n1"], Box::new(planner));
         world.boot_all();
         world.run_for(Duration::from_secs(30));
-        Site { world, executors: BTreeMap::new(), pokes: Vec::new() }
+        Site { world, remotes: BTreeMap::new(), pokes: Vec::new() }
     }
 
     fn add(&mut self, name: &str) {
@@ -62,29 +63,27 @@ impl Site {
     }
 
     fn perform(&mut self, id: EffectId, effect: Effect) {
-        let (link, now) = (LinkId(1), self.world.now());
-        let (effect, event) = match effect {
+        let remote = match &effect {
             Effect::Open(_) => {
                 let config = remoted::Config { sbd: Some(SbdState::Absent), ..remoted::Config::default() };
-                self.executors.insert(id, Remoted::new(config, now));
-                self.world.input(0, Input::Done { effect: id, event: Event::Opened });
-                (id, remoted::Event::Connected { link, from: "n1".into() })
+                let core = Remoted::new(config, self.world.now());
+                self.remotes.entry(id).or_insert(Remote { core, ..Remote::new(&self.world) })
             }
             Effect::Send { on, message, .. } => {
                 self.pokes
                     .extend((message.attr("lrmd_op") == Some("lrmd_rsc_poke")).then_some(self.world.now));
-                (on, remoted::Event::Received { link, message })
+                self.remotes.get_mut(on).unwrap()
             }
             other => panic!("{other:?}"),
         };
-        let executor = self.executors.get_mut(&effect).unwrap();
-        executor.handle(now, Input::Done { effect: EffectId(0), event });
-        while let Some(output) = executor.poll() {
-            if let Output::Effect { effect: remoted::Effect::Send { message, .. }, .. } = output {
-                self.world
-                    .input(0, Input::Done { effect, event: Event::Received { answers: None, message } });
-            }
-        }
+        remote.perform(&mut self.world, 0, id, effect);
+    }
+
+    fn set_watchdog_timeout(&mut self, timeout: &str) {
+        let pair = format!("<nvpair id='t' name='stonith-watchdog-timeout' value='{timeout}'/>");
+        let set =
+            format!("<crm_config><cluster_property_set id='s'>{pair}</cluster_property_set></crm_config>");
+        self.world.modify("crm_config", &set);
     }
 
     fn watchdog_problems(&self) -> usize {
@@ -118,10 +117,7 @@ fn monitors_that_are_nearly_due_run_together() {
 fn watchdog_problems_wait_for_each_other_only_without_watchdog_fencing() {
     for (timeout, at_once) in [("0", 1), ("10s", 3)] {
         let mut site = Site::new(&[("start", 0)]);
-        let pair = format!("<nvpair id='t' name='stonith-watchdog-timeout' value='{timeout}'/>");
-        let set =
-            format!("<crm_config><cluster_property_set id='s'>{pair}</cluster_property_set></crm_config>");
-        site.world.modify("crm_config", &set);
+        site.set_watchdog_timeout(timeout);
         ["r1", "r2", "r3"].into_iter().for_each(|name| site.add(name));
         assert_eq!(
             site.world.watchdog_reports.len(),
@@ -133,6 +129,16 @@ fn watchdog_problems_wait_for_each_other_only_without_watchdog_fencing() {
         site.run_for(Duration::from_millis(500));
         assert_eq!(site.watchdog_problems(), 3);
     }
+}
+
+#[test]
+fn enabling_watchdog_fencing_ends_the_wait_of_problems() {
+    let mut site = Site::new(&[("start", 0)]);
+    ["r1", "r2"].into_iter().for_each(|name| site.add(name));
+    assert_eq!(site.watchdog_problems(), 1);
+    site.set_watchdog_timeout("10s");
+    site.run_for(STEP);
+    assert_eq!(site.watchdog_problems(), 2);
 }
 
 #[test]

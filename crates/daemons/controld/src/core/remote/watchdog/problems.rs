@@ -39,13 +39,15 @@ impl RemoteWatchdogs<'_> {
             return self.attrd().set(&[Attribute::unset(node, WATCHDOG_PROBLEM)]);
         };
         batch.problems.insert(node.into(), problem);
-        if self.view.options.watchdog_timeout.is_some() || batch.not_before <= self.io.now.instant {
-            self.write_problems();
-        }
+        self.write_due_problems();
     }
 
-    pub fn write_problems(&mut self) {
+    pub fn write_due_problems(&mut self) {
         let batch = &mut self.remotes.watchdog_problems;
+        let is_urgent = self.view.options.watchdog_timeout.is_some();
+        if batch.deadline().is_none_or(|at| !is_urgent && at > self.io.now.instant) {
+            return;
+        }
         batch.not_before = self.io.now.instant + BATCH_INTERVAL;
         let problems = std::mem::take(&mut batch.problems).into_iter();
         let attributes = problems.map(|(node, problem)| Attribute::set(&node, WATCHDOG_PROBLEM, problem));
