@@ -81,3 +81,39 @@ async fn of_corosync() -> Option<Duration> {
     let timeouts = ring_timeouts_ms(&mut map).await?;
     Some(Duration::from_millis(timeouts.saturating_sub(totem_ms(&mut map, "hold").await.unwrap_or(0) / 2)))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use nix::sys::signal::{Signal, kill};
+    use nix::unistd::Pid;
+
+    /// Waits for an answer that differs from `old`.
+    async fn next_mark(pauses: &mut Pauses, old: Option<u64>) -> u64 {
+        for _ in 0..600 {
+            if let Some(mark) = pauses.last(None).await.filter(|mark| Some(*mark) != old) {
+                return mark;
+            }
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+        panic!("no other mark than {old:?}");
+    }
+
+    #[tokio::test]
+    async fn pauses_are_read_on_a_kept_connection_unless_that_has_timed_out() {
+        let Some(corosync) = dev_support::rerun_beside_corosync().map(Pid::from_raw) else { return };
+        let mut pauses = Pauses::default();
+        let mut mark = next_mark(&mut pauses, None).await;
+        for reads_meanwhile in [false, true] {
+            kill(corosync, Signal::SIGSTOP).unwrap();
+            // The default token timeout.
+            tokio::time::sleep(Duration::from_secs(3)).await;
+            if reads_meanwhile {
+                assert_eq!(pauses.last(None).await, None);
+            }
+            assert_eq!(pauses.statistics.is_none(), reads_meanwhile);
+            kill(corosync, Signal::SIGCONT).unwrap();
+            mark = next_mark(&mut pauses, Some(mark)).await;
+        }
+    }
+}

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Paths and commands shared by the tests and the development tasks. Nothing here is installed.
 
+mod corosync;
 mod ports;
 mod rerun;
 mod skip;
 
 use anyhow::{Context, Result};
+pub use corosync::rerun_beside_corosync;
 use nix::time::ClockId;
 pub use ports::reserve_port;
 pub use rerun::{Namespaces, is_rerun, rerun, rerun_command};

@@ -1,46 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The engine against a real Corosync with one node, in network, mount and PID namespaces of its own.
-//!
-//! For another processor, `SYSTOLE_TEST_RUNNER` names the emulator, and `QEMU_LD_PREFIX` the tree with that
-//! processor's Corosync.
+//! The engine against a real Corosync.
 
 use crate::corosync::{Group, Map, Shutdown};
 use crate::{Cluster, ClusterEvent};
-use dev_support::Namespaces;
 use std::time::Duration;
 use xml::Element;
 
-/// Set inside the namespaces.
-const COROSYNC: &str = "SYSTOLE_TEST_COROSYNC";
-
-const CONFIGURATION: &str = "\
-totem {\n version: 2\n cluster_name: test\n transport: udpu\n}
-quorum {\n provider: corosync_votequorum\n}
-system {\n sched_rr: no\n move_to_root_cgroup: no\n state_dir: /run\n}
-logging {\n to_syslog: no\n to_stderr: yes\n blackbox: off\n}
-nodelist {\n node {\n name: n1\n nodeid: 258\n ring0_addr: 127.0.0.1\n }\n}
-";
-
-/// Starts Corosync, then the test. Corosync ends with the PID namespace.
-const SCRIPT: &str = r#"
-ip link set lo up && mount -t tmpfs none /run && mount -t tmpfs none /dev/shm || exit
-printf %s "$CONFIGURATION" >/run/corosync.conf
-$SYSTOLE_TEST_RUNNER "$SYSTOLE_TEST_COROSYNC" -f -c /run/corosync.conf &
-$SYSTOLE_TEST_RUNNER "$@"
-"#;
-
 #[tokio::test]
 async fn a_real_corosync_serves_us() {
-    if std::env::var_os(COROSYNC).is_some() {
-        return tokio::time::timeout(Duration::from_secs(120), converse()).await.unwrap();
-    }
-    let corosync = format!("{}/usr/sbin/corosync", std::env::var("QEMU_LD_PREFIX").unwrap_or_default());
-    if dev_support::all_installed(&[("ip", "iproute2"), (&corosync, "corosync")])
-        && let Some(namespaces) =
-            Namespaces::as_root(&["--net", "--mount", "--pid", "--fork", "--mount-proc"])
-    {
-        let settings = [format!("{COROSYNC}={corosync}"), format!("CONFIGURATION={CONFIGURATION}")];
-        namespaces.rerun(&["env", &settings[0], &settings[1], "sh", "-c", SCRIPT, "sh"]);
+    if dev_support::rerun_beside_corosync().is_some() {
+        tokio::time::timeout(Duration::from_secs(120), converse()).await.unwrap();
     }
 }
 
