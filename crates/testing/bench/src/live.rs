@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Benchmarks of live clusters: Systole, then Debian's Pacemaker, in the same lab. They measure outages, start-up time,
+//! Benchmarks of live clusters: Systole and Debian's Pacemaker, in the same lab. They measure outages, start-up time,
 //! idle cost, and operations on many resources.
 
 mod chart;
@@ -20,7 +20,6 @@ mod wide;
 use anyhow::{Context, Result, ensure};
 use lab::paths::LabPaths;
 use lab::totem::Totem;
-use lab::tour::DEBIAN;
 use lab::web_cluster::{self, WebCluster};
 pub use options::Options;
 use options::Part;
@@ -58,11 +57,14 @@ fn measure_all(options: &Options, samples: &mut Samples, file: &Path) -> Result<
         samples.set_totem(totem.clone(), outage::TUNED);
     }
     let mut failures = Vec::new();
-    for (part, stack) in runs {
-        let name = format!("{part:?} on {}", stack.title()).to_lowercase();
+    // The stacks of `wide` take turns, in one run.
+    for run in runs.chunk_by(|(first, _), (next, _)| (*first, *next) == (Part::Wide, Part::Wide)) {
+        let ((part, stack), stacks) = (run[0], Vec::from_iter(run.iter().map(|(_, stack)| *stack)));
+        let titles = Vec::from_iter(stacks.iter().map(|stack| stack.title()));
+        let name = format!("{part:?} on {}", titles.join(" and ")).to_lowercase();
         println!("{name}");
         let begin = Instant::now();
-        if let Err(error) = measure(options, &paths, part, &mut Recorder { samples, file, stack }) {
+        if let Err(error) = measure(options, &paths, part, &stacks, &mut Recorder { samples, file, stack }) {
             eprintln!("{name}: {error:#}");
             failures.push(name.clone());
         }
@@ -71,8 +73,14 @@ fn measure_all(options: &Options, samples: &mut Samples, file: &Path) -> Result<
     Ok(failures)
 }
 
-fn measure(options: &Options, paths: &LabPaths, part: Part, recorder: &mut Recorder<'_>) -> Result<()> {
-    let package = if recorder.stack == Stack::Debian { Some(DEBIAN) } else { options.package.as_deref() };
+fn measure(
+    options: &Options,
+    paths: &LabPaths,
+    part: Part,
+    stacks: &[Stack],
+    recorder: &mut Recorder<'_>,
+) -> Result<()> {
+    let package = options.package_of(recorder.stack);
     let image = || web_cluster::image(paths, package);
     let rounds = options.rounds.into();
     match part {
@@ -82,7 +90,7 @@ fn measure(options: &Options, paths: &LabPaths, part: Part, recorder: &mut Recor
         }
         Part::Crowd => crowd::measure(options, paths, &image()?, recorder),
         Part::Watched => watched::measure(paths, &image()?, options.resources, rounds, recorder),
-        Part::Wide => wide::measure(options, paths, &image()?, recorder),
+        Part::Wide => wide::measure(options, paths, stacks, recorder),
         Part::Endurance => endurance::measure(paths, &image()?, options.events, recorder),
         Part::Site => site::measure(options, paths, &lab::tour::image(paths, package)?, recorder),
         Part::Mixed => mixed::measure(paths, &image()?, options.mixed, recorder),

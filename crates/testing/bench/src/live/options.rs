@@ -6,6 +6,7 @@ use super::samples::Stack;
 use clap::ValueEnum;
 use lab::FOLDER;
 use lab::totem::Totem;
+use lab::tour::DEBIAN;
 use lab::web_cluster::Nginx;
 use std::path::PathBuf;
 
@@ -95,6 +96,11 @@ pub struct Options {
 }
 
 impl Options {
+    /// Returns the package that a stack's machines install; `None` for the newest of Systole.
+    pub(super) fn package_of(&self, stack: Stack) -> Option<&str> {
+        if stack == Stack::Debian { Some(DEBIAN) } else { self.package.as_deref() }
+    }
+
     /// Returns the selected parts with their stacks, in running order.
     pub(super) fn runs(&self) -> Vec<(Part, Stack)> {
         let is_selected = |(part, stack): &(Part, Stack)| {

@@ -4,7 +4,7 @@
 use super::cost::{COROSYNC, Usage};
 use super::crowd::{FEWER_ROTATIONS, IGNORE_LOAD, TIMEOUT};
 use super::options::Options;
-use super::samples::{Recorder, Unit};
+use super::samples::{Recorder, Stack, Unit};
 use anyhow::{Result, ensure};
 use lab::paths::LabPaths;
 use lab::request::Request;
@@ -26,22 +26,63 @@ const REMOTE: &str = "ip netns add remote$1
     systemd-run --quiet nsenter --net=/run/netns/remote$1 unshare --mount \
         sh -c 'mount -t tmpfs tmpfs /run; exec pacemaker-remoted'";
 
-pub fn measure(options: &Options, paths: &LabPaths, image: &str, recorder: &mut Recorder<'_>) -> Result<()> {
+/// The names and seconds of one round's figures.
+type Figures = Vec<(String, f64)>;
+
+pub fn measure(
+    options: &Options,
+    paths: &LabPaths,
+    stacks: &[Stack],
+    recorder: &mut Recorder<'_>,
+) -> Result<()> {
     let with_remotes = (options.remotes > 0).then_some((3, options.remotes));
+    let mut failures = Vec::new();
     for (members, remotes) in options.nodes.iter().map(|members| (*members, 0)).chain(with_remotes) {
-        let (group, mut rounds) = (format!("{members} cluster nodes and {remotes} remote nodes"), Vec::new());
-        for _ in 0..options.large_rounds {
-            println!("  {group}");
-            rounds.push(round(paths, image, members.into(), remotes.into())?);
-            for (index, (name, _)) in rounds[0].iter().enumerate() {
-                recorder.record(&group, name, Unit::Seconds, rounds.iter().map(|it| it[index].1))?;
-            }
-        }
+        let group = format!("{members} cluster nodes and {remotes} remote nodes");
+        let failed = take_turns(stacks, options.large_rounds, &group, recorder, |stack| {
+            let image = web_cluster::image(paths, options.package_of(stack))?;
+            round(paths, &image, members.into(), remotes.into())
+        })?;
+        failures.extend(failed.iter().map(|stack| format!("{} with {group}", stack.title())));
     }
+    ensure!(failures.is_empty(), "rounds are missing for {}", failures.join(", "));
     Ok(())
 }
 
-fn round(paths: &LabPaths, image: &str, members: usize, remotes: usize) -> Result<Vec<(String, f64)>> {
+/// Runs a round of each stack in turn, so that a change in the host's speed affects all alike. Returns the stacks that have failed,
+/// which get no further round.
+fn take_turns(
+    stacks: &[Stack],
+    count: u16,
+    group: &str,
+    recorder: &mut Recorder<'_>,
+    mut round: impl FnMut(Stack) -> Result<Figures>,
+) -> Result<Vec<Stack>> {
+    let (mut results, mut failed) = (vec![Vec::new(); stacks.len()], Vec::new());
+    for _ in 0..count {
+        for (stack, rounds) in stacks.iter().zip(&mut results) {
+            if failed.contains(stack) {
+                continue;
+            }
+            println!("  {}: {group}", stack.title());
+            match round(*stack) {
+                Ok(figures) => rounds.push(figures),
+                Err(error) => {
+                    eprintln!("    {error:#}");
+                    failed.push(*stack);
+                    continue;
+                }
+            }
+            recorder.stack = *stack;
+            for (index, (name, _)) in rounds[0].iter().enumerate() {
+                recorder.record(group, name, Unit::Seconds, rounds.iter().map(|it| it[index].1))?;
+            }
+        }
+    }
+    Ok(failed)
+}
+
+fn round(paths: &LabPaths, image: &str, members: usize, remotes: usize) -> Result<Figures> {
     // corosync.conf(5) advises `send_join` for large rings.
     let totem = format!("token=5000,token_coefficient=0,join=500,send_join=80,{FEWER_ROTATIONS}").parse()?;
     let testbed = web_cluster::boot_with_others(paths, image, members, remotes.min(1), Some(&totem))?;
@@ -52,7 +93,11 @@ fn round(paths: &LabPaths, image: &str, members: usize, remotes: usize) -> Resul
 
     // The machines have booted at different times, so the stack starts again on a ring that is complete.
     let machines = Vec::from_iter(1..=members);
-    run.testbed.run_all(&machines, |_| "systemctl stop pacemaker".to_owned())?;
+    run.testbed.run_all(&machines, |_| "systemctl stop --no-block pacemaker".to_owned())?;
+    // Pacemaker can take over a minute when all nodes stop together.
+    for node in &all {
+        run.testbed.run_within(TIMEOUT, node, "systemctl stop pacemaker")?;
+    }
     let begin = Instant::now();
     run.testbed.run_all(&machines, |_| "systemctl start pacemaker".to_owned())?;
     if remotes > 0 {
@@ -82,7 +127,7 @@ fn round(paths: &LabPaths, image: &str, members: usize, remotes: usize) -> Resul
 
 struct Run {
     testbed: Testbed,
-    figures: Vec<(String, f64)>,
+    figures: Figures,
 }
 
 impl Run {
@@ -162,4 +207,25 @@ fn primitive(id: &str, agent: &str, name: &str, value: &str) -> String {
          <nvpair id='{id}-{name}' name='{name}' value='{value}'/></instance_attributes>\
          <operations><op id='{id}-monitor' name='monitor' interval='30s'/></operations></primitive>"
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::samples::Samples;
+    use super::*;
+
+    #[test]
+    fn stacks_take_turns_and_a_failure_ends_only_its_own_rounds() {
+        let (mut samples, file) = (Samples::default(), tempfile::NamedTempFile::new().unwrap());
+        let mut recorder = Recorder { samples: &mut samples, file: file.path(), stack: Stack::Systole };
+        let mut turn = 0;
+        let failed = take_turns(&[Stack::Systole, Stack::Debian], 3, "g", &mut recorder, |_| {
+            turn += 1;
+            ensure!(turn != 4, "timed out");
+            Ok(vec![("turn".to_owned(), f64::from(turn))])
+        });
+        assert_eq!(failed.unwrap(), [Stack::Debian]);
+        assert_eq!(samples.get(Stack::Systole, "g", "turn").unwrap().values(), [1.0, 3.0, 5.0]);
+        assert_eq!(samples.get(Stack::Debian, "g", "turn").unwrap().values(), [2.0]);
+    }
 }
