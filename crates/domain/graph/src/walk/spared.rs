@@ -32,6 +32,18 @@ impl Walk {
         is_new
     }
 
+    /// Whether nothing but monitors and the starts of connections is left, so that no service waits for the next plan. Cancelled and
+    /// held actions count as left.
+    pub fn only_connects(&self) -> bool {
+        let is_routine = |action: &Action| {
+            action.identity.operation == "monitor" || step::is_connection_action(action, "start")
+        };
+        let mut synapses = self.steps.iter().zip(&self.graph.synapses);
+        synapses.all(|(step, synapse)| {
+            step.state == StepState::Confirmed || synapse.actions.iter().all(is_routine)
+        })
+    }
+
     /// Cancels the spared synapses that have not fired.
     pub fn stop_sparing(&mut self) {
         if self.spared.is_some() {

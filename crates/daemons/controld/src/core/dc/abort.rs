@@ -4,7 +4,7 @@
 use super::Dc;
 use crate::core::Io;
 use crate::core::signal::Signal;
-use crate::core::timer::CONNECTION_BATCH_TIME;
+use crate::core::timer::{CONNECTION_BATCH_TIME, CONNECTION_BATCH_TIME_MAX};
 use graph::walk::{Next, Walk};
 use messages::core::Level;
 use model::Score;
@@ -32,7 +32,9 @@ impl Dc {
 
     /// Like [`Dc::restart`], but the other remote nodes in the queue are still connected (rule T10).
     pub(super) fn restart_for_arrival(&mut self, io: &mut Io, reason: &str, by: &str) {
-        let until = io.now.instant + CONNECTION_BATCH_TIME;
+        let only_connects = self.transitions.iter().all(|transition| transition.walk.only_connects());
+        let until =
+            io.now.instant + if only_connects { CONNECTION_BATCH_TIME_MAX } else { CONNECTION_BATCH_TIME };
         let is_new = self.abort_each(|walk| walk.abort_sparing_connections(until, reason));
         self.replan(io);
         self.log_abort(io, level_of(is_new), reason, Some(by));

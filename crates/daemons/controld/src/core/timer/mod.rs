@@ -28,6 +28,8 @@ pub(super) const STARVATION_LIMIT: Duration = Duration::from_secs(2);
 pub(super) const TRANSITION_DRAIN_TIMEOUT: Duration = Duration::from_millis(100);
 /// The time for which queued connections still start after a remote node's arrival (rule T10). The next plan waits for that.
 pub(super) const CONNECTION_BATCH_TIME: Duration = Duration::from_millis(250);
+/// The same if no planned action of a service is left. Each plan costs as much as several connections.
+pub(super) const CONNECTION_BATCH_TIME_MAX: Duration = Duration::from_secs(1);
 /// The scheduler's wait for a fail count (rule T1). It normally takes a few milliseconds, but there may be no attribute writer, and
 /// a count that is `INFINITY` already does not change the CIB.
 pub(super) const FAIL_COUNT_TIMEOUT: Duration = Duration::from_millis(250);

@@ -24,7 +24,7 @@ struct Site {
 impl Site {
     /// Each connection that [`Site::add`] adds gets these actions, with their intervals.
     fn new(actions: &'static [(&str, u64)]) -> Site {
-        let planner = move |cib: &Element| {
+        Site::with_planner(move |cib| {
             let has = |id: String| cib.descendants().any(|element| element.id() == Some(&id));
             let mut plan = Plan::new();
             for name in ["r1", "r2", "r3"].into_iter().filter(|name| has(format!("add-{name}"))) {
@@ -38,7 +38,10 @@ impl Site {
                 }
             }
             plan.graph()
-        };
+        })
+    }
+
+    fn with_planner(planner: impl Fn(&Element) -> Element + 'static) -> Site {
         let mut world = World::new(&["n1"], Box::new(planner));
         world.boot_all();
         world.run_for(Duration::from_secs(30));
@@ -55,9 +58,12 @@ impl Site {
         let end = self.world.now + span;
         while self.world.now < end {
             self.world.run_for(STEP);
-            while !self.world.lines.is_empty() {
-                let (_, id, effect) = self.world.lines.remove(0);
+            let mut next = (!self.world.lines.is_empty()).then_some(0);
+            while let Some(at) = next {
+                let (_, id, effect) = self.world.lines.remove(at);
                 self.perform(id, effect);
+                // Opening a connection takes a step.
+                next = self.world.lines.iter().position(|(.., effect)| !matches!(effect, Effect::Open(_)));
             }
         }
     }
@@ -159,4 +165,28 @@ fn a_first_attribute_causes_a_plan_unless_it_is_a_watchdog_problem_without_a_rea
         world.run_for(STEP);
         assert_eq!(world.plans - before, plans, "{content} {name}");
     }
+}
+
+#[test]
+fn a_batch_of_connections_is_short_only_if_a_service_is_waiting() {
+    let connected = |last_action: &'static str| {
+        // One connection at a time, and nothing once the first has begun.
+        let mut site = Site::with_planner(move |cib| {
+            let has = |id| cib.descendants().any(|element| element.id() == Some(id));
+            let mut plan = Plan::new();
+            if has("add-all") && !has("r1_last_0") {
+                for number in 1..=30 {
+                    plan.operation(&format!("r{number}"), "start", 0, ("1", "n1"), &[]);
+                    plan.last().child_mut("primitive").unwrap().set_attr("type", "remote");
+                }
+                plan.operation("web", last_action, 0, ("1", "n1"), &[]);
+            }
+            plan.graph().with_attr("batch-limit", 1)
+        });
+        site.add("all");
+        site.run_for(Duration::from_secs(3));
+        site.remotes.len()
+    };
+    // Each takes one step, and the batch begins after the first.
+    assert_eq!(["start", "monitor"].map(connected), [1 + 5, 1 + 20]);
 }
