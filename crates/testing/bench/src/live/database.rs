@@ -5,7 +5,7 @@ mod programs;
 
 use super::outage::split::{self, Cause};
 use super::outage::{TUNED, phase};
-use super::samples::{Recorder, Stack, Unit};
+use super::samples::{Figures, Recorder, Stack};
 use anyhow::{Context, Result};
 use lab::paths::LabPaths;
 use lab::services::postgres::{self, Event, Manager, Postgres};
@@ -21,9 +21,6 @@ const ROWS: [(Event, Cause, &str); 3] = [
     (Event::Kill, Cause::Resource, "the primary is killed"),
     (Event::PowerCut, Cause::Node, "the primary loses power"),
 ];
-
-/// An outage and its parts, in seconds.
-type Figures = Vec<(String, f64)>;
 
 /// Each round has a new cluster, because a primary that has lost power may need a new copy of the data.
 pub fn measure(
@@ -56,9 +53,7 @@ pub fn measure(
                 println!("  {settings}, {title}, round {}: {}", round + 1, Vec::from_iter(texts).join(", "));
                 rounds.push(figures);
                 let group = format!("time without writes to PostgreSQL, {settings}: {title}");
-                for (index, (name, _)) in rounds[0].iter().enumerate() {
-                    recorder.record(&group, name, Unit::Seconds, rounds.iter().map(|it| it[index].1))?;
-                }
+                recorder.record_rounds(&group, rounds)?;
             }
         }
     }

@@ -171,6 +171,9 @@ impl fmt::Display for Samples {
     }
 }
 
+/// The names and seconds of one round's figures.
+pub type Figures = Vec<(String, f64)>;
+
 /// Records the results of one stack.
 pub struct Recorder<'a> {
     pub samples: &'a mut Samples,
@@ -179,6 +182,14 @@ pub struct Recorder<'a> {
 }
 
 impl Recorder<'_> {
+    /// Records each figure of these rounds, which must all have the same figures in the same order.
+    pub fn record_rounds(&mut self, group: &str, rounds: &[Figures]) -> Result<()> {
+        for (index, (name, _)) in rounds.first().into_iter().flatten().enumerate() {
+            self.record(group, name, Unit::Seconds, rounds.iter().map(|round| round[index].1))?;
+        }
+        Ok(())
+    }
+
     /// Sets the samples of a figure, if there are any. Writes the file at once, so an interrupted run keeps them.
     pub fn record(
         &mut self,

@@ -4,7 +4,7 @@
 use super::cost::{COROSYNC, Usage};
 use super::crowd::{FEWER_ROTATIONS, IGNORE_LOAD, TIMEOUT};
 use super::options::Options;
-use super::samples::{Recorder, Stack, Unit};
+use super::samples::{Figures, Recorder, Stack};
 use anyhow::{Result, ensure};
 use lab::paths::LabPaths;
 use lab::request::Request;
@@ -25,9 +25,6 @@ const REMOTE: &str = "ip netns add remote$1
     ip -n remote$1 link set remote up
     systemd-run --quiet nsenter --net=/run/netns/remote$1 unshare --mount \
         sh -c 'mount -t tmpfs tmpfs /run; exec pacemaker-remoted'";
-
-/// The names and seconds of one round's figures.
-type Figures = Vec<(String, f64)>;
 
 pub fn measure(
     options: &Options,
@@ -74,9 +71,7 @@ fn take_turns(
                 }
             }
             recorder.stack = *stack;
-            for (index, (name, _)) in rounds[0].iter().enumerate() {
-                recorder.record(group, name, Unit::Seconds, rounds.iter().map(|it| it[index].1))?;
-            }
+            recorder.record_rounds(group, rounds)?;
         }
     }
     Ok(failed)
