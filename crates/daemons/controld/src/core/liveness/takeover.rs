@@ -94,10 +94,16 @@ impl Takeover<'_> {
         for metadata in witnesses {
             for state in metadata.left.iter().flat_map(node_state::in_status) {
                 let (Some(id), Some(name)) = (state.id(), state.attr("uname")) else { continue };
-                let has_joined = peers.by_name(name).is_some_and(|peer| peer.join() >= JoinPhase::Integrated);
+                // The node may have been renamed or renumbered since.
+                let (by_id, by_name) = (peers.by_id(&id.into()), peers.by_name(name));
+                let has_joined =
+                    by_id.into_iter().chain(by_name).any(|peer| peer.join() >= JoinPhase::Integrated);
                 let is_known = Recorded::find(self.status, &id.into()).is_some_and(|known| known.has_history);
                 if !is_obsolete(metadata, id) && !has_joined && !is_known && ids.insert(id) {
-                    states.push(state.clone());
+                    // A history is erased by its node's current name.
+                    let mut state = state.clone();
+                    state.set_attr_opt("uname", by_id.map(Peer::name));
+                    states.push(state);
                 }
             }
         }
