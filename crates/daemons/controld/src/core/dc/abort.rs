@@ -32,7 +32,10 @@ impl Dc {
 
     /// Like [`Dc::restart`], but the other remote nodes in the queue are still connected (rule T10).
     pub(super) fn restart_for_arrival(&mut self, io: &mut Io, reason: &str, by: &str) {
-        let only_connects = self.transitions.iter().all(|transition| transition.walk.only_connects());
+        // Only a transition's first abort sets its deadline, so later arrivals need not scan the graphs.
+        let is_first = self.transitions.iter().any(|transition| !transition.walk.is_aborted());
+        let only_connects =
+            is_first && self.transitions.iter().all(|transition| transition.walk.only_connects());
         let until =
             io.now.instant + if only_connects { CONNECTION_BATCH_TIME_MAX } else { CONNECTION_BATCH_TIME };
         let is_new = self.abort_each(|walk| walk.abort_sparing_connections(until, reason));
