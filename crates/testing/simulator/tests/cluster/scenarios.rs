@@ -54,6 +54,19 @@ fn a_guest_is_not_recovered_after_its_host_restarts_in_maintenance() {
     assert!(!after.contains("guest1 power lost"));
 }
 
+/// The checks accept needless probes, and a connected remote node that is recorded as lost (rule L12).
+#[test]
+fn a_migration_probes_a_remote_node_only_after_its_reboot() {
+    let rebooted = include_str!("../../scenarios/remote-reboots-during-migration.scenario");
+    let healthy = Vec::from_iter(rebooted.lines().filter(|line| !line.ends_with("far1"))).join("\n");
+    for (text, is_probed) in [(rebooted, true), (&healthy, false)] {
+        let record = watch(&text.parse().unwrap()).record.join("\n");
+        let (_, after) = record.split_once("Result of migrate_to operation for far1").unwrap();
+        assert_eq!(after.contains("Result of probe operation for edge on far1"), is_probed);
+        assert!(!after.contains("Remote node far1 is now lost"));
+    }
+}
+
 /// The checks accept a recovery that comes only with `failure-timeout`, or with the repair of the switch.
 #[test]
 fn a_clock_step_and_a_pulled_cord_do_not_hold_up_recovery() {

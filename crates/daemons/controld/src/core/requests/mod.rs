@@ -109,6 +109,9 @@ impl Controld {
         let is_member = message.extra("in_ccm").and_then(model::parse_bool);
         let (Some(name), Some(is_member)) = (message.extra("id"), is_member) else { return };
         self.cx.remote_nodes().set_membership(name, is_member);
+        if is_member && message.extra("connection_host").is_some_and(|host| !self.cx.view.is_local(host)) {
+            self.cx.connections().announced_elsewhere(name);
+        }
         if let Some(dc) = self.state.dc() {
             dc.remote_node_changed(&mut self.cx.io, name, is_member);
         }

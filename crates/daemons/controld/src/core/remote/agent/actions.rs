@@ -208,7 +208,7 @@ impl Connections<'_> {
                     parameters.is_some_and(|parameters| parameters.contains_key("CRM_meta_container"));
                 remote.watchdog = (!is_guest).then(|| Watchdog::of(message));
                 self.operations().at_remote(name, |remote| remote.offer_watch_policy(message));
-                self.read_node_state(name, Registration::of(message));
+                self.read_node_state(name, Registration::of(message, reply.call_id));
             }
             refusal => {
                 let rc = refusal.map_or(LegacyRc::EPROTO, |reply| LegacyRc::new(reply.rc));
@@ -243,7 +243,7 @@ impl Connections<'_> {
         (agent.is_active, agent.may_exit) = (true, false);
         agent.is_in_maintenance = state.is_some_and(crate::core::remote::nodes::is_in_maintenance);
         self.log_remote(Level::Info, name, "connected");
-        if op.exec.action == "start" {
+        if op.exec.action == "start" || state.is_some_and(|state| registration.shows_restart(state)) {
             self.remote_nodes().node_up(name, &registration, state);
         } else {
             self.remote_nodes().moved_here(name, state);
@@ -348,6 +348,14 @@ impl Connections<'_> {
         self.close(name);
         self.end_monitors(name, OcfCode::UNKNOWN_ERROR, status, Some(reason));
         self.operations().at_remote(name, |remote| remote.fail_pending_operations());
+    }
+
+    /// Handles another controller's announcement of the node. A restarted executor cannot report the takeover on the old
+    /// connection, whose stop would then record the node as down (rule L12).
+    pub fn announced_elsewhere(&mut self, name: &str) {
+        if self.remotes.get_mut(name).is_some_and(|remote| remote.agent.takeover == Takeover::Expected) {
+            self.another_controller(&name.into());
+        }
     }
 
     /// Handles the notification that another client has connected to the remote executor.

@@ -5,6 +5,7 @@
 mod records;
 
 use model::NodeName;
+use node_state::history::{entries, number};
 use node_state::{Entry, Since};
 use std::collections::BTreeMap;
 use xml::Element;
@@ -53,12 +54,22 @@ pub(super) struct Registration {
     uptime_s: Option<i64>,
     /// The node's `PCMK_node_start_state`.
     start_state: Option<String>,
+    call_id: i32,
 }
 
 impl Registration {
-    pub fn of(reply: &Element) -> Registration {
+    pub fn of(reply: &Element, call_id: i32) -> Registration {
         let uptime_s = reply.attr("uptime").and_then(|text| text.parse().ok());
-        Registration { uptime_s, start_state: reply.attr("node_start_state").map(str::to_owned) }
+        Registration { uptime_s, start_state: reply.attr("node_start_state").map(str::to_owned), call_id }
+    }
+
+    /// Whether the executor has restarted since it ran the operations in this `<node_state>` (rule L12). It numbers all clients'
+    /// requests with one counter, as Pacemaker's does (`lrmd_call_id`).
+    pub fn shows_restart(&self, state: &Element) -> bool {
+        // Other results can have a call ID that a controller has made up.
+        let has_run = |operation: &&Element| number(operation, "op-status") == 0;
+        let mut operations = entries(state).flat_map(Element::elements).filter(has_run);
+        operations.any(|operation| number(operation, "call-id") > self.call_id.into())
     }
 }
 
