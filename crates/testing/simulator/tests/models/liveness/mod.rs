@@ -10,6 +10,8 @@ use world::{Action, World};
 struct Liveness {
     faults: u8,
     boots: u8,
+    /// The steps before the search begins.
+    opening: &'static [Action],
 }
 
 impl Model for Liveness {
@@ -18,7 +20,11 @@ impl Model for Liveness {
 
     fn init_states(&self) -> Vec<World> {
         // The resource runs on the DC, or on another node.
-        [0, 1].map(|host| World::settled(host, self.faults, self.boots)).into()
+        let mut worlds = [0, 1].map(|host| World::settled(host, self.faults, self.boots));
+        for world in &mut worlds {
+            self.opening.iter().for_each(|&action| world.apply(action));
+        }
+        worlds.into()
     }
 
     fn actions(&self, world: &World, actions: &mut Vec<Action>) {
@@ -50,7 +56,7 @@ fn no_verdict_overlooks_a_running_resource() {
     let faults = std::env::var("SYSTOLE_MODEL_FAULTS")
         .map_or(if crate::IS_SAMPLE { 1 } else { 2 }, |text| text.parse().unwrap());
     let began = std::time::Instant::now();
-    let (violation, states) = check(Liveness { faults, boots: faults });
+    let (violation, states) = check(Liveness { faults, boots: faults, opening: &[] });
     println!("liveness, {faults} faults: {states} states in {:.1?}", began.elapsed());
     assert_eq!(violation.map(Path::into_actions), None);
     assert!(states > 1_000, "the model is stuck");
@@ -63,7 +69,9 @@ fn mutants_overlook_a_running_resource() {
     crate::with_mutants(|| {
         for mutant in [Flaw::NeverSeenIsDown, Flaw::LostWithDc] {
             flaw::put_back(Some(mutant));
-            let (violation, states) = check(Liveness { faults: 3, boots: 1 });
+            // One path is enough. Without this opening, the search takes millions of states to find it.
+            let opening = &[Action::Crash(0), Action::Boot(0)];
+            let (violation, states) = check(Liveness { faults: 3, boots: 1, opening });
             let path = violation.unwrap_or_else(|| panic!("{} is not caught", mutant.name()));
             let (mut world, actions) = (path.clone().into_states().remove(0), path.into_actions());
             println!("{}: after {states} states, {actions:?}", mutant.name());
