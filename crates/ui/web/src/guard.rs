@@ -149,7 +149,7 @@ mod tests {
     #[test]
     fn no_crowd_makes_us_remember_more_than_we_can() {
         let (mut rates, now) = (Rates::default(), Instant::now());
-        for number in 0..20_000u32 {
+        for number in 0..=u32::try_from(KNOWN_MAX).unwrap() {
             let _ = rates.take(IpAddr::V4(number.into()), LOGINS, now);
         }
         assert_eq!(rates.left.len(), KNOWN_MAX);
