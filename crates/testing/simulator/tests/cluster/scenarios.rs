@@ -54,6 +54,17 @@ fn a_guest_is_not_recovered_after_its_host_restarts_in_maintenance() {
     assert!(!after.contains("guest1 power lost"));
 }
 
+/// The checks accept a stale name while its node is absent.
+#[test]
+fn the_restored_history_of_an_absent_node_has_its_new_name() {
+    let crashes = include_str!("../../scenarios/left-running-under-a-former-name.scenario");
+    let text =
+        format!("{crashes}66.5 heal\n67 start n1\n67 start n2\n67 start n3\n67 start n4\n75 start n5\n");
+    let record = watch(&text.parse().unwrap()).record.join("\n");
+    assert!(record.contains("Node n5-new may have left services running"));
+    assert!(!record.contains("Node n5 may have left services running"));
+}
+
 /// The checks accept needless probes, and a connected remote node that is recorded as lost (rule L12).
 #[test]
 fn a_migration_probes_a_remote_node_only_after_its_reboot() {
