@@ -53,12 +53,14 @@ pub struct Program {
     pub built: PathBuf,
     /// The file that is copied: the same one, a stripped copy, or a test's stand-in.
     pub installed: PathBuf,
-    /// The small binary that takes over some of the names, because it starts faster.
+    /// The small binary that takes over some of the names, because it starts faster. [`SINGLE_TOOLS`] are beside it.
     pub agent_tools: Option<PathBuf>,
 }
 
 /// The package, and the file name, of [`Program::agent_tools`].
 pub const AGENT_TOOLS: &str = "agent-tools";
+/// The other binaries of that package. Each has only the program of its name.
+pub const SINGLE_TOOLS: [&str; 2] = ["crm_resource", "pacemakerd"];
 
 impl Program {
     /// A program that is installed as it was built.
@@ -66,7 +68,7 @@ impl Program {
         Program { installed: built.clone(), built, agent_tools }
     }
 
-    /// Builds both binaries for this machine.
+    /// Builds the binaries for this machine.
     pub fn build(build: Build) -> Result<Program> {
         Ok(Program::new(build.program()?, Some(build.binary(AGENT_TOOLS)?)))
     }
@@ -97,6 +99,9 @@ pub fn lay(program: &Program, prefix: &Path, daemons: &Path) -> Result<usize> {
     }
     if let Some(agent_tools) = &program.agent_tools {
         lay_agent_tools(agent_tools, &output(Command::new(agent_tools).arg("names"))?, &sbin)?;
+        for name in SINGLE_TOOLS {
+            lay_agent_tools(&agent_tools.with_file_name(name), name, &sbin)?;
+        }
     }
     copy_tree(&root().join("agents/ocf"), &providers)?;
     lay_documents(&program.built, &prefix.join("share"))?;

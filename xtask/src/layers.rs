@@ -88,7 +88,7 @@ const ALLOWED: &[(&str, &str)] = &[
         "model sys agents address cluster diagnostics attrd based controld execd fenced pacemakerd sbd \
          schedulerd output tools admin web demo",
     ),
-    ("agent-tools", "model tools"),
+    ("agent-tools", "model operations pacemakerd tools"),
     // testing and development
     ("workspace-hack", ""),
     ("dev-support", ""),

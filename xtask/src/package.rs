@@ -3,7 +3,7 @@
 
 pub mod check;
 
-use crate::install::{AGENT_TOOLS, Program, copy_tree, lay};
+use crate::install::{AGENT_TOOLS, Program, SINGLE_TOOLS, copy_tree, lay};
 use crate::notices::notices;
 use anyhow::{Context, Result};
 use clap::Args;
@@ -24,7 +24,8 @@ pub struct Source {
     /// Pack this program instead of building one, for example target/portable/systole
     #[arg(long, value_name = "FILE")]
     binary: Option<PathBuf>,
-    /// With --binary: the small binary of the same build, for example target/portable/agent-tools
+    /// With --binary: the small binary of the same build, for example target/portable/agent-tools; crm_resource and pacemakerd
+    /// must be beside it
     #[arg(long, value_name = "FILE", requires = "binary")]
     agent_tools: Option<PathBuf>,
 }
@@ -50,6 +51,11 @@ pub fn stripped(program: Program, folder: &Path) -> Result<Program> {
         let to = folder.join(name);
         check(Command::new("strip").args(["--remove-section=.comment", "-o"]).arg(&to).arg(from)).map(|()| to)
     };
+    if let Some(path) = &program.agent_tools {
+        for name in SINGLE_TOOLS {
+            strip(&path.with_file_name(name), name)?;
+        }
+    }
     let agent_tools = program.agent_tools.as_deref().map(|path| strip(path, AGENT_TOOLS)).transpose()?;
     Ok(Program { installed: strip(&program.installed, "systole")?, agent_tools, ..program })
 }

@@ -4,7 +4,7 @@
 //! cargo-zigbuild links against the symbol versions of that glibc. The program stays dynamically linked, because it
 //! loads GnuTLS and PAM at run time and looks users up through NSS.
 
-use crate::install::{AGENT_TOOLS, Program};
+use crate::install::{AGENT_TOOLS, Program, SINGLE_TOOLS};
 use crate::linkage::{Glibc, Linkage};
 use crate::notices::notices;
 use crate::package;
@@ -39,7 +39,7 @@ pub fn is_available() -> bool {
     cargo().args(["zigbuild", "--help"]).output().is_ok_and(|output| output.status.success())
 }
 
-/// Builds both binaries, and checks what they need.
+/// Builds the binaries, and checks what they need.
 pub fn build(build: Build) -> Result<Program> {
     ensure!(is_available(), "cargo-zigbuild is not installed: pip install cargo-zigbuild ziglang");
     let target = format!("{}-unknown-linux-gnu", std::env::consts::ARCH);
@@ -47,10 +47,10 @@ pub fn build(build: Build) -> Result<Program> {
     command.args(["zigbuild", "--locked", "--package", "systole", "--package", AGENT_TOOLS, "--target"]);
     check(command.arg(format!("{target}.{OLDEST_GLIBC}")).args(build.option()))?;
     let folder = target_dir().join(target).join(build.folder());
-    let [program, agent_tools] = ["systole", AGENT_TOOLS].map(|name| folder.join(name));
-    verify(&Linkage::read(&program)?)?;
-    verify(&Linkage::read(&agent_tools)?)?;
-    Ok(Program::new(program, Some(agent_tools)))
+    for name in ["systole", AGENT_TOOLS].into_iter().chain(SINGLE_TOOLS) {
+        verify(&Linkage::read(&folder.join(name))?)?;
+    }
+    Ok(Program::new(folder.join("systole"), Some(folder.join(AGENT_TOOLS))))
 }
 
 fn verify(linkage: &Linkage) -> Result<()> {

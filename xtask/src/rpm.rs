@@ -60,7 +60,7 @@ impl Distribution {
 }
 
 /// The SELinux policy labels these paths `cluster_exec_t` (`rhcs.fc`) and all our other programs `bin_t`. A label
-/// belongs to an inode, so these two share a copy of their own.
+/// belongs to an inode, so these two cannot be links to `systole`.
 const SELINUX_ENTRY_POINTS: [&str; 2] = ["usr/sbin/pacemakerd", "usr/sbin/pacemaker-remoted"];
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
@@ -125,11 +125,13 @@ pub fn make(program: &Program, distribution: Distribution, build: Build, into: &
 
 fn lay(program: &Program, traits: &Traits, tree: &Path) -> Result<()> {
     package::lay_shared(program, tree, traits.daemons)?;
-    let [first, second] = SELINUX_ENTRY_POINTS.map(|path| tree.join(path));
-    fs::remove_file(&first)?;
-    fs::remove_file(&second)?;
-    fs::copy(&program.installed, &first)?;
-    fs::hard_link(&first, &second)?;
+    let [pacemakerd, remoted] = SELINUX_ENTRY_POINTS.map(|path| tree.join(path));
+    fs::remove_file(&remoted)?;
+    fs::copy(&program.installed, &remoted)?;
+    if program.agent_tools.is_none() {
+        fs::remove_file(&pacemakerd)?;
+        fs::hard_link(&remoted, &pacemakerd)?;
+    }
 
     let templates = tree.join("usr/share/systole/etc");
     fs::rename(templates.join("default"), templates.join("sysconfig"))?;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Runs the binary under each of its names.
+//! Runs the binaries under each of their names.
 
 #[cfg(test)]
 mod tests {
@@ -18,6 +18,24 @@ mod tests {
             let help = run(&format!("/usr/sbin/{name}"), "--help");
             assert!(help.status.success(), "{name}");
             assert!(String::from_utf8_lossy(&help.stdout).contains(&format!("{name} ")), "{name}");
+        }
+    }
+
+    #[test]
+    fn pacemakerd_prints_the_version() {
+        let output = Command::new(env!("CARGO_BIN_EXE_pacemakerd")).arg("-$").output().unwrap();
+        assert!(output.stdout.starts_with(b"Pacemaker "), "{output:?}");
+    }
+
+    #[test]
+    fn crm_resource_is_also_the_worker_of_its_restarts() {
+        for ([name, argument], expected) in [
+            (["crm_resource", "--help"], "crm_resource "),
+            (operations::WORKER_COMMAND, "the worker got no valid job"),
+        ] {
+            let output =
+                Command::new(env!("CARGO_BIN_EXE_crm_resource")).arg0(name).arg(argument).output().unwrap();
+            assert!(String::from_utf8_lossy(&output.stdout).contains(expected), "{output:?}");
         }
     }
 

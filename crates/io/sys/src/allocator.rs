@@ -4,6 +4,8 @@
 //! mimalloc schedules a large cluster 20 to 25 % faster, but uses more memory, even without huge pages (which would
 //! cost the smallest tool 8 MB for no gain). The long-running, mostly idle daemons use the C library's allocator. So
 //! do the tools that agents call for one value, a quarter of whose page faults would be mimalloc's.
+//!
+//! All functions that call mimalloc are `#[inline]`. Otherwise every user of this crate would link it, and run its constructor.
 
 use mimalloc::MiMalloc;
 use nix::libc;
@@ -63,6 +65,7 @@ pub fn expect_heap_growth(bytes: usize) {
 }
 
 /// Returns mimalloc's free pages to the kernel. By itself it does that only during later allocations, so not in an idle process.
+#[inline]
 pub fn release_free_memory() {
     // SAFETY: this is the declaration in mimalloc.h. The function touches no allocated block, and any thread may call it.
     unsafe extern "C" {
@@ -90,7 +93,7 @@ fn is_small(path: &[u8]) -> bool {
     // sbd, which re-executes itself as `exe`, locks its memory and must keep it small.
     name.starts_with(b"pacemaker") && name != b"pacemaker-schedulerd"
         || matches!(name, b"sbd" | b"exe")
-        || matches!(name, b"attrd_updater" | b"crm_attribute" | b"crm_master" | b"crm_node")
+        || matches!(name, b"attrd_updater" | b"crm_attribute" | b"crm_master" | b"crm_node" | b"crm_resource")
 }
 
 // SAFETY: every call goes to the same underlying allocator, because the choice depends only on the executable's
@@ -111,6 +114,7 @@ unsafe impl GlobalAlloc for Allocator {
         }
     }
 
+    #[inline]
     unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
         if self.is_small() {
             // SAFETY: as in `alloc`.
@@ -132,6 +136,7 @@ unsafe impl GlobalAlloc for Allocator {
         }
     }
 
+    #[inline]
     unsafe fn realloc(&self, pointer: *mut u8, layout: Layout, new_size: usize) -> *mut u8 {
         if self.is_small() {
             // SAFETY: as in `dealloc`.

@@ -14,4 +14,4 @@ pub use crate::core::{Care, Event, Guard, Job, Operation, Preview, Restart, STAR
 pub use connection::{Connection, patch_versions};
 pub use merge::HOLD_PREFIX;
 pub use system::preview;
-pub use worker::{Follow, WORKER, run, worker};
+pub use worker::{Follow, WORKER, WORKER_COMMAND, run, worker};

@@ -24,6 +24,8 @@ use xml::Element;
 
 /// The worker's name in the table of programs.
 pub const WORKER: &str = "operation-worker";
+/// The worker's command line. Each binary that calls [`run`] must answer it with [`worker`].
+pub const WORKER_COMMAND: [&str; 2] = ["systole", WORKER];
 
 /// Limit on a job's size in bytes, above that of a command line.
 const JOB_BYTES_MAX: u64 = 16 << 20;
@@ -86,7 +88,8 @@ pub fn run(job: &Job, follow: Follow, report: &mut dyn FnMut(Event)) -> Result<(
 fn start(job: &Job) -> io::Result<(Child, mpsc::Receiver<Element>)> {
     // This path still works after an upgrade has replaced the binary.
     let mut command = Command::new("/proc/self/exe");
-    command.arg0("systole").arg(WORKER).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
+    let [program, name] = WORKER_COMMAND;
+    command.arg0(program).arg(name).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
     let mut child = command.spawn()?;
     let (mut stdin, stdout) = child.stdin.take().zip(child.stdout.take()).ok_or(io::ErrorKind::BrokenPipe)?;
     stdin.write_all(xml::write_compact(&job.to_xml()).as_bytes())?;

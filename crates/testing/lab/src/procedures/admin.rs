@@ -207,12 +207,12 @@ pub fn change_fence_device(cluster: &mut Cluster) -> Result<()> {
 /// here.
 pub fn reinstall(cluster: &mut Cluster) -> Result<()> {
     let machine = cluster.topology.active();
-    // Systole's programs are hard links to one large file. On the machine's overlay file system, dpkg's backup of each
+    // Most of our programs are hard links to one large file. On the machine's overlay file system, dpkg's backup of each
     // link would copy that file up again, so it is copied up once beforehand.
     cluster.run(
         machine,
-        "links=$(find /usr/bin /usr/sbin /usr/lib/pacemaker -samefile /usr/sbin/pacemakerd)
-         cp -p /usr/sbin/pacemakerd /usr/sbin/copy
+        "links=$(find /usr/bin /usr/sbin /usr/lib/pacemaker -samefile /usr/sbin/cibadmin)
+         cp -p /usr/sbin/cibadmin /usr/sbin/copy
          for link in $links; do ln -f /usr/sbin/copy $link; done
          rm /usr/sbin/copy",
     )?;
