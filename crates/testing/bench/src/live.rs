@@ -14,6 +14,7 @@ mod outage;
 mod report;
 mod samples;
 mod site;
+mod turns;
 mod watched;
 mod wide;
 
@@ -57,8 +58,9 @@ fn measure_all(options: &Options, samples: &mut Samples, file: &Path) -> Result<
         samples.set_totem(totem.clone(), outage::TUNED);
     }
     let mut failures = Vec::new();
-    // The stacks of `wide` take turns, in one run.
-    for run in runs.chunk_by(|(first, _), (next, _)| (*first, *next) == (Part::Wide, Part::Wide)) {
+    // These parts boot a cluster for each round, so their stacks can take turns.
+    let takes_turns = |part| matches!(part, Part::Database | Part::Wide);
+    for run in runs.chunk_by(|(first, _), (next, _)| first == next && takes_turns(*first)) {
         let ((part, stack), stacks) = (run[0], Vec::from_iter(run.iter().map(|(_, stack)| *stack)));
         let titles = Vec::from_iter(stacks.iter().map(|stack| stack.title()));
         let name = format!("{part:?} on {}", titles.join(" and ")).to_lowercase();
@@ -86,7 +88,7 @@ fn measure(
     match part {
         Part::Outage => outages(options, paths, &image()?, recorder),
         Part::Database => {
-            database::measure(paths, package, &totem(options, paths, recorder.samples)?, rounds, recorder)
+            database::measure(options, paths, stacks, &totem(options, paths, recorder.samples)?, recorder)
         }
         Part::Crowd => crowd::measure(options, paths, &image()?, recorder),
         Part::Watched => watched::measure(paths, &image()?, options.resources, rounds, recorder),

@@ -3,9 +3,11 @@
 
 mod programs;
 
+use super::options::Options;
 use super::outage::split::{self, Cause};
 use super::outage::{TUNED, phase};
 use super::samples::{Figures, Recorder, Stack};
+use super::turns::{Round, Turns};
 use anyhow::{Context, Result};
 use lab::paths::LabPaths;
 use lab::services::postgres::{self, Event, Manager, Postgres};
@@ -22,42 +24,50 @@ const ROWS: [(Event, Cause, &str); 3] = [
     (Event::PowerCut, Cause::Node, "the primary loses power"),
 ];
 
-/// Each round has a new cluster, because a primary that has lost power may need a new copy of the data.
 pub fn measure(
+    options: &Options,
     paths: &LabPaths,
-    package: Option<&str>,
+    stacks: &[Stack],
     totem: &Totem,
-    rounds: u32,
     recorder: &mut Recorder<'_>,
 ) -> Result<()> {
-    let (manager, image) = match recorder.stack {
+    let rounds = options.rounds.into();
+    let mut turns = Turns::new(stacks, rounds);
+    for (settings, tuning) in [(TUNED, Some(totem)), ("defaults", None)] {
+        turns.take(settings, recorder, |stack, round| {
+            // Each round has a new cluster, because a primary that has lost power may need a new copy of the data.
+            let (manager, image) = manager_and_image(options, paths, stack)?;
+            let mut postgres = Postgres::up(paths, &image, manager, tuning)?;
+            println!("    the cluster is ready");
+            let phase = phase::of_round(round, rounds, postgres.monitor_interval);
+            observe_rows(&mut postgres, manager, settings, phase).with_context(|| {
+                postgres.testbed().cite_evidence(&paths.evidence(&format!("database-{}", stack.title())))
+            })
+        })?;
+    }
+    turns.finish()
+}
+
+fn manager_and_image(options: &Options, paths: &LabPaths, stack: Stack) -> Result<(Manager, String)> {
+    Ok(match stack {
         Stack::Patroni => (Manager::Patroni, postgres::make_image_without_cluster(paths)?),
         Stack::Floor => (Manager::Script, postgres::make_image_without_cluster(paths)?),
-        _ => (Manager::Paf, lab::services::make_image(paths, package)?),
+        _ => (Manager::Paf, lab::services::make_image(paths, options.package_of(stack))?),
+    })
+}
+
+fn observe_rows(postgres: &mut Postgres, manager: Manager, settings: &str, phase: Duration) -> Result<Round> {
+    let observe = |(event, cause, title): (Event, Cause, &'static str)| {
+        let figures = match manager {
+            Manager::Paf => observe_parts(postgres, event, cause, phase),
+            Manager::Patroni | Manager::Script => observe_total(postgres, event, phase),
+        };
+        let figures = figures.context(title)?;
+        let texts = figures.iter().map(|(name, seconds)| format!("{} {seconds:.3}", name.trim()));
+        println!("    {title}: {}", Vec::from_iter(texts).join(", "));
+        Ok((format!("time without writes to PostgreSQL, {settings}: {title}"), figures))
     };
-    for (settings, tuning) in [(TUNED, Some(totem)), ("defaults", None)] {
-        let mut samples: [Vec<Figures>; 3] = Default::default();
-        for round in 0..rounds {
-            let mut postgres = Postgres::up(paths, &image, manager, tuning)?;
-            let phase = phase::of_round(round, rounds, postgres.monitor_interval);
-            for ((event, cause, title), rounds) in ROWS.into_iter().zip(&mut samples) {
-                let figures = match manager {
-                    Manager::Paf => observe_parts(&mut postgres, event, cause, phase),
-                    Manager::Patroni | Manager::Script => observe_total(&mut postgres, event, phase),
-                };
-                let figures = figures.with_context(|| {
-                    let folder = paths.evidence(&format!("database-{}", recorder.stack.title()));
-                    format!("{settings}, {title} ({})", postgres.testbed().cite_evidence(&folder))
-                })?;
-                let texts = figures.iter().map(|(name, seconds)| format!("{} {seconds:.3}", name.trim()));
-                println!("  {settings}, {title}, round {}: {}", round + 1, Vec::from_iter(texts).join(", "));
-                rounds.push(figures);
-                let group = format!("time without writes to PostgreSQL, {settings}: {title}");
-                recorder.record_rounds(&group, rounds)?;
-            }
-        }
-    }
-    Ok(())
+    ROWS.into_iter().map(observe).collect()
 }
 
 fn observe_total(postgres: &mut Postgres, event: Event, phase: Duration) -> Result<Figures> {

@@ -5,6 +5,7 @@ use super::cost::{COROSYNC, Usage};
 use super::crowd::{FEWER_ROTATIONS, IGNORE_LOAD, TIMEOUT};
 use super::options::Options;
 use super::samples::{Figures, Recorder, Stack};
+use super::turns::Turns;
 use anyhow::{Result, ensure};
 use lab::paths::LabPaths;
 use lab::request::Request;
@@ -33,48 +34,15 @@ pub fn measure(
     recorder: &mut Recorder<'_>,
 ) -> Result<()> {
     let with_remotes = (options.remotes > 0).then_some((3, options.remotes));
-    let mut failures = Vec::new();
+    let mut turns = Turns::new(stacks, options.large_rounds.into());
     for (members, remotes) in options.nodes.iter().map(|members| (*members, 0)).chain(with_remotes) {
         let group = format!("{members} cluster nodes and {remotes} remote nodes");
-        let failed = take_turns(stacks, options.large_rounds, &group, recorder, |stack| {
+        turns.take(&group, recorder, |stack, _| {
             let image = web_cluster::image(paths, options.package_of(stack))?;
-            round(paths, &image, members.into(), remotes.into())
+            Ok(vec![(group.clone(), round(paths, &image, members.into(), remotes.into())?)])
         })?;
-        failures.extend(failed.iter().map(|stack| format!("{} with {group}", stack.title())));
     }
-    ensure!(failures.is_empty(), "rounds are missing for {}", failures.join(", "));
-    Ok(())
-}
-
-/// Runs a round of each stack in turn, so that a change in the host's speed affects all alike. Returns the stacks that have failed,
-/// which get no further round.
-fn take_turns(
-    stacks: &[Stack],
-    count: u16,
-    group: &str,
-    recorder: &mut Recorder<'_>,
-    mut round: impl FnMut(Stack) -> Result<Figures>,
-) -> Result<Vec<Stack>> {
-    let (mut results, mut failed) = (vec![Vec::new(); stacks.len()], Vec::new());
-    for _ in 0..count {
-        for (stack, rounds) in stacks.iter().zip(&mut results) {
-            if failed.contains(stack) {
-                continue;
-            }
-            println!("  {}: {group}", stack.title());
-            match round(*stack) {
-                Ok(figures) => rounds.push(figures),
-                Err(error) => {
-                    eprintln!("    {error:#}");
-                    failed.push(*stack);
-                    continue;
-                }
-            }
-            recorder.stack = *stack;
-            recorder.record_rounds(group, rounds)?;
-        }
-    }
-    Ok(failed)
+    turns.finish()
 }
 
 fn round(paths: &LabPaths, image: &str, members: usize, remotes: usize) -> Result<Figures> {
@@ -202,25 +170,4 @@ fn primitive(id: &str, agent: &str, name: &str, value: &str) -> String {
          <nvpair id='{id}-{name}' name='{name}' value='{value}'/></instance_attributes>\
          <operations><op id='{id}-monitor' name='monitor' interval='30s'/></operations></primitive>"
     )
-}
-
-#[cfg(test)]
-mod tests {
-    use super::super::samples::Samples;
-    use super::*;
-
-    #[test]
-    fn stacks_take_turns_and_a_failure_ends_only_its_own_rounds() {
-        let (mut samples, file) = (Samples::default(), tempfile::NamedTempFile::new().unwrap());
-        let mut recorder = Recorder { samples: &mut samples, file: file.path(), stack: Stack::Systole };
-        let mut turn = 0;
-        let failed = take_turns(&[Stack::Systole, Stack::Debian], 3, "g", &mut recorder, |_| {
-            turn += 1;
-            ensure!(turn != 4, "timed out");
-            Ok(vec![("turn".to_owned(), f64::from(turn))])
-        });
-        assert_eq!(failed.unwrap(), [Stack::Debian]);
-        assert_eq!(samples.get(Stack::Systole, "g", "turn").unwrap().values(), [1.0, 3.0, 5.0]);
-        assert_eq!(samples.get(Stack::Debian, "g", "turn").unwrap().values(), [2.0]);
-    }
 }
