@@ -39,6 +39,19 @@ mod tests {
         }
     }
 
+    /// Its constructor would slow down each start.
+    #[test]
+    fn no_binary_links_mimalloc() {
+        for path in [
+            env!("CARGO_BIN_EXE_agent-tools"),
+            env!("CARGO_BIN_EXE_crm_resource"),
+            env!("CARGO_BIN_EXE_pacemakerd"),
+        ] {
+            let output = Command::new(path).arg("--help").env("MIMALLOC_VERBOSE", "1").output().unwrap();
+            assert!(!String::from_utf8_lossy(&output.stderr).contains("mimalloc"), "{path}");
+        }
+    }
+
     #[test]
     fn another_name_is_a_usage_error() {
         let output = run("crm_mon", "--help");
