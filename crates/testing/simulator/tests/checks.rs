@@ -91,6 +91,22 @@ fn differential_runs_catch_their_mutants() {
 }
 
 #[test]
+fn operations_catch_their_mutants() {
+    let mutants = [
+        ("false Done", Flaw::DoneUnobserved, 0),
+        ("leftover setting", Flaw::HoldsEndByDate, 0),
+        ("operations succeed", Flaw::HoldsEndByDate, 0),
+        ("stays drained", Flaw::FailedUpdateUndrains, 0),
+        ("unplanned stop", Flaw::PlanEndsWithHolds, 0),
+    ];
+    crate::with_mutants(|| {
+        for mutant in mutants {
+            assert!(catches(mutant, |seed| generate::operations(seed, 3)), "{mutant:?}");
+        }
+    });
+}
+
+#[test]
 fn seeds_catch_a_forgotten_migration() {
     let plan = |seed| generate::scenario_in(&"migration".parse().unwrap(), seed, 3, 60);
     crate::with_mutants(|| assert!(catches(("active twice", Flaw::MigrationForgotten, 81), plan)));

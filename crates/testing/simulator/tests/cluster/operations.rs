@@ -31,24 +31,3 @@ fn holds_begin_and_end_whatever_the_clocks_show() {
         assert_eq!(run(&text.replace("RESOURCE", &resources[0]).parse().unwrap()).violations, []);
     }
 }
-
-#[cfg(feature = "flaws")]
-#[test]
-fn the_checks_catch_their_mutants() {
-    use model::Flaw;
-    crate::with_mutants(|| {
-        for (check, flaw) in [
-            ("false Done", Flaw::DoneUnobserved),
-            ("leftover setting", Flaw::HoldsEndByDate),
-            ("operations succeed", Flaw::HoldsEndByDate),
-            ("stays drained", Flaw::FailedUpdateUndrains),
-            ("unplanned stop", Flaw::PlanEndsWithHolds),
-        ] {
-            let fails = |seed, flaw| {
-                model::flaw::put_back(flaw);
-                run(&generate::operations(seed, 3)).violations.iter().any(|found| found.check == check)
-            };
-            assert!((0..300).any(|seed| fails(seed, Some(flaw)) && !fails(seed, None)), "{check}");
-        }
-    });
-}
