@@ -3,7 +3,7 @@
 
 use crate::records;
 use advice::drill::{Drill, Estimate, Evidence, Fault, Finding, Prediction, Readiness, Service};
-use advice::verdict::{Level, Sight, Verdict};
+use advice::verdict::{Kind, Level, Sight, Verdict};
 use model::Interval;
 use output::{Entry, Message, Style, printable};
 use scheduler::Cluster;
@@ -60,7 +60,9 @@ impl Report {
         let rows: Vec<Row> = faults.iter().enumerate().map(row).collect();
         let verdict = Verdict::of(cluster, &advice::health::health(cluster, &[]), Sight::Whole);
         let critical = verdict.concerns().iter().find(|it| it.kind.level() == Level::Critical);
+        let unprobed = verdict.concerns().iter().find(|it| it.kind == Kind::Unprobed);
         let gaps = [
+            unprobed.map(|it| it.title.clone()),
             critical
                 .map(|it| format!("the cluster has a fault already ({}); see 'systole status'", it.title)),
             (crashes > CRASHES_MAX).then(|| {

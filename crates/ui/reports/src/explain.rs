@@ -180,6 +180,10 @@ fn places(places: &[Place]) -> String {
     words.join(", ")
 }
 
+fn present_places(what: &Explanation) -> String {
+    if what.now.is_empty() && what.is_unprobed { "unknown".to_owned() } else { places(&what.now) }
+}
+
 impl Message for Report<'_> {
     fn text(&self, quiet: bool) -> String {
         let mut text = String::new();
@@ -223,7 +227,7 @@ impl Report<'_> {
             (true, false) => "nowhere".to_owned(),
             (false, _) => self.destination(what),
         };
-        let _ = writeln!(text, "{indent}  now     {}", places(&what.now));
+        let _ = writeln!(text, "{indent}  now     {}", present_places(what));
         let _ = writeln!(text, "{indent}  next    {next}");
         let (first, others) =
             causes.split_first().map_or((None, &[][..]), |(first, others)| (Some(first), others));
@@ -300,8 +304,8 @@ impl Report<'_> {
         for part in leaves.iter().take(PARTS_SHOWN) {
             let place = match part.now == part.next {
                 true if is_restarted(part) => format!("{}, {}", places(&part.now), self.restart()),
-                true => places(&part.now),
-                false => format!("{} -> {}", places(&part.now), self.destination(part)),
+                true => present_places(part),
+                false => format!("{} -> {}", present_places(part), self.destination(part)),
             };
             let _ = writeln!(text, "  {:<width$}  {place}", part.resource);
             for failure in &part.failures {
@@ -484,6 +488,7 @@ fn record(what: Explanation) -> records::Explanation {
         promotion: what.promotion.map(|(score, of)| records::Promotion { score, term: terms(&of) }),
         action: actions.collect(),
         part: what.parts.into_iter().map(record).collect(),
+        unprobed: what.is_unprobed.then_some(true),
         ..Default::default()
     }
 }

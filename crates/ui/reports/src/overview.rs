@@ -62,6 +62,7 @@ impl Report<'_> {
             };
             let (now, next) = (places(&item.now), places(&item.next));
             let way = match (now == next, item.outlook) {
+                (_, Outlook::Unknown) => String::new(),
                 (true, Outlook::Down) if item.now.is_empty() => String::new(),
                 (true, _) => format!(" ({now})"),
                 (false, _) => format!(" ({now} -> {next})"),

@@ -61,12 +61,12 @@ records! {
         task: Option<String>, failures: Option<u32>, error: Option<String>, age_s: Option<u64>,
         timeout_s: Option<u64>, next_try_s: Option<u64>,
     }
-    /// A `part` has no `prospect`.
+    /// A `part` has no `prospect`. With `unprobed`, `now` may be incomplete.
     Explanation {
         resource: String, kind: String, within: Option<String>, cause: Option<String>, choice: Option<String>,
         hint: Option<String>, prospect: Option<&'static str>, now: Vec<Location>, next: Vec<Location>,
         note: Vec<String>, node: Vec<Candidate>, promotion: Option<Promotion>, action: Vec<Action>,
-        part: Vec<Explanation>, progress: Option<Progress>, changes: Option<Search>,
+        part: Vec<Explanation>, progress: Option<Progress>, changes: Option<Search>, unprobed: Option<bool>,
     }
     Candidate { name: String, verdict: &'static str, score: Option<i32>, reason: Vec<String>, term: Vec<Term> }
     Promotion { score: i32, term: Vec<Term> }

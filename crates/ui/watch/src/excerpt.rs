@@ -4,6 +4,7 @@
 
 use crate::annotated::{Key, RESOURCE_SECTIONS};
 use model::options::meta;
+use model::status::UNPROBED;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use xml::{Element, Node};
@@ -204,14 +205,14 @@ fn histories(state: &Element) -> impl Iterator<Item = &Element> {
     list.flat_map(|list| list.elements_named("lrm_resource"))
 }
 
-/// Returns whether a history has more than probes that found the resource stopped.
+/// Returns whether a history has more than probes that found the resource stopped, or awaits a probe.
 fn has_activity(history: &Element) -> bool {
     let found_nothing = |operation: &Element| {
         [("operation", "monitor"), ("interval", "0"), ("rc-code", "7"), ("op-status", "0")]
             .iter()
             .all(|(name, value)| operation.attr(name) == Some(value))
     };
-    history.elements().any(|operation| !found_nothing(operation))
+    history.attr(UNPROBED).is_some() || history.elements().any(|operation| !found_nothing(operation))
 }
 
 fn has_failed(history: &Element) -> bool {
@@ -324,7 +325,7 @@ mod tests {
             "d".to_owned(),
         ];
         let id = &ids[choice / 11 % ids.len()];
-        match choice / 13 % 12 {
+        match choice / 13 % 13 {
             0..=4 => run(cib, node, id, "start", 0),
             5 | 6 => run(cib, node, id, "stop", 0),
             7 => run(cib, node, id, "monitor", 7),
@@ -343,6 +344,13 @@ mod tests {
                     .child_with_id_mut("node", &node.to_string())
                     .unwrap()
                     .set_children([xml::parse(&standby).unwrap()]);
+            }
+            11 => {
+                run(cib, node, id, "start", 0);
+                let list = state(cib, node).child_mut("lrm").unwrap().child_mut("lrm_resources").unwrap();
+                let history = list.child_with_id_mut("lrm_resource", id).unwrap();
+                history.clear();
+                history.set_attr(UNPROBED, 5);
             }
             _ => cib.set_attr("dc-uuid", node),
         }

@@ -108,11 +108,13 @@ pub fn resource(cluster: &Cluster, id: ResourceId, health: Option<&Health>) -> O
 
 fn with_problem((tone, words): Summary, problem: Option<&health::Problem>, of: Option<Instances>) -> Summary {
     // The summary of a resource that has failed or is busy names the member, which says more.
-    let Some(problem) = problem.filter(|_| tone > Tone::Busy) else { return (tone, words) };
+    let Some(problem) = problem.filter(|it| tone > Tone::Busy || it.kind == ProblemKind::Unprobed) else {
+        return (tone, words);
+    };
     match (problem.kind, of.and_then(|instances| instances.mismatch())) {
         (ProblemKind::NoPromotedInstance, _) => (Tone::Bad, format!("no promoted instance, {words}")),
         (ProblemKind::WrongCount, Some(mismatch)) => (Tone::Warn, format!("{mismatch}, {words}")),
-        (ProblemKind::InTransition, _) => (Tone::Busy, problem.to_string()),
+        (ProblemKind::InTransition | ProblemKind::Unprobed, _) => (Tone::Busy, problem.to_string()),
         _ => (Tone::Bad, problem.to_string()),
     }
 }

@@ -89,7 +89,12 @@ pub fn primitive(cluster: &Cluster, id: ResourceId) -> Summary {
         _ if state.blocked => (Tone::Bad, format!("blocked{place}")),
         _ if is_lost => (Tone::Bad, format!("was{place}, which is lost")),
         _ if state.failed => (Tone::Bad, format!("failed{place}")),
-        _ if is_idle(cluster, id) => stopped(is_disabled(cluster, id)),
+        _ if is_idle(cluster, id) => {
+            match list(cluster.unprobed_on(id).map(|node| &*cluster.node(node).name)) {
+                nodes if nodes.is_empty() => stopped(is_disabled(cluster, id)),
+                nodes => (Tone::Busy, format!("may be active on {nodes}")),
+            }
+        }
         _ if state.active_on.len() > 1 => (Tone::Bad, format!("multiply active{place}")),
         _ if !state.managed => (Tone::Warn, format!("unmanaged{place}")),
         Some(pending) => (Tone::Busy, format!("{}{place}", pending.to_lowercase())),

@@ -150,6 +150,11 @@ pub fn troubles(verdict: &Verdict, waits: &[&Line]) -> Vec<Trouble> {
     waits.map(|line| Trouble::of_wait(line)).chain(concerns).collect()
 }
 
+/// Whether the verdict lacks some knowledge, so that it cannot speak of all resources.
+fn has_unknowns(verdict: &Verdict) -> bool {
+    verdict.concerns().iter().any(|concern| concern.kind.level() == Level::Unknown)
+}
+
 fn title(verdict: &Verdict, troubles: &[Trouble], (online, nodes): (usize, usize)) -> String {
     let Some(first) = verdict.concerns().first() else { return "The cluster is healthy".to_owned() };
     let counted = |one: &str, many: &str| {
@@ -163,7 +168,8 @@ fn title(verdict: &Verdict, troubles: &[Trouble], (online, nodes): (usize, usize
         (Kind::Unchecked, _) => "No problems are known".to_owned(),
         (Kind::Incomplete, _) => counted("is incomplete", "are incomplete"),
         (Kind::Disabled, _) if first.is_resource_state() => counted("is stopped", "are stopped"),
-        (Kind::Unavailable, _) if online < nodes => {
+        (Kind::Unprobed, _) => counted("is in an unknown state", "are in an unknown state"),
+        (Kind::Unavailable, _) if online < nodes && !has_unknowns(verdict) => {
             format!("All resources are running, on {online} of {nodes} nodes")
         }
         (Kind::Unavailable | Kind::Standby, _) => first.title.clone(),
@@ -186,6 +192,7 @@ impl Headline {
     pub(crate) fn new(verdict: &Verdict, troubles: &[Trouble], counts: Counts) -> Headline {
         let Counts { nodes, online, running } = counts;
         let services = match running {
+            0 if has_unknowns(verdict) => "No resources are known to run".to_owned(),
             0 => "No resources are running".to_owned(),
             1 => "1 resource is running".to_owned(),
             many => format!("{many} resources are running"),
@@ -209,9 +216,15 @@ mod tests {
 
     const UP: &str = "in_ccm='true' crmd='online' join='member' expected='member'";
 
-    /// Returns the state with this membership of n2, last operation of `web` on n1, and boolean option.
+    /// Returns the state with this membership of n2, last operation of `web` on n1 or `erased`, and boolean option.
     fn state(second: &str, task: &str, option: &str) -> Value {
-        let key = "1:1:0:00000000-0000-0000-0000-000000000000";
+        let history = match task {
+            "erased" => "systole-unprobed='5'>".to_owned(),
+            task => format!(
+                "><lrm_rsc_op id='web_last_0' operation='{task}' transition-key='1:1:0:00000000-0000-0000-0000-000000000000' \
+                 call-id='2' rc-code='0' op-status='0' interval='0'/>"
+            ),
+        };
         let text = format!(
             "<cib validate-with='pacemaker-4.0' admin_epoch='0' epoch='1' num_updates='0' have-quorum='1' dc-uuid='1'>\
              <configuration><crm_config><cluster_property_set id='o'><nvpair id='a' name='have-watchdog' value='true'/>\
@@ -219,8 +232,7 @@ mod tests {
              <nvpair id='d' name='{option}' value='true'/></cluster_property_set></crm_config><nodes><node id='1' uname='n1'/>\
              <node id='2' uname='n2'/></nodes><resources><primitive id='web' class='lsb' type='x'/></resources><constraints/>\
              </configuration><status><node_state id='1' uname='n1' {UP}><lrm id='1'><lrm_resources>\
-             <lrm_resource id='web' class='lsb' type='x'><lrm_rsc_op id='web_last_0' operation='{task}' transition-key='{key}' \
-             call-id='2' rc-code='0' op-status='0' interval='0'/></lrm_resource></lrm_resources></lrm></node_state>\
+             <lrm_resource id='web' class='lsb' type='x' {history}</lrm_resource></lrm_resources></lrm></node_state>\
              <node_state id='2' uname='n2' {second}/></status></cib>"
         );
         let snapshot = Snapshot::of(xml::parse(&text).unwrap(), model::WallTime::from_secs(9), None, None);
@@ -232,6 +244,19 @@ mod tests {
         let trouble = &state(UP, "start", "maintenance-mode")["trouble"]["0"];
         assert_eq!(trouble["action"], "ready-all");
         assert_eq!(trouble["deed"], "ready-all");
+    }
+
+    #[test]
+    fn an_unprobed_resource_is_neither_running_nor_stopped() {
+        let erased = state(UP, "erased", "none");
+        let facts = "No resources are known to run, 2 of 2 nodes are online";
+        assert_eq!(
+            erased["summary"]["verdict"],
+            json!({"tone": "warn", "level": "unknown", "title": "web is in an unknown state", "facts": facts})
+        );
+        assert_eq!(erased["resource"]["web"]["words"], "web may be active on n1, which has yet to probe it");
+        let down = state("in_ccm='false' crmd='offline' join='down' expected='down'", "erased", "none");
+        assert_eq!(down["summary"]["verdict"]["title"], "n2 is offline");
     }
 
     #[test]

@@ -144,6 +144,8 @@ pub struct Explanation {
     pub within: Option<String>,
     /// Current placement.
     pub now: Vec<Place>,
+    /// A primitive may also be active on a node that has yet to probe it.
+    pub is_unprobed: bool,
     /// Placement after the transition.
     pub next: Vec<Place>,
     /// Special conditions, such as maintenance mode or a failure.
@@ -240,6 +242,10 @@ impl View<'_> {
                 format!("{} {}", self.cluster.resource(parent).variant.as_str(), self.resource_id(parent))
             }),
             now: self.now(id),
+            is_unprobed: self
+                .primitives(id)
+                .iter()
+                .any(|&part| self.cluster.unprobed_on(part).next().is_some()),
             next: self.next(id),
             notes: self.notes(id),
             failures: if is_leaf { self.failures(id) } else { Vec::new() },
@@ -346,6 +352,7 @@ impl View<'_> {
         if resource.variant != Variant::Primitive {
             return notes;
         }
+        notes.extend(health::unprobed(self.cluster, id));
         if state.blocked {
             notes.push("it is blocked: the cluster takes no action on it until it is cleaned up".to_owned());
         }

@@ -40,6 +40,8 @@ pub enum Outlook {
     Failed,
     /// An action is in progress, and nothing else is scheduled.
     InTransition,
+    /// May be active on a node that has yet to probe it, so any plan is provisional.
+    Unknown,
 }
 
 impl Outlook {
@@ -60,6 +62,7 @@ impl Outlook {
             Outlook::Incomplete => ("incomplete", "is incomplete"),
             Outlook::Failed => ("failed", "needs attention"),
             Outlook::InTransition => ("in-transition", "is in transition"),
+            Outlook::Unknown => ("unknown", "is in an unknown state"),
         }
     }
 
@@ -143,6 +146,9 @@ pub fn overview(
     let mut concerned = Vec::new();
     for &id in &schedule.top {
         match (view.outlook(id), health.of_resource(&cluster.resource(id).id)) {
+            (_, Some(problem)) if problem.kind == ProblemKind::Unprobed => {
+                concerned.push((id, lasting(problem), Some(problem)));
+            }
             (Some(outlook), _) => concerned.push((id, outlook, None)),
             (None, Some(problem)) => concerned.push((id, lasting(problem), Some(problem))),
             (None, None) => found.healthy += 1,
@@ -152,10 +158,10 @@ pub fn overview(
     for (resource, outlook, problem) in concerned {
         let budget = Budget { runs: each, nodes: 0 };
         let wish = SearchRequest { cib, now, cluster, schedule, resource, to: None, budget };
-        let searches = each > 0 && outlook != Outlook::InTransition;
+        let searches = each > 0 && !matches!(outlook, Outlook::InTransition | Outlook::Unknown);
         let causes = if searches { smallest_changes(&wish, perform).causes } else { Vec::new() };
         let why = causes.into_iter().next().or_else(|| match outlook {
-            Outlook::InTransition | Outlook::Failed => None,
+            Outlook::InTransition | Outlook::Unknown | Outlook::Failed => None,
             Outlook::Incomplete => view.reason_for_idle_part(resource),
             _ => view.reason_for_all(resource),
         });
@@ -196,6 +202,7 @@ pub(crate) fn reason_to_stay_down(cluster: &Cluster, schedule: &Schedule, id: Re
 const fn lasting(problem: &Problem) -> Outlook {
     match problem.kind {
         ProblemKind::InTransition => Outlook::InTransition,
+        ProblemKind::Unprobed => Outlook::Unknown,
         ProblemKind::Stopped => Outlook::Down,
         ProblemKind::NoPromotedInstance => Outlook::Unpromoted,
         ProblemKind::WrongCount => Outlook::Incomplete,

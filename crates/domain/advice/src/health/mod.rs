@@ -13,6 +13,7 @@ pub use instances::{Instances, instances};
 
 use model::Role;
 use model::options::meta;
+use model::status::base_name;
 use scheduler::{Cluster, Node, NodeKind, QuorumPolicy, ResourceId};
 use std::fmt;
 
@@ -47,6 +48,8 @@ pub enum ProblemKind {
     Unavailable,
     /// A resource is failed, blocked, multiply active, or on an unclean node.
     Failed,
+    /// A resource may be active on a node that has not probed it since its history was erased.
+    Unprobed,
     /// An action is in progress, or a disabled resource has yet to stop.
     InTransition,
     Stopped,
@@ -133,22 +136,42 @@ fn judge_node(node: &Node, absent: &[&str]) -> Option<Finding> {
 
 fn judge_resource(cluster: &Cluster, id: ResourceId, absent: &[&str]) -> Option<Finding> {
     let parts = primitives(cluster, id);
-    let found = parts.iter().find_map(|&part| failure(cluster, part));
-    if let Some(finding) = found.or_else(|| parts.iter().find_map(|&part| transition(cluster, part))) {
+    let find = |judge: fn(&Cluster, ResourceId) -> Option<Finding>| {
+        parts.iter().find_map(|&part| judge(cluster, part))
+    };
+    if let Some(finding) = find(failure).or_else(|| find(transition)) {
         return Some(finding);
     }
     let resource = cluster.resource(id);
     if resource.state.removed {
         return None;
     }
-    if let Some(instances) = instances(cluster, id, absent) {
-        return instances.judge(&resource.id);
+    let unknown = || Some((ProblemKind::Unprobed, parts.iter().find_map(|&part| unprobed(cluster, part))?));
+    match instances(cluster, id, absent) {
+        // An unprobed instance may be the missing one, or the promoted one.
+        Some(instances) => unknown().or_else(|| instances.judge(&resource.id)),
+        None => stopped_member(cluster, id, &parts, absent).or_else(unknown),
     }
+}
+
+/// Describes where a primitive may be active although the status does not show it.
+pub fn unprobed(cluster: &Cluster, id: ResourceId) -> Option<String> {
+    let (node, name) = (cluster.node(cluster.unprobed_on(id).next()?), base_name(&cluster.resource(id).id));
+    Some(format!("{name} may be active on {}, which has yet to probe it", node.name))
+}
+
+/// Finds a member of a primitive or group that should run, and is known not to.
+fn stopped_member(
+    cluster: &Cluster,
+    id: ResourceId,
+    parts: &[ResourceId],
+    absent: &[&str],
+) -> Option<Finding> {
     // The other members of a group need its first.
     if is_disabled(cluster, *parts.first()?) {
         return None;
     }
-    let stopped = parts.into_iter().find(|&part| !is_active(cluster, part) && !is_disabled(cluster, part))?;
+    let &stopped = parts.iter().find(|&&part| is_stopped(cluster, part) && !is_disabled(cluster, part))?;
     let is_missed = absent.is_empty() || hosts(cluster, id, absent).next().is_some();
     is_missed.then(|| (ProblemKind::Stopped, format!("{} does not run", cluster.resource(stopped).id)))
 }
@@ -197,6 +220,11 @@ pub(crate) fn primitives(cluster: &Cluster, id: ResourceId) -> Vec<ResourceId> {
 
 pub(crate) fn is_active(cluster: &Cluster, id: ResourceId) -> bool {
     !cluster.resource(id).state.active_on.is_empty()
+}
+
+/// Whether a primitive is known to be active nowhere.
+pub(crate) fn is_stopped(cluster: &Cluster, id: ResourceId) -> bool {
+    !is_active(cluster, id) && cluster.unprobed_on(id).next().is_none()
 }
 
 fn target_role(cluster: &Cluster, id: ResourceId) -> Option<Role> {

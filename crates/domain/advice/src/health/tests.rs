@@ -13,21 +13,27 @@ fn clone(meta: &[(&str, &str)]) -> String {
     format!("<clone id='c'><meta_attributes id='m'>{pairs}</meta_attributes>{PRIMITIVE}</clone>")
 }
 
-/// Returns the problems. Each node's word is the last operation of `db` there, or `pending`, `offline` or `lost`.
+/// Returns the problems. Each node's word is the last operation of `db` there, or `pending`, `offline` or `lost`. After
+/// `erased-`, the history is erased and marked instead.
 fn problems(resources: &str, constraints: &str, nodes: [&str; 3], absent: &[&str]) -> Vec<String> {
     let state = |(number, word): (usize, &str)| {
-        let (membership, task, status) = match word {
+        let (membership, task, status) = match word.trim_start_matches("erased-") {
             "offline" => ("in_ccm='false' crmd='offline' join='down' expected='down'", "stop", 0),
             "lost" => ("in_ccm='false' crmd='offline' join='down' expected='member'", "stop", 0),
             "pending" => (UP, "start", -1),
             task => (UP, task, 0),
         };
         let key = "1:1:0:00000000-0000-0000-0000-000000000000";
+        let operation = format!(
+            "<lrm_rsc_op id='db_last_0' operation_key='db_{task}_0' operation='{task}' transition-key='{key}' \
+             transition-magic='{status}:0;{key}' call-id='2' rc-code='0' op-status='{status}' interval='0'/>"
+        );
+        let (mark, history) =
+            if word.starts_with("erased-") { ("systole-unprobed='5'", "") } else { ("", &*operation) };
         format!(
             "<node_state id='{number}' uname='n{number}' {membership}><lrm id='{number}'><lrm_resources>\
-             <lrm_resource id='db' class='ocf' provider='pacemaker' type='Stateful'><lrm_rsc_op id='db_last_0' \
-             operation_key='db_{task}_0' operation='{task}' transition-key='{key}' transition-magic='{status}:0;{key}' \
-             call-id='2' rc-code='0' op-status='{status}' interval='0'/></lrm_resource></lrm_resources></lrm></node_state>"
+             <lrm_resource id='db' class='ocf' provider='pacemaker' type='Stateful' {mark}>{history}</lrm_resource>\
+             </lrm_resources></lrm></node_state>"
         )
     };
     let status: String = (1..).zip(nodes).map(state).collect();
@@ -47,6 +53,24 @@ fn a_primitive_runs_on_exactly_one_node() {
     assert_eq!(of(["stop", "stop", "stop"]), ["db does not run"]);
     assert_eq!(of(["start", "start", "stop"]), ["db is active on n1 and n2"]);
     assert_eq!(of(["pending", "stop", "stop"]), ["start of db is in progress on n1"]);
+}
+
+#[test]
+fn an_erased_history_is_unknown_while_its_node_is_up() {
+    let unknown = ["db may be active on n1, which has yet to probe it"];
+    for resource in
+        [PRIMITIVE, &clone(&[]), &clone(&[("promotable", "true")]), &clone(&[("target-role", "Stopped")])]
+    {
+        assert_eq!(problems(resource, "", ["erased-start", "stop", "stop"], &[]), unknown, "{resource}");
+    }
+    assert_eq!(problems(PRIMITIVE, "", ["erased-start", "start", "stop"], &[]), unknown);
+    assert_eq!(problems(PRIMITIVE, "", ["erased-offline", "start", "stop"], &["n1"]), [""; 0]);
+}
+
+#[test]
+fn a_stopped_member_outranks_an_unknown_one() {
+    let group = format!("<group id='g'>{PRIMITIVE}{}</group>", PRIMITIVE.replace("'db'", "'web'"));
+    assert_eq!(problems(&group, "", ["erased-start", "stop", "stop"], &[]), ["web does not run"]);
 }
 
 #[test]

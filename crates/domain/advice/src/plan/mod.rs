@@ -116,7 +116,9 @@ pub fn plan_masking(
     let first = action_keys(View { cluster: &cluster, schedule: &schedule });
     let causes = causes(new, now, &mut plan, &first);
     let (with, after) = simulation(new, (cluster, schedule), &causes, execute);
-    let (without, otherwise) = simulation(old, scheduled(old, now), &Causes::new(), execute);
+    let present = scheduled(old, now);
+    plan.uncertain.extend(uncertainty::of_probes(&present.0));
+    let (without, otherwise) = simulation(old, present, &Causes::new(), execute);
     plan.rounds = with.rounds;
     // The change is not to blame if the cluster does not settle without it either.
     plan.complete = with.complete;

@@ -4,8 +4,8 @@
 use super::outcome::name_of;
 use super::{Effect, Outcome, Plan};
 use crate::agent_attributes::published;
-use crate::edit;
 use crate::replicas::{Fitness, replicas};
+use crate::{edit, health};
 use scheduler::{Cluster, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
@@ -20,6 +20,13 @@ fn caused<'p>(
     let caused =
         outcomes.iter().filter(|outcome| !outcome.in_baseline && outcome.effect != Effect::Untouched);
     caused.filter_map(move |outcome| Some((outcome, *by_name.get(&outcome.resource)?)))
+}
+
+/// Describes the resources that may be active unseen. A simulated probe always finds them stopped.
+pub(super) fn of_probes(cluster: &Cluster) -> BTreeSet<String> {
+    (0..cluster.resources.len())
+        .filter_map(|index| health::unprobed(cluster, ResourceId::new(index)))
+        .collect()
 }
 
 /// Returns the node attributes on which constraints depend.

@@ -89,5 +89,6 @@ kinds! {
     Unreachable, "unreachable", Unknown;
     NoStatus, "no-status", Unknown;
     Hidden, "hidden", Unknown;
+    Unprobed, "unprobed", Unknown;
     Unchecked, "unchecked", Ok;
 }

@@ -48,9 +48,12 @@ impl Concern {
 
     /// Whether it says no more than that a resource does not run as usual, which every list of resources shows.
     pub const fn is_resource_state(&self) -> bool {
-        use Kind::{Disabled, Failed, InTransition, Incomplete, Stopped, Unpromoted};
+        use Kind::{Disabled, Failed, InTransition, Incomplete, Stopped, Unprobed, Unpromoted};
         matches!(self.subject, Subject::Resource(_))
-            && matches!(self.kind, Failed | Stopped | Unpromoted | InTransition | Incomplete | Disabled)
+            && matches!(
+                self.kind,
+                Failed | Stopped | Unpromoted | InTransition | Incomplete | Disabled | Unprobed
+            )
     }
 }
 

@@ -6,7 +6,7 @@ use super::{Concern, Kind, RedisPrimary, Subject};
 use crate::agent_attributes::published;
 use crate::explain::is_drbd_constraint;
 use crate::failure::{self};
-use crate::health::{Health, ProblemKind, is_active, is_disabled, primitives};
+use crate::health::{Health, ProblemKind, is_disabled, is_stopped, primitives};
 use crate::replicas::{Fitness, Replica, replicas};
 use model::Role;
 use model::status::base_name;
@@ -49,6 +49,7 @@ impl Judged<'_> {
         let problem = health.of_resource(self.name)?;
         let kind = match problem.kind {
             ProblemKind::InTransition => return Some(self.concern(Kind::InTransition, problem.to_string())),
+            ProblemKind::Unprobed => return Some(self.concern(Kind::Unprobed, problem.to_string())),
             ProblemKind::Stopped => Kind::Stopped,
             ProblemKind::NoPromotedInstance => Kind::Unpromoted,
             ProblemKind::WrongCount => Kind::Incomplete,
@@ -86,7 +87,7 @@ impl Judged<'_> {
         };
         let found = [
             find(Kind::Disabled, "is disabled", &|part| {
-                is_disabled(cluster, part) && !is_active(cluster, part)
+                is_disabled(cluster, part) && is_stopped(cluster, part)
             }),
             find(Kind::Maintenance, "is unmanaged or in maintenance mode", &is_unmanaged)
                 .map(|concern| concern.with_detail("it is not started, stopped or recovered")),

@@ -7,6 +7,7 @@ mod node;
 mod options;
 mod resource;
 mod tree;
+mod unprobed;
 
 pub use node::{Node, NodeId, NodeKind, NodeState};
 pub use options::{ClusterOptions, PlacementStrategy, QuorumPolicy};
@@ -69,6 +70,8 @@ pub struct Cluster {
     pub(crate) failed_by_name: NameMap<Vec<usize>>,
     /// Expired failures of recurring operations, by node and history entry ID.
     pub(crate) expired_recurring: BTreeSet<(NodeId, Arc<str>)>,
+    /// The nodes that may run a resource whose history was erased.
+    pub(crate) unprobed_nodes: Vec<NodeId>,
     /// A fence device or watchdog fencing is configured.
     pub(crate) have_fencing: bool,
     /// Some device or resource needs unfencing.
@@ -164,7 +167,8 @@ impl Cluster {
         for (resource, state) in self.resources.iter_mut().zip(&initial.status.resources) {
             resource.state.clone_from(state);
         }
-        Cluster { recheck_by: initial.report.recheck_by, initial, ..self }
+        let unprobed_nodes = self.node_ids().filter(|&node| self.may_run_unprobed(node)).collect();
+        Cluster { recheck_by: initial.report.recheck_by, unprobed_nodes, initial, ..self }
     }
 
     /// Returns whether a fence device or watchdog is configured. If fencing is enabled without one, no resource is
@@ -179,13 +183,6 @@ impl Cluster {
 
     pub fn resource(&self, id: ResourceId) -> &Resource {
         &self.resources[id.index()]
-    }
-
-    /// Returns the primitives that are active on a node, or may have been when its history was erased (rule L9).
-    pub fn possibly_active_on(&self, node: NodeId) -> impl Iterator<Item = &Resource> {
-        let state = &self.node(node).state;
-        let is_unprobed = |resource: &&Resource| state.is_unprobed(&resource.id) && !resource.state.removed;
-        state.running.iter().map(|id| self.resource(*id)).chain(self.resources.iter().filter(is_unprobed))
     }
 
     /// Finds a node by name, ignoring case.

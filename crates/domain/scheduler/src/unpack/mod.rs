@@ -116,6 +116,7 @@ fn empty(cib: Element, now: WallTime) -> Cluster {
         by_history: Default::default(),
         failed_by_name: Default::default(),
         expired_recurring: Default::default(),
+        unprobed_nodes: Vec::new(),
         have_fencing: false,
         unfencing: false,
         initial: Plan::default(),

@@ -89,9 +89,26 @@ impl Snapshot {
         self.work.get_or_init(|| Work::of(self))
     }
 
-    /// Returns all places, including those of instances that are starting, stopping or failed.
+    /// Returns all places, including those of instances that are starting, stopping, failed or unprobed.
     pub fn active(&self) -> Places {
-        self.places(self.cluster.top.iter().copied(), |_| true)
+        let cluster = &self.cluster;
+        let mut places = self.places(cluster.top.iter().copied(), |_| true);
+        for id in (0..cluster.resources.len()).map(ResourceId::new) {
+            places.extend(cluster.unprobed_on(id).map(|node| self.place(id, node)));
+        }
+        places
+    }
+
+    fn place(&self, id: ResourceId, node: NodeId) -> Place {
+        let (resource, root) = (self.cluster.resource(id), self.cluster.resource(self.cluster.root_of(id)));
+        Place {
+            primitive: primitive_name(resource).to_owned(),
+            node: self.cluster.node(node).name.to_string(),
+            is_promoted: false,
+            unit: if root.variant == Variant::Group { &resource.id } else { &root.id }.to_string(),
+            root: root.id.to_string(),
+            is_fence_device: resource.state.fence_device,
+        }
     }
 
     /// Returns the primitives and nodes with a pending stop. Its entry replaces that of the start, so a resource without a
@@ -127,16 +144,8 @@ impl Snapshot {
             if resource.variant != Variant::Primitive || !filter(resource) {
                 continue;
             }
-            let root = cluster.resource(self.cluster.root_of(id));
             for &node in &resource.state.active_on {
-                let place = Place {
-                    primitive: primitive_name(resource).to_owned(),
-                    node: cluster.node(node).name.to_string(),
-                    is_promoted: false,
-                    unit: if root.variant == Variant::Group { &resource.id } else { &root.id }.to_string(),
-                    root: root.id.to_string(),
-                    is_fence_device: resource.state.fence_device,
-                };
+                let place = self.place(id, node);
                 if resource.state.role == Role::Promoted {
                     places.insert(Place { is_promoted: true, ..place.clone() });
                 }

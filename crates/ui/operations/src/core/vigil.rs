@@ -5,6 +5,7 @@
 use super::listed;
 use super::snapshot::Snapshot;
 use super::standby::is_in_standby;
+use advice::health::ProblemKind;
 use diagnostics::Failure;
 use model::ExitCode;
 use model::status::base_name;
@@ -95,8 +96,13 @@ impl Vigil {
         let health = advice::health::health(&snapshot.cluster, &[]);
         let resource = |root: &String| {
             let (hosts, promoted) = (snapshot.hosts(root, false), snapshot.hosts(root, true));
+            if snapshot.work().unknown.contains(root) {
+                return format!("{root} is being probed");
+            }
+            if let Some(problem) = health.of_resource(root).filter(|it| it.kind == ProblemKind::Unprobed) {
+                return problem.to_string();
+            }
             let mut line = match active.difference(&running).any(|place| place.root == *root) {
-                _ if snapshot.work().unknown.contains(root) => return format!("{root} is being probed"),
                 _ if hosts.is_empty() => format!("{root} is stopped"),
                 true => format!("{root} may be active on {}", listed(hosts)),
                 false => format!("{root} runs on {}", listed(hosts)),

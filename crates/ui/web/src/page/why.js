@@ -70,7 +70,7 @@ function drawWhy(resource, said) {
   const moved = JSON.stringify(said).includes('"cli-');
   return [
     whyHead(said.resource, said.kind),
-    h("div", {}, h("h3", {}, state),
+    h("div", {}, h("h3", {}, said.unprobed && now === "nowhere" ? "State unknown until it is probed" : state),
       said.cause && h("p.because", {}, `Because ${said.cause}`),
       piece.failure && !(said.cause || "").includes(piece.failure.split(": ").at(-1)) && h("p", {}, capital(piece.failure)),
       said.hint && h("p", {}, capital(said.hint)),
