@@ -81,10 +81,12 @@ rpm_inside --install "$package"
 units_are "the first installation" ""
 expect "the owner of the CIB's directory" "$(grep ^hacluster "$root/etc/passwd" | cut -d: -f3)" \
     "$(stat --format %u "$root/var/lib/pacemaker/cib")"
-expect "pacemaker-remoted's inode" "$(inode /usr/sbin/pacemakerd)" "$(inode /usr/sbin/pacemaker-remoted)"
 expect "the controller's inode" "$(inode /usr/sbin/cibadmin)" "$(inode $daemons/pacemaker-controld)"
 expect "the address agent's inode" "$(inode /usr/sbin/cibadmin)" "$(inode /usr/lib/ocf/resource.d/systole/address)"
-[ "$(inode /usr/sbin/pacemakerd)" != "$(inode /usr/sbin/cibadmin)" ] || fail "pacemakerd cannot have its own SELinux label"
+for daemon in pacemakerd pacemaker-remoted; do
+    expect "the files that share $daemon's SELinux label" "" \
+        "$(find "$root/usr" -samefile "$root/usr/sbin/$daemon" ! -name pacemakerd ! -name pacemaker-remoted 2>&1)"
+done
 grep -q "include $pam" "$root/etc/pam.d/systole" || fail "the PAM file does not include $pam"
 [ -e "$root/etc/sysconfig/pacemaker" ] || fail "/etc/sysconfig/pacemaker is missing"
 while read -r program; do

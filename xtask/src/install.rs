@@ -2,7 +2,7 @@
 //! `install`: the binaries under all their names, hard-linked so that a process's `exe` shows the right one.
 
 use crate::{installed, schema};
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use clap::Args;
 use dev_support::{Build, output, root};
 use std::path::{Path, PathBuf};
@@ -53,24 +53,43 @@ pub struct Program {
     pub built: PathBuf,
     /// The file that is copied: the same one, a stripped copy, or a test's stand-in.
     pub installed: PathBuf,
-    /// The small binary that takes over some of the names, because it starts faster. [`SINGLE_TOOLS`] are beside it.
-    pub agent_tools: Option<PathBuf>,
+    pub small_binaries: Vec<SmallBinary>,
 }
 
-/// The package, and the file name, of [`Program::agent_tools`].
+/// A binary that takes over some of the program's names, because it starts faster.
+pub struct SmallBinary {
+    /// The file that is copied, like [`Program::installed`].
+    pub installed: PathBuf,
+    names: Vec<String>,
+}
+
+/// The package of the small binaries, and the one of them that has several names.
 pub const AGENT_TOOLS: &str = "agent-tools";
-/// The other binaries of that package. Each has only the program of its name.
-pub const SINGLE_TOOLS: [&str; 2] = ["crm_resource", "pacemakerd"];
 
 impl Program {
-    /// A program that is installed as it was built.
-    pub fn new(built: PathBuf, agent_tools: Option<PathBuf>) -> Program {
-        Program { installed: built.clone(), built, agent_tools }
+    /// A program that is installed as it was built. The other small binaries must be beside `agent_tools`.
+    pub fn new(built: PathBuf, agent_tools: Option<PathBuf>) -> Result<Program> {
+        let mut small_binaries = Vec::new();
+        if let Some(path) = agent_tools {
+            for name in ["crm_resource", "pacemakerd"] {
+                let installed = path.with_file_name(name);
+                ensure!(installed.is_file(), "expected {name} of the same build beside {}", path.display());
+                small_binaries.push(SmallBinary { installed, names: vec![name.to_owned()] });
+            }
+            let names = output(Command::new(&path).arg("names"))?.lines().map(str::to_owned).collect();
+            small_binaries.push(SmallBinary { installed: path, names });
+        }
+        Ok(Program { installed: built.clone(), built, small_binaries })
     }
 
     /// Builds the binaries for this machine.
     pub fn build(build: Build) -> Result<Program> {
-        Ok(Program::new(build.program()?, Some(build.binary(AGENT_TOOLS)?)))
+        Program::new(build.program()?, Some(build.binary(AGENT_TOOLS)?))
+    }
+
+    /// Returns the paths of all files that are copied.
+    pub fn installed_files(&mut self) -> impl Iterator<Item = &mut PathBuf> {
+        self.small_binaries.iter_mut().map(|binary| &mut binary.installed).chain([&mut self.installed])
     }
 }
 
@@ -97,20 +116,18 @@ pub fn lay(program: &Program, prefix: &Path, daemons: &Path) -> Result<usize> {
         replace(&folder.join(name), |to| std::fs::hard_link(&binary, to))?;
         laid += 1;
     }
-    if let Some(agent_tools) = &program.agent_tools {
-        lay_agent_tools(agent_tools, &output(Command::new(agent_tools).arg("names"))?, &sbin)?;
-        for name in SINGLE_TOOLS {
-            lay_agent_tools(&agent_tools.with_file_name(name), name, &sbin)?;
-        }
+    for small in &program.small_binaries {
+        lay_small_binary(small, &sbin)?;
     }
     copy_tree(&root().join("agents/ocf"), &providers)?;
     lay_documents(&program.built, &prefix.join("share"))?;
     Ok(laid)
 }
 
-/// Replaces the tools in `names`, one per line, by hard links to one copy of `binary`.
-fn lay_agent_tools(binary: &Path, names: &str, sbin: &Path) -> Result<()> {
-    let mut paths = names.lines().map(|name| sbin.join(name));
+/// Replaces the binary's tools by hard links to one copy of it.
+fn lay_small_binary(small: &SmallBinary, sbin: &Path) -> Result<()> {
+    let binary = &small.installed;
+    let mut paths = small.names.iter().map(|name| sbin.join(name));
     let first = paths.next().with_context(|| format!("{} names: expected a tool", binary.display()))?;
     replace(&first, |to| std::fs::copy(binary, to).map(|_| ()))?;
     paths.try_for_each(|path| replace(&path, |to| std::fs::hard_link(&first, to)))
@@ -120,7 +137,7 @@ fn lay_agent_tools(binary: &Path, names: &str, sbin: &Path) -> Result<()> {
 fn lay_documents(binary: &Path, share: &Path) -> Result<()> {
     let printed = |arguments: &[&str]| -> Result<Vec<u8>> {
         let output = Command::new(binary).args(arguments).output().context("cannot run the program")?;
-        anyhow::ensure!(output.status.success(), "systole {} failed", arguments.join(" "));
+        ensure!(output.status.success(), "systole {} failed", arguments.join(" "));
         Ok(output.stdout)
     };
     let lay = |folder: &str, name: &str, content: &[u8]| -> Result<()> {
@@ -187,7 +204,8 @@ mod tests {
         for name in ["one", "two"] {
             std::fs::hard_link(at("systole"), at(name)).unwrap();
         }
-        lay_agent_tools(&at("small"), "one\ntwo\n", folder.path()).unwrap();
+        let small = SmallBinary { installed: at("small"), names: vec!["one".into(), "two".into()] };
+        lay_small_binary(&small, folder.path()).unwrap();
         assert_eq!(std::fs::read_to_string(at("two")).unwrap(), "small");
         assert_eq!(at("one").metadata().unwrap().ino(), at("two").metadata().unwrap().ino());
         assert_eq!(std::fs::read_to_string(at("systole")).unwrap(), "large");

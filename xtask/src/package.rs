@@ -3,7 +3,7 @@
 
 pub mod check;
 
-use crate::install::{AGENT_TOOLS, Program, SINGLE_TOOLS, copy_tree, lay};
+use crate::install::{Program, copy_tree, lay};
 use crate::notices::notices;
 use anyhow::{Context, Result};
 use clap::Args;
@@ -41,23 +41,19 @@ impl Source {
         let Some(binary) = &self.binary else { return build(self.build()) };
         let find =
             |path: &PathBuf| path.canonicalize().with_context(|| format!("cannot find {}", path.display()));
-        Ok(Program::new(find(binary)?, self.agent_tools.as_ref().map(find).transpose()?))
+        Program::new(find(binary)?, self.agent_tools.as_ref().map(find).transpose()?)
     }
 }
 
 /// Returns the program with its installed copies stripped into `folder`.
-pub fn stripped(program: Program, folder: &Path) -> Result<Program> {
-    let strip = |from: &Path, name: &str| {
-        let to = folder.join(name);
-        check(Command::new("strip").args(["--remove-section=.comment", "-o"]).arg(&to).arg(from)).map(|()| to)
-    };
-    if let Some(path) = &program.agent_tools {
-        for name in SINGLE_TOOLS {
-            strip(&path.with_file_name(name), name)?;
-        }
+pub fn stripped(mut program: Program, folder: &Path) -> Result<Program> {
+    for file in program.installed_files() {
+        let copy =
+            folder.join(file.file_name().with_context(|| format!("{} is not a file", file.display()))?);
+        check(Command::new("strip").args(["--remove-section=.comment", "-o"]).arg(&copy).arg(&file))?;
+        *file = copy;
     }
-    let agent_tools = program.agent_tools.as_deref().map(|path| strip(path, AGENT_TOOLS)).transpose()?;
-    Ok(Program { installed: strip(&program.installed, "systole")?, agent_tools, ..program })
+    Ok(program)
 }
 
 /// Lays out programs, agents, units, the manual and the settings' templates below `tree`. `daemons` is relative to it.

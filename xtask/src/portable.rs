@@ -4,7 +4,7 @@
 //! cargo-zigbuild links against the symbol versions of that glibc. The program stays dynamically linked, because it
 //! loads GnuTLS and PAM at run time and looks users up through NSS.
 
-use crate::install::{AGENT_TOOLS, Program, SINGLE_TOOLS};
+use crate::install::{AGENT_TOOLS, Program};
 use crate::linkage::{Glibc, Linkage};
 use crate::notices::notices;
 use crate::package;
@@ -47,10 +47,11 @@ pub fn build(build: Build) -> Result<Program> {
     command.args(["zigbuild", "--locked", "--package", "systole", "--package", AGENT_TOOLS, "--target"]);
     check(command.arg(format!("{target}.{OLDEST_GLIBC}")).args(build.option()))?;
     let folder = target_dir().join(target).join(build.folder());
-    for name in ["systole", AGENT_TOOLS].into_iter().chain(SINGLE_TOOLS) {
-        verify(&Linkage::read(&folder.join(name))?)?;
+    let mut program = Program::new(folder.join("systole"), Some(folder.join(AGENT_TOOLS)))?;
+    for file in program.installed_files() {
+        verify(&Linkage::read(file)?)?;
     }
-    Ok(Program::new(folder.join("systole"), Some(folder.join(AGENT_TOOLS))))
+    Ok(program)
 }
 
 fn verify(linkage: &Linkage) -> Result<()> {

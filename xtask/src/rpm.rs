@@ -128,7 +128,7 @@ fn lay(program: &Program, traits: &Traits, tree: &Path) -> Result<()> {
     let [pacemakerd, remoted] = SELINUX_ENTRY_POINTS.map(|path| tree.join(path));
     fs::remove_file(&remoted)?;
     fs::copy(&program.installed, &remoted)?;
-    if program.agent_tools.is_none() {
+    if program.small_binaries.is_empty() {
         fs::remove_file(&pacemakerd)?;
         fs::hard_link(&remoted, &pacemakerd)?;
     }

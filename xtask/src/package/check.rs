@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `check-packages`: runs lintian, and installs, upgrades and removes the packages in throwaway roots.
 //!
-//! The packages are the real ones, except that a small program stands in for `systole`: lintian and rpm read the
-//! program once for each of its names, which takes minutes. The lab runs the package with the real program.
+//! The packages are the real ones, except that a small program stands in for each binary: lintian and rpm read a
+//! binary once for each of its names, which takes minutes. The lab runs the package with the real program.
 
 use crate::install::Program;
 use crate::linkage::Linkage;
@@ -18,7 +18,7 @@ const STAND_IN: &str = "/usr/bin/true";
 
 #[derive(Args)]
 pub struct Options {
-    /// Take names and man pages from this program instead of building one
+    /// Take names and man pages from this program instead of building one, and pack no small binaries
     #[arg(long, value_name = "FILE")]
     binary: Option<PathBuf>,
 }
@@ -26,14 +26,16 @@ pub struct Options {
 /// Runs all checks, and stops at the first failure.
 pub fn run(options: &Options) -> Result<()> {
     ensure!(nix::unistd::geteuid().is_root(), "installing packages needs root, also in a throwaway root");
-    let built = match &options.binary {
-        Some(path) => path.canonicalize()?,
-        None => Build::Development.program()?,
+    let mut program = match &options.binary {
+        Some(path) => Program::new(path.canonicalize()?, None)?,
+        None => Program::build(Build::Development)?,
     };
     let script = |name: &str| Command::new(root().join("packaging/tests").join(name));
-    check(script("downgrade-cib.sh").arg(&built))?;
+    check(script("downgrade-cib.sh").arg(&program.built))?;
 
-    let program = Program { built, installed: STAND_IN.into(), agent_tools: None };
+    for file in program.installed_files() {
+        *file = STAND_IN.into();
+    }
     let folder = tempfile::tempdir()?;
     let package = deb::make(&program, Build::Development, folder.path())?;
     check(Command::new("lintian").args(["--allow-root", "--fail-on", "error,warning"]).arg(&package))?;
