@@ -39,7 +39,7 @@ mod tests {
         }
     }
 
-    /// Its constructor would slow down each start.
+    /// The constructor of mimalloc would slow down each start.
     #[test]
     fn no_binary_links_mimalloc() {
         for path in [
