@@ -41,7 +41,8 @@ pub fn measure(
             println!("    the cluster is ready");
             let phase = phase::of_round(round, rounds, postgres.monitor_interval);
             observe_rows(&mut postgres, manager, settings, phase).with_context(|| {
-                postgres.testbed().cite_evidence(&paths.evidence(&format!("database-{}", stack.title())))
+                let name = format!("database-{}-{settings}-{}", stack.title(), round + 1);
+                postgres.testbed().cite_evidence(&paths.evidence(&name))
             })
         })?;
     }
