@@ -32,6 +32,7 @@ macro_rules! flaws {
 flaws! {
     NeverSeenIsDown, "never-seen-is-down", "a node that was never seen is recorded as shut down";
     PendingForgotten, "pending-forgotten", "a new DC does not learn of pending actions";
+    QueuedJobIgnored, "queued-job-ignored", "a unit whose start job is queued counts as stopped";
     OldResultsConfirm, "old-results-confirm", "a result from before the scheduler was restarted confirms a current action";
     LostWithDc, "lost-with-dc", "a node lost together with the DC is treated as cleanly shut down";
     LeadsWithoutScheduler, "leads-without-scheduler", "a node whose scheduler is gone for good stays DC";

@@ -40,6 +40,7 @@ pub mod sickness;
 pub mod status;
 mod table_order;
 mod time;
+pub mod unit;
 
 pub use attribute::{DELETE_MARKER, requests_shutdown};
 pub use codes::{ExecStatus, ExitCode, LegacyRc, OcfCode, StandardRc};
