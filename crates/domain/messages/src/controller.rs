@@ -65,10 +65,12 @@ pub enum EnvelopeError {
 const SERVERS: [Service; 4] = [Service::Controld, Service::Pacemakerd, Service::Schedulerd, Service::Attrd];
 
 /// The additional attributes that parsing preserves.
-const EXTRA: [&str; 24] = [
+const EXTRA: [&str; 26] = [
     "systole_retry",
     "systole_doubts",
+    "systole_stopped",
     "systole_untouched",
+    "systole_witness",
     "systole_witnesses",
     "election-owner",
     "election-id",

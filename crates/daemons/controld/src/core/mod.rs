@@ -43,6 +43,7 @@ use io::{Internal, Io};
 use messages::core::{ClusterNode, Core, Input, Level, Output};
 use model::{ExitCode, Instant, MachineState, Now};
 use node::Shutdown;
+use node::witness::StoredWitness;
 pub use node::{Checkup, SbdTimeouts};
 use node_id::NodeId;
 use requests::Origin;
@@ -59,6 +60,7 @@ pub struct Controld {
     /// The cluster layer has reported the current membership and its quorum. Otherwise no action is initiated.
     quorum_known: bool,
     shutdown: Shutdown,
+    stored_witness: StoredWitness,
 }
 
 impl Controld {
@@ -70,6 +72,7 @@ impl Controld {
             election: None,
             quorum_known: false,
             shutdown: Shutdown::default(),
+            stored_witness: StoredWitness::default(),
         }
     }
 
@@ -191,12 +194,9 @@ impl Core for Controld {
     fn handle(&mut self, now: Now, input: Input<Event>) {
         self.cx.io.now = now;
         if !matches!(self.state, State::Terminate) {
-            let was_witness = self.cx.view.peers.is_witness();
             self.dispatch(input);
             self.settle();
-            if !was_witness && self.cx.view.peers.is_witness() {
-                self.cx.attrd().store_witness();
-            }
+            self.stored_witness.update(&mut self.cx.attrd());
             self.cx.view.state = self.state.name();
         }
     }

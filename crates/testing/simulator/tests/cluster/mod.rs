@@ -2,6 +2,7 @@
 //! Tests of whole clusters in virtual time.
 
 mod changes;
+mod clean_stops;
 mod failover;
 mod faults;
 mod operations;

@@ -5,6 +5,7 @@ use super::{CibReply, Purpose};
 use crate::core::Controld;
 use crate::core::dc::correct_quorum;
 use crate::core::liveness::Fields;
+use crate::core::node::witness;
 use crate::core::options::Options;
 use crate::core::signal::Signal;
 use crate::core::state::State;
@@ -84,6 +85,7 @@ impl Controld {
             (Purpose::Authorization(check), _) => self.dry_run_done(*check, &reply),
             (Purpose::RemoteState { node }, _) => cx.connections().node_state_read(&node, &reply),
             (Purpose::Generation { join_id }, _) => cx.follower().send_request(&join_id, &reply),
+            (Purpose::Stopped { nodes }, _) => witness::restore_stopped(&mut cx.view.peers, nodes, &reply),
             (Purpose::History { operation }, _) => self.history_recorded(&operation, &reply),
             (Purpose::Schedule, Some(dc)) => dc.invoke_scheduler(&mut cx.planner(), reply),
             (Purpose::Migration(key), Some(dc)) => {

@@ -83,7 +83,7 @@ impl Controld {
             }
             Service::Attrd => {
                 self.cx.attrd.answered(call, self.cx.io.now.instant);
-                witness::read_attribute(&mut self.cx.view.peers, message);
+                witness::read_attribute(&mut self.cx.roster(), message);
             }
             // Only acknowledgements; results come as events.
             Service::Schedulerd | Service::Pacemakerd | Service::Controld => {}

@@ -18,7 +18,7 @@ pub use super::node_id::NodeId;
 pub use node_list::cluster_node;
 pub use node_state::{Entry, Expected, Fields, Join, Since};
 pub use peer::{Change, Event, JoinPhase, KnownOff, Peer};
-pub use peers::Peers;
+pub use peers::{Peers, Testimony};
 pub use reason::{FenceReason, WaitReason};
 pub use recorded::{FEATURE_SET, Recorded};
 pub use takeover::{JoinReports, Takeover, last_term};

@@ -62,8 +62,8 @@ enum Membership {
 enum Controller {
     /// `unrecorded`: it left uncleanly while there was no DC to record that.
     Down { unrecorded: bool },
-    /// `suspected`: when the DC sent a ping that is still unanswered.
-    Up { process: Incarnation, since: Since, suspected: Option<Instant> },
+    /// `suspected`: when the DC sent a ping that is still unanswered. `is_witness`: it has said so in a join (rule L6).
+    Up { process: Incarnation, since: Since, suspected: Option<Instant>, is_witness: bool },
     /// Connected to the cluster layer, but not answering (rule L4).
     Unresponsive { process: Incarnation },
 }
@@ -78,6 +78,17 @@ enum Departure {
     Fenced(KnownOff),
     /// There is evidence that overrules a request, a fencing or the status section.
     Unclean(FenceReason),
+}
+
+/// What the local controller can tell about a node's activity in other partitions (rule L6).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Sight {
+    /// No other partition has used the node.
+    Kept,
+    /// The same, and its last controller was seen to leave after a shutdown request.
+    Stopped,
+    /// The node was absent while other partitions may have counted the local node as down.
+    Lost,
 }
 
 /// Something that the local controller learns about a node, other than membership.
@@ -139,6 +150,10 @@ pub enum Event {
     ReportedUnobserved,
     /// Another controller knows that no other partition has used the node (rule L6).
     VouchedFor,
+    /// Another controller, or the predecessor of the local one, knows the node as stopped (rule L6).
+    ReportedStopped,
+    /// The node's controller has said in a join that it is a witness (rule L6).
+    ReportedWitness,
     /// The DC has erased the outdated record of the node's shutdown.
     ShutdownErased,
 }
@@ -169,8 +184,7 @@ pub struct Peer {
     controller_seen: Option<Instant>,
     /// The history may lack active resources, so the node's shutdown request alone does not make it clean (rule L2).
     history_incomplete: bool,
-    /// The node was absent while other partitions may have counted the local node as down (rule L6).
-    out_of_sight: bool,
+    sight: Sight,
     /// The node's last fencing was a reboot (rule L6).
     was_rebooted: bool,
 }
@@ -187,7 +201,7 @@ impl Peer {
             expected: None,
             controller_seen: None,
             history_incomplete: false,
-            out_of_sight: false,
+            sight: Sight::Kept,
             was_rebooted: false,
         }
     }
@@ -215,17 +229,20 @@ impl Peer {
             Event::BecameDc => self.expected = Some(Expected::Member),
             Event::TakeoverBegan => self.expected = None,
             Event::ShutdownRequested => self.expect_down(),
-            Event::ShutdownCompleted => self.record_down(),
+            Event::ShutdownCompleted => {
+                self.record_down();
+                self.know_as_stopped();
+            }
             Event::HistoryReported { is_incomplete } => self.history_incomplete = is_incomplete,
             Event::Fenced(off) => {
                 (self.join, self.departure) = (JoinPhase::None, Departure::Fenced(off));
-                (self.out_of_sight, self.was_rebooted) = (false, false);
+                (self.sight, self.was_rebooted) = (Sight::Kept, false);
                 self.expect_down();
             }
             Event::Rebooted => self.was_rebooted = true,
             Event::FencingRecorded(off) => {
                 self.departure = Departure::Fenced(self.known_off().unwrap_or(off));
-                self.out_of_sight = false;
+                self.sight = Sight::Kept;
                 self.record_down();
             }
             Event::LeftWithoutDc => {
@@ -255,7 +272,14 @@ impl Peer {
             }
             Event::Responded(now) => self.respond(Since::at(now.secs)),
             Event::ReportedUnobserved => self.lose_sight(),
-            Event::VouchedFor => self.out_of_sight = false,
+            Event::VouchedFor if self.sight == Sight::Lost => self.sight = Sight::Kept,
+            Event::VouchedFor => {}
+            Event::ReportedStopped => self.know_as_stopped(),
+            Event::ReportedWitness => {
+                if let Controller::Up { is_witness, .. } = &mut self.controller {
+                    *is_witness = true;
+                }
+            }
             Event::ShutdownErased => (self.expected, self.departure) = (None, Departure::None),
         }
     }
@@ -287,7 +311,7 @@ impl Peer {
             Controller::Down { .. } => {}
             Controller::Up { suspected, .. } => *suspected = None,
             &mut Controller::Unresponsive { process } => {
-                self.controller = Controller::Up { process, since: now, suspected: None };
+                self.controller = Controller::Up { process, since: now, suspected: None, is_witness: false };
                 self.set_member_since(now);
             }
         }
@@ -300,7 +324,13 @@ impl Peer {
     }
 
     pub(super) fn lose_sight(&mut self) {
-        self.out_of_sight = !self.has_controller();
+        self.sight = if self.has_controller() { Sight::Kept } else { Sight::Lost };
+    }
+
+    fn know_as_stopped(&mut self) {
+        if !self.has_controller() && !matches!(self.departure, Departure::Unclean(_)) {
+            self.sight = Sight::Stopped;
+        }
     }
 
     /// Keeps of a fencing only that the node went down. It may boot into another partition. Without quorum, an administrator's
@@ -328,6 +358,9 @@ impl Peer {
     /// Withdraws whatever made the node count as down.
     pub(super) fn mark_unclean(&mut self, reason: FenceReason) {
         (self.departure, self.expected) = (Departure::Unclean(reason), Some(Expected::Member));
+        if self.is_stopped() {
+            self.sight = Sight::Kept;
+        }
         self.become_known();
     }
 
@@ -361,10 +394,10 @@ impl Peer {
         let went = self.process().is_some_and(|old| Some(old) != process);
         let came = process.filter(|new| Some(*new) != self.process());
         if let Some(process) = came {
-            self.controller = Controller::Up { process, since, suspected: None };
+            self.controller = Controller::Up { process, since, suspected: None, is_witness: false };
             (self.join, self.departure) = (JoinPhase::None, Departure::None);
             (self.controller_seen, self.history_incomplete) = (Some(now.instant), false);
-            self.out_of_sight = false;
+            self.sight = Sight::Kept;
         } else if went {
             self.lose_controller();
         }
@@ -384,6 +417,9 @@ impl Peer {
         if self.departure == Departure::Requested && (!self.is_member() || self.history_incomplete) {
             self.departure = Departure::Unclean(FenceReason::LostDuringShutdown);
             self.expected = self.expected.map(|_| Expected::Member);
+        }
+        if self.departure == Departure::Requested {
+            self.know_as_stopped();
         }
     }
 
@@ -452,17 +488,27 @@ impl Peer {
 
     /// Whether another partition may have started resources on this absent node since it was last known to be clean.
     pub fn is_unobserved(&self) -> bool {
-        self.out_of_sight && !self.is_member() && self.known_off().is_none()
+        self.sight == Sight::Lost && !self.is_member() && self.known_off().is_none()
     }
 
     /// The same for a member without a controller: its last known shutdown or fencing proves nothing.
     pub fn is_outdated(&self) -> bool {
-        self.out_of_sight && self.is_member() && !matches!(self.departure, Departure::Unclean(_))
+        self.sight == Sight::Lost && self.is_member() && !matches!(self.departure, Departure::Unclean(_))
     }
 
     /// Whether the local controller cannot vouch for the node.
     pub fn is_in_doubt(&self) -> bool {
-        self.is_unobserved() || (self.out_of_sight && self.is_member())
+        self.is_unobserved() || (self.sight == Sight::Lost && self.is_member())
+    }
+
+    /// Whether the node was seen to stop cleanly, and no partition can have used it since.
+    pub fn is_stopped(&self) -> bool {
+        self.sight == Sight::Stopped
+    }
+
+    /// Whether the node's controller has said that it is a witness.
+    pub(super) fn is_witness(&self) -> bool {
+        self.is_member() && matches!(self.controller, Controller::Up { is_witness: true, .. })
     }
 
     /// Whether a controller of the node first appeared after this time.
@@ -572,6 +618,8 @@ impl Peer {
             "is unresponsive and takes part in a join"
         } else if self.join > JoinPhase::None && !self.has_controller() {
             "takes part in a join without a controller"
+        } else if self.is_stopped() && self.has_controller() {
+            "counts as stopped beside its controller"
         } else if self.is_member() && self.member_since() == Since::No {
             "is a member without `in_ccm`"
         } else if matches!(self.departure, Departure::Unclean(_)) && !self.is_known() {

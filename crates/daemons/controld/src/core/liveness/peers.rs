@@ -45,6 +45,17 @@ enum Standing {
     Witness,
 }
 
+/// What a controller tells in a join about the nodes that take no part in it (rule L6).
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Testimony {
+    /// The nodes that it cannot vouch for.
+    pub doubts: Vec<NodeId>,
+    /// The nodes that it knows as stopped.
+    pub stopped: Vec<NodeId>,
+    /// It is a witness, so no further doubt arises while it stays.
+    pub is_witness: bool,
+}
+
 impl Peers {
     /// Returns all nodes, ordered by ID.
     pub fn iter(&self) -> impl Iterator<Item = &Peer> {
@@ -194,8 +205,9 @@ impl Peers {
         let is_active =
             |member: &Member| self.by_id(&NodeId::from(&member.node)).is_some_and(Peer::is_active);
         self.has_daemon_majority = membership.has_daemon_majority(is_active);
-        // While quorum lasts, no other partition starts anything.
-        if !(was_witness || (was_quorate && self.is_quorate())) {
+        // While quorum lasts, or a witness is not fenced, no other partition starts anything.
+        let has_witness = was_witness || self.iter().any(Peer::is_witness);
+        if !(has_witness || (was_quorate && self.is_quorate())) {
             for peer in self.iter_mut().filter(|peer| !peer.is_member() || !members.contains(peer.id())) {
                 peer.lose_sight();
                 peer.forget_fencing(was_quorate);
@@ -218,15 +230,31 @@ impl Peers {
         self.apply_where(|_| true, Event::VouchedFor);
     }
 
-    /// Returns the nodes that the local controller cannot vouch for.
-    pub fn doubts(&self) -> Vec<NodeId> {
-        self.iter().filter(|peer| peer.is_in_doubt()).map(|peer| peer.id().clone()).collect()
+    /// Returns the nodes that the local controller knows as stopped.
+    pub fn stopped(&self) -> Vec<NodeId> {
+        self.iter().filter(|peer| peer.is_stopped()).map(|peer| peer.id().clone()).collect()
     }
 
-    /// Keeps only the doubts that another controller shares. `None`: it is of Pacemaker or an earlier release, and reports none.
-    pub fn compare_doubts(&mut self, theirs: Option<&[NodeId]>) {
+    /// Adds nodes that another controller knows as stopped.
+    pub fn add_stopped(&mut self, nodes: &[NodeId]) {
+        self.apply_where(|peer| nodes.contains(peer.id()), Event::ReportedStopped);
+    }
+
+    /// Returns what the local controller tells in a join.
+    pub fn testimony(&self) -> Testimony {
+        let doubts = self.iter().filter(|peer| peer.is_in_doubt()).map(|peer| peer.id().clone()).collect();
+        Testimony { doubts, stopped: self.stopped(), is_witness: self.is_witness() }
+    }
+
+    /// Keeps only the doubts that the named node's controller shares, and adds its stopped nodes. `None`: it is of Pacemaker or
+    /// of 0.1.0, and tells nothing.
+    pub fn adopt_testimony(&mut self, name: &str, theirs: Option<&Testimony>) {
         let Some(theirs) = theirs else { return self.assume_witness() };
-        self.apply_where(|peer| !theirs.contains(peer.id()), Event::VouchedFor);
+        self.apply_where(|peer| !theirs.doubts.contains(peer.id()), Event::VouchedFor);
+        self.add_stopped(&theirs.stopped);
+        if theirs.is_witness {
+            self.apply(name, Event::ReportedWitness);
+        }
     }
 
     /// Lets a majority of controllers count as including a witness.
@@ -238,11 +266,12 @@ impl Peers {
         }
     }
 
-    /// Doubts the nodes that were active in this node's last quorum, unless this controller has seen them stop. A join may adopt a
-    /// status section that shows an earlier shutdown.
+    /// Doubts the nodes that were active in this node's last quorum, unless they are known as stopped or fenced. A join may adopt
+    /// a status section that shows an earlier shutdown.
     pub fn doubt_recorded(&mut self, record: &QuorumRecord) {
         let is_listed = |peer: &Peer| matches!(peer.id(), NodeId::Cluster(id) if record.nodes.contains(id));
-        self.iter_mut().filter(|peer| is_listed(peer) && !peer.is_leaving()).for_each(Peer::lose_sight);
+        let is_down = |peer: &Peer| peer.is_stopped() || peer.is_leaving();
+        self.iter_mut().filter(|peer| is_listed(peer) && !is_down(peer)).for_each(Peer::lose_sight);
     }
 
     /// Returns the verdict on one of these nodes, given its status entry.
@@ -333,7 +362,7 @@ mod tests {
             &Membership { generation: 1, ring: 0, quorate: members.len() > 2, nodes },
             Now::default(),
         );
-        NodeId::write_list(&peers.doubts())
+        NodeId::write_list(&peers.testimony().doubts)
     }
 
     #[test]
@@ -342,11 +371,43 @@ mod tests {
         assert_eq!(meet(peers, &[1, 2], &[1, 2]), "3 4 5");
         assert_eq!(meet(peers, &[1, 2], &[1, 2, 3]), "3 4 5", "node 3 only votes");
         assert_eq!(meet(peers, &[1, 2, 3], &[1, 2, 3]), "4 5", "node 3 may have voted elsewhere");
-        peers.compare_doubts(Some(&NodeId::read_list("5")));
+        peers.adopt_testimony(
+            "n3",
+            Some(&Testimony { doubts: NodeId::read_list("5"), ..Testimony::default() }),
+        );
         assert_eq!(meet(peers, &[1, 3], &[1, 2, 3]), "5", "the stop of node 2 is observed");
         assert_eq!(meet(peers, &[1, 3], &[1, 3]), "2 4 5", "others may count this node as down");
         peers.become_witness();
         assert_eq!(meet(peers, &[1], &[1]), "", "others fence this node first");
+    }
+
+    #[test]
+    fn no_doubt_arises_while_a_witness_stays() {
+        let peers = &mut Peers::default();
+        meet(peers, &[1, 2], &[1, 2]);
+        let stopped = NodeId::read_list("5");
+        peers.adopt_testimony("n2", Some(&Testimony { doubts: Vec::new(), stopped, is_witness: true }));
+        assert_eq!(meet(peers, &[1, 2], &[1, 2, 3]), "");
+        assert_eq!(NodeId::write_list(&peers.stopped()), "5");
+        assert_eq!(meet(peers, &[1], &[1]), "2 3 4 5");
+        assert_eq!(peers.stopped(), []);
+    }
+
+    #[test]
+    fn a_node_is_stopped_from_its_shutdown_to_its_next_controller() {
+        let peers = &mut Peers::default();
+        let record = "7/7 1 2 3".parse().unwrap();
+        meet(peers, &[1, 2, 3], &[1, 2, 3]);
+        peers.become_witness();
+        peers.apply("n2", Event::ShutdownRequested);
+        meet(peers, &[1], &[1, 2, 3]);
+        peers.doubt_recorded(&record);
+        assert_eq!(meet(peers, &[1], &[1]), "3", "node 3 has not requested shutdown");
+        assert_eq!(NodeId::write_list(&peers.stopped()), "2");
+        meet(peers, &[1, 2], &[1, 2]);
+        peers.add_stopped(&NodeId::read_list("2"));
+        meet(peers, &[1], &[1]);
+        assert_eq!(peers.stopped(), []);
     }
 
     #[test]
@@ -363,7 +424,7 @@ mod tests {
     fn a_daemon_majority_vouches_in_a_mixed_cluster() {
         let peers = &mut Peers::default();
         meet(peers, &[1, 2], &[1, 2]);
-        peers.compare_doubts(None);
+        peers.adopt_testimony("n2", None);
         assert_eq!(meet(peers, &[1, 2], &[1, 2, 3]), "3 4 5");
         assert_eq!(meet(peers, &[1, 2, 3], &[1, 2, 3]), "");
         assert_eq!(meet(peers, &[1], &[1]), "");

@@ -17,6 +17,14 @@ pub fn last_term(metadata: &CibMetadata) -> u64 {
     metadata.quorum_record.as_ref().map_or(0, |record| record.term)
 }
 
+/// Returns the IDs of the resources that a node has left running, as far as the sender of this metadata knows (rule C7).
+fn left_running<'a>(metadata: &'a CibMetadata, node: &NodeId) -> BTreeSet<&'a str> {
+    let state =
+        metadata.left.as_ref().and_then(|left| left.child_with_id(node_state::TAG, &node.to_string()));
+    let resources = state.and_then(|state| state.descend(&["lrm", "lrm_resources"]));
+    resources.into_iter().flat_map(Element::elements).filter_map(Element::id).collect()
+}
+
 /// The CIB metadata from the requests of one join.
 #[derive(Clone, Copy, Debug)]
 pub struct JoinReports<'a> {
@@ -65,9 +73,16 @@ impl<'a> JoinReports<'a> {
         self.lists(node, |_, term| term == last)
     }
 
-    /// Whether a record lists the node that is at least as new as the adopted status section.
-    fn is_in_current_record(self, node: &NodeId) -> bool {
-        self.of_source().is_some_and(|source| self.lists(node, |_, term| term >= last_term(source)))
+    /// Whether a record lists the node that may be newer than its entry in the adopted status section. A record does not notice
+    /// a shutdown without quorum, so one of the same term says nothing against a node that was seen to stop.
+    fn is_in_current_record(self, peer: &Peer) -> bool {
+        let Some(source) = self.of_source() else { return false };
+        let adopted = left_running(source, peer.id());
+        let is_stopped = peer.is_stopped()
+            && self.by_node.values().all(|metadata| left_running(metadata, peer.id()).is_subset(&adopted));
+        self.lists(peer.id(), |_, term| {
+            term > last_term(source) || (term == last_term(source) && !is_stopped)
+        })
     }
 
     /// Whether a record lists the node that is newer than the adopted status section. If no node knows the status section,
@@ -131,7 +146,8 @@ impl Takeover<'_> {
         let is_forgotten = peer.has_lost_controller() && !has_history && reports.is_in_last_record(id);
         let is_outdated =
             peer.is_controller_down() && (is_down || recorded.is_none()) && reports.is_in_newer_record(id);
-        if is_forgotten || is_outdated || (is_down && !peer.is_member() && reports.is_in_current_record(id)) {
+        if is_forgotten || is_outdated || (is_down && !peer.is_member() && reports.is_in_current_record(peer))
+        {
             Some(FenceReason::InQuorumRecord)
         } else {
             (is_down && peer.left_unrecorded()).then_some(FenceReason::LostWithoutDc)

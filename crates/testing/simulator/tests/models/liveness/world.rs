@@ -62,7 +62,8 @@ struct Daemons {
     /// The last term in which a DC with quorum wrote this copy; `None` until a join has supplied one.
     written: Option<u64>,
     had_controller: bool,
-    is_witness: bool,
+    /// The attribute `#witness`, with the nodes that the controller knows as stopped.
+    witness: Option<Vec<NodeId>>,
     requests_shutdown: bool,
 }
 
@@ -230,21 +231,28 @@ impl World {
             Action::Approve(dc, node) => self.approve_shutdown(dc, node),
         }
         ALL.into_iter().for_each(|dc| self.announce_witnesses(dc));
+        for Node { controller, daemons, .. } in &mut self.nodes {
+            let witness = controller.as_ref().filter(|controller| controller.peers.is_witness());
+            if let Some((witness, daemons)) = witness.zip(daemons.as_mut()) {
+                daemons.witness = Some(witness.peers.stopped());
+            }
+        }
     }
 
     fn announce_witnesses(&mut self, dc: usize) {
         let is_unclean = |node| matches!(self.verdict(dc, node), Verdict::Fence(_));
         if self.may_schedule(dc) && self.is_quorate(dc) && !ALL.into_iter().any(is_unclean) {
+            let stopped = self.peers(dc).stopped();
             for node in self.controllers(dc) {
                 self.controller(node).peers.become_witness();
-                self.nodes[node].daemons.as_mut().unwrap().is_witness = true;
+                self.controller(node).peers.add_stopped(&stopped);
             }
         }
     }
 
     fn compare_doubts(&mut self, local: usize, sender: usize) {
-        let doubts = self.peers(sender).doubts();
-        self.controller(local).peers.compare_doubts(Some(&doubts));
+        let testimony = self.peers(sender).testimony();
+        self.controller(local).peers.adopt_testimony(NAMES[sender], Some(&testimony));
     }
 
     // --- queries ------------------------------------------------------------------------------------------------
@@ -383,10 +391,13 @@ impl World {
             quorate_term: record.0,
         });
         daemons.get_or_insert_default().requests_shutdown = false;
-        if self.daemons(node).is_witness {
-            self.controller(node).peers.become_witness();
-        }
         self.announce(None);
+        if let Daemons { witness: Some(mut stopped), status, .. } = self.daemons(node).clone() {
+            let is_down = |other: &usize| status[*other].is_some_and(|row| row.entry.is_down());
+            stopped.retain(|it| ALL.into_iter().filter(is_down).any(|down| *it == NodeId::Cluster(id(down))));
+            self.controller(node).peers.become_witness();
+            self.controller(node).peers.add_stopped(&stopped);
+        }
     }
 
     /// Reports the membership to every controller. `downed`: a node and the action of the DC that takes it down.

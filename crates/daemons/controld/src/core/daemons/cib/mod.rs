@@ -3,6 +3,7 @@
 
 mod client;
 
+use crate::core::NodeId;
 use crate::core::requests::Check;
 use messages::cib::{CibMetadata, Reply};
 use model::{Instant, LegacyRc};
@@ -50,6 +51,8 @@ pub(in crate::core) enum Purpose {
     RemoteState { node: String },
     /// A query of the settings that decide which resources are watched for events.
     WatchConfig,
+    /// A query of the status section, to check the nodes that this controller's predecessor knew as stopped.
+    Stopped { nodes: Vec<NodeId> },
     /// Nothing depends on the reply.
     Unimportant,
 }
@@ -66,6 +69,7 @@ impl Purpose {
                 | Purpose::Authorization(_)
                 | Purpose::RemoteState { .. }
                 | Purpose::WatchConfig
+                | Purpose::Stopped { .. }
                 | Purpose::Unimportant
         )
     }

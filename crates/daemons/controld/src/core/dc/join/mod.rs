@@ -48,8 +48,7 @@ impl Join {
     pub fn announce_witnesses(&mut self, io: &mut Io, peers: &mut Peers) {
         if std::mem::take(&mut self.has_newcomers) {
             peers.become_witness();
-            let joined = peers.iter().filter(|peer| peer.join() == JoinPhase::Confirmed);
-            witness::announce(io, &joined.map(|peer| peer.id().clone()).collect::<Vec<_>>());
+            witness::announce(io, peers);
         }
     }
 
