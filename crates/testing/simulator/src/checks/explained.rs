@@ -3,14 +3,14 @@
 //!
 //! A cause is active from its fault until the cluster has been healthy and quiet for [`QUIET`]. A single failure
 //! explains the fencing of its own node only. Failures of several nodes explain anything: the protocol may then fence
-//! nodes whose state it cannot verify.
+//! nodes whose state it cannot verify. A loss of quorum does not explain the fencing of a node that a running peer saw stop.
 
 use super::{Kind, Violation};
 use crate::fault::Fault;
 use crate::machines::{Fact, What};
 use crate::topology::{Feature, REMOTE, Topology};
 use crate::workload::{WITH_ATTRIBUTE, WITH_TICKET};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// Longer than `failure-timeout` and `cluster-recheck-interval` of the workload, after which resources may move back.
@@ -41,6 +41,33 @@ struct Open {
     anything: bool,
 }
 
+/// The clean stops for which a running node can vouch (rule L6).
+#[derive(Debug, Default)]
+struct Sightings {
+    /// Nodes that have run ever since they were in a healthy cluster with quorum.
+    witnesses: BTreeSet<String>,
+    /// For each node that was told to stop, those of them that were there.
+    stopped: BTreeMap<String, BTreeSet<String>>,
+}
+
+impl Sightings {
+    fn stop(&mut self, node: &str) {
+        self.end(node);
+        self.stopped.entry(node.to_owned()).or_insert_with(|| self.witnesses.clone());
+    }
+
+    /// Notes the end of a node's cluster services.
+    fn end(&mut self, node: &str) {
+        self.witnesses.remove(node);
+        self.stopped.values_mut().for_each(|witnesses| _ = witnesses.remove(node));
+    }
+
+    /// Whether one of the `quorate` nodes saw this one stop.
+    fn is_vouched_for(&self, node: &str, quorate: &BTreeSet<String>) -> bool {
+        !quorate.contains(node) && self.stopped.get(node).is_some_and(|seen_by| !seen_by.is_disjoint(quorate))
+    }
+}
+
 /// Tracks causes during a run and collects unexplained events.
 #[derive(Debug)]
 pub(crate) struct Causes {
@@ -57,6 +84,7 @@ pub(crate) struct Causes {
     quorate: BTreeSet<String>,
     /// Nodes that have not been probed since their boot. A parked node returns to service long after its fault.
     unprobed: BTreeSet<String>,
+    sightings: Sightings,
     /// The number of facts already checked.
     judged: usize,
     pub violations: Vec<Violation>,
@@ -81,6 +109,7 @@ impl Causes {
             is_revoked: false,
             quorate: BTreeSet::new(),
             unprobed: BTreeSet::new(),
+            sightings: Sightings::default(),
             judged: 0,
             violations: Vec::new(),
         }
@@ -92,6 +121,13 @@ impl Causes {
         let is_unmanaged = self.maintenance_since.is_some_and(|since| since + MAINTENANCE_DELAY <= at);
         // Both nodes keep quorum, and race to fence.
         let is_duel = self.topology.has(Feature::TwoNode);
+        match fault {
+            Fault::Stop(node) | Fault::RemoveNode(node) | Fault::RenameNode(node) => {
+                self.sightings.stop(node)
+            }
+            Fault::Start(node) | Fault::AddNode(node) => _ = self.sightings.stopped.remove(node),
+            _ => {}
+        }
         let open = &mut self.open;
         match fault {
             Fault::Maintenance(true) => return self.maintenance_since = self.maintenance_since.or(Some(at)),
@@ -235,6 +271,7 @@ impl Causes {
             self.quiet_since = at;
         } else if at >= self.quiet_since + if self.count > FEW_CAUSES { LONG_QUIET } else { QUIET } {
             self.count = 0;
+            self.sightings = Sightings { witnesses: self.quorate.clone(), ..Sightings::default() };
             let had_no_fault = std::mem::take(&mut self.open) == Open { moves: true, ..Open::default() };
             if std::mem::take(&mut self.is_revoked) && had_no_fault && runs(facts, WITH_TICKET) {
                 let text = format!("{WITH_TICKET} runs although its ticket was revoked, after {at:.3?}");
@@ -253,13 +290,21 @@ impl Causes {
             !(open.failed.is_empty() && open.departed.is_empty() && open.outvoted.is_empty());
         // A remote or guest node depends on the host of its connection, and a guest on its container.
         let is_remote = self.topology.remote_nodes().contains(&node.as_str());
+        let is_vouched_for = open.failed.is_empty() && self.sightings.is_vouched_for(node, &self.quorate);
         let may_be_fenced = open.explains_anything()
             || open.failed.contains(node)
             || open.outvoted.contains(node)
             || (is_remote && !(open.failed.is_empty() && open.outvoted.is_empty()));
         match what {
             What::Quorate => _ = self.quorate.insert(node.clone()),
-            What::Dead => _ = self.quorate.remove(node),
+            What::Booted => _ = self.sightings.stopped.remove(node),
+            What::Dead => {
+                self.quorate.remove(node);
+                self.sightings.end(node);
+            }
+            What::Fenced if is_vouched_for && !open.anything => {
+                return Some(format!("{node} is fenced although a running node saw it stop"));
+            }
             What::Outvoted
                 if self.quorate.remove(node) && !may_be_fenced && !open.departed.contains(node) =>
             {
@@ -317,6 +362,27 @@ mod tests {
         assert_eq!(unexplained(&["crash n1"], 200, "n1", What::Fenced), 1);
         assert_eq!(unexplained(&["stop n1"], 1, "n1", What::Fenced), 1);
         assert_eq!(unexplained(&["crash n1", "crash n3"], 1, "n2", What::Fenced), 0);
+    }
+
+    #[test]
+    fn quorum_loss_does_not_explain_the_fencing_of_a_node_that_was_seen_to_stop() {
+        let fact = |node: &str, what| Fact { at: Instant::default(), node: node.to_owned(), what };
+        let facts = [
+            fact("n1", What::Quorate),
+            fact("n2", What::Quorate),
+            fact("n2", What::Outvoted),
+            fact("n2", What::Fenced),
+        ];
+        for (faults, expected) in
+            [(&["stop n2"][..], 1), (&["stop n2", "start n2"], 0), (&["stop n2", "stop n1"], 0), (&[], 0)]
+        {
+            let mut causes = Causes::new(&Topology::default(), &BTreeSet::new(), &[]);
+            causes.observe(Duration::ZERO, &facts[..2], Vec::new(), true);
+            causes.observe(QUIET, &facts[..2], Vec::new(), true);
+            faults.iter().for_each(|fault| causes.add(QUIET, &fault.parse().unwrap()));
+            causes.observe(QUIET, &facts, vec!["n2".to_owned()], true);
+            assert_eq!(causes.violations.len(), expected, "{faults:?}");
+        }
     }
 
     #[test]
