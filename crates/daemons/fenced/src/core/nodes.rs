@@ -21,8 +21,8 @@ pub(super) struct Nodes {
     is_quorate: bool,
     /// The votes of all listed nodes, by name.
     votes: BTreeMap<NodeName, u32>,
-    /// The nodes that have not been members since this fencer started, until there is a daemon majority; `None` before the first
-    /// membership.
+    /// The nodes that have not been members since this fencer started, until there is a daemon majority with half of the
+    /// votes; `None` before the first membership.
     unobserved: Option<BTreeSet<NodeName>>,
 }
 
@@ -87,7 +87,8 @@ impl Nodes {
         };
         self.members = membership.nodes.iter().filter(|member| member.is_member()).map(sighting).collect();
         self.votes = membership.nodes.iter().map(|member| (member.node.name.clone(), member.votes)).collect();
-        let is_vouched_for = membership.quorate && membership.has_daemon_majority(Member::in_group);
+        let is_vouched_for =
+            membership.quorate && membership.has_daemon_majority(Member::in_group) && !self.is_minority();
         let all = || self.names.values().cloned().collect();
         self.unobserved
             .get_or_insert_with(all)
@@ -129,7 +130,12 @@ impl Nodes {
         self.is_quorate
     }
 
-    /// Whether the selected nodes have more than half of all votes, so that every quorum includes one of them.
+    /// Whether the members have less than half of all votes. Corosync may give them quorum all the same.
+    pub fn is_minority(&self) -> bool {
+        self.are_majority(|node| self.sighting(node).is_none())
+    }
+
+    /// Whether the selected nodes have more than half of all votes, so that every other half includes one of them.
     pub fn are_majority(&self, selects: impl Fn(&str) -> bool) -> bool {
         self.votes
             .iter()
@@ -138,7 +144,7 @@ impl Nodes {
             > 0
     }
 
-    /// Whether only members without a fencer may know the node's last announcement.
+    /// Whether only absent nodes, and members without a fencer, may know the node's last announcement.
     pub fn is_unobserved(&self, node: &str) -> bool {
         self.unobserved.as_ref().is_some_and(|nodes| nodes.contains(&node.into()))
     }

@@ -247,3 +247,23 @@ fn only_privileged_clients_report_watchdogs() {
     let claim = Request::RemoteWatchdog { node: "r1".into(), report: RemoteReport::State(ARMED) };
     assert_eq!(world.ask("n1", guest, claim).result.exit, ExitCode::INSUFFICIENT_PRIV);
 }
+
+/// A quorum device with the algorithm `lms`, or lowered expected votes, give n1 quorum. Only n2 knows of the withdrawal.
+#[test]
+fn a_quorum_of_less_than_half_the_votes_does_not_count_on_a_node_that_it_has_not_seen() {
+    let mut world = world("n3");
+    world.kill("n1");
+    assert_eq!(world.stop("n3"), ExitCode::OK);
+    world.kill("n2");
+    world.join("n1");
+    assert_refused(&fence(&mut world, "n3"), "less than half of the votes");
+    world.join("n2");
+    assert_refused(&fence(&mut world, "n3"), "stopped cleanly");
+}
+
+#[test]
+fn the_last_node_standing_counts_on_the_nodes_that_it_has_lost() {
+    let mut world = world("n3");
+    ["n2", "n3"].into_iter().for_each(|name| world.kill(name));
+    assert!(fence(&mut world, "n3").is_ok());
+}

@@ -133,12 +133,16 @@ impl Driver<'_> {
         let is_silent_witness = |node: &NodeName| {
             nodes.sighting(node).is_some() && !nodes.is_active(node) && watchdog.is_announced(node)
         };
-        if nodes.is_quorate()
-            && nodes.listed().any(is_silent_witness)
-            && nodes.is_unobserved(&self.order.target)
-            && watchdog.is_announced(&self.order.target)
-        {
-            return self.fail_without_evidence("the nodes that would know of its stop run only Corosync");
+        let target = &self.order.target;
+        if nodes.is_quorate() && nodes.is_unobserved(target) && watchdog.is_announced(target) {
+            if nodes.listed().any(is_silent_witness) {
+                return self.fail_without_evidence("the nodes that would know of its stop run only Corosync");
+            }
+            if nodes.is_minority() {
+                return self.fail_without_evidence(
+                    "this partition has less than half of the votes, and may have missed its stop",
+                );
+            }
         }
         let (action, target, client) = (self.attempt.action(), &self.order.target, self.order.client_name());
         if wait.lingering.is_some() && self.around.watchdog.is_armed(target) {
