@@ -11,6 +11,7 @@ mod instances;
 mod operations;
 mod options;
 mod parameters;
+mod premises;
 mod references;
 pub(super) mod releases;
 mod roles;
@@ -38,5 +39,6 @@ pub(super) const ALL: &[&[Rule]] = &[
     options::RULES,
     parameters::RULES,
     size::RULES,
+    premises::RULES,
     sbd::RULES,
 ];
