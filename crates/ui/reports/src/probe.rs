@@ -3,7 +3,7 @@
 
 use advice::drill::{Ring, Votes};
 use advice::failure::one_line;
-use advice::verdict::{DeadLink, Links, Probes, RedisPrimary};
+use advice::verdict::{DeadLink, Links, Probes, QuorumRule, RedisPrimary};
 use cluster::corosync::{Map, Tally, configured_links, tally};
 use ipc::ClientOptions;
 use std::io;
@@ -32,10 +32,25 @@ pub async fn probe(ipc: &ClientOptions, primaries: Vec<RedisPrimary>) -> Probes 
             (primary, answer)
         });
     }
-    let links = limited(cluster::corosync::dead_links()).await.map_or_else(Links::Unknown, |dead| {
-        Links::Known(dead.into_iter().map(|(number, peer)| DeadLink { number, peer }).collect())
-    });
-    Probes { links, redis: asked.join_all().await.into_iter().collect() }
+    let answers =
+        async { Ok::<_, cluster::JoinError>((cluster::corosync::dead_links().await?, quorum_rule().await?)) };
+    let (links, quorum) = match limited(answers).await {
+        Ok((dead, quorum)) => (
+            Links::Known(dead.into_iter().map(|(number, peer)| DeadLink { number, peer }).collect()),
+            Some(quorum),
+        ),
+        Err(why) => (Links::Unknown(why), None),
+    };
+    Probes { links, quorum, redis: asked.join_all().await.into_iter().collect() }
+}
+
+async fn quorum_rule() -> Result<QuorumRule, cluster::JoinError> {
+    let mut map = Map::open().await?;
+    let Tally { total, absent, quorum, waits_for_all, .. } = tally(&mut map).await?;
+    // Corosync raises too low a value while more votes are present, and starts with it again.
+    let expected = map.get("quorum.expected_votes").await?.and_then(|votes| votes.parse::<u32>().ok());
+    let needed = expected.filter(|votes| *votes > 0).map_or(quorum, |votes| quorum.min(votes / 2 + 1));
+    Ok(QuorumRule { total: total.saturating_add(absent), needed, waits_for_all })
 }
 
 /// Runs [`probe`] on the local node.
@@ -55,7 +70,7 @@ pub fn probe_local(primaries: Vec<RedisPrimary>) -> Probes {
 pub async fn ring() -> Result<Ring, String> {
     limited(async {
         let mut map = Map::open().await?;
-        let Tally { members, total, quorum, has_tie_breaker } = tally(&mut map).await?;
+        let Tally { members, total, quorum, has_tie_breaker, .. } = tally(&mut map).await?;
         let device = map
             .get("quorum.device.model")
             .await?

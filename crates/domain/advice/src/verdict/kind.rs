@@ -82,6 +82,7 @@ kinds! {
     Link, "link", Warning;
     Unfenceable, "unfenceable", Warning;
     SbdTimeouts, "sbd-timeouts", Warning;
+    SplitQuorum, "split-quorum", Warning;
     FencingDisabled, "fencing-disabled", Warning;
     Disabled, "disabled", Warning;
     Unavailable, "node-unavailable", Warning;

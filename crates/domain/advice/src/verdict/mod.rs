@@ -14,7 +14,7 @@ mod tests;
 pub use crate::health::Subject;
 pub(crate) use bans::Bans;
 pub use kind::{Kind, Level};
-pub use probes::{DeadLink, Links, Probes, RedisPrimary};
+pub use probes::{DeadLink, Links, Probes, QuorumRule, RedisPrimary};
 pub use sight::Sight;
 
 use crate::health::Health;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Adds to a verdict what the CIB does not show: Corosync's links, and the replication of Redis.
+//! Adds to a verdict what the CIB does not show: Corosync's links and votes, and the replication of Redis.
 
 use super::{Concern, Kind, Sight, Subject, Verdict};
 use crate::health::Health;
@@ -13,6 +13,8 @@ const REDIS_PORT: u16 = 6379;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Probes {
     pub links: Links,
+    /// `None` if Corosync was not asked or has not answered, which `links` then shows.
+    pub quorum: Option<QuorumRule>,
     /// The number of replicas that follow each server, or the reason why it is unknown.
     pub redis: BTreeMap<RedisPrimary, Result<usize, String>>,
 }
@@ -31,6 +33,30 @@ pub struct DeadLink {
     pub number: u8,
     /// `None` for a whole ring of Corosync 2.
     pub peer: Option<String>,
+}
+
+/// The settings by which Corosync gives a partition quorum.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct QuorumRule {
+    /// The votes of all listed nodes, and those that a quorum device casts.
+    pub total: u32,
+    /// The votes that quorum needs now, or after a start of Corosync if those are fewer.
+    pub needed: u32,
+    /// A node that has started has no quorum until it has seen all others.
+    pub waits_for_all: bool,
+}
+
+impl QuorumRule {
+    fn concern(self) -> Option<Concern> {
+        let QuorumRule { total, needed, waits_for_all } = self;
+        (needed <= total / 2 && !waits_for_all).then(|| {
+            Concern::new(Kind::SplitQuorum, Subject::Cluster, "two partitions can have quorum at once")
+                .with_detail(format!(
+                    "it needs {needed} of {total} votes, so nodes that start while cut off fence the others; \
+                 set wait_for_all in corosync.conf, or restore the expected votes"
+                ))
+        })
+    }
 }
 
 /// A promoted Redis. Its agent sets each score once, and checks a replica's link only while it demotes
@@ -96,7 +122,9 @@ impl Verdict {
             Verdict::of(cluster, &Health::default(), Sight::Whole).without(|it| it.probe.is_none());
         match unchecked.redis_primaries() {
             primaries if primaries.is_empty() => unchecked,
-            primaries => unchecked.with_probes(&Probes { links: Links::NotAsked, ..probe(primaries) }),
+            primaries => {
+                unchecked.with_probes(&Probes { redis: probe(primaries).redis, ..Probes::default() })
+            }
         }
     }
 
@@ -133,6 +161,7 @@ impl Verdict {
             }
             Links::Known(links) => links.iter().map(dead).collect(),
         };
-        self.concerns.into_iter().filter_map(|concern| probes.resolve(concern)).chain(links).collect()
+        let of_corosync = links.into_iter().chain(probes.quorum.and_then(QuorumRule::concern));
+        self.concerns.into_iter().filter_map(|concern| probes.resolve(concern)).chain(of_corosync).collect()
     }
 }

@@ -114,3 +114,20 @@ fn nothing_is_concluded_from_what_acls_hide() {
     let probed = filtered.with_probes(&Probes { links, ..Probes::default() });
     assert_eq!(probed.concerns()[0].title, "Corosync's link 1 is down");
 }
+
+#[test]
+fn a_quorum_of_half_the_votes_needs_wait_for_all() {
+    for (total, needed, waits_for_all, is_reported) in [
+        (2, 1, true, false),
+        (2, 1, false, true),
+        (1, 1, false, false),
+        (3, 2, false, false),
+        (3, 1, false, true),
+        (4, 3, false, false),
+        (4, 2, false, true),
+    ] {
+        let quorum = Some(QuorumRule { total, needed, waits_for_all });
+        let verdict = Verdict::default().with_probes(&Probes { quorum, ..Probes::default() });
+        assert_eq!(kinds(&verdict), Vec::from_iter(is_reported.then_some(Kind::SplitQuorum)), "{quorum:?}");
+    }
+}

@@ -8,6 +8,8 @@ use std::collections::BTreeMap;
 
 /// `VOTEQUORUM_NODESTATE_MEMBER`.
 const MEMBER: u32 = 1;
+/// `VOTEQUORUM_INFO_WAIT_FOR_ALL`.
+const WAIT_FOR_ALL: u32 = 4;
 /// `VOTEQUORUM_INFO_AUTO_TIE_BREAKER`.
 const TIE_BREAKER: u32 = 16;
 
@@ -19,6 +21,9 @@ pub struct Tally {
     pub total: u32,
     pub quorum: u32,
     pub has_tie_breaker: bool,
+    pub waits_for_all: bool,
+    /// The votes of the listed nodes that are no members.
+    pub absent: u32,
 }
 
 pub async fn tally(map: &mut Map) -> Result<Tally, JoinError> {
@@ -27,11 +32,14 @@ pub async fn tally(map: &mut Map) -> Result<Tally, JoinError> {
         async |node| call(&mut link, &packet::votes(node)).await.map(|answer| Packet::new(&answer).votes());
     let [.., total, quorum, flags] =
         ask(0).await?.ok_or_else(|| JoinError::Corosync { reason: "cannot read its votes".to_owned() })?;
-    let mut members = BTreeMap::new();
+    let (mut members, mut absent) = (BTreeMap::new(), 0_u32);
     for node in map.read_nodes().await? {
         if let Some([id, MEMBER, votes, ..]) = ask(node.id).await? {
             members.insert(id, votes);
+        } else {
+            absent = absent.saturating_add(node.votes.unwrap_or(1));
         }
     }
-    Ok(Tally { members, total, quorum, has_tie_breaker: flags & TIE_BREAKER != 0 })
+    let (has_tie_breaker, waits_for_all) = (flags & TIE_BREAKER != 0, flags & WAIT_FOR_ALL != 0);
+    Ok(Tally { members, total, quorum, has_tie_breaker, waits_for_all, absent })
 }
