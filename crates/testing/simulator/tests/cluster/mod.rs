@@ -9,6 +9,7 @@ mod operations;
 mod overlap;
 mod page;
 mod parking;
+mod premises;
 mod recovery;
 mod retries;
 mod rules;
