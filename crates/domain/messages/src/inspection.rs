@@ -6,11 +6,16 @@
 use crate::controller::Envelope;
 use xml::Element;
 
-/// The OCF agent of the provider `systole` that makes the checks, and its action.
+/// The OCF agent of the provider `systole` that makes the checks.
 pub const AGENT: &str = "inspect";
+/// The agent's action. Systole 0.2.0 runs agents' `validate-all` for the action [`AGENT`], and refuses this one.
+pub const ACTION: &str = "check";
 /// Limit on the time that a request may allow.
 pub const TIMEOUT_MAX_S: u64 = 600;
 
+/// The payload of a request. Systole 0.2.0 ignores it, which keeps its nodes from running `validate-all`.
+const REQUEST: &str = "systole_check";
+/// The payload of a reply, and of a request from Systole 0.2.0.
 const ELEMENT: &str = "systole_inspection";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,7 +28,7 @@ impl Request {
     /// `host` is the node itself, or the one that is connected to it.
     pub fn to_envelope(&self, host: &str, client: &str) -> Envelope {
         let payload =
-            Element::new(ELEMENT).with_attr("node", &self.node).with_attr("timeout", self.timeout_s);
+            Element::new(REQUEST).with_attr("node", &self.node).with_attr("timeout", self.timeout_s);
         let request =
             Envelope::request("ping", format!("{AGENT}-{}", self.node), "crmd", client).with_payload(payload);
         Envelope { host_to: Some(host.to_owned()), ..request }
@@ -31,7 +36,7 @@ impl Request {
 
     /// Reads the payload of a `ping`.
     pub fn of(ping: &Envelope) -> Option<Request> {
-        let payload = ping.payload.as_ref().filter(|it| it.name() == ELEMENT)?;
+        let payload = ping.payload.as_ref().filter(|it| [REQUEST, ELEMENT].contains(&it.name()))?;
         let timeout_s = payload.attr("timeout")?.parse::<u64>().ok()?.clamp(1, TIMEOUT_MAX_S);
         Some(Request { node: payload.attr("node")?.to_owned(), timeout_s })
     }

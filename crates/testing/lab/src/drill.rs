@@ -12,7 +12,7 @@ use cases::Case;
 use cluster::Cluster;
 use forecast::Forecast;
 
-/// Limits the cases for which the drill may have no answer.
+/// Limits the cases for which the drill may have no answer, for another reason than untested starts.
 const UNKNOWN_MAX: usize = 5;
 
 #[derive(clap::Args)]
@@ -61,7 +61,11 @@ fn run_case(cluster: &mut Cluster, case: &Case, is_sound: bool) -> Result<Foreca
     let forecast = Forecast::ask(&cluster.testbed, "node2", kind, name, "node1")?;
     let outcome = cluster.suffer(case.fault)?;
     ensure!(outcome.has_survived == is_sound, "the case is mislabelled: {outcome:?}\n    {forecast}");
-    let times = forecast.check(&outcome).with_context(|| forecast.to_string())?;
+    let times = if case.needs_start && forecast.has_only_untested_starts() {
+        String::new()
+    } else {
+        forecast.check(&outcome).with_context(|| forecast.to_string())?
+    };
     println!("{}: {forecast}{times}", case.name);
     Ok(forecast)
 }

@@ -42,13 +42,15 @@ pub(super) struct Case {
     /// A script for `node1`, and one for each other member.
     pub on_first: &'static str,
     pub on_others: &'static str,
+    /// Only the agent can find the defect, so the drill may say no more than that the start is untested.
+    pub needs_start: bool,
 }
 
 /// Link N has the port 5405 + N (corosync.conf(5), `mcastport`). The pause lets knet notice.
 pub(super) const CUT_LINK_1: &str = "nft 'table ip link5406 { chain input { type filter hook input priority 0; udp dport 5406 drop; }; }'; sleep 5";
 
 const fn first(name: &'static str, on_first: &'static str) -> Case {
-    Case { name, shape: Shape::Three, fault: Fault::PowerCut, on_first, on_others: "" }
+    Case { name, shape: Shape::Three, fault: Fault::PowerCut, on_first, on_others: "", needs_start: false }
 }
 
 const fn others(name: &'static str, on_others: &'static str) -> Case {
@@ -58,6 +60,10 @@ const fn others(name: &'static str, on_others: &'static str) -> Case {
 impl Case {
     const fn of(self, shape: Shape) -> Case {
         Case { shape, ..self }
+    }
+
+    const fn seen_only_by_agent(self) -> Case {
+        Case { needs_start: true, ..self }
     }
 
     const fn under(self, fault: Fault) -> Case {
@@ -79,13 +85,13 @@ static SOUND: [Case; 10] = [
 ];
 
 static DEFECTIVE: [Case; 27] = [
-    others("program-missing", "rm /usr/sbin/nginx"),
+    others("program-missing", "rm /usr/sbin/nginx").seen_only_by_agent(),
     others("agent-missing", "rm /usr/lib/ocf/resource.d/heartbeat/nginx"),
     others("configuration-missing", "rm /etc/site/nginx.conf"),
-    others("included-file-broken", "echo 'server {' > /etc/site/server.conf"),
-    others("user-missing", "userdel www-data"),
+    others("included-file-broken", "echo 'server {' > /etc/site/server.conf").seen_only_by_agent(),
+    others("user-missing", "userdel www-data").seen_only_by_agent(),
     others("device-missing", "rm /dev/site"),
-    others("interface-missing", "ip link delete site"),
+    others("interface-missing", "ip link delete site").seen_only_by_agent(),
     others("unit-missing", "rm /usr/lib/systemd/system/job.service; systemctl daemon-reload"),
     others("unit-masked", "systemctl mask job"),
     others("unit-program-missing", "rm /usr/local/bin/job"),

@@ -78,7 +78,7 @@ pub(super) fn test(testbed: &mut Testbed) -> Result<String> {
     tune(testbed, &successor)?;
     ensure!(server(testbed)? == successor, "the service has not stayed on {successor}");
     Ok(format!(
-        "the drill is green, IPMI fences, tuning works, and a pulled power cord costs {} s",
+        "the drill finds no obstacle, IPMI fences, tuning works, and a pulled power cord costs {} s",
         outage.as_secs()
     ))
 }

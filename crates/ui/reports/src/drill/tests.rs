@@ -112,6 +112,31 @@ fn the_plan_decides_where_the_evidence_is_good() {
 }
 
 #[test]
+fn untested_starts_are_unknown_once_for_each_node() {
+    let cluster = cluster((
+        "</resources>",
+        "<primitive id='app' class='ocf' provider='heartbeat' type='Dummy'/></resources>",
+    ));
+    let mut evidence = evidence(&cluster);
+    let untested =
+        Checked { is_untested: true, obstacle: Some(Finding::unknown("untested")), ..Checked::default() };
+    for node in NODES {
+        let report = Inspection {
+            resources: ["db", "vip", "app"].map(|id| (id.into(), untested.clone())).into(),
+            dead_links: Some([].into()),
+        };
+        *of_node(&mut evidence, node) = Inspection::from_xml(&report.to_xml());
+    }
+    let mut faults = Fault::singles(&cluster, &evidence);
+    faults.retain(|fault| fault.name(&cluster) == "n1");
+    let report = Report::of(&cluster, &evidence, faults, Style::default(), |_, _| {});
+    let text = report.text(false);
+    assert_eq!(report.readiness(), Readiness::Unknown, "{text}");
+    assert_eq!(text.matches("no start was tested on n2").count(), 1, "{text}");
+    assert!(!text.contains("may not start"), "{text}");
+}
+
+#[test]
 fn a_step_without_good_evidence_is_never_ready() {
     use Readiness::{NotReady, Unknown};
     let check = |name, spoil, expected| assert_drill(name, ("", ""), spoil, expected);

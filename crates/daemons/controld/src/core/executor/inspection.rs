@@ -42,12 +42,12 @@ impl Operations<'_> {
         ];
         let exec = Exec {
             resource: RESOURCE.into(),
-            action: AGENT.into(),
+            action: inspection::ACTION.into(),
             interval: Interval::ZERO,
             timeout_ms: (request.timeout_s + REPORT_S) * 1000,
             start_delay_ms: 0,
             user_data: None,
-            // The agents that it runs inherit these, and must not take them for their own.
+            // The agents whose meta-data it reads inherit these, and must not take them for their own.
             parameters: parameters.map(|(name, value)| (format!("drill_{name}"), value)).into(),
         };
         self.call(

@@ -6,7 +6,7 @@ use crate::drill::{Finding, services};
 use crate::health::primitives;
 use crate::verdict::Bans;
 use model::status::base_name;
-use model::{OcfCode, Role, Score};
+use model::{Role, Score};
 use scheduler::{Agent, Cluster, NodeId, ResourceId, Variant};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +17,6 @@ const ADDRESSES: [&str; 5] = ["IPaddr", "IPaddr2", "IPv6addr", "IPsrcaddr", "add
 pub struct Candidate {
     pub name: String,
     pub agent: Agent,
-    /// Includes the meta-attributes that a start would get.
     pub parameters: BTreeMap<String, String>,
     pub is_active: bool,
     pub is_cloned: bool,
@@ -27,7 +26,6 @@ pub struct Candidate {
 /// The resources that would start on the node before a candidate.
 #[derive(Clone, Debug, Default)]
 struct Lacking {
-    has_address: bool,
     mount_points: Vec<String>,
     /// A resource that may provide anything, such as a volume group or a mount unit.
     has_other: bool,
@@ -39,7 +37,7 @@ impl Lacking {
             "Filesystem" => self
                 .mount_points
                 .extend(cluster.parameters_on(id, Some(node)).get("directory").map(ToString::to_string)),
-            agent if ADDRESSES.contains(&agent) => self.has_address = true,
+            agent if ADDRESSES.contains(&agent) => {}
             _ => self.has_other = true,
         }
     }
@@ -74,7 +72,11 @@ pub fn candidates(cluster: &Cluster, node: NodeId) -> Vec<Candidate> {
             let candidate = Candidate {
                 name: name(&id).to_owned(),
                 agent,
-                parameters: parameters(cluster, id, node),
+                parameters: cluster
+                    .parameters_on(id, Some(node))
+                    .iter()
+                    .map(|(name, value)| (name.to_string(), value.to_string()))
+                    .collect(),
                 is_active: active.contains(name(&id)),
                 is_cloned: cluster.resource(root).variant == Variant::Clone,
                 lacking: lacking.clone(),
@@ -102,35 +104,6 @@ fn primaries(cluster: &Cluster, root: ResourceId) -> Vec<ResourceId> {
     seen.into_iter().filter(|&id| id != root).flat_map(|id| primitives(cluster, id)).collect()
 }
 
-fn parameters(cluster: &Cluster, id: ResourceId, node: NodeId) -> BTreeMap<String, String> {
-    let mut all: BTreeMap<String, String> = cluster
-        .parameters_on(id, Some(node))
-        .iter()
-        .map(|(name, value)| (name.to_string(), value.to_string()))
-        .collect();
-    all.extend(cluster.cib.attr("crm_feature_set").map(|it| ("crm_feature_set".to_owned(), it.to_owned())));
-    // `validate_all_nginx` rejects its own default, which only a monitor of level 10 uses, before it tests the configuration.
-    if cluster.resource(id).agent.as_ref().is_some_and(|it| *it.name == *"nginx") {
-        all.entry("status10url".to_owned()).or_insert_with(|| "http://localhost/".to_owned());
-    }
-    let mut add =
-        |name: &str, value: String| drop(all.insert(format!("CRM_meta_{}", name.replace('-', "_")), value));
-    cluster.resource(id).meta.iter().for_each(|(name, value)| add(name, value.to_string()));
-    add("on_node", cluster.node(node).name.to_string());
-    add("timeout", cluster.timeout_ms_of(id, "start").to_string());
-    let top = cluster.resource(cluster.top_of(id));
-    let limits = &top.instances;
-    let cloned =
-        [("clone", limits.max, limits.per_node)].into_iter().filter(|_| top.variant == Variant::Clone);
-    let promoted =
-        ["promoted", "master"].map(|prefix| (prefix, limits.promoted_max, limits.promoted_per_node));
-    for (prefix, max, per_node) in cloned.chain(promoted.into_iter().filter(|_| cluster.is_promotable(id))) {
-        add(&format!("{prefix}_max"), max.to_string());
-        add(&format!("{prefix}_node_max"), per_node.to_string());
-    }
-    all
-}
-
 impl Candidate {
     /// Whether a parameter's value is a path that has to exist by now.
     pub fn needs_path(&self, parameter: &str, value: &str) -> bool {
@@ -149,15 +122,9 @@ impl Candidate {
         is_path && Purpose::of(parameter).is_some() && !comes_later && !is_created
     }
 
-    /// `pgsql_validate_all` of resource-agents 4.12 edits `postgresql.conf`.
-    pub fn is_safe_to_validate(&self) -> bool {
-        *self.agent.name != *"pgsql"
-    }
-
-    /// Judges an agent's refusal. It may be due only to the resources that would start first.
-    pub fn refused(&self, rc: OcfCode, reason: &str) -> Finding {
-        let Lacking { has_address, mount_points, has_other } = &self.lacking;
-        if *has_other || !mount_points.is_empty() || *has_address && rc != OcfCode::NOT_INSTALLED {
+    /// Judges the lack of something that the resources before this one might provide.
+    pub fn lacks(&self, reason: &str) -> Finding {
+        if self.lacking.has_other || !self.lacking.mount_points.is_empty() {
             return Finding::unknown(format!(
                 "{reason}, perhaps only because the resources before it do not run there"
             ));

@@ -27,8 +27,8 @@ pub struct Checked {
     pub starts_at_boot: bool,
     /// The text is a clause that names neither the resource nor the node.
     pub obstacle: Option<Finding>,
-    /// The obstacle is the result of `validate-all`.
-    pub is_refused: bool,
+    /// The obstacle is only that no check shows whether its OCF agent could start it.
+    pub is_untested: bool,
     /// By parameter.
     pub paths: BTreeMap<String, Path>,
 }
@@ -118,14 +118,14 @@ impl Inspections {
             let verb = if it.readiness == Readiness::NotReady { "would" } else { "may" };
             Finding { text: format!("{name} {verb} not start on {node}: {}", it.text), ..it }
         };
-        // Some agents refuse what works.
-        let is_void =
-            checked.is_refused && (checked.is_active || working.is_some_and(|(_, it)| it.is_refused));
-        let obstacle = checked.obstacle.clone().map(|it| match is_void {
-            true => Finding::unknown(format!("{}; but its agent also refuses it where it runs", it.text)),
-            false => it,
+        // The same words for all resources of a node, so that a report has them once.
+        let untested = checked.is_untested.then(|| {
+            Finding::unknown(format!(
+                "no start was tested on {node}: an agent's validate-all can change the node, so none is run"
+            ))
         });
-        obstacle.into_iter().chain(differences).map(in_full).collect()
+        let obstacle = checked.obstacle.clone().filter(|_| !checked.is_untested);
+        obstacle.into_iter().chain(differences).map(in_full).chain(untested).collect()
     }
 }
 
@@ -160,7 +160,7 @@ impl Inspection {
             if let Some(Finding { readiness, text, remedy }) = &checked.obstacle {
                 resource.set_attr("result", readiness.as_str());
                 resource.set_attr("obstacle", text);
-                resource.set_attr("refused", checked.is_refused);
+                resource.set_attr("untested", checked.is_untested);
                 resource.set_attr_opt("remedy", remedy.as_ref());
             }
             for (parameter, Path { name, exists, digest }) in &checked.paths {
@@ -189,7 +189,7 @@ impl Inspection {
             let readiness = Readiness::named(it.attr("result").unwrap_or_default());
             let checked = Checked {
                 is_active: flag(it, "active"),
-                is_refused: flag(it, "refused"),
+                is_untested: flag(it, "untested"),
                 starts_at_boot: flag(it, "starts-at-boot"),
                 obstacle: text(it, "obstacle").map(|clause| Finding {
                     readiness,

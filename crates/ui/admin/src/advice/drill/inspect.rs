@@ -1,16 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `ocf:systole:inspect`, which an executor runs for a drill: checks the resources that its node may have to start.
+//!
+//! Of an agent, only `meta-data` runs. `validate-all` may change the node: that of `nginx` creates the server's cache folders, even
+//! where another resource is to put a link, and that of `pgsql` edits `postgresql.conf` (resource-agents 4.12).
 
 use ::advice::drill::Finding;
 use ::advice::drill::inspection::{Candidate, Checked, Inspection, Path, Purpose, candidates};
 use ::advice::failure::one_line;
 use ::advice::verdict::Links;
 use agents::secrets::{Secrets, md5};
-use agents::{AgentEnvironment, Call, Catalogue, Description, Finder, Standard};
+use agents::{Catalogue, Description, Finder, Standard};
 use cib_client::filtered::view_for_user;
 use ipc::ClientOptions;
+use messages::inspection::ACTION;
 pub use messages::inspection::AGENT as NAME;
-use model::{ExecStatus, ExitCode, OcfCode, secret};
+use model::{ExitCode, OcfCode, secret};
 use scheduler::NodeKind;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -27,8 +31,6 @@ pub(super) const HIDDEN: &str = "ACLs hide a part of the CIB, and a drill needs 
 const CHECKS_MAX: usize = 4;
 /// Limits the part of a configuration file that is compared.
 const FILE_BYTES_MAX: u64 = 16 << 20;
-/// The time to kill an agent at the deadline.
-const KILL_TIME: Duration = Duration::from_millis(500);
 
 const METADATA: &str = r#"<?xml version="1.0"?>
 <resource-agent name="inspect" version="1.0">
@@ -43,7 +45,8 @@ const METADATA: &str = r#"<?xml version="1.0"?>
 pub fn main(args: Vec<OsString>) -> ExitCode {
     let result = match args.get(1).and_then(|action| action.to_str()) {
         Some("meta-data") => Ok(METADATA.to_owned()),
-        Some(NAME) => inspect().map(|report| xml::write_compact(&report.to_xml())),
+        // A controller of Systole 0.2.0 names the action after the agent.
+        Some(ACTION | NAME) => inspect().map(|report| xml::write_compact(&report.to_xml())),
         // If it is configured by mistake, a failed stop would get the node fenced.
         Some("stop") => return ExitCode::OK,
         Some("monitor") => return ExitCode::new(OcfCode::NOT_RUNNING.value()),
@@ -116,9 +119,7 @@ impl Inspector {
             async move {
                 let (_turn, mut checked) =
                     (turns.acquire().await, Checked { is_active: candidate.is_active, ..Checked::default() });
-                let result =
-                    timeout_at(inspector.deadline + KILL_TIME, inspector.check(&candidate, &mut checked))
-                        .await;
+                let result = timeout_at(inspector.deadline, inspector.check(&candidate, &mut checked)).await;
                 checked.obstacle = result.unwrap_or_else(|_| Err(out_of_time())).err();
                 (candidate.name, checked)
             }
@@ -127,7 +128,9 @@ impl Inspector {
     }
 
     async fn check(&self, candidate: &Candidate, checked: &mut Checked) -> Result<(), Finding> {
-        self.time_left_ms()?;
+        if Instant::now() >= self.deadline {
+            return Err(out_of_time());
+        }
         let scheduler::Agent { class, provider, name } = &candidate.agent;
         let standard = Standard::named(class)
             .ok_or_else(|| Finding::unknown(format!("the class {class} cannot be checked")))?;
@@ -144,10 +147,7 @@ impl Inspector {
             }
             return match state.as_deref() {
                 // It may be linked from storage that is not mounted yet.
-                None => {
-                    Err(candidate
-                        .refused(OcfCode::NOT_INSTALLED, &format!("the unit {name} is not installed")))
-                }
+                None => Err(candidate.lacks(&format!("the unit {name} is not installed"))),
                 Some("masked" | "masked-runtime") => {
                     Err(Finding::not_ready(format!("the unit {name} is masked"), "unmask it"))
                 }
@@ -169,11 +169,13 @@ impl Inspector {
             .await
             .map_err(|error| Finding::unknown(one_line(&error.to_string())))?;
         checked.paths = self.paths(candidate, &description).await;
-        let Some((rc, reason)) = self.validate(candidate, provider, &description).await? else {
+        let (_, revealed) = Secrets::of_this_node().reveal(&candidate.name, &candidate.parameters);
+        revealed.map_err(|error| Finding::not_ready(error.to_string(), "run 'cibsecret sync'"))?;
+        if candidate.is_active {
             return Ok(());
-        };
-        checked.is_refused = true;
-        Err(candidate.refused(rc, &reason))
+        }
+        checked.is_untested = true;
+        Err(Finding::unknown("its start was not tested"))
     }
 
     async fn paths(&self, candidate: &Candidate, description: &Description) -> BTreeMap<String, Path> {
@@ -199,67 +201,6 @@ impl Inspector {
             paths.extend(looked_up.await.map(|path| (parameter.name.clone(), path)));
         }
         paths
-    }
-
-    /// Returns the agent's refusal, if any.
-    async fn validate(
-        &self,
-        candidate: &Candidate,
-        provider: &str,
-        description: &Description,
-    ) -> Result<Option<(OcfCode, String)>, Finding> {
-        const ACTION: &str = "validate-all";
-        let (mut parameters, revealed) =
-            Secrets::of_this_node().reveal(&candidate.name, &candidate.parameters);
-        revealed.map_err(|error| Finding::not_ready(error.to_string(), "run 'cibsecret sync'"))?;
-        let can_validate = description.action(ACTION).is_some() && candidate.is_safe_to_validate();
-        // Where the resource runs, the action only shows what its result elsewhere is worth. A database is spared that.
-        if candidate.is_active && (candidate.is_cloned || !can_validate) {
-            return Ok(None);
-        }
-        if !can_validate {
-            return Err(Finding::unknown("its agent has no validate-all that changes nothing"));
-        }
-        // By OCF 1.1, this level adds the checks of the host.
-        parameters.insert("OCF_CHECK_LEVEL".to_owned(), "10".to_owned());
-        let timeout_ms = self.time_left_ms()?;
-        let call = Call {
-            provider,
-            agent: &candidate.agent.name,
-            resource: &candidate.name,
-            action: ACTION,
-            parameters: &parameters,
-            timeout_ms,
-        };
-        let verdict = Standard::Ocf
-            .run(&self.finder, &AgentEnvironment::with(Vec::new()), &call, std::future::pending())
-            .await
-            .verdict;
-        let is_secret = |(name, value): &(&String, &String)| {
-            secret::is_secret(name)
-                || description.parameter(name).is_some_and(|it| it.private)
-                || candidate.parameters.get(*name).is_some_and(|shown| shown != *value)
-        };
-        let reason =
-            verdict.reason.unwrap_or_else(|| format!("{ACTION} has returned {}", verdict.rc.value()));
-        let reason = one_line(&secret::mask_values(
-            &reason,
-            parameters.iter().filter(is_secret).map(|(_, value)| &**value),
-            secret::MASK,
-        ));
-        match (verdict.status, verdict.rc) {
-            (ExecStatus::Done, OcfCode::OK) => Ok(None),
-            (ExecStatus::Timeout, _) => Err(out_of_time()),
-            (ExecStatus::Done, rc) if rc != OcfCode::UNIMPLEMENT_FEATURE && rc != OcfCode::NOT_RUNNING => {
-                Ok(Some((rc, reason)))
-            }
-            _ => Err(Finding::unknown(reason)),
-        }
-    }
-
-    fn time_left_ms(&self) -> Result<u64, Finding> {
-        let left = self.deadline.saturating_duration_since(Instant::now());
-        u64::try_from(left.as_millis()).ok().filter(|&ms| ms > 0).ok_or_else(out_of_time)
     }
 }
 

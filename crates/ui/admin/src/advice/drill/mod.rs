@@ -24,8 +24,8 @@ use std::path::PathBuf;
 /// counts the votes, queries the fence devices, and has each node check the resources that it may have to start. Nothing is
 /// stopped, fenced or reconfigured.
 ///
-/// Exit codes: 0 if the cluster is ready for all faults; 2 if it is not ready for one; 3 if a result is unknown, as most are for
-/// a file; 64 for a usage error; 102 if the cluster is not running on this node; 105 for an unknown name.
+/// Exit codes: 0 if the cluster is ready for all faults; 2 if it is not ready for one; 3 if a result is unknown, as it is for
+/// a file, and if an OCF resource would start on another node; 64 for a usage error; 102 if the cluster is not running on this node; 105 for an unknown name.
 #[derive(Clone, Debug, Parser)]
 #[command(after_help = "Examples:
 
