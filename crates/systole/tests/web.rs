@@ -412,3 +412,25 @@ fn metrics_can_be_had_without_a_login_where_that_is_wanted() -> Result<()> {
     ensure!(server.ask("GET", "/metrics", &[], "")?.status == 200);
     Ok(())
 }
+
+/// The lab's case `web-pam` runs the unit. The settings are those of systemd.exec(5) that hide files or make them read-only.
+#[test]
+fn the_unit_hides_no_files_from_pam() -> Result<()> {
+    const HIDING: [&str; 9] = [
+        "ProtectHome",
+        "ProtectSystem",
+        "InaccessiblePaths",
+        "ReadOnlyPaths",
+        "BindReadOnlyPaths",
+        "TemporaryFileSystem",
+        "RootDirectory",
+        "DynamicUser",
+        "PrivateUsers",
+    ];
+    let file = dev_support::root().join("packaging/root/usr/lib/systemd/system/systole-web.service");
+    let unit = std::fs::read_to_string(file)?;
+    let settings = unit.lines().filter_map(|line| Some(line.split_once('=')?.0));
+    let hiding = Vec::from_iter(settings.filter(|name| HIDING.contains(name)));
+    ensure!(hiding.is_empty(), "{hiding:?}");
+    Ok(())
+}

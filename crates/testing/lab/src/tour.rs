@@ -113,7 +113,7 @@ pub(crate) fn image_and_package(
 
 fn image_for(paths: &LabPaths, stack: Option<&str>, workload: &Workload) -> Result<String> {
     let (name, package) = image_and_package(paths, "tour", stack)?;
-    let mut items = vec![package.as_str(), "crmsh", "faketime", "fence-agents", "sbd"];
+    let mut items = vec![package.as_str(), "crmsh", "curl", "faketime", "fence-agents", "sbd"];
     let (mut name, mut script) = (name, include_str!("tour/agents.sh").to_owned());
     if workload.is_large {
         name = name.replacen("tour", "services", 1);

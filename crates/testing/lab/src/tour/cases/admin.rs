@@ -43,6 +43,13 @@ pub fn cases() -> Vec<Case> {
         })
         .short(),
         Case::new(
+            "web-pam",
+            "PAM reads and writes home folders, /etc and /var under the web interface's unit",
+            |testbed| testbed.run("node1", include_str!("web-pam.sh")).map(drop),
+        )
+        .systole_only()
+        .short(),
+        Case::new(
             "maintenance",
             "Pacemaker is restarted in maintenance mode, and the site keeps running",
             |testbed| {
