@@ -4,6 +4,7 @@
 //! Processes that survive SIGKILL are returned as [`KilledAgent`], and the caller must hold back conflicting actions
 //! until they exit. Agents outlive a daemon that exits; the optional [`Ledger`] lets its successor find them.
 
+mod interrupted;
 mod killed_agent;
 mod ledger;
 mod process;
@@ -158,6 +159,9 @@ pub async fn watch(
             left = Some(remains);
         }
     } else if let Some(entry) = entry {
+        if matches!(end, End::Signalled(_)) {
+            entry.interrupted();
+        }
         entry.over();
     }
     stdout.drain(out);

@@ -65,6 +65,11 @@ impl Call<'_> {
         }
     }
 
+    pub(crate) fn is_probe(&self) -> bool {
+        self.action == "monitor"
+            && self.parameters.get("CRM_meta_interval").is_none_or(|interval| interval == "0")
+    }
+
     /// Whether to spare the agent's process group when killing it, because the operation has `on-fail=block`.
     pub(crate) fn spares_process_group(&self) -> bool {
         let on_fail = self.parameters.get("CRM_meta_on_fail");
@@ -300,7 +305,11 @@ impl Standard {
         let (mut cancel, began) = (std::pin::pin!(cancel), Instant::now());
         loop {
             let (outcome, survivors) = run::watch(&invocation, ledger, cancel.as_mut()).await;
-            let verdict = judge(call.action, &invocation, &outcome);
+            let mut verdict = judge(call.action, &invocation, &outcome);
+            // A Nagios plugin only checks, whatever the action.
+            if let Some(ledger) = surroundings.ledger().filter(|_| self != Standard::Nagios) {
+                verdict = ledger.review(call, verdict);
+            }
             // A Nagios resource has started once its check passes; the watched machine may still be booting.
             let is_waiting = (self, call.action, verdict.status)
                 == (Standard::Nagios, "start", ExecStatus::Done)

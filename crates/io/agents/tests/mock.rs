@@ -98,6 +98,7 @@ impl Systemd {
             faults: Arc::clone(&faults),
             states: BTreeMap::new(),
             details: BTreeMap::new(),
+            queued: BTreeSet::new(),
             last_job: 0,
             drop_ins: DropIns { folder: folder.path().join("run"), loaded: Arc::default() },
         };
@@ -133,11 +134,26 @@ impl Systemd {
         {
             let mut manager = manager.get_mut().await;
             manager.details.insert(name.to_owned(), (sub, has_job));
+            manager.queued.remove(name);
             manager.states[name].set(active, "success");
         }
         if !self.faults.drops_signals.load(SeqCst) {
             unit.get().await.active_state_changed(unit.signal_emitter()).await.unwrap();
         }
+    }
+
+    /// Queues a start job that waits for another unit. The unit's state does not change.
+    pub async fn queue_start(&self, name: &str) {
+        let server = self.connection.object_server();
+        let manager = server.interface::<_, Manager>("/org/freedesktop/systemd1").await.unwrap();
+        manager.get_mut().await.queued.insert(name.to_owned());
+    }
+
+    /// Whether the job of [`Systemd::queue_start`] is still there.
+    pub async fn is_queued(&self, name: &str) -> bool {
+        let server = self.connection.object_server();
+        let manager = server.interface::<_, Manager>("/org/freedesktop/systemd1").await.unwrap();
+        manager.get().await.queued.contains(name)
     }
 
     pub fn stop_bus(&mut self) {
@@ -169,6 +185,8 @@ struct Manager {
     states: BTreeMap<String, State>,
     /// Each unit's `SubState`, and whether it has a job.
     details: BTreeMap<String, (&'static str, bool)>,
+    /// The units whose start job waits.
+    queued: BTreeSet<String>,
     last_job: u32,
     drop_ins: DropIns,
 }
@@ -251,6 +269,12 @@ impl Manager {
         self.faults.is_at_start_limit.fetch_and(name != "limited.service", SeqCst);
     }
 
+    /// All jobs have the same ID.
+    fn cancel_job(&mut self, id: u32) {
+        self.log.lock().unwrap().push(format!("cancel:{id}"));
+        self.queued.clear();
+    }
+
     fn list_jobs(&self) -> fdo::Result<Vec<Job>> {
         let busy = self.details.iter().filter(|(_, (_, has_job))| *has_job);
         let job =
@@ -304,6 +328,7 @@ impl Manager {
             let path = self.load_unit(name.clone(), connection).await?;
             let active = self.states[&name].0.lock().unwrap().0.to_owned();
             let (sub, has_job) = self.details.get(&name).copied().unwrap_or_default();
+            let job_type = if self.queued.contains(&name) { "start" } else { "" };
             let (none, root) = (String::new, "/".try_into().unwrap());
             units.push((
                 name,
@@ -313,8 +338,8 @@ impl Manager {
                 sub.into(),
                 none(),
                 path,
-                has_job.into(),
-                none(),
+                (has_job || !job_type.is_empty()).into(),
+                job_type.into(),
                 root,
             ));
         }
@@ -361,6 +386,7 @@ impl Manager {
         self.log.lock().unwrap().push(format!("{action}:{name}"));
         let state = self.states.get(&name).filter(|_| known(&name).is_some()).cloned();
         let state = state.ok_or_else(|| Refusal::NoSuchUnit(format!("Unit {name} not found.")))?;
+        self.queued.remove(&name);
         self.last_job += 1;
         let (id, connection) = (self.last_job, connection.clone());
         let job: OwnedObjectPath = format!("/org/freedesktop/systemd1/job/{id}").try_into().unwrap();

@@ -285,7 +285,7 @@ async fn what_a_daemon_has_left_is_ended_by_the_next_one() {
     );
     orphans[0].remains.wait().await;
     assert!(open().kill_orphans().is_empty());
-    assert_eq!(std::fs::read_dir(lab.path("ledger")).unwrap().count(), 0);
+    assert!(!lab.path("ledger").join(orphans[0].pid.to_string()).exists());
     tokio::time::sleep(Duration::from_millis(600)).await;
     assert!(!lab.path("state").exists());
     // An agent that exits normally leaves no orphan.

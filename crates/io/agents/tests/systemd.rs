@@ -124,6 +124,45 @@ async fn an_answer_waits_for_the_job_and_no_longer() {
     assert_eq!((start, monitor), (ok(), ok()), "who looks while it starts waits, too");
 }
 
+#[tokio::test]
+async fn a_unit_that_may_still_start_is_not_reported_as_stopped() {
+    let Some(lab) = Lab::new().await else { return };
+    assert_eq!(lab.unit("good", "monitor").await.rc, OcfCode::NOT_RUNNING);
+    lab.systemd.queue_start("good.service").await;
+    let (unit, service) =
+        tokio::join!(lab.unit("good", "monitor"), lab.act(Standard::Service, "good", "monitor"));
+    assert_eq!((unit.status, service.status), (ExecStatus::Timeout, ExecStatus::Timeout));
+    assert!(lab.systemd.is_queued("good.service").await, "a probe changes nothing");
+    lab.systemd.change("good.service", "failed", "failed-before-auto-restart", false).await;
+    assert_eq!(lab.unit("good", "monitor").await.status, ExecStatus::Timeout);
+}
+
+#[tokio::test]
+async fn a_probe_reports_the_outcome_of_a_queued_job() {
+    let Some(lab) = unreliable().await else { return };
+    lab.unit("good", "monitor").await;
+    for (state, rc) in [("inactive", OcfCode::NOT_RUNNING), ("active", OcfCode::OK)] {
+        lab.systemd.queue_start("good.service").await;
+        let (probe, ()) = tokio::join!(lab.unit("good", "monitor"), async {
+            tokio::time::sleep(Duration::from_millis(300)).await;
+            lab.systemd.change("good.service", state, "", false).await;
+        });
+        assert_eq!((probe.rc, probe.status), (rc, ExecStatus::Done), "{state}");
+    }
+}
+
+#[tokio::test]
+async fn a_stop_leaves_no_queued_job() {
+    let Some(lab) = unreliable().await else { return };
+    // systemd refuses to stop `none`, whose file has gone, but keeps its job.
+    for name in ["good.service", "none.service"] {
+        lab.unit(name, "monitor").await;
+        lab.systemd.queue_start(name).await;
+        assert_eq!(lab.unit(name, "stop").await, ok(), "{name}");
+        assert!(!lab.systemd.is_queued(name).await, "{name}");
+    }
+}
+
 /// A lab whose actions have time for retries.
 async fn unreliable() -> Option<Lab> {
     Some(Lab { timeout_ms: 30_000, ..Lab::new().await? })

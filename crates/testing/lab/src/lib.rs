@@ -16,6 +16,7 @@ mod image;
 mod jobs;
 pub mod journal;
 mod kernel;
+mod late_starts;
 mod manual;
 mod names;
 pub mod paths;
@@ -122,6 +123,8 @@ enum Action {
     Services(services::Options),
     /// Hide defects in clusters, and compare the answer of `systole drill` with the real fault
     Drill(drill::Options),
+    /// Interrupt starts that systemd or podman may still complete; no service may run twice
+    LateStarts(late_starts::Options),
     /// Type the commands of the installation page and of the recipes, and cut the power
     Manual(manual::Options),
     /// Test storage, SBD and sick machines on kernels of their own, under QEMU
@@ -168,6 +171,7 @@ pub fn run(options: &Options) -> Result<()> {
         Action::DayTwo(options) => day_two::run(&paths, options),
         Action::Drill(options) => drill::run(&paths, options),
         Action::Kernel(options) => kernel::run(&paths, options),
+        Action::LateStarts(options) => late_starts::run(&paths, options),
         Action::Manual(options) => manual::run(&paths, options),
         Action::Services(options) => services::run(&paths, options),
         Action::Constraints(options) => constraints::run(&paths, options),

@@ -9,7 +9,8 @@
 //! (running), `a` (kill it alone) or `g` (with its group), the action, and the resource.
 
 use super::process::{Process, has_living};
-use super::{Call, KilledAgent};
+use super::{Call, KilledAgent, interrupted};
+use crate::Verdict;
 use nix::unistd::Pid;
 use std::fs::File;
 use std::io;
@@ -86,7 +87,12 @@ impl Ledger {
             .map(|entry| entry.path())
             .collect();
         files.sort();
-        files.iter().filter_map(|file| orphan(file)).collect()
+        files.iter().filter(|file| !interrupted::is_record(file)).filter_map(|file| orphan(file)).collect()
+    }
+
+    /// Returns the result to report for an action. A probe fails while an interrupted start or promotion may still take effect.
+    pub(crate) fn review(&self, call: &Call<'_>, verdict: Verdict) -> Verdict {
+        interrupted::review(&self.folder, call, verdict)
     }
 
     pub(super) fn begun(&self, pid: Pid, call: &Call<'_>) -> Option<Entry> {
@@ -103,6 +109,11 @@ impl Ledger {
 /// Kills and returns the orphan that a file records. Removes the file if no such process is left.
 fn orphan(file: &Path) -> Option<Orphan> {
     let line = std::fs::read_to_string(file).ok().and_then(|text| Line::parse(&text));
+    // Also if the agent has gone: it may have died of writing to its daemon's closed pipe. One that was killed has its record
+    // already, or a stop has settled that.
+    if let Some(line) = line.clone().filter(|line| !line.killed) {
+        Entry { file: file.to_owned(), line }.interrupted();
+    }
     let pid = file.file_name().and_then(|name| name.to_str()).and_then(|name| name.parse::<i32>().ok());
     let left = line.zip(pid.filter(|pid| *pid > 1).map(Pid::from_raw)).filter(|(line, pid)| {
         match Process::find(*pid) {
@@ -125,9 +136,19 @@ fn orphan(file: &Path) -> Option<Orphan> {
 impl Entry {
     /// Records that the agent is being killed.
     pub fn killed(mut self) -> Entry {
+        if !self.line.killed {
+            self.interrupted();
+        }
         self.line.killed = true;
         self.write();
         self
+    }
+
+    /// Records that the agent does not end by itself.
+    pub fn interrupted(&self) {
+        if let Some(folder) = self.file.parent() {
+            interrupted::record(folder, &self.line.action, &self.line.resource);
+        }
     }
 
     /// Removes the record after the agent has exited.

@@ -8,6 +8,7 @@
 use super::KINDS;
 use crate::Verdict;
 use futures_core::Stream;
+use model::unit::{self, Activity, Presence};
 use std::future::{Future, pending, poll_fn};
 use std::pin::Pin;
 use std::sync::{Arc, PoisonError};
@@ -45,6 +46,23 @@ pub(super) struct Unit {
     name: String,
     path: OwnedObjectPath,
     bus: Bus,
+}
+
+/// A unit's state and job at one moment.
+#[derive(Debug)]
+pub(super) struct UnitState {
+    pub path: OwnedObjectPath,
+    pub active_state: String,
+    pub activity: Activity,
+    /// The ID of its job.
+    pub job: Option<u32>,
+    job_type: String,
+}
+
+impl UnitState {
+    pub fn presence(&self) -> Presence {
+        unit::presence(self.activity, unit::Job::parse(&self.job_type))
+    }
 }
 
 /// Returns the next signal. Never returns once the connection has closed; polling takes over then.
@@ -118,6 +136,29 @@ impl Bus {
         let path =
             self.call(|bus| async move { manager(&bus).await?.call("LoadUnit", &(name,)).await }).await?;
         Ok(Unit { name: name.to_owned(), path, bus: self.clone() })
+    }
+
+    /// Reads a unit's state and job in one call, because separate calls could see different stages of a start.
+    pub async fn state(&self, name: &str) -> Result<UnitState> {
+        // Name, description, `LoadState`, `ActiveState`, `SubState`, followed unit, object path, and the job's ID, type
+        // and path (org.freedesktop.systemd1(5)).
+        type Listed =
+            (String, String, String, String, String, String, OwnedObjectPath, u32, String, OwnedObjectPath);
+        let list = |bus| async move { manager(&bus).await?.call("ListUnitsByNames", &(vec![name],)).await };
+        let mut listed: Vec<Listed> = self.call(list).await?;
+        let invalid = || fdo::Error::InvalidArgs(format!("'{name}' is not a valid systemd unit name"));
+        let (_, _, _, active_state, sub_state, _, path, job, job_type, _) =
+            listed.pop().ok_or_else(invalid)?;
+        let activity = Activity::parse(&active_state, &sub_state);
+        Ok(UnitState { path, active_state, activity, job: Some(job).filter(|&id| id != 0), job_type })
+    }
+
+    /// Cancels a job, unless it has ended.
+    pub async fn cancel(&self, job: u32) -> Result<()> {
+        match self.call(|bus| async move { manager(&bus).await?.call("CancelJob", &(job,)).await }).await {
+            Err(error) if name_of(&error) == Some("org.freedesktop.systemd1.NoSuchJob") => Ok(()),
+            result => result,
+        }
     }
 
     /// Lists the units that have a queued or running job.
@@ -259,10 +300,10 @@ impl Unit {
         verdict
     }
 
-    /// Waits until `ActiveState` satisfies the predicate, and returns it.
-    pub async fn until(&self, wanted: impl Fn(&str) -> bool) -> Result<String> {
-        let state = self.get("ActiveState").await?;
-        if wanted(&state) {
+    /// Waits until what the unit counts as satisfies the predicate, and returns that state.
+    pub async fn until(&self, wanted: impl Fn(Presence) -> bool) -> Result<UnitState> {
+        let state = self.bus.state(&self.name).await?;
+        if wanted(state.presence()) {
             return Ok(state);
         }
         let listen = |bus| async move {
@@ -272,8 +313,8 @@ impl Unit {
         let mut changes: SignalStream<'_> = self.bus.call(listen).await?;
         loop {
             // The state may have changed before the subscription.
-            let state = self.get("ActiveState").await?;
-            if wanted(&state) {
+            let state = self.bus.state(&self.name).await?;
+            if wanted(state.presence()) {
                 return Ok(state);
             }
             let _ = tokio::time::timeout(POLL_INTERVAL, next(&mut changes)).await;

@@ -5,6 +5,7 @@ use super::bus::{self, Unit};
 use super::{Units, drop_in, full_name, is_name};
 use crate::Verdict;
 use crate::standard::{Call, CallResult};
+use model::unit::{Activity, Presence};
 use model::{ExecStatus, Interval, OcfCode};
 use std::future::Future;
 use std::time::Duration;
@@ -13,12 +14,13 @@ use std::time::Duration;
 /// process exists.
 const EARLY_EXIT_WINDOW: Duration = Duration::from_millis(100);
 
-fn is_transitional(state: &str) -> bool {
-    matches!(state, "activating" | "deactivating")
+/// Whether a unit's state may be reported (rule T4).
+fn is_settled(presence: Presence) -> bool {
+    matches!(presence, Presence::Running | Presence::Stopped)
 }
 
 pub(super) fn is_up(state: &str) -> bool {
-    matches!(state, "active" | "reloading" | "refreshing")
+    Activity::parse(state, "") == Activity::Up
 }
 
 const fn ok() -> Verdict {
@@ -45,7 +47,7 @@ impl Units {
             biased;
             verdict = units.act(call) => verdict,
             () = cancel => Verdict { status: ExecStatus::Cancelled, ..ok() },
-            // The job continues in systemd, which serializes jobs per unit, so later actions need not wait for it.
+            // The job continues in systemd. A later probe waits for it, and a stop replaces it.
             () = limit => match units.bus.outage() {
                 Some(error) => refused(call.action, &full_name(call.agent, false), &error),
                 None => timed_out(call),
@@ -80,7 +82,7 @@ impl Units {
 
     async fn monitor(&self, name: &str) -> zbus::Result<Verdict> {
         let unit = self.bus.unit(name).await?;
-        let state = unit.until(|state| !is_transitional(state)).await?;
+        let state = unit.until(is_settled).await?.active_state;
         let verdict = verdict("monitor", name, &state, "");
         Ok(if state == "failed" { unit.with_result(verdict).await } else { verdict })
     }
@@ -108,8 +110,9 @@ impl Units {
         }
         let unit = self.bus.unit(name).await?;
         match self.job("stop", &unit).await {
-            // An unknown unit is not running.
-            Err(error) if bus::is_unknown_unit(&error) => Ok(ok()),
+            // systemd refuses to stop an inactive unit whose file has gone, whether or not it has a job (the error "Unit not
+            // loaded" in its `src/core/dbus-unit.c`).
+            Err(error) if bus::is_unknown_unit(&error) => self.confirm_stop(&unit).await,
             verdict => verdict,
         }
     }
@@ -134,15 +137,30 @@ impl Units {
                 return Ok(unit.with_result(failed(reason)).await);
             }
         }
-        let mut state = unit.until(|state| !is_transitional(state)).await?;
-        let kind = if action == "stop" { String::new() } else { unit.service_type().await };
-        if is_up(&state) && matches!(&*kind, "simple" | "exec" | "idle") {
-            let down = unit.until(|state| !is_up(state) && !is_transitional(state));
+        if action == "stop" {
+            return self.confirm_stop(unit).await;
+        }
+        let (mut state, kind) = (unit.until(is_settled).await?, unit.service_type().await);
+        if state.presence() == Presence::Running && matches!(&*kind, "simple" | "exec" | "idle") {
+            let down = unit.until(|presence| presence == Presence::Stopped);
             if let Ok(down) = tokio::time::timeout(EARLY_EXIT_WINDOW, down).await {
                 state = down?;
             }
         }
-        Ok(unit.with_result(verdict(action, name, &state, &kind)).await)
+        Ok(unit.with_result(verdict(action, name, &state.active_state, &kind)).await)
+    }
+
+    /// Judges a stop. Its job has replaced any start job, but another may have been queued since.
+    async fn confirm_stop(&self, unit: &Unit) -> zbus::Result<Verdict> {
+        loop {
+            let state = unit.until(|presence| presence != Presence::Changing).await?;
+            match state.job.filter(|_| state.presence() == Presence::Queued) {
+                Some(job) => self.bus.cancel(job).await?,
+                None => {
+                    return Ok(unit.with_result(verdict("stop", unit.name(), &state.active_state, "")).await);
+                }
+            }
+        }
     }
 }
 

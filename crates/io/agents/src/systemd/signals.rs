@@ -1,19 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! One subscription to the state changes of all units, and the query that tells a stopped unit from a restarting one.
 
-use super::bus::{self, PROPERTIES, SYSTEMD, UNIT};
+use super::bus::{self, PROPERTIES, SYSTEMD, UNIT, UnitState};
 use super::operations::is_up;
 use super::{Units, full_name, is_name, with_timeout};
 use futures_core::Stream;
+use model::unit::Activity;
 use std::collections::HashMap;
 use std::future::poll_fn;
 use std::pin::Pin;
 use zbus::message::Type;
-use zbus::{Connection, MatchRule, Message, MessageStream, OwnedObjectPath, OwnedVariant};
-
-/// An entry of `ListUnitsByNames`: name, description, `LoadState`, `ActiveState`, `SubState`, followed unit, object
-/// path, and the job's ID, type and path (org.freedesktop.systemd1(5)).
-type Listed = (String, String, String, String, String, String, OwnedObjectPath, u32, String, OwnedObjectPath);
+use zbus::{Connection, MatchRule, Message, MessageStream, OwnedVariant};
 
 /// A unit's state, with its pending job taken into account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,14 +25,12 @@ pub enum Condition {
 }
 
 impl Condition {
-    fn of(active_state: &str, sub_state: &str, has_job: bool) -> Condition {
-        // A restart passes through `inactive` or `failed` with its job pending. `Restart=` has no job at first; its
-        // sub-states are `auto-restart`, `dead-before-auto-restart` and the like (systemd's `src/core/service.c`).
-        let is_settled = !has_job && !sub_state.contains("auto-restart");
-        match active_state {
-            state if is_up(state) => Condition::Up,
-            "inactive" if is_settled => Condition::Stopped,
-            "failed" if is_settled => Condition::Failed,
+    fn of(state: &UnitState) -> Condition {
+        match (state.activity, state.job, &*state.active_state) {
+            (Activity::Up, ..) => Condition::Up,
+            (Activity::Down, None, "inactive") => Condition::Stopped,
+            (Activity::Down, None, "failed") => Condition::Failed,
+            // A restart passes through `inactive` or `failed` with its job pending.
             _ => Condition::Changing,
         }
     }
@@ -86,24 +81,18 @@ impl Units {
         with_timeout(subscribe).await.map_err(|error| bus::error_text(&error))
     }
 
-    /// Reads a unit's state and job in one call, because separate calls could see different stages of a restart.
+    /// Reads a unit's condition.
     ///
     /// # Errors
     /// A description of the D-Bus error, or of the invalid name.
     pub async fn status(&self, name: &str) -> Result<UnitStatus, String> {
         let name = &full_name(name, false);
-        let invalid = || format!("'{name}' is not a valid systemd unit name");
         if !is_name(name) {
-            return Err(invalid());
+            return Err(format!("'{name}' is not a valid systemd unit name"));
         }
-        let list = |connection| async move {
-            bus::manager(&connection).await?.call("ListUnitsByNames", &(vec![name.as_str()],)).await
-        };
-        let listed: Vec<Listed> =
-            with_timeout(self.bus.retrying().call(list)).await.map_err(|error| bus::error_text(&error))?;
-        let (_, _, _, active_state, sub_state, _, path, job, ..) = listed.first().ok_or_else(invalid)?;
-        let condition = Condition::of(active_state, sub_state, *job != 0);
-        Ok(UnitStatus { path: path.as_str().to_owned(), condition })
+        let state =
+            with_timeout(self.bus.retrying().state(name)).await.map_err(|error| bus::error_text(&error))?;
+        Ok(UnitStatus { path: state.path.as_str().to_owned(), condition: Condition::of(&state) })
     }
 }
 

@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! `cargo xtask lab late-starts`: holds a start in systemd or podman, interrupts the action, and has the cluster prefer another node.
+//! The service must end up there, and never run twice.
+
+use crate::paths::{INSIDE, LabPaths};
+use crate::tour::testbed::{SETTLE_TIMEOUT, Testbed};
+use crate::tour::workload::UNTRACED;
+use crate::{image, manual, tour};
+use anyhow::{Result, ensure};
+use std::time::Duration;
+
+/// The node to which the service moves. It has the remote node's connection at first.
+const SUCCESSOR: &str = "node1";
+const MEMBER: &str = "node2";
+const REMOTE: &str = "node3";
+/// The time for a cluster that overlooks the held start to start a second copy.
+const HOLD_TIME: Duration = Duration::from_secs(12);
+const QUIET: Duration = Duration::from_secs(3);
+
+/// The host's load must not throttle the machines.
+const CONFIGURATION: &str = "property load-threshold=10000%
+primitive power stonith:fence_lab params pcmk_host_list=\"node1 node2 node3\"
+primitive node3 ocf:pacemaker:remote params server=10.99.0.3 op monitor interval=5s timeout=30s op start timeout=60s
+location connection node3 100: node1
+";
+
+#[derive(Clone, Copy)]
+enum Subject {
+    /// An agent without parameters.
+    Agent(&'static str),
+    /// A podman container, and the command of its runtime that is held.
+    Container(&'static str),
+}
+
+const SUBJECTS: [(&str, Subject); 5] = [
+    ("unit", Subject::Agent("systemd:late")),
+    ("service", Subject::Agent("service:late")),
+    ("script", Subject::Agent("lsb:late-script")),
+    ("container-creating", Subject::Container("create")),
+    ("container-begun", Subject::Container("start")),
+];
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Fault {
+    KillExecutor,
+    /// In maintenance mode, where the cluster does not fence the remote node for it.
+    RestartRemoted,
+    Timeout,
+    /// The controller that has the remote node's connection is killed.
+    LoseConnection,
+    MoveConnection,
+}
+
+const FAULTS: [(&str, &str, Fault); 7] = [
+    ("executor-killed", MEMBER, Fault::KillExecutor),
+    ("timeout", MEMBER, Fault::Timeout),
+    ("remote-timeout", REMOTE, Fault::Timeout),
+    ("remote-restarted", REMOTE, Fault::RestartRemoted),
+    ("remote-moved", REMOTE, Fault::MoveConnection),
+    ("remote-lost", REMOTE, Fault::LoseConnection),
+    ("remote-killed", REMOTE, Fault::KillExecutor),
+];
+
+struct Cell {
+    name: String,
+    subject: Subject,
+    /// The node whose start is held.
+    node: &'static str,
+    fault: Fault,
+}
+
+#[derive(clap::Args)]
+pub struct Options {
+    /// Run only the cells with these prefixes, such as "unit/" or "script/timeout"
+    #[arg(value_name = "CELL")]
+    cells: Vec<String>,
+    /// The package to test, instead of the newest in target/deb
+    #[arg(long, value_name = "FILE.deb")]
+    stack: Option<String>,
+}
+
+pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
+    let of_subject = |(prefix, subject)| {
+        FAULTS.map(|(name, node, fault)| Cell { name: format!("{prefix}/{name}"), subject, node, fault })
+    };
+    let mut cells = Vec::from_iter(SUBJECTS.into_iter().flat_map(of_subject));
+    cells.retain(|cell| options.cells.is_empty() || options.cells.iter().any(|it| cell.name.starts_with(it)));
+    ensure!(!cells.is_empty(), "no cell begins with any of {:?}", options.cells);
+    let (image, package) = tour::image_and_package(paths, "late-starts", options.stack.as_deref())?;
+    let script = include_str!("late_starts/image.sh");
+    image::ensure_made(paths, &image::Options::new(&image, &[&package, "crmsh", "podman", "crun"], script))?;
+    let (mut sound, mut failed) = (None, 0);
+    for cell in &cells {
+        let mut testbed = sound.take().map_or_else(|| boot(paths, &image), Ok)?;
+        let result = cell.run(&mut testbed);
+        if manual::report(
+            &testbed,
+            &cell.name,
+            &result,
+            &paths.evidence(&format!("late-starts/{}", cell.name)),
+        )? {
+            sound = Some(testbed);
+        } else {
+            failed += 1;
+        }
+    }
+    ensure!(failed == 0, "{failed} of {} cells failed", cells.len());
+    println!("{} cells passed", cells.len());
+    Ok(())
+}
+
+fn boot(paths: &LabPaths, image: &str) -> Result<Testbed> {
+    let testbed = Testbed::up_with(paths, image, &UNTRACED, 2, 1)?;
+    testbed.run_all(&[1, 2, 3], |_| {
+        "tar -C /srv/image -c . | podman import --quiet - localhost/empty; sync".to_owned()
+    })?;
+    testbed
+        .run(REMOTE, "systemctl disable --now pacemaker; systemctl enable --now pacemaker_remote; sync")?;
+    testbed.until_online()?;
+    configure(&testbed, CONFIGURATION)?;
+    Ok(testbed)
+}
+
+fn configure(testbed: &Testbed, statements: &str) -> Result<()> {
+    std::fs::write(testbed.shared.join("late.crm"), statements)?;
+    testbed.run(SUCCESSOR, &format!("crm --force configure load update {INSIDE}/late.crm")).map(drop)
+}
+
+fn rest(testbed: &mut Testbed) -> Result<()> {
+    testbed.until_quiet(QUIET, SETTLE_TIMEOUT, |_| Ok(()))
+}
+
+impl Cell {
+    fn run(&self, testbed: &mut Testbed) -> Result<String> {
+        testbed.until_run(SUCCESSOR, "crm_mon -1", |status| status.contains("RemoteOnline: [ node3 ]"))?;
+        rest(testbed)?;
+        let losses = |testbed: &mut Testbed| {
+            let checker = testbed.read_trace()?;
+            anyhow::Ok([SUCCESSOR, MEMBER, REMOTE].map(|node| checker.losses(node)))
+        };
+        let before = losses(testbed)?;
+        let step = if let Subject::Container(step) = self.subject { step } else { "job" };
+        testbed.run(self.node, &format!("rm -f /run/held /lab/latest; echo {step} > /run/hold"))?;
+        configure(testbed, &self.configuration())?;
+        testbed.until_run(self.node, "test -e /run/held", |_| true)?;
+        configure(testbed, &format!("location late-second late 200: {SUCCESSOR}\n"))?;
+        self.interrupt(testbed)?;
+        std::thread::sleep(HOLD_TIME);
+        testbed.until_run(self.node, "rm -f /run/hold", |_| true)?;
+        testbed.until_run(SUCCESSOR, "cat /lab/latest /lab/twice || :", |nodes| {
+            nodes.trim() == SUCCESSOR || nodes.lines().count() > 1
+        })?;
+        rest(testbed)?;
+        let twice = std::fs::read_to_string(testbed.shared.join("twice")).unwrap_or_default();
+        ensure!(twice.is_empty(), "a second copy has started on {}", twice.trim());
+        testbed.run(SUCCESSOR, "pgrep -xf 'sleep infinity'; [ $(cat /lab/latest) = $(hostname) ]")?;
+
+        let after = losses(testbed)?;
+        // Pacemaker too fences a remote node whose connection fails.
+        let may_fence =
+            self.node == REMOTE && matches!(self.fault, Fault::KillExecutor | Fault::LoseConnection);
+        ensure!(before[..2] == after[..2] && (may_fence || before == after), "a node was fenced");
+        let remove = "crm_resource -r late -m -p target-role -v Stopped; crm_resource --wait
+                      crm --force configure delete late; crm_resource -r node3 --clear; crm_resource --cleanup";
+        testbed.run_within(SETTLE_TIMEOUT, SUCCESSOR, remove)?;
+        Ok(if before == after { "ran once" } else { "ran once; the remote node was fenced" }.to_owned())
+    }
+
+    fn configuration(&self) -> String {
+        let agent = match self.subject {
+            Subject::Agent(agent) => agent,
+            Subject::Container(_) => {
+                "ocf:heartbeat:podman params image=localhost/empty name=late run_cmd=/usr/local/bin/late \
+                 run_opts=\"--net=host --uts=host --stop-signal=KILL -v /usr:/usr:ro -v /lab:/lab\""
+            }
+        };
+        let start_s = if self.fault == Fault::Timeout { 10 } else { 60 };
+        format!(
+            "primitive late {agent} op start timeout={start_s}s op stop timeout=60s op monitor interval=5s timeout=60s\n\
+             location late-first late 100: {}\n",
+            self.node
+        )
+    }
+
+    fn interrupt(&self, testbed: &mut Testbed) -> Result<()> {
+        match self.fault {
+            Fault::KillExecutor if self.node == REMOTE => testbed.signal(REMOTE, "KILL", "pacemaker-remoted"),
+            Fault::KillExecutor => testbed.signal(self.node, "KILL", "pacemaker-execd"),
+            Fault::RestartRemoted => {
+                testbed.run(SUCCESSOR, "crm_attribute -n maintenance-mode -v true")?;
+                std::thread::sleep(QUIET);
+                // A managed unit is ordered before the daemon, whose start therefore waits for the held job.
+                testbed.run(
+                    REMOTE,
+                    "systemctl stop pacemaker_remote; systemctl start --no-block pacemaker_remote",
+                )?;
+                testbed.run(SUCCESSOR, "crm_attribute -n maintenance-mode -D").map(drop)
+            }
+            Fault::Timeout => testbed
+                .until_run(SUCCESSOR, "crm_mon -1", |status| status.contains("Failed Resource Actions")),
+            Fault::LoseConnection => testbed.signal(SUCCESSOR, "KILL", "pacemaker-controld"),
+            Fault::MoveConnection => {
+                testbed.run(SUCCESSOR, &format!("crm_resource -r {REMOTE} --move -N {MEMBER}")).map(drop)
+            }
+        }
+    }
+}
