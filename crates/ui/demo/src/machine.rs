@@ -25,7 +25,10 @@ pub fn processes(root: &Path) -> Vec<i32> {
 
 /// Kills the node's processes until none is left, since one may fork during a scan. Fails after 10 s.
 pub fn power_off(root: &Path) -> Result<(), StillAlive> {
-    kill_all(root, || processes(root))
+    kill_all(root, || processes(root))?;
+    // A real `/run` is in memory. With its ledger, the next executor would take the agents for interrupted, and fail their probes.
+    let _ = std::fs::remove_dir_all(root.join("run/systole-agents"));
+    Ok(())
 }
 
 /// Kills all marked processes of the cluster below `root`, including the hub.
@@ -111,7 +114,10 @@ mod tests {
         let (mut victim, mut bystander) = (start(&mine), start(&other));
         let pid = |child: &std::process::Child| i32::try_from(child.id()).unwrap();
         assert_eq!(processes(&mine), [pid(&victim)]);
+        let ledger = mine.join("run/systole-agents");
+        std::fs::create_dir_all(&ledger).unwrap();
         power_off(&mine).unwrap();
+        assert!(!ledger.exists());
         assert!(!victim.wait().unwrap().success());
         assert_eq!(processes(&other), [pid(&bystander)]);
         power_off_all(folder.path()).unwrap();
