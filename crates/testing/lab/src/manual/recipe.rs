@@ -11,6 +11,7 @@ use crate::tour::workload::{Copies, UNTRACED, Workload};
 use crate::vm_pair::{self, Quorum, TOKEN_MS, WITNESS};
 use crate::{image, recipes};
 use anyhow::{Result, ensure};
+use std::time::Duration;
 
 static WORKLOAD: Workload =
     Workload { copies: &[Copies { name: "files", number: None, has_promoted: false }], ..UNTRACED };
@@ -82,6 +83,25 @@ pub(super) const ALL: [Recipe; 4] = [
     },
 ];
 
+/// A node whose crashed database cannot be stopped is fenced again after it has joined, until it is parked.
+fn until_all_stay_up(testbed: &mut Testbed) -> Result<()> {
+    const QUIET: Duration = Duration::from_secs(10);
+    let has_all = |testbed: &Testbed| {
+        let status = testbed.run("node1", "crm_mon -1 --output-as=xml")?;
+        let is_up = |node: &String| {
+            status.lines().any(|line| {
+                line.contains(&format!("<node name=\"{node}\"")) && line.contains(" online=\"true\"")
+            })
+        };
+        ensure!(testbed.members().iter().all(is_up), "not all nodes are up");
+        Ok(())
+    };
+    eventually(|| {
+        has_all(testbed)?;
+        testbed.until_quiet(QUIET, STEP_TIMEOUT, has_all)
+    })
+}
+
 impl Recipe {
     fn page(&self) -> Result<Page> {
         Page::read(&format!("recipe-{}", self.name))
@@ -120,7 +140,7 @@ impl Recipe {
         // Its fencing switches it on again.
         testbed.ask(&Request::Crash(here.clone()))?;
         self.write(testbed, &mut written)?;
-        until_online(testbed)?;
+        until_all_stay_up(testbed)?;
         page.repair.iter().try_for_each(|block| block.run_on(testbed, &here))?;
         self.write_to_all(testbed, &mut written)?;
         let violations = testbed.read_trace()?.take_violations();
