@@ -85,6 +85,10 @@ flaws! {
     FencingGivesUp, "fencing-gives-up", "failed fencing is not retried after fencing-max-attempts";
     NeverParks, "never-parks", "a node is probed again however often that gets it fenced";
     ParksNeededNode, "parks-needed-node", "a node stays parked although a service has no other";
+    UnrelatedCibWins, "unrelated-cib-wins", "the CIBs of unrelated clusters are ranked like those of one";
+    DisjointQuorumsCompared, "disjoint-quorums-compared", "a later term wins although the two quorums need not share a node";
+    MinorityStatusWins, "minority-status-wins", "the status section comes with the best configuration, also from a minority";
+    LoserDiscarded, "loser-discarded", "a CIB that loses in a join is replaced without a copy";
     MutualLoss, "mutual-loss", "two nodes can each lose an election to the other";
 }
 
