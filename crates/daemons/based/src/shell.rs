@@ -7,7 +7,7 @@ use crate::pacing::Pacing;
 use crate::recorder::Recorder;
 use agents::option_list;
 use cib::acl::{self, Groups};
-use cib::store::{Loaded, Source, Store, StoredMetadata};
+use cib::store::{AsideWrite, Loaded, Source, Store, StoreError, StoredMetadata};
 use clap::Arg;
 use ipc::ServerEvent;
 use messages::core::{ClientId, EffectId, Service};
@@ -91,11 +91,39 @@ fn write_all(store: &Store, mut jobs: mpsc::UnboundedReceiver<Job>) {
         while let Ok(more) = jobs.try_recv() {
             waiting.push(more);
         }
-        let Some((_, Effect::Persist { cib, last_written, notes }, _)) = waiting.last() else { continue };
-        let result = store.write_with_metadata(cib, last_written, notes).map_err(|error| error.to_string());
+        let Some((id, Effect::Persist { cib, last_written, notes, aside }, outcomes)) = waiting.last() else {
+            continue;
+        };
+        let completed = |name, document| outcomes.send(*id, Event::Completed(name, document));
+        // All are tried, so that the peers get their copies even from a full disk.
+        let results: Vec<_> = aside.iter().map(|write| write_aside(store, write, completed)).collect();
+        let result = match results.into_iter().collect() {
+            Ok(()) => store.write_with_metadata(cib, last_written, notes),
+            Err(error) => {
+                store.write_node_records(notes);
+                Err(error)
+            }
+        };
+        let result = result.map_err(|error| error.to_string());
         for (id, _, outcomes) in waiting {
             outcomes.send(id, Event::Persisted(result.clone()));
         }
+    }
+}
+
+fn write_aside(
+    store: &Store,
+    write: &AsideWrite,
+    completed: impl Fn(String, Option<Element>),
+) -> Result<(), StoreError> {
+    match write {
+        AsideWrite::Loser(loser) => {
+            let document = store.complete(loser);
+            completed(loser.document.id().unwrap_or_default().to_owned(), document.clone());
+            document.map_or(Ok(()), |document| store.keep_aside(&document))
+        }
+        AsideWrite::Keep(document) => store.keep_aside(document),
+        AsideWrite::Remove(id) => store.remove_aside(id),
     }
 }
 
@@ -188,6 +216,7 @@ fn run(environment: &Environment, options: Options) -> ExitCode {
         digest: xml::digest_v2,
     };
     let daemon = Daemon { cluster: !options.stand_alone, ..Daemon::of(Service::Based) };
+    let core = Based::new(config).with_set_aside(&store.list_aside());
     let writer = Writer {
         store,
         jobs: None,
@@ -195,7 +224,6 @@ fn run(environment: &Environment, options: Options) -> ExitCode {
         pacing: Pacing::default(),
         recorder: Recorder::new(environment),
     };
-    let core = Based::new(config);
     let core = if options.stand_alone { core } else { core.with_history(environment.respawned) };
     runtime::run(daemon, environment, core, writer)
 }

@@ -25,6 +25,10 @@ impl Version {
         Version { admin_epoch, epoch, num_updates }
     }
 
+    pub const fn revision(self) -> model::RevisionId {
+        model::RevisionId { admin_epoch: self.admin_epoch, epoch: self.epoch }
+    }
+
     /// Reads a CIB's version. Missing or invalid fields are 0.
     pub fn of(cib: &Element) -> Version {
         Version::of_or(cib, 0)

@@ -5,15 +5,20 @@
 //! relay commands to their peers unchanged, adding the origin. The `cib` crate implements the operations.
 
 mod metadata;
+mod provenance;
 mod rank;
 pub mod term;
 
 pub use metadata::CibMetadata;
-pub use rank::{CibRank, CibSummary, best_cib};
+pub use provenance::{Provenance, StatusAge};
+pub use rank::{BestCib, CibSummary, Ranking, best_cib};
 
 use model::printable::quoted;
 use model::{CompatLevel, ExitCode, LegacyRc};
 use xml::Element;
+
+/// The attribute of a `cib_sync` request, and of its sync, by which the DC takes only a node's configuration (rule C9).
+pub const CONFIGURATION_ONLY: &str = "systole_configuration_only";
 
 /// Call option bits (`cib_callopt`).
 pub mod option {

@@ -5,6 +5,7 @@
 
 mod entry;
 pub mod history;
+pub mod set_aside;
 mod tracker;
 
 pub use entry::{Entry, Expected, Fields, Join, Since};

@@ -329,7 +329,7 @@ fn warn_of_unstored_change() {
         let _ = writeln!(
             std::io::stderr().lock(),
             "warning: the change is in effect, but this node could not store it: check whether the disk of \
-             /var/lib/pacemaker/cib is full. Unless another node has stored it, a restart of the cluster loses it."
+             /var/lib/pacemaker/cib is full or hangs. Unless another node has stored it, a restart of the cluster loses it."
         );
     });
 }

@@ -5,7 +5,7 @@
 use xml::Element;
 
 /// Attributes, on any element of a message outside a CIB.
-const ATTRIBUTES: [&str; 18] = [
+const ATTRIBUTES: [&str; 26] = [
     "cib_agreed",
     "cib_partial",
     "cib_census",
@@ -15,6 +15,14 @@ const ATTRIBUTES: [&str; 18] = [
     "cib_for",
     "cib_last",
     "cib_term",
+    "cib_lineage",
+    "cib_names",
+    "cib_all_nodes",
+    "cib_status",
+    "cib_series",
+    "cib_written",
+    "cib_set_aside",
+    "systole_configuration_only",
     "dc-silent",
     "dc-unwatched",
     "leave-unsure",

@@ -25,12 +25,19 @@ enum TieRule {
     TwoNode,
     /// A quorum device gives its vote to one such partition (`ffsplit`).
     Device,
+    /// The partition with the lowest node ID has quorum (`auto_tie_breaker`).
+    LowestId,
 }
+
+/// `last_man_standing_window`: the time for which a membership needs quorum before the expected votes follow it.
+const LAST_MAN_WINDOW: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Ring {
     number: u64,
     members: BTreeSet<u32>,
+    /// The number of nodes whose votes are expected, if `last_man_standing` has lowered it.
+    expected: Option<usize>,
     formed_at: Duration,
     /// Until then quorum is unknown, and no message is delivered.
     synchronized_at: Duration,
@@ -41,7 +48,7 @@ struct Ring {
 struct Client {
     pid: u32,
     tracker: Tracker,
-    list: BTreeMap<u32, NodeName>,
+    list: Vec<Listed>,
     ring: Option<Ring>,
     processes: BTreeMap<u32, u32>,
     quorum: Option<(u64, bool)>,
@@ -53,8 +60,11 @@ pub(crate) struct Corosync {
     tie_rule: TieRule,
     /// The node list, which is reloaded on all nodes at once.
     pub list: BTreeMap<u32, NodeName>,
+    /// `quorum_votes`, where it is not 1.
+    pub votes: BTreeMap<u32, u32>,
+    has_last_man_standing: bool,
     /// The ring numbers on the nodes' disks.
-    stored: BTreeMap<u32, u64>,
+    pub stored: BTreeMap<u32, u64>,
     rings: BTreeMap<u32, Ring>,
     clients: BTreeMap<Seat, Client>,
     has_seen_all: BTreeSet<u32>,
@@ -66,14 +76,17 @@ pub(crate) struct Corosync {
 
 impl Corosync {
     pub fn new(nodes: &[ClusterNode], topology: &Topology) -> Corosync {
-        let tie_rule = match (topology.has(Feature::TwoNode), topology.has(Feature::QuorumDevice)) {
-            (true, _) => TieRule::TwoNode,
-            (_, true) => TieRule::Device,
-            _ => TieRule::None,
+        let tie_rule = match () {
+            () if topology.has(Feature::TwoNode) => TieRule::TwoNode,
+            () if topology.has(Feature::QuorumDevice) => TieRule::Device,
+            () if topology.has(Feature::TieBreaker) => TieRule::LowestId,
+            () => TieRule::None,
         };
         Corosync {
             tie_rule,
             list: nodes.iter().map(|node| (node.id, node.name.clone())).collect(),
+            votes: BTreeMap::new(),
+            has_last_man_standing: topology.has(Feature::LastManStanding),
             stored: BTreeMap::new(),
             rings: BTreeMap::new(),
             clients: BTreeMap::new(),
@@ -83,9 +96,25 @@ impl Corosync {
         }
     }
 
-    /// Deletes a node's `ringid_*` file.
-    pub fn lose_ring_number(&mut self, node: u32) {
-        self.stored.remove(&node);
+    /// The highest expectation among the members of a new ring wins, and a node that has just started expects all
+    /// (`get_total_votes` and `recalculate_quorum` in Corosync's `votequorum.c`).
+    fn expected_nodes(&self, members: &BTreeSet<u32>, now: Duration) -> Option<usize> {
+        let of = |member: &u32| {
+            let ring = self.rings.get(member).filter(|_| self.has_last_man_standing)?;
+            let has_stood = self.is_quorate(*member) && ring.formed_at + LAST_MAN_WINDOW <= now;
+            if has_stood { Some(ring.members.len()) } else { ring.expected }
+        };
+        members.iter().map(of).try_fold(members.len(), |highest, expected| Some(highest.max(expected?)))
+    }
+
+    fn listed(&self) -> Vec<Listed> {
+        let entry = |(id, name): (&u32, &NodeName)| Listed {
+            id: *id,
+            name: Some(name.to_string()),
+            votes: self.votes.get(id).copied(),
+            ..Listed::default()
+        };
+        self.list.iter().map(entry).collect()
     }
 
     /// Forms the rings that the network allows. Returns after which delays the daemons have to be informed again.
@@ -105,7 +134,8 @@ impl Corosync {
             if members.len() == self.list.len() {
                 self.has_seen_all.extend(&members);
             }
-            let ring = Ring { number, members, formed_at: now, synchronized_at: now + delay };
+            let expected = self.expected_nodes(&members, now);
+            let ring = Ring { number, members, expected, formed_at: now, synchronized_at: now + delay };
             for member in &ring.members {
                 self.stored.insert(*member, number);
                 self.rings.insert(*member, ring.clone());
@@ -133,8 +163,11 @@ impl Corosync {
             TieRule::None => false,
             TieRule::TwoNode => self.has_seen_all.contains(&node),
             TieRule::Device => self.device_choice == ring.members,
+            TieRule::LowestId => self.list.keys().next().is_some_and(|first| ring.members.contains(first)),
         };
-        ring.members.len() * 2 + usize::from(wins_tie) > self.list.len()
+        let votes = |node: &u32| self.votes.get(node).map_or(1, |votes| *votes as usize);
+        let expected = ring.expected.unwrap_or_else(|| self.list.keys().map(votes).sum());
+        ring.members.iter().map(votes).sum::<usize>() * 2 + usize::from(wins_tie) > expected
     }
 
     /// Whether the node's ring waits for the quorum device.
@@ -150,7 +183,7 @@ impl Corosync {
     /// Reports all changes to a process, and returns what its daemon receives.
     pub fn report(&mut self, seat: Seat, network: &Network, now: Duration) -> Vec<Input<AnyEvent>> {
         let (group, node) = seat;
-        let quorate = self.is_quorate(node) && network.has_votes();
+        let (quorate, list) = (self.is_quorate(node) && network.has_votes(), self.listed());
         let (Some(ring), Some(pid)) = (self.rings.get(&node), network.process(seat)) else {
             return Vec::new();
         };
@@ -159,7 +192,7 @@ impl Corosync {
             self.clients.remove(&seat);
             // Corosync defers the request to join.
             if is_synchronized {
-                self.clients.insert(seat, Client::new(node, pid, &self.list));
+                self.clients.insert(seat, Client::new(node, pid, list.clone()));
             }
         }
         let Some(client) = self.clients.get_mut(&seat) else { return Vec::new() };
@@ -175,9 +208,9 @@ impl Corosync {
             inputs.extend(client.tracker.waits_for_quorum().then_some(Input::QuorumUnknown));
         }
         if is_synchronized {
-            if client.list != self.list {
-                client.list.clone_from(&self.list);
-                client.tracker.reload(listed(&self.list));
+            if client.list != list {
+                client.list.clone_from(&list);
+                client.tracker.reload(list);
             }
             if client.quorum.replace((ring.number, quorate)) != Some((ring.number, quorate)) {
                 client.tracker.quorum(ring.number, quorate);
@@ -204,16 +237,10 @@ impl Corosync {
     }
 }
 
-fn listed(list: &BTreeMap<u32, NodeName>) -> Vec<Listed> {
-    list.iter()
-        .map(|(id, name)| Listed { id: *id, name: Some(name.to_string()), ..Listed::default() })
-        .collect()
-}
-
 impl Client {
-    fn new(node: u32, pid: u32, list: &BTreeMap<u32, NodeName>) -> Client {
-        let (tracker, _) = Tracker::new(node, listed(list));
-        Client { pid, tracker, list: list.clone(), ring: None, processes: BTreeMap::new(), quorum: None }
+    fn new(node: u32, pid: u32, list: Vec<Listed>) -> Client {
+        let (tracker, _) = Tracker::new(node, list.clone());
+        Client { pid, tracker, list, ring: None, processes: BTreeMap::new(), quorum: None }
     }
 
     /// Reports departures, then joins, as `cpg_sync_activate` in Corosync's `cpg.c` does.

@@ -7,6 +7,14 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
+/// The CIB of a machine that comes from another cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Foreign {
+    pub epoch: i32,
+    /// False if release 0.2.0 has stored it.
+    pub has_lineage: bool,
+}
+
 /// A fault, repair or administrator command. Has no effect if inapplicable, such as a crash of a dead node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fault {
@@ -72,6 +80,16 @@ pub enum Fault {
     OldDisk(String),
     /// A node without power gets a disk without any CIB.
     BlankDisk(String),
+    /// A node's disk is copied, with Corosync's ring number.
+    Snapshot(String),
+    /// A node without power gets its last copy back.
+    Restore(String),
+    /// A machine from another cluster starts in the place of a node without power.
+    Replace(String, Foreign),
+    /// A node has this many votes from now on.
+    Votes(String, u32),
+    /// A unit's start job waits for this long, also after its action has ended.
+    QueuedStart(String, Duration),
     /// Messages to a node are held for this long, then delivered together.
     Burst(String, Duration),
     /// A node's clocks drift, in milliseconds per second.
@@ -152,6 +170,31 @@ pub enum Fault {
     KillWorker,
 }
 
+impl Fault {
+    /// Whether it may change the configuration without leaving an ID of its own, as `change` does.
+    pub(crate) const fn is_unmarked_change(&self) -> bool {
+        use Fault::{
+            AddFabric, Clear, LongStart, Maintenance, Moody, Online, Operate, Place, RemoveNode, SetOption,
+            ShutdownLock, Standby,
+        };
+        matches!(
+            self,
+            AddFabric
+                | Clear(_)
+                | LongStart(..)
+                | Maintenance(_)
+                | Moody(_)
+                | Online(_)
+                | Operate(..)
+                | Place(..)
+                | RemoveNode(_)
+                | SetOption(..)
+                | ShutdownLock
+                | Standby(_)
+        )
+    }
+}
+
 impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -192,6 +235,13 @@ impl fmt::Display for Fault {
             Fault::FullDisk(node) => write!(f, "full-disk {node}"),
             Fault::OldDisk(node) => write!(f, "old-disk {node}"),
             Fault::BlankDisk(node) => write!(f, "blank-disk {node}"),
+            Fault::Snapshot(node) => write!(f, "snapshot {node}"),
+            Fault::Restore(node) => write!(f, "restore {node}"),
+            Fault::Replace(node, Foreign { epoch, has_lineage }) => {
+                write!(f, "newcomer {node} {epoch}{}", if *has_lineage { "" } else { " 0.2.0" })
+            }
+            Fault::Votes(node, votes) => write!(f, "votes {node} {votes}"),
+            Fault::QueuedStart(resource, delay) => write!(f, "queued-start {resource} {}", Seconds(*delay)),
             Fault::Burst(node, after) => write!(f, "burst {node} {}", Seconds(*after)),
             Fault::Drift(node, gain) => write!(f, "drift {node} {gain}"),
             Fault::Lag(node, lag) => write!(f, "lag {node} {}", Seconds(*lag)),
@@ -278,6 +328,13 @@ impl FromStr for Fault {
             ["full-disk", node] => Fault::FullDisk(own(node)),
             ["old-disk", node] => Fault::OldDisk(own(node)),
             ["blank-disk", node] => Fault::BlankDisk(own(node)),
+            ["snapshot", node] => Fault::Snapshot(own(node)),
+            ["restore", node] => Fault::Restore(own(node)),
+            ["newcomer", node, epoch, release @ ..] if matches!(release, [] | ["0.2.0"]) => {
+                Fault::Replace(own(node), Foreign { epoch: number(epoch)?, has_lineage: release.is_empty() })
+            }
+            ["votes", node, votes] => Fault::Votes(own(node), number::<u8>(votes)?.into()),
+            ["queued-start", resource, delay] => Fault::QueuedStart(own(resource), span(delay)?),
             ["burst", node, after] => Fault::Burst(own(node), span(after)?),
             ["drift", node, gain] => Fault::Drift(own(node), number(gain)?),
             ["lag", node, lag] => Fault::Lag(own(node), span(lag)?),

@@ -3,7 +3,7 @@
 
 use crate::World;
 use crate::checks::{Change, NodeReport};
-use crate::machines::Disk;
+use crate::machines::{Disk, Machines};
 use crate::topology::REMOTE;
 use crate::workload::{REMOTE_ATTRIBUTE, TICKET};
 use messages::attrd::{self, Body, ClearFailure, Update};
@@ -34,6 +34,11 @@ pub(crate) struct Operator {
     unheeded: BTreeSet<String>,
     is_in_maintenance: bool,
     pub has_shutdown_lock: bool,
+    /// The unanswered request that revokes the ticket, with its node.
+    revocation: Option<(i32, String)>,
+    /// The time at which the only partition with quorum revoked the ticket, unless it was granted since.
+    pub revoked_at: Option<Duration>,
+    pub has_lost_disk: bool,
 }
 
 /// An unacknowledged change.
@@ -265,7 +270,9 @@ impl Operator {
     /// Grants the ticket or revokes it, as `crm_ticket` does.
     pub fn set_ticket(&mut self, world: &mut World, by: &str, is_granted: bool) {
         let state = Element::new("ticket_state").with_attr("id", TICKET).with_attr("granted", is_granted);
-        modify(world, by, "status", Element::new("tickets").with_child(state));
+        let request = modify(world, by, "status", Element::new("tickets").with_child(state));
+        self.revocation = request.filter(|_| !is_granted).map(|request| (request, by.to_owned()));
+        self.revoked_at = self.revoked_at.filter(|_| !is_granted);
     }
 
     /// Sets the remote node's attribute, as `attrd_updater --node` does.
@@ -303,6 +310,13 @@ impl Operator {
         for wish in self.waiting.values_mut() {
             wish.had_quorum &= majority.contains(&wish.by);
         }
+        if let Some((request, by)) = &self.revocation
+            && let Some(answer) = world.take_answer(*request)
+        {
+            let is_done = Reply::from_xml(&answer).is_ok_and(|reply| reply.rc.is_ok());
+            let is_binding = is_done && world.sole_quorum(by).is_some();
+            self.revoked_at = self.revoked_at.or(is_binding.then(|| world.now().instant.elapsed()));
+        }
         let answered = |request: i32| Some((request, world.take_answer(request)?));
         let answers: Vec<(i32, Element)> = self.waiting.keys().copied().filter_map(answered).collect();
         for (request, answer) in answers {
@@ -313,9 +327,31 @@ impl Operator {
                 let disks = world.physics.disks.iter().filter(|(_, disk)| has_it(disk));
                 let kept_by: BTreeSet<String> = disks.map(|(node, _)| node.clone()).collect();
                 // Without quorum, another configuration may have replaced it in the meantime.
-                let unwritten = (had_quorum && !kept_by.contains(&by)).then_some(by);
-                self.changes.push(Change { id, had_quorum, kept_by, unwritten });
+                let is_stored =
+                    kept_by.contains(&by) || !kept_by.is_empty() && world.physics.is_disk_late(&by);
+                let is_stored_by_quorum = world
+                    .sole_quorum(&by)
+                    .is_some_and(|members| members.iter().all(|it| kept_by.contains(it)));
+                let unwritten = (had_quorum && !is_stored).then_some(by);
+                self.changes.push(Change {
+                    id,
+                    had_quorum,
+                    kept_by,
+                    unwritten,
+                    is_stored_by_quorum,
+                    is_destroyed: false,
+                });
             }
+        }
+    }
+
+    /// Records that a node's disk is about to be replaced.
+    pub fn lose_disk(&mut self, machines: &Machines, node: &str) {
+        self.has_lost_disk = true;
+        self.discount(node);
+        for change in self.changes.iter_mut().filter(|change| machines.stores(node, &change.id)) {
+            let mut others = machines.disks.keys().filter(|other| *other != node);
+            change.is_destroyed |= !others.any(|other| machines.stores(other, &change.id));
         }
     }
 

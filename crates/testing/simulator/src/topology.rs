@@ -48,9 +48,17 @@ pub enum Feature {
     PacemakerPeers,
     /// The resources are a sample of what people configure, and executors watch them for events.
     Services,
+    /// Of two halves, the one with the first node has quorum (`auto_tie_breaker`).
+    TieBreaker,
+    /// The expected votes follow a quorate membership down (`last_man_standing`).
+    LastManStanding,
+    /// The nodes' votes change.
+    Votes,
+    /// Plans tell the life of the machines, instead of drawing random faults.
+    Life,
 }
 
-const NAMES: [(Feature, &str); 15] = [
+const NAMES: [(Feature, &str); 19] = [
     (Feature::TwoNode, "two-node"),
     (Feature::QuorumDevice, "qdevice"),
     (Feature::NodeList, "node-list"),
@@ -66,14 +74,21 @@ const NAMES: [(Feature, &str); 15] = [
     (Feature::Bundle, "bundle"),
     (Feature::PacemakerPeers, "pacemaker-peers"),
     (Feature::Services, "services"),
+    (Feature::TieBreaker, "tie-breaker"),
+    (Feature::LastManStanding, "last-man-standing"),
+    (Feature::Votes, "votes"),
+    (Feature::Life, "life"),
 ];
 
 /// The port of a bundle's replicas. A remote node that hosts one uses the default port itself.
 pub(crate) const REPLICA_PORT: u16 = 3122;
 
-/// Mutually exclusive features.
-const CONFLICTS: [(Feature, Feature); 11] = [
-    (Feature::TwoNode, Feature::QuorumDevice),
+/// The features by which a partition can have quorum without a majority of the nodes. They exclude each other.
+const SMALL_QUORUMS: [Feature; 5] =
+    [Feature::TwoNode, Feature::QuorumDevice, Feature::TieBreaker, Feature::LastManStanding, Feature::Votes];
+
+/// Further mutually exclusive features.
+const CONFLICTS: [(Feature, Feature); 10] = [
     (Feature::TwoNode, Feature::NodeList),
     (Feature::TwoNode, Feature::Watchdog),
     (Feature::QuorumDevice, Feature::NodeList),
@@ -124,13 +139,22 @@ impl Topology {
     }
 
     fn conflict_with(&self, new: Feature) -> Option<Feature> {
-        let conflicts = |old: &Feature| CONFLICTS.contains(&(*old, new)) || CONFLICTS.contains(&(new, *old));
+        let conflicts = |old: &Feature| {
+            CONFLICTS.contains(&(*old, new))
+                || CONFLICTS.contains(&(new, *old))
+                || *old != new && SMALL_QUORUMS.contains(old) && SMALL_QUORUMS.contains(&new)
+        };
         self.0.iter().copied().find(conflicts)
     }
 
     /// Whether it has this feature.
     pub fn has(&self, feature: Feature) -> bool {
         self.0.contains(&feature)
+    }
+
+    /// Whether two quorums may have no node in common.
+    pub fn has_small_quorums(&self) -> bool {
+        SMALL_QUORUMS.iter().any(|feature| self.has(*feature))
     }
 
     /// Whether it has no feature.
@@ -153,6 +177,12 @@ impl Topology {
     pub fn remote_nodes(&self) -> Vec<&'static str> {
         let guests = self.guests().into_iter().map(|(_, node)| node);
         self.has(Feature::Remote).then_some(REMOTE).into_iter().chain(guests).collect()
+    }
+}
+
+impl FromIterator<Feature> for Topology {
+    fn from_iter<T: IntoIterator<Item = Feature>>(features: T) -> Topology {
+        Topology(features.into_iter().collect())
     }
 }
 

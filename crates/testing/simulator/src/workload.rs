@@ -19,6 +19,8 @@ pub(crate) const ON_FABRIC: &str = "data";
 /// The ticket, and the resource that depends on it.
 pub(crate) const TICKET: &str = "site";
 pub(crate) const WITH_TICKET: &str = "t1";
+/// The systemd unit of the feature `life`.
+pub(crate) const UNIT: &str = "unit";
 /// The resource that allows live migration.
 pub(crate) const MIGRATABLE: &str = "vm";
 /// The transient attribute of the remote node, and the resource that needs it.
@@ -229,6 +231,13 @@ impl Draft {
         }
         if topology.has(Feature::Migration) {
             self.dummy_with(MIGRATABLE, "allow-migrate", "true");
+        }
+        if topology.has(Feature::Life) {
+            self.wanted.insert(UNIT.to_owned(), Allowed::ONE);
+            self.resources += &format!(
+                "<primitive id='{UNIT}' class='systemd' type='{UNIT}'><operations>\
+                 <op id='{UNIT}-m' name='monitor' interval='10s'/></operations></primitive>"
+            );
         }
         if topology.has(Feature::Tickets) {
             self.agent(WITH_TICKET, Allowed::ONE);

@@ -24,10 +24,15 @@ const SEES: [(&str, Flaw, u64); 14] = [
 ];
 
 /// The same for checks that need a topology.
-const SEES_IN: [(&str, Flaw, u64, &str); 3] = [
+const SEES_IN: [(&str, Flaw, u64, &str); 8] = [
     ("explained", Flaw::RemoteRestartIsFailure, 3, "remote"),
     ("explained", Flaw::LateQuorumIsLost, 0, "qdevice"),
     ("started before unfencing", Flaw::StaleFencerConfig, 14, "unfencing"),
+    ("everything runs", Flaw::UnrelatedCibWins, 0, "life"),
+    ("acknowledged changes", Flaw::DisjointQuorumsCompared, 0, "life"),
+    ("runs without its ticket", Flaw::MinorityStatusWins, 0, "life"),
+    ("active twice", Flaw::QueuedJobIgnored, 0, "life"),
+    ("acknowledged changes", Flaw::LoserDiscarded, 0, "life"),
 ];
 
 /// The same for checks that only a scenario reaches.

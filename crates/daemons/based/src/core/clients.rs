@@ -29,6 +29,11 @@ const RETIRED_NOTIFICATIONS: [&str; 4] =
 const DAEMONS: [&str; 6] =
     ["crmd", "attrd", "stonith-ng", "pacemaker-controld", "pacemaker-attrd", "pacemaker-fenced"];
 
+/// Whether a request has the client name of a cluster daemon. That is the client's own claim.
+pub(super) fn is_from_daemon(request: &Element) -> bool {
+    request.attr("cib_clientname").is_some_and(|name| DAEMONS.contains(&name))
+}
+
 #[derive(Clone, Debug)]
 pub(super) struct Client {
     /// The cluster-wide ID.
@@ -112,8 +117,15 @@ impl Client {
         message.set_attr("acl_target", &user);
         message.set_attr("cib_user", user);
         // Only CIB managers may set these.
-        let reserved =
-            ["cib_delegated_from", "cib_isreplyto", "cib_update", "cib_upgrade_rc", "cib_schema_max", GROUPS];
+        let reserved = [
+            "cib_delegated_from",
+            "cib_isreplyto",
+            "cib_update",
+            "cib_upgrade_rc",
+            "cib_schema_max",
+            GROUPS,
+            super::set_aside::COPY,
+        ];
         for name in reserved.into_iter().chain(sync::peer_attributes()).chain(recording::PEER_ATTRIBUTES) {
             message.remove_attr(name);
         }

@@ -4,17 +4,20 @@
 use super::clients::PROTECTS_ORDER;
 use super::groups::GROUPS;
 use super::outbox::Outbox;
-use super::replication::{Change, digest_check, sync};
+use super::replication::loss::{self, Side};
+use super::replication::{Awaited, Change, digest_check, sync};
 use super::timer::Timer;
 use super::{Based, Validity};
 use ::cib::acl::{Facts, is_enabled, is_restricted};
 use ::cib::schema::SchemaVersion;
+use ::cib::store::Loser;
 use ::cib::upgrade::Event;
 use ::cib::{CallOptions, Context, Operation, Outcome, Refusal, Request, Version, last_written, query};
 use merge::state::Author;
-use messages::cib::Reply;
+use messages::cib::{CibMetadata, Reply};
 use messages::core::{EffectId, Level};
-use model::{CompatLevel, FeatureSet, LegacyRc, Now};
+use model::{CompatLevel, FeatureSet, Flaw, LegacyRc, Now, flaw};
+use node_state::set_aside::SetAside;
 use xml::Element;
 
 /// The result of a request.
@@ -22,8 +25,8 @@ use xml::Element;
 pub(super) struct Answer {
     rc: LegacyRc,
     data: Option<Element>,
-    /// The write that must finish before the reply is sent.
-    pub write: Option<EffectId>,
+    /// The write that the reply waits for.
+    pub write: Option<Awaited>,
 }
 
 impl Answer {
@@ -175,6 +178,10 @@ impl Based {
     fn change(&mut self, now: Now, request: &Request, message: &Element) -> Answer {
         self.digest_check.invalidate();
         let rank = self.replica.compare_sync(&self.cib, request, message);
+        let combined =
+            rank.is_gt().then(|| self.replica.keep_newer_status(&self.cib, request, message)).flatten();
+        let (request, message) =
+            combined.as_ref().map_or((request, message), |(request, message)| (request, message));
         let mut context = Context { allows_older_version: rank.is_gt(), ..self.context(now, message) };
         // Only these operations can add elements that older Pacemaker releases do not count.
         let may_add =
@@ -202,18 +209,24 @@ impl Based {
                 Answer::only(LegacyRc::OK)
             }
             Ok(outcome) => {
-                let replaced = request.keeps_version.then(|| self.cib.clone());
+                let replaced = request.keeps_version.then(|| self.side());
+                let previous = self.replica.last_change();
                 let mut write = self.commit(now, request, message, &outcome, context.last_written);
                 if let Some(replaced) = replaced {
-                    write = self.replay_after_sync(now, message).or(write);
-                    if let Some(recording) = &mut self.recording {
-                        recording.synced(now, replaced, &self.cib, &mut self.out);
-                    }
-                    if let Some(write) = write {
-                        self.replica.defer_all_until(write);
-                    }
+                    write = self.finish_sync(now, message, replaced, write);
                 }
-                Answer { rc: LegacyRc::OK, data: None, write }
+                // The DC does not know that the sender's status is outdated, unless it has marked the sync.
+                if combined.is_some() && !sync::is_configuration_only(message) {
+                    self.send_sync(&sync::rejection(message.attr("src").unwrap_or_default()), None);
+                }
+                self.follow_set_aside();
+                let change = self.replica.last_change().filter(|last| Some(*last) != previous);
+                let deadline = Awaited::deadline(now.instant, Author::of_request(message), &self.writes);
+                Answer {
+                    rc: LegacyRc::OK,
+                    data: None,
+                    write: write.map(|write| Awaited { write, change, deadline }),
+                }
             }
             Err(refusal) => {
                 if let Refusal::Upgrade { events, .. } = &refusal {
@@ -227,11 +240,7 @@ impl Based {
                         Level::Notice,
                         format!("Sending all nodes our CIB, which outranks that of {sender}"),
                     );
-                    if request
-                        .input
-                        .as_ref()
-                        .is_some_and(|rejected| self.replica.outbid(&mut self.cib, rejected))
-                    {
+                    if self.replica.outbid(&mut self.cib, request, message) {
                         self.persist(None);
                     }
                     self.send_sync(&sync::rejection(sender), None);
@@ -253,7 +262,9 @@ impl Based {
         log_upgrade(&outcome.events, &mut self.out);
         let (old, old_notes) = (std::mem::replace(&mut self.cib, outcome.cib.clone()), self.replica.notes());
         let is_local = message.attr("src").is_some_and(|sender| self.is_local(sender));
-        let change = Change { request, message, is_local, old: &old, new: &self.cib };
+        let is_configuration_changed = outcome.configuration_changed;
+        let change =
+            Change { request, message, is_local, old: &old, new: &self.cib, is_configuration_changed };
         self.replica.apply(&change, &mut self.timers, &mut self.out);
         self.config.compat.follow(self.cib.attr("crm_feature_set"));
         self.validity = if outcome.is_valid { Validity::Valid } else { Validity::Unchecked };
@@ -278,7 +289,10 @@ impl Based {
         if outcome.must_be_written || root_changed || notes.agreed != old_notes.agreed {
             // The stored time is that of the last change of the configuration, by which revisions are recognized.
             write = self.persist(outcome.configuration_changed.then_some(last_written));
-        } else if notes.quorum_record != old_notes.quorum_record || notes.left != old_notes.left {
+        } else if notes.quorum_record != old_notes.quorum_record
+            || notes.left != old_notes.left
+            || notes.lineage != old_notes.lineage
+        {
             self.persist(None);
         }
         self.groups.cib_changed(&old, &self.cib, now.instant, &mut self.out);
@@ -300,15 +314,54 @@ impl Based {
         write
     }
 
-    /// Executes the changes again that a synced CIB lacks, and returns the last resulting write.
-    fn replay_after_sync(&mut self, now: Now, sync: &Element) -> Option<EffectId> {
-        let mut write = None;
+    fn side(&self) -> Side {
+        Side { cib: self.cib.clone(), metadata: self.replica.metadata() }
+    }
+
+    /// Executes the changes again that a synced CIB lacks, and keeps what it has replaced. Returns the write that all
+    /// replies wait for, if any.
+    fn finish_sync(
+        &mut self,
+        now: Now,
+        sync: &Element,
+        replaced: Side,
+        mut write: Option<EffectId>,
+    ) -> Option<EffectId> {
         for message in self.replica.changes_missing_from(sync) {
             if let Ok(request) = Request::from_message(&message) {
-                write = self.change(now, &request, &message).write.or(write);
+                write = self.change(now, &request, &message).write.map(|awaited| awaited.write).or(write);
             }
         }
+        let loss = loss::find(&replaced, &self.side(), CibMetadata::of(sync).config_term());
+        if let Some(loss) = loss.filter(|_| !flaw::has(Flaw::LoserDiscarded)) {
+            self.set_aside(&replaced.cib, loss.shared);
+        }
+        if let Some(recording) = &mut self.recording {
+            recording.synced(now, replaced.cib, &self.cib, &mut self.out);
+        }
+        if let Some(write) = write {
+            self.replica.defer_all_until(write, now.instant, &self.writes);
+        }
         write
+    }
+
+    fn set_aside(&mut self, lost: &Element, shared: Option<model::Lineage>) {
+        let Some((configuration, winner)) =
+            lost.child("configuration").zip(self.cib.child("configuration").cloned())
+        else {
+            return;
+        };
+        // Nodes that have lost the same configuration arrive at the same ID.
+        let digest = (self.config.digest)(configuration, xml::Escaping::Modern);
+        let entry = SetAside {
+            id: model::set_aside_id(history::line::hash(&[&digest])),
+            node: self.node_name().to_owned(),
+            revision: Version::of(lost).revision().to_string(),
+            is_dismissed: false,
+        };
+        let document = entry.to_xml().with_child(lost.without_children().with_child(configuration.clone()));
+        self.set_aside.lose(&entry.id, Loser { document, shared, winner });
+        self.persist(None);
     }
 }
 

@@ -19,9 +19,11 @@ mod relevance;
 mod replication;
 mod requests;
 mod revisions;
+mod set_aside;
 mod shutdown;
 mod size_limit;
 mod timer;
+mod writes;
 
 #[cfg(test)]
 mod tests;
@@ -31,7 +33,7 @@ pub use recording::{HistoryEvent, HistoryJob, HistoryQuery};
 
 use ::cib::acl::Groups;
 use ::cib::schema;
-use ::cib::store::StoredMetadata;
+use ::cib::store::{AsideWrite, StoredMetadata};
 use clients::Clients;
 use groups::GroupLookups;
 use merge::state::Authors;
@@ -42,8 +44,8 @@ use recording::Recording;
 use replication::Replica;
 use replication::digest_check::DigestCheck;
 use shutdown::Shutdown;
-use std::collections::BTreeSet;
 use timer::{Timer, Timers};
+use writes::Writes;
 use xml::{Element, Escaping};
 
 /// Limit on the requests that wait for the cluster connection, and on those that wait for a group lookup.
@@ -99,6 +101,8 @@ pub enum Effect {
         last_written: String,
         /// The metadata to store with it.
         notes: StoredMetadata,
+        /// To be carried out first. If one fails, the CIB is not written.
+        aside: Vec<AsideWrite>,
     },
     /// Look up the members of these groups.
     LookUpGroups(Vec<String>),
@@ -113,6 +117,8 @@ pub enum Effect {
 pub enum Event {
     /// A write has finished, or failed with this error.
     Persisted(Result<(), String>),
+    /// The store has completed an [`AsideWrite::Loser`] of a write: its ID, and the result. Precedes [`Event::Persisted`].
+    Completed(String, Option<Element>),
     /// The members of each requested group.
     Groups(Vec<(String, Vec<String>)>),
     /// An output of the history's recorder.
@@ -144,7 +150,8 @@ pub struct Based {
     clients: Clients,
     /// Requests that wait for the cluster connection.
     waiting: Vec<Element>,
-    pending_writes: BTreeSet<EffectId>,
+    writes: Writes,
+    set_aside: set_aside::Keeper,
     revision_reads: std::collections::BTreeMap<EffectId, groups::ClientRequest>,
     replica: Replica,
     authors: Authors,
@@ -170,7 +177,8 @@ impl Based {
             is_primary: config.stand_alone,
             clients: Clients::default(),
             waiting: Vec::new(),
-            pending_writes: BTreeSet::new(),
+            writes: Writes::default(),
+            set_aside: set_aside::Keeper::default(),
             revision_reads: Default::default(),
             replica: Replica::new(&config.cib, &config.notes, config.stand_alone),
             authors: config.notes.authors.clone(),
@@ -204,8 +212,15 @@ impl Based {
         }
         if issues.is_empty() && based.config.writes_at_start {
             based.persist(None);
+            based.begin_write();
         }
         based
+    }
+
+    /// Takes the root elements of the files of configurations that were set aside.
+    #[must_use]
+    pub fn with_set_aside(self, stored: &[Element]) -> Based {
+        Based { set_aside: set_aside::Keeper::new(stored), ..self }
     }
 
     /// Enables [`Effect::History`]. `is_respawned` tells a restart of this daemon from one of the node's cluster services.
@@ -230,29 +245,44 @@ impl Based {
         NodeName::same(self.node_name(), node)
     }
 
-    /// Writes the CIB and its metadata, unless writes are disabled. `last_written` is `None` if the CIB itself is
-    /// unchanged.
+    /// Has the CIB and its metadata written after this input, unless writes are disabled. `last_written` is `None` if the
+    /// CIB itself is unchanged.
     fn persist(&mut self, last_written: Option<String>) -> Option<EffectId> {
-        if !self.config.writes {
-            return None;
-        }
-        let last_written =
-            last_written.unwrap_or_else(|| self.cib.attr("cib-last-written").unwrap_or_default().to_owned());
-        let id = self.out.start(Effect::Persist {
+        self.config.writes.then(|| self.writes.request(last_written, &mut self.out))
+    }
+
+    fn begin_write(&mut self) {
+        let Some(due) = self.writes.begin(self.replica.last_change()) else { return };
+        self.timers.stop(Timer::ConfirmedWrite);
+        let effect = Effect::Persist {
             cib: self.cib.clone(),
-            last_written,
+            last_written: due
+                .last_written
+                .unwrap_or_else(|| self.cib.attr("cib-last-written").unwrap_or_default().to_owned()),
             notes: StoredMetadata { authors: self.authors.clone(), ..self.replica.notes() },
-        });
-        self.pending_writes.insert(id);
-        Some(id)
+            aside: self.set_aside.begin_write(due.id),
+        };
+        self.out.push(Output::Effect { id: due.id, effect });
     }
 
     fn write_finished(&mut self, now: Now, write: EffectId, result: Result<(), String>) {
-        self.pending_writes.remove(&write);
+        let change = self.writes.finish(write);
         self.timers.run_if(result.is_err(), Timer::WriteRetry, now.instant);
         self.replica.write_finished(write, result.is_ok());
         if let Err(error) = result {
-            self.out.log(Level::Error, format!("Could not write CIB to disk: {error}"));
+            return self.out.log(Level::Error, format!("Could not write CIB to disk: {error}"));
+        }
+        self.set_aside.write_succeeded(write);
+        if let Some(change) = change.filter(|_| self.local.is_some() && !self.shutdown.has_begun()) {
+            self.replica.report_written(change, &mut self.out);
+        }
+    }
+
+    /// Keeps the status section's entries and the files of configurations that were set aside in step.
+    fn follow_set_aside(&mut self) {
+        let is_joined = self.local.is_some() && self.replica.is_synced();
+        if is_joined && self.set_aside.follow(&self.cib, &mut self.out) {
+            self.persist(None);
         }
     }
 
@@ -270,8 +300,10 @@ impl Based {
         }
         self.shutdown.tick(now, &mut self.timers, &mut self.out);
         self.timers.expire(Timer::SyncWait, now);
-        if self.timers.expire(Timer::WriteRetry, now) {
-            self.persist(None);
+        for timer in [Timer::WriteRetry, Timer::ConfirmedWrite] {
+            if self.timers.expire(timer, now) {
+                self.persist(None);
+            }
         }
     }
 }
@@ -304,6 +336,10 @@ impl Core for Based {
             Input::Done { effect, event: Event::Persisted(result) } => {
                 self.write_finished(now, effect, result)
             }
+            Input::Done { event: Event::Completed(id, document), .. } => {
+                self.set_aside.completed(&id, document, &mut self.out);
+                self.follow_set_aside();
+            }
             Input::Done { effect, event: Event::Groups(groups) } => {
                 self.groups.found(effect, groups);
                 while let Some(request) = self.groups.next_ready() {
@@ -325,8 +361,13 @@ impl Core for Based {
             | Input::ServiceEvent { .. }
             | Input::ServiceDown { .. } => {}
         }
-        self.replica.release_replies(&self.timers, &mut self.out);
-        if self.pending_writes.is_empty() {
+        if self.shutdown.has_begun() && self.timers.stop(Timer::ConfirmedWrite).is_some() {
+            self.persist(None);
+        }
+        self.begin_write();
+        self.writes.observe(now.instant);
+        self.replica.release_replies(now.instant, &self.timers, &mut self.out);
+        if self.writes.is_idle() {
             self.shutdown.all_written(&mut self.timers, &mut self.out);
         }
     }
@@ -336,7 +377,7 @@ impl Core for Based {
     }
 
     fn next_timeout(&self) -> Option<Instant> {
-        self.timers.next()
+        self.timers.next().into_iter().chain(self.replica.next_reply_deadline()).min()
     }
 
     fn check_invariants(&self) -> Result<(), String> {
@@ -344,6 +385,6 @@ impl Core for Based {
             return Err("requests wait for a cluster connection that exists".to_owned());
         }
         self.shutdown.check_invariants(&self.timers)?;
-        self.replica.check_invariants(&self.cib, &self.timers, &self.pending_writes)
+        self.replica.check_invariants(&self.cib, &self.timers, &self.writes)
     }
 }

@@ -39,9 +39,13 @@ impl Outbox {
         });
     }
 
-    pub fn start(&mut self, effect: Effect) -> EffectId {
+    pub const fn next_effect(&mut self) -> EffectId {
         self.effects_started += 1;
-        let id = EffectId(self.effects_started);
+        EffectId(self.effects_started)
+    }
+
+    pub fn start(&mut self, effect: Effect) -> EffectId {
+        let id = self.next_effect();
         self.push(Output::Effect { id, effect });
         id
     }

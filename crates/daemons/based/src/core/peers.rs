@@ -34,8 +34,14 @@ impl Based {
                 format!("Ignoring part of a transaction from {} outside of any transaction", from.name);
             return self.out.log(Level::Warning, text);
         }
-        if request.operation == Operation::Noop && self.replica.noop_received(&message) {
-            self.persist(None);
+        if request.operation == Operation::Noop {
+            let has_new_term = self.replica.noop_received(now.instant, from.id, &message, &mut self.timers);
+            if self.set_aside.noop_received(&message) || has_new_term {
+                self.persist(None);
+            }
+        }
+        if self.is_local(&from.name) {
+            self.set_aside.own_request_received(&message);
         }
         let reply_to = message.attr("cib_isreplyto");
         let is_reply_to_us = reply_to.is_some_and(|node| self.is_local(node));

@@ -6,6 +6,7 @@ use super::groups::{Admission, ClientRequest};
 use super::replication::ClientReply;
 use super::{Based, MAX_WAITING};
 use ::cib::{CallOptions, Operation, Request};
+use merge::state::Author;
 use messages::cib::{self, Reply};
 use messages::core::{ClientId, Credentials, Level, Output};
 use model::{ExitCode, Flaw, LegacyRc, Now, flaw};
@@ -152,6 +153,7 @@ impl Based {
                 "Forwarding {op} operation for section {section} to {host} (origin={node}/{client}/{call})"
             ),
         );
+        self.replica.describe_change(now, &node, &mut message);
         message.set_attr("cib_delegated_from", node);
         if let Some(recording) = &mut self.recording {
             recording.stamp(now, &mut message);
@@ -189,13 +191,16 @@ impl Based {
             true => flaw::has(Flaw::SyncWaitsForDisk),
             false => !flaw::has(Flaw::AnswerBeforeDisk),
         };
+        let author = Author::of_request(message);
         let mut message = answer.to_reply(message);
         // A joining controller queries the root element only.
         let is_for_join = is_daemon && options.has(CallOptions::NO_CHILDREN);
         let metadata = if is_for_join { self.replica.metadata() } else { self.replica.public_metadata() };
         metadata.write(&mut message);
         match answer.write.filter(|_| waits_for_disk) {
-            Some(write) => self.replica.defer(ClientReply { client, request, message, is_daemon }, write),
+            Some(awaited) => {
+                self.replica.defer(ClientReply { client, request, message, is_daemon, author }, awaited)
+            }
             None => self.out.reply(client, request, message),
         }
     }

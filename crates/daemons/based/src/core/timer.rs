@@ -12,6 +12,8 @@ pub(super) enum Timer {
     SyncWait,
     /// From a failed write to the next attempt.
     WriteRetry,
+    /// From the confirmation of a change to the write of that fact.
+    ConfirmedWrite,
     /// Limits how long shutdown waits for a peer's acknowledgment, or for the disk after the cluster layer is lost.
     Shutdown,
     /// Limits how much longer a clean shutdown waits for the disk.
@@ -29,6 +31,8 @@ impl Timer {
             Timer::SyncWait => 10,
             // The next change, which would also write, may be months away.
             Timer::WriteRetry => 60,
+            // In a series of changes, the next one writes it too, and would otherwise wait for two writes.
+            Timer::ConfirmedWrite => 1,
             // As in Pacemaker.
             Timer::Shutdown => 10,
             // No other node may know which resources were left running, and `pacemakerd` kills a daemon after three

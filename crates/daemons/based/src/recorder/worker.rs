@@ -246,6 +246,10 @@ impl Worker {
             "This node has not joined a cluster yet, and records no operations until then".to_owned()
         });
         page.notes = [failure.or(dropped), unsynced, pulling, hidden].into_iter().flatten().collect();
+        page.notes.extend(
+            node_state::set_aside::open(&view)
+                .map(|it| format!("Still open: {}; {}", it.title(), it.remedy())),
+        );
         Ok(page.to_xml())
     }
 }

@@ -5,6 +5,7 @@
 //! its signature was edited by hand or damaged, and is never used or overwritten. Reading archives it and
 //! loads the newest valid backup.
 
+mod aside;
 mod backups;
 mod disk;
 mod files;
@@ -15,6 +16,7 @@ mod revisions;
 #[cfg(test)]
 mod tests;
 
+pub use aside::{AsideWrite, Loser};
 pub use disk::Owner;
 pub use notes::StoredMetadata;
 pub use revisions::{REVISIONS_REQUEST, RevisionQuery};
@@ -264,13 +266,18 @@ impl Store {
         if !self.keeps_reserve {
             return written;
         }
-        if written.is_err()
-            && let Ok((old, before)) = self.read_cib(&self.folder.join(LIVE))
-        {
-            // If this fails too, the first error is the more informative one.
-            let _ = self.write_reserve(&old, notes, before);
+        if written.is_err() {
+            self.write_node_records(notes);
         }
         written.and_then(|()| self.renew_reserve(notes))
+    }
+
+    /// Saves the information about nodes while `cib.xml` cannot be replaced. If that fails too, the first error is the more
+    /// informative one.
+    pub fn write_node_records(&self, notes: &StoredMetadata) {
+        if let Ok((old, before)) = self.read_cib(&self.folder.join(LIVE)) {
+            let _ = self.write_reserve(&old, notes, before);
+        }
     }
 
     fn write_live(

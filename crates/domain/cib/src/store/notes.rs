@@ -7,7 +7,7 @@
 
 use crate::Version;
 use merge::state::Authors;
-use model::QuorumRecord;
+use model::{Lineage, QuorumRecord};
 use xml::Element;
 
 const AGREED: &str = "Changed without quorum since ";
@@ -15,6 +15,7 @@ const QUORUM_RECORD: &str =
     "Last ring with quorum and that of the last change, and nodes that were not known to be down: ";
 const BLANK: &str = "Begun from nothing, and has never had a resource";
 const LEFT: &str = "Left running by nodes that are down: ";
+const LINEAGE: &str = "Lineage: ";
 const AUTHORS: &str = "Authors of settings: ";
 
 /// The metadata stored after a CIB.
@@ -30,6 +31,8 @@ pub struct StoredMetadata {
     /// Whether the CIB was created empty and has never had a resource.
     pub is_blank: bool,
     pub authors: Authors,
+    /// `None` if Pacemaker or a release before 0.3.0 has written the file.
+    pub lineage: Option<Lineage>,
 }
 
 impl StoredMetadata {
@@ -55,7 +58,15 @@ impl StoredMetadata {
         let left = self.left.as_ref().map(|left| comment(LEFT, left));
         let authors = self.authors.to_xml().map(|authors| comment(AUTHORS, &authors));
         let blank = self.is_blank.then(|| format!("<!-- {BLANK} -->\n"));
-        authors.into_iter().chain(blank).chain(agreed).chain(quorum_record).chain(left).collect()
+        let lineage = self.lineage.as_ref().map(|lineage| format!("<!-- {LINEAGE}{lineage} -->\n"));
+        authors
+            .into_iter()
+            .chain(lineage)
+            .chain(blank)
+            .chain(agreed)
+            .chain(quorum_record)
+            .chain(left)
+            .collect()
     }
 
     /// Parses the comments at the end of a file.
@@ -73,6 +84,7 @@ impl StoredMetadata {
             if let Some(authors) = comment.strip_prefix(AUTHORS).and_then(|text| xml::parse(text).ok()) {
                 notes.authors = Authors::from_xml(&authors);
             }
+            notes.lineage = notes.lineage.or_else(|| Lineage::parse(comment.strip_prefix(LINEAGE)?));
             notes.is_blank |= comment == BLANK;
             rest = before.trim_end();
         }
@@ -96,7 +108,14 @@ mod tests {
             StoredMetadata { agreed, ..StoredMetadata::default() },
             StoredMetadata { quorum_record: quorum_record.clone(), ..StoredMetadata::default() },
             StoredMetadata { left: left.clone(), ..StoredMetadata::default() },
-            StoredMetadata { agreed, quorum_record, left, is_blank: true, authors },
+            StoredMetadata {
+                agreed,
+                quorum_record,
+                left,
+                is_blank: true,
+                authors,
+                lineage: Lineage::parse("3f 0.2 none a:1@0.3"),
+            },
         ] {
             let written = notes.write();
             assert_eq!(StoredMetadata::read(&format!("<cib>\n</cib>\n{written}")), notes);

@@ -4,7 +4,8 @@
 //! A client sends [`REVISIONS_REQUEST`] to its local CIB manager. Without a section, the reply is `<revisions>` with a
 //! `<revision file="NAME">` for each file, newest first, that holds the CIB's root element only. With a file's name as
 //! the section, it is one `<revision>` with the whole CIB, and a `<partial id="ID">` for each element that has hidden
-//! content. The list ends with the `<authors>` of the settings that the user may read. The request is never sent to a peer.
+//! content. The list ends with the `<authors>` of the settings that the user may read. With the ID of a configuration that
+//! was set aside, the `<revision>` also has its `<base>`. The request is never sent to a peer.
 
 use super::backups::{INTENT, RECENT};
 use super::{LIVE, Store, StoredMetadata, files};
@@ -68,11 +69,18 @@ impl Store {
             }
             return Ok(Element::new("revisions").with_children(entries.chain(authors.to_xml())));
         };
-        let (name, path) = named.into_iter().find(|(name, _)| name == wanted).ok_or(LegacyRc::ENXIO)?;
-        let (cib, _) = self.read_verified(path).map_err(|_| LegacyRc::ENXIO)?;
+        let (cib, base) = match self.read_aside(wanted) {
+            Some(aside) => (aside.child("cib").cloned(), aside.descend(&["base", "cib"]).cloned()),
+            None => {
+                let (_, path) = named.into_iter().find(|(name, _)| name == wanted).ok_or(LegacyRc::ENXIO)?;
+                (self.read_verified(path).ok().map(|(cib, _)| cib), None)
+            }
+        };
+        let cib = cib.ok_or(LegacyRc::ENXIO)?;
         let view = query.view(&cib).ok_or(LegacyRc::EACCES)?;
         let partial = partial_ids(&cib, &view).map(|id| Element::new("partial").with_attr("id", id));
-        Ok(entry(name, view.clone()).with_children(partial))
+        let base = base.and_then(|base| query.view(&base)).map(|base| Element::new("base").with_child(base));
+        Ok(entry(wanted, view.clone()).with_children(partial.chain(base)))
     }
 
     /// Parses only the first tag of a file. Both Pacemaker and we escape `>` in attribute values.

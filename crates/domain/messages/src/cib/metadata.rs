@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The replication metadata that CIB managers add to syncs, ping replies and replies to clients.
 
+use super::Provenance;
 use model::QuorumRecord;
 use std::fmt;
 use xml::Element;
@@ -21,10 +22,12 @@ pub struct CibMetadata {
     pub left: Option<Element>,
     /// Whether the CIB was created empty and has never had a resource; `None` if the sender does not track that.
     pub is_blank: Option<bool>,
+    /// `None` if the sender does not track it, and in replies to clients.
+    pub provenance: Option<Provenance>,
 }
 
 impl CibMetadata {
-    /// The attributes that carry the metadata.
+    /// The attributes that carry the metadata, besides [`Provenance::NAMES`].
     pub const NAMES: [&str; 6] =
         ["cib_agreed", "cib_partial", "cib_census", "cib_uncounted", "cib_left", "cib_blank"];
 
@@ -39,6 +42,7 @@ impl CibMetadata {
             is_uncounted: uncounted.is_some(),
             left: left.and_then(|text| xml::parse(text).ok()),
             is_blank: blank.and_then(model::parse_bool),
+            provenance: Provenance::of(message),
         }
     }
 
@@ -51,6 +55,14 @@ impl CibMetadata {
         message.set_attr_opt(uncounted, self.is_uncounted.then_some("true"));
         message.set_attr_opt(left, self.left.as_ref().map(xml::write_compact));
         message.set_attr_opt(blank, self.is_blank);
+        if let Some(provenance) = &self.provenance {
+            provenance.write(message);
+        }
+    }
+
+    /// The last term in which the sender's sync group had quorum; 0 for none, and for a Pacemaker node.
+    pub fn last_term(&self) -> u64 {
+        self.quorum_record.as_ref().map_or(0, |record| record.term)
     }
 
     /// The term of the last quorate configuration change; `None` if unknown.
@@ -85,7 +97,8 @@ mod tests {
     #[test]
     fn the_wire_format_is_stable() {
         let wire = "<x cib_agreed='0.4.1' cib_partial='true' cib_census='12/8 1 3' cib_uncounted='true' \
-                    cib_left='&lt;status>&lt;node_state id=\"4\"/>&lt;/status>' cib_blank='false'/>";
+                    cib_left='&lt;status>&lt;node_state id=\"4\"/>&lt;/status>' cib_blank='false' \
+                    cib_lineage='3f 0.2 none a:1@0.3' cib_names='9c' cib_all_nodes='true' cib_status='quorate 12'/>";
         let wire = xml::parse(wire).unwrap();
         let metadata = CibMetadata {
             agreed: Some("0.4.1".to_owned()),
@@ -94,6 +107,12 @@ mod tests {
             is_uncounted: true,
             left: Some(Element::new("status").with_child(Element::new("node_state").with_attr("id", 4))),
             is_blank: Some(false),
+            provenance: Some(Provenance {
+                lineage: model::Lineage::parse("3f 0.2 none a:1@0.3").unwrap(),
+                names: 0x9c,
+                has_all_nodes: true,
+                status: crate::cib::StatusAge::Current(12),
+            }),
         };
         assert_eq!(CibMetadata::of(&wire), metadata);
         let mut message = Element::new("x");

@@ -125,7 +125,9 @@ impl Causes {
             Fault::Stop(node) | Fault::RemoveNode(node) | Fault::RenameNode(node) => {
                 self.sightings.stop(node)
             }
-            Fault::Start(node) | Fault::AddNode(node) => _ = self.sightings.stopped.remove(node),
+            Fault::Start(node) | Fault::AddNode(node) | Fault::Replace(node, _) => {
+                _ = self.sightings.stopped.remove(node)
+            }
             _ => {}
         }
         let open = &mut self.open;
@@ -156,6 +158,8 @@ impl Causes {
             | Fault::Operate(..)
             | Fault::Cancel
             | Fault::KillWorker
+            | Fault::Snapshot(_)
+            | Fault::Votes(..)
             | Fault::NoQuorum => return,
             Fault::Ticket(is_granted) => (open.moves, self.is_revoked) = (true, is_calm && !is_granted),
             Fault::SetAttribute
@@ -178,6 +182,7 @@ impl Causes {
             | Fault::Moody(_)
             | Fault::NoStart(..)
             | Fault::NotStarted(_)
+            | Fault::QueuedStart(..)
             | Fault::LongStart(..) => open.any_stop = true,
             // The resource seems active twice, so its healthy instance is stopped as well.
             Fault::NoProbe(_, node) => {
@@ -212,6 +217,8 @@ impl Causes {
             | Fault::FullDisk(node)
             | Fault::OldDisk(node)
             | Fault::BlankDisk(node)
+            | Fault::Restore(node)
+            | Fault::Replace(node, _)
             | Fault::Burst(node, _)
             | Fault::Lag(node, _)
             | Fault::LoseSbdDisk(node)
@@ -223,6 +230,13 @@ impl Causes {
             }
         }
         self.count += 1;
+        self.quiet_since = at;
+    }
+
+    /// Records the loss of power of a node that has stopped cleanly. Like a loss of quorum, that explains its own fencing, unless
+    /// a running peer saw it stop.
+    pub fn power_off(&mut self, at: Duration, node: &str) {
+        self.open.outvoted.insert(node.to_owned());
         self.quiet_since = at;
     }
 

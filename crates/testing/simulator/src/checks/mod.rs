@@ -56,8 +56,35 @@ pub struct Change {
     /// Nodes that had stored the change when it was acknowledged, still have that disk, and never counted for quorum
     /// with an unresponsive CIB manager.
     pub kept_by: BTreeSet<String>,
-    /// The acknowledging node, if the change was not on its disk.
+    /// The acknowledging node, if the change was not on its disk, and no peer had to stand in for a slow one.
     pub unwritten: Option<String>,
+    /// Whether all members of a partition with quorum had stored it, however few they were.
+    pub is_stored_by_quorum: bool,
+    /// Whether the last disk that had it was replaced.
+    pub is_destroyed: bool,
+}
+
+/// The replacement of a CIB that its node has then set aside.
+#[derive(Clone, Debug)]
+pub struct Defeat {
+    pub node: String,
+    pub loser: Element,
+    pub winner: Element,
+    /// Whether the loser descends from the scenario's CIB, and not from a blank one or another cluster's.
+    pub is_own: bool,
+}
+
+/// What has become of the CIBs on the nodes' disks.
+#[derive(Clone, Debug, Default)]
+pub struct Disks {
+    /// The files of configurations that are set aside, on any node.
+    pub set_aside: Vec<Element>,
+    pub defeats: Vec<Defeat>,
+    /// Whether every quorum was a majority of the nodes, and none of them has lost its disk.
+    pub do_quorums_intersect: bool,
+    /// Whether no command but `change` has changed the configuration.
+    pub are_all_changes_known: bool,
+    pub has_pacemaker_nodes: bool,
 }
 
 /// A node's state as its daemons report it at the end of a run.
@@ -86,6 +113,7 @@ pub struct Evidence<'a> {
     pub node_reports: &'a [NodeReport],
     /// Acknowledged changes.
     pub changes: &'a [Change],
+    pub disks: &'a Disks,
     /// The cluster size.
     pub nodes: usize,
 }
@@ -115,8 +143,17 @@ fn judge(checks: &[&dyn Check], evidence: &Evidence<'_>) -> Vec<Violation> {
 
 /// Runs the checks that must hold at all times.
 pub fn always(facts: &[Fact], allowed: &BTreeMap<String, Allowed>, needs_quorum: bool) -> Vec<Violation> {
-    let evidence =
-        Evidence { facts, allowed, needs_quorum, wanted: &[], node_reports: &[], changes: &[], nodes: 0 };
+    let disks = &Disks::default();
+    let evidence = Evidence {
+        facts,
+        allowed,
+        needs_quorum,
+        wanted: &[],
+        node_reports: &[],
+        changes: &[],
+        disks,
+        nodes: 0,
+    };
     judge(&ALWAYS, &evidence)
 }
 

@@ -3,6 +3,7 @@
 //! and fencing. Faults mask each other, so most seeds use only a subset of the kinds (swarm testing).
 
 mod calm;
+mod life;
 mod operating;
 mod special;
 mod stories;
@@ -32,8 +33,10 @@ pub enum Choice {
     /// Mostly plain, else drawn from the default features.
     #[default]
     Default,
-    /// Drawn from all features.
+    /// Drawn from all features that have random faults.
     All,
+    /// The feature `life`, with any kind of quorum.
+    Life,
     /// The same topology for all seeds.
     Fixed(Topology),
 }
@@ -45,6 +48,7 @@ impl FromStr for Choice {
         match text {
             "default" => Ok(Choice::Default),
             "all" => Ok(Choice::All),
+            "life" => Ok(Choice::Life),
             other => other.parse().map(Choice::Fixed),
         }
     }
@@ -149,13 +153,14 @@ fn topology_of(choice: &Choice, seed: u64) -> Topology {
         Choice::Default => Topology::default(),
         Choice::All => {
             let others: Vec<Feature> =
-                Feature::all().filter(|feature| *feature != Feature::Services).collect();
+                Feature::all().filter(|feature| *feature < Feature::Services).collect();
             let mut topology = Topology::draw(&others, &mut rng);
             if rng.one_in(2) {
                 topology.add_services();
             }
             topology
         }
+        Choice::Life => life::topology(&mut rng),
         Choice::Fixed(topology) => topology.clone(),
     }
 }
@@ -163,17 +168,15 @@ fn topology_of(choice: &Choice, seed: u64) -> Topology {
 /// `faults` is `None` for a differential run.
 fn plan(topology: Topology, seed: u64, nodes: usize, faults: Option<usize>) -> Scenario {
     let mut rng = Rng::new(seed ^ 0x00CA_1111);
-    let nodes = match () {
-        () if topology.has(Feature::TwoNode) => 2,
-        () if topology.has(Feature::QuorumDevice) => {
-            if rng.one_in(2) {
-                2
-            } else {
-                nodes & !1
+    let nodes =
+        match () {
+            () if topology.has(Feature::TwoNode) => 2,
+            () if topology.has(Feature::QuorumDevice) || topology.has(Feature::TieBreaker) => {
+                if rng.one_in(2) { 2 } else { nodes & !1 }
             }
-        }
-        () => nodes,
-    };
+            () if topology.has(Feature::Life) => nodes.min(3 + usize::try_from(rng.roll(3)).unwrap_or(0)),
+            () => nodes,
+        };
     let is_calm = !topology.is_plain() && rng.one_in(2);
     let extent = faults.map_or("a differential run".to_owned(), |count| format!("{count} faults"));
     let guards = format!("Seed {seed}: {extent} on {nodes} nodes.");
@@ -202,6 +205,10 @@ fn plan(topology: Topology, seed: u64, nodes: usize, faults: Option<usize>) -> S
         planner.off.extend(scenario.absent.iter().cloned());
     }
     match faults {
+        Some(count) if scenario.topology.has(Feature::Life) => {
+            scenario.agents_take = scenario.agents_take.map(|takes| takes / 5);
+            scenario.faults = planner.life(&scenario.topology, count);
+        }
         Some(count) if is_calm => scenario.faults = planner.episodes(&scenario.topology, count),
         Some(_) => {}
         None => scenario.faults = planner.single_round(&scenario.topology),

@@ -38,7 +38,10 @@ impl Machines {
                 self.last_pid += 1;
                 let orphan = Orphan { pid: self.last_pid, action, resource };
                 self.agents.retain(|_, (end, ..)| *end > now.instant);
-                self.agents.insert(self.last_pid, (now.instant + takes, node.to_owned(), orphan));
+                // The action of a unit is no process that a new executor could find.
+                if !self.queued.contains_key(&run.resource) {
+                    self.agents.insert(self.last_pid, (now.instant + takes, node.to_owned(), orphan));
+                }
                 outcome
             }
             // Simulated agents cannot be killed before their time: they end by themselves, and are waited for.
@@ -60,6 +63,9 @@ impl Machines {
     }
 
     fn run_agent(&mut self, now: Now, node: &str, run: &Run) -> Vec<(Duration, AnyEvent)> {
+        if let Some((takes, did)) = self.await_job(now.instant, node, run) {
+            return vec![(takes, exited(results::verdict(&self.finder, run, did)))];
+        }
         let job = (run.resource.clone(), run.action.clone());
         let takes = self
             .slow

@@ -3,9 +3,12 @@
 
 use super::{Due, Machines};
 use crate::AnyEvent;
+use crate::checks::Defeat;
 use based::core::{Effect, Event};
-use cib::store::StoredMetadata;
+use cib::store::{AsideWrite, StoredMetadata};
+use messages::fencer::Announcement;
 use model::Now;
+use std::collections::BTreeMap;
 use std::time::Duration;
 use xml::Element;
 
@@ -21,10 +24,83 @@ pub struct Disk {
     pub notes: StoredMetadata,
 }
 
+/// All that the daemons have stored on a machine.
+#[derive(Clone, Debug)]
+pub(crate) struct Image {
+    disk: Disk,
+    set_aside: BTreeMap<String, Element>,
+    watchdogs: Option<Vec<Announcement>>,
+}
+
+impl From<Disk> for Image {
+    fn from(disk: Disk) -> Image {
+        Image { disk, set_aside: BTreeMap::new(), watchdogs: None }
+    }
+}
+
 impl Machines {
+    pub(crate) fn image(&self, node: &str) -> Option<Image> {
+        Some(Image {
+            disk: self.disks.get(node)?.clone(),
+            set_aside: self.set_aside.get(node).cloned().unwrap_or_default(),
+            watchdogs: self.saved_watchdogs.get(node).cloned(),
+        })
+    }
+
+    pub(crate) fn install(&mut self, node: &str, image: Image) {
+        self.replace_disk(node, false);
+        self.disks.insert(node.to_owned(), image.disk);
+        self.set_aside.insert(node.to_owned(), image.set_aside);
+        self.saved_watchdogs.extend(image.watchdogs.map(|saved| (node.to_owned(), saved)));
+    }
+
+    /// Whether a node's CIB, or a configuration that is set aside there, has an element with this ID.
+    pub(crate) fn stores(&self, node: &str, id: &str) -> bool {
+        let set_aside = self.set_aside.get(node).into_iter().flat_map(BTreeMap::values);
+        let mut trees = self.disks.get(node).map(|disk| &disk.cib).into_iter().chain(set_aside);
+        trees.any(|tree| tree.descendants().any(|element| element.id() == Some(id)))
+    }
+
+    /// Whether a node's disk has been busy for longer than a sound one would be.
+    pub(crate) fn is_disk_late(&self, node: &str) -> bool {
+        self.slow_disks.contains_key(node) || self.busy_until.get(node).is_some_and(|end| *end > self.now)
+    }
+
+    pub(super) fn written(&mut self, node: String, disk: Disk, aside: Vec<AsideWrite>) {
+        let files = self.set_aside.entry(node.clone()).or_default();
+        for write in aside {
+            match write {
+                AsideWrite::Loser(cib::store::Loser { document, .. }) | AsideWrite::Keep(document) => {
+                    files.insert(document.id().unwrap_or_default().to_owned(), document);
+                }
+                AsideWrite::Remove(id) => _ = files.remove(&id),
+            }
+        }
+        self.disks.insert(node, disk);
+    }
+
+    /// Completes the losers of a write. Simulated disks keep no backups, so none gets a base.
+    fn complete_losers(&mut self, node: &str, winner: &Element, aside: &mut Vec<AsideWrite>) -> Vec<Event> {
+        let mut events = Vec::new();
+        for write in aside.iter() {
+            let AsideWrite::Loser(cib::store::Loser { document, .. }) = write else { continue };
+            let kept = self.keeps_additions(node).then(|| document.clone());
+            events.push(Event::Completed(document.id().unwrap_or_default().to_owned(), kept.clone()));
+            let loser = kept.and_then(|document| document.child("cib").cloned());
+            let is_new = |loser: &Element| !self.defeats.iter().any(|known| known.loser.ptr_eq(loser));
+            if let Some(loser) = loser.filter(is_new) {
+                let is_own = loser.descendants().any(|element| element.id() == Some("defaults"));
+                self.defeats.push(Defeat { node: node.to_owned(), loser, winner: winner.clone(), is_own });
+            }
+        }
+        aside.retain(|_| self.keeps_additions(node));
+        events
+    }
+
     /// Gives a node a new disk: a blank one, or with the CIB that all had at the beginning.
     pub fn replace_disk(&mut self, node: &str, is_blank: bool) {
         self.disks.remove(node);
+        self.set_aside.remove(node);
         self.saved_watchdogs.remove(node);
         self.blank.remove(node);
         self.blank.extend(is_blank.then(|| node.to_owned()));
@@ -38,7 +114,8 @@ impl Machines {
 
     pub(super) fn disk(&mut self, now: Now, node: &str, effect: Effect) -> Vec<(Duration, AnyEvent)> {
         match effect {
-            Effect::Persist { mut cib, notes, .. } => {
+            Effect::Persist { mut cib, notes, mut aside, .. } => {
+                let completed = self.complete_losers(node, &cib, &mut aside);
                 // Writes are serialized, as in the daemon.
                 let begins = self.busy_until.get(node).copied().unwrap_or(now.instant).max(now.instant);
                 let ends = begins + self.slow_disks.get(node).copied().unwrap_or(DISK);
@@ -51,10 +128,12 @@ impl Machines {
                     if let Some(status) = cib.child_mut("status") {
                         *status = Element::new("status");
                     }
-                    (Due::Write { node, disk: Disk { cib, notes } }, Ok(()))
+                    (Due::Write { node, disk: Box::new(Disk { cib, notes }), aside }, Ok(()))
                 };
                 self.later(ends, due);
-                vec![(ends.since(now.instant), Box::new(Event::Persisted(result)))]
+                let completed = completed.into_iter().map(|event| (begins, event));
+                let events = completed.chain([(ends, Event::Persisted(result))]);
+                events.map(|(at, event)| (at.since(now.instant), Box::new(event) as AnyEvent)).collect()
             }
             // Simulated managers record no history, on which no decision depends.
             Effect::History(_) => Vec::new(),

@@ -15,14 +15,16 @@ mod results;
 mod sbd;
 mod services;
 mod trace;
+mod units;
 
 pub use disks::Disk;
+pub(crate) use disks::Image;
 pub use programs::boot;
 
 use crate::checks;
 use crate::topology::Topology;
 use ::agents::Finder;
-use cib::store::StoredMetadata;
+use cib::store::{AsideWrite, StoredMetadata};
 use execd::core::Orphan;
 use messages::fencer::{Announcement, SbdState};
 use model::{Instant, OcfCode, Role};
@@ -93,18 +95,61 @@ impl Allowed {
 /// A scheduled completion or delayed effect.
 #[derive(Clone, Debug)]
 enum Due {
-    Start { node: String, resource: String },
-    Return { node: String, resource: String },
-    Stop { node: String, resource: String },
-    Demote { node: String, resource: String },
-    Write { node: String, disk: Disk },
-    Note { node: String, notes: StoredMetadata },
-    PowerCut { node: String, back_after: Option<Duration> },
-    Confirm { node: String },
-    Outlet { node: String, strip: String },
-    Crash { node: String, resource: String },
-    HandOver { node: String, resource: String, target: String },
-    Attribute { node: String, resource: String, name: String },
+    Start {
+        node: String,
+        resource: String,
+    },
+    Return {
+        node: String,
+        resource: String,
+    },
+    Stop {
+        node: String,
+        resource: String,
+    },
+    Demote {
+        node: String,
+        resource: String,
+    },
+    Write {
+        node: String,
+        disk: Box<Disk>,
+        aside: Vec<AsideWrite>,
+    },
+    /// The start job of a unit.
+    Job {
+        node: String,
+        resource: String,
+    },
+    Note {
+        node: String,
+        notes: StoredMetadata,
+    },
+    PowerCut {
+        node: String,
+        back_after: Option<Duration>,
+    },
+    Confirm {
+        node: String,
+    },
+    Outlet {
+        node: String,
+        strip: String,
+    },
+    Crash {
+        node: String,
+        resource: String,
+    },
+    HandOver {
+        node: String,
+        resource: String,
+        target: String,
+    },
+    Attribute {
+        node: String,
+        resource: String,
+        name: String,
+    },
     Exit(checker::Call, OcfCode),
 }
 
@@ -122,6 +167,7 @@ impl Due {
     fn needs(&self) -> Option<&str> {
         match self {
             Due::Start { node, .. }
+            | Due::Job { node, .. }
             | Due::Return { node, .. }
             | Due::Stop { node, .. }
             | Due::Demote { node, .. }
@@ -171,6 +217,9 @@ pub struct Machines {
     finder: Finder,
     /// Each node's stored CIB.
     pub disks: BTreeMap<String, Disk>,
+    /// Each node's files of configurations that are set aside, by ID.
+    pub set_aside: BTreeMap<String, BTreeMap<String, Element>>,
+    pub defeats: Vec<checks::Defeat>,
     /// The journal of each node's attribute manager.
     attrd_journals: BTreeMap<String, String>,
     /// The initial CIB, installed on disks that have none.
@@ -187,6 +236,8 @@ pub struct Machines {
     pub slow: BTreeMap<(String, String), Duration>,
     /// Resources whose start cannot be killed, with the time from timeout to completion.
     pub unkillable: BTreeMap<String, Duration>,
+    /// Units whose start job waits, with that time.
+    pub queued: BTreeMap<String, Duration>,
     /// Resources whose agent falsely reports a successful start.
     pub not_started: BTreeSet<String>,
     /// Healthy resources whose monitor fails intermittently.
@@ -303,6 +354,7 @@ impl Machines {
         self.slow.clear();
         self.moody.clear();
         self.unkillable.clear();
+        self.queued.clear();
         self.not_started.clear();
         self.start_fails.clear();
         self.stop_fails.clear();
@@ -322,6 +374,7 @@ impl Machines {
         sets.iter().all(|set| set.is_empty())
             && self.slow.is_empty()
             && self.unkillable.is_empty()
+            && self.queued.is_empty()
             && self.start_fails.is_empty()
             && self.stop_fails.is_empty()
             && self.probe_fails.is_empty()
@@ -368,9 +421,11 @@ impl Machines {
                     self.stopped(at, &node, resource);
                 }
                 Due::Demote { node, resource } => self.demoted(at, &node, resource),
-                Due::Write { node, disk } => {
-                    self.disks.insert(node, disk);
+                Due::Job { node, resource } => {
+                    self.fact(at, &node, What::Starting(resource.clone()));
+                    self.started(at, &node, &resource);
                 }
+                Due::Write { node, disk, aside } => self.written(node, *disk, aside),
                 Due::Note { node, notes } => {
                     if let Some(disk) = self.disks.get_mut(&node) {
                         disk.notes.update_node_records(notes);

@@ -38,7 +38,11 @@ impl Machines {
                 let core = pacemakerd::core::Pacemakerd::new(config);
                 erase(if self.has_sbd(node) { core.with_sbd(true) } else { core })
             }
-            Service::Based => erase(based::core::Based::new(self.manager(compat, node))),
+            Service::Based => {
+                let files: Vec<Element> =
+                    self.set_aside.get(node).into_iter().flat_map(BTreeMap::values).cloned().collect();
+                erase(based::core::Based::new(self.manager(compat, node)).with_set_aside(&files))
+            }
             Service::Fenced => {
                 let mut core = fenced::core::Fencer::new(fenced::core::Config { pid: 100 }, now);
                 if self.has_sbd(node) {

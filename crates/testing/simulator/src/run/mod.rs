@@ -2,6 +2,7 @@
 //! Runs a scenario: starts the cluster, injects the faults, waits until it settles, and runs the checks.
 
 mod differential;
+mod life;
 mod operating;
 mod procedures;
 mod recovery;
@@ -11,7 +12,7 @@ use crate::World;
 use crate::checks::{self, Causes, Evidence, Kind, Violation};
 use crate::digest::Digest;
 use crate::fault::Fault;
-use crate::machines::{Allowed, Fact, Machines, boot};
+use crate::machines::{Allowed, Fact, Image, Machines, boot};
 use crate::operator::Operator;
 use crate::scenario::Scenario;
 use crate::timeline::Journal;
@@ -80,6 +81,10 @@ struct Run {
     last_cib: Option<xml::Element>,
     /// The nodes that the checker knows to be out of contact, and when they last were.
     troubled_at: BTreeMap<String, Duration>,
+    /// The last snapshot of each node, with Corosync's ring number.
+    snapshots: BTreeMap<String, (Image, Option<u64>)>,
+    /// Whether the plan changes the configuration by nothing but `change`.
+    are_all_changes_known: bool,
 }
 
 /// The next state of a flapping link.
@@ -212,6 +217,8 @@ impl Run {
             stalled: Vec::new(),
             last_cib: None,
             troubled_at: BTreeMap::new(),
+            snapshots: BTreeMap::new(),
+            are_all_changes_known: !scenario.faults.iter().any(|moment| moment.fault.is_unmarked_change()),
         }
     }
 
@@ -307,15 +314,23 @@ impl Run {
     fn apply(&mut self, fault: &Fault) {
         self.observe();
         self.check_reboot_loops();
-        self.causes.add(self.clock(), fault);
+        if self.world.physics.topology.has(Feature::Life) {
+            self.check_revocation();
+        }
+        match fault {
+            Fault::Crash(node) if self.has_stopped_cleanly(node) => self.causes.power_off(self.clock(), node),
+            _ => self.causes.add(self.clock(), fault),
+        }
         let witnesses = self.witnesses();
         let world = &mut self.world;
-        let is_left = |node: &String| !world.runs(node, Service::Controld) && world.physics.serves(node);
-        let is_anything_left = self.names.iter().any(is_left);
         // The node on which cluster-wide commands run.
         let desk = self.names.iter().find(|node| world.runs(node, Service::Based)).into_iter();
         match fault.clone() {
-            Fault::Crash(node) if !world.is_off(&node) || world.runs_sbd(&node) => world.crash(&node),
+            Fault::Crash(node)
+                if !world.is_off(&node) || world.runs_sbd(&node) || world.runs_corosync(&node) =>
+            {
+                world.crash(&node)
+            }
             Fault::Crash(_) => {}
             // `operating` carries these out.
             Fault::Operate(..) | Fault::Cancel | Fault::KillWorker => {}
@@ -405,18 +420,16 @@ impl Run {
             Fault::FullDisk(node) => {
                 world.physics.full_disks.insert(node);
             }
-            // An administrator who left services running would not first start a node that has no record of them.
-            Fault::OldDisk(node) if world.is_off(&node) && !is_anything_left => {
-                world.physics.replace_disk(&node, false);
-                self.operator.discount(&node);
+            Fault::OldDisk(node) => self.old_disk(&node),
+            Fault::BlankDisk(node) => self.blank_disk(&node),
+            Fault::Snapshot(node) => self.take_snapshot(&node),
+            Fault::Restore(node) => self.restore_snapshot(&node),
+            Fault::Replace(node, foreign) => self.replace_machine(&node, foreign),
+            Fault::Votes(node, votes) if world.physics.topology.has(Feature::Votes) => {
+                world.set_node_votes(&node, votes)
             }
-            Fault::BlankDisk(node) if world.is_off(&node) && !is_anything_left => {
-                // If a majority loses the configuration, it must be restored from a backup.
-                let is_bearable = (world.physics.without_configuration() + 1) * 2 < self.names.len();
-                world.physics.replace_disk(&node, is_bearable);
-                self.operator.discount(&node);
-            }
-            Fault::OldDisk(_) | Fault::BlankDisk(_) => {}
+            Fault::Votes(..) => {}
+            Fault::QueuedStart(resource, delay) => _ = world.physics.queued.insert(resource, delay),
             Fault::Burst(node, after) => world.hold_back(&node, after),
             Fault::Drift(node, gain) => world.set_drift(&node, gain),
             Fault::Lag(node, lag) => world.set_lag(&node, lag),
@@ -476,7 +489,15 @@ impl Run {
                     .for_each(|(node, parts)| self.operator.configure(world, node, parts));
             }
             Fault::Ticket(is_granted) => {
-                desk.for_each(|node| self.operator.set_ticket(world, node, is_granted))
+                // Booth revokes a ticket where the site has quorum.
+                let is_site = |node: &&String| {
+                    world.physics.topology.has(Feature::Life)
+                        && world.runs(node, Service::Based)
+                        && world.is_in_contact(node)
+                };
+                if let Some(node) = self.names.iter().find(is_site).into_iter().chain(desk).next() {
+                    self.operator.set_ticket(world, node, is_granted);
+                }
             }
             Fault::RestartRemote => world.restart_remoted(REMOTE),
             Fault::SetAttribute => desk.for_each(|node| self.operator.set_remote_attribute(world, node)),
@@ -638,7 +659,15 @@ impl Run {
             (resource.clone(), *allowed, names(running), names(promoted))
         };
         let wanted: Vec<_> = self.workload.wanted.iter().map(place).collect();
+        let disks = checks::Disks {
+            set_aside: machines.set_aside.values().flat_map(BTreeMap::values).cloned().collect(),
+            defeats: machines.defeats.clone(),
+            do_quorums_intersect: !machines.topology.has_small_quorums() && !self.operator.has_lost_disk,
+            are_all_changes_known: self.are_all_changes_known,
+            has_pacemaker_nodes: machines.topology.has(Feature::PacemakerPeers),
+        };
         checks::settled(&Evidence {
+            disks: &disks,
             facts: machines.facts(),
             allowed: &machines.allowed,
             needs_quorum: machines.needs_quorum,

@@ -52,7 +52,7 @@ impl Run {
                 Procedure::Remove if others.len() >= LISTED_MIN => {
                     self.world.set_listed(&node, false);
                     self.world.physics.confirm(&node);
-                    self.operator.discount(&node);
+                    self.operator.lose_disk(&self.world.physics, &node);
                     self.operator.purge(&mut self.world, FIXED_NODE, &node);
                 }
                 Procedure::Remove => {}
@@ -66,7 +66,7 @@ impl Run {
     fn add(&mut self, node: &str) {
         let is_bearable = (self.world.physics.without_configuration() + 1) * 2 < self.names.len();
         self.world.physics.replace_disk(node, is_bearable);
-        self.world.lose_ring_number(node);
+        self.world.set_ring_number(node, None);
         self.world.set_listed(node, true);
     }
 
@@ -91,7 +91,7 @@ impl Run {
             self.world.stop_corosync(node);
         }
         for node in nodes {
-            self.world.lose_ring_number(node);
+            self.world.set_ring_number(node, None);
             boot(&mut self.world, node, &self.workload.cib);
         }
     }

@@ -70,6 +70,13 @@ fn words(fault: &str) -> String {
         ["slow-disk", node, takes] => format!("the disk of {node} takes {takes} s for a write"),
         ["full-disk", node] => format!("the disk of {node} is full"),
         ["blank-disk", node] => format!("{node} gets a disk without any CIB"),
+        ["snapshot", node] => format!("a snapshot of {node} is taken"),
+        ["restore", node] => format!("{node} is restored from its snapshot"),
+        ["newcomer", node, epoch, ..] => {
+            format!("a machine of another cluster, with epoch {epoch}, starts as {node}")
+        }
+        ["votes", node, votes] => format!("{node} has {votes} votes"),
+        ["queued-start", resource, delay] => format!("a start job of {resource} waits for {delay} s"),
         ["long-start", resource, takes] => {
             format!("{resource} takes {takes} s to start, with an extended timeout")
         }
@@ -119,8 +126,9 @@ mod tests {
 
     #[test]
     fn every_fault_has_words() {
-        let faults =
-            (0..200).flat_map(|seed| generate::scenario_in(&generate::Choice::All, seed, 5, 50).faults);
+        let plans =
+            |choice| (0..200).flat_map(move |seed| generate::scenario_in(&choice, seed, 5, 50).faults);
+        let faults = [generate::Choice::All, generate::Choice::Life].into_iter().flat_map(plans);
         for fault in faults.map(|moment| moment.fault.to_string()) {
             assert_ne!(words(&fault), fault);
         }

@@ -155,11 +155,35 @@ impl World {
         self.set_listed(node, true);
     }
 
-    /// Deletes Corosync's ring number from a machine's disk.
-    pub fn lose_ring_number(&mut self, node: &str) {
+    /// Corosync's ring number on a machine's disk.
+    pub fn ring_number(&self, node: &str) -> Option<u64> {
+        self.corosync.as_ref()?.stored.get(&self.node(node)?.id).copied()
+    }
+
+    /// Replaces or deletes that number.
+    pub fn set_ring_number(&mut self, node: &str, number: Option<u64>) {
         if let (Some(node), Some(corosync)) = (self.node(node), &mut self.corosync) {
-            corosync.lose_ring_number(node.id);
+            corosync.stored.remove(&node.id);
+            corosync.stored.extend(number.map(|number| (node.id, number)));
         }
+    }
+
+    /// Sets a node's votes, and reloads the list on all nodes.
+    pub fn set_node_votes(&mut self, node: &str, votes: u32) {
+        if let (Some(node), Some(corosync)) = (self.node(node), &mut self.corosync) {
+            corosync.votes.insert(node.id, votes);
+            self.announce_membership();
+        }
+    }
+
+    /// The members of a node's partition, if that has quorum and no other has.
+    pub fn sole_quorum(&self, node: &str) -> Option<Vec<String>> {
+        self.is_in_contact(node).then(|| self.quorate.iter().map(|id| self.name(*id)).collect())
+    }
+
+    /// Whether Corosync runs on a machine, as it does after a stop of Pacemaker.
+    pub fn runs_corosync(&self, node: &str) -> bool {
+        self.node(node).is_some_and(|it| self.network.is_up(it.id)) && self.physics.has_power(node)
     }
 
     /// Sets how long the quorum device takes to vote in a new ring.

@@ -19,8 +19,9 @@ impl World {
         if self.is_remote(id) {
             return self.start_remoted(id);
         }
-        // SBD, and so Corosync, outlives a stop of Pacemaker.
-        let has_corosync = self.sbds.contains_key(&id);
+        // SBD, and so Corosync, outlives a stop of Pacemaker. Plans of `life` say when Corosync ends; others restart it here.
+        let has_corosync = self.sbds.contains_key(&id)
+            || self.physics.topology.has(crate::Feature::Life) && self.runs_corosync(node);
         if self.processes.contains_key(&(id, Service::Pacemakerd))
             || !self.is_listed(node)
             || !self.start_sbd(id)

@@ -75,7 +75,8 @@ fn a_premise_without_a_test_or_report_is_listed_as_not_covered() {
 #[test]
 fn all_names_exist() {
     let (mut faults, mut features) = (BTreeSet::new(), BTreeSet::new());
-    for plan in (0..300).map(|seed| scenario_in(&Choice::All, seed, 5, 60)) {
+    let plans = |choice| (0..300).map(move |seed| scenario_in(&choice, seed, 5, 60));
+    for plan in [Choice::All, Choice::Life].into_iter().flat_map(plans) {
         let kind = |text: String| text.split(' ').next().unwrap().to_owned();
         faults.extend(plan.faults.iter().map(|moment| kind(moment.fault.to_string())));
         features.extend(plan.topology.to_string().split(',').map(str::to_owned));

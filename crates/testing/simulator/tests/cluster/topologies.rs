@@ -4,7 +4,7 @@
 use simulator::watch;
 
 /// Nodes, topology, faults, and what the record has to contain.
-const CASES: [(usize, &str, &str, &str); 13] = [
+const CASES: [(usize, &str, &str, &str); 19] = [
     (2, "two-node", "20 crash n2", "n2 was terminated"),
     (2, "qdevice", "10 slow-qdevice 25\n20 crash n2\n90 heal", "n2 was terminated"),
     (4, "node-list", "20 remove-node n4\n60 heal", "is no longer in the node list"),
@@ -18,6 +18,22 @@ const CASES: [(usize, &str, &str, &str); 13] = [
     (3, "remote,watchdog", "30 unplug far1\n150 heal", "far1 is reset by"),
     (3, "guest", "30 fail box\n90 heal", "guest1 power lost"),
     (3, "bundle", "30 heal", "start operation for b-r on b-1"),
+    (2, "tie-breaker", "20 crash n2\n90 heal", "n2 was terminated"),
+    (
+        5,
+        "last-man-standing",
+        "20 stop n5\n25 stop n4\n40 crash n5\n41 crash n4\n60 crash n3\n70 heal",
+        "n3 was terminated",
+    ),
+    (3, "votes", "10 votes n1 3\n20 split n1\n30 heal", "n2 was terminated"),
+    (3, "life", "20 stop n3\n30 crash n3\n40 newcomer n3 500\n60 heal", "has replaced revision 0.50"),
+    (
+        3,
+        "life",
+        "10 snapshot n3\n15 change n1\n20 stop n3\n30 crash n3\n31 restore n3\n40 start n3\n60 heal",
+        "CIB of n3 in join-2: 0.4.0",
+    ),
+    (3, "life", "20 move unit n1\n30 queued-start unit 15\n31 move unit n2\n60 heal", "(execution time 15s)"),
 ];
 
 #[test]

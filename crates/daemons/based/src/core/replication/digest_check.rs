@@ -99,6 +99,6 @@ pub fn pong(
     let mut pong =
         Element::new("ping_response").with_attr("crm_feature_set", feature_set).with_attr("digest", digest);
     pong.set_attr_opt("cib_ping_id", ping.attr("cib_ping_id"));
-    replica.public_metadata().write(&mut pong);
+    CibMetadata { left: None, ..replica.metadata() }.write(&mut pong);
     pong.with_child(Element::new("cib_calldata").with_child(root))
 }

@@ -3,29 +3,32 @@
 //! which a change may be acknowledged. The rules are C1 and following in `docs/protocol.md`.
 
 mod deferred;
+mod descent;
 pub mod digest_check;
 mod left_running;
+pub mod loss;
 mod quorum_record;
 mod replay;
 pub mod sync;
 mod sync_group;
 mod unmanaged;
 
-pub use deferred::ClientReply;
+pub use deferred::{Awaited, ClientReply};
 
 use super::outbox::Outbox;
 use super::timer::{Timer, Timers};
+use super::writes::Writes;
 use ::cib::store::StoredMetadata;
 use ::cib::{Request, Version};
 use deferred::DeferredReplies;
+use descent::Descent;
 use left_running::LeftRunning;
-use messages::cib::{CibMetadata, CibSummary};
+use messages::cib::{CibMetadata, CibSummary, Provenance, StatusAge};
 use messages::core::{EffectId, Membership};
-use model::{Flaw, Instant, flaw};
+use model::{ChangeId, Flaw, Instant, Now, QuorumRecord, flaw};
 use quorum_record::QuorumRecorder;
 use replay::{LAST_CHANGE, ReplayLog};
 use std::cmp::Ordering;
-use std::collections::BTreeSet;
 use sync::Cause;
 use sync_group::{RECIPIENTS, SyncGroup};
 use xml::Element;
@@ -38,6 +41,7 @@ pub struct Change<'a> {
     pub is_local: bool,
     pub old: &'a Element,
     pub new: &'a Element,
+    pub is_configuration_changed: bool,
 }
 
 /// The origin of the status section.
@@ -60,12 +64,14 @@ pub struct Replica {
     /// See [`StoredMetadata::is_blank`].
     is_blank: bool,
     status: Status,
+    status_age: StatusAge,
     /// Whether the partition has quorum. The sync group may still lack it.
     has_quorum: bool,
     /// The summary of the DC's last sync, if the local CIB descends from it and no sync was rejected since.
     last_sync: Option<CibSummary>,
     group: SyncGroup,
     recorder: QuorumRecorder,
+    descent: Descent,
     left_running: LeftRunning,
     states: node_state::Tracker,
     replay: ReplayLog,
@@ -83,9 +89,12 @@ fn sender(message: &Element) -> &str {
 impl Replica {
     /// Restores the state stored with a CIB.
     pub fn new(cib: &Element, notes: &StoredMetadata, is_stand_alone: bool) -> Replica {
+        let is_blank = (notes.is_blank || Version::of(cib).epoch == 0) && !has_resources(cib);
         Replica {
             agreed: notes.agreed,
-            is_blank: (notes.is_blank || Version::of(cib).epoch == 0) && !has_resources(cib),
+            is_blank,
+            status_age: StatusAge::Unconfirmed,
+            descent: Descent::new(cib, notes.lineage.clone(), is_blank),
             status: if is_stand_alone { Status::Full } else { Status::Unsynced },
             has_quorum: is_stand_alone,
             last_sync: None,
@@ -105,6 +114,7 @@ impl Replica {
             quorum_record: self.recorder.record(),
             left: self.left_running.note(),
             is_blank: self.is_blank,
+            lineage: Some(self.descent.lineage().clone()),
             ..StoredMetadata::default()
         }
     }
@@ -114,19 +124,30 @@ impl Replica {
         if flaw::has(Flaw::HighestVersionWins) {
             return CibMetadata::default();
         }
+        let provenance = Some(self.descent.provenance(self.status_age));
+        CibMetadata { left: self.left_running.note(), provenance, ..self.public_metadata() }
+    }
+
+    /// The state that every reply carries. Resource history is left out: it is large, and ACLs may hide it.
+    pub fn public_metadata(&self) -> CibMetadata {
         CibMetadata {
             agreed: self.agreed.map(|version| version.to_string()),
             is_partial: !self.has_full_status(),
             quorum_record: self.recorder.record(),
             is_uncounted: self.recorder.is_uncounted(),
-            left: self.left_running.note(),
             is_blank: Some(self.is_blank),
+            ..CibMetadata::default()
         }
     }
 
-    /// The state that any client may see. Resource history is left out: it is large, and ACLs may hide it.
-    pub fn public_metadata(&self) -> CibMetadata {
-        CibMetadata { left: None, ..self.metadata() }
+    /// The last change of the configuration that the lineage records.
+    pub fn last_change(&self) -> Option<ChangeId> {
+        self.descent.lineage().last()
+    }
+
+    /// Adds the replication attributes to a client's change that is about to be sent.
+    pub fn describe_change(&mut self, now: Now, node: &str, request: &mut Element) {
+        self.descent.stamp(now, node, request);
     }
 
     /// Whether the CIB has been synced since this manager started.
@@ -153,15 +174,30 @@ impl Replica {
         self.replay.peers_arrived(&arrivals);
         self.deferred.membership_changed(&self.group);
         let has_changed = self.recorder.membership_changed(membership, &self.group);
+        self.descent.membership_changed(membership);
+        self.status_age = self.status_age.ended();
+        self.renew_status_age();
         if let Some(announcement) = self.recorder.announcement().filter(|_| self.has_quorum) {
             out.send(None, announcement);
         }
         has_changed
     }
 
-    /// Handles a peer's `noop` request, which may announce a term. Returns whether [`Replica::notes`] have changed.
-    pub fn noop_received(&mut self, message: &Element) -> bool {
-        self.recorder.follow_announcement(message, &self.group)
+    fn renew_status_age(&mut self) {
+        if self.has_full_status() && self.group.has_quorum() {
+            self.status_age = StatusAge::Current(self.recorder.term());
+        }
+    }
+
+    /// Handles a peer's `noop` request, which may announce a term or a write. Returns whether [`Replica::notes`] have to
+    /// be written at once.
+    pub fn noop_received(&mut self, now: Instant, from: u32, message: &Element, timers: &mut Timers) -> bool {
+        if self.descent.noop_received(from, message) && !timers.is_running(Timer::ConfirmedWrite) {
+            timers.start(Timer::ConfirmedWrite, now);
+        }
+        let has_changed = self.recorder.follow_announcement(message, &self.group);
+        self.renew_status_age();
+        has_changed
     }
 
     /// Records a change request that was sent to all, before it is executed.
@@ -193,18 +229,75 @@ impl Replica {
         self.replay.missing_from(sync)
     }
 
-    /// Compares the rank of a peer's CIB with that of the local one. `Equal` if the request is not a peer's sync.
-    pub fn compare_sync(&self, cib: &Element, request: &Request, message: &Element) -> Ordering {
-        let offered = request.input.as_ref().filter(|offered| request.keeps_version && !offered.ptr_eq(cib));
-        let Some(offered) = offered else { return Ordering::Equal };
+    /// Summarizes the CIB of a peer's sync and the local one; `None` for any other request.
+    fn rivals(&self, cib: &Element, request: &Request, message: &Element) -> Option<[CibSummary; 2]> {
+        let offered =
+            request.input.as_ref().filter(|offered| request.keeps_version && !offered.ptr_eq(cib))?;
         // A rejection competes with the sync that it rejects. The rank has risen since only because this node took that
         // as agreed.
-        let last_sync = self.last_sync.filter(|_| Cause::of(message) == Cause::Rejection);
+        let last_sync = self.last_sync.clone().filter(|_| Cause::of(message) == Cause::Rejection);
         let mut metadata = self.metadata();
         // Several answers to one sync compete as they were sent, or the first would win here and lose elsewhere.
         metadata.is_partial |= self.status == Status::Adopted && Cause::of(message) == Cause::Rejection;
         let ours = last_sync.unwrap_or_else(|| CibSummary::new(cib, &metadata));
-        CibSummary::new(offered, &CibMetadata::of(message)).compare(&ours)
+        Some([CibSummary::new(offered, &CibMetadata::of(message)), ours])
+    }
+
+    /// Whether a sync from Pacemaker or an earlier release has the CIB of another cluster, while this one runs. No DC can
+    /// tell that from such a node's join request (rule C4).
+    fn is_unmarked_stranger(&self, cib: &Element, request: &Request, message: &Element) -> bool {
+        let is_foreign = |offered: &Element| {
+            Version::of(offered).admin_epoch <= Version::of(cib).admin_epoch
+                && descent::are_of_other_clusters(cib, offered)
+                && CibMetadata::of(message).provenance.is_none()
+        };
+        request.keeps_version
+            && !self.is_blank
+            && matches!(self.status_age, StatusAge::Current(_))
+            && request.input.as_ref().is_some_and(is_foreign)
+    }
+
+    /// Compares the rank of a peer's CIB with that of the local one. `Equal` if the request is not a peer's sync.
+    pub fn compare_sync(&self, cib: &Element, request: &Request, message: &Element) -> Ordering {
+        if self.is_unmarked_stranger(cib, request, message) {
+            return Ordering::Less;
+        }
+        self.rivals(cib, request, message).map_or(Ordering::Equal, |[theirs, ours]| theirs.compare(&ours))
+    }
+
+    /// Returns a winning sync with the local status section in place of its own, if that is older (rule C9).
+    pub fn keep_newer_status(
+        &self,
+        cib: &Element,
+        request: &Request,
+        message: &Element,
+    ) -> Option<(Request, Element)> {
+        self.rivals(cib, request, message).filter(|[theirs, ours]| ours.has_newer_status_than(theirs))?;
+        let mut combined = request.input.clone()?;
+        combined.remove_elements(|section| section.name() == "status");
+        combined.extend(cib.child("status").cloned());
+        for name in ["have-quorum", "dc-uuid"] {
+            combined.remove_attr(name);
+            combined.set_attr_opt(name, cib.attr(name));
+        }
+        // The result has to outrank both its parts, also where versions alone count.
+        let updates = Version::of(cib).num_updates.max(Version::of(&combined).num_updates);
+        combined.set_attr("num_updates", updates.saturating_add(1));
+        let (ours, theirs) = (self.metadata(), CibMetadata::of(message));
+        let config_term = theirs.config_term().unwrap_or(0);
+        let metadata = CibMetadata {
+            is_partial: ours.is_partial,
+            left: ours.left,
+            quorum_record: ours.quorum_record.map(|record| QuorumRecord { config_term, ..record }),
+            provenance: theirs.provenance.map(|it| Provenance { status: self.status_age, ..it }),
+            ..theirs
+        };
+        let mut message = message.without_children();
+        for name in CibMetadata::NAMES.into_iter().chain(Provenance::NAMES) {
+            message.remove_attr(name);
+        }
+        metadata.write(&mut message);
+        Some((Request { input: Some(combined), digest: None, ..request.clone() }, message))
     }
 
     /// Records that a sync was rejected for its lower rank, and returns whether to send the local CIB to all.
@@ -220,10 +313,15 @@ impl Replica {
         self.deferred.sync_rejected(self.group.peer(sender(message)), local);
         let Some(offered) = &request.input else { return false };
         let cause = Cause::of(message);
+        let (ours, theirs) =
+            (CibSummary::new(cib, &self.metadata()), CibSummary::new(offered, &CibMetadata::of(message)));
         let is_conflict = match cause {
-            // Equal epochs prove nothing, as both sides may have made as many changes. A differing status is a change
-            // in transit.
-            Cause::Request => offered.child("configuration") != cib.child("configuration"),
+            // Equal epochs prove nothing, as both sides may have made as many changes. A differing status of the same age
+            // is a change in transit.
+            Cause::Request => {
+                offered.child("configuration") != cib.child("configuration")
+                    || ours.has_newer_status_than(&theirs)
+            }
             // A Pacemaker primary answers a differing digest with its own CIB, however old, and never requests ours. A
             // difference of the epochs would stay until the next join.
             Cause::DigestCheck => {
@@ -238,7 +336,10 @@ impl Replica {
         // Peers may reject this sync too. Their CIBs must then outrank all changes made here since the last accepted
         // one.
         self.last_sync = None;
-        let would_erase_status = !self.has_full_status() && !CibMetadata::of(message).is_partial;
+        // A sender with a newer status keeps it, and takes only the configuration (rule C9).
+        let would_erase_status = !self.has_full_status()
+            && !CibMetadata::of(message).is_partial
+            && !theirs.has_newer_status_than(&ours);
         let sender_catches_up = cause == Cause::Request && self.group.is_in_sync(sender(message));
         // A sync from before a merge is outdated, and says nothing of the DC's choice. Pacemaker peers would accept the
         // answer even after a better CIB, because they compare versions only.
@@ -247,8 +348,10 @@ impl Replica {
 
     /// Raises the local epoch above that of a rejected CIB, because Pacemaker peers compare versions only (rule C4).
     /// Returns whether that was necessary.
-    pub fn outbid(&mut self, cib: &mut Element, rejected: &Element) -> bool {
+    pub fn outbid(&mut self, cib: &mut Element, request: &Request, message: &Element) -> bool {
+        let Some(rejected) = &request.input else { return false };
         let (ours, theirs) = (Version::of(cib), Version::of(rejected));
+        let is_stranger = self.is_unmarked_stranger(cib, request, message);
         let is_behind =
             self.has_quorum && ours.admin_epoch == theirs.admin_epoch && ours.epoch <= theirs.epoch;
         if is_behind {
@@ -256,17 +359,24 @@ impl Replica {
             self.agreed.get_or_insert(ours);
             cib.set_attr("epoch", theirs.epoch.saturating_add(1));
         }
+        if is_stranger {
+            // Release 0.2.0 compares epochs only if nothing else differs.
+            self.agreed = None;
+            self.recorder.drop_config_term();
+        }
         is_behind
     }
 
     /// Updates the metadata for a change or an accepted sync.
     pub fn apply(&mut self, change: &Change<'_>, timers: &mut Timers, out: &mut Outbox) {
-        let Change { request, message, is_local, old, new } = *change;
+        let Change { request, message, is_local, old, new, is_configuration_changed } = *change;
         // This node's own sync is applied as the current CIB, which the metadata in the message may no longer describe.
         let synced =
             request.keeps_version.then(|| if is_local { self.metadata() } else { CibMetadata::of(message) });
         // A client's sync follows the DC's comparison. One between managers may still be rejected by a third.
-        let is_chosen = message.attr("cib_clientid").is_some() && self.group.reached_all(message);
+        let is_chosen = message.attr("cib_clientid").is_some()
+            && self.group.reached_all(message)
+            && !sync::is_configuration_only(message);
         if let Some(metadata) = &synced {
             self.deferred.sync_accepted(self.group.peer(sender(message)), out);
             let is_join = is_chosen && Cause::of(message) == Cause::Request;
@@ -288,6 +398,14 @@ impl Replica {
         self.is_blank = was_blank && !has_resources(new);
         let changed = self.states.follow(new);
         self.recorder.cib_changed([old, new], &changed, synced.as_ref(), self.has_quorum, &self.group);
+        if let Some(metadata) = &synced {
+            let theirs = metadata.provenance.as_ref();
+            self.descent.synced([old, new], theirs.map(|it| &it.lineage), self.is_blank);
+            self.status_age = theirs.map_or(self.status_age, |it| it.status);
+            self.renew_status_age();
+        } else if is_configuration_changed {
+            self.descent.changed(message, new, self.is_blank);
+        }
         self.left_running.follow(new, changed, synced.as_ref());
         // Nodes on which Pacemaker is stopped vote for quorum, and may have a newer CIB.
         let has_quorum = self.has_quorum && self.group.partition_has_daemon_majority();
@@ -298,31 +416,35 @@ impl Replica {
         };
     }
 
-    /// Holds a reply back until the write has finished and no sync is awaited.
-    pub fn defer(&mut self, reply: ClientReply, write: EffectId) {
-        self.deferred.push(reply, write, &self.group);
+    /// Holds a reply back until the change is stored and no sync is awaited.
+    pub fn defer(&mut self, reply: ClientReply, awaited: Awaited) {
+        self.deferred.push(reply, awaited, &self.group);
     }
 
     /// Makes all deferred replies wait for the write of a synced CIB.
-    pub fn defer_all_until(&mut self, write: EffectId) {
-        self.deferred.wait_for(write);
+    pub fn defer_all_until(&mut self, write: EffectId, now: Instant, writes: &Writes) {
+        self.deferred.wait_for(write, now, writes);
     }
 
     pub fn write_finished(&mut self, write: EffectId, succeeded: bool) {
         self.deferred.write_finished(write, succeeded);
     }
 
-    /// Sends the deferred replies that no longer wait for anything.
-    pub fn release_replies(&mut self, timers: &Timers, out: &mut Outbox) {
-        self.deferred.release(timers.is_running(Timer::SyncWait), out);
+    /// Tells the peers of a change that has reached the local disk.
+    pub fn report_written(&mut self, change: ChangeId, out: &mut Outbox) {
+        self.descent.report_written(change, out);
     }
 
-    pub fn check_invariants(
-        &self,
-        cib: &Element,
-        timers: &Timers,
-        writes: &BTreeSet<EffectId>,
-    ) -> Result<(), String> {
+    /// Sends the deferred replies that no longer wait for anything.
+    pub fn release_replies(&mut self, now: Instant, timers: &Timers, out: &mut Outbox) {
+        self.deferred.release(now, timers.is_running(Timer::SyncWait), &self.descent, out);
+    }
+
+    pub fn next_reply_deadline(&self) -> Option<Instant> {
+        self.deferred.next_deadline()
+    }
+
+    pub fn check_invariants(&self, cib: &Element, timers: &Timers, writes: &Writes) -> Result<(), String> {
         let awaits_sync = timers.is_running(Timer::SyncWait);
         if self.group.has_quorum() && !self.has_quorum {
             return Err("the sync group has quorum in a partition without quorum".to_owned());

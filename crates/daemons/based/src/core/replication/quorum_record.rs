@@ -7,7 +7,7 @@
 
 use super::left_running::is_down;
 use super::sync_group::SyncGroup;
-use ::cib::{CallOptions, Operation, Version};
+use ::cib::Version;
 use messages::cib::{CibMetadata, term};
 use messages::core::Membership;
 use model::{Flaw, QuorumRecord, flaw};
@@ -56,6 +56,16 @@ impl QuorumRecorder {
         (self.record.term.max(self.record.config_term) > 0).then(|| self.record.clone())
     }
 
+    /// The term of the current ring, if it has quorum.
+    pub const fn term(&self) -> u64 {
+        self.term
+    }
+
+    /// Removes the configuration's stamp, until the next change or sync gives it one.
+    pub const fn drop_config_term(&mut self) {
+        self.record.config_term = 0;
+    }
+
     pub const fn is_uncounted(&self) -> bool {
         self.is_uncounted
     }
@@ -69,14 +79,7 @@ impl QuorumRecorder {
 
     /// The message that tells the peers the current term; `None` if that is the ring number, which they know.
     pub fn announcement(&self) -> Option<Element> {
-        (self.ring > 0 && self.term != self.ring).then(|| {
-            Element::new("cib_command")
-                .with_attr("t", "cib")
-                .with_attr("cib_op", Operation::Noop)
-                .with_attr("cib_callid", 0)
-                .with_attr("cib_callopt", CallOptions::DISCARD_REPLY.bits())
-                .with_attr(TERM, self.term)
-        })
+        (self.ring > 0 && self.term != self.ring).then(|| super::sync::noop().with_attr(TERM, self.term))
     }
 
     /// Moves to the series of an announced term if that is a later one, and returns whether the record has changed.
@@ -87,7 +90,7 @@ impl QuorumRecorder {
         self.term = old.max(term::series_start(announced));
         let has_changed = self.advance_term(group);
         // The sender has counted the changes of this ring in the new series already.
-        if has_changed && group.is_authoritative() && self.record.config_term == old {
+        if has_changed && group.is_majority() && self.record.config_term == old {
             self.record.config_term = self.term;
         }
         has_changed
@@ -116,8 +119,9 @@ impl QuorumRecorder {
         has_quorum: bool,
         group: &SyncGroup,
     ) {
-        if let Some((metadata, config_term)) = synced.zip(synced.and_then(CibMetadata::config_term)) {
-            (self.record.config_term, self.is_uncounted) = (config_term, metadata.is_uncounted);
+        if let Some(metadata) = synced.filter(|it| it.config_term().is_some() || it.provenance.is_some()) {
+            (self.record.config_term, self.is_uncounted) =
+                (metadata.config_term().unwrap_or(0), metadata.is_uncounted);
         } else {
             // A CIB without a term won with this node's term in its place, so its sync counts like an ordinary change.
             let is_replaced = synced.is_some() && old.child("configuration") != new.child("configuration");
@@ -126,7 +130,9 @@ impl QuorumRecorder {
         }
         // A change made before the sync is acknowledged at the sync, so it must count from then on.
         if (self.is_uncounted || self.record.config_term == 0) && group.is_authoritative() && self.ring > 0 {
-            (self.record.config_term, self.is_uncounted) = (self.term, false);
+            // The next quorum need not include a node of a smaller one, so its term would prove nothing.
+            let term = if group.is_majority() { self.term } else { 0 };
+            (self.record.config_term, self.is_uncounted) = (term, false);
         }
         let was_active = self.active.clone();
         if active(&changed.old) != active(&changed.new) {

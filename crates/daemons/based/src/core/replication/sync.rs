@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The messages that sync a whole CIB. A sync is a `cib_replace` request that keeps the version of its input.
 
+use super::descent::{SERIES, WRITTEN};
 use super::quorum_record::TERM;
 use super::replay::LAST_CHANGE;
 use super::sync_group::RECIPIENTS;
-use ::cib::Operation;
-use messages::cib::CibMetadata;
+use ::cib::{CallOptions, Operation};
+use messages::cib::{CONFIGURATION_ONLY, CibMetadata, Provenance};
 use xml::Element;
 
 /// The attribute of a sync message that names the operation that caused it.
@@ -39,7 +40,24 @@ impl Cause {
 
 /// The attributes that replication adds to messages between CIB managers. Clients must not set them.
 pub fn peer_attributes() -> impl Iterator<Item = &'static str> {
-    [LAST_CHANGE, RECIPIENTS, TERM].into_iter().chain(CibMetadata::NAMES)
+    [LAST_CHANGE, RECIPIENTS, TERM, SERIES, WRITTEN]
+        .into_iter()
+        .chain(CibMetadata::NAMES)
+        .chain(Provenance::NAMES)
+}
+
+/// Builds a request that carries an announcement. Managers that do not know its attributes execute it without a reply.
+pub fn noop() -> Element {
+    Element::new("cib_command")
+        .with_attr("t", "cib")
+        .with_attr("cib_op", Operation::Noop)
+        .with_attr("cib_callid", 0)
+        .with_attr("cib_callopt", CallOptions::DISCARD_REPLY.bits())
+}
+
+/// Whether the DC has requested a sync for its configuration alone, and will sync a newer status section next (rule C9).
+pub fn is_configuration_only(sync: &Element) -> bool {
+    sync.attr(CONFIGURATION_ONLY).is_some()
 }
 
 /// Builds the request that makes a peer sync its CIB to all.
@@ -59,7 +77,7 @@ pub fn rejection(sender: &str) -> Element {
 
 /// Builds the envelope of the sync that answers a request.
 pub fn envelope(request: &Element, is_for_all: bool) -> Element {
-    const COPIED: [&str; 10] = [
+    const COPIED: [&str; 11] = [
         "t",
         "cib_clientid",
         "cib_callopt",
@@ -70,6 +88,7 @@ pub fn envelope(request: &Element, is_for_all: bool) -> Element {
         "cib_delegated_from",
         "cib_clientname",
         "cib_user",
+        CONFIGURATION_ONLY,
     ];
     let mut sync = Element::new("copy");
     for name in COPIED {

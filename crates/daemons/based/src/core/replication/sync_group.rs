@@ -6,7 +6,7 @@
 //! sync group has quorum.
 
 use messages::core::{Incarnation, Member, Membership};
-use model::NodeName;
+use model::{Flaw, NodeName, flaw};
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
@@ -28,6 +28,8 @@ pub struct SyncGroup {
     has_daemon_majority: bool,
     /// The same for all present managers.
     partition_has_daemon_majority: bool,
+    /// The length of the node list.
+    listed: usize,
 }
 
 impl SyncGroup {
@@ -52,6 +54,7 @@ impl SyncGroup {
             .collect();
         let previous = std::mem::replace(&mut self.present, present);
         self.partition_has_daemon_majority = membership.has_daemon_majority(Member::in_group);
+        self.listed = membership.nodes.len();
         let previously_in_sync = self.in_sync.len();
         self.in_sync.retain(|peer| self.present.contains_key(peer));
         self.in_sync.extend(self.present.keys().filter(|(id, _)| *id == local));
@@ -81,6 +84,13 @@ impl SyncGroup {
     /// on which Pacemaker is stopped, and the first manager to start beside them may have an outdated CIB.
     pub const fn is_authoritative(&self) -> bool {
         self.has_quorum && self.has_daemon_majority
+    }
+
+    /// Whether the group is authoritative, and has more than half of the nodes. Any two such groups share a node, whatever
+    /// the votes. One that owes its quorum to a device, a tie breaker or `last_man_standing` may share none with the next.
+    pub fn is_majority(&self) -> bool {
+        self.is_authoritative()
+            && (self.in_sync.len() * 2 > self.listed || flaw::has(Flaw::DisjointQuorumsCompared))
     }
 
     pub const fn partition_has_daemon_majority(&self) -> bool {

@@ -57,6 +57,39 @@ fn the_clusters_own_daemons_do_not_wait_for_a_hung_disk() {
     assert_eq!(cluster.call(0, create("p")).rc, LegacyRc::OK);
 }
 
+/// Sends a change to the first node, and returns the milliseconds until its reply, and its result.
+fn timed_change(cluster: &mut Cluster, name: &str, author: Option<&str>) -> (u32, LegacyRc) {
+    let mut request = create(name).to_xml();
+    request.set_attr_opt("systole_author", author);
+    cluster.nodes[0].received.clear();
+    cluster.send(0, request, true);
+    cluster.deliver();
+    let waited = (0..100).find(|_| {
+        let has_reply = !cluster.nodes[0].received.is_empty();
+        cluster.pass(Duration::from_millis(if has_reply { 0 } else { 100 }));
+        has_reply
+    });
+    (waited.unwrap() * 100, Reply::from_xml(&cluster.nodes[0].received[0].2).unwrap().rc)
+}
+
+#[test]
+fn a_peers_disk_stands_in_for_one_that_hangs() {
+    for (author, first_wait_ms) in [(Some("agent"), 1000), (None, 5000)] {
+        let mut cluster = Cluster::joined(3);
+        cluster.nodes[0].disk = None;
+        assert_eq!(timed_change(&mut cluster, "p", author), (first_wait_ms, LegacyRc::OK));
+        assert_eq!(timed_change(&mut cluster, "q", author), (200, LegacyRc::OK));
+    }
+}
+
+#[test]
+fn a_change_that_no_disk_takes_is_answered_with_an_io_error() {
+    let mut cluster = Cluster::joined(2);
+    cluster.call(0, create("written"));
+    cluster.nodes.iter_mut().for_each(|node| node.disk = None);
+    assert_eq!(timed_change(&mut cluster, "p", Some("agent")), (1000, LegacyRc::EIO));
+}
+
 #[test]
 fn a_failed_write_is_retried() {
     let mut cluster = Cluster::joined(1);
@@ -71,6 +104,8 @@ fn a_failed_write_is_retried() {
     cluster.nodes[0].disk = Some(Ok(()));
     assert_eq!(tries_in_a_minute(&mut cluster), 1);
     assert!(cluster.nodes[0].written[0].descendants().any(|e| e.id() == Some("p")));
+    assert_eq!(tries_in_a_minute(&mut cluster), 1, "the change is confirmed");
+    assert!(cluster.nodes[0].notes_on_disk.lineage.as_ref().unwrap().confirmed().is_some());
     assert_eq!(tries_in_a_minute(&mut cluster), 0);
 }
 

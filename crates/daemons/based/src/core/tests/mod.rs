@@ -6,6 +6,7 @@ mod bad_input;
 mod clients;
 mod disk;
 mod history_updates;
+mod lineage;
 mod notifications;
 mod pacemaker;
 mod partitions;
@@ -20,16 +21,16 @@ mod terms;
 use super::{Based, Config, Effect, Event};
 use ::cib::acl::Groups;
 use ::cib::patch;
-use ::cib::store::StoredMetadata;
+use ::cib::store::{AsideWrite, StoredMetadata};
 use messages::cib::{
-    CibMetadata, CibSummary, Command, DIFF_NOTIFY, Notification, Reply, option, register, subscribe,
-    transaction,
+    CONFIGURATION_ONLY, CibMetadata, CibSummary, Command, DIFF_NOTIFY, Notification, Reply, best_cib, option,
+    register, subscribe, transaction,
 };
 use messages::core::{
     ClientId, ClusterNode, Core, Credentials, EffectId, Input, Level, Member, Membership, Output,
 };
 use model::{CompatLevel, ExitCode, Instant, LegacyRc, Now, WallTime};
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 use xml::{Element, Escaping, digest_v2};
 
@@ -49,6 +50,8 @@ struct Node {
     written: Vec<Element>,
     /// The metadata of the last write.
     notes_on_disk: StoredMetadata,
+    /// The files of configurations that are set aside, by ID.
+    set_aside: BTreeMap<String, Element>,
     /// The result of writes; `None` while the disk hangs.
     disk: Option<Result<(), String>>,
     /// The members of every group on this node.
@@ -61,6 +64,21 @@ struct Node {
     disconnected: Vec<ClientId>,
     exit: Option<ExitCode>,
     call: i32,
+}
+
+impl Node {
+    fn write_aside(&mut self, write: AsideWrite) -> Option<Event> {
+        let (document, is_loser) = match write {
+            AsideWrite::Loser(loser) => (loser.document, true),
+            AsideWrite::Keep(document) => (document, false),
+            AsideWrite::Remove(id) => return self.set_aside.remove(&id).and(None),
+        };
+        let id = document.id().unwrap().to_owned();
+        if self.disk == Some(Ok(())) {
+            self.set_aside.insert(id.clone(), document.clone());
+        }
+        is_loser.then_some(Event::Completed(id, Some(document)))
+    }
 }
 
 fn config(cib: Element) -> Config {
@@ -96,6 +114,7 @@ impl Cluster {
             effects: Vec::new(),
             written: Vec::new(),
             notes_on_disk: StoredMetadata::default(),
+            set_aside: BTreeMap::new(),
             disk: Some(Ok(())),
             members: Vec::new(),
             looked_up: Vec::new(),
@@ -172,7 +191,10 @@ impl Cluster {
                     self.order.push_back((index, to.map(|to| to.to_string()), message));
                 }
                 Output::Log { level, text } => node.logged.push((level, text)),
-                Output::Effect { id, effect: Effect::Persist { cib, notes, .. } } => {
+                Output::Effect { id, effect: Effect::Persist { cib, notes, aside, .. } } => {
+                    for write in aside {
+                        done.extend(node.write_aside(write).map(|event| (id, event)));
+                    }
                     node.effects.push(id);
                     node.written.push(cib);
                     node.notes_on_disk = notes;
@@ -250,11 +272,27 @@ impl Cluster {
 impl Cluster {
     /// Forms a ring, which is quorate if it has a majority.
     fn ring(&mut self, ring: u64, nodes: &[usize]) {
-        let quorate = nodes.len() * 2 > self.nodes.len();
-        for &index in nodes {
-            let nodes = nodes.iter().map(|&index| Member::new(self.node(index), true, true)).collect();
+        self.ring_with(ring, nodes, nodes.len() * 2 > self.nodes.len());
+    }
+
+    fn ring_with(&mut self, ring: u64, side: &[usize], quorate: bool) {
+        for &index in side {
+            let member = |index| Member::new(self.node(index), side.contains(&index), side.contains(&index));
+            let nodes = (0..self.nodes.len()).map(member).collect();
             self.feed(index, Input::Membership(Membership { generation: ring, ring, quorate, nodes }));
         }
+    }
+
+    /// Restarts a node's manager from its last write, or without metadata as after a change-over from Pacemaker.
+    fn restart(&mut self, index: usize, keeps_notes: bool) {
+        let node = &mut self.nodes[index];
+        let notes = if keeps_notes { node.notes_on_disk.clone() } else { StoredMetadata::default() };
+        let mut cib = node.written.last().unwrap().clone().with_attr("num_updates", 0);
+        *cib.child_or_insert("status") = Element::new("status");
+        let files: Vec<Element> = node.set_aside.values().cloned().collect();
+        node.core = Based::new(Config { notes, ..config(cib) }).with_set_aside(&files);
+        self.connect(index, "cib_rw");
+        self.feed(index, Input::ClusterJoined { local: self.node(index) });
     }
 
     /// Delivers the queued messages to these nodes only. Their answers stay queued.

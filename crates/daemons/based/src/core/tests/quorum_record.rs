@@ -138,10 +138,11 @@ fn a_restarted_manager_erases_no_stored_history() {
     assert!(!cluster.agree());
     assert_eq!(cluster.nodes[0].core.replica.metadata(), known);
 
-    // A Pacemaker peer requests its CIB.
+    // A Pacemaker peer requests its CIB. Without a lineage, as from release 0.2.0, the sync replaces the status too.
     let asked = Element::new("cib_command").with_attr("cib_op", "cib_sync_one").with_attr("src", "node1");
     cluster.nodes[1].core.send_sync(&asked, Some("node1"));
     cluster.feed(1, Input::Tick);
+    cluster.order.iter_mut().for_each(|(.., sync)| _ = sync.remove_attr("cib_lineage"));
     cluster.deliver();
     assert!(cluster.nodes[0].core.cib().descendants().all(|element| element.name() != "lrm"));
     let metadata = cluster.nodes[0].core.replica.metadata();

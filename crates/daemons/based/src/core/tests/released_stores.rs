@@ -27,10 +27,14 @@ const COMMENTS: &str = r#"<!-- Changed without quorum since 0.11.4 -->
 <!-- Left running by nodes that are down: <status><node_state id="3" uname="node3" in_ccm="0" crmd="0" join="down" expected="down"><lrm id="3"><lrm_resources><lrm_resource id="web"><lrm_rsc_op id="web_last_0" operation="start" call-id="9" rc-code="0"/></lrm_resource></lrm_resources></lrm></node_state></status> -->
 "#;
 
-/// `cib.xml.sig` of both.
+/// The lines that release 0.2.0 puts before those, and this release between the two.
+const AUTHORS: &str = "<!-- Authors of settings: <authors agent=\"note\" person=\"\"/> -->\n";
+const LINEAGE: &str = "<!-- Lineage: 3f9a 0.10 c2:1@0.11 c2:2@0.12 -->\n";
+
+/// `cib.xml.sig` of all.
 const SIGNATURE: &str = "37521627271e260a31e6a77261d9a485";
 
-/// Starts a manager from a store, checks that it writes the same bytes back, and returns its metadata.
+/// Starts a manager from a store, checks that it writes the same bytes back and a lineage, and returns its metadata.
 fn open(text: &str) -> CibMetadata {
     let folder = tempfile::tempdir().unwrap();
     let files =
@@ -42,14 +46,21 @@ fn open(text: &str) -> CibMetadata {
     let core = Based::new(Config { notes: loaded.notes, ..config(loaded.cib) });
 
     files.iter().for_each(|(path, _)| fs::remove_file(path).unwrap());
-    store.write_with_metadata(core.cib(), "Sat Dec 26 10:00:00 2026", &core.replica.notes()).unwrap();
-    files.iter().for_each(|(path, text)| assert_eq!(fs::read_to_string(path).unwrap(), *text));
+    let notes = StoredMetadata { authors: core.authors.clone(), ..core.replica.notes() };
+    store.write_with_metadata(core.cib(), "Sat Dec 26 10:00:00 2026", &notes).unwrap();
+    let lineage = format!("<!-- Lineage: {} -->\n", notes.lineage.unwrap());
+    for (path, text) in &files {
+        assert_eq!(fs::read_to_string(path).unwrap().replace(&lineage, ""), text.replace(LINEAGE, ""));
+    }
     core.replica.metadata()
 }
 
 #[test]
 fn a_store_of_fed3bb9_opens_without_a_term() {
-    assert_eq!(open(CIB), CibMetadata { is_partial: true, is_blank: Some(false), ..CibMetadata::default() });
+    assert_eq!(
+        CibMetadata { provenance: None, ..open(CIB) },
+        CibMetadata { is_partial: true, is_blank: Some(false), ..CibMetadata::default() }
+    );
 }
 
 #[test]
@@ -61,4 +72,18 @@ fn a_store_of_87bdfe6_opens_with_its_ring_numbers_as_terms() {
         Some(model::QuorumRecord { term: 104, config_term: 100, nodes: [1, 3].into() })
     );
     assert!(metadata.left.unwrap().descendants().any(|element| element.id() == Some("web_last_0")));
+}
+
+/// The origin follows from the names alone, so that all nodes of a cluster arrive at the same.
+#[test]
+fn a_store_of_0_2_0_begins_a_lineage() {
+    let provenance = open(&format!("{CIB}{AUTHORS}{COMMENTS}")).provenance.unwrap();
+    assert_eq!(provenance.lineage.to_string(), format!("{:x} 0.12 none", provenance.names));
+    assert_eq!(provenance.names, history::line::hash(&["", "node1", "node3"]));
+}
+
+#[test]
+fn a_store_of_0_3_0_keeps_its_lineage() {
+    let provenance = open(&format!("{CIB}{AUTHORS}{LINEAGE}{COMMENTS}")).provenance.unwrap();
+    assert_eq!(format!("<!-- Lineage: {} -->\n", provenance.lineage), LINEAGE);
 }

@@ -69,9 +69,7 @@ fn the_digest_check_repairs_a_diverged_cib() {
 fn a_change_made_during_a_sync_is_replayed() {
     for to in [Some("node2"), None] {
         let mut cluster = Cluster::joined(3);
-        for index in [0, 2] {
-            cluster.nodes[index].core.cib.set_attr("epoch", 5);
-        }
+        ["a", "b", "c", "d", "e"].into_iter().for_each(|name| cluster.create_apart(&[0, 2], name));
         cluster.send(2, create("old").to_xml(), true);
         cluster.deliver();
         // The first node receives the change after sending its CIB, the second before that sync arrives.

@@ -4,15 +4,6 @@
 use super::*;
 
 impl Cluster {
-    /// Restarts a node's manager from its last write, or without metadata as after a change-over from Pacemaker.
-    fn restart(&mut self, index: usize, keeps_notes: bool) {
-        let node = &mut self.nodes[index];
-        let notes = if keeps_notes { node.notes_on_disk.clone() } else { StoredMetadata::default() };
-        node.core = Based::new(Config { notes, ..config(node.written.last().unwrap().clone()) });
-        self.connect(index, "cib_rw");
-        self.feed(index, Input::ClusterJoined { local: self.node(index) });
-    }
-
     /// Forms a ring, and syncs its first node's CIB to the others.
     fn form(&mut self, ring: u64, side: &[usize]) {
         self.ring(ring, side);

@@ -91,7 +91,7 @@ impl Controld {
             (Purpose::Migration(key), Some(dc)) => {
                 dc.migration_recorded(&mut cx.dispatcher(), &key, rc.is_ok())
             }
-            (Purpose::Sync { from }, Some(dc)) => dc.synced(&mut cx.roster(), &from, rc),
+            (Purpose::Sync { from, scope }, Some(dc)) => dc.synced(&mut cx.roster(), &from, scope, rc),
             (Purpose::Expectations, Some(dc)) => dc.read_expectations(&mut cx.roster(), &reply),
             (Purpose::JoinHistory { node }, Some(dc)) => {
                 dc.history_written(&mut cx.io, &cx.view, &node, &reply)
@@ -181,7 +181,9 @@ fn touches_nodes(path: &str, change: &Element) -> bool {
     let created = change.first_element().map_or("", Element::name);
     let is_inside =
         |root: &str| path.strip_prefix(root).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
-    is_inside("/cib/status")
+    let is_set_aside =
+        path.strip_prefix("/cib/status/").is_some_and(|rest| rest.starts_with(node_state::set_aside::TAG));
+    is_inside("/cib/status") && !is_set_aside
         || is_inside("/cib/configuration/nodes")
         || (path == "/cib" && matches!(created, "status" | "configuration"))
         || (path == "/cib/configuration" && created == "nodes")

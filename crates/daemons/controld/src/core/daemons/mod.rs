@@ -14,7 +14,7 @@ use super::node::witness;
 use super::signal::Signal;
 use super::state::State;
 pub(super) use attrd::{AttrdQueue, Attribute, failcount_name, lastfailure_name};
-pub(super) use cib::{CibCalls, CibReply, Purpose};
+pub(super) use cib::{CibCalls, CibReply, Purpose, SyncScope};
 pub(super) use fencer::{FenceCall, Fencer, describe};
 use messages::core::{Level, Service};
 use messages::execd::Notify;

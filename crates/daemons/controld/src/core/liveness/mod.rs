@@ -21,5 +21,5 @@ pub use peer::{Change, Event, JoinPhase, KnownOff, Peer};
 pub use peers::{Peers, Testimony};
 pub use reason::{FenceReason, WaitReason};
 pub use recorded::{FEATURE_SET, Recorded};
-pub use takeover::{JoinReports, Takeover, last_term};
+pub use takeover::{JoinReports, Takeover};
 pub use verdict::{Situation, Verdict, verdict};

@@ -12,11 +12,6 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
-/// Returns the last quorate term that a node was in; 0 for none, and for a Pacemaker node.
-pub fn last_term(metadata: &CibMetadata) -> u64 {
-    metadata.quorum_record.as_ref().map_or(0, |record| record.term)
-}
-
 /// Returns the IDs of the resources that a node has left running, as far as the sender of this metadata knows (rule C7).
 fn left_running<'a>(metadata: &'a CibMetadata, node: &NodeId) -> BTreeSet<&'a str> {
     let state =
@@ -57,7 +52,7 @@ impl<'a> JoinReports<'a> {
     }
 
     fn last_term(self) -> u64 {
-        self.by_node.values().map(last_term).max().unwrap_or(0)
+        self.by_node.values().map(CibMetadata::last_term).max().unwrap_or(0)
     }
 
     /// Whether the quorum record of one of the selected nodes lists this node as possibly active.
@@ -81,7 +76,7 @@ impl<'a> JoinReports<'a> {
         let is_stopped = peer.is_stopped()
             && self.by_node.values().all(|metadata| left_running(metadata, peer.id()).is_subset(&adopted));
         self.lists(peer.id(), |_, term| {
-            term > last_term(source) || (term == last_term(source) && !is_stopped)
+            term > source.last_term() || (term == source.last_term() && !is_stopped)
         })
     }
 
@@ -89,7 +84,7 @@ impl<'a> JoinReports<'a> {
     /// `startup-fencing` decides about nodes without an entry.
     fn is_in_newer_record(self, node: &NodeId) -> bool {
         let source = self.of_source().filter(|source| !source.is_partial);
-        source.is_some_and(|source| self.lists(node, |_, term| term > last_term(source)))
+        source.is_some_and(|source| self.lists(node, |_, term| term > source.last_term()))
     }
 }
 
@@ -100,10 +95,10 @@ impl Takeover<'_> {
         let reports = self.reports;
         let Some(source) = reports.of_source() else { return Vec::new() };
         let mut witnesses = if source.is_partial { reports.by_node.values().collect() } else { vec![source] };
-        witnesses.sort_by_key(|metadata| Reverse(last_term(metadata)));
+        witnesses.sort_by_key(|metadata| Reverse(metadata.last_term()));
         // Only a minority knows of a shutdown there. Its report holds unless the majority has seen the node go since.
         let is_obsolete = |metadata: &CibMetadata, id: &str| {
-            last_term(metadata) < reports.last_term() && !reports.is_in_last_record(&NodeId::from(id))
+            metadata.last_term() < reports.last_term() && !reports.is_in_last_record(&NodeId::from(id))
         };
         let (mut ids, mut states) = (BTreeSet::new(), Vec::new());
         for metadata in witnesses {

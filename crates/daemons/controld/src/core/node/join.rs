@@ -5,7 +5,7 @@ use super::witness;
 use crate::core::NodeId;
 use crate::core::context::Follower;
 use crate::core::daemons::{CibReply, Purpose};
-use crate::core::liveness::{Event, Peer, last_term};
+use crate::core::liveness::{Event, Peer};
 use crate::core::signal::Signal;
 use crate::core::view::KnownDc;
 use messages::controller::Envelope;
@@ -103,7 +103,7 @@ impl Follower<'_> {
         let mut tuple = Element::new("generation_tuple");
         tuple.replace_attrs(cib);
         reply.metadata.write(&mut tuple);
-        self.view.quorate_term = self.view.quorate_term.max(last_term(&reply.metadata));
+        self.view.quorate_term = self.view.quorate_term.max(reply.metadata.last_term());
         if let Some(record) = &reply.metadata.quorum_record {
             self.view.peers.doubt_recorded(record);
         }

@@ -4,13 +4,13 @@
 
 use based::core::{Based, Config, Effect, Event};
 use cib::acl::Groups;
-use cib::store::StoredMetadata;
+use cib::store::{AsideWrite, StoredMetadata};
 use cib::{Context, Operation, Request};
-use messages::cib::{CibMetadata, Command, Reply, option};
+use messages::cib::{CONFIGURATION_ONLY, CibMetadata, Command, Reply, option};
 use messages::core::{
     ClientId, ClusterNode, Core, Credentials, Incarnation, Input, Member, Membership, Output,
 };
-use model::{CompatLevel, Now};
+use model::{CompatLevel, Lineage, Now};
 use std::collections::HashMap;
 use std::fmt::Debug;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -23,18 +23,22 @@ const CLIENT: ClientId = ClientId(1);
 pub type Id = usize;
 /// A set of client changes, one bit each.
 pub type Changes = u8;
+/// The change that only the CIB of another cluster has.
+pub const FOREIGN: Changes = 1 << 7;
+/// The ring in which it was made.
+pub const FOREIGN_RING: u64 = 100;
 
 /// An input to a CIB manager.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Stimulus {
-    /// A new ring, with the incarnation of each member.
-    Membership(u64, [Option<u64>; NODES]),
+    /// A new ring, with the incarnation of each member, and whether it has quorum.
+    Membership(u64, [Option<u64>; NODES], bool),
     /// A message from a node.
     Message(usize, Id),
     /// A client's change, by its number.
     Change(u8),
-    /// The DC's request to sync this node's CIB to all.
-    Sync,
+    /// The DC's request to sync this node's CIB to all, or only its configuration.
+    Sync { is_configuration_only: bool },
 }
 
 /// The result of a [`Stimulus`].
@@ -43,7 +47,11 @@ pub struct Step {
     pub process: Id,
     /// The messages sent to all.
     pub sent: Vec<Id>,
+    /// The report of a write.
+    pub report: Option<Id>,
     pub written: Option<Id>,
+    /// The changes of a CIB that was set aside, and those of its successor.
+    pub defeat: Option<[Changes; 2]>,
     pub acknowledged: Changes,
 }
 
@@ -86,6 +94,8 @@ impl<T: Debug> Table<T> {
 
 #[derive(Default)]
 pub struct Managers {
+    /// The length of the node list.
+    listed: usize,
     processes: Table<Process>,
     /// Indexed like `processes`.
     pub views: Vec<View>,
@@ -117,11 +127,29 @@ fn call(command: &Command) -> Input<Event> {
 }
 
 impl Managers {
-    /// A disk with a configuration that has one resource, and no metadata.
+    pub fn new(listed: usize) -> Managers {
+        Managers { listed, ..Managers::default() }
+    }
+
+    /// A disk with a configuration that has all nodes and one resource, and no metadata.
     pub fn initial_disk(&mut self) -> Id {
         let mut cib = cib::empty(CompatLevel::NEWEST).with_attr("epoch", 1);
         cib.child_or_insert("configuration").child_or_insert("resources").push(resource("initial"));
+        let entry = |node| Element::new("node").with_attr("id", node + 1).with_attr("uname", name(node));
+        cib.child_or_insert("configuration").child_or_insert("nodes").extend((0..self.listed).map(entry));
         self.disks.intern((cib, StoredMetadata::default()))
+    }
+
+    /// The disk of another cluster's machine, with a higher epoch and a later term.
+    pub fn foreign_disk(&mut self) -> Id {
+        let mut cib = cib::empty(CompatLevel::NEWEST).with_attr("epoch", 50);
+        cib.child_or_insert("configuration").child_or_insert("resources").push(resource("c7"));
+        let notes = StoredMetadata {
+            quorum_record: format!("{FOREIGN_RING}/{FOREIGN_RING}").parse().ok(),
+            lineage: Lineage::parse("f 0.0 f:1@0.50 f:1@0.50"),
+            ..StoredMetadata::default()
+        };
+        self.disks.intern((cib, notes))
     }
 
     pub fn changes_on(&self, disk: Id) -> Changes {
@@ -192,13 +220,12 @@ impl Managers {
         step: &mut Step,
     ) {
         let input = match stimulus {
-            Stimulus::Membership(ring, members) => {
+            Stimulus::Membership(ring, members, quorate) => {
                 let member = |(node, incarnation): (usize, &Option<u64>)| Member {
                     process: incarnation.map(Incarnation),
                     ..Member::new(cluster_node(node), incarnation.is_some(), false)
                 };
-                let quorate = members.iter().flatten().count() * 2 > NODES;
-                let nodes = members.iter().enumerate().map(member).collect();
+                let nodes = members.iter().enumerate().take(self.listed).map(member).collect();
                 Input::Membership(Membership { generation: ring, ring, quorate, nodes })
             }
             Stimulus::Message(from, message) => Input::ClusterMessage {
@@ -209,16 +236,27 @@ impl Managers {
                 let create = Command::new("cib_create", number.into(), option::SYNC);
                 call(&create.section("resources").data(resource(&format!("c{number}"))))
             }
-            Stimulus::Sync => call(&Command::new("cib_sync", 99, option::NONE).host(&name(node))),
+            Stimulus::Sync { is_configuration_only } => {
+                let mut message = Command::new("cib_sync", 99, option::NONE).host(&name(node)).to_xml();
+                message.set_attr_opt(CONFIGURATION_ONLY, is_configuration_only.then_some(true));
+                Input::ClientMessage { client: CLIENT, request: 1, wants_response: true, message }
+            }
         };
         core.handle(Now::default(), input);
         while let Some(output) = core.poll() {
             match output {
+                Output::Send { message, .. } if message.attr("cib_written").is_some() => {
+                    step.report = Some(self.messages.intern(message));
+                }
                 Output::Send { to, message } => {
                     assert_eq!(to, None, "only digest checks send to one node, and time does not pass");
                     step.sent.push(self.messages.intern(message));
                 }
-                Output::Effect { id, effect: Effect::Persist { cib, notes, .. } } if disk_works => {
+                Output::Effect { id, effect: Effect::Persist { cib, notes, aside, .. } } if disk_works => {
+                    // Without the shell's answer, no copies are sent. They take no part in any choice.
+                    if let [AsideWrite::Loser(loser)] = aside.as_slice() {
+                        step.defeat = Some([loser.document.child("cib").unwrap(), &cib].map(changes_in));
+                    }
                     step.written = Some(self.disks.intern((cib, notes)));
                     core.handle(Now::default(), Input::Done { effect: id, event: Event::Persisted(Ok(())) });
                 }
@@ -236,7 +274,7 @@ impl Managers {
     fn run_pacemaker(&mut self, cib: &mut Element, stimulus: Stimulus, step: &mut Step) {
         match stimulus {
             Stimulus::Membership(..) | Stimulus::Change(_) => {}
-            Stimulus::Sync => {
+            Stimulus::Sync { .. } => {
                 let sync = "<copy cib_op='cib_replace' cib_clientid='dc' original_cib_op='cib_sync' cib_update='true'/>";
                 let data = Element::new("cib_calldata").with_child(cib.clone());
                 step.sent.push(self.messages.intern(xml::parse(sync).unwrap().with_child(data)));
@@ -275,8 +313,14 @@ fn view(process: Process) -> View {
         }
         Process::Systole(mut core) => {
             let invariants = core.check_invariants();
-            core.handle(Now::default(), call(&Command::new("cib_query", 98, option::NO_CHILDREN)));
-            let Some(Output::Respond { message, .. }) = core.poll() else {
+            let query = Command::new("cib_query", 98, option::NO_CHILDREN).to_xml();
+            for message in [messages::cib::register("crmd", 97), query] {
+                core.handle(
+                    Now::default(),
+                    Input::ClientMessage { client: CLIENT, request: 1, wants_response: true, message },
+                );
+            }
+            let Some(Output::Respond { message, .. }) = std::iter::from_fn(|| core.poll()).last() else {
                 panic!("a query is answered at once")
             };
             tuple.replace_attrs(core.cib());

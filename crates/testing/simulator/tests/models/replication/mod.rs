@@ -1,20 +1,42 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Exhaustive check of CIB replication on three nodes: real CIB managers, and the DC's real choice of the CIB.
+//! Exhaustive check of CIB replication on up to three nodes: real CIB managers, and the DC's real choice of the CIB.
 //!
 //! The model supplies Corosync (memberships, ring numbers, one message order per partition), disks, clients and the
 //! DC's join. It explores every interleaving of these with up to `SYSTOLE_MODEL_FAULTS` faults and
-//! `SYSTOLE_MODEL_CHANGES` client changes (by default one and two). Time does not pass, so no timer fires.
+//! `SYSTOLE_MODEL_CHANGES` client changes (by default one and two). Time does not pass, so no timer fires, and the
+//! report of a write arrives at once.
 
 mod managers;
 
-use managers::{Changes, Id, Managers, NODES, Stimulus, name};
-use messages::cib::{CibMetadata, CibSummary, best_cib};
+use managers::{Changes, FOREIGN, FOREIGN_RING, Id, Managers, NODES, Stimulus, name};
+use messages::cib::{CibMetadata, CibSummary, Ranking, best_cib};
 use stateright::{Checker, HasDiscoveries, Model, Property};
 use std::collections::HashSet;
 use std::sync::{Mutex, MutexGuard};
 
 const KEPT: &str = "no acknowledged change is lost";
+const REPORTED: &str = "every acknowledged change is in the CIB or set aside";
+const NOT_WORSE: &str = "no CIB loses more changes of a whole quorum than the winner has of its own";
+const OWN: &str = "another cluster's CIB never wins";
 const TOTAL: &str = "the order of all reachable ranks is total";
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+enum Setup {
+    #[default]
+    ThreeNodes,
+    /// The third runs Pacemaker.
+    WithPacemaker,
+    /// Of two nodes, one alone has quorum, unless it is cut off from the other.
+    QuorumDevice,
+    /// The third node is off at first, and has the disk of another cluster's machine.
+    WithNewcomer,
+}
+
+impl Setup {
+    const fn nodes(self) -> usize {
+        if matches!(self, Setup::QuorumDevice) { 2 } else { NODES }
+    }
+}
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 struct Node {
@@ -27,10 +49,13 @@ struct Node {
     ring: u64,
     /// Whether the DC of its partition has yet to sync a CIB.
     awaits_join: bool,
+    /// Whether that DC waits for the sync of a configuration, after which it begins again.
+    awaits_configuration: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct State {
+    setup: Setup,
     nodes: [Node; NODES],
     isolated: Option<usize>,
     /// Undelivered messages with their senders, oldest first.
@@ -41,6 +66,15 @@ struct State {
     acknowledged: Changes,
     /// Changes that a majority has stored on executing them. Rule C5 covers only these.
     stored: Changes,
+    /// Changes that all members of a quorum have stored on executing them, however few they were.
+    stored_by_quorum: Changes,
+    /// Changes that any node has acknowledged.
+    answered: Changes,
+    set_aside: Changes,
+    /// Whether [`NOT_WORSE`] was violated.
+    has_chosen_worse: bool,
+    /// The reports of writes in the current step, with their senders.
+    reports: Vec<(usize, Id)>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -72,6 +106,7 @@ enum Fault {
 
 struct Cluster {
     managers: Mutex<Managers>,
+    setup: Setup,
     /// The node that runs Pacemaker, if any.
     pacemaker: Option<usize>,
     max_faults: u8,
@@ -88,7 +123,8 @@ impl State {
     }
 
     fn has_quorum(&self, node: usize) -> bool {
-        self.partition(node).len() * 2 > NODES
+        let has_device = self.setup == Setup::QuorumDevice && self.isolated != Some(node);
+        self.partition(node).len() * 2 + usize::from(has_device) > self.setup.nodes()
     }
 
     fn running(&self) -> impl Iterator<Item = usize> {
@@ -123,6 +159,13 @@ impl Cluster {
         state.nodes[node].process = Some(step.process);
         state.nodes[node].disk = step.written.unwrap_or(disk);
         state.queue.extend(step.sent.iter().map(|message| (node, *message)));
+        state.reports.extend(step.report.map(|report| (node, report)));
+        if let Some([loser, winner]) = step.defeat {
+            let lost = loser & !winner & state.stored_by_quorum;
+            state.has_chosen_worse |= lost.count_ones() > (winner & !loser).count_ones();
+            state.set_aside |= loser;
+        }
+        state.answered |= step.acknowledged;
         if state.has_quorum(node) {
             state.acknowledged |= step.acknowledged;
         }
@@ -137,7 +180,9 @@ impl Cluster {
         for &member in &partition {
             state.nodes[member].ring = ring;
             state.nodes[member].awaits_join = needs_join && partition.len() > 1;
-            self.feed(state, member, Stimulus::Membership(ring, members));
+            state.nodes[member].awaits_configuration = false;
+            let has_quorum = state.has_quorum(member);
+            self.feed(state, member, Stimulus::Membership(ring, members, has_quorum));
         }
     }
 
@@ -157,22 +202,39 @@ impl Cluster {
         }
         let [a, b, c] = [0, 1, 2].map(|it| had(state, it));
         state.stored |= ((a & b) | (a & c) | (b & c)) & !known;
+        if state.has_quorum(node) {
+            state.stored_by_quorum |= partition.iter().fold(!known, |all, &it| all & had(state, it));
+        }
+        if state.next_message(node).is_none() {
+            partition.iter().for_each(|&it| state.nodes[it].awaits_configuration = false);
+        }
     }
 
-    /// The node whose CIB the DC of a node's partition would choose now.
-    fn best(&self, state: &State, dc: usize) -> usize {
+    fn deliver_reports(&self, state: &mut State) {
+        for (from, report) in std::mem::take(&mut state.reports) {
+            for member in state.partition(from) {
+                self.feed(state, member, Stimulus::Message(from, report));
+            }
+        }
+    }
+
+    /// The node whose CIB the DC of a node's partition would choose now, and whether it would take only the configuration.
+    fn best(&self, state: &State, dc: usize) -> (usize, bool) {
         let partition = state.partition(dc);
         let request =
             |&it: &usize| (name(it), self.managers().views[state.nodes[it].process.unwrap()].tuple.clone());
         let requests: Vec<_> = partition.iter().map(request).collect();
-        let (best, _) = best_cib(&requests, &name(dc)).unwrap();
-        partition.into_iter().find(|&it| name(it) == *best).unwrap()
+        let best = best_cib(&requests, &name(dc)).unwrap();
+        (partition.into_iter().find(|&it| name(it) == best.node).unwrap(), best.has_outdated_status)
     }
 
     fn join(&self, state: &mut State, dc: usize) {
-        state.partition(dc).into_iter().for_each(|it| state.nodes[it].awaits_join = false);
-        let best = self.best(state, dc);
-        self.feed(state, best, Stimulus::Sync);
+        let (best, is_configuration_only) = self.best(state, dc);
+        for member in state.partition(dc) {
+            state.nodes[member].awaits_join = is_configuration_only;
+            state.nodes[member].awaits_configuration = is_configuration_only;
+        }
+        self.feed(state, best, Stimulus::Sync { is_configuration_only });
     }
 
     fn inject(&self, state: &mut State, fault: Fault) {
@@ -193,7 +255,7 @@ impl Cluster {
                 }
                 state.isolated = Some(node);
                 self.form_ring(state, node, false);
-                self.form_ring(state, (node + 1) % NODES, !was_settled);
+                self.form_ring(state, (node + 1) % self.setup.nodes(), !was_settled);
             }
             Fault::DiskHangs(node) => state.nodes[node].disk_hangs = true,
             Fault::PowerFails | Fault::RingsLost => {
@@ -212,7 +274,7 @@ impl Cluster {
     fn settled_cibs(&self, state: &State) -> Vec<Changes> {
         let settled = state.running().filter(|&node| state.has_quorum(node) && state.is_settled(node));
         let settled =
-            settled.map(|node| if self.pacemaker.is_some() { self.best(state, node) } else { node });
+            settled.map(|node| if self.pacemaker.is_some() { self.best(state, node).0 } else { node });
         settled.map(|node| self.managers().views[state.nodes[node].process.unwrap()].changes).collect()
     }
 
@@ -221,8 +283,9 @@ impl Cluster {
         let summarize = |view: &managers::View| CibSummary::new(&view.tuple, &CibMetadata::of(&view.tuple));
         let all: Vec<_> =
             self.managers().views.iter().map(summarize).collect::<HashSet<_>>().into_iter().collect();
+        let ranking = Ranking::new(&all);
         let orders: Vec<Vec<_>> =
-            all.iter().map(|a| all.iter().map(|b| a.compare_among(b, &all)).collect()).collect();
+            (0..all.len()).map(|a| (0..all.len()).map(|b| ranking.compare(a, b)).collect()).collect();
         let position: Vec<_> =
             orders.iter().map(|row| row.iter().filter(|order| order.is_gt()).count()).collect();
         println!("  {} distinct ranks", all.len());
@@ -237,12 +300,18 @@ impl Model for Cluster {
     type State = State;
     type Action = Action;
 
-    /// All nodes are running and synced, in ring 3.
+    /// All nodes of this cluster are running and synced, in ring 3.
     fn init_states(&self) -> Vec<State> {
         let disk = self.managers().initial_disk();
-        let mut state =
-            State { nodes: [Node { disk, ring: 2, ..Node::default() }; NODES], ..State::default() };
-        (0..NODES).for_each(|node| self.start(&mut state, node));
+        let nodes = [Node { disk, ring: 2, ..Node::default() }; NODES];
+        let mut state = State { setup: self.setup, nodes, ..State::default() };
+        let mut own = self.setup.nodes();
+        if self.setup == Setup::WithNewcomer {
+            own -= 1;
+            state.nodes[own] =
+                Node { disk: self.managers().foreign_disk(), ring: FOREIGN_RING, ..Node::default() };
+        }
+        (0..own).for_each(|node| self.start(&mut state, node));
         self.form_ring(&mut state, 0, true);
         self.join(&mut state, 0);
         self.deliver(&mut state, 0);
@@ -251,7 +320,7 @@ impl Model for Cluster {
 
     fn actions(&self, state: &State, actions: &mut Vec<Action>) {
         let mut faults = vec![Fault::PowerFails, Fault::RingsLost];
-        for node in 0..NODES {
+        for node in 0..self.setup.nodes() {
             if state.nodes[node].process.is_none() {
                 actions.push(Action::Start(node));
                 continue;
@@ -263,7 +332,8 @@ impl Model for Cluster {
             }
             if state.partition(node)[0] == node {
                 actions.extend(state.next_message(node).map(|_| Action::Deliver(node)));
-                actions.extend(state.nodes[node].awaits_join.then_some(Action::Join(node)));
+                let Node { awaits_join, awaits_configuration, .. } = state.nodes[node];
+                actions.extend((awaits_join && !awaits_configuration).then_some(Action::Join(node)));
             }
             faults.push(Fault::Crash(node));
             faults.extend(state.isolated.is_none().then_some(Fault::Isolate(node)));
@@ -301,6 +371,7 @@ impl Model for Cluster {
             }
             Action::Fault(fault) => self.inject(&mut state, fault),
         }
+        self.deliver_reports(&mut state);
         Some(state)
     }
 
@@ -308,7 +379,21 @@ impl Model for Cluster {
         vec![
             Property::always(KEPT, |cluster: &Cluster, state: &State| {
                 let due = state.acknowledged & state.stored;
+                // Two quorums of one node can each store a change, and only one CIB can win.
+                cluster.setup == Setup::QuorumDevice
+                    || cluster.settled_cibs(state).iter().all(|changes| changes & due == due)
+            }),
+            Property::always(REPORTED, |cluster: &Cluster, state: &State| {
+                // A CIB is set aside once its node has joined, and its disk works. Pacemaker sets none aside.
+                let is_whole = state.partition(0).len() == cluster.setup.nodes()
+                    && cluster.pacemaker.is_none()
+                    && state.nodes.iter().all(|node| !node.disk_hangs);
+                let due = if is_whole { state.answered & !state.set_aside } else { 0 };
                 cluster.settled_cibs(state).iter().all(|changes| changes & due == due)
+            }),
+            Property::always(NOT_WORSE, |_, state: &State| !state.has_chosen_worse),
+            Property::always(OWN, |cluster: &Cluster, state: &State| {
+                cluster.settled_cibs(state).iter().all(|changes| changes & FOREIGN == 0)
             }),
             Property::always(
                 "the invariants of every CIB manager hold",
@@ -331,13 +416,14 @@ impl Model for Cluster {
 }
 
 /// Explores all states, and returns the violated property with the actions that lead there, if any.
-fn check(pacemaker: Option<usize>, max_faults: u8, max_changes: u8) -> Result<(), String> {
+fn check(setup: Setup, max_faults: u8, max_changes: u8) -> Result<(), String> {
     let start = std::time::Instant::now();
-    let cluster = Cluster { managers: Mutex::default(), pacemaker, max_faults, max_changes };
+    let (managers, pacemaker) =
+        (Mutex::new(Managers::new(setup.nodes())), (setup == Setup::WithPacemaker).then_some(2));
+    let cluster = Cluster { managers, setup, pacemaker, max_faults, max_changes };
     let checker = cluster.checker().finish_when(HasDiscoveries::AnyFailures).spawn_bfs().join();
     println!(
-        "{} Pacemaker nodes, {max_faults} faults, {max_changes} changes: {} states, {} manager states, {:.1?}",
-        pacemaker.iter().len(),
+        "{setup:?}, {max_faults} faults, {max_changes} changes: {} states, {} manager states, {:.1?}",
         checker.unique_state_count(),
         checker.model().managers().views.len(),
         start.elapsed(),
@@ -364,9 +450,16 @@ fn replication_is_safe() {
         setting("SYSTOLE_MODEL_FAULTS", 1),
         setting("SYSTOLE_MODEL_CHANGES", if crate::IS_SAMPLE { 1 } else { 2 }),
     );
-    for pacemaker in [Some(2), None] {
-        assert_eq!(check(pacemaker, faults, changes), Ok(()));
+    for setup in [Setup::WithPacemaker, Setup::ThreeNodes, Setup::WithNewcomer] {
+        assert_eq!(check(setup, faults, changes), Ok(()));
     }
+}
+
+/// Each node has to be alone once, and their numbers of changes have to differ.
+#[test]
+fn replication_with_a_quorum_device_is_safe() {
+    let changes = setting("SYSTOLE_MODEL_CHANGES", if crate::IS_SAMPLE { 1 } else { 3 });
+    assert_eq!(check(Setup::QuorumDevice, setting("SYSTOLE_MODEL_FAULTS", 1), changes), Ok(()));
 }
 
 #[cfg(feature = "flaws")]
@@ -375,13 +468,16 @@ fn mutants_of_replication_are_not_safe() {
     use model::Flaw;
     use model::flaw::put_back;
     crate::with_mutants(|| {
-        for (mutant, pacemaker, changes, property) in [
-            (Flaw::RingOutranksEpoch, None, 1, KEPT),
-            (Flaw::HighestVersionWins, None, 2, KEPT),
-            (Flaw::CyclicRank, Some(2), 1, TOTAL),
+        for (mutant, setup, changes, property) in [
+            (Flaw::RingOutranksEpoch, Setup::ThreeNodes, 1, KEPT),
+            (Flaw::HighestVersionWins, Setup::ThreeNodes, 2, KEPT),
+            (Flaw::CyclicRank, Setup::WithPacemaker, 1, TOTAL),
+            (Flaw::LoserDiscarded, Setup::ThreeNodes, 2, REPORTED),
+            (Flaw::DisjointQuorumsCompared, Setup::QuorumDevice, 3, NOT_WORSE),
+            (Flaw::UnrelatedCibWins, Setup::WithNewcomer, 1, OWN),
         ] {
             put_back(Some(mutant));
-            let violation = check(pacemaker, 1, changes).unwrap_err();
+            let violation = check(setup, 1, changes).unwrap_err();
             println!("  mutant {} violates: {violation}", mutant.name());
             assert!(violation.starts_with(property), "{violation}");
         }

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Sends requests to the CIB manager.
 
-use super::Purpose;
+use super::{Purpose, SyncScope};
 use crate::core::context::CibClient;
 use crate::core::timer::{CIB_TIMEOUT_MIN, CIB_TIMEOUT_PER_NODE, SYNC_BACKOFF};
-use messages::cib::{Command, DIFF_NOTIFY, LOCAL_HISTORY_ONLY, option, register, subscribe, transaction};
+use messages::cib::{
+    CONFIGURATION_ONLY, Command, DIFF_NOTIFY, LOCAL_HISTORY_ONLY, option, register, subscribe, transaction,
+};
 use messages::core::Service;
 use xml::Element;
 
@@ -47,10 +49,14 @@ impl CibClient<'_> {
     }
 
     fn send(&mut self, command: &Command, purpose: Purpose) -> i32 {
+        let mut request = command.to_xml();
+        if matches!(purpose, Purpose::Sync { scope: SyncScope::Configuration, .. }) {
+            request.set_attr(CONFIGURATION_ONLY, true);
+        }
         let nodes = u32::try_from(self.view.peers.active().count()).unwrap_or(u32::MAX);
         let timeout = CIB_TIMEOUT_MIN.max(CIB_TIMEOUT_PER_NODE.saturating_mul(nodes.saturating_add(1)));
         self.cib.open.insert(command.call_id, (purpose, self.io.now.instant + timeout));
-        self.io.call_numbered(Service::Based, command.call_id, false, command.to_xml());
+        self.io.call_numbered(Service::Based, command.call_id, false, request);
         command.call_id
     }
 
@@ -122,23 +128,23 @@ impl CibClient<'_> {
     }
 
     /// Has a node send its CIB to all others.
-    pub fn sync_from(&mut self, host: &str) {
+    pub fn sync_from(&mut self, host: &str, scope: SyncScope) {
         self.cib.forget_syncs();
         if self.cib.superseded_syncs == SUPERSEDED_SYNCS_MAX {
-            self.cib.delayed_sync = Some(host.to_owned());
+            self.cib.delayed_sync = Some((host.to_owned(), scope));
             self.cib.sync_backoff.get_or_insert(self.io.now.instant + SYNC_BACKOFF);
             return;
         }
         self.cib.superseded_syncs += 1;
         let command = Command::new("cib_sync", self.io.next_call(), option::NONE).host(host);
-        self.send(&command, Purpose::Sync { from: host.to_owned() });
+        self.send(&command, Purpose::Sync { from: host.to_owned(), scope });
     }
 
     /// Ends the backoff, and requests the delayed sync if this node is still DC.
     pub fn resume_sync(&mut self, is_dc: bool) {
         (self.cib.sync_backoff, self.cib.superseded_syncs) = (None, 0);
-        if let Some(host) = self.cib.delayed_sync.take().filter(|_| is_dc) {
-            self.sync_from(&host);
+        if let Some((host, scope)) = self.cib.delayed_sync.take().filter(|_| is_dc) {
+            self.sync_from(&host, scope);
         }
     }
 

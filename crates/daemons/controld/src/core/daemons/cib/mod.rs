@@ -10,6 +10,14 @@ use model::{Instant, LegacyRc};
 use std::collections::BTreeMap;
 use xml::Element;
 
+/// The part of a node's CIB that a sync is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::core) enum SyncScope {
+    Whole,
+    /// Another node has a newer status section, and keeps it (rule C9).
+    Configuration,
+}
+
 /// The purpose of a call, which decides how its reply is handled.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::core) enum Purpose {
@@ -22,7 +30,7 @@ pub(in crate::core) enum Purpose {
     /// A query of the whole CIB, for the scheduler.
     Schedule,
     /// The sync of the best CIB in a join.
-    Sync { from: String },
+    Sync { from: String, scope: SyncScope },
     /// A joining node's history.
     JoinHistory { node: String },
     /// A query of the status section after that sync.
@@ -101,7 +109,7 @@ pub(in crate::core) struct CibCalls {
     /// The end of the sync backoff. Further requests do not extend it.
     sync_backoff: Option<Instant>,
     /// The source of the sync that waits for the backoff.
-    delayed_sync: Option<String>,
+    delayed_sync: Option<(String, SyncScope)>,
     /// The last update that has to succeed before this node requests shutdown.
     before_shutdown: Option<i32>,
     /// The `<target>` version of the last diff.

@@ -3,10 +3,10 @@
 
 mod steps;
 
-use crate::core::liveness::{JoinPhase, JoinReports, Peers, last_term};
+use crate::core::liveness::{JoinPhase, JoinReports, Peers};
 use crate::core::node::witness;
 use crate::core::{Io, View};
-use messages::cib::{CibMetadata, best_cib};
+use messages::cib::{BestCib, CibMetadata, StatusAge, best_cib};
 use messages::controller::Envelope;
 use model::{FeatureSet, Flaw, NodeName, flaw};
 use std::collections::BTreeMap;
@@ -22,7 +22,7 @@ pub(in crate::core) struct Join {
     /// Each node's name and latest `<generation_tuple>`.
     candidates: Vec<(String, Element)>,
     /// The best of the candidates so far.
-    best: Option<(String, Element)>,
+    best: Option<BestCib>,
     /// Each node's CIB metadata.
     metadata: BTreeMap<String, CibMetadata>,
     /// The DC has the best CIB.
@@ -37,7 +37,7 @@ pub(in crate::core) struct Join {
 
 impl Join {
     pub fn reports(&self) -> JoinReports<'_> {
-        JoinReports { by_node: &self.metadata, source: self.best.as_ref().map(|(name, _)| name.as_str()) }
+        JoinReports { by_node: &self.metadata, source: self.best.as_ref().map(|best| best.node.as_str()) }
     }
 
     pub fn forget_failed_sync(&mut self, node: &str) {
@@ -54,12 +54,24 @@ impl Join {
 
     /// Whether a node's sync group had quorum less recently than the DC's.
     fn is_from_minority(&self, node: &str, dc: &str) -> bool {
-        let term = |node| self.metadata.get(node).map(last_term);
+        let term = |node| self.metadata.get(node).map(CibMetadata::last_term);
         term(node) < term(dc)
     }
 
+    /// Whether another partition has had quorum since the best CIB's status section was last kept up to date. That
+    /// partition may have revoked a ticket, and its own status is lost (rule C9).
+    fn has_outdated_tickets(&self) -> bool {
+        let source = self.best.as_ref().and_then(|best| self.metadata.get(&best.node)?.provenance.as_ref());
+        let Some((source, StatusAge::Past(term))) = source.map(|source| (source, source.status)) else {
+            return false;
+        };
+        let is_related = |it: &&CibMetadata| it.provenance.as_ref().is_none_or(|it| it.is_related_to(source));
+        !flaw::has(Flaw::MinorityStatusWins)
+            && self.metadata.values().filter(is_related).any(|metadata| metadata.last_term() > term)
+    }
+
     fn is_best(&self, node: &str) -> bool {
-        self.best.as_ref().is_some_and(|(best, _)| NodeName::same(best, node))
+        self.best.as_ref().is_some_and(|best| NodeName::same(&best.node, node))
     }
 
     /// Whether a node has to report its CIB again when another one joins late: the DC, and the best so far. Their CIBs have
@@ -74,7 +86,7 @@ impl Join {
         self.drop_candidate(from);
         self.candidates.push((from.to_owned(), version.clone()));
         if self.best.is_none() || !flaw::has(Flaw::FirstCibWins) {
-            self.best = best_cib(&self.candidates, dc).cloned();
+            self.best = best_cib(&self.candidates, dc);
         }
     }
 

@@ -2,7 +2,7 @@
 //! Leads a join from the offers to its end.
 
 use crate::core::context::{CibClient, NodeRecorder, Roster};
-use crate::core::daemons::{CibReply, ParkMark, Purpose};
+use crate::core::daemons::{CibReply, ParkMark, Purpose, SyncScope};
 use crate::core::dc::{Dc, Phase};
 use crate::core::liveness::Fields;
 use crate::core::liveness::{Event, JoinPhase, Peer, Peers};
@@ -10,7 +10,7 @@ use crate::core::node::{with_time, witness};
 use crate::core::signal::Signal;
 use crate::core::{Io, NodeId, View};
 use graph::walk::Next;
-use messages::cib::CibMetadata;
+use messages::cib::{BestCib, CibMetadata};
 use messages::controller::Envelope;
 use messages::core::Level;
 use model::{LegacyRc, NodeName, Score};
@@ -176,7 +176,10 @@ impl Dc {
             return;
         }
         // Without a best CIB the join is about to restart.
-        let Some((best, version)) = self.join.best.clone() else { return };
+        let Some(BestCib { node: best, version, has_outdated_status }) = self.join.best.clone() else {
+            return;
+        };
+        let scope = if has_outdated_status { SyncScope::Configuration } else { SyncScope::Whole };
         let is_own = cx.view.is_local(&best);
         let from = if is_own { cx.view.local_name() } else { NodeName::from(best) };
         if !is_own && peers.count(JoinPhase::Confirmed) > 0 {
@@ -185,7 +188,7 @@ impl Dc {
             cx.io.log(Level::Notice, text);
             return cx.io.raise_first(Signal::ElectionWon);
         }
-        self.join.have_cib = is_own;
+        self.join.have_cib = is_own && scope == SyncScope::Whole;
         if !self.transitions.allow_join(cx.io.now.instant, &cx.view.options) {
             self.abort(cx.io, Score::INFINITY.value(), Next::Wait, "Peer halt", None);
             cx.io
@@ -196,7 +199,7 @@ impl Dc {
             {
                 // The wait can take minutes, and configuration changes are only safe in a CIB that a quorum shares.
                 // A minority's CIB shows the others as pending, for which their SBD would reset them (rule J1).
-                cx.sync_from(&from);
+                cx.sync_from(&from, scope);
             }
             return;
         }
@@ -209,11 +212,11 @@ impl Dc {
             attr("crm_feature_set")
         );
         cx.io.log(Level::Notice, text);
-        cx.sync_from(&from);
+        cx.sync_from(&from, scope);
     }
 
     /// Handles the result of that sync.
-    pub fn synced(&mut self, cx: &mut Roster<'_>, from: &str, rc: LegacyRc) {
+    pub fn synced(&mut self, cx: &mut Roster<'_>, from: &str, scope: SyncScope, rc: LegacyRc) {
         let id = cx.view.join_id;
         if !rc.is_ok() {
             let level = if rc == LegacyRc::OLD_DATA { Level::Warning } else { Level::Error };
@@ -233,7 +236,17 @@ impl Dc {
                 );
             }
         }
+        if scope == SyncScope::Configuration {
+            let text =
+                format!("All nodes have the configuration of {from}, and join again with the newest status");
+            cx.io.log(Level::Notice, text);
+            return cx.io.raise(Signal::ElectionWon);
+        }
         self.join.have_cib = true;
+        if self.join.has_outdated_tickets() {
+            cx.cib()
+                .delete_all("/cib/status/tickets", "tickets of a partition that had lost quorum".to_owned());
+        }
         cx.cib().query_status(Purpose::Expectations);
         self.shorten_finalization(cx.io, cx.view);
         if !self.check_join(cx.io, &cx.view.peers) {

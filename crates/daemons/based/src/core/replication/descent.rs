@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Maintains the [`Lineage`] of the local configuration, and learns from the peers which changes they have written
+//! (rule C8).
+
+use crate::core::clients::is_from_daemon;
+use crate::core::outbox::Outbox;
+use ::cib::Version;
+use history::line::hash;
+use messages::cib::{Provenance, StatusAge};
+use messages::core::Membership;
+use model::{ChangeId, Containment, Lineage, NodeName, Now};
+use std::collections::{BTreeMap, BTreeSet};
+use xml::Element;
+
+/// The attribute of a forwarded change that names its series.
+pub const SERIES: &str = "cib_series";
+/// The attribute of a `noop` request that names the last change on the sender's disk.
+pub const WRITTEN: &str = "cib_written";
+
+/// The names in a configuration.
+#[derive(Clone, Debug, Default)]
+struct Names {
+    cluster: Option<String>,
+    /// Of cluster nodes, in lowercase.
+    nodes: BTreeSet<String>,
+}
+
+impl Names {
+    fn of(cib: &Element) -> Names {
+        let section = |name| cib.descend(&["configuration", name]).into_iter().flat_map(Element::elements);
+        let mut options = section("crm_config").flat_map(Element::elements);
+        let cluster = options.find(|pair| pair.attr("name") == Some("cluster-name"));
+        let nodes = section("nodes").filter(|node| node.attr("type") != Some("remote"));
+        Names {
+            cluster: cluster.and_then(|pair| pair.attr("value")).map(str::to_owned),
+            nodes: nodes.filter_map(|node| node.attr("uname")).map(str::to_lowercase).collect(),
+        }
+    }
+
+    fn hash(&self) -> u64 {
+        let cluster = self.cluster.as_deref().unwrap_or_default();
+        hash(&Vec::from_iter([cluster].into_iter().chain(self.nodes.iter().map(String::as_str))))
+    }
+}
+
+/// Whether two CIBs name different clusters. That is all the evidence there is of a CIB without a lineage.
+pub fn are_of_other_clusters(one: &Element, other: &Element) -> bool {
+    Names::of(one).cluster.zip(Names::of(other).cluster).is_some_and(|(one, other)| one != other)
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Descent {
+    lineage: Lineage,
+    names: Names,
+    /// The names in the cluster layer's node list.
+    listed: Vec<NodeName>,
+    ring: u64,
+    /// The series of this manager's next change; `None` if that begins a new one.
+    series: Option<u64>,
+    /// The number of series that this manager has begun.
+    series_count: u64,
+    /// The last change that this manager has reported as written.
+    reported: Option<ChangeId>,
+    /// The last report of each manager, by node ID.
+    written: BTreeMap<u32, ChangeId>,
+}
+
+impl Descent {
+    /// `stored` is `None` if another release has written the CIB.
+    pub fn new(cib: &Element, stored: Option<Lineage>, is_blank: bool) -> Descent {
+        let mut descent = Descent { names: Names::of(cib), ..Descent::default() };
+        descent.lineage = stored.unwrap_or_else(|| descent.adopted(cib, is_blank, None));
+        descent
+    }
+
+    fn adopted(&self, cib: &Element, is_blank: bool, origin: Option<u64>) -> Lineage {
+        if is_blank {
+            return Lineage::default();
+        }
+        Lineage::adopted(origin.unwrap_or_else(|| self.names.hash()), Version::of(cib).revision())
+    }
+
+    pub const fn lineage(&self) -> &Lineage {
+        &self.lineage
+    }
+
+    pub fn provenance(&self, status: StatusAge) -> Provenance {
+        let is_named = |node: &NodeName| node.is_empty() || self.names.nodes.contains(&node.to_lowercase());
+        Provenance {
+            lineage: self.lineage.clone(),
+            names: self.names.hash(),
+            has_all_nodes: self.listed.iter().all(is_named),
+            status,
+        }
+    }
+
+    pub fn membership_changed(&mut self, membership: &Membership) {
+        self.listed = membership.nodes.iter().map(|member| member.node.name.clone()).collect();
+        self.written.retain(|id, _| membership.nodes.iter().any(|member| member.node.id == *id));
+        (self.ring, self.series) = (membership.ring, None);
+    }
+
+    /// Names the series of a change that is about to be sent. The same managers execute all changes of a series, on the
+    /// same CIBs, so their number identifies them.
+    pub fn stamp(&mut self, now: Now, node: &str, request: &mut Element) {
+        if is_from_daemon(request) {
+            return;
+        }
+        let series = *self.series.get_or_insert_with(|| {
+            self.series_count += 1;
+            let moment = format!("{}.{}/{}/{}", now.wall.secs, now.wall.nanos, self.ring, self.series_count);
+            hash(&[node, &moment, &self.lineage.to_string()])
+        });
+        request.set_attr(SERIES, format_args!("{series:x}"));
+    }
+
+    /// Follows an ordinary change of the configuration. The daemons repeat theirs in each join, so those are not recorded.
+    pub fn changed(&mut self, request: &Element, new: &Element, is_blank: bool) {
+        self.names = Names::of(new);
+        if is_from_daemon(request) {
+            return;
+        }
+        let stamp = request.attr(SERIES).and_then(|text| u64::from_str_radix(text, 16).ok());
+        let series =
+            stamp.unwrap_or_else(|| hash(&[request.attr("src").unwrap_or_default(), &self.ring.to_string()]));
+        self.lineage.record(series, Version::of(new).revision());
+        if !is_blank {
+            self.lineage.found(series);
+        }
+    }
+
+    /// Follows a sync from `old` to `new`. `theirs` is `None` if the sender keeps no lineage.
+    pub fn synced(&mut self, [old, new]: [&Element; 2], theirs: Option<&Lineage>, is_blank: bool) {
+        (self.names, self.series, self.reported) = (Names::of(new), None, None);
+        if let Some(theirs) = theirs {
+            self.lineage = theirs.clone();
+        } else if old.child("configuration") != new.child("configuration") {
+            let origin = self.lineage.origin().filter(|_| !are_of_other_clusters(old, new));
+            self.lineage = self.adopted(new, is_blank, origin);
+        }
+    }
+
+    /// Tells all managers of a change that has reached the local disk, unless they need not know.
+    pub fn report_written(&mut self, change: ChangeId, out: &mut Outbox) {
+        if self.lineage.confirmed() != Some(change) && self.reported.replace(change) != Some(change) {
+            out.send(None, super::sync::noop().with_attr(WRITTEN, change));
+        }
+    }
+
+    /// Handles a `noop` request, which may be such a report. Returns whether the lineage has changed.
+    pub fn noop_received(&mut self, from: u32, message: &Element) -> bool {
+        let Some(change) = message.attr(WRITTEN).and_then(ChangeId::parse) else { return false };
+        self.written.insert(from, change);
+        let mut reports: Vec<ChangeId> = self.own_written().collect();
+        reports.sort_by_key(|change| std::cmp::Reverse(change.revision));
+        reports.get(self.listed.len() / 2).is_some_and(|change| self.lineage.confirm(*change))
+    }
+
+    /// Whether any node has reported this change of the local CIB, or a later one, as written.
+    pub fn is_written_anywhere(&self, change: ChangeId) -> bool {
+        self.own_written().chain(self.lineage.confirmed()).any(|written| written.revision >= change.revision)
+    }
+
+    /// The reports that are about the local CIB.
+    fn own_written(&self) -> impl Iterator<Item = ChangeId> {
+        self.written
+            .values()
+            .copied()
+            .filter(|change| self.lineage.containment(*change) == Containment::Present)
+    }
+}

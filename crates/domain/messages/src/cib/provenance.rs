@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! What a CIB manager reports of the origins of its configuration and of its status section (rules C8 and C9).
+
+use model::Lineage;
+use xml::Element;
+
+/// The last time that a partition with quorum kept a status section up to date.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum StatusAge {
+    /// No such partition has had it.
+    #[default]
+    Unconfirmed,
+    /// Until the end of this term.
+    Past(u64),
+    /// Now, in this term.
+    Current(u64),
+}
+
+impl StatusAge {
+    /// The age after a change of the membership, unless the status goes on with quorum.
+    #[must_use]
+    pub const fn ended(self) -> StatusAge {
+        match self {
+            StatusAge::Current(term) => StatusAge::Past(term),
+            other => other,
+        }
+    }
+}
+
+/// The metadata that neither Pacemaker nor release 0.2.0 sends.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Provenance {
+    pub lineage: Lineage,
+    /// A hash of the names of the cluster and its nodes in the configuration. It becomes the origin of a CIB that has no
+    /// lineage.
+    pub names: u64,
+    /// Whether the configuration has every node of the sender's node list.
+    pub has_all_nodes: bool,
+    pub status: StatusAge,
+}
+
+impl Provenance {
+    /// The attributes that carry it.
+    pub const NAMES: [&str; 4] = ["cib_lineage", "cib_names", "cib_all_nodes", "cib_status"];
+    const CURRENT: &str = "quorate ";
+
+    pub(super) fn of(message: &Element) -> Option<Provenance> {
+        let [lineage, names, has_all_nodes, status] = Provenance::NAMES.map(|name| message.attr(name));
+        let status = match status.map(|text| (text.strip_prefix(Provenance::CURRENT), text)) {
+            None => StatusAge::Unconfirmed,
+            Some((Some(term), _)) => StatusAge::Current(term.parse().ok()?),
+            Some((None, term)) => StatusAge::Past(term.parse().ok()?),
+        };
+        Some(Provenance {
+            lineage: Lineage::parse(lineage?)?,
+            names: u64::from_str_radix(names?, 16).ok()?,
+            has_all_nodes: has_all_nodes.is_some(),
+            status,
+        })
+    }
+
+    pub(super) fn write(&self, message: &mut Element) {
+        let [lineage, names, has_all_nodes, status] = Provenance::NAMES;
+        message.set_attr(lineage, &self.lineage);
+        message.set_attr(names, format_args!("{:x}", self.names));
+        message.set_attr_opt(has_all_nodes, self.has_all_nodes.then_some("true"));
+        let age = match self.status {
+            StatusAge::Unconfirmed => None,
+            StatusAge::Past(term) => Some(term.to_string()),
+            StatusAge::Current(term) => Some(format!("{}{term}", Provenance::CURRENT)),
+        };
+        message.set_attr_opt(status, age);
+    }
+
+    /// Whether two configurations may be those of one cluster.
+    ///
+    /// Pacemaker and earlier releases drop the lineage when they write a CIB. It then begins anew from the names, and
+    /// is related to any CIB that has those names.
+    pub fn is_related_to(&self, other: &Provenance) -> bool {
+        let origins = self.lineage.origin().zip(other.lineage.origin());
+        origins.is_none_or(|(ours, theirs)| ours == theirs || ours == other.names || theirs == self.names)
+    }
+}
