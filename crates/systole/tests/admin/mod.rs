@@ -4,6 +4,7 @@
 mod attributes;
 mod config;
 mod operations;
+mod set_aside;
 mod state;
 mod suggestions;
 

@@ -75,6 +75,8 @@ fn collect(path: &Path, found: &mut BTreeSet<String>) -> Result<()> {
         let is_command = |text: &&str| {
             PROGRAMS.iter().any(|name| text.starts_with(name)) && text.contains(' ') && !text.contains('\n')
         };
+        // `set_aside` runs these, with a name that exists.
+        let is_command = |text: &&str| is_command(text) && !text.contains("{aside}");
         // What follows a semicolon may be another project's program.
         found.extend(
             code.split('\'').filter(is_command).filter_map(|text| text.split(';').next()).map(filled),

@@ -71,6 +71,7 @@ kinds! {
     NoDc, "no-dc", Warning;
     InTransition, "in-transition", Warning;
     Incomplete, "incomplete", Warning;
+    SetAside, "set-aside", Warning;
     Parked, "parked", Warning;
     Maintenance, "maintenance", Warning;
     NoSuccessor, "no-successor", Warning;

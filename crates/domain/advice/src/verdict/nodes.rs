@@ -12,6 +12,9 @@ use std::collections::BTreeSet;
 
 pub(super) fn concerns(cluster: &Cluster, health: &Health) -> Vec<Concern> {
     let mut found = of_cluster(cluster, health);
+    found.extend(node_state::set_aside::open(&cluster.cib).map(|entry| {
+        Concern::new(Kind::SetAside, Subject::Cluster, entry.title()).with_detail(entry.remedy())
+    }));
     for node in cluster.nodes.iter().filter(|node| bundle_of(cluster, node).is_none()) {
         found.extend(membership(node, health));
         found.extend(restrictions(node));

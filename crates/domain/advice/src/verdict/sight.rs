@@ -76,7 +76,10 @@ impl Sight {
             (Sight::Whole, _) => true,
             (Sight::NoStatus, _) | (_, Kind::NoFenceDevice | Kind::Unfenceable | Kind::NoDc) => false,
             (_, Kind::NoQuorum) => shows_root,
-            (_, Kind::Maintenance | Kind::Disabled | Kind::Standby | Kind::FencingDisabled) => true,
+            (
+                _,
+                Kind::Maintenance | Kind::Disabled | Kind::Standby | Kind::FencingDisabled | Kind::SetAside,
+            ) => true,
             _ => !hides_status,
         };
         found.filter(is_proven).chain(self.concern())

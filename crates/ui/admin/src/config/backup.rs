@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `systole config backup`: the CIB without its status, which `cibadmin` and Pacemaker's tools read too.
 
-use super::revisions::RevisionId;
+use super::revisions::revision_of;
 use super::statements::{self, Syntax};
 use cib_client::filtered::is_filtered;
 use diagnostics::{Failure, os_error_text};
@@ -55,7 +55,7 @@ pub(super) fn save(
             format_args!("Could not write {}: {}", path.display(), os_error_text(&error)),
         )
     })?;
-    let revision = RevisionId::of(&cib);
+    let revision = revision_of(&cib);
     out.add_once(
         Entry::new("backup").attr("revision", revision.to_string()).attr("file", path.display().to_string()),
     );

@@ -6,11 +6,11 @@
 //! (`cib_no_mtime` in Pacemaker's lib/cib/cib_file.c), and these identify the revision.
 
 use super::document::Document;
-use super::revisions::{CURRENT, Revision, RevisionId, Revisions};
+use super::revisions::{CURRENT, Revision, Revisions, revision_of};
 use cib::Version;
 use diagnostics::Failure;
 use jiff::civil::DateTime;
-use model::ExitCode;
+use model::{ExitCode, RevisionId};
 use operations::listed;
 use xml::Element;
 
@@ -34,7 +34,7 @@ pub(super) fn find(revisions: &mut Revisions, file: &Document) -> Result<Base, F
     let current = revisions.current_document();
     if file.is_same(&current) {
         return Ok(Base {
-            id: RevisionId::of(&revisions.current),
+            id: revision_of(&revisions.current),
             document: current,
             doubt: None,
             is_exact: true,
@@ -46,7 +46,7 @@ pub(super) fn find(revisions: &mut Revisions, file: &Document) -> Result<Base, F
     };
     let mut candidates = candidates(root, &list);
     // An edit by a tool resets `num_updates`, so any other value vouches for the epoch.
-    let id = RevisionId::of(root);
+    let id = revision_of(root);
     let has_exact = candidates.first().is_some_and(|newest| newest.id == id);
     if (has_exact && Version::of(root).num_updates > 0) || revisions.is_plain_file()? {
         candidates.retain(|revision| revision.id == id);
@@ -86,7 +86,7 @@ fn among_dropped(
 ) -> Result<Option<Base>, Failure> {
     let surrounds = |(later, earlier): &(&Revision, &Revision)| {
         later.id.changes_since(earlier.id) > 1
-            && earlier.id < RevisionId::of(root)
+            && earlier.id < revision_of(root)
             && written(root).is_some()
             && (written(&earlier.root)..=written(&later.root)).contains(&written(root))
     };
@@ -101,14 +101,14 @@ fn among_dropped(
 pub(super) fn is_fresh(file: &Document, current: &Element) -> bool {
     file.root.as_ref().is_some_and(|root| {
         Version::of(root).num_updates > 0
-            && RevisionId::of(root) == RevisionId::of(current)
+            && revision_of(root) == revision_of(current)
             && written(root) == written(current)
     })
 }
 
 /// Returns the revisions that match a file's root element, newest first.
 fn candidates<'l>(root: &Element, list: &'l [Revision]) -> Vec<&'l Revision> {
-    let id = RevisionId::of(root);
+    let id = revision_of(root);
     let is_possible = |revision: &Revision| {
         revision.id.admin_epoch == id.admin_epoch
             && revision.id.epoch <= id.epoch
@@ -162,7 +162,7 @@ fn by_content(revisions: &mut Revisions, file: &Document, list: &[Revision]) -> 
             ));
         }
     }
-    Ok(Base { id: RevisionId::of(&revisions.current), document: current, doubt, is_exact: false })
+    Ok(Base { id: revision_of(&revisions.current), document: current, doubt, is_exact: false })
 }
 
 fn unknown_base(problem: &str, example: &str) -> Failure {

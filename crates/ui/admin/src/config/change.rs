@@ -6,14 +6,15 @@ use super::commit::merged;
 use super::document::Document;
 use super::lineage::Lineage;
 use super::log;
-use super::revisions::{CURRENT, RevisionId, Revisions, UNDO_CLIENT, unknown};
+use super::revisions::{CURRENT, Revisions, UNDO_CLIENT, revision_of, unknown};
+use super::set_aside::{self, Lost};
 use super::state::{Keep, kept_note, labels};
 use cib_client::masked_values;
 use diagnostics::Failure;
 use merge::Conflict;
 use merge::client::APPLY_CLIENT;
 use merge::state::{Changed, Nature};
-use model::ExitCode;
+use model::{ExitCode, RevisionId};
 use operations::listed;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -140,10 +141,21 @@ impl Change {
     }
 
     pub fn apply(revisions: &mut Revisions, file: &Path, base: Option<&Path>) -> Result<Change, Failure> {
-        let proposed = Document::read(file, &revisions.current)?;
-        let mut change = match base {
-            None => Change::apply_to_found_base(revisions, file, proposed)?,
-            Some(name) => {
+        let lost = set_aside::id_of(file).map(|id| set_aside::load(revisions, id)).transpose()?;
+        let proposed = match &lost {
+            Some(Lost { lost, .. }) => lost.clone(),
+            None => Document::read(file, &revisions.current)?,
+        };
+        let mut change = match (base, lost) {
+            (None, None) => Change::apply_to_found_base(revisions, file, proposed)?,
+            (None, Some(Lost { base, notes, .. })) => {
+                let mut change =
+                    Change { notes, ..Change::new(revisions, APPLY_CLIENT.to_owned(), base, proposed)? };
+                // Agents wrote that state for another partition, and the cluster has gone on since.
+                change.keep(revisions, Keep::StateAndActiveModes)?;
+                change
+            }
+            (Some(name), _) => {
                 let (base_id, base) = (revisions.parse(name), revisions.document(name)?);
                 // The file may be no copy of a revision that the user names, so its state need not be an edit.
                 let is_exact = base_id.is_none()
@@ -182,7 +194,7 @@ impl Change {
         if !is_exact {
             change.keep(revisions, Keep::StateAndActiveModes)?;
         }
-        if id == RevisionId::of(&revisions.current) {
+        if id == revision_of(&revisions.current) {
             return Ok(change);
         }
         change.applied = lineage.applied(revisions, (id, &change.base), &change.proposed)?;

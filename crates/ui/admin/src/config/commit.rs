@@ -6,13 +6,13 @@
 
 use super::change::{Change, PORTS};
 use super::document::Document;
-use super::revisions::RevisionId;
+use super::revisions::revision_of;
 use crate::confirm::{Consent, confirm};
 use cib_client::filtered::{is_filtered, without_definition_changes};
 use diagnostics::Failure;
 use merge::Conflict;
 use merge::secrets::SecretNames;
-use model::ExitCode;
+use model::{ExitCode, RevisionId};
 use operations::{Connection, Guard, listed};
 use output::{Entry, Message, Output, Style};
 use reports::plan::{Prediction, Status, predict};
@@ -92,7 +92,7 @@ pub(super) fn commit(
             confirm(&listed(&risks), out).inspect_err(|_| report.add_plan(out))?;
             accepted = risks;
         } else if connection.write(&current, &new, Guard::Configuration)? {
-            let before = RevisionId::of(&current);
+            let before = revision_of(&current);
             let raise = i32::from(new.child("configuration") != current.child("configuration"));
             return report.end(
                 "applied",

@@ -6,10 +6,10 @@
 //! a tag in its client name, which the store of every node records, also Pacemaker's.
 
 use super::document::Document;
-use super::revisions::{Revision, RevisionId, Revisions};
+use super::revisions::{Revision, Revisions};
 use diagnostics::Failure;
 use merge::client::APPLY_CLIENT;
-use model::ExitCode;
+use model::{ExitCode, RevisionId};
 use operations::listed;
 use std::collections::BTreeSet;
 use std::path::Path;

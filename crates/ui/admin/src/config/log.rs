@@ -3,13 +3,14 @@
 
 use super::commit::merged;
 use super::document::Document;
-use super::revisions::{Revision, RevisionId, Revisions};
+use super::revisions::{Revision, Revisions};
+use super::set_aside::{self, Lost};
 use super::state::Keep;
 use super::statements::Syntax;
 use advice::plan::Difference;
 use diagnostics::Failure;
 use merge::state::{Changed, Nature};
-use model::ExitCode;
+use model::{ExitCode, RevisionId};
 use output::{Entry, Output, printable};
 use reports::records;
 use std::collections::BTreeSet;
@@ -183,14 +184,19 @@ pub(super) fn diff(
     syntax: Syntax,
     out: &mut Output<'_>,
 ) -> Result<ExitCode, Failure> {
-    let from = match names.first() {
-        Some(name) => revisions.document(name)?,
-        None => find(revisions, |step| !step.is_by_agents())?
-            .map_or_else(|| revisions.current_document(), |step| step.before),
-    };
-    let to = match names.get(1) {
-        Some(name) => revisions.document(name)?,
-        None => revisions.current_document(),
+    let (from, to) = match names {
+        [] => {
+            let last = find(revisions, |step| !step.is_by_agents())?;
+            (
+                last.map_or_else(|| revisions.current_document(), |step| step.before),
+                revisions.current_document(),
+            )
+        }
+        [name] => match set_aside::id_of(name).map(|id| set_aside::load(revisions, id)).transpose()? {
+            Some(Lost { base, lost, .. }) => (base, lost),
+            None => (revisions.document(name)?, revisions.current_document()),
+        },
+        [from, to, ..] => (revisions.document(from)?, revisions.document(to)?),
     };
     let differences = revisions.differences(&from, &to);
     let entries = records::differences(&differences).into_iter().map(|it| Entry::of("difference", &it));

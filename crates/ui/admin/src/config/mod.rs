@@ -9,6 +9,7 @@ mod document;
 mod lineage;
 mod log;
 mod revisions;
+mod set_aside;
 mod state;
 mod statements;
 
@@ -38,6 +39,9 @@ use std::path::PathBuf;
 /// was taken. A conflict is refused. A second run does nothing.
 ///
 /// 'backup [FILE]' saves the configuration, and 'restore FILE|REVISION' returns to one.
+///
+/// If nodes join whose configurations have diverged, the losing one is set aside, and 'systole status' gives its NAME.
+/// 'diff NAME' shows the changes that it had, 'apply NAME' makes them, and 'dismiss NAME' deletes it.
 ///
 /// Each change shows its plan first, asks if it interrupts a service or adds a danger, and is made atomically. What
 /// agents have written, standby and maintenance stay as they are unless they are named.
@@ -82,9 +86,9 @@ struct Options {
     #[arg(long, value_name = "N", default_value_t = 20)]
     limit: usize,
     /// The subcommand
-    #[arg(value_name = "SUBCOMMAND", value_parser = ["log", "diff", "undo", "apply", "backup", "restore"])]
+    #[arg(value_name = "SUBCOMMAND", value_parser = ["log", "diff", "undo", "apply", "backup", "restore", "dismiss"])]
     subcommand: Option<String>,
-    /// Revisions, or files ("-" for stdin)
+    /// Revisions, configurations that were set aside, or files ("-" for stdin)
     #[arg(value_name = "ARGUMENT")]
     arguments: Vec<PathBuf>,
 }
@@ -92,7 +96,7 @@ struct Options {
 impl Tool for Options {
     const NAME: &'static str = "config";
     const CALL: &'static str = "systole config";
-    const USAGE: &'static str = "[OPTION...] log|diff|undo|apply|backup|restore [ARGUMENT...]";
+    const USAGE: &'static str = "[OPTION...] log|diff|undo|apply|backup|restore|dismiss [ARGUMENT...]";
     output::shared_options!(common);
 }
 
@@ -110,12 +114,15 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
         ("backup", file @ ([] | [_])) if !options.consent.dry_run => {
             return backup::save(file.first(), options.syntax, out);
         }
+        ("dismiss", [name]) if !options.consent.dry_run => {
+            return set_aside::dismiss(Connection::new("systole-config"), name, out);
+        }
         ("undo", name @ ([] | [_])) => Change::undo(&mut open()?, name.first())?,
         ("apply", [file]) => Change::apply(&mut open()?, file, options.base.as_deref())?,
         ("restore", [name]) => Change::restore(&mut open()?, name)?,
         _ => {
             return Err(Failure::usage(
-                "expected 'log', 'diff [FROM [TO]]', 'undo [REVISION]', 'apply FILE', 'backup [FILE]' or 'restore FILE'",
+                "expected 'log', 'diff [FROM [TO]]', 'undo [REVISION]', 'apply FILE', 'backup [FILE]', 'restore FILE' or 'dismiss NAME'",
             ));
         }
     };

@@ -6,6 +6,7 @@
 //! versions of the time when it was down, and may lack one of two changes that came within one write.
 
 use super::document::Document;
+use super::set_aside;
 use super::state::Keeper;
 use advice::plan::{Difference, differences};
 use cib::Version;
@@ -15,11 +16,10 @@ use diagnostics::Failure;
 use merge::secrets::SecretNames;
 use merge::state::Authors;
 use messages::cib::{Command, option};
-use model::{CompatLevel, ExitCode, LegacyRc};
+use model::{CompatLevel, ExitCode, LegacyRc, RevisionId};
 use operations::Connection;
 use reports::agents::SecretFinder;
 use std::collections::BTreeSet;
-use std::fmt;
 use std::path::Path;
 use xml::Element;
 
@@ -36,28 +36,8 @@ const PACEMAKER_STORE: &str = "/var/lib/pacemaker/cib";
 /// The start of the client name of an undo. The undone revision follows, so that every node's store records it.
 pub(super) const UNDO_CLIENT: &str = "systole-undo-";
 
-/// A CIB's version without `num_updates`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct RevisionId {
-    pub admin_epoch: i32,
-    pub epoch: i32,
-}
-
-impl RevisionId {
-    pub const fn changes_since(self, earlier: RevisionId) -> i32 {
-        if self.admin_epoch == earlier.admin_epoch { self.epoch.saturating_sub(earlier.epoch) } else { 1 }
-    }
-
-    pub fn of(cib: &Element) -> RevisionId {
-        let Version { admin_epoch, epoch, .. } = Version::of(cib);
-        RevisionId { admin_epoch, epoch }
-    }
-}
-
-impl fmt::Display for RevisionId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}.{}", self.admin_epoch, self.epoch)
-    }
+pub(super) fn revision_of(cib: &Element) -> RevisionId {
+    Version::of(cib).revision()
 }
 
 #[derive(Clone)]
@@ -135,7 +115,7 @@ impl Revisions {
     /// Lists the revisions, newest first, beginning with the current one.
     pub fn list(&mut self) -> Result<Vec<Revision>, Failure> {
         let current =
-            Revision { id: RevisionId::of(&self.current), root: self.current.without_children(), file: None };
+            Revision { id: revision_of(&self.current), root: self.current.without_children(), file: None };
         if self.is_plain_file()? {
             return Ok(vec![current]);
         }
@@ -143,7 +123,7 @@ impl Revisions {
         self.authors = Some(reply.child("authors").map(Authors::from_xml).unwrap_or_default());
         let stored = reply.elements_named("revision").filter_map(|entry| {
             let root = entry.child("cib")?.clone();
-            Some(Revision { id: RevisionId::of(&root), root, file: Some(entry.attr("file")?.to_owned()) })
+            Some(Revision { id: revision_of(&root), root, file: Some(entry.attr("file")?.to_owned()) })
         });
         let mut list: Vec<Revision> = stored.filter(|revision| revision.id < current.id).collect();
         list.insert(0, current);
@@ -176,7 +156,7 @@ impl Revisions {
                 format_args!("revision {} was just replaced; try again", revision.id),
             )
         };
-        let cib = reply.child("cib").filter(|cib| RevisionId::of(cib) == revision.id).ok_or_else(replaced)?;
+        let cib = reply.child("cib").filter(|cib| revision_of(cib) == revision.id).ok_or_else(replaced)?;
         Ok(Document { partial: partial(&reply), ..Document::new(cib, &self.current) })
     }
 
@@ -204,23 +184,24 @@ impl Revisions {
 
     /// Parses `EPOCH`, `ADMIN_EPOCH.EPOCH` or a whole version; `None` for anything else.
     pub fn parse(&self, name: &Path) -> Option<RevisionId> {
-        let (text, current) = (name.to_str()?, RevisionId::of(&self.current));
+        let (text, current) = (name.to_str()?, revision_of(&self.current));
         if text == CURRENT {
             return Some(current);
         }
         match text.parse::<u32>() {
             Ok(epoch) => Some(RevisionId { epoch: i32::try_from(epoch).ok()?, ..current }),
-            Err(_) => {
-                text.parse().ok().map(|Version { admin_epoch, epoch, .. }| RevisionId { admin_epoch, epoch })
-            }
+            Err(_) => text.parse().ok().map(Version::revision),
         }
     }
 
-    /// Reads the revision of this name, or else the file.
+    /// Reads the revision or the set-aside configuration of this name, or else the file.
     pub fn document(&mut self, name: &Path) -> Result<Document, Failure> {
+        if let Some(id) = set_aside::id_of(name) {
+            return Ok(set_aside::load(self, id)?.lost);
+        }
         match self.parse(name) {
             None => Document::read(name, &self.current),
-            Some(id) if id == RevisionId::of(&self.current) => Ok(self.current_document()),
+            Some(id) if id == revision_of(&self.current) => Ok(self.current_document()),
             Some(id) => {
                 let list = self.list()?;
                 self.load(list.iter().find(|revision| revision.id == id).ok_or_else(|| unknown(id, &list))?)
@@ -228,7 +209,7 @@ impl Revisions {
         }
     }
 
-    fn request(&mut self, file: Option<&str>) -> Result<Element, Failure> {
+    pub fn request(&mut self, file: Option<&str>) -> Result<Element, Failure> {
         let store = match self.connection.access()? {
             CibAccess::Live { is_systole: false, .. } => Some(pacemaker_store()?),
             access => store_of(access),
@@ -281,7 +262,7 @@ fn pacemaker_store() -> Result<Store, Failure> {
     Ok(Store::new(PACEMAKER_STORE, CompatLevel::NEWEST))
 }
 
-fn partial(reply: &Element) -> BTreeSet<String> {
+pub(super) fn partial(reply: &Element) -> BTreeSet<String> {
     reply.elements_named("partial").filter_map(Element::id).map(str::to_owned).collect()
 }
 
