@@ -20,6 +20,7 @@ fn a_witness_vouches_for_a_clean_stop() {
     for text in [
         include_str!("../../scenarios/seen-to-stop-without-quorum.scenario"),
         include_str!("../../scenarios/seen-to-stop-by-a-respawned-controller.scenario"),
+        include_str!("../../scenarios/seen-to-stop-by-a-follower.scenario"),
         include_str!("../../scenarios/seen-to-stop-by-a-node-that-has-left.scenario"),
         include_str!("../../scenarios/seen-to-stop-beside-a-quorum-device.scenario"),
     ] {
@@ -31,23 +32,22 @@ fn a_witness_vouches_for_a_clean_stop() {
 /// youngest controller, and a node that returns the DC.
 #[test]
 fn no_order_of_stops_and_starts_gets_a_node_fenced() {
-    let sizes = if crate::IS_SAMPLE { 3..=3 } else { 3..=6 };
+    let sizes = if crate::IS_SAMPLE { 4..=4 } else { 3..=6 };
     for (size, stays) in sizes.flat_map(|size: usize| (0..size).map(move |stays| (size, stays))) {
         let others: Vec<String> = (1..size).map(|step| format!("n{}", (stays + step) % size + 1)).collect();
         for (keeps_corosync, respawn_after) in
             [(false, None), (false, Some(0)), (false, Some(1)), (true, None), (true, Some(1))]
         {
             let mut steps = Vec::new();
-            for (index, node) in others.iter().enumerate() {
+            for node in &others {
                 steps.push(format!("stop {node}"));
-                steps.extend((!keeps_corosync).then(|| format!("split {}", others[..=index].join(" "))));
+                steps.extend((!keeps_corosync).then(|| format!("crash {node}")));
             }
             for index in 0..=size / 2 {
                 if respawn_after == Some(index) {
                     steps.push(format!("kill pacemaker-controld n{} 0.5", stays + 1));
                 }
                 if index < size / 2 {
-                    steps.push(format!("split {}", others[index + 1..].join(" ")));
                     steps.push(format!("start {}", others[index]));
                 }
             }
@@ -66,7 +66,7 @@ fn resources_that_were_left_running_get_no_node_fenced() {
     let text = text.replace("   200.000 stop", "190 maintenance\n200 stop");
     assert!(text.contains("maintenance"));
     // The end of maintenance would get a node fenced that is still absent.
-    let text = format!("{text}410 heal\n410 start n2\n450 no-maintenance\n");
+    let text = format!("{text}410 start n2\n450 no-maintenance\n");
     assert_eq!(fenced(&text), [""; 0]);
 }
 

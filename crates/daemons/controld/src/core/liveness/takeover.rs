@@ -6,11 +6,19 @@
 
 use super::node_list::cluster_node;
 use super::{Entry, Event, Expected, FenceReason, Join, JoinPhase, KnownOff, NodeId, Peer, Peers, Recorded};
-use messages::cib::CibMetadata;
+use messages::cib::{CibMetadata, StatusAge};
 use model::{Flaw, flaw};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
+
+/// Returns the last term of a node's status section. That is later than its own if it has joined without quorum since.
+fn status_term(metadata: &CibMetadata) -> u64 {
+    match metadata.provenance.as_ref().map(|provenance| provenance.status) {
+        Some(StatusAge::Past(term) | StatusAge::Current(term)) => term.max(metadata.last_term()),
+        Some(StatusAge::Unconfirmed) | None => metadata.last_term(),
+    }
+}
 
 /// Returns the IDs of the resources that a node has left running, as far as the sender of this metadata knows (rule C7).
 fn left_running<'a>(metadata: &'a CibMetadata, node: &NodeId) -> BTreeSet<&'a str> {
@@ -69,22 +77,24 @@ impl<'a> JoinReports<'a> {
     }
 
     /// Whether a record lists the node that may be newer than its entry in the adopted status section. A record does not notice
-    /// a shutdown without quorum, so one of the same term says nothing against a node that was seen to stop.
-    fn is_in_current_record(self, peer: &Peer) -> bool {
+    /// a shutdown without quorum, so only a newer one says anything against a node that was seen to stop.
+    fn is_in_current_record(self, peer: &Peer, quorate: bool) -> bool {
         let Some(source) = self.of_source() else { return false };
         let adopted = left_running(source, peer.id());
         let is_stopped = peer.is_stopped()
             && self.by_node.values().all(|metadata| left_running(metadata, peer.id()).is_subset(&adopted));
-        self.lists(peer.id(), |_, term| {
-            term > source.last_term() || (term == source.last_term() && !is_stopped)
-        })
+        // Without quorum nothing starts, and a witness may still join. The node stays in doubt (rule L6).
+        if is_stopped || !quorate {
+            return self.lists(peer.id(), |_, term| term > status_term(source));
+        }
+        self.lists(peer.id(), |_, term| term >= source.last_term())
     }
 
     /// Whether a record lists the node that is newer than the adopted status section. If no node knows the status section,
     /// `startup-fencing` decides about nodes without an entry.
     fn is_in_newer_record(self, node: &NodeId) -> bool {
         let source = self.of_source().filter(|source| !source.is_partial);
-        source.is_some_and(|source| self.lists(node, |_, term| term > source.last_term()))
+        source.is_some_and(|source| self.lists(node, |_, term| term > status_term(source)))
     }
 }
 
@@ -141,7 +151,9 @@ impl Takeover<'_> {
         let is_forgotten = peer.has_lost_controller() && !has_history && reports.is_in_last_record(id);
         let is_outdated =
             peer.is_controller_down() && (is_down || recorded.is_none()) && reports.is_in_newer_record(id);
-        if is_forgotten || is_outdated || (is_down && !peer.is_member() && reports.is_in_current_record(peer))
+        if is_forgotten
+            || is_outdated
+            || (is_down && !peer.is_member() && reports.is_in_current_record(peer, self.quorate))
         {
             Some(FenceReason::InQuorumRecord)
         } else {
