@@ -4,20 +4,18 @@
 use super::clients::PROTECTS_ORDER;
 use super::groups::GROUPS;
 use super::outbox::Outbox;
-use super::replication::loss::{self, Side};
 use super::replication::{Awaited, Change, digest_check, sync};
 use super::timer::Timer;
 use super::{Based, Validity};
 use ::cib::acl::{Facts, is_enabled, is_restricted};
 use ::cib::schema::SchemaVersion;
-use ::cib::store::Loser;
 use ::cib::upgrade::Event;
 use ::cib::{CallOptions, Context, Operation, Outcome, Refusal, Request, Version, last_written, query};
 use merge::state::Author;
-use messages::cib::{CibMetadata, Reply};
+use messages::cib::Reply;
 use messages::core::{EffectId, Level};
-use model::{CompatLevel, FeatureSet, Flaw, LegacyRc, Now, flaw};
-use node_state::set_aside::SetAside;
+use model::{CompatLevel, FeatureSet, LegacyRc, Now};
+use std::cmp::Ordering;
 use xml::Element;
 
 /// The result of a request.
@@ -175,9 +173,11 @@ impl Based {
     }
 
     /// Executes a change or a sync.
-    fn change(&mut self, now: Now, request: &Request, message: &Element) -> Answer {
+    pub(super) fn change(&mut self, now: Now, request: &Request, message: &Element) -> Answer {
         self.digest_check.invalidate();
         let rank = self.replica.compare_sync(&self.cib, request, message);
+        let is_overruled = rank.is_ge() && self.replica.overrules(&self.cib, request, message);
+        let rank = if is_overruled { Ordering::Less } else { rank };
         let combined =
             rank.is_gt().then(|| self.replica.keep_newer_status(&self.cib, request, message)).flatten();
         let (request, message) =
@@ -233,17 +233,8 @@ impl Based {
                     log_upgrade(events, &mut self.out);
                 }
                 log_result(&self.cib, request, message, Some(&refusal), &mut self.out);
-                let local = self.local.as_ref().map(|local| local.id);
-                if rank.is_lt() && self.replica.reject_sync(&self.cib, request, message, local) {
-                    let sender = message.attr("src").unwrap_or_default();
-                    self.out.log(
-                        Level::Notice,
-                        format!("Sending all nodes our CIB, which outranks that of {sender}"),
-                    );
-                    if self.replica.outbid(&mut self.cib, request, message) {
-                        self.persist(None);
-                    }
-                    self.send_sync(&sync::rejection(sender), None);
+                if rank.is_lt() {
+                    self.reject_sync(request, message, is_overruled);
                 }
                 Answer::refused(&refusal)
             }
@@ -312,56 +303,6 @@ impl Based {
             self.send_sync(message, None);
         }
         write
-    }
-
-    fn side(&self) -> Side {
-        Side { cib: self.cib.clone(), metadata: self.replica.metadata() }
-    }
-
-    /// Executes the changes again that a synced CIB lacks, and keeps what it has replaced. Returns the write that all
-    /// replies wait for, if any.
-    fn finish_sync(
-        &mut self,
-        now: Now,
-        sync: &Element,
-        replaced: Side,
-        mut write: Option<EffectId>,
-    ) -> Option<EffectId> {
-        for message in self.replica.changes_missing_from(sync) {
-            if let Ok(request) = Request::from_message(&message) {
-                write = self.change(now, &request, &message).write.map(|awaited| awaited.write).or(write);
-            }
-        }
-        let loss = loss::find(&replaced, &self.side(), CibMetadata::of(sync).config_term());
-        if let Some(loss) = loss.filter(|_| !flaw::has(Flaw::LoserDiscarded)) {
-            self.set_aside(&replaced.cib, loss.shared);
-        }
-        if let Some(recording) = &mut self.recording {
-            recording.synced(now, replaced.cib, &self.cib, &mut self.out);
-        }
-        if let Some(write) = write {
-            self.replica.defer_all_until(write, now.instant, &self.writes);
-        }
-        write
-    }
-
-    fn set_aside(&mut self, lost: &Element, shared: Option<model::Lineage>) {
-        let Some((configuration, winner)) =
-            lost.child("configuration").zip(self.cib.child("configuration").cloned())
-        else {
-            return;
-        };
-        // Nodes that have lost the same configuration arrive at the same ID.
-        let digest = (self.config.digest)(configuration, xml::Escaping::Modern);
-        let entry = SetAside {
-            id: model::set_aside_id(history::line::hash(&[&digest])),
-            node: self.node_name().to_owned(),
-            revision: Version::of(lost).revision().to_string(),
-            is_dismissed: false,
-        };
-        let document = entry.to_xml().with_child(lost.without_children().with_child(configuration.clone()));
-        self.set_aside.lose(&entry.id, Loser { document, shared, winner });
-        self.persist(None);
     }
 }
 

@@ -22,6 +22,7 @@ mod revisions;
 mod set_aside;
 mod shutdown;
 mod size_limit;
+mod syncs;
 mod timer;
 mod writes;
 

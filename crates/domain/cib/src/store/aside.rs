@@ -151,6 +151,16 @@ mod tests {
     }
 
     #[test]
+    fn an_edit_by_hand_counts_as_a_change() {
+        let folder = tempfile::tempdir().unwrap();
+        let store = Store::new(folder.path(), CompatLevel::NEWEST);
+        lose(&store, &[]);
+        let signed = store.read().unwrap().notes.lineage.unwrap();
+        std::fs::remove_file(folder.path().join("cib.xml.sig")).unwrap();
+        assert!(signed.is_ancestor_of(&store.read().unwrap().notes.lineage.unwrap()));
+    }
+
+    #[test]
     fn only_an_id_names_a_file() {
         let store = Store::new("/nowhere", CompatLevel::NEWEST);
         for id in ["", "xml", "aside-../../x", "aside-0123abcd/", "aside-0123abc"] {

@@ -225,10 +225,18 @@ impl Store {
 
     /// Reads a CIB and verifies its signature. A file without a signature is accepted.
     fn read_verified(&self, path: &Path) -> Result<Kept, StoreError> {
-        let (cib, notes) = self.read_cib(path)?;
+        let (cib, mut notes) = self.read_cib(path)?;
         let signature = files::signature_of(path);
         match files::read_text(&*self.disk, &signature) {
-            Err(error) if error.is_absent() => Ok((cib, notes)),
+            Err(error) if error.is_absent() => {
+                // That is how a file is edited by hand, so it may have a change that its lineage lacks.
+                let series =
+                    self.signature(&cib).get(..16).and_then(|digits| u64::from_str_radix(digits, 16).ok());
+                if let Some((lineage, series)) = notes.lineage.as_mut().zip(series) {
+                    lineage.record(series, crate::Version::of(&cib).revision());
+                }
+                Ok((cib, notes))
+            }
             Err(error) => Err(error),
             Ok(signed) => {
                 let signed = signed.trim().to_owned();

@@ -243,26 +243,31 @@ impl Replica {
         Some([CibSummary::new(offered, &CibMetadata::of(message)), ours])
     }
 
-    /// Whether a sync from Pacemaker or an earlier release has the CIB of another cluster, while this one runs. No DC can
-    /// tell that from such a node's join request (rule C4).
-    fn is_unmarked_stranger(&self, cib: &Element, request: &Request, message: &Element) -> bool {
-        let is_foreign = |offered: &Element| {
-            Version::of(offered).admin_epoch <= Version::of(cib).admin_epoch
-                && descent::are_of_other_clusters(cib, offered)
-                && CibMetadata::of(message).provenance.is_none()
+    /// Compares the rank of a peer's CIB with that of the local one. `Equal` if the request is not a peer's sync.
+    pub fn compare_sync(&self, cib: &Element, request: &Request, message: &Element) -> Ordering {
+        self.rivals(cib, request, message).map_or(Ordering::Equal, |[theirs, ours]| theirs.compare(&ours))
+    }
+
+    /// Whether a sync from Pacemaker or release 0.2.0 must not replace the CIB of this running cluster, whatever its rank: it
+    /// is another cluster's, or too old to have the confirmed change (rule C4).
+    pub fn overrules(&self, cib: &Element, request: &Request, message: &Element) -> bool {
+        let is_refuted = |offered: &Element| {
+            let theirs = Version::of(offered).revision();
+            let lacks_confirmed = self.descent.lineage().confirmed().is_some_and(|it| theirs < it.revision);
+            CibMetadata::of(message).provenance.is_none()
+                && theirs.admin_epoch <= Version::of(cib).admin_epoch
+                && (lacks_confirmed || descent::are_of_other_clusters(cib, offered))
         };
         request.keeps_version
             && !self.is_blank
             && matches!(self.status_age, StatusAge::Current(_))
-            && request.input.as_ref().is_some_and(is_foreign)
+            && request.input.as_ref().is_some_and(is_refuted)
     }
 
-    /// Compares the rank of a peer's CIB with that of the local one. `Equal` if the request is not a peer's sync.
-    pub fn compare_sync(&self, cib: &Element, request: &Request, message: &Element) -> Ordering {
-        if self.is_unmarked_stranger(cib, request, message) {
-            return Ordering::Less;
-        }
-        self.rivals(cib, request, message).map_or(Ordering::Equal, |[theirs, ours]| theirs.compare(&ours))
+    /// Leaves only the epochs to compare, by which release 0.2.0 accepts the answer to a sync that was overruled.
+    pub const fn drop_term_and_agreed_version(&mut self) {
+        self.agreed = None;
+        self.recorder.drop_config_term();
     }
 
     /// Returns a winning sync with the local status section in place of its own, if that is older (rule C9).
@@ -348,21 +353,14 @@ impl Replica {
 
     /// Raises the local epoch above that of a rejected CIB, because Pacemaker peers compare versions only (rule C4).
     /// Returns whether that was necessary.
-    pub fn outbid(&mut self, cib: &mut Element, request: &Request, message: &Element) -> bool {
-        let Some(rejected) = &request.input else { return false };
+    pub fn outbid(&mut self, cib: &mut Element, rejected: &Element) -> bool {
         let (ours, theirs) = (Version::of(cib), Version::of(rejected));
-        let is_stranger = self.is_unmarked_stranger(cib, request, message);
         let is_behind =
             self.has_quorum && ours.admin_epoch == theirs.admin_epoch && ours.epoch <= theirs.epoch;
         if is_behind {
             // As a change made without quorum, it outranks nothing that was agreed.
             self.agreed.get_or_insert(ours);
             cib.set_attr("epoch", theirs.epoch.saturating_add(1));
-        }
-        if is_stranger {
-            // Release 0.2.0 compares epochs only if nothing else differs.
-            self.agreed = None;
-            self.recorder.drop_config_term();
         }
         is_behind
     }

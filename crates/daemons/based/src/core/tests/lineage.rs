@@ -280,11 +280,14 @@ fn another_clusters_cib_from_an_earlier_release_is_outbid() {
         );
         xml::parse(&text).unwrap()
     };
-    for metadata in ["", "cib_census='400/400' cib_blank='false'"] {
+    let later_term = "cib_census='400/400' cib_blank='false'";
+    for (cluster_name, epoch, metadata) in
+        [("trial", 50, ""), ("trial", 50, later_term), ("lab", 1, later_term)]
+    {
         let mut cluster = Cluster::running(3);
         cluster.call(0, Command::new("cib_create", 5, option::NONE).section("crm_config").data(name("lab")));
-        let mut trial = ::cib::empty(CompatLevel::NEWEST).with_attr("epoch", 50);
-        trial.child_or_insert("configuration").child_or_insert("crm_config").push(name("trial"));
+        let mut trial = ::cib::empty(CompatLevel::NEWEST).with_attr("epoch", epoch);
+        trial.child_or_insert("configuration").child_or_insert("crm_config").push(name(cluster_name));
         let sync = format!(
             "<copy t='cib' cib_op='cib_replace' cib_clientid='x' original_cib_op='cib_sync' cib_update='true' {metadata}/>"
         );

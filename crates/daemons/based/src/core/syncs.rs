@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The steps that follow a peer's sync: the answer to one that was rejected, and the replay and the loser's copy after one
+//! that was accepted.
+
+use super::Based;
+use super::replication::loss::{self, Side};
+use super::replication::sync;
+use ::cib::store::Loser;
+use ::cib::{Request, Version};
+use messages::cib::CibMetadata;
+use messages::core::{EffectId, Level};
+use model::{Flaw, Now, flaw};
+use node_state::set_aside::SetAside;
+use xml::Element;
+
+impl Based {
+    /// Sends the local CIB to all, if the sender would otherwise keep its own (rule C4).
+    pub(super) fn reject_sync(&mut self, request: &Request, message: &Element, is_overruled: bool) {
+        let local = self.local.as_ref().map(|local| local.id);
+        if !self.replica.reject_sync(&self.cib, request, message, local) && !is_overruled {
+            return;
+        }
+        let sender = message.attr("src").unwrap_or_default();
+        self.out.log(Level::Notice, format!("Sending all nodes our CIB, which outranks that of {sender}"));
+        if request.input.as_ref().is_some_and(|rejected| self.replica.outbid(&mut self.cib, rejected)) {
+            self.persist(None);
+        }
+        if is_overruled {
+            self.replica.drop_term_and_agreed_version();
+        }
+        self.send_sync(&sync::rejection(sender), None);
+    }
+
+    pub(super) fn side(&self) -> Side {
+        Side { cib: self.cib.clone(), metadata: self.replica.metadata() }
+    }
+
+    /// Executes the changes again that a synced CIB lacks, and keeps what it has replaced. Returns the write that all
+    /// replies wait for, if any.
+    pub(super) fn finish_sync(
+        &mut self,
+        now: Now,
+        sync: &Element,
+        replaced: Side,
+        mut write: Option<EffectId>,
+    ) -> Option<EffectId> {
+        for message in self.replica.changes_missing_from(sync) {
+            if let Ok(request) = Request::from_message(&message) {
+                write = self.change(now, &request, &message).write.map(|awaited| awaited.write).or(write);
+            }
+        }
+        let loss = loss::find(&replaced, &self.side(), CibMetadata::of(sync).config_term());
+        if let Some(loss) = loss.filter(|_| !flaw::has(Flaw::LoserDiscarded)) {
+            self.set_aside(&replaced.cib, loss.shared);
+        }
+        if let Some(recording) = &mut self.recording {
+            recording.synced(now, replaced.cib, &self.cib, &mut self.out);
+        }
+        if let Some(write) = write {
+            self.replica.defer_all_until(write, now.instant, &self.writes);
+        }
+        write
+    }
+
+    fn set_aside(&mut self, lost: &Element, shared: Option<model::Lineage>) {
+        let Some((configuration, winner)) =
+            lost.child("configuration").zip(self.cib.child("configuration").cloned())
+        else {
+            return;
+        };
+        // Nodes that have lost the same configuration arrive at the same ID.
+        let digest = (self.config.digest)(configuration, xml::Escaping::Modern);
+        let entry = SetAside {
+            id: model::set_aside_id(history::line::hash(&[&digest])),
+            node: self.node_name().to_owned(),
+            revision: Version::of(lost).revision().to_string(),
+            is_dismissed: false,
+        };
+        let document = entry.to_xml().with_child(lost.without_children().with_child(configuration.clone()));
+        self.set_aside.lose(&entry.id, Loser { document, shared, winner });
+        self.persist(None);
+    }
+}
