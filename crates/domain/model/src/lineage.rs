@@ -35,6 +35,8 @@ pub enum Containment {
 pub struct Lineage {
     /// Identifies the cluster; `None` until it has a resource.
     origin: Option<u64>,
+    /// A hash of the node list under which a partition with quorum last used the configuration.
+    node_list: Option<u64>,
     /// Changes up to this revision are not recorded: another release has made them, or they were too many.
     horizon: RevisionId,
     /// The newest change that a majority of the nodes has reported as written.
@@ -45,12 +47,20 @@ pub struct Lineage {
 
 impl Lineage {
     /// Begins the record for a configuration of unknown descent.
-    pub fn adopted(origin: u64, revision: RevisionId) -> Lineage {
-        Lineage { origin: Some(origin), horizon: revision, ..Lineage::default() }
+    pub fn adopted(origin: u64, node_list: u64, revision: RevisionId) -> Lineage {
+        Lineage { origin: Some(origin), node_list: Some(node_list), horizon: revision, ..Lineage::default() }
     }
 
     pub const fn origin(&self) -> Option<u64> {
         self.origin
+    }
+
+    pub const fn node_list(&self) -> Option<u64> {
+        self.node_list
+    }
+
+    pub const fn set_node_list(&mut self, hash: u64) {
+        self.node_list = Some(hash);
     }
 
     pub const fn horizon(&self) -> RevisionId {
@@ -135,11 +145,12 @@ impl Lineage {
     /// Parses the `Display` form.
     pub fn parse(text: &str) -> Option<Lineage> {
         let mut words = text.split(' ');
-        let origin = optional(words.next()?, |word| u64::from_str_radix(word, 16).ok())?;
+        let mut hash = || optional(words.next()?, |word| u64::from_str_radix(word, 16).ok());
+        let (origin, node_list) = (hash()?, hash()?);
         let horizon = words.next()?.parse().ok()?;
         let confirmed = optional(words.next()?, ChangeId::parse)?;
         let latest: Vec<ChangeId> = words.take(SERIES_MAX + 1).map(ChangeId::parse).collect::<Option<_>>()?;
-        (latest.len() <= SERIES_MAX).then_some(Lineage { origin, horizon, confirmed, latest })
+        (latest.len() <= SERIES_MAX).then_some(Lineage { origin, node_list, horizon, confirmed, latest })
     }
 }
 
@@ -172,9 +183,10 @@ impl fmt::Display for ChangeId {
 
 impl fmt::Display for Lineage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let origin = self.origin.map_or(NONE.to_owned(), |origin| format!("{origin:x}"));
+        let [origin, node_list] = [self.origin, self.node_list]
+            .map(|hash| hash.map_or(NONE.to_owned(), |hash| format!("{hash:x}")));
         let confirmed = self.confirmed.map_or(NONE.to_owned(), |change| change.to_string());
-        write!(f, "{origin} {} {confirmed}", self.horizon)?;
+        write!(f, "{origin} {node_list} {} {confirmed}", self.horizon)?;
         self.latest.iter().try_for_each(|change| write!(f, " {change}"))
     }
 }
@@ -199,7 +211,7 @@ mod tests {
 
     #[test]
     fn an_outdated_lineage_is_told_from_a_diverged_one() {
-        let base = after(&Lineage::adopted(7, revision(10)), [1, 2]);
+        let base = after(&Lineage::adopted(7, 8, revision(10)), [1, 2]);
         let (longer, other) = (after(&base, [1, 1, 3]), after(&base, [2]));
         assert!(base.is_ancestor_of(&longer) && base.is_ancestor_of(&other));
         assert!(!base.is_ancestor_of(&base) && !longer.is_ancestor_of(&base));
@@ -217,19 +229,21 @@ mod tests {
 
     #[test]
     fn adopted_lineages_with_other_horizons_are_no_ancestors() {
-        let continued = after(&Lineage::adopted(7, revision(10)), [1]);
-        assert!(Lineage::adopted(7, revision(10)).is_ancestor_of(&continued));
-        assert!(!Lineage::adopted(7, revision(9)).is_ancestor_of(&continued));
-        assert!(!Lineage::adopted(7, revision(12)).is_ancestor_of(&continued));
+        let continued = after(&Lineage::adopted(7, 8, revision(10)), [1]);
+        assert!(Lineage::adopted(7, 8, revision(10)).is_ancestor_of(&continued));
+        assert!(!Lineage::adopted(7, 8, revision(9)).is_ancestor_of(&continued));
+        assert!(!Lineage::adopted(7, 8, revision(12)).is_ancestor_of(&continued));
     }
 
     #[test]
     fn the_text_round_trips() {
-        for text in ["none 0.0 none", "3fa9 1.10 ab:3@1.13 c:1@1.11 ab:4@1.14"] {
+        for text in ["none none 0.0 none", "3fa9 7e 1.10 ab:3@1.13 c:1@1.11 ab:4@1.14"] {
             assert_eq!(Lineage::parse(text).unwrap().to_string(), text);
         }
-        let too_long = format!("1 0.1 none{}", " 1:1@0.2".repeat(SERIES_MAX + 1));
-        for wrong in ["", "none", "x 0.0 none", "1 0 none", "1 0.1 none 1:1", "1 0.1 none ", &too_long] {
+        let too_long = format!("1 2 0.1 none{}", " 1:1@0.2".repeat(SERIES_MAX + 1));
+        for wrong in
+            ["", "none", "x 2 0.0 none", "1 2 0 none", "1 2 0.1 none 1:1", "1 2 0.1 none ", &too_long]
+        {
             assert_eq!(Lineage::parse(wrong), None, "{wrong}");
         }
     }

@@ -17,7 +17,7 @@ const ATTRIBUTES: [&str; 26] = [
     "cib_term",
     "cib_lineage",
     "cib_names",
-    "cib_all_nodes",
+    "cib_fits",
     "cib_status",
     "cib_series",
     "cib_written",

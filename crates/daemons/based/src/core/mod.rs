@@ -282,7 +282,7 @@ impl Based {
     /// Keeps the status section's entries and the files of configurations that were set aside in step.
     fn follow_set_aside(&mut self) {
         let is_joined = self.local.is_some() && self.replica.is_synced();
-        if is_joined && self.set_aside.follow(&self.cib, &mut self.out) {
+        if is_joined && self.set_aside.follow(&self.cib, self.replica.is_on_all_nodes(), &mut self.out) {
             self.persist(None);
         }
     }

@@ -2,7 +2,8 @@
 //! The configurations that joins have set aside (rule C10).
 //!
 //! The node that has lost one writes it to a file before its CIB, and sends all present nodes a copy. Every node with a copy
-//! keeps an entry for it in the status section. When that entry is marked as dismissed, they remove their files.
+//! keeps an entry for it in the status section. When that entry is marked as dismissed, they remove their files. While a
+//! node is away that may have a copy too, they keep the dismissed entry in its place.
 
 use super::outbox::Outbox;
 use super::replication::sync;
@@ -29,7 +30,7 @@ struct Unwritten {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Keeper {
-    /// Those that this node has a copy of, by ID.
+    /// Those that this node has a file of, by ID.
     held: BTreeMap<String, SetAside>,
     /// The changes of files that are not known to be on disk, by ID.
     unwritten: BTreeMap<String, Unwritten>,
@@ -50,7 +51,7 @@ impl Keeper {
         self.unwritten.insert(id.to_owned(), Unwritten { write, first: None });
     }
 
-    /// Takes the CIB that this node has lost. The shell adds its base.
+    /// Takes a CIB that has lost. The shell adds its base.
     pub fn lose(&mut self, id: &str, loser: Loser) {
         if !self.held.contains_key(id) {
             self.queue(id, AsideWrite::Loser(loser));
@@ -67,9 +68,10 @@ impl Keeper {
         };
         unwritten.write = AsideWrite::Keep(document.clone());
         let text = format!(
-            "The cluster's configuration has replaced revision {} of this node, and lacks some of its changes: kept \
+            "The cluster's configuration has replaced revision {} of {}, and lacks some of its changes: kept \
              as {aside} (see 'systole config diff {aside}')",
             entry.revision,
+            entry.node,
             aside = id
         );
         out.log(Level::Warning, text);
@@ -99,17 +101,25 @@ impl Keeper {
         self.is_announcing &= message.attr("cib_clientname") != Some(CLIENT);
     }
 
-    /// Adds the entries that a synced CIB lacks, and drops what it shows as dismissed. Returns whether there is something to
-    /// write.
-    pub fn follow(&mut self, cib: &Element, out: &mut Outbox) -> bool {
+    /// Adds what the entries of a synced CIB lack, and drops the copies that they show as dismissed. Returns whether there
+    /// is something to write.
+    pub fn follow(&mut self, cib: &Element, is_on_all_nodes: bool, out: &mut Outbox) -> bool {
         if self.held.is_empty() {
             return false;
         }
         let (mut missing, mut has_dropped) = (self.held.clone(), false);
         for entry in set_aside::all(cib) {
-            if missing.remove(&entry.id).is_some() && entry.is_dismissed {
+            let Some(was_dismissed) = self.held.get(&entry.id).map(|own| own.is_dismissed) else { continue };
+            if entry.is_dismissed || !was_dismissed {
+                missing.remove(&entry.id);
+            }
+            if entry.is_dismissed && is_on_all_nodes {
                 self.held.remove(&entry.id);
                 self.queue(&entry.id, AsideWrite::Remove(entry.id.clone()));
+                has_dropped = true;
+            } else if entry.is_dismissed && !was_dismissed {
+                self.queue(&entry.id, AsideWrite::Keep(entry.to_xml()));
+                self.held.insert(entry.id.clone(), entry);
                 has_dropped = true;
             }
         }

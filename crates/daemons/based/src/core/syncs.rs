@@ -27,6 +27,8 @@ impl Based {
         }
         if is_overruled {
             self.replica.drop_term_and_agreed_version();
+            // The sender keeps no copy itself.
+            request.input.iter().for_each(|lost| self.set_aside(sender, lost, None));
         }
         self.send_sync(&sync::rejection(sender), None);
     }
@@ -51,7 +53,8 @@ impl Based {
         }
         let loss = loss::find(&replaced, &self.side(), CibMetadata::of(sync).config_term());
         if let Some(loss) = loss.filter(|_| !flaw::has(Flaw::LoserDiscarded)) {
-            self.set_aside(&replaced.cib, loss.shared);
+            let node = self.node_name().to_owned();
+            self.set_aside(&node, &replaced.cib, loss.shared);
         }
         if let Some(recording) = &mut self.recording {
             recording.synced(now, replaced.cib, &self.cib, &mut self.out);
@@ -62,7 +65,7 @@ impl Based {
         write
     }
 
-    fn set_aside(&mut self, lost: &Element, shared: Option<model::Lineage>) {
+    fn set_aside(&mut self, node: &str, lost: &Element, shared: Option<model::Lineage>) {
         let Some((configuration, winner)) =
             lost.child("configuration").zip(self.cib.child("configuration").cloned())
         else {
@@ -72,7 +75,7 @@ impl Based {
         let digest = (self.config.digest)(configuration, xml::Escaping::Modern);
         let entry = SetAside {
             id: model::set_aside_id(history::line::hash(&[&digest])),
-            node: self.node_name().to_owned(),
+            node: node.to_owned(),
             revision: Version::of(lost).revision().to_string(),
             is_dismissed: false,
         };

@@ -2,7 +2,7 @@
 //! The files of configurations that a join has set aside (rule C10).
 //!
 //! `cib.aside-HASH.xml` has the status section's entry as its root. That contains the losing `<cib>` and, if it is known,
-//! a `<base>` with the last `<cib>` whose changes the winner had too. No file is replaced or removed until it is dismissed.
+//! a `<base>` with the last `<cib>` whose changes the winner had too. Of a dismissed one, the root may remain.
 
 use super::backups::{INTENT, RECENT};
 use super::{LIVE, Store, StoreError, files};
@@ -60,14 +60,12 @@ impl Store {
         base.map_or_else(|| Some(loser.document.clone()), |base| loser.with_base(base))
     }
 
-    /// Writes a file durably, unless it exists.
+    /// Writes a file durably.
     pub fn keep_aside(&self, document: &Element) -> Result<(), StoreError> {
         let Some(path) = document.id().and_then(|id| self.aside(id)) else { return Ok(()) };
         let (disk, new) = (&*self.disk, self.folder.join("cib.aside.new"));
-        if disk.peek(&path).is_err() {
-            files::write_new(disk, &new, write_indented(document).as_bytes(), self.owner)?;
-            files::rename(disk, &new, &path)?;
-        }
+        files::write_new(disk, &new, write_indented(document).as_bytes(), self.owner)?;
+        files::rename(disk, &new, &path)?;
         files::sync_folder(disk, &self.folder)
     }
 
@@ -111,7 +109,7 @@ mod tests {
     }
 
     fn lineage(changes: usize) -> Option<Lineage> {
-        Lineage::parse(&format!("1 0.0 none 1:{changes}@0.{changes}"))
+        Lineage::parse(&format!("1 7e 0.0 none 1:{changes}@0.{changes}"))
     }
 
     /// Stores three revisions, of which the winner has the first two, and returns what is kept of the last.

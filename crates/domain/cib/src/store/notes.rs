@@ -114,7 +114,7 @@ mod tests {
                 left,
                 is_blank: true,
                 authors,
-                lineage: Lineage::parse("3f 0.2 none a:1@0.3"),
+                lineage: Lineage::parse("3f 7e 0.2 none a:1@0.3"),
             },
         ] {
             let written = notes.write();

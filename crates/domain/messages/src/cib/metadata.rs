@@ -98,7 +98,7 @@ mod tests {
     fn the_wire_format_is_stable() {
         let wire = "<x cib_agreed='0.4.1' cib_partial='true' cib_census='12/8 1 3' cib_uncounted='true' \
                     cib_left='&lt;status>&lt;node_state id=\"4\"/>&lt;/status>' cib_blank='false' \
-                    cib_lineage='3f 0.2 none a:1@0.3' cib_names='9c' cib_all_nodes='true' cib_status='quorate 12'/>";
+                    cib_lineage='3f 7e 0.2 none a:1@0.3' cib_names='9c' cib_fits='true' cib_status='quorate 12'/>";
         let wire = xml::parse(wire).unwrap();
         let metadata = CibMetadata {
             agreed: Some("0.4.1".to_owned()),
@@ -108,9 +108,9 @@ mod tests {
             left: Some(Element::new("status").with_child(Element::new("node_state").with_attr("id", 4))),
             is_blank: Some(false),
             provenance: Some(Provenance {
-                lineage: model::Lineage::parse("3f 0.2 none a:1@0.3").unwrap(),
+                lineage: model::Lineage::parse("3f 7e 0.2 none a:1@0.3").unwrap(),
                 names: 0x9c,
-                has_all_nodes: true,
+                fits_node_list: true,
                 status: crate::cib::StatusAge::Current(12),
             }),
         };

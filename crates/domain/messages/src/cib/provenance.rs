@@ -34,18 +34,18 @@ pub struct Provenance {
     /// A hash of the names of the cluster and its nodes in the configuration. It becomes the origin of a CIB that has no
     /// lineage.
     pub names: u64,
-    /// Whether the configuration has every node of the sender's node list.
-    pub has_all_nodes: bool,
+    /// Whether the configuration was last used with quorum under the sender's present node list.
+    pub fits_node_list: bool,
     pub status: StatusAge,
 }
 
 impl Provenance {
     /// The attributes that carry it.
-    pub const NAMES: [&str; 4] = ["cib_lineage", "cib_names", "cib_all_nodes", "cib_status"];
+    pub const NAMES: [&str; 4] = ["cib_lineage", "cib_names", "cib_fits", "cib_status"];
     const CURRENT: &str = "quorate ";
 
     pub(super) fn of(message: &Element) -> Option<Provenance> {
-        let [lineage, names, has_all_nodes, status] = Provenance::NAMES.map(|name| message.attr(name));
+        let [lineage, names, fits_node_list, status] = Provenance::NAMES.map(|name| message.attr(name));
         let status = match status.map(|text| (text.strip_prefix(Provenance::CURRENT), text)) {
             None => StatusAge::Unconfirmed,
             Some((Some(term), _)) => StatusAge::Current(term.parse().ok()?),
@@ -54,16 +54,16 @@ impl Provenance {
         Some(Provenance {
             lineage: Lineage::parse(lineage?)?,
             names: u64::from_str_radix(names?, 16).ok()?,
-            has_all_nodes: has_all_nodes.is_some(),
+            fits_node_list: fits_node_list.is_some(),
             status,
         })
     }
 
     pub(super) fn write(&self, message: &mut Element) {
-        let [lineage, names, has_all_nodes, status] = Provenance::NAMES;
+        let [lineage, names, fits_node_list, status] = Provenance::NAMES;
         message.set_attr(lineage, &self.lineage);
         message.set_attr(names, format_args!("{:x}", self.names));
-        message.set_attr_opt(has_all_nodes, self.has_all_nodes.then_some("true"));
+        message.set_attr_opt(fits_node_list, self.fits_node_list.then_some("true"));
         let age = match self.status {
             StatusAge::Unconfirmed => None,
             StatusAge::Past(term) => Some(term.to_string()),

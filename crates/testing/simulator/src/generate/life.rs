@@ -161,9 +161,11 @@ impl Story<'_> {
         self.turn_off(if is_cold { self.up() } else { vec![node.clone()] });
         let epoch = if self.one_in(2) { 2 } else { 500 };
         let foreign = Foreign { epoch, has_lineage: !self.one_in(3) };
-        // Alone and with quorum, the newcomer would be the running cluster.
-        self.start(self.planner.off.iter().filter(|other| **other != node).cloned().collect(), 2);
         self.planner.off.remove(&node);
+        // Alone and with quorum, the newcomer would be the running cluster.
+        if self.topology.has_small_quorums() || self.one_in(2) {
+            self.start(self.planner.off.iter().cloned().collect(), 2);
+        }
         self.add(1, Fault::Replace(node, foreign));
     }
 

@@ -104,12 +104,12 @@ impl Run {
         }
     }
 
-    /// Starts a node. If it is without power and another node is up, a machine of another cluster has taken its place.
+    /// Starts a node. If it is without power, a machine of another cluster has taken its place, unless that could get quorum alone.
     pub(super) fn replace_machine(&mut self, node: &str, foreign: Foreign) {
-        let has_peer =
-            self.names.iter().any(|other| self.is_whole(other) && self.world.can_hear(node, other));
+        let is_safe = !self.world.physics.topology.has_small_quorums()
+            || self.names.iter().any(|other| self.is_whole(other) && self.world.can_hear(node, other));
         let id = (1..).zip(&self.names).find(|(_, name)| *name == node).map_or(0, |(id, _)| id);
-        if has_peer
+        if is_safe
             && !self.world.physics.has_power(node)
             && self.is_configured_besides(node)
             && self.remove_disk(node)

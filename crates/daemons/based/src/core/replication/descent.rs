@@ -8,7 +8,7 @@ use ::cib::Version;
 use history::line::hash;
 use messages::cib::{Provenance, StatusAge};
 use messages::core::Membership;
-use model::{ChangeId, Containment, Lineage, NodeName, Now};
+use model::{ChangeId, Containment, Lineage, Now};
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
@@ -43,17 +43,32 @@ impl Names {
     }
 }
 
-/// Whether two CIBs name different clusters. That is all the evidence there is of a CIB without a lineage.
-pub fn are_of_other_clusters(one: &Element, other: &Element) -> bool {
-    Names::of(one).cluster.zip(Names::of(other).cluster).is_some_and(|(one, other)| one != other)
+fn hash_of_nodes(names: &BTreeSet<String>) -> u64 {
+    hash(&Vec::from_iter(names.iter().map(String::as_str)))
+}
+
+/// Whether a CIB without a lineage is another cluster's, by its content: it has another name, or none of our resources, or is
+/// that of a single node.
+pub fn is_foreign(theirs: &Element, ours: &Element) -> bool {
+    let [our_resources, their_resources] = [ours, theirs].map(|cib| {
+        let all = cib.descend(&["configuration", "resources"]).into_iter().flat_map(Element::descendants);
+        all.filter(|it| it.name() == "primitive").filter_map(Element::id).collect::<BTreeSet<_>>()
+    });
+    let (ours, theirs) = (Names::of(ours), Names::of(theirs));
+    ours.cluster.zip(theirs.cluster).is_some_and(|(ours, theirs)| ours != theirs)
+        || !our_resources.is_empty()
+            && !their_resources.is_empty()
+            && our_resources.is_disjoint(&their_resources)
+        || ours.nodes.len() > 1 && theirs.nodes.len() == 1
 }
 
 #[derive(Clone, Debug, Default)]
 pub struct Descent {
     lineage: Lineage,
     names: Names,
-    /// The names in the cluster layer's node list.
-    listed: Vec<NodeName>,
+    /// The length of the cluster layer's node list, and a hash of its names.
+    listed: usize,
+    node_list: u64,
     ring: u64,
     /// The series of this manager's next change; `None` if that begins a new one.
     series: Option<u64>,
@@ -77,7 +92,9 @@ impl Descent {
         if is_blank {
             return Lineage::default();
         }
-        Lineage::adopted(origin.unwrap_or_else(|| self.names.hash()), Version::of(cib).revision())
+        // Each DC adds all listed nodes to the configuration.
+        let node_list = hash_of_nodes(&self.names.nodes);
+        Lineage::adopted(origin.unwrap_or_else(|| self.names.hash()), node_list, Version::of(cib).revision())
     }
 
     pub const fn lineage(&self) -> &Lineage {
@@ -85,19 +102,24 @@ impl Descent {
     }
 
     pub fn provenance(&self, status: StatusAge) -> Provenance {
-        let is_named = |node: &NodeName| node.is_empty() || self.names.nodes.contains(&node.to_lowercase());
         Provenance {
             lineage: self.lineage.clone(),
             names: self.names.hash(),
-            has_all_nodes: self.listed.iter().all(is_named),
+            fits_node_list: self.lineage.node_list() == Some(self.node_list),
             status,
         }
     }
 
     pub fn membership_changed(&mut self, membership: &Membership) {
-        self.listed = membership.nodes.iter().map(|member| member.node.name.clone()).collect();
+        let names = membership.nodes.iter().map(|member| member.node.name.to_lowercase()).collect();
+        (self.listed, self.node_list) = (membership.nodes.len(), hash_of_nodes(&names));
         self.written.retain(|id, _| membership.nodes.iter().any(|member| member.node.id == *id));
         (self.ring, self.series) = (membership.ring, None);
+    }
+
+    /// Records that the configuration is in use with quorum, under the present node list.
+    pub const fn in_use(&mut self) {
+        self.lineage.set_node_list(self.node_list);
     }
 
     /// Names the series of a change that is about to be sent. The same managers execute all changes of a series, on the
@@ -135,7 +157,7 @@ impl Descent {
         if let Some(theirs) = theirs {
             self.lineage = theirs.clone();
         } else if old.child("configuration") != new.child("configuration") {
-            let origin = self.lineage.origin().filter(|_| !are_of_other_clusters(old, new));
+            let origin = self.lineage.origin().filter(|_| !is_foreign(new, old));
             self.lineage = self.adopted(new, is_blank, origin);
         }
     }
@@ -153,7 +175,7 @@ impl Descent {
         self.written.insert(from, change);
         let mut reports: Vec<ChangeId> = self.own_written().collect();
         reports.sort_by_key(|change| std::cmp::Reverse(change.revision));
-        reports.get(self.listed.len() / 2).is_some_and(|change| self.lineage.confirm(*change))
+        reports.get(self.listed / 2).is_some_and(|change| self.lineage.confirm(*change))
     }
 
     /// Whether any node has reported this change of the local CIB, or a later one, as written.

@@ -155,6 +155,11 @@ impl Replica {
         self.status != Status::Unsynced
     }
 
+    /// Whether every listed node has this CIB.
+    pub fn is_on_all_nodes(&self) -> bool {
+        self.group.has_all_listed()
+    }
+
     fn has_full_status(&self) -> bool {
         matches!(self.status, Status::Adopted | Status::Full)
     }
@@ -174,18 +179,23 @@ impl Replica {
         self.replay.peers_arrived(&arrivals);
         self.deferred.membership_changed(&self.group);
         let has_changed = self.recorder.membership_changed(membership, &self.group);
+        let node_list = self.descent.lineage().node_list();
         self.descent.membership_changed(membership);
         self.status_age = self.status_age.ended();
         self.renew_status_age();
         if let Some(announcement) = self.recorder.announcement().filter(|_| self.has_quorum) {
             out.send(None, announcement);
         }
-        has_changed
+        has_changed || node_list != self.descent.lineage().node_list()
     }
 
     fn renew_status_age(&mut self) {
         if self.has_full_status() && self.group.has_quorum() {
             self.status_age = StatusAge::Current(self.recorder.term());
+            // Newcomers may have brought the node list, and with it the quorum.
+            if self.group.is_authoritative() && self.group.has_all_present() {
+                self.descent.in_use();
+            }
         }
     }
 
@@ -256,7 +266,7 @@ impl Replica {
             let lacks_confirmed = self.descent.lineage().confirmed().is_some_and(|it| theirs < it.revision);
             CibMetadata::of(message).provenance.is_none()
                 && theirs.admin_epoch <= Version::of(cib).admin_epoch
-                && (lacks_confirmed || descent::are_of_other_clusters(cib, offered))
+                && (lacks_confirmed || descent::is_foreign(offered, cib))
         };
         request.keeps_version
             && !self.is_blank

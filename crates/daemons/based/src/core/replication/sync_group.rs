@@ -93,6 +93,14 @@ impl SyncGroup {
             && (self.in_sync.len() * 2 > self.listed || flaw::has(Flaw::DisjointQuorumsCompared))
     }
 
+    pub fn has_all_present(&self) -> bool {
+        self.in_sync.len() == self.present.len()
+    }
+
+    pub fn has_all_listed(&self) -> bool {
+        self.in_sync.len() == self.listed
+    }
+
     pub const fn partition_has_daemon_majority(&self) -> bool {
         self.partition_has_daemon_majority
     }

@@ -161,18 +161,43 @@ fn replace_third_node(cluster: &mut Cluster, admin_epoch: u32) {
     cluster.nodes[2].written = vec![written.last().unwrap().clone().with_attr("admin_epoch", admin_epoch)];
     cluster.nodes[2].notes_on_disk = notes_on_disk;
     cluster.ring(8, &[0, 1]);
-    cluster.rejoin(404, 2);
+}
+
+#[test]
+fn another_clusters_cib_loses_a_cold_start_in_any_order() {
+    for is_first in [false, true] {
+        let mut cluster = Cluster::running(3);
+        replace_third_node(&mut cluster, 0);
+        cluster.restart(2, true);
+        if is_first {
+            cluster.ring(404, &[2]);
+            cluster.join_in(&[2]);
+            let nodes = (1..=3)
+                .map(|id| Element::new("node").with_attr("id", id).with_attr("uname", format!("node{id}")));
+            let all = Command::new("cib_modify", 5, option::NONE)
+                .section("nodes")
+                .data(Element::new("nodes").with_children(nodes));
+            cluster.send(2, all.to_xml(), true);
+            cluster.settle(&[2]);
+        }
+        cluster.restart(0, true);
+        cluster.ring(408, &[0, 2]);
+        cluster.join_in(&[0, 2]);
+        assert!(cluster.has(2, "old"));
+    }
 }
 
 #[test]
 fn another_clusters_cib_wins_only_by_its_admin_epoch() {
     let mut cluster = Cluster::running(3);
     replace_third_node(&mut cluster, 0);
+    cluster.rejoin(404, 2);
     assert!(cluster.agree() && cluster.has(2, "old"));
     assert_eq!(cluster.set_aside(0), ["trial x y z"]);
 
     let mut cluster = Cluster::running(3);
     replace_third_node(&mut cluster, 1);
+    cluster.rejoin(404, 2);
     assert!(cluster.agree() && cluster.has(0, "trial"));
     assert_eq!(cluster.set_aside(2), ["old"]);
 }
@@ -240,7 +265,7 @@ fn a_configuration_is_reported_until_it_is_dismissed() {
         true,
     );
     cluster.settle(&[0, 1]);
-    cluster.rejoin(20, 2);
+    cluster.start(20, &[0, 1, 2]);
     assert!(cluster.set_aside(2).is_empty() && cluster.nodes.iter().all(|node| node.set_aside.is_empty()));
 }
 
@@ -282,12 +307,14 @@ fn another_clusters_cib_from_an_earlier_release_is_outbid() {
     };
     let later_term = "cib_census='400/400' cib_blank='false'";
     for (cluster_name, epoch, metadata) in
-        [("trial", 50, ""), ("trial", 50, later_term), ("lab", 1, later_term)]
+        [("trial", 50, ""), ("trial", 50, later_term), ("lab", 1, later_term), ("lab", 50, later_term)]
     {
         let mut cluster = Cluster::running(3);
         cluster.call(0, Command::new("cib_create", 5, option::NONE).section("crm_config").data(name("lab")));
         let mut trial = ::cib::empty(CompatLevel::NEWEST).with_attr("epoch", epoch);
         trial.child_or_insert("configuration").child_or_insert("crm_config").push(name(cluster_name));
+        let resource = create(if epoch == 1 { "old" } else { "trial" }).data;
+        trial.child_or_insert("configuration").child_or_insert("resources").extend(resource);
         let sync = format!(
             "<copy t='cib' cib_op='cib_replace' cib_clientid='x' original_cib_op='cib_sync' cib_update='true' {metadata}/>"
         );
@@ -297,7 +324,9 @@ fn another_clusters_cib_from_an_earlier_release_is_outbid() {
         cluster.ring(404, &[0, 1, 2]);
         let message = sync.with_child(Element::new("cib_calldata").with_child(trial));
         cluster.feed(0, Input::ClusterMessage { from: cluster.node(2), message });
-        let (.., answer) = cluster.order.pop_back().unwrap();
+        let (.., answer) =
+            cluster.order.iter().find(|(.., it)| it.attr("cib_update").is_some()).unwrap().clone();
+        assert_eq!(cluster.nodes[0].set_aside.len(), 1);
         let cib = answer.descend(&["cib_calldata", "cib"]).unwrap();
         let as_they_read_it = CibMetadata { provenance: None, ..CibMetadata::of(&answer) };
         assert!(

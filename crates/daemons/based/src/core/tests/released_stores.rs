@@ -29,7 +29,7 @@ const COMMENTS: &str = r#"<!-- Changed without quorum since 0.11.4 -->
 
 /// The lines that release 0.2.0 puts before those, and this release between the two.
 const AUTHORS: &str = "<!-- Authors of settings: <authors agent=\"note\" person=\"\"/> -->\n";
-const LINEAGE: &str = "<!-- Lineage: 3f9a 0.10 c2:1@0.11 c2:2@0.12 -->\n";
+const LINEAGE: &str = "<!-- Lineage: 3f9a 7e 0.10 c2:1@0.11 c2:2@0.12 -->\n";
 
 /// `cib.xml.sig` of all.
 const SIGNATURE: &str = "37521627271e260a31e6a77261d9a485";
@@ -78,7 +78,8 @@ fn a_store_of_87bdfe6_opens_with_its_ring_numbers_as_terms() {
 #[test]
 fn a_store_of_0_2_0_begins_a_lineage() {
     let provenance = open(&format!("{CIB}{AUTHORS}{COMMENTS}")).provenance.unwrap();
-    assert_eq!(provenance.lineage.to_string(), format!("{:x} 0.12 none", provenance.names));
+    let node_list = history::line::hash(&["node1", "node3"]);
+    assert_eq!(provenance.lineage.to_string(), format!("{:x} {node_list:x} 0.12 none", provenance.names));
     assert_eq!(provenance.names, history::line::hash(&["", "node1", "node3"]));
 }
 

@@ -42,8 +42,10 @@ struct Rank {
 struct Standing {
     /// One of them has been in use with quorum since its manager started.
     is_running: bool,
-    /// One of them names every node. That decides a cold start.
-    has_all_nodes: bool,
+    /// One of them was last used under the present node list. That decides a cold start, and a merge by a reload.
+    fits_node_list: bool,
+    /// One of them is in use with quorum now.
+    has_quorum: bool,
     /// Their highest.
     epoch: i64,
 }
@@ -132,7 +134,8 @@ impl CibSummary {
         for rival in rivals {
             if let Some(theirs) = rival.provenance.as_ref().filter(|theirs| ours.is_related_to(theirs)) {
                 standing.is_running |= theirs.status != StatusAge::Unconfirmed;
-                standing.has_all_nodes |= theirs.has_all_nodes;
+                standing.fits_node_list |= theirs.fits_node_list;
+                standing.has_quorum |= matches!(theirs.status, StatusAge::Current(_));
                 standing.epoch = standing.epoch.max(rival.epochs.current);
             }
         }

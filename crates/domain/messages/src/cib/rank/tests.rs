@@ -75,19 +75,22 @@ fn with_lineage(term: u64, lineage: &str, more: &str) -> String {
 
 #[test]
 fn unrelated_cibs_are_ranked_by_their_clusters() {
-    let trial = tuple([0, 50, 0], &with_lineage(400, "b 0.0 none b:1@0.50", ""));
-    let own = |more| tuple([0, 9, 0], &with_lineage(8, "a 0.0 none a:1@0.9", more));
-    for evidence in ["cib_status='quorate 8'", "cib_status='8'", "cib_all_nodes='true'"] {
+    let trial = tuple([0, 50, 0], &with_lineage(400, "b 7e 0.0 none b:1@0.50", ""));
+    let own = |more| tuple([0, 9, 0], &with_lineage(8, "a 7e 0.0 none a:1@0.9", more));
+    for evidence in ["cib_status='quorate 8'", "cib_status='8'", "cib_fits='true'"] {
         assert!(compare(&own(evidence), &trial).is_gt(), "{evidence}");
     }
+    let merged = |more| tuple([0, 50, 0], &with_lineage(400, "b 7e 0.0 none b:1@0.50", more));
+    assert!(compare(&own("cib_status='quorate 8'"), &merged("cib_status='400'")).is_gt());
+    assert!(compare(&own("cib_status='8' cib_fits='true'"), &merged("cib_status='quorate 400'")).is_gt());
     assert!(compare(&own(""), &trial).is_lt(), "without evidence, the epoch decides");
     assert!(compare(&own(""), &trial.with_attr("epoch", 8)).is_gt(), "and not the term");
 }
 
 #[test]
 fn a_term_from_an_earlier_release_counts_only_beside_that_release() {
-    let outdated = tuple([0, 11, 0], &with_lineage(30, "99 0.11 none", ""));
-    assert!(compare(&outdated, &tuple([0, 15, 0], &with_lineage(20, "99 0.15 none", ""))).is_lt());
+    let outdated = tuple([0, 11, 0], &with_lineage(30, "99 7e 0.11 none", ""));
+    assert!(compare(&outdated, &tuple([0, 15, 0], &with_lineage(20, "99 7e 0.15 none", ""))).is_lt());
     assert!(compare(&outdated, &tuple([0, 15, 0], "cib_blank='false' cib_census='20/20'")).is_gt());
 }
 

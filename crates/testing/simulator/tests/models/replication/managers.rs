@@ -146,7 +146,7 @@ impl Managers {
         cib.child_or_insert("configuration").child_or_insert("resources").push(resource("c7"));
         let notes = StoredMetadata {
             quorum_record: format!("{FOREIGN_RING}/{FOREIGN_RING}").parse().ok(),
-            lineage: Lineage::parse("f 0.0 f:1@0.50 f:1@0.50"),
+            lineage: Lineage::parse("f 7e 0.0 f:1@0.50 f:1@0.50"),
             ..StoredMetadata::default()
         };
         self.disks.intern((cib, notes))

@@ -15,7 +15,7 @@ use std::collections::HashSet;
 use std::sync::{Mutex, MutexGuard};
 
 const KEPT: &str = "no acknowledged change is lost";
-const REPORTED: &str = "every acknowledged change is in the CIB or set aside";
+const REPORTED: &str = "every acknowledged change is in a stored CIB, or set aside";
 const NOT_WORSE: &str = "no CIB loses more changes of a whole quorum than the winner has of its own";
 const OWN: &str = "another cluster's CIB never wins";
 const TOTAL: &str = "the order of all reachable ranks is total";
@@ -161,7 +161,8 @@ impl Cluster {
         state.queue.extend(step.sent.iter().map(|message| (node, *message)));
         state.reports.extend(step.report.map(|report| (node, report)));
         if let Some([loser, winner]) = step.defeat {
-            let lost = loser & !winner & state.stored_by_quorum;
+            // A newcomer executes changes on its own CIB until it is synced.
+            let lost = if loser & FOREIGN == 0 { loser & !winner & state.stored_by_quorum } else { 0 };
             state.has_chosen_worse |= lost.count_ones() > (winner & !loser).count_ones();
             state.set_aside |= loser;
         }
@@ -384,12 +385,11 @@ impl Model for Cluster {
                     || cluster.settled_cibs(state).iter().all(|changes| changes & due == due)
             }),
             Property::always(REPORTED, |cluster: &Cluster, state: &State| {
-                // A CIB is set aside once its node has joined, and its disk works. Pacemaker sets none aside.
-                let is_whole = state.partition(0).len() == cluster.setup.nodes()
-                    && cluster.pacemaker.is_none()
-                    && state.nodes.iter().all(|node| !node.disk_hangs);
-                let due = if is_whole { state.answered & !state.set_aside } else { 0 };
-                cluster.settled_cibs(state).iter().all(|changes| changes & due == due)
+                // Pacemaker sets no CIB aside.
+                let due = if cluster.pacemaker.is_none() { state.answered & !state.set_aside } else { 0 };
+                let stored =
+                    state.nodes.iter().fold(0, |all, node| all | cluster.managers().changes_on(node.disk));
+                stored & due == due
             }),
             Property::always(NOT_WORSE, |_, state: &State| !state.has_chosen_worse),
             Property::always(OWN, |cluster: &Cluster, state: &State| {
@@ -469,7 +469,7 @@ fn mutants_of_replication_are_not_safe() {
     use model::flaw::put_back;
     crate::with_mutants(|| {
         for (mutant, setup, changes, property) in [
-            (Flaw::RingOutranksEpoch, Setup::ThreeNodes, 1, KEPT),
+            (Flaw::RingOutranksEpoch, Setup::ThreeNodes, 2, KEPT),
             (Flaw::HighestVersionWins, Setup::ThreeNodes, 2, KEPT),
             (Flaw::CyclicRank, Setup::WithPacemaker, 1, TOTAL),
             (Flaw::LoserDiscarded, Setup::ThreeNodes, 2, REPORTED),
