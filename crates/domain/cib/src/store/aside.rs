@@ -155,7 +155,10 @@ mod tests {
         lose(&store, &[]);
         let signed = store.read().unwrap().notes.lineage.unwrap();
         std::fs::remove_file(folder.path().join("cib.xml.sig")).unwrap();
-        assert!(signed.is_ancestor_of(&store.read().unwrap().notes.lineage.unwrap()));
+        let by_editor = store.read().unwrap().notes.lineage.unwrap();
+        store.write(&cib(&["a", "b", "c", "d"]), "now").unwrap();
+        let by_tool = store.read().unwrap().notes.lineage.unwrap();
+        assert!(signed.is_ancestor_of(&by_editor) && by_editor.is_ancestor_of(&by_tool));
     }
 
     #[test]

@@ -23,7 +23,7 @@ pub use revisions::{REVISIONS_REQUEST, RevisionQuery};
 
 use crate::empty;
 use disk::{Disk, RealDisk};
-use model::CompatLevel;
+use model::{CompatLevel, Lineage};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use xml::{Element, Escaping, Limits, TextPolicy, digest_v1, write_indented};
@@ -230,11 +230,7 @@ impl Store {
         match files::read_text(&*self.disk, &signature) {
             Err(error) if error.is_absent() => {
                 // That is how a file is edited by hand, so it may have a change that its lineage lacks.
-                let series =
-                    self.signature(&cib).get(..16).and_then(|digits| u64::from_str_radix(digits, 16).ok());
-                if let Some((lineage, series)) = notes.lineage.as_mut().zip(series) {
-                    lineage.record(series, crate::Version::of(&cib).revision());
-                }
+                notes.lineage = self.edited(notes.lineage, &cib);
                 Ok((cib, notes))
             }
             Err(error) => Err(error),
@@ -258,9 +254,20 @@ impl Store {
         }
     }
 
-    /// Writes a CIB atomically and durably. The previous one becomes a backup if the configuration changed.
+    /// Adds a change that no CIB manager has made to a lineage.
+    fn edited(&self, lineage: Option<Lineage>, cib: &Element) -> Option<Lineage> {
+        let mut lineage = lineage?;
+        let series = u64::from_str_radix(self.signature(cib).get(..16)?, 16).ok()?;
+        lineage.record(series, crate::Version::of(cib).revision());
+        Some(lineage)
+    }
+
+    /// Writes an edited CIB atomically and durably. The previous one becomes a backup if the configuration changed. Of its
+    /// metadata, only the lineage continues.
     pub fn write(&self, cib: &Element, last_written: &str) -> Result<(), StoreError> {
-        self.write_with_metadata(cib, last_written, &StoredMetadata::default())
+        let lineage = self.read_verified(&self.folder.join(LIVE)).ok().and_then(|(_, notes)| notes.lineage);
+        let notes = StoredMetadata { lineage: self.edited(lineage, cib), ..StoredMetadata::default() };
+        self.write_with_metadata(cib, last_written, &notes)
     }
 
     /// Like [`Store::write`], with replication metadata.

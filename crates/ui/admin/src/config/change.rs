@@ -38,6 +38,8 @@ pub(super) struct Change {
     /// Reasons to ask even if no service is interrupted.
     pub doubts: Vec<String>,
     pub notes: Vec<String>,
+    /// The name of the set-aside configuration that is applied.
+    pub set_aside: Option<String>,
 }
 
 impl Change {
@@ -69,6 +71,7 @@ impl Change {
             doubts,
             notes,
             applied: None,
+            set_aside: None,
         })
     }
 
@@ -151,6 +154,7 @@ impl Change {
             (None, Some(Lost { base, notes, .. })) => {
                 let mut change =
                     Change { notes, ..Change::new(revisions, APPLY_CLIENT.to_owned(), base, proposed)? };
+                change.set_aside = set_aside::id_of(file).map(str::to_owned);
                 // Agents wrote that state for another partition, and the cluster has gone on since.
                 change.keep(revisions, Keep::StateAndActiveModes)?;
                 change

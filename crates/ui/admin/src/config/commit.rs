@@ -61,7 +61,7 @@ pub(super) fn commit(
         let current = connection.read()?;
         let (mut new, kept) = change
             .merged_into(&current)
-            .map_err(|conflicts| refuse(&conflicts, &SecretNames::of(&[&current]), out))?;
+            .map_err(|conflicts| refuse(&change, &conflicts, &SecretNames::of(&[&current]), out))?;
         set_ports(&mut new, &change);
         report.notes = change.notes.iter().chain(&change.doubts).cloned().collect();
         report.notes.extend(
@@ -114,14 +114,20 @@ fn set_ports(cib: &mut Element, change: &Change) {
     }
 }
 
-fn refuse(conflicts: &[Conflict], secrets: &SecretNames, out: &mut Output<'_>) -> Failure {
+fn refuse(change: &Change, conflicts: &[Conflict], secrets: &SecretNames, out: &mut Output<'_>) -> Failure {
     out.add(conflicts.iter().map(|conflict| {
         Entry::new("conflict")
             .attr("element", &conflict.element)
             .attr_opt("id", conflict.id.as_ref())
             .text(conflict.describe(secrets))
     }));
-    let text = "the change conflicts with later ones, so nothing was changed; see 'systole config log', and edit a new copy";
+    let remedy = match &change.set_aside {
+        Some(aside) => {
+            format!("'systole config diff {aside}' lists its changes; make the wanted ones by hand")
+        }
+        None => "see 'systole config log', and edit a new copy".to_owned(),
+    };
+    let text = format!("the change conflicts with later ones, so nothing was changed; {remedy}");
     let failure = Failure::new(ExitCode::OLD, text);
     conflicts.iter().fold(failure, |failure, conflict| {
         failure.with_detail(format_args!("conflict: {}", conflict.describe(secrets)))

@@ -47,8 +47,8 @@ fn hash_of_nodes(names: &BTreeSet<String>) -> u64 {
     hash(&Vec::from_iter(names.iter().map(String::as_str)))
 }
 
-/// Whether a CIB without a lineage is another cluster's, by its content: it has another name, or none of our resources, or is
-/// that of a single node.
+/// Whether a CIB without a lineage is another cluster's, by its content: it has another name, or none of our resources or
+/// nodes, or is that of a single node.
 pub fn is_foreign(theirs: &Element, ours: &Element) -> bool {
     let [our_resources, their_resources] = [ours, theirs].map(|cib| {
         let all = cib.descend(&["configuration", "resources"]).into_iter().flat_map(Element::descendants);
@@ -59,7 +59,8 @@ pub fn is_foreign(theirs: &Element, ours: &Element) -> bool {
         || !our_resources.is_empty()
             && !their_resources.is_empty()
             && our_resources.is_disjoint(&their_resources)
-        || ours.nodes.len() > 1 && theirs.nodes.len() == 1
+        || ours.nodes.len() > 1
+            && (theirs.nodes.len() == 1 || !theirs.nodes.is_empty() && ours.nodes.is_disjoint(&theirs.nodes))
 }
 
 #[derive(Clone, Debug, Default)]
@@ -122,29 +123,43 @@ impl Descent {
         self.lineage.set_node_list(self.node_list);
     }
 
-    /// Names the series of a change that is about to be sent. The same managers execute all changes of a series, on the
-    /// same CIBs, so their number identifies them.
+    /// Names the series of a change that is about to be sent, and the number of changes that it has so far. Until one has
+    /// taken effect, each request begins a series of its own.
     pub fn stamp(&mut self, now: Now, node: &str, request: &mut Element) {
         if is_from_daemon(request) {
             return;
         }
-        let series = *self.series.get_or_insert_with(|| {
+        let series = self.series.unwrap_or_else(|| {
             self.series_count += 1;
             let moment = format!("{}.{}/{}/{}", now.wall.secs, now.wall.nanos, self.ring, self.series_count);
             hash(&[node, &moment, &self.lineage.to_string()])
         });
-        request.set_attr(SERIES, format_args!("{series:x}"));
+        request.set_attr(SERIES, format_args!("{series:x}:{}", self.length_of(series)));
+    }
+
+    fn length_of(&self, series: u64) -> u32 {
+        self.lineage.changes().iter().find(|last| last.series == series).map_or(0, |last| last.number)
     }
 
     /// Follows an ordinary change of the configuration. The daemons repeat theirs in each join, so those are not recorded.
-    pub fn changed(&mut self, request: &Element, new: &Element, is_blank: bool) {
+    pub fn changed(&mut self, request: &Element, is_local: bool, new: &Element, is_blank: bool) {
         self.names = Names::of(new);
         if is_from_daemon(request) {
             return;
         }
-        let stamp = request.attr(SERIES).and_then(|text| u64::from_str_radix(text, 16).ok());
-        let series =
-            stamp.unwrap_or_else(|| hash(&[request.attr("src").unwrap_or_default(), &self.ring.to_string()]));
+        let text = request.attr(SERIES).unwrap_or_default();
+        let stamp = text.split_once(':').and_then(|(series, length)| {
+            Some((u64::from_str_radix(series, 16).ok()?, length.parse::<u32>().ok()?))
+        });
+        let series = match stamp {
+            Some((series, length)) if length <= self.length_of(series) => series,
+            // The request has crossed a merge. Its next number would stand for an earlier change, which this CIB lacks.
+            Some(_) => hash(&[text]),
+            None => hash(&[request.attr("src").unwrap_or_default(), &self.ring.to_string()]),
+        };
+        if is_local && stamp == Some((series, 0)) {
+            self.series.get_or_insert(series);
+        }
         self.lineage.record(series, Version::of(new).revision());
         if !is_blank {
             self.lineage.found(series);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Decides whether a sync has replaced changes that the winning CIB lacks (rule C10).
 
+use super::descent::is_foreign;
 use ::cib::Version;
 use merge::{is_same, without_managed};
 use messages::cib::CibMetadata;
@@ -28,7 +29,10 @@ pub fn find(loser: &Side, winner: &Side, sent_term: Option<u64>) -> Option<Loss>
     if is_same(old, new) {
         return None;
     }
-    let (is_related, term) = (ours.is_related_to(theirs), loser.metadata.config_term());
+    let (horizon, term) = (ours.lineage.horizon(), loser.metadata.config_term());
+    // An origin that was made from the names is another one if a node was added before the upgrade.
+    let is_related =
+        ours.is_related_to(theirs) || horizon > RevisionId::default() && !is_foreign(&loser.cib, &winner.cib);
     let agreed = loser.metadata.agreed.as_ref().and_then(|text| text.parse().ok()).map(Version::revision);
     let is_without_quorum = |revision: RevisionId| agreed.is_some_and(|agreed| revision > agreed);
     // Where the winner's record ends, it has the changes that a majority has made before its own (rule C3).
@@ -44,7 +48,6 @@ pub fn find(loser: &Side, winner: &Side, sent_term: Option<u64>) -> Option<Loss>
             is_unaccounted(change.revision) || is_without_quorum(change.revision) || term.is_none()
         }
     };
-    let horizon = ours.lineage.horizon();
     let is_unrecorded_lost = horizon > RevisionId::default()
         && !ours.lineage.is_ancestor_of(&theirs.lineage)
         && (is_unaccounted(horizon) || is_without_quorum(horizon) && horizon != theirs.lineage.horizon());

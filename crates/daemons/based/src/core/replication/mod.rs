@@ -412,7 +412,7 @@ impl Replica {
             self.status_age = theirs.map_or(self.status_age, |it| it.status);
             self.renew_status_age();
         } else if is_configuration_changed {
-            self.descent.changed(message, new, self.is_blank);
+            self.descent.changed(message, is_local, new, self.is_blank);
         }
         self.left_running.follow(new, changed, synced.as_ref());
         // Nodes on which Pacemaker is stopped vote for quorum, and may have a newer CIB.

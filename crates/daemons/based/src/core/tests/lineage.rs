@@ -335,3 +335,34 @@ fn another_clusters_cib_from_an_earlier_release_is_outbid() {
         );
     }
 }
+
+#[test]
+fn a_change_that_crosses_the_merge_hides_no_earlier_one() {
+    let mut cluster = split_with_ticket(true);
+    cluster.make(&[0, 1], &["agreed"]);
+    cluster.send(2, create("crossing").to_xml(), true);
+    cluster.ring(12, &[0, 1, 2]);
+    cluster.join_in(&[0, 1, 2]);
+    assert!(cluster.has(0, "crossing") && !cluster.has(0, "alone"));
+    assert_eq!(cluster.set_aside(0), ["old alone crossing"]);
+}
+
+#[test]
+fn an_outdated_store_of_an_earlier_release_with_fewer_nodes_is_not_set_aside() {
+    let mut cluster = Cluster::running(3);
+    let add_node = |cluster: &mut Cluster, side: &[usize], id: u32| {
+        let node = Element::new("node").with_attr("id", id).with_attr("uname", format!("node{id}"));
+        cluster.send(
+            0,
+            Command::new("cib_create", 5, option::NONE).section("nodes").data(node).to_xml(),
+            true,
+        );
+        cluster.settle(side);
+    };
+    (1..=3).for_each(|id| add_node(&mut cluster, &[0, 1, 2], id));
+    add_node(&mut cluster, &[0, 1], 4);
+    cluster.nodes.iter_mut().for_each(|node| node.notes_on_disk.lineage = None);
+    cluster.start(8, &[0, 1]);
+    cluster.rejoin(12, 2);
+    assert!(cluster.agree() && cluster.set_aside(0).is_empty());
+}
