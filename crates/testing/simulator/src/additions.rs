@@ -5,7 +5,7 @@
 use xml::Element;
 
 /// Attributes, on any element of a message outside a CIB.
-const ATTRIBUTES: [&str; 26] = [
+const ATTRIBUTES: [&str; 28] = [
     "cib_agreed",
     "cib_partial",
     "cib_census",
@@ -17,6 +17,8 @@ const ATTRIBUTES: [&str; 26] = [
     "cib_term",
     "cib_lineage",
     "cib_names",
+    "cib_resources",
+    "cib_majority",
     "cib_fits",
     "cib_status",
     "cib_series",

@@ -98,7 +98,8 @@ mod tests {
     fn the_wire_format_is_stable() {
         let wire = "<x cib_agreed='0.4.1' cib_partial='true' cib_census='12/8 1 3' cib_uncounted='true' \
                     cib_left='&lt;status>&lt;node_state id=\"4\"/>&lt;/status>' cib_blank='false' \
-                    cib_lineage='3f 7e 0.2 none a:1@0.3' cib_names='9c' cib_fits='true' cib_status='quorate 12'/>";
+                    cib_lineage='3f 7e 0.2 none a:1@0.3' cib_names='9c' cib_resources='1 a' cib_majority='true' \
+                    cib_fits='true' cib_status='quorate 12'/>";
         let wire = xml::parse(wire).unwrap();
         let metadata = CibMetadata {
             agreed: Some("0.4.1".to_owned()),
@@ -110,6 +111,8 @@ mod tests {
             provenance: Some(Provenance {
                 lineage: model::Lineage::parse("3f 7e 0.2 none a:1@0.3").unwrap(),
                 names: 0x9c,
+                resources: vec![1, 10],
+                has_had_majority: true,
                 fits_node_list: true,
                 status: crate::cib::StatusAge::Current(12),
             }),

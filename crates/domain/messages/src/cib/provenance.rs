@@ -34,6 +34,10 @@ pub struct Provenance {
     /// A hash of the names of the cluster and its nodes in the configuration. It becomes the origin of a CIB that has no
     /// lineage.
     pub names: u64,
+    /// The lowest hashes of its primitives' IDs, in order; [`Provenance::RESOURCES_MAX`] at most.
+    pub resources: Vec<u32>,
+    /// Whether more than half of the nodes have used it with quorum since the sender started.
+    pub has_had_majority: bool,
     /// Whether the configuration was last used with quorum under the sender's present node list.
     pub fits_node_list: bool,
     pub status: StatusAge,
@@ -41,11 +45,14 @@ pub struct Provenance {
 
 impl Provenance {
     /// The attributes that carry it.
-    pub const NAMES: [&str; 4] = ["cib_lineage", "cib_names", "cib_fits", "cib_status"];
+    pub const NAMES: [&str; 6] =
+        ["cib_lineage", "cib_names", "cib_resources", "cib_majority", "cib_fits", "cib_status"];
+    pub const RESOURCES_MAX: usize = 16;
     const CURRENT: &str = "quorate ";
 
     pub(super) fn of(message: &Element) -> Option<Provenance> {
-        let [lineage, names, fits_node_list, status] = Provenance::NAMES.map(|name| message.attr(name));
+        let [lineage, names, resources, has_had_majority, fits_node_list, status] =
+            Provenance::NAMES.map(|name| message.attr(name));
         let status = match status.map(|text| (text.strip_prefix(Provenance::CURRENT), text)) {
             None => StatusAge::Unconfirmed,
             Some((Some(term), _)) => StatusAge::Current(term.parse().ok()?),
@@ -54,15 +61,25 @@ impl Provenance {
         Some(Provenance {
             lineage: Lineage::parse(lineage?)?,
             names: u64::from_str_radix(names?, 16).ok()?,
+            resources: resources
+                .unwrap_or_default()
+                .split_whitespace()
+                .take(Provenance::RESOURCES_MAX)
+                .map(|word| u32::from_str_radix(word, 16).ok())
+                .collect::<Option<_>>()?,
+            has_had_majority: has_had_majority.is_some(),
             fits_node_list: fits_node_list.is_some(),
             status,
         })
     }
 
     pub(super) fn write(&self, message: &mut Element) {
-        let [lineage, names, fits_node_list, status] = Provenance::NAMES;
+        let [lineage, names, resources, has_had_majority, fits_node_list, status] = Provenance::NAMES;
         message.set_attr(lineage, &self.lineage);
         message.set_attr(names, format_args!("{:x}", self.names));
+        message
+            .set_attr(resources, Vec::from_iter(self.resources.iter().map(|id| format!("{id:x}"))).join(" "));
+        message.set_attr_opt(has_had_majority, self.has_had_majority.then_some("true"));
         message.set_attr_opt(fits_node_list, self.fits_node_list.then_some("true"));
         let age = match self.status {
             StatusAge::Unconfirmed => None,
@@ -74,10 +91,25 @@ impl Provenance {
 
     /// Whether two configurations may be those of one cluster.
     ///
-    /// Pacemaker and earlier releases drop the lineage when they write a CIB. It then begins anew from the names, and
-    /// is related to any CIB that has those names.
+    /// Pacemaker and earlier releases drop the lineage when they write a CIB, and it then begins anew from the names. Any
+    /// cluster gets the same names from the same `corosync.conf`, so those count only together with the resources.
     pub fn is_related_to(&self, other: &Provenance) -> bool {
-        let origins = self.lineage.origin().zip(other.lineage.origin());
-        origins.is_none_or(|(ours, theirs)| ours == theirs || ours == other.names || theirs == self.names)
+        let Some((ours, theirs)) = self.lineage.origin().zip(other.lineage.origin()) else { return true };
+        let has_series = |series| other.lineage.changes().iter().any(|change| change.series == series);
+        ours == theirs && self.lineage.changes().iter().any(|change| has_series(change.series))
+            || (ours == theirs || ours == other.names || theirs == self.names)
+                && self.shares_resources_with(other)
+    }
+
+    /// Whether most resources of the smaller configuration are in the other, as far as both samples reach.
+    fn shares_resources_with(&self, other: &Provenance) -> bool {
+        let samples = [&self.resources, &other.resources];
+        let full = samples.into_iter().filter(|sample| sample.len() == Provenance::RESOURCES_MAX);
+        let reach = full.filter_map(|sample| sample.last().copied()).min().unwrap_or(u32::MAX);
+        let [ours, theirs] = samples.map(|sample| Vec::from_iter(sample.iter().filter(|id| **id <= reach)));
+        let (shared, fewer) =
+            (ours.iter().filter(|id| theirs.contains(id)).count(), ours.len().min(theirs.len()));
+        // A few resources may all lie beyond the sample of many, which shows nothing.
+        fewer == 0 || shared * 2 > fewer
     }
 }

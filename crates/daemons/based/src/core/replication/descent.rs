@@ -23,6 +23,8 @@ struct Names {
     cluster: Option<String>,
     /// Of cluster nodes, in lowercase.
     nodes: BTreeSet<String>,
+    /// The section, which is searched only when needed.
+    resources: Option<Element>,
 }
 
 impl Names {
@@ -34,7 +36,13 @@ impl Names {
         Names {
             cluster: cluster.and_then(|pair| pair.attr("value")).map(str::to_owned),
             nodes: nodes.filter_map(|node| node.attr("uname")).map(str::to_lowercase).collect(),
+            resources: cib.descend(&["configuration", "resources"]).cloned(),
         }
+    }
+
+    fn primitives(&self) -> BTreeSet<&str> {
+        let all = self.resources.iter().flat_map(Element::descendants);
+        all.filter(|it| it.name() == "primitive").filter_map(Element::id).collect()
     }
 
     fn hash(&self) -> u64 {
@@ -50,12 +58,9 @@ fn hash_of_nodes(names: &BTreeSet<String>) -> u64 {
 /// Whether a CIB without a lineage is another cluster's, by its content: it has another name, or none of our resources or
 /// nodes, or is that of a single node.
 pub fn is_foreign(theirs: &Element, ours: &Element) -> bool {
-    let [our_resources, their_resources] = [ours, theirs].map(|cib| {
-        let all = cib.descend(&["configuration", "resources"]).into_iter().flat_map(Element::descendants);
-        all.filter(|it| it.name() == "primitive").filter_map(Element::id).collect::<BTreeSet<_>>()
-    });
     let (ours, theirs) = (Names::of(ours), Names::of(theirs));
-    ours.cluster.zip(theirs.cluster).is_some_and(|(ours, theirs)| ours != theirs)
+    let (our_resources, their_resources) = (ours.primitives(), theirs.primitives());
+    ours.cluster.as_ref().zip(theirs.cluster.as_ref()).is_some_and(|(ours, theirs)| ours != theirs)
         || !our_resources.is_empty()
             && !their_resources.is_empty()
             && our_resources.is_disjoint(&their_resources)
@@ -71,6 +76,8 @@ pub struct Descent {
     listed: usize,
     node_list: u64,
     ring: u64,
+    /// See [`Provenance::has_had_majority`].
+    has_had_majority: bool,
     /// The series of this manager's next change; `None` if that begins a new one.
     series: Option<u64>,
     /// The number of series that this manager has begun.
@@ -103,7 +110,11 @@ impl Descent {
     }
 
     pub fn provenance(&self, status: StatusAge) -> Provenance {
+        let hashes: BTreeSet<u32> =
+            self.names.primitives().into_iter().map(|id| (hash(&[id]) >> 32) as u32).collect();
         Provenance {
+            resources: hashes.into_iter().take(Provenance::RESOURCES_MAX).collect(),
+            has_had_majority: self.has_had_majority,
             lineage: self.lineage.clone(),
             names: self.names.hash(),
             fits_node_list: self.lineage.node_list() == Some(self.node_list),
@@ -119,7 +130,8 @@ impl Descent {
     }
 
     /// Records that the configuration is in use with quorum, under the present node list.
-    pub const fn in_use(&mut self) {
+    pub const fn in_use(&mut self, is_majority: bool) {
+        self.has_had_majority |= is_majority;
         self.lineage.set_node_list(self.node_list);
     }
 
@@ -167,10 +179,10 @@ impl Descent {
     }
 
     /// Follows a sync from `old` to `new`. `theirs` is `None` if the sender keeps no lineage.
-    pub fn synced(&mut self, [old, new]: [&Element; 2], theirs: Option<&Lineage>, is_blank: bool) {
+    pub fn synced(&mut self, [old, new]: [&Element; 2], theirs: Option<&Provenance>, is_blank: bool) {
         (self.names, self.series, self.reported) = (Names::of(new), None, None);
         if let Some(theirs) = theirs {
-            self.lineage = theirs.clone();
+            (self.lineage, self.has_had_majority) = (theirs.lineage.clone(), theirs.has_had_majority);
         } else if old.child("configuration") != new.child("configuration") {
             let origin = self.lineage.origin().filter(|_| !is_foreign(new, old));
             self.lineage = self.adopted(new, is_blank, origin);

@@ -194,7 +194,7 @@ impl Replica {
             self.status_age = StatusAge::Current(self.recorder.term());
             // Newcomers may have brought the node list, and with it the quorum.
             if self.group.is_authoritative() && self.group.has_all_present() {
-                self.descent.in_use();
+                self.descent.in_use(self.group.is_majority());
             }
         }
     }
@@ -408,7 +408,7 @@ impl Replica {
         self.recorder.cib_changed([old, new], &changed, synced.as_ref(), self.has_quorum, &self.group);
         if let Some(metadata) = &synced {
             let theirs = metadata.provenance.as_ref();
-            self.descent.synced([old, new], theirs.map(|it| &it.lineage), self.is_blank);
+            self.descent.synced([old, new], theirs, self.is_blank);
             self.status_age = theirs.map_or(self.status_age, |it| it.status);
             self.renew_status_age();
         } else if is_configuration_changed {

@@ -366,3 +366,16 @@ fn an_outdated_store_of_an_earlier_release_with_fewer_nodes_is_not_set_aside() {
     cluster.rejoin(12, 2);
     assert!(cluster.agree() && cluster.set_aside(0).is_empty());
 }
+
+#[test]
+fn a_reinstalled_node_with_a_quorum_device_is_no_running_cluster() {
+    let mut cluster = Cluster::running(2);
+    cluster.make(&[0, 1], &["a", "b"]);
+    cluster.nodes[1].written = vec![::cib::empty(CompatLevel::NEWEST)];
+    cluster.nodes[1].notes_on_disk = StoredMetadata::default();
+    cluster.start(12, &[1]);
+    cluster.make(&[1], &["power"]);
+    cluster.rejoin(16, 0);
+    assert!(cluster.agree() && cluster.has(1, "old"));
+    assert_eq!(cluster.set_aside(0), ["power"]);
+}

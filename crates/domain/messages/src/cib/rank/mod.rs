@@ -40,14 +40,35 @@ struct Rank {
 /// The claim of a set of related CIBs to be those of this cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Standing {
-    /// One of them has been in use with quorum since its manager started.
-    is_running: bool,
-    /// One of them was last used under the present node list. That decides a cold start, and a merge by a reload.
-    fits_node_list: bool,
-    /// One of them is in use with quorum now.
-    has_quorum: bool,
+    /// Their best.
+    usage: Usage,
     /// Their highest.
     epoch: i64,
+}
+
+/// The evidence that a CIB is the one of these nodes, from the weakest.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Usage {
+    #[default]
+    None,
+    /// It has been in use with quorum since its manager started, under another node list.
+    OtherNodes,
+    /// It was last in use with quorum under this node list. That is all that can be said of a single node that has quorum by
+    /// a device: it may have been reinstalled.
+    TheseNodes,
+    /// Most of these nodes have also used it since its manager started.
+    Majority { has_quorum: bool },
+}
+
+impl Usage {
+    fn of(cib: &Provenance) -> Usage {
+        match (cib.fits_node_list, cib.has_had_majority) {
+            (true, true) => Usage::Majority { has_quorum: matches!(cib.status, StatusAge::Current(_)) },
+            (true, false) => Usage::TheseNodes,
+            (false, _) if cib.status == StatusAge::Unconfirmed => Usage::None,
+            (false, _) => Usage::OtherNodes,
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -133,9 +154,7 @@ impl CibSummary {
         let mut standing = Standing::default();
         for rival in rivals {
             if let Some(theirs) = rival.provenance.as_ref().filter(|theirs| ours.is_related_to(theirs)) {
-                standing.is_running |= theirs.status != StatusAge::Unconfirmed;
-                standing.fits_node_list |= theirs.fits_node_list;
-                standing.has_quorum |= matches!(theirs.status, StatusAge::Current(_));
+                standing.usage = standing.usage.max(Usage::of(theirs));
                 standing.epoch = standing.epoch.max(rival.epochs.current);
             }
         }

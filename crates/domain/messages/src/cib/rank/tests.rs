@@ -81,10 +81,28 @@ fn unrelated_cibs_are_ranked_by_their_clusters() {
         assert!(compare(&own(evidence), &trial).is_gt(), "{evidence}");
     }
     let merged = |more| tuple([0, 50, 0], &with_lineage(400, "b 7e 0.0 none b:1@0.50", more));
-    assert!(compare(&own("cib_status='quorate 8'"), &merged("cib_status='400'")).is_gt());
+    let (alone, running) =
+        ("cib_fits='true' cib_status='quorate 8'", "cib_fits='true' cib_majority='true' cib_status='8'");
+    assert!(compare(&own(running), &merged("cib_fits='true'")).is_gt());
+    assert!(
+        compare(&own(alone), &merged("cib_fits='true'")).is_lt(),
+        "a reinstalled node beside a quorum device"
+    );
     assert!(compare(&own("cib_status='8' cib_fits='true'"), &merged("cib_status='quorate 400'")).is_gt());
     assert!(compare(&own(""), &trial).is_lt(), "without evidence, the epoch decides");
     assert!(compare(&own(""), &trial.with_attr("epoch", 8)).is_gt(), "and not the term");
+}
+
+#[test]
+fn equal_names_relate_only_cibs_with_common_resources() {
+    let upgraded = "cib_resources='1 2 3' cib_fits='true' cib_majority='true' cib_status='quorate 8'";
+    let upgraded = tuple([0, 9, 0], &with_lineage(8, "99 7e 0.9 none", upgraded));
+    for lineage in ["99 7e 0.50 none", "b 7e 0.0 none b:1@0.50"] {
+        for (resources, wins) in [("4", false), ("1 4", false), ("1 2 4 5", true)] {
+            let other = tuple([0, 50, 0], &with_lineage(8, lineage, &format!("cib_resources='{resources}'")));
+            assert_eq!(compare(&other, &upgraded).is_gt(), wins, "{lineage}: {resources}");
+        }
+    }
 }
 
 #[test]
