@@ -56,7 +56,6 @@ impl Based {
                 if request.keeps_version && self.is_local(&from.name) {
                     // The current CIB is at least as new as the one that this node sent.
                     (request.input, request.digest) = (Some(self.cib.clone()), None);
-                    self.replica.mark_up_to_date(&mut message);
                 }
                 self.peer_request(now, from, &request, &message, is_for_local_client);
             }

@@ -46,7 +46,10 @@ impl Based {
         replaced: Side,
         mut write: Option<EffectId>,
     ) -> Option<EffectId> {
-        for message in self.replica.changes_missing_from(sync) {
+        // This node's own sync is applied as the current CIB, which lacks nothing.
+        let is_own = sync.attr("src").is_some_and(|node| self.is_local(node));
+        let missing = if is_own { Vec::new() } else { self.replica.changes_missing_from(sync) };
+        for message in missing {
             if let Ok(request) = Request::from_message(&message) {
                 write = self.change(now, &request, &message).write.map(|awaited| awaited.write).or(write);
             }

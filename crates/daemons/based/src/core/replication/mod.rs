@@ -225,13 +225,8 @@ impl Replica {
     /// Adds the replication attributes to an outgoing sync message.
     pub fn describe_sync(&self, sync: &mut Element, is_for_all: bool) {
         self.metadata().write(sync);
-        self.mark_up_to_date(sync);
-        sync.set_attr(RECIPIENTS, if is_for_all { self.group.recipients() } else { String::new() });
-    }
-
-    /// Marks a sync message as including all changes received so far.
-    pub fn mark_up_to_date(&self, sync: &mut Element) {
         sync.set_attr(LAST_CHANGE, self.replay.last());
+        sync.set_attr(RECIPIENTS, if is_for_all { self.group.recipients() } else { String::new() });
     }
 
     /// The change requests to execute again after accepting a sync.
@@ -395,8 +390,10 @@ impl Replica {
                 _ if metadata.is_partial => Status::Partial,
                 _ => Status::Full,
             };
-            // Ranked as the peers received it, because all must judge a rejection alike.
-            self.last_sync = is_join.then(|| CibSummary::new(new, &CibMetadata::of(message)));
+            // Ranked as the peers received it, because all must judge a rejection alike. But a peer that was away in
+            // between must also outrank the changes that it has missed.
+            let is_current = is_join && !self.replay.is_from_before_arrival(message, is_local);
+            self.last_sync = is_current.then(|| CibSummary::new(new, &CibMetadata::of(message)));
             if is_join {
                 self.group.synced(self.has_quorum);
                 timers.stop(Timer::SyncWait);

@@ -61,13 +61,29 @@ impl ReplayLog {
     /// The changes that the CIB in a sync message lacks. None for a Pacemaker node's, which does not identify its last
     /// change.
     pub fn missing_from(&self, sync: &Element) -> Vec<Element> {
-        let Some(last) = sync.attr(LAST_CHANGE) else { return Vec::new() };
+        self.overtaking(sync, self.arrival_of_sender(sync))
+            .into_iter()
+            .map(|change| change.message.clone())
+            .collect()
+    }
+
+    /// Whether a sync lacks a change that some present peer was not there to receive.
+    pub fn is_from_before_arrival(&self, sync: &Element, is_local: bool) -> bool {
+        let arrived = if is_local { 0 } else { self.arrival_of_sender(sync) };
+        self.overtaking(sync, arrived).iter().any(|change| change.arrival < self.arrivals)
+    }
+
+    fn arrival_of_sender(&self, sync: &Element) -> u64 {
         let sender = sync.attr("src").unwrap_or_default();
-        let arrived = self.arrived_at.get(&sender.into()).copied().unwrap_or(self.arrivals);
-        let shared = self.changes.iter().filter(|change| change.arrival >= arrived);
-        let shared: Vec<&Element> = shared.map(|change| &change.message).collect();
-        let included = shared.iter().rposition(|message| change_id(message) == last);
-        shared.into_iter().skip(included.map_or(0, |index| index + 1)).cloned().collect()
+        self.arrived_at.get(&sender.into()).copied().unwrap_or(self.arrivals)
+    }
+
+    /// The changes since an arrival that a sync lacks.
+    fn overtaking(&self, sync: &Element, arrived: u64) -> Vec<&Change> {
+        let Some(last) = sync.attr(LAST_CHANGE) else { return Vec::new() };
+        let mut shared = Vec::from_iter(self.changes.iter().filter(|change| change.arrival >= arrived));
+        let included = shared.iter().rposition(|change| change_id(&change.message) == last);
+        shared.split_off(included.map_or(0, |index| index + 1))
     }
 }
 
