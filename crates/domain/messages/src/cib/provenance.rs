@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a CIB manager reports of the origins of its configuration and of its status section (rules C8 and C9).
+//! The origins of a configuration and of its status section, as a CIB manager reports them (rules C8 and C9).
 
 use model::Lineage;
 use xml::Element;
@@ -96,20 +96,21 @@ impl Provenance {
     pub fn is_related_to(&self, other: &Provenance) -> bool {
         let Some((ours, theirs)) = self.lineage.origin().zip(other.lineage.origin()) else { return true };
         let has_series = |series| other.lineage.changes().iter().any(|change| change.series == series);
-        ours == theirs && self.lineage.changes().iter().any(|change| has_series(change.series))
-            || (ours == theirs || ours == other.names || theirs == self.names)
-                && self.shares_resources_with(other)
+        let (shared, fewer) = self.resources_shared_with(other);
+        // Nodes that were upgraded at the same revision may diverge with their first recorded changes.
+        let have_one_start = self.lineage.horizon() == other.lineage.horizon() && shared > 0;
+        // A few resources may all lie beyond the sample of many, which shows nothing.
+        let are_alike = fewer == 0 || shared * 2 > fewer;
+        ours == theirs && (have_one_start || self.lineage.changes().iter().any(|it| has_series(it.series)))
+            || (ours == theirs || ours == other.names || theirs == self.names) && are_alike
     }
 
-    /// Whether most resources of the smaller configuration are in the other, as far as both samples reach.
-    fn shares_resources_with(&self, other: &Provenance) -> bool {
+    /// The numbers of resources in both configurations and in the smaller one, as far as both samples reach.
+    fn resources_shared_with(&self, other: &Provenance) -> (usize, usize) {
         let samples = [&self.resources, &other.resources];
         let full = samples.into_iter().filter(|sample| sample.len() == Provenance::RESOURCES_MAX);
         let reach = full.filter_map(|sample| sample.last().copied()).min().unwrap_or(u32::MAX);
         let [ours, theirs] = samples.map(|sample| Vec::from_iter(sample.iter().filter(|id| **id <= reach)));
-        let (shared, fewer) =
-            (ours.iter().filter(|id| theirs.contains(id)).count(), ours.len().min(theirs.len()));
-        // A few resources may all lie beyond the sample of many, which shows nothing.
-        fewer == 0 || shared * 2 > fewer
+        (ours.iter().filter(|id| theirs.contains(id)).count(), ours.len().min(theirs.len()))
     }
 }

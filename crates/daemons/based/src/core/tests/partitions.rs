@@ -10,7 +10,11 @@ fn changes_without_quorum_lose() {
     let mut cluster = Cluster::joined(3);
     cluster.call(0, create("all"));
     let agreed = cluster.nodes[2].core.cib().clone();
-    let mut alone = Cluster::of(vec![config(agreed)]);
+    let lineage_of = |cluster: &Cluster, index: usize| StoredMetadata {
+        lineage: cluster.nodes[index].notes_on_disk.lineage.clone(),
+        ..StoredMetadata::default()
+    };
+    let mut alone = Cluster::of(vec![Config { notes: lineage_of(&cluster, 2), ..config(agreed) }]);
     alone.join(0);
     alone.connect(0, "cib_rw");
     alone.sees(0, &[0], false);
@@ -32,7 +36,7 @@ fn changes_without_quorum_lose() {
     };
     for compared in [false, true] {
         cluster.nodes[2].core = Based::new(Config {
-            notes: StoredMetadata { agreed: written, ..StoredMetadata::default() },
+            notes: StoredMetadata { agreed: written, ..lineage_of(&alone, 0) },
             ..config(cib.clone())
         });
         cluster.join(2);
@@ -43,7 +47,7 @@ fn changes_without_quorum_lose() {
         }
         cluster.call(0, create(if compared { "more" } else { "quorate" }));
         cluster.nodes[2].core = Based::new(Config {
-            notes: StoredMetadata { agreed: written, ..StoredMetadata::default() },
+            notes: StoredMetadata { agreed: written, ..lineage_of(&alone, 0) },
             ..config(cib.clone())
         });
         cluster.join(2);
