@@ -210,7 +210,7 @@ mod tests {
             let cases = chosen(&Options { stack, short, services: false, only, list: false });
             cases.ok().map(|cases| cases.iter().filter(|case| case.needs_systole).count())
         };
-        assert_eq!(count(None, false, &[]), Some(4));
+        assert_eq!(count(None, false, &[]), Some(5));
         assert_eq!(count(None, true, &[]), Some(0));
         assert_eq!(count(Some(DEBIAN), false, &[]), Some(0));
         assert_eq!(count(Some(DEBIAN), false, &["event-"]), None);
