@@ -24,14 +24,13 @@ const SEES: [(&str, Flaw, u64); 14] = [
 ];
 
 /// The same for checks that need a topology.
-const SEES_IN: [(&str, Flaw, u64, &str); 8] = [
+const SEES_IN: [(&str, Flaw, u64, &str); 7] = [
     ("explained", Flaw::RemoteRestartIsFailure, 3, "remote"),
     ("explained", Flaw::LateQuorumIsLost, 0, "qdevice"),
     ("started before unfencing", Flaw::StaleFencerConfig, 14, "unfencing"),
-    ("everything runs", Flaw::UnrelatedCibWins, 0, "life"),
-    ("acknowledged changes", Flaw::DisjointQuorumsCompared, 0, "life"),
-    ("runs without its ticket", Flaw::MinorityStatusWins, 0, "life"),
-    ("active twice", Flaw::QueuedJobIgnored, 0, "life"),
+    ("everything runs", Flaw::UnrelatedCibWins, 3, "life"),
+    ("runs without its ticket", Flaw::MinorityStatusWins, 8, "life"),
+    ("active twice", Flaw::QueuedJobIgnored, 8, "life"),
     ("acknowledged changes", Flaw::LoserDiscarded, 0, "life"),
 ];
 
@@ -115,6 +114,14 @@ fn operations_catch_their_mutants() {
 fn seeds_catch_a_forgotten_migration() {
     let plan = |seed| generate::scenario_in(&"migration".parse().unwrap(), seed, 3, 60);
     crate::with_mutants(|| assert!(catches(("active twice", Flaw::MigrationForgotten, 81), plan)));
+}
+
+#[test]
+fn seeds_catch_a_comparison_of_disjoint_quorums() {
+    let plan = |seed| generate::scenario_in(&"life,qdevice".parse().unwrap(), seed, 2, 60);
+    crate::with_mutants(|| {
+        assert!(catches(("acknowledged changes", Flaw::DisjointQuorumsCompared, 7), plan))
+    });
 }
 
 /// Whether some seed fails a check with a mutant, and passes it without.

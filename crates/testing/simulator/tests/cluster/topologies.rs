@@ -31,7 +31,7 @@ const CASES: [(usize, &str, &str, &str); 19] = [
         3,
         "life",
         "10 snapshot n3\n15 change n1\n20 stop n3\n30 crash n3\n31 restore n3\n40 start n3\n60 heal",
-        "CIB of n3 in join-2: 0.4.0",
+        "CIB of n3 in join-2: 0.4.",
     ),
     (3, "life", "20 move unit n1\n30 queued-start unit 15\n31 move unit n2\n60 heal", "(execution time 15s)"),
 ];

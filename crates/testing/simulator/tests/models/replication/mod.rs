@@ -149,6 +149,12 @@ impl State {
 }
 
 impl Cluster {
+    fn new(setup: Setup, max_faults: u8, max_changes: u8) -> Cluster {
+        let (managers, pacemaker) =
+            (Mutex::new(Managers::new(setup.nodes())), (setup == Setup::WithPacemaker).then_some(2));
+        Cluster { managers, setup, pacemaker, max_faults, max_changes }
+    }
+
     fn managers(&self) -> MutexGuard<'_, Managers> {
         self.managers.lock().unwrap()
     }
@@ -418,9 +424,7 @@ impl Model for Cluster {
 /// Explores all states, and returns the violated property with the actions that lead there, if any.
 fn check(setup: Setup, max_faults: u8, max_changes: u8) -> Result<(), String> {
     let start = std::time::Instant::now();
-    let (managers, pacemaker) =
-        (Mutex::new(Managers::new(setup.nodes())), (setup == Setup::WithPacemaker).then_some(2));
-    let cluster = Cluster { managers, setup, pacemaker, max_faults, max_changes };
+    let cluster = Cluster::new(setup, max_faults, max_changes);
     let checker = cluster.checker().finish_when(HasDiscoveries::AnyFailures).spawn_bfs().join();
     println!(
         "{setup:?}, {max_faults} faults, {max_changes} changes: {} states, {} manager states, {:.1?}",
@@ -438,6 +442,29 @@ fn check(setup: Setup, max_faults: u8, max_changes: u8) -> Result<(), String> {
         }
     }
     if checker.model().has_total_order() { Ok(()) } else { Err(TOTAL.to_owned()) }
+}
+
+/// Takes the actions of each phase and lets the partitions settle. Returns the first property that does not hold on the way.
+fn walk(setup: Setup, phases: &[&[Action]]) -> Result<(), &'static str> {
+    let cluster = Cluster::new(setup, 0, 0);
+    let mut state = cluster.init_states().remove(0);
+    let settling = |state: &State| {
+        let mut possible = Vec::new();
+        cluster.actions(state, &mut possible);
+        possible.into_iter().find(|it| matches!(it, Action::Deliver(_) | Action::Join(_)))
+    };
+    for phase in phases {
+        let mut phase = phase.iter().copied();
+        while let Some(action) = phase.next().or_else(|| settling(&state)) {
+            state = cluster.next_state(&state, action).unwrap();
+            for Property { name, expectation, condition } in cluster.properties() {
+                if expectation == stateright::Expectation::Always && !condition(&cluster, &state) {
+                    return Err(name);
+                }
+            }
+        }
+    }
+    Ok(())
 }
 
 fn setting(name: &str, default: u8) -> u8 {
@@ -469,7 +496,6 @@ fn mutants_of_replication_are_not_safe() {
     use model::flaw::put_back;
     crate::with_mutants(|| {
         for (mutant, setup, changes, property) in [
-            (Flaw::RingOutranksEpoch, Setup::ThreeNodes, 2, KEPT),
             (Flaw::HighestVersionWins, Setup::ThreeNodes, 2, KEPT),
             (Flaw::CyclicRank, Setup::WithPacemaker, 1, TOTAL),
             (Flaw::LoserDiscarded, Setup::ThreeNodes, 2, REPORTED),
@@ -481,5 +507,32 @@ fn mutants_of_replication_are_not_safe() {
             println!("  mutant {} violates: {violation}", mutant.name());
             assert!(violation.starts_with(property), "{violation}");
         }
+    });
+}
+
+/// A node misses a change while the DC's sync is still on its way, and then rejects that sync.
+#[test]
+fn a_rejection_does_not_undo_a_missed_change() {
+    use Action::{Change, Deliver, Heal, Join, Start};
+    let path = [Change(0), Change(0), Start(2), Join(0), Action::Fault(Fault::Isolate(1)), Deliver(0), Heal];
+    assert_eq!(walk(Setup::WithNewcomer, &[&path]), Ok(()));
+}
+
+/// The lineage decides unless the CIBs have diverged and no confirmation is stored. A full search cannot take that many faults.
+#[cfg(feature = "flaws")]
+#[test]
+fn terms_outlast_lost_ring_numbers() {
+    use Action::{Change, Heal, Start};
+    let [away, rings_lost, power_fails] =
+        [Fault::IsolateUnnoticed(0), Fault::RingsLost, Fault::PowerFails].map(Action::Fault);
+    let phases: [&[Action]; 3] = [
+        &[Change(0), Change(0), away, Heal, rings_lost, Start(1), Start(2)],
+        &[Change(1)],
+        &[power_fails, Start(0), Start(1)],
+    ];
+    crate::with_mutants(|| {
+        assert_eq!(walk(Setup::ThreeNodes, &phases), Ok(()));
+        model::flaw::put_back(Some(model::Flaw::RingOutranksEpoch));
+        assert_eq!(walk(Setup::ThreeNodes, &phases), Err(KEPT));
     });
 }
