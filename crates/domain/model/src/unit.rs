@@ -31,7 +31,7 @@ impl Activity {
     }
 }
 
-/// What a unit's queued job does to it if it is down.
+/// The effect of a queued job on a unit that is down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Job {
     /// There is no job, or one that leaves the unit down.
@@ -49,7 +49,7 @@ impl Job {
     }
 }
 
-/// What a unit counts as. Only `Running` and `Stopped` may be reported to the cluster.
+/// A unit's state for the cluster's purposes. Only `Running` and `Stopped` may be reported to the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Presence {
     Running,

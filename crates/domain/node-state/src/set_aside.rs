@@ -14,7 +14,7 @@ pub struct SetAside {
     pub id: String,
     /// The node that had it.
     pub node: String,
-    /// Its `admin_epoch.epoch`.
+    /// The configuration's `admin_epoch.epoch`.
     pub revision: String,
     pub is_dismissed: bool,
 }

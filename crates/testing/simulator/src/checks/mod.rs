@@ -74,7 +74,7 @@ pub struct Defeat {
     pub is_own: bool,
 }
 
-/// What has become of the CIBs on the nodes' disks.
+/// The fate of the CIBs on the nodes' disks.
 #[derive(Clone, Debug, Default)]
 pub struct Disks {
     /// The files of configurations that are set aside, on any node.

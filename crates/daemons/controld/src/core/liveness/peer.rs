@@ -80,7 +80,7 @@ enum Departure {
     Unclean(FenceReason),
 }
 
-/// What the local controller can tell about a node's activity in other partitions (rule L6).
+/// The local controller's knowledge of a node's activity in other partitions (rule L6).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Sight {
     /// No other partition has used the node.

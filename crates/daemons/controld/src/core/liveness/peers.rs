@@ -45,14 +45,14 @@ enum Standing {
     Witness,
 }
 
-/// What a controller tells in a join about the nodes that take no part in it (rule L6).
+/// A controller's report, in a join, on the nodes that take no part in it (rule L6).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Testimony {
     /// The nodes that it cannot vouch for.
     pub doubts: Vec<NodeId>,
     /// The nodes that it knows as stopped.
     pub stopped: Vec<NodeId>,
-    /// It is a witness, so no further doubt arises while it stays.
+    /// The controller is a witness, so no further doubt arises while it stays.
     pub is_witness: bool,
 }
 

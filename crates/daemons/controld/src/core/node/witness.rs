@@ -85,7 +85,7 @@ pub(in crate::core) fn restore_stopped(peers: &mut Peers, mut nodes: Vec<NodeId>
     peers.add_stopped(&nodes);
 }
 
-/// What this controller has stored for its successor.
+/// The state that this controller has stored for its successor.
 #[derive(Debug, Default)]
 pub(in crate::core) struct StoredWitness {
     /// `None` until it is a witness.

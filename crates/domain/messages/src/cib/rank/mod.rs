@@ -51,9 +51,9 @@ struct Standing {
 enum Usage {
     #[default]
     None,
-    /// It has been in use with quorum since its manager started, under another node list.
+    /// In use with quorum since its manager started, under another node list.
     OtherNodes,
-    /// It was last in use with quorum under this node list. That is all that can be said of a single node that has quorum by
+    /// Last in use with quorum under this node list. That is all that can be said of a single node that has quorum by
     /// a device: it may have been reinstalled.
     TheseNodes,
     /// Most of these nodes have also used it since its manager started.
