@@ -19,7 +19,7 @@ const SEES: [(&str, Flaw, u64); 14] = [
     ("one CIB", Flaw::CopiesIgnored, 0),
     ("everything runs", Flaw::NoRespawn, 13),
     ("goes on without some", Flaw::SilentHoldsJoin, 2),
-    ("attributes are written", Flaw::WriterStays, 13),
+    ("attributes are written", Flaw::WriterStays, 36),
     ("ends only when told", Flaw::ErrorExitsWell, 1),
 ];
 

@@ -26,7 +26,7 @@ enum Setup {
     ThreeNodes,
     /// The third runs Pacemaker.
     WithPacemaker,
-    /// Of two nodes, one alone has quorum, unless it is cut off from the other.
+    /// Of two nodes, one alone has quorum, unless it is cut off from the other. The second is off at first.
     QuorumDevice,
     /// The third node is off at first, and has the disk of another cluster's machine.
     WithNewcomer,
@@ -207,7 +207,8 @@ impl Cluster {
         for &member in &partition {
             self.feed(state, member, Stimulus::Message(from, message));
         }
-        let [a, b, c] = [0, 1, 2].map(|it| had(state, it));
+        // A copy in another cluster's CIB protects nothing, as that CIB never wins.
+        let [a, b, c] = [0, 1, 2].map(|it| had(state, it)).map(|it| if it & FOREIGN == 0 { it } else { 0 });
         state.stored |= ((a & b) | (a & c) | (b & c)) & !known;
         if state.has_quorum(node) {
             state.stored_by_quorum |= partition.iter().fold(!known, |all, &it| all & had(state, it));
@@ -307,7 +308,7 @@ impl Model for Cluster {
     type State = State;
     type Action = Action;
 
-    /// All nodes of this cluster are running and synced, in ring 3.
+    /// All nodes of this cluster have been synced, in ring 3.
     fn init_states(&self) -> Vec<State> {
         let disk = self.managers().initial_disk();
         let nodes = [Node { disk, ring: 2, ..Node::default() }; NODES];
@@ -322,6 +323,11 @@ impl Model for Cluster {
         self.form_ring(&mut state, 0, true);
         self.join(&mut state, 0);
         self.deliver(&mut state, 0);
+        // One more fault then lets each node be alone once.
+        if self.setup == Setup::QuorumDevice {
+            state.stop(1);
+            self.form_ring(&mut state, 0, false);
+        }
         vec![state]
     }
 
