@@ -43,13 +43,12 @@ fn no_order_of_stops_and_starts_gets_a_node_fenced() {
                 steps.push(format!("stop {node}"));
                 steps.extend((!keeps_corosync).then(|| format!("crash {node}")));
             }
-            for index in 0..=size / 2 {
+            let returning = others.iter().take(size / 2).map(Some);
+            for (index, node) in returning.chain([None]).enumerate() {
                 if respawn_after == Some(index) {
                     steps.push(format!("kill pacemaker-controld n{} 0.5", stays + 1));
                 }
-                if index < size / 2 {
-                    steps.push(format!("start {}", others[index]));
-                }
+                steps.extend(node.map(|node| format!("start {node}")));
             }
             steps.push("mend".to_owned());
             let faults: String =

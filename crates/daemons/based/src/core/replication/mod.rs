@@ -67,8 +67,9 @@ pub struct Replica {
     status_age: StatusAge,
     /// Whether the partition has quorum. The sync group may still lack it.
     has_quorum: bool,
-    /// The summary of the DC's last sync, if the local CIB descends from it and no sync was rejected since.
-    last_sync: Option<CibSummary>,
+    /// The summary of the DC's last sync, if the local CIB descends from it and no sync was rejected since, and
+    /// [`ReplayLog::arrivals`] at that time.
+    last_sync: Option<(CibSummary, u64)>,
     group: SyncGroup,
     recorder: QuorumRecorder,
     descent: Descent,
@@ -239,12 +240,15 @@ impl Replica {
         let offered =
             request.input.as_ref().filter(|offered| request.keeps_version && !offered.ptr_eq(cib))?;
         // A rejection competes with the sync that it rejects. The rank has risen since only because this node took that
-        // as agreed.
-        let last_sync = self.last_sync.clone().filter(|_| Cause::of(message) == Cause::Rejection);
+        // as agreed, unless the sender has been away.
+        let last_sync = self.last_sync.clone().filter(|(_, arrivals)| {
+            Cause::of(message) == Cause::Rejection
+                && !self.replay.has_sender_missed_change(message, *arrivals)
+        });
         let mut metadata = self.metadata();
         // Several answers to one sync compete as they were sent, or the first would win here and lose elsewhere.
         metadata.is_partial |= self.status == Status::Adopted && Cause::of(message) == Cause::Rejection;
-        let ours = last_sync.unwrap_or_else(|| CibSummary::new(cib, &metadata));
+        let ours = last_sync.map_or_else(|| CibSummary::new(cib, &metadata), |(summary, _)| summary);
         Some([CibSummary::new(offered, &CibMetadata::of(message)), ours])
     }
 
@@ -393,7 +397,8 @@ impl Replica {
             // Ranked as the peers received it, because all must judge a rejection alike. But a peer that was away in
             // between must also outrank the changes that it has missed.
             let is_current = is_join && !self.replay.is_from_before_arrival(message, is_local);
-            self.last_sync = is_current.then(|| CibSummary::new(new, &CibMetadata::of(message)));
+            self.last_sync =
+                is_current.then(|| (CibSummary::new(new, &CibMetadata::of(message)), self.replay.arrivals()));
             if is_join {
                 self.group.synced(self.has_quorum);
                 timers.stop(Timer::SyncWait);

@@ -73,6 +73,16 @@ impl ReplayLog {
         self.overtaking(sync, arrived).iter().any(|change| change.arrival < self.arrivals)
     }
 
+    pub const fn arrivals(&self) -> u64 {
+        self.arrivals
+    }
+
+    /// Whether the sender of a message has missed a change since [`ReplayLog::arrivals`] had a given value.
+    pub fn has_sender_missed_change(&self, message: &Element, since: u64) -> bool {
+        let arrived = self.arrived_at.get(&message.attr("src").unwrap_or_default().into());
+        arrived.is_some_and(|&arrived| self.changes.iter().any(|it| (since..arrived).contains(&it.arrival)))
+    }
+
     fn arrival_of_sender(&self, sync: &Element) -> u64 {
         let sender = sync.attr("src").unwrap_or_default();
         self.arrived_at.get(&sender.into()).copied().unwrap_or(self.arrivals)

@@ -203,7 +203,8 @@ impl Cluster {
         let (from, message) = state.queue.remove(state.next_message(node).unwrap());
         let partition = state.partition(node);
         let had = |state: &State, it: usize| self.managers().changes_on(state.nodes[it].disk);
-        let known = (0..NODES).fold(0, |known, it| known | had(state, it));
+        // A change that was set aside and returns with a sync is not executed now.
+        let known = (0..NODES).fold(state.set_aside, |known, it| known | had(state, it));
         for &member in &partition {
             self.feed(state, member, Stimulus::Message(from, message));
         }
@@ -516,12 +517,15 @@ fn mutants_of_replication_are_not_safe() {
     });
 }
 
-/// A node misses a change while the DC's sync is still on its way, and then rejects that sync.
+/// A node misses a change while the DC's sync, or its rejection of that sync, is still on its way.
 #[test]
 fn a_rejection_does_not_undo_a_missed_change() {
     use Action::{Change, Deliver, Heal, Join, Start};
     let path = [Change(0), Change(0), Start(2), Join(0), Action::Fault(Fault::Isolate(1)), Deliver(0), Heal];
     assert_eq!(walk(Setup::WithNewcomer, &[&path]), Ok(()));
+    let away = Action::Fault(Fault::Isolate(1));
+    let path = [Change(0), Start(1), Join(0), Deliver(0), Deliver(0), Change(0), away, Deliver(0), Heal];
+    assert_eq!(walk(Setup::QuorumDevice, &[&path]), Ok(()));
 }
 
 /// The lineage decides unless the CIBs have diverged and no confirmation is stored. A full search cannot take that many faults.
