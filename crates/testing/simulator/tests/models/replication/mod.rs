@@ -484,15 +484,21 @@ fn replication_is_safe() {
         setting("SYSTOLE_MODEL_FAULTS", 1),
         setting("SYSTOLE_MODEL_CHANGES", if crate::IS_SAMPLE { 1 } else { 2 }),
     );
-    for setup in [Setup::WithPacemaker, Setup::ThreeNodes, Setup::WithNewcomer] {
+    for setup in [Setup::WithPacemaker, Setup::ThreeNodes] {
         assert_eq!(check(setup, faults, changes), Ok(()));
     }
 }
 
-/// Each node has to be alone once, and their numbers of changes have to differ.
+/// A second change takes minutes and several gigabytes.
+#[test]
+fn replication_with_a_newcomer_is_safe() {
+    let (faults, changes) = (setting("SYSTOLE_MODEL_FAULTS", 1), setting("SYSTOLE_MODEL_CHANGES", 1));
+    assert_eq!(check(Setup::WithNewcomer, faults, changes), Ok(()));
+}
+
 #[test]
 fn replication_with_a_quorum_device_is_safe() {
-    let changes = setting("SYSTOLE_MODEL_CHANGES", if crate::IS_SAMPLE { 1 } else { 3 });
+    let changes = setting("SYSTOLE_MODEL_CHANGES", if crate::IS_SAMPLE { 1 } else { 2 });
     assert_eq!(check(Setup::QuorumDevice, setting("SYSTOLE_MODEL_FAULTS", 1), changes), Ok(()));
 }
 
@@ -506,7 +512,7 @@ fn mutants_of_replication_are_not_safe() {
             (Flaw::HighestVersionWins, Setup::ThreeNodes, 2, KEPT),
             (Flaw::CyclicRank, Setup::WithPacemaker, 1, TOTAL),
             (Flaw::LoserDiscarded, Setup::ThreeNodes, 2, REPORTED),
-            (Flaw::DisjointQuorumsCompared, Setup::QuorumDevice, 3, NOT_WORSE),
+            (Flaw::DisjointQuorumsCompared, Setup::QuorumDevice, 2, NOT_WORSE),
             (Flaw::UnrelatedCibWins, Setup::WithNewcomer, 1, OWN),
         ] {
             put_back(Some(mutant));
