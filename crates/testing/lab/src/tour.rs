@@ -211,7 +211,7 @@ mod tests {
             cases.ok().map(|cases| cases.iter().filter(|case| case.needs_systole).count())
         };
         assert_eq!(count(None, false, &[]), Some(5));
-        assert_eq!(count(None, true, &[]), Some(0));
+        assert_eq!(count(None, true, &[]), Some(1));
         assert_eq!(count(Some(DEBIAN), false, &[]), Some(0));
         assert_eq!(count(Some(DEBIAN), false, &["event-"]), None);
     }
