@@ -10,6 +10,8 @@ use messages::cib::{Provenance, StatusAge};
 use messages::core::Membership;
 use model::{ChangeId, Containment, Lineage, Now};
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::sync::OnceLock;
 use xml::Element;
 
 /// The attribute of a forwarded change that names its series.
@@ -18,13 +20,22 @@ pub const SERIES: &str = "cib_series";
 pub const WRITTEN: &str = "cib_written";
 
 /// The names in a configuration.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Default)]
 struct Names {
     cluster: Option<String>,
     /// Of cluster nodes, in lowercase.
     nodes: BTreeSet<String>,
     /// The section, which is searched only when needed.
     resources: Option<Element>,
+    /// See [`Provenance::resources`].
+    resource_hashes: OnceLock<Vec<u32>>,
+}
+
+/// Leaves out the cache, because the model check tells states apart by this text.
+impl fmt::Debug for Names {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        (&self.cluster, &self.nodes, &self.resources).fmt(f)
+    }
 }
 
 impl Names {
@@ -37,7 +48,16 @@ impl Names {
             cluster: cluster.and_then(|pair| pair.attr("value")).map(str::to_owned),
             nodes: nodes.filter_map(|node| node.attr("uname")).map(str::to_lowercase).collect(),
             resources: cib.descend(&["configuration", "resources"]).cloned(),
+            resource_hashes: OnceLock::new(),
         }
+    }
+
+    fn resource_hashes(&self) -> &[u32] {
+        self.resource_hashes.get_or_init(|| {
+            let hashes =
+                BTreeSet::from_iter(self.primitives().into_iter().map(|id| (hash(&[id]) >> 32) as u32));
+            hashes.into_iter().take(Provenance::RESOURCES_MAX).collect()
+        })
     }
 
     fn primitives(&self) -> BTreeSet<&str> {
@@ -110,10 +130,8 @@ impl Descent {
     }
 
     pub fn provenance(&self, status: StatusAge) -> Provenance {
-        let hashes: BTreeSet<u32> =
-            self.names.primitives().into_iter().map(|id| (hash(&[id]) >> 32) as u32).collect();
         Provenance {
-            resources: hashes.into_iter().take(Provenance::RESOURCES_MAX).collect(),
+            resources: self.names.resource_hashes().to_vec(),
             has_had_majority: self.has_had_majority,
             lineage: self.lineage.clone(),
             names: self.names.hash(),

@@ -67,8 +67,8 @@ pub struct Replica {
     status_age: StatusAge,
     /// Whether the partition has quorum. The sync group may still lack it.
     has_quorum: bool,
-    /// The summary of the DC's last sync, if the local CIB descends from it and no sync was rejected since, and
-    /// [`ReplayLog::arrivals`] at that time.
+    /// The summary of the DC's last sync, if the local CIB descends from it and no sync was rejected since, and its
+    /// [`ReplayLog::arrivals_before`].
     last_sync: Option<(CibSummary, u64)>,
     group: SyncGroup,
     recorder: QuorumRecorder,
@@ -240,7 +240,7 @@ impl Replica {
         let offered =
             request.input.as_ref().filter(|offered| request.keeps_version && !offered.ptr_eq(cib))?;
         // A rejection competes with the sync that it rejects. The rank has risen since only because this node took that
-        // as agreed, unless the sender has been away.
+        // as agreed. But a sender that has been away must also outrank the changes that it has missed.
         let last_sync = self.last_sync.clone().filter(|(_, arrivals)| {
             Cause::of(message) == Cause::Rejection
                 && !self.replay.has_sender_missed_change(message, *arrivals)
@@ -394,11 +394,13 @@ impl Replica {
                 _ if metadata.is_partial => Status::Partial,
                 _ => Status::Full,
             };
-            // Ranked as the peers received it, because all must judge a rejection alike. But a peer that was away in
-            // between must also outrank the changes that it has missed.
-            let is_current = is_join && !self.replay.is_from_before_arrival(message, is_local);
-            self.last_sync =
-                is_current.then(|| (CibSummary::new(new, &CibMetadata::of(message)), self.replay.arrivals()));
+            // Ranked as the peers received it, because all must judge a rejection alike.
+            self.last_sync = is_join.then(|| {
+                (
+                    CibSummary::new(new, &CibMetadata::of(message)),
+                    self.replay.arrivals_before(message, is_local),
+                )
+            });
             if is_join {
                 self.group.synced(self.has_quorum);
                 timers.stop(Timer::SyncWait);

@@ -67,17 +67,13 @@ impl ReplayLog {
             .collect()
     }
 
-    /// Whether a sync lacks a change that some present peer was not there to receive.
-    pub fn is_from_before_arrival(&self, sync: &Element, is_local: bool) -> bool {
+    /// Returns the number of arrivals before the first change that a sync lacks, or else until now.
+    pub fn arrivals_before(&self, sync: &Element, is_local: bool) -> u64 {
         let arrived = if is_local { 0 } else { self.arrival_of_sender(sync) };
-        self.overtaking(sync, arrived).iter().any(|change| change.arrival < self.arrivals)
+        self.overtaking(sync, arrived).first().map_or(self.arrivals, |change| change.arrival)
     }
 
-    pub const fn arrivals(&self) -> u64 {
-        self.arrivals
-    }
-
-    /// Whether the sender of a message has missed a change since [`ReplayLog::arrivals`] had a given value.
+    /// Whether the sender of a message has missed a change since a result of [`ReplayLog::arrivals_before`].
     pub fn has_sender_missed_change(&self, message: &Element, since: u64) -> bool {
         let arrived = self.arrived_at.get(&message.attr("src").unwrap_or_default().into());
         arrived.is_some_and(|&arrived| self.changes.iter().any(|it| (since..arrived).contains(&it.arrival)))
