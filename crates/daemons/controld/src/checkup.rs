@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Examines the machine: whether its disk takes writes, whether memory has run out, and which timeouts its SBD and Corosync have.
+//! Examines the machine: whether its disk takes writes, whether memory has run out, and which watchdog and timeouts its SBD has.
 
 use crate::core::{Checkup, SbdTimeouts};
 use messages::fencer::SbdState;
@@ -38,6 +38,7 @@ impl Examiner {
             oom_kills: oom_kills(),
             last_pause: self.pauses.last(self.cluster.as_deref()).await,
             sbd: if self.has_sbd { self.sbd_timeouts().await } else { None },
+            has_softdog: self.has_sbd && runtime::watchdog::is_softdog_configured(),
         }
     }
 

@@ -68,10 +68,9 @@ pub struct Found {
 
 /// The watchdogs in /dev, and links to them.
 pub fn find() -> Vec<Found> {
-    use std::os::unix::fs::{FileTypeExt as _, MetadataExt as _};
-    /// The number that `/dev/watchdog` has on every Linux, see the kernel's `admin-guide/devices.txt`.
-    const OLD: (u64, u64) = (10, 130);
-    let mut numbers = vec![OLD];
+    use runtime::watchdog::{LEGACY_NUMBER, SOFTDOG_IDENTITY, identity, number};
+    use std::os::unix::fs::MetadataExt as _;
+    let mut numbers = vec![LEGACY_NUMBER];
     for class in std::fs::read_dir("/sys/class/watchdog").into_iter().flatten().flatten() {
         let text = std::fs::read_to_string(class.path().join("dev")).unwrap_or_default();
         let number = text.trim().split_once(':');
@@ -83,17 +82,14 @@ pub fn find() -> Vec<Found> {
     let mut found = Vec::new();
     for path in paths {
         let Ok(about) = std::fs::metadata(&path) else { continue };
-        let (major, minor) = (nix::sys::stat::major(about.rdev()), nix::sys::stat::minor(about.rdev()));
-        if !about.file_type().is_char_device() || !numbers.contains(&(major, minor)) {
-            continue;
-        }
+        let Some((major, minor)) = number(&about).filter(|number| numbers.contains(number)) else { continue };
         let identity = match holder(about.rdev()) {
             Some(holder) => Err(holder),
-            None => Ok(known(major, minor).unwrap_or_else(|| ask(&path))),
+            None => Ok(identity((major, minor)).unwrap_or_else(|| ask(&path))),
         };
         let driver = std::fs::read_link(format!("/sys/dev/char/{major}:{minor}/device/driver")).ok();
         let driver = driver.and_then(|link| Some(link.file_name()?.to_string_lossy().into_owned()));
-        let is_soft = identity.as_deref() == Ok("Software Watchdog");
+        let is_soft = identity.as_deref() == Ok(SOFTDOG_IDENTITY);
         found.push(Found {
             path,
             identity,
@@ -101,12 +97,6 @@ pub fn find() -> Vec<Found> {
         });
     }
     found
-}
-
-/// Reads a watchdog's identity from sysfs.
-fn known(major: u64, minor: u64) -> Option<String> {
-    let identity = std::fs::read_to_string(format!("/sys/dev/char/{major}:{minor}/identity")).ok()?;
-    Some(identity.trim().to_owned()).filter(|identity| !identity.is_empty())
 }
 
 /// Queries a watchdog's identity by ioctl, which arms it briefly.

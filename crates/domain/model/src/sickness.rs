@@ -16,3 +16,9 @@ pub const SBD_PROBLEM: &str = "#sbd-problem";
 
 /// The node's Corosync has recently paused for most of its token timeout.
 pub const TOKEN_PROBLEM: &str = "#token-problem";
+
+/// The node's watchdog is a timer of its own kernel.
+pub const SOFTDOG_PROBLEM: &str = "#softdog-problem";
+
+/// The node's Corosync lists other nodes, names or votes than the DC's.
+pub const NODE_LIST_PROBLEM: &str = "#node-list-problem";

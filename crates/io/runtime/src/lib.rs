@@ -30,6 +30,7 @@ mod syslog;
 #[cfg(test)]
 mod tests;
 mod traced;
+pub mod watchdog;
 
 pub use burst::Burst;
 pub use command_line::{answer, command_line, flag};

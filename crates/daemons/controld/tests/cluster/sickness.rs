@@ -75,3 +75,36 @@ fn the_dc_announces_no_time_while_a_node_is_unresponsive() {
     let dc = world.dc().unwrap();
     assert_eq!(examine(&mut world, dc), 1);
 }
+
+#[test]
+fn a_lasting_difference_of_the_node_lists_is_reported_until_it_is_repaired() {
+    let mut world = idle_cluster();
+    let dc = world.dc().unwrap();
+    let follower = usize::from(dc == 0);
+    let round = |world: &mut World| {
+        world.attributes.clear();
+        (0..world.nodes.len()).for_each(|index| _ = examine(world, (dc + index) % world.nodes.len()));
+        Vec::from_iter(world.attributes.iter().map(|(node, name, value)| format!("{node} {name}={value}")))
+    };
+    world.last_nodes_votes.insert(follower, 2);
+    world.membership();
+    world.settle();
+    assert_eq!(round(&mut world), [""; 0], "a reload may be under way");
+    let report = format!("n{} #node-list-problem=", follower + 1);
+    let start = format!("{report}its node list differs from that of the DC, n{}, at node ID 3;", dc + 1);
+    assert!(matches!(&round(&mut world)[..], [only] if only.starts_with(&start)), "{:?}", world.attributes);
+
+    world.last_nodes_votes.clear();
+    world.membership();
+    world.settle();
+    assert_eq!(round(&mut world), [report]);
+}
+
+#[test]
+fn softdog_is_reported() {
+    let mut world = idle_cluster();
+    world.attributes.clear();
+    let event = Event::Checkup(Checkup { has_softdog: true, ..Checkup::default() });
+    world.input(0, Input::Done { effect: EffectId(1), event });
+    assert!(matches!(&world.attributes[..], [(_, name, _)] if name == "#softdog-problem"));
+}

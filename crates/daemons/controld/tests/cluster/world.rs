@@ -92,6 +92,8 @@ pub struct World {
     /// The number of messages between controllers.
     pub messages: usize,
     pub clock_leads_s: BTreeMap<usize, i64>,
+    /// The votes that a node's list gives to the last node, instead of one.
+    pub last_nodes_votes: BTreeMap<usize, u32>,
     /// So many plans were made by schedulers that are no more: the present one counts from 1.
     pub forgotten: usize,
     /// Whose controller freezes as soon as somebody has logged this.
@@ -140,6 +142,7 @@ impl World {
             plans: 0,
             messages: 0,
             clock_leads_s: BTreeMap::new(),
+            last_nodes_votes: BTreeMap::new(),
             forgotten: 0,
             freeze_at: None,
             interjection: None,
@@ -245,7 +248,11 @@ impl World {
                     (false, false) => Presence::NeverSeen,
                 },
                 process: node.up.then_some(Incarnation(node.lives)),
-                votes: 1,
+                votes: *self
+                    .last_nodes_votes
+                    .get(&index)
+                    .filter(|_| other + 1 == self.nodes.len())
+                    .unwrap_or(&1),
                 is_name_configured: !self.unnamed.contains(&other),
             };
             let listed = self.nodes.iter().enumerate().filter(|(other, _)| !self.unlisted.contains(other));

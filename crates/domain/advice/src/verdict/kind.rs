@@ -83,6 +83,7 @@ kinds! {
     Link, "link", Warning;
     Unfenceable, "unfenceable", Warning;
     SbdTimeouts, "sbd-timeouts", Warning;
+    Softdog, "softdog", Warning;
     SplitQuorum, "split-quorum", Warning;
     FencingDisabled, "fencing-disabled", Warning;
     Disabled, "disabled", Warning;

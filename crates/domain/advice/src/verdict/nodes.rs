@@ -6,7 +6,10 @@ use crate::failure::one_line;
 use crate::health::{Health, ProblemKind, bundle_of, is_disabled};
 use model::Score;
 use model::options::fencing::PCMK_HOST_CHECK;
-use model::sickness::{CLOCK_PROBLEM, DISK_PROBLEM, MEMORY_PROBLEM, SBD_PROBLEM, TOKEN_PROBLEM};
+use model::sickness::{
+    CLOCK_PROBLEM, DISK_PROBLEM, MEMORY_PROBLEM, NODE_LIST_PROBLEM, SBD_PROBLEM, SOFTDOG_PROBLEM,
+    TOKEN_PROBLEM,
+};
 use scheduler::{Cluster, Node, NodeKind, ResourceId};
 use std::collections::BTreeSet;
 
@@ -142,6 +145,8 @@ fn restrictions(node: &Node) -> Vec<Concern> {
         (CLOCK_PROBLEM, Kind::NodeHealth, "has clock skew"),
         (TOKEN_PROBLEM, Kind::NodeHealth, "has little margin before it counts as lost"),
         (SBD_PROBLEM, Kind::SbdTimeouts, "may count as fenced before SBD has reset it"),
+        (SOFTDOG_PROBLEM, Kind::Softdog, "may count as fenced without being reset"),
+        (NODE_LIST_PROBLEM, Kind::SplitQuorum, "may disagree about quorum"),
     ] {
         let problem = node.attributes.get(name).filter(|_| state.online);
         found.extend(problem.map(|problem| about(node, kind, predicate).with_detail(one_line(problem))));

@@ -83,6 +83,8 @@ fn node_attributes_that_hinder_recovery_are_warnings() {
         ("x", "#memory-problem=killed", &[Kind::NodeHealth]),
         ("x", "#clock-problem=ahead", &[Kind::NodeHealth]),
         ("x", "#sbd-problem=short", &[Kind::SbdTimeouts]),
+        ("x", "#softdog-problem=soft", &[Kind::Softdog]),
+        ("x", "#node-list-problem=differs", &[Kind::SplitQuorum]),
         ("x", "#health_disk=green", &[]),
         ("x", "maintenance=true", &[Kind::Maintenance]),
         ("x", "standby=on", &[Kind::Standby]),

@@ -16,6 +16,7 @@ impl Controld {
             let known = self.cx.view.quorate_term;
             self.cx.view.quorate_term = messages::cib::term::in_series_of(known, membership.ring);
         }
+        self.cx.sickness_reporter().note_node_list(membership);
         let changes = self.cx.view.peers.update(membership, self.cx.io.now);
         changes.iter().for_each(|change| report(&mut self.cx, change));
         let lost_dc = self.cx.view.dc_name().filter(|dc| is_gone(&self.cx.view, dc, &changes));

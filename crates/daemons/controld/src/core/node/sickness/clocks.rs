@@ -86,7 +86,8 @@ impl SicknessReporter<'_> {
             self.report_lead(0);
             // An unresponsive node that has recovered shows that by its request (rule L4).
             if !self.view.is_alone() && !self.view.peers.iter().any(Peer::is_unresponsive) {
-                let announcement = with_time(self.io.request("noop", "crmd", "crmd"), self.io.now);
+                let mut announcement = with_time(self.io.request("noop", "crmd", "crmd"), self.io.now);
+                self.add_node_list(&mut announcement);
                 self.io.send(&announcement, "announce_time");
             }
         } else if self.sickness.clocks.is_confirmed(&dc, self.io.now) {
@@ -107,10 +108,9 @@ impl SicknessReporter<'_> {
 
     /// Handles any `noop`. A step of the DC's clock does not wait for this node's next checkup.
     pub fn time_announced(&mut self, message: &Envelope) {
-        if let Some(dc) = self.note_time(message)
-            && !self.view.shutting_down
-            && !self.sickness.clocks.is_confirmed(&dc, self.io.now)
-        {
+        let Some(dc) = self.note_time(message) else { return };
+        self.compare_node_lists(&dc, message);
+        if !self.view.shutting_down && !self.sickness.clocks.is_confirmed(&dc, self.io.now) {
             self.ask_for_time(&dc);
         }
     }

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Reports a sick disk, exhausted memory, pauses, a wrong clock and unsafe SBD timeouts, in the log and as node attributes.
-//! No decision depends on them.
+//! Reports a sick disk, exhausted memory, pauses, a wrong clock, an unsafe SBD and a differing node list, in the log and as
+//! node attributes. No decision depends on them.
 
 mod clocks;
+mod node_list;
 mod reporter;
 
 pub(in crate::core) use clocks::{add_time, with_time};
@@ -23,6 +24,8 @@ pub struct Checkup {
     pub last_pause: Option<u64>,
     /// `None` without SBD, or if a value cannot be read.
     pub sbd: Option<SbdTimeouts>,
+    /// Whether SBD's watchdog is the kernel's `softdog`.
+    pub has_softdog: bool,
 }
 
 /// The values in effect for [`reset_within_s`].
@@ -59,6 +62,7 @@ pub(in crate::core) struct Sickness {
     /// By attribute name.
     published: BTreeMap<&'static str, Option<String>>,
     clocks: clocks::Comparison,
+    node_list: node_list::Comparison,
     oom_kills: Occurrences,
     pauses: Occurrences,
 }

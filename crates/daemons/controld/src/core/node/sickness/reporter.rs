@@ -5,7 +5,7 @@ use super::{Checkup, REPORT_MINUTES};
 use crate::core::context::SicknessReporter;
 use crate::core::daemons::Attribute;
 use messages::core::Level;
-use model::sickness::{DISK_PROBLEM, MEMORY_PROBLEM, SBD_PROBLEM, TOKEN_PROBLEM};
+use model::sickness::{DISK_PROBLEM, MEMORY_PROBLEM, SBD_PROBLEM, SOFTDOG_PROBLEM, TOKEN_PROBLEM};
 
 impl SicknessReporter<'_> {
     pub fn examined(&mut self, checkup: Checkup) {
@@ -28,6 +28,10 @@ impl SicknessReporter<'_> {
         if let Some(sbd) = checkup.sbd {
             self.publish(SBD_PROBLEM, sbd.problem(self.view.options.watchdog_timeout.as_deref()));
         }
+        let problem = "SBD uses softdog, which may not fire if the kernel hangs; set SBD_WATCHDOG_DEV to the watchdog \
+                       of the board or the hypervisor";
+        self.publish(SOFTDOG_PROBLEM, checkup.has_softdog.then(|| problem.to_owned()));
+        self.report_node_list();
         self.compare_clocks();
     }
 

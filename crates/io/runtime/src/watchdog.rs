@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Identifies a watchdog by sysfs, without opening the device, which would arm it.
+
+use std::os::unix::fs::{FileTypeExt as _, MetadataExt as _};
+use std::path::Path;
+
+/// The number that `/dev/watchdog` has on every Linux, see the kernel's `admin-guide/devices.txt`.
+pub const LEGACY_NUMBER: (u64, u64) = (10, 130);
+/// The identity in the kernel's `drivers/watchdog/softdog.c`.
+pub const SOFTDOG_IDENTITY: &str = "Software Watchdog";
+
+/// Returns the major and minor number of a character device.
+pub fn number(device: &std::fs::Metadata) -> Option<(u64, u64)> {
+    let number = (nix::sys::stat::major(device.rdev()), nix::sys::stat::minor(device.rdev()));
+    device.file_type().is_char_device().then_some(number)
+}
+
+/// Returns `None` for another device, or if the kernel lacks `CONFIG_WATCHDOG_SYSFS`.
+pub fn identity(number: (u64, u64)) -> Option<String> {
+    identity_below(Path::new("/sys"), number)
+}
+
+fn identity_below(sysfs: &Path, (major, minor): (u64, u64)) -> Option<String> {
+    // The legacy device is another name of the first watchdog (`watchdog_cdev_register` in `watchdog_dev.c`).
+    let folder = match (major, minor) {
+        LEGACY_NUMBER => "class/watchdog/watchdog0".to_owned(),
+        _ => format!("dev/char/{major}:{minor}"),
+    };
+    let identity = std::fs::read_to_string(sysfs.join(folder).join("identity")).ok()?;
+    Some(identity.trim().to_owned()).filter(|identity| !identity.is_empty())
+}
+
+/// Whether `SBD_WATCHDOG_DEV`, or its default in sbd(8), is the kernel's `softdog`.
+pub fn is_softdog_configured() -> bool {
+    let setting = std::env::var("SBD_WATCHDOG_DEV").unwrap_or_default();
+    let path = Some(setting.trim()).filter(|path| !path.is_empty()).unwrap_or("/dev/watchdog");
+    let number = std::fs::metadata(path).ok().and_then(|device| number(&device));
+    number.and_then(identity).is_some_and(|identity| identity == SOFTDOG_IDENTITY)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::fs;
+
+    #[test]
+    fn the_legacy_device_has_the_identity_of_the_first_watchdog() {
+        let sysfs = tempfile::tempdir().unwrap();
+        for (folder, text) in
+            [("class/watchdog/watchdog0", "Software Watchdog\n"), ("dev/char/247:1", "iTCO_wdt\n")]
+        {
+            fs::create_dir_all(sysfs.path().join(folder)).unwrap();
+            fs::write(sysfs.path().join(folder).join("identity"), text).unwrap();
+        }
+        let of = |number| identity_below(sysfs.path(), number);
+        assert_eq!(of(LEGACY_NUMBER).as_deref(), Some(SOFTDOG_IDENTITY));
+        assert_eq!(of((247, 1)).as_deref(), Some("iTCO_wdt"));
+        assert_eq!(of(number(&fs::metadata("/dev/null").unwrap()).unwrap()), None);
+        assert_eq!(number(&fs::metadata(sysfs.path()).unwrap()), None);
+    }
+}
