@@ -159,7 +159,7 @@ impl Operator {
     pub fn set_attribute(&mut self, world: &mut World, node: &str, name: &str) -> bool {
         let body = Body::Update(vec![Update::set(name, "1")]);
         send(world, node, Service::Attrd, attrd::Message::new("operator", body).to_xml("operator"));
-        world.run_for(ANSWER);
+        self.await_replies(world);
         let cib = self.question(world, &[node.to_owned()]).pop().and_then(|node_reports| node_reports.cib);
         cib.is_some_and(|cib| cib.descendants().any(|element| element.attr("name") == Some(name)))
     }
@@ -245,7 +245,7 @@ impl Operator {
             Service::Fenced,
             request("stonith-ng").with_attr("t", "stonith-ng").with_attr("st_op", "rm_node_cache"),
         );
-        world.run_for(ANSWER);
+        self.await_replies(world);
         let deletions = [("nodes", "node"), ("status", "node_state")].map(|(section, entry)| {
             Command::new("cib_delete", 0, option::NONE)
                 .section(section)
@@ -310,6 +310,19 @@ impl Operator {
         for wish in self.waiting.values_mut() {
             wish.had_quorum &= majority.contains(&wish.by);
         }
+        self.collect_replies(world);
+    }
+
+    /// Gives idle daemons the time to reply. A reply to an earlier change is judged by the disks as they are when it arrives.
+    fn await_replies(&mut self, world: &mut World) {
+        let end = world.now().instant + ANSWER;
+        while world.now().instant < end && world.storm().is_none() {
+            world.run_to_answer(end.since(world.now().instant));
+            self.collect_replies(world);
+        }
+    }
+
+    fn collect_replies(&mut self, world: &mut World) {
         if let Some((request, by)) = &self.revocation
             && let Some(answer) = world.take_answer(*request)
         {
@@ -375,7 +388,7 @@ impl Operator {
             let ping = ping.to_xml("operator", CompatLevel::NEWEST.feature_set());
             world.tell(node, Service::Controld, ping);
         }
-        world.run_for(ANSWER);
+        self.await_replies(world);
         let heard = world.take_heard();
         let state = |node: &String| {
             let reply = heard.iter().filter(|(from, _)| from == node);
