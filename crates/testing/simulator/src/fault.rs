@@ -36,6 +36,8 @@ pub enum Fault {
     NoQuorum,
     /// A node is suspended.
     Freeze(String),
+    /// A node is suspended together with its watchdog, as a virtual machine is.
+    Pause(String),
     /// A node's daemons are suspended, but not Corosync.
     Starve(String),
     /// A frozen or starved node resumes.
@@ -66,6 +68,10 @@ pub enum Fault {
     Unkillable(String, Duration),
     /// An agent reports a successful start without starting the resource.
     NotStarted(String),
+    /// An agent reports a successful stop without stopping the resource.
+    FalseStop(String),
+    /// A resource is started on a node without the cluster.
+    ByHand(String, String),
     /// A node's power switch fails the given number of times.
     Stuck(String, u32),
     /// A node's power switch takes the given time.
@@ -80,6 +86,8 @@ pub enum Fault {
     OldDisk(String),
     /// A node without power gets a disk without any CIB.
     BlankDisk(String),
+    /// Like `OldDisk`, but also if the disk has the last record of services that were left running.
+    Wipe(String),
     /// A node's disk is copied, with Corosync's ring number.
     Snapshot(String),
     /// A node without power gets its last copy back.
@@ -122,6 +130,8 @@ pub enum Fault {
     Online(String),
     /// A client on the first node requests fencing of the second.
     Fence(String, String),
+    /// A client on the first node confirms that the second is off, whether or not it is.
+    Confirm(String, String),
     /// The history of all resources is erased on all nodes, and they are probed again.
     Refresh,
     /// The quorum device takes the given time to vote in each new ring.
@@ -209,6 +219,7 @@ impl fmt::Display for Fault {
             Fault::Heal => write!(f, "heal"),
             Fault::NoQuorum => write!(f, "no-quorum"),
             Fault::Freeze(node) => write!(f, "freeze {node}"),
+            Fault::Pause(node) => write!(f, "pause {node}"),
             Fault::Starve(node) => write!(f, "starve {node}"),
             Fault::Thaw(node) => write!(f, "thaw {node}"),
             Fault::Kill(service, node, back) => {
@@ -228,6 +239,8 @@ impl fmt::Display for Fault {
             Fault::LongStart(resource, takes) => write!(f, "long-start {resource} {}", Seconds(*takes)),
             Fault::Unkillable(resource, late) => write!(f, "unkillable {resource} {}", Seconds(*late)),
             Fault::NotStarted(resource) => write!(f, "not-started {resource}"),
+            Fault::FalseStop(resource) => write!(f, "false-stop {resource}"),
+            Fault::ByHand(resource, node) => write!(f, "by-hand {resource} {node}"),
             Fault::Stuck(node, times) => write!(f, "stuck-switch {node} {times}"),
             Fault::SlowSwitch(node, takes) => write!(f, "slow-switch {node} {}", Seconds(*takes)),
             Fault::FalseSwitch(node) => write!(f, "false-switch {node}"),
@@ -235,6 +248,7 @@ impl fmt::Display for Fault {
             Fault::FullDisk(node) => write!(f, "full-disk {node}"),
             Fault::OldDisk(node) => write!(f, "old-disk {node}"),
             Fault::BlankDisk(node) => write!(f, "blank-disk {node}"),
+            Fault::Wipe(node) => write!(f, "wipe {node}"),
             Fault::Snapshot(node) => write!(f, "snapshot {node}"),
             Fault::Restore(node) => write!(f, "restore {node}"),
             Fault::Replace(node, Foreign { epoch, has_lineage }) => {
@@ -260,6 +274,7 @@ impl fmt::Display for Fault {
             Fault::Standby(node) => write!(f, "standby {node}"),
             Fault::Online(node) => write!(f, "online {node}"),
             Fault::Fence(by, node) => write!(f, "fence {by} {node}"),
+            Fault::Confirm(by, node) => write!(f, "confirm {by} {node}"),
             Fault::Refresh => write!(f, "refresh"),
             Fault::SlowQuorumDevice(takes) => write!(f, "slow-qdevice {}", Seconds(*takes)),
             Fault::LoseRings(nodes) => write!(f, "lose-rings {}", nodes.join(" ")),
@@ -306,6 +321,7 @@ impl FromStr for Fault {
             ["heal"] => Fault::Heal,
             ["no-quorum"] => Fault::NoQuorum,
             ["freeze", node] => Fault::Freeze(own(node)),
+            ["pause", node] => Fault::Pause(own(node)),
             ["starve", node] => Fault::Starve(own(node)),
             ["thaw", node] => Fault::Thaw(own(node)),
             ["kill", program, node, back] => Fault::Kill(service(program)?, own(node), span(back)?),
@@ -321,6 +337,8 @@ impl FromStr for Fault {
             ["long-start", resource, takes] => Fault::LongStart(own(resource), span(takes)?),
             ["unkillable", resource, late] => Fault::Unkillable(own(resource), span(late)?),
             ["not-started", resource] => Fault::NotStarted(own(resource)),
+            ["false-stop", resource] => Fault::FalseStop(own(resource)),
+            ["by-hand", resource, node] => Fault::ByHand(own(resource), own(node)),
             ["stuck-switch", node, times] => Fault::Stuck(own(node), number(times)?),
             ["slow-switch", node, takes] => Fault::SlowSwitch(own(node), span(takes)?),
             ["false-switch", node] => Fault::FalseSwitch(own(node)),
@@ -328,6 +346,7 @@ impl FromStr for Fault {
             ["full-disk", node] => Fault::FullDisk(own(node)),
             ["old-disk", node] => Fault::OldDisk(own(node)),
             ["blank-disk", node] => Fault::BlankDisk(own(node)),
+            ["wipe", node] => Fault::Wipe(own(node)),
             ["snapshot", node] => Fault::Snapshot(own(node)),
             ["restore", node] => Fault::Restore(own(node)),
             ["newcomer", node, epoch, release @ ..] if matches!(release, [] | ["0.2.0"]) => {
@@ -353,6 +372,7 @@ impl FromStr for Fault {
             ["standby", node] => Fault::Standby(own(node)),
             ["online", node] => Fault::Online(own(node)),
             ["fence", by, node] => Fault::Fence(own(by), own(node)),
+            ["confirm", by, node] => Fault::Confirm(own(by), own(node)),
             ["refresh"] => Fault::Refresh,
             ["slow-qdevice", takes] => Fault::SlowQuorumDevice(span(takes)?),
             ["lose-rings", nodes @ ..] if !nodes.is_empty() => {

@@ -225,9 +225,14 @@ impl Causes {
             | Fault::KillServants(node)
             | Fault::Fence(_, node) => _ = open.failed.insert(node.clone()),
             // A stop can time out on any node.
-            Fault::Slow(..) | Fault::Unkillable(..) | Fault::FalseSwitch(_) | Fault::LoseRings(_) => {
-                open.anything = true
-            }
+            Fault::Slow(..) | Fault::Unkillable(..) | Fault::LoseRings(_) => open.anything = true,
+            // These break a premise.
+            Fault::FalseSwitch(_)
+            | Fault::FalseStop(_)
+            | Fault::ByHand(..)
+            | Fault::Confirm(..)
+            | Fault::Pause(_)
+            | Fault::Wipe(_) => open.anything = true,
         }
         self.count += 1;
         self.quiet_since = at;

@@ -170,6 +170,7 @@ impl Machines {
             ("start" | "migrate_from", _) if self.start_fails.contains(&job) => OcfCode::UNKNOWN_ERROR,
             ("stop", Some(_)) if self.stop_fails.contains(&job) => OcfCode::UNKNOWN_ERROR,
             ("monitor" | "stop", _) if self.probe_fails.contains(&job) => OcfCode::UNKNOWN_ERROR,
+            ("stop", Some(_)) if self.not_stopped.contains(resource) => OcfCode::OK,
             ("start", _) => {
                 self.fact(at, node, What::Starting(name()));
                 if !self.not_started.contains(resource) {

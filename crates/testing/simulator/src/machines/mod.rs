@@ -240,6 +240,8 @@ pub struct Machines {
     pub queued: BTreeMap<String, Duration>,
     /// Resources whose agent falsely reports a successful start.
     pub not_started: BTreeSet<String>,
+    /// Resources whose agent falsely reports a successful stop.
+    pub not_stopped: BTreeSet<String>,
     /// Healthy resources whose monitor fails intermittently.
     pub moody: BTreeSet<String>,
     /// Scheduler inputs by file name; `None` if not recorded.
@@ -328,6 +330,13 @@ impl Machines {
         }
     }
 
+    /// Starts a resource outside cluster control.
+    pub fn start_by_hand(&mut self, resource: &str, node: &str) {
+        if self.has_power(node) {
+            self.started(self.now, node, resource);
+        }
+    }
+
     fn crashed(&mut self, at: Instant, node: &str, resource: &str) {
         if self.running.get_mut(resource).is_some_and(|nodes| nodes.remove(node).is_some()) {
             self.fact(at, node, What::Failed(resource.to_owned()));
@@ -356,6 +365,7 @@ impl Machines {
         self.unkillable.clear();
         self.queued.clear();
         self.not_started.clear();
+        self.not_stopped.clear();
         self.start_fails.clear();
         self.stop_fails.clear();
         self.probe_fails.clear();
@@ -370,7 +380,8 @@ impl Machines {
 
     /// Whether agents, switches and disks are healthy and idle.
     pub fn is_mended(&self) -> bool {
-        let sets = [&self.moody, &self.not_started, &self.full_disks, &self.without_sbd_disk];
+        let sets =
+            [&self.moody, &self.not_started, &self.not_stopped, &self.full_disks, &self.without_sbd_disk];
         sets.iter().all(|set| set.is_empty())
             && self.slow.is_empty()
             && self.unkillable.is_empty()

@@ -359,6 +359,7 @@ impl Run {
             }
             Fault::NoQuorum => world.set_votes(false),
             Fault::Freeze(node) => world.freeze(&node),
+            Fault::Pause(node) => world.pause(&node),
             Fault::Starve(node) => {
                 world.starve(&node);
                 self.operator.discount(&node);
@@ -405,6 +406,8 @@ impl Run {
             Fault::NotStarted(resource) => {
                 world.physics.not_started.insert(resource);
             }
+            Fault::FalseStop(resource) => _ = world.physics.not_stopped.insert(resource),
+            Fault::ByHand(resource, node) => world.physics.start_by_hand(&resource, &node),
             Fault::Stuck(node, times) => {
                 world.physics.stuck.insert(node, times);
             }
@@ -422,6 +425,11 @@ impl Run {
             }
             Fault::OldDisk(node) => self.old_disk(&node),
             Fault::BlankDisk(node) => self.blank_disk(&node),
+            Fault::Wipe(node) if world.is_off(&node) => {
+                self.operator.lose_disk(&world.physics, &node);
+                world.physics.replace_disk(&node, false);
+            }
+            Fault::Wipe(_) => {}
             Fault::Snapshot(node) => self.take_snapshot(&node),
             Fault::Restore(node) => self.restore_snapshot(&node),
             Fault::Replace(node, foreign) => self.replace_machine(&node, foreign),
@@ -469,6 +477,7 @@ impl Run {
             Fault::Standby(node) => self.operator.standby(world, &node, &node, true),
             Fault::Online(node) => self.operator.standby(world, &node, &node, false),
             Fault::Fence(by, node) => self.operator.fence(world, &by, &node),
+            Fault::Confirm(by, node) => self.operator.confirm(world, &by, &node),
             Fault::Refresh => desk.for_each(|node| self.operator.refresh(world, node)),
             Fault::SlowQuorumDevice(takes) if world.physics.topology.has_sbd() => {
                 world.set_device_delay(takes.min(Duration::from_secs(SYNC_TIMEOUT_S.into())));

@@ -48,6 +48,8 @@ pub(super) struct Sbd {
     subjects: Vec<Subject>,
     /// When the watchdog fires; `None` until it is armed.
     fires_at: Option<Duration>,
+    /// Whether the watchdog stands still with the machine.
+    is_paused: bool,
     watches_disk: bool,
     /// A start was requested after the last stop; systemd runs it when this process has exited.
     is_start_queued: bool,
@@ -88,6 +90,7 @@ impl World {
             inquisitor,
             subjects,
             fires_at: None,
+            is_paused: false,
             watches_disk: false,
             is_start_queued: false,
             cluster: None,
@@ -114,6 +117,13 @@ impl World {
         }
     }
 
+    /// Suspends a node together with its watchdog, until it is thawed.
+    pub fn pause(&mut self, node: &str) {
+        self.freeze(node);
+        let id = self.node(node).map(|node| node.id);
+        id.and_then(|id| self.sbds.get_mut(&id)).into_iter().for_each(|sbd| sbd.is_paused = true);
+    }
+
     /// Whether SBD runs on a machine, which has power then.
     pub fn runs_sbd(&self, node: &str) -> bool {
         self.node(node).is_some_and(|node| self.sbds.contains_key(&node.id))
@@ -130,7 +140,12 @@ impl World {
     }
 
     pub(super) fn sbd_input(&mut self, node: u32, life: u64, input: SbdInput) {
-        let Some(sbd) = self.sbds.get(&node).filter(|sbd| sbd.life == life) else { return };
+        let stands_still = self.stands_still(node);
+        let Some(sbd) = self.sbds.get_mut(&node).filter(|sbd| sbd.life == life) else { return };
+        sbd.is_paused &= stands_still;
+        if sbd.is_paused && matches!(input, SbdInput::Loop) {
+            sbd.fires_at = sbd.fires_at.map(|at| at + LOOP);
+        }
         if sbd.fires_at.is_some_and(|at| at <= self.clock) {
             let name = self.name(node);
             self.note(&name, "is reset by its watchdog");
@@ -140,7 +155,7 @@ impl World {
             self.schedule(LOOP, Delivery::Sbd { node, life, input: SbdInput::Loop });
         }
         match input {
-            _ if self.stands_still(node) => {}
+            _ if stands_still => {}
             SbdInput::Loop => {
                 self.inquire(node, Event::Tick);
                 self.watch_disk(node);

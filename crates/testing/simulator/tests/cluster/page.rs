@@ -37,7 +37,7 @@ fn drawn(test: &str, page: &str, moment: &str) -> Option<String> {
 
 /// A power switch that lies: the cluster believes it, and starts what still runs.
 fn violated() -> (Scenario, Outcome) {
-    let text = include_str!("switch-that-lies.scenario");
+    let text = include_str!("broken_premises/false-switch.scenario");
     let scenario: Scenario = text.parse().unwrap();
     let outcome = watch(&scenario);
     (scenario, outcome)

@@ -65,10 +65,9 @@ fn every_argument_has_a_row() {
 }
 
 #[test]
-fn a_premise_without_a_test_or_report_is_listed_as_not_covered() {
-    let admitted = rows(section(PAGE, "Not covered"), 3);
-    for row in rows(PAGE, 4).into_iter().filter(|row| row[2..] == ["", ""] && row[0] != "trust") {
-        assert!(admitted.iter().any(|gap| gap[0].split(", ").any(|name| name == row[0])), "{}", row[0]);
+fn every_premise_is_tested_or_reported() {
+    for row in rows(PAGE, 4).into_iter().filter(|row| row[0] != "trust") {
+        assert!(row[2..] != ["", ""], "{} has neither a test nor a report", row[0]);
     }
 }
 
@@ -96,8 +95,9 @@ fn all_names_exist() {
         _ => false,
     };
     let mut missing = Vec::new();
-    for row in rows(PAGE, 4) {
-        for list in row[2..].iter().filter(|cell| !cell.is_empty()).flat_map(|cell| cell.split("; ")) {
+    for row in rows(PAGE, 4).into_iter().chain(rows(section(PAGE, "Broken premises"), 5)) {
+        let evidence = &row[row.len() - 2..];
+        for list in evidence.iter().filter(|cell| !cell.is_empty()).flat_map(|cell| cell.split("; ")) {
             let (kind, names) = list.split_once(' ').unwrap();
             let names = names.split(", ").map(|name| name.trim_matches('`'));
             missing.extend(

@@ -100,6 +100,28 @@ fn updates_during_the_absence_outrank_the_journal() {
     }
 }
 
+/// Breaks the premise of rule A6: the journal of a stalled manager lacks a deletion that its peers have forgotten.
+#[test]
+fn a_stale_journal_restores_only_a_deletion_that_is_forgotten() {
+    for (deletions, expected) in [(expiry::EXPIRED_MAX / 2, None), (expiry::EXPIRED_MAX, Some("1"))] {
+        let mut world = World::new(3);
+        let name = node(2).name;
+        world.update(2, Update::set("cleared", "1"));
+        let stale = world.journals[2].clone();
+        world.update(1, Update::unset("cleared").on(&name));
+        for number in 0..deletions {
+            world.update(1, Update::set(&format!("mark{number}"), "1"));
+            world.update(1, Update::unset(&format!("mark{number}")));
+        }
+        world.pass(Duration::from_secs(200));
+        world.update(1, Update::set("new", "1"));
+        world.crash(2);
+        world.journals[2] = stale;
+        world.respawn(2);
+        world.assert_everywhere("cleared", &name, expected);
+    }
+}
+
 #[test]
 fn all_managers_can_be_respawned_at_once() {
     let mut world = World::new(3);
