@@ -208,8 +208,7 @@ impl Cluster {
         for &member in &partition {
             self.feed(state, member, Stimulus::Message(from, message));
         }
-        // A copy in another cluster's CIB protects nothing, as that CIB never wins.
-        let [a, b, c] = [0, 1, 2].map(|it| had(state, it)).map(|it| if it & FOREIGN == 0 { it } else { 0 });
+        let [a, b, c] = [0, 1, 2].map(|it| had(state, it));
         state.stored |= ((a & b) | (a & c) | (b & c)) & !known;
         if state.has_quorum(node) {
             state.stored_by_quorum |= partition.iter().fold(!known, |all, &it| all & had(state, it));
