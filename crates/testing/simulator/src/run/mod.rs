@@ -291,7 +291,11 @@ impl Run {
             self.names.iter().filter(|node| self.world.runs(node, Service::Based)).collect();
         let sides = up.iter().map(|node| up.iter().filter(|other| self.world.can_hear(node, other)));
         let majority = sides.map(|side| side.map(|node| (*node).clone()).collect::<Vec<_>>());
-        majority.into_iter().find(|side| side.len() * 2 > self.names.len()).unwrap_or_default()
+        let has_votes = |side: &[String]| !side.iter().any(|node| self.world.is_short_of_votes(node));
+        majority
+            .into_iter()
+            .find(|side| side.len() * 2 > self.names.len() && has_votes(side))
+            .unwrap_or_default()
     }
 
     /// Returns the majority, if its acknowledgements are reliable. While a member is unresponsive (for example, its

@@ -4,7 +4,7 @@
 use super::{Delivery, Place, World};
 use crate::additions;
 use crate::timeline::{Event, Message};
-use crate::topology::RENAMED;
+use crate::topology::{Feature, RENAMED};
 use messages::core::{ClusterNode, Input};
 use model::NodeName;
 use std::collections::BTreeSet;
@@ -179,6 +179,12 @@ impl World {
     /// The members of a node's partition, if that has quorum and no other has.
     pub fn sole_quorum(&self, node: &str) -> Option<Vec<String>> {
         self.is_in_contact(node).then(|| self.quorate.iter().map(|id| self.name(*id)).collect())
+    }
+
+    /// Whether the votes are unequal, and a node's ring lacks quorum. It may still have most of the nodes.
+    pub fn is_short_of_votes(&self, node: &str) -> bool {
+        let corosync = self.corosync.as_ref().filter(|_| self.physics.topology.has(Feature::Votes));
+        corosync.zip(self.node(node)).is_some_and(|(corosync, node)| !corosync.is_quorate(node.id))
     }
 
     /// Whether Corosync runs on a machine, as it does after a stop of Pacemaker.
