@@ -3,7 +3,7 @@
 //!
 //! The node that has lost one writes it to a file before its CIB, and sends all present nodes a copy. Every node with a copy
 //! keeps an entry for it in the status section. When that entry is marked as dismissed, they remove their files. While a
-//! node is away that may have a copy too, they keep the dismissed entry in its place.
+//! node is away that may have a copy too, all nodes that saw the dismissal keep that in a file instead.
 
 use super::outbox::Outbox;
 use super::replication::sync;
@@ -11,7 +11,7 @@ use ::cib::store::{AsideWrite, Loser};
 use ::cib::{CallOptions, Operation};
 use messages::core::{EffectId, Level};
 use node_state::set_aside::{self, SetAside};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
 /// The attribute of a `noop` request whose data is a copy.
@@ -32,6 +32,8 @@ struct Unwritten {
 pub(super) struct Keeper {
     /// Those that this node has a file of, by ID.
     held: BTreeMap<String, SetAside>,
+    /// The IDs of the entries in the CIB that are not dismissed.
+    open: BTreeSet<String>,
     /// The changes of files that are not known to be on disk, by ID.
     unwritten: BTreeMap<String, Unwritten>,
     /// The number of requests that have written entries.
@@ -104,12 +106,12 @@ impl Keeper {
     /// Adds what the entries of a synced CIB lack, and drops the copies that they show as dismissed. Returns whether there
     /// is something to write.
     pub fn follow(&mut self, cib: &Element, is_on_all_nodes: bool, out: &mut Outbox) -> bool {
-        if self.held.is_empty() {
-            return false;
-        }
+        let was_open = std::mem::replace(&mut self.open, set_aside::open(cib).map(|it| it.id).collect());
         let (mut missing, mut has_dropped) = (self.held.clone(), false);
         for entry in set_aside::all(cib) {
-            let Some(was_dismissed) = self.held.get(&entry.id).map(|own| own.is_dismissed) else { continue };
+            let held = self.held.get(&entry.id).map(|own| own.is_dismissed);
+            let seen = (was_open.contains(&entry.id) && !is_on_all_nodes).then_some(false);
+            let Some(was_dismissed) = held.or(seen) else { continue };
             if entry.is_dismissed || !was_dismissed {
                 missing.remove(&entry.id);
             }

@@ -36,7 +36,8 @@ pub struct Provenance {
     pub names: u64,
     /// The lowest hashes of its primitives' IDs, in order; [`Provenance::RESOURCES_MAX`] at most.
     pub resources: Vec<u32>,
-    /// Whether more than half of the nodes have used it with quorum since the sender started.
+    /// Whether it has been used with quorum since the sender started: by more than half of the nodes, or by fewer that
+    /// continue what such a majority has written under the same node list.
     pub has_had_majority: bool,
     /// Whether the configuration was last used with quorum under the sender's present node list.
     pub fits_node_list: bool,

@@ -8,7 +8,7 @@ use ::cib::Version;
 use history::line::hash;
 use messages::cib::{Provenance, StatusAge};
 use messages::core::Membership;
-use model::{ChangeId, Containment, Lineage, Now};
+use model::{ChangeId, Containment, Lineage, Now, RevisionId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::OnceLock;
@@ -98,6 +98,8 @@ pub struct Descent {
     ring: u64,
     /// See [`Provenance::has_had_majority`].
     has_had_majority: bool,
+    /// Whether this manager has put the configuration to use under another node list than its last.
+    has_changed_node_list: bool,
     /// The series of this manager's next change; `None` if that begins a new one.
     series: Option<u64>,
     /// The number of series that this manager has begun.
@@ -148,8 +150,11 @@ impl Descent {
     }
 
     /// Records that the configuration is in use with quorum, under the present node list.
-    pub const fn in_use(&mut self, is_majority: bool) {
-        self.has_had_majority |= is_majority;
+    pub fn in_use(&mut self, is_majority: bool) {
+        self.has_changed_node_list |= self.lineage.node_list() != Some(self.node_list);
+        // A smaller quorum continues a majority's configuration, unlike a node that was reinstalled and set up alone.
+        let was_shared = self.lineage.confirmed().is_some() || self.lineage.horizon() > RevisionId::default();
+        self.has_had_majority |= is_majority || was_shared && !self.has_changed_node_list;
         self.lineage.set_node_list(self.node_list);
     }
 

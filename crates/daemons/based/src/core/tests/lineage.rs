@@ -270,6 +270,24 @@ fn a_configuration_is_reported_until_it_is_dismissed() {
 }
 
 #[test]
+fn a_dismissal_on_nodes_without_a_copy_outlasts_a_cold_start() {
+    let mut cluster = with_lost_change();
+    cluster.nodes[0].set_aside.clear();
+    cluster.rejoin(16, 0);
+    cluster.ring_with(20, &[0], true);
+    let entry = set_aside::open(cluster.nodes[0].core.cib()).next().unwrap();
+    let dismissal = set_aside::SetAside { is_dismissed: true, ..entry }.to_xml();
+    cluster.send(
+        0,
+        Command::new("cib_modify", 5, option::NONE).section("status").data(dismissal).to_xml(),
+        true,
+    );
+    cluster.settle(&[0]);
+    cluster.start(24, &[0, 1, 2]);
+    assert!(cluster.set_aside(2).is_empty() && cluster.nodes.iter().all(|node| node.set_aside.is_empty()));
+}
+
+#[test]
 fn the_losers_file_is_part_of_every_write_until_one_succeeds() {
     let mut cluster = split_with_ticket(true);
     cluster.make(&[0, 1], &["agreed"]);
@@ -378,4 +396,17 @@ fn a_reinstalled_node_with_a_quorum_device_is_no_running_cluster() {
     cluster.rejoin(16, 0);
     assert!(cluster.agree() && cluster.has(1, "old"));
     assert_eq!(cluster.set_aside(0), ["power"]);
+}
+
+#[test]
+fn a_node_that_continues_the_majoritys_configuration_alone_is_the_running_cluster() {
+    let mut cluster = Cluster::running(2);
+    cluster.nodes[1].written = vec![::cib::empty(CompatLevel::NEWEST)];
+    cluster.nodes[1].notes_on_disk = StoredMetadata::default();
+    cluster.start(8, &[1]);
+    cluster.make(&[1], &["t1", "t2", "t3", "t4", "t5", "t6"]);
+    cluster.start(12, &[0]);
+    cluster.rejoin(16, 1);
+    assert!(cluster.agree() && cluster.has(1, "old"));
+    assert_eq!(cluster.set_aside(0), ["t1 t2 t3 t4 t5 t6"]);
 }

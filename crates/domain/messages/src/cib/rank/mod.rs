@@ -53,10 +53,10 @@ enum Usage {
     None,
     /// In use with quorum since its manager started, under another node list.
     OtherNodes,
-    /// Last in use with quorum under this node list. That is all that can be said of a single node that has quorum by
-    /// a device: it may have been reinstalled.
+    /// Last in use with quorum under this node list. That is all that can be said of a node that was reinstalled, and
+    /// has quorum alone.
     TheseNodes,
-    /// Most of these nodes have also used it since its manager started.
+    /// See [`Provenance::has_had_majority`].
     Majority { has_quorum: bool },
 }
 
