@@ -102,8 +102,11 @@ impl Provenance {
         let have_one_start = self.lineage.horizon() == other.lineage.horizon() && shared > 0;
         // A few resources may all lie beyond the sample of many, which shows nothing.
         let are_alike = fewer == 0 || shared * 2 > fewer;
+        // Likeness is there to recognize a later state of the same configuration, which a diverged one is not.
+        let have_diverged =
+            self.lineage.lacks_changes_of(&other.lineage) && other.lineage.lacks_changes_of(&self.lineage);
         ours == theirs && (have_one_start || self.lineage.changes().iter().any(|it| has_series(it.series)))
-            || (ours == theirs || ours == other.names || theirs == self.names) && are_alike
+            || (ours == theirs || ours == other.names || theirs == self.names) && are_alike && !have_diverged
     }
 
     /// The numbers of resources in both configurations and in the smaller one, as far as both samples reach.

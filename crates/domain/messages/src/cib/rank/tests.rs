@@ -106,6 +106,16 @@ fn equal_names_relate_only_cibs_with_common_resources() {
 }
 
 #[test]
+fn likeness_does_not_relate_cibs_that_have_diverged() {
+    let running = "cib_resources='1 2 3' cib_fits='true' cib_majority='true' cib_status='quorate 8'";
+    let changed = tuple([0, 10, 0], &with_lineage(8, "99 7e 0.9 none a:1@0.10", running));
+    for (lineage, wins) in [("b 7e 0.0 none b:1@0.50", false), ("99 7e 0.49 none b:1@0.50", true)] {
+        let other = tuple([0, 50, 0], &with_lineage(8, lineage, "cib_resources='1 2 4'"));
+        assert_eq!(compare(&other, &changed).is_gt(), wins, "{lineage}");
+    }
+}
+
+#[test]
 fn a_term_from_an_earlier_release_counts_only_beside_that_release() {
     let outdated = tuple([0, 11, 0], &with_lineage(30, "99 7e 0.11 none", ""));
     assert!(compare(&outdated, &tuple([0, 15, 0], &with_lineage(20, "99 7e 0.15 none", ""))).is_lt());
