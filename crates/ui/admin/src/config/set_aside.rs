@@ -38,7 +38,8 @@ pub(super) fn load(revisions: &mut Revisions, id: &str) -> Result<Lost, Failure>
         Err(failure) if failure.code == ExitCode::NOSUCH => {
             let node = model::printable::printable(&find(&revisions.current, id)?.node).into_owned();
             let text = format!(
-                "this node has no copy of {id}; run this on {node}, or on a node that was up when that joined"
+                "this node has no copy of {id}; run this on another node. Copies were made on {node}, and on the nodes \
+                 that were up when it joined"
             );
             return Err(Failure::new(ExitCode::NOSUCH, text));
         }
