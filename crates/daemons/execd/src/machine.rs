@@ -50,7 +50,11 @@ impl Machine {
     }
 
     /// Runs an action. Returns its result, and the parameter lists from the agent's metadata.
-    pub async fn run(&self, wanted: &Run, cancel: impl Future<Output = ()>) -> (CallResult, ParameterLists) {
+    pub async fn run(
+        &self,
+        wanted: &Run,
+        cancel: impl Future<Output = ()> + Send,
+    ) -> (CallResult, ParameterLists) {
         let Agent { class, provider, kind } = &wanted.agent;
         let Some(standard) = Standard::named(class) else {
             let reason = format!("Resource standard '{class}' is not supported by this executor");

@@ -92,3 +92,6 @@ fn verdict_without_code(kind: &str, invocation: &Invocation, outcome: &Outcome) 
         }
     }
 }
+
+/// The future of a large function. The body of an `async fn` is compiled again in every crate that awaits it.
+pub type Boxed<'a, T> = std::pin::Pin<Box<dyn Future<Output = T> + Send + 'a>>;

@@ -12,6 +12,7 @@ mod process;
 pub use killed_agent::KilledAgent;
 pub use ledger::{Ledger, Orphan};
 
+use crate::Boxed;
 use crate::environment::PRIVATE;
 use crate::standard::Call;
 use nix::sys::signal::Signal;
@@ -21,6 +22,7 @@ use std::io::ErrorKind;
 use std::os::fd::AsFd;
 use std::os::unix::process::ExitStatusExt;
 use std::path::PathBuf;
+use std::pin::Pin;
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
@@ -78,13 +80,29 @@ pub struct Outcome {
 }
 
 /// Runs an agent to completion. Kills it at the timeout, or when `cancel` completes.
-pub async fn run(invocation: &Invocation, cancel: impl Future<Output = ()>) -> Outcome {
+pub async fn run(invocation: &Invocation, cancel: impl Future<Output = ()> + Send) -> Outcome {
     watch(invocation, None, cancel).await.0
 }
 
 /// Like [`run`], but records the agent in the ledger while it runs, and also returns any processes that survive
 /// SIGKILL.
 pub async fn watch(
+    invocation: &Invocation,
+    ledger: Option<(&Ledger, &Call<'_>)>,
+    cancel: impl Future<Output = ()> + Send,
+) -> (Outcome, Option<KilledAgent>) {
+    supervise_boxed(invocation, ledger, std::pin::pin!(cancel)).await
+}
+
+fn supervise_boxed<'a>(
+    invocation: &'a Invocation,
+    ledger: Option<(&'a Ledger, &'a Call<'a>)>,
+    cancel: Pin<&'a mut (dyn Future<Output = ()> + Send + 'a)>,
+) -> Boxed<'a, (Outcome, Option<KilledAgent>)> {
+    Box::pin(supervise(invocation, ledger, cancel))
+}
+
+async fn supervise(
     invocation: &Invocation,
     ledger: Option<(&Ledger, &Call<'_>)>,
     cancel: impl Future<Output = ()>,

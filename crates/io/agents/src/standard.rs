@@ -294,7 +294,7 @@ impl Standard {
         finder: &Finder,
         surroundings: &AgentEnvironment,
         call: &Call<'_>,
-        cancel: impl Future<Output = ()>,
+        cancel: impl Future<Output = ()> + Send,
     ) -> CallResult {
         let (mut invocation, judge) = match self.resolved(finder, call.agent).await.execution(finder, call) {
             Ok(Execution::Program(invocation, judge)) => (surroundings.apply(invocation), judge),

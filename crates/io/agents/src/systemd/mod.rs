@@ -10,6 +10,7 @@ mod operations;
 mod reload;
 mod signals;
 
+use crate::Boxed;
 use crate::DescribeError;
 use crate::service_metadata::ServiceMetadata;
 use bus::{Bus, Unit};
@@ -85,16 +86,18 @@ impl Units {
     }
 
     /// Lists the units that can be resources, without `.service`. Empty if systemd is unavailable.
-    pub async fn names(&self) -> Vec<String> {
-        let files = with_timeout(self.bus.unit_files()).await.unwrap_or_default();
-        let name = |file: &String| {
-            let name = file.rsplit('/').next()?;
-            let (stem, ending) = split(name);
-            Some(if ending? == ".service" { stem } else { name }.to_owned())
-        };
-        let mut names: Vec<String> = files.iter().filter_map(name).collect();
-        names.sort_by_cached_key(|name| (name.to_ascii_lowercase(), name.clone()));
-        names
+    pub fn names(&self) -> Boxed<'_, Vec<String>> {
+        Box::pin(async move {
+            let files = with_timeout(self.bus.unit_files()).await.unwrap_or_default();
+            let name = |file: &String| {
+                let name = file.rsplit('/').next()?;
+                let (stem, ending) = split(name);
+                Some(if ending? == ".service" { stem } else { name }.to_owned())
+            };
+            let mut names: Vec<String> = files.iter().filter_map(name).collect();
+            names.sort_by_cached_key(|name| (name.to_ascii_lowercase(), name.clone()));
+            names
+        })
     }
 
     /// Whether a unit exists, even if it is masked.
@@ -109,17 +112,21 @@ impl Units {
     }
 
     /// Returns a unit's `UnitFileState`, such as `enabled` or `masked`; `None` if the unit does not exist.
-    pub async fn file_state(&self, name: &str) -> Result<Option<String>, String> {
-        let Some(unit) = self.known(name).await.map_err(|error| bus::error_text(&error))? else {
-            return Ok(None);
-        };
-        with_timeout(unit.get("UnitFileState")).await.map(Some).map_err(|error| bus::error_text(&error))
+    pub fn file_state<'a>(&'a self, name: &'a str) -> Boxed<'a, Result<Option<String>, String>> {
+        Box::pin(async move {
+            let Some(unit) = self.known(name).await.map_err(|error| bus::error_text(&error))? else {
+                return Ok(None);
+            };
+            with_timeout(unit.get("UnitFileState")).await.map(Some).map_err(|error| bus::error_text(&error))
+        })
     }
 
     /// Returns the programs that a service starts; none for another kind of unit.
-    pub async fn programs(&self, name: &str) -> Vec<String> {
-        let Ok(Some(unit)) = self.known(name).await else { return Vec::new() };
-        with_timeout(unit.programs()).await.unwrap_or_default()
+    pub fn programs<'a>(&'a self, name: &'a str) -> Boxed<'a, Vec<String>> {
+        Box::pin(async move {
+            let Ok(Some(unit)) = self.known(name).await else { return Vec::new() };
+            with_timeout(unit.programs()).await.unwrap_or_default()
+        })
     }
 
     /// Whether systemd booted this host (sd_booted(3)).
@@ -127,36 +134,41 @@ impl Units {
         self.folder.is_dir()
     }
 
-    async fn known(&self, name: &str) -> zbus::Result<Option<Unit>> {
-        with_timeout(async {
-            let unit = self.bus.unit(&full_name(name, true)).await?;
-            let state = unit.get("LoadState").await?;
-            Ok(Some(unit).filter(|_| matches!(&*state, "loaded" | "masked")))
+    fn known<'a>(&'a self, name: &'a str) -> Boxed<'a, zbus::Result<Option<Unit>>> {
+        Box::pin(async move {
+            with_timeout(async {
+                let unit = self.bus.unit(&full_name(name, true)).await?;
+                let state = unit.get("LoadState").await?;
+                Ok(Some(unit).filter(|_| matches!(&*state, "loaded" | "masked")))
+            })
+            .await
         })
-        .await
     }
 
     /// Generates agent metadata for a unit.
-    pub async fn metadata(&self, name: &str) -> Result<String, DescribeError> {
-        let unit = self.known(name).await.map_err(|error| DescribeError::NotRun(bus::error_text(&error)))?;
-        let unit = unit.ok_or_else(|| DescribeError::NotRun(format!("systemd unit {name} not found")))?;
-        let words = unit.get("Description").await.unwrap_or_else(|_| name.to_owned());
-        let sheet = ServiceMetadata {
-            quote: '"',
-            name,
-            long: &format!("    {words}\n"),
-            short: &format!("systemd unit file for {name}"),
-            actions: &[
-                ("start", "100s", None),
-                ("stop", "100s", None),
-                ("status", "100s", None),
-                ("monitor", "100s", Some("60s")),
-                ("meta-data", "5s", None),
-            ],
-            special: "systemd",
-            details: &[],
-        };
-        Ok(sheet.text())
+    pub fn metadata<'a>(&'a self, name: &'a str) -> Boxed<'a, Result<String, DescribeError>> {
+        Box::pin(async move {
+            let unit =
+                self.known(name).await.map_err(|error| DescribeError::NotRun(bus::error_text(&error)))?;
+            let unit = unit.ok_or_else(|| DescribeError::NotRun(format!("systemd unit {name} not found")))?;
+            let words = unit.get("Description").await.unwrap_or_else(|_| name.to_owned());
+            let sheet = ServiceMetadata {
+                quote: '"',
+                name,
+                long: &format!("    {words}\n"),
+                short: &format!("systemd unit file for {name}"),
+                actions: &[
+                    ("start", "100s", None),
+                    ("stop", "100s", None),
+                    ("status", "100s", None),
+                    ("monitor", "100s", Some("60s")),
+                    ("meta-data", "5s", None),
+                ],
+                special: "systemd",
+                details: &[],
+            };
+            Ok(sheet.text())
+        })
     }
 }
 

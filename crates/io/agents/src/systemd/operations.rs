@@ -3,6 +3,7 @@
 
 use super::bus::{self, Unit};
 use super::{Units, drop_in, full_name, is_name};
+use crate::Boxed;
 use crate::Verdict;
 use crate::standard::{Call, CallResult};
 use model::unit::{Activity, Presence};
@@ -56,28 +57,30 @@ impl Units {
         verdict.into()
     }
 
-    async fn act(&self, call: &Call<'_>) -> Verdict {
-        let name = full_name(call.agent, false);
-        if !is_name(&name) {
-            return not_installed(format!("'{}' is not a valid systemd unit name", call.agent));
-        }
-        let done = match call.action {
-            "monitor" | "status" => self.monitor(&name).await,
-            "start" => self.start(&name).await,
-            "stop" => self.stop(&name).await,
-            "restart" => self.restart(&name).await,
-            action => {
-                let reason = format!("Action {action} not implemented for systemd resources");
-                return Verdict { rc: OcfCode::UNIMPLEMENT_FEATURE, ..failed(reason) };
+    fn act<'a>(&'a self, call: &'a Call<'a>) -> Boxed<'a, Verdict> {
+        Box::pin(async move {
+            let name = full_name(call.agent, false);
+            if !is_name(&name) {
+                return not_installed(format!("'{}' is not a valid systemd unit name", call.agent));
             }
-        };
-        match done {
-            Ok(verdict) => verdict,
-            Err(error) if self.is_booted() => refused(call.action, &name, &error),
-            // Without systemd, no unit can be running.
-            Err(_) if call.action == "stop" => ok(),
-            Err(_) => not_installed("This machine was not started by systemd".to_owned()),
-        }
+            let done = match call.action {
+                "monitor" | "status" => self.monitor(&name).await,
+                "start" => self.start(&name).await,
+                "stop" => self.stop(&name).await,
+                "restart" => self.restart(&name).await,
+                action => {
+                    let reason = format!("Action {action} not implemented for systemd resources");
+                    return Verdict { rc: OcfCode::UNIMPLEMENT_FEATURE, ..failed(reason) };
+                }
+            };
+            match done {
+                Ok(verdict) => verdict,
+                Err(error) if self.is_booted() => refused(call.action, &name, &error),
+                // Without systemd, no unit can be running.
+                Err(_) if call.action == "stop" => ok(),
+                Err(_) => not_installed("This machine was not started by systemd".to_owned()),
+            }
+        })
     }
 
     async fn monitor(&self, name: &str) -> zbus::Result<Verdict> {

@@ -4,6 +4,7 @@
 use super::bus::{self, PROPERTIES, SYSTEMD, UNIT, UnitState};
 use super::operations::is_up;
 use super::{Units, full_name, is_name, with_timeout};
+use crate::Boxed;
 use futures_core::Stream;
 use model::unit::Activity;
 use std::collections::HashMap;
@@ -66,33 +67,39 @@ impl Units {
     ///
     /// # Errors
     /// A description of the D-Bus error.
-    pub async fn signals(&self) -> Result<UnitSignals, String> {
-        let subscribe = async {
-            let connection = self.bus.connected().await?;
-            let signals = || MatchRule::builder().msg_type(Type::Signal);
-            // The busy stream comes last, because nothing reads it until this function returns.
-            let rule = signals().sender("org.freedesktop.DBus").member("NameOwnerChanged").arg(0, SYSTEMD);
-            let owners = MessageStream::for_match_rule(rule.build()?, &connection, None).await?;
-            let rule =
-                signals().sender(SYSTEMD).interface(PROPERTIES).member("PropertiesChanged").arg(0, UNIT);
-            let changes = MessageStream::for_match_rule(rule.build()?, &connection, None).await?;
-            Ok(UnitSignals { connection, changes, owners })
-        };
-        with_timeout(subscribe).await.map_err(|error| bus::error_text(&error))
+    pub fn signals(&self) -> Boxed<'_, Result<UnitSignals, String>> {
+        Box::pin(async move {
+            let subscribe = async {
+                let connection = self.bus.connected().await?;
+                let signals = || MatchRule::builder().msg_type(Type::Signal);
+                // The busy stream comes last, because nothing reads it until this function returns.
+                let rule =
+                    signals().sender("org.freedesktop.DBus").member("NameOwnerChanged").arg(0, SYSTEMD);
+                let owners = MessageStream::for_match_rule(rule.build()?, &connection, None).await?;
+                let rule =
+                    signals().sender(SYSTEMD).interface(PROPERTIES).member("PropertiesChanged").arg(0, UNIT);
+                let changes = MessageStream::for_match_rule(rule.build()?, &connection, None).await?;
+                Ok(UnitSignals { connection, changes, owners })
+            };
+            with_timeout(subscribe).await.map_err(|error| bus::error_text(&error))
+        })
     }
 
     /// Reads a unit's condition.
     ///
     /// # Errors
     /// A description of the D-Bus error, or of the invalid name.
-    pub async fn status(&self, name: &str) -> Result<UnitStatus, String> {
-        let name = &full_name(name, false);
-        if !is_name(name) {
-            return Err(format!("'{name}' is not a valid systemd unit name"));
-        }
-        let state =
-            with_timeout(self.bus.retrying().state(name)).await.map_err(|error| bus::error_text(&error))?;
-        Ok(UnitStatus { path: state.path.as_str().to_owned(), condition: Condition::of(&state) })
+    pub fn status<'a>(&'a self, name: &'a str) -> Boxed<'a, Result<UnitStatus, String>> {
+        Box::pin(async move {
+            let name = &full_name(name, false);
+            if !is_name(name) {
+                return Err(format!("'{name}' is not a valid systemd unit name"));
+            }
+            let state = with_timeout(self.bus.retrying().state(name))
+                .await
+                .map_err(|error| bus::error_text(&error))?;
+            Ok(UnitStatus { path: state.path.as_str().to_owned(), condition: Condition::of(&state) })
+        })
     }
 }
 
