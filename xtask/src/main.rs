@@ -14,6 +14,7 @@ mod notices;
 mod package;
 mod portable;
 mod purity;
+mod release_check;
 mod rpm;
 mod schema;
 mod test;
@@ -33,6 +34,8 @@ enum Task {
     Test(test::Options),
     /// Run all checks: layers, purity of the cores, format, lints, docs, tests and long simulations
     Verify(verify::Options),
+    /// Run the checks that need the optimized build, the long suites and the benchmarks (as root; takes a day)
+    ReleaseCheck(release_check::Options),
     /// Format the code, apply the lints' suggestions and regenerate the schemas
     Fix,
     /// Compare the scheduler's output with that expected by the corpus
@@ -71,6 +74,7 @@ fn main() -> Result<()> {
     match Task::parse() {
         Task::Test(options) => test::run(&options),
         Task::Verify(options) => verify::run(&options),
+        Task::ReleaseCheck(options) => release_check::run(&options),
         Task::Fix => verify::fix(),
         // The corpus has dates in UTC.
         Task::Conformance(_) | Task::Faults(_) => forward("conformance", &[("TZ", "UTC")]),

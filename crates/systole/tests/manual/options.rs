@@ -41,7 +41,7 @@ pub fn look_up(
     programs: Programs,
     helps: &mut BTreeMap<String, String>,
 ) -> Result<(), String> {
-    let line = line.replace("cargo run --release -- ", "systole ").replace("./systole ", "systole ");
+    let line = line.replace("cargo run -- ", "systole ").replace("./systole ", "systole ");
     for command in line.split(['|', '&', ';']) {
         let is_setting = |word: &&str| *word == "export" || (word.contains('=') && !word.starts_with('-'));
         let words: Vec<&str> = command.split_whitespace().skip_while(is_setting).collect();

@@ -12,7 +12,7 @@ const UNTYPED: &[(&str, &[&str])] = &[
         "builds everything, for minutes; what is built is what all the others are typed with",
         &[
             "cargo install --locked --git \"file://$PWD\" systole",
-            "cargo run --release -- demo",
+            "cargo run -- demo",
             "cargo xtask install --prefix ~/systole",
             "cargo xtask portable",
             "cargo xtask rpm",
