@@ -96,7 +96,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("fuzz_targets", "model xml cib rules rng sys"),
     ("checker", "xml rng"),
     ("lab", "xml checker dev-support rng"),
-    ("bench", "model xml cib scheduler tools dev-support lab"),
+    ("bench", "model xml cib scheduler dev-support lab"),
     ("conformance", "model xml cib scheduler tools dev-support rng admin"),
     (
         "simulator",

@@ -21,7 +21,7 @@ mod wide;
 use anyhow::{Context, Result, ensure};
 use lab::paths::LabPaths;
 use lab::totem::Totem;
-use lab::web_cluster::{self, WebCluster};
+use lab::web_cluster::{self};
 pub use options::Options;
 use options::Part;
 use samples::{Recorder, Samples, Stack};
@@ -105,14 +105,14 @@ fn outages(options: &Options, paths: &LabPaths, image: &str, recorder: &mut Reco
     let (tuned, others): (Vec<_>, Vec<_>) =
         options.rows().into_iter().partition(|row| matches!(row, outage::Row::Tuned | outage::Row::TunedDc));
     if !others.is_empty() {
-        let mut cluster = WebCluster::up(paths, image, &configuration, None)?;
+        let mut cluster = web_cluster::up(paths, image, &configuration, None)?;
         outage::measure(&mut cluster, &others, options, recorder)?;
         outage::memory(&cluster, recorder)?;
     }
     if !tuned.is_empty() {
         let totem = totem(options, paths, recorder.samples)?;
-        let mut cluster = WebCluster::up(paths, image, &configuration, Some(&totem))?;
-        println!("  {totem}: {}", lab::totem::effective_timeouts(&cluster.testbed)?);
+        let mut cluster = web_cluster::up(paths, image, &configuration, Some(&totem))?;
+        println!("  {totem}: {}", lab::totem::effective_timeouts(&cluster)?);
         outage::measure(&mut cluster, &tuned, options, recorder)?;
     }
     Ok(())
@@ -124,8 +124,9 @@ fn totem(options: &Options, paths: &LabPaths, samples: &mut Samples) -> Result<T
         return Ok(totem.clone());
     }
     let image = web_cluster::image(paths, options.package.as_deref())?;
-    let cluster = WebCluster::up(paths, &image, &outage::configuration(Stack::Systole, options.nginx), None)?;
-    let totem = Totem::tune(&cluster.testbed)?;
+    let cluster =
+        web_cluster::up(paths, &image, &outage::configuration(Stack::Systole, options.nginx), None)?;
+    let totem = Totem::tune(&cluster)?;
     samples.set_totem(totem.clone(), outage::TUNED);
     Ok(totem)
 }

@@ -7,10 +7,10 @@ mod cluster;
 mod faults;
 
 use crate::paths::LabPaths;
+use crate::tour::testbed::Testbed;
 use crate::{image, jobs, tour};
 use anyhow::{Context, Result, anyhow, ensure};
 use checker::{Checker, Configuration, Violation};
-use cluster::Cluster;
 use rng::Rng;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -53,7 +53,7 @@ pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
             (0..options.count).map(|index| options.seed.wrapping_add(index.into())).collect();
         jobs::share(options.jobs, &seeds, |lab, &seed| {
             let folder = paths.evidence(&format!("constraints/{seed}"));
-            run_seed(Cluster::up(&paths.sibling(lab)?, &image, seed)?, seed, options, &folder)
+            run_seed(cluster::boot(&paths.sibling(lab)?, &image)?, seed, options, &folder)
         })?
     } else {
         options.judge.iter().map(|folder| judge_kept(folder)).collect::<Result<_>>()?
@@ -65,16 +65,17 @@ pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
 }
 
 /// Returns whether the configuration has passed.
-fn run_seed(mut cluster: Cluster, seed: u64, options: &Options, folder: &Path) -> Result<bool> {
+fn run_seed(mut testbed: Testbed, seed: u64, options: &Options, folder: &Path) -> Result<bool> {
     let mut rng = Rng::new(seed);
-    let ran = cluster
-        .configure()
-        .and_then(|()| (0..options.rounds).try_for_each(|_| faults::round(&mut cluster, &mut rng)));
-    let mut problems = judge(&cluster.configuration(), &cluster.testbed.history()?)?;
+    let sample = cluster::sample(&testbed, seed);
+    let configuration = cluster::configuration(&testbed, &sample, seed);
+    let ran = cluster::configure(&mut testbed, &sample, &configuration)
+        .and_then(|()| (0..options.rounds).try_for_each(|_| faults::round(&mut testbed, &sample, &mut rng)));
+    let mut problems = judge(&configuration, &testbed.history()?)?;
     problems.extend(ran.err().map(|error| format!("{error:#}")));
     if options.keep || !problems.is_empty() {
-        cluster.testbed.keep_evidence(folder)?;
-        std::fs::write(folder.join("configuration.xml"), cluster.configuration())?;
+        testbed.keep_evidence(folder)?;
+        std::fs::write(folder.join("configuration.xml"), configuration)?;
     }
     Ok(report(&format!("seed {seed}"), folder, &problems))
 }

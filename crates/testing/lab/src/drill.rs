@@ -6,10 +6,10 @@ mod cluster;
 pub(crate) mod forecast;
 
 use crate::paths::LabPaths;
+use crate::tour::testbed::Testbed;
 use crate::{image, jobs, tour};
 use anyhow::{Context, Result, ensure};
 use cases::Case;
-use cluster::Cluster;
 use forecast::Forecast;
 
 /// Limits the cases for which the drill may have no answer, for another reason than untested starts.
@@ -38,12 +38,12 @@ pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
             .filter(|(case, _)| options.cases.is_empty() || options.cases.iter().any(|it| it == case.name)),
     );
     let results = jobs::share(options.jobs, &cases, |lab, &(case, is_sound)| {
-        let mut cluster = Cluster::up(&paths.sibling(lab)?, &image, case.shape)?;
-        let result = run_case(&mut cluster, case, is_sound);
+        let mut testbed = cluster::boot(&paths.sibling(lab)?, &image, case.shape)?;
+        let result = run_case(&mut testbed, case, is_sound);
         if let Err(error) = &result {
             let folder = paths.evidence(&format!("drill/{}", case.name));
             println!("{}: FAILED: {error:#}\n    see {}", case.name, folder.display());
-            cluster.testbed.keep_evidence(&folder)?;
+            testbed.keep_evidence(&folder)?;
         }
         Ok(result.ok())
     })?;
@@ -55,11 +55,11 @@ pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
     Ok(())
 }
 
-fn run_case(cluster: &mut Cluster, case: &Case, is_sound: bool) -> Result<Forecast> {
-    cluster.prepare(case)?;
+fn run_case(testbed: &mut Testbed, case: &Case, is_sound: bool) -> Result<Forecast> {
+    cluster::prepare(testbed, case)?;
     let (kind, name) = case.fault.subject();
-    let forecast = Forecast::ask(&cluster.testbed, "node2", kind, name, "node1")?;
-    let outcome = cluster.suffer(case.fault)?;
+    let forecast = Forecast::ask(testbed, "node2", kind, name, "node1")?;
+    let outcome = cluster::suffer(testbed, case.fault)?;
     ensure!(outcome.has_survived == is_sound, "the case is mislabelled: {outcome:?}\n    {forecast}");
     let times = if case.needs_start && forecast.has_only_untested_starts() {
         String::new()

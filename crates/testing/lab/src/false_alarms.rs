@@ -8,9 +8,10 @@
 use crate::journal::{Message, Record};
 use crate::paths::LabPaths;
 use crate::tour::DEBIAN;
-use crate::trace;
-use crate::web_cluster::{self, Configuration, IPADDR2, KILL_NGINX, Nginx, WebCluster};
-use anyhow::{Result, ensure};
+use crate::tour::testbed::Testbed;
+use crate::web_cluster::{self, Configuration, IPADDR2, KILL_NGINX, Nginx};
+use crate::{trace, wait};
+use anyhow::{Context, Result, ensure};
 use clap::ValueEnum;
 use std::time::Duration;
 
@@ -109,14 +110,16 @@ pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
         for routine in Routine::value_variants() {
             let is_selected = options.only.is_empty() || options.only.contains(routine);
             let Some(script) = routine.script(*nginx).filter(|_| is_selected) else { continue };
-            let mut cluster = match reusable.take() {
-                Some(cluster) => cluster,
-                None => WebCluster::up(paths, &image, &configuration, None)?,
+            let mut testbed = match reusable.take() {
+                Some(testbed) => testbed,
+                None => web_cluster::up(paths, &image, &configuration, None)?,
             };
             let name = format!("{nginx:?}-{routine:?}").to_lowercase();
             series += 1;
-            match cluster.or_keep_evidence(&name, |cluster| repeat(cluster, &name, &script, options)) {
-                Ok(()) => reusable = Some(cluster),
+            match repeat(&mut testbed, &name, &script, options)
+                .with_context(|| testbed.cite_evidence(&paths.evidence(&name)))
+            {
+                Ok(()) => reusable = Some(testbed),
                 Err(error) => {
                     println!("    {error:#}");
                     failed += 1;
@@ -131,33 +134,33 @@ pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
 }
 
 /// Runs a series and its control, and prints the counts.
-fn repeat(cluster: &mut WebCluster, name: &str, script: &str, options: &Options) -> Result<()> {
+fn repeat(testbed: &mut Testbed, name: &str, script: &str, options: &Options) -> Result<()> {
     let begin = trace::now();
     let mut rounds = 0;
     let ran = (0..options.rounds).try_for_each(|_| -> Result<()> {
-        let node = cluster.owner()?;
-        renew_monitor(cluster, &node)?;
+        let node = testbed.server()?;
+        renew_monitor(testbed, &node)?;
         std::thread::sleep(PAUSE);
-        cluster.testbed.run(&node, script)?;
+        testbed.run(&node, script)?;
         rounds += 1;
         std::thread::sleep(PAUSE);
         Ok(())
     });
     std::thread::sleep(FINAL_PAUSE);
     // A needless recovery can also make the script fail, so count in any case.
-    let alarms = Alarms::count(&cluster.testbed.journal(begin)?);
+    let alarms = Alarms::count(&testbed.journal(begin)?);
     println!("{name:<16} {rounds} rounds: {} failures, {} restarts", alarms.failures, alarms.restarts);
     ran?;
     ensure!(alarms == Alarms::default(), "the cluster took the routine for a failure");
-    let node = cluster.owner()?;
+    let node = testbed.server()?;
     // The CIB confirms the journal, which can lose messages.
-    let status = cluster.testbed.run(&node, "cibadmin --query --scope status")?;
+    let status = testbed.run(&node, "cibadmin --query --scope status")?;
     ensure!(!status.contains("fail-count-"), "the CIB has a fail count");
-    if options.stack.as_deref() == Some(DEBIAN) { Ok(()) } else { control(cluster, &node) }
+    if options.stack.as_deref() == Some(DEBIAN) { Ok(()) } else { control(testbed, &node) }
 }
 
 /// Replaces nginx's monitor by one with another long interval, and waits for its first result.
-fn renew_monitor(cluster: &WebCluster, node: &str) -> Result<()> {
+fn renew_monitor(testbed: &Testbed, node: &str) -> Result<()> {
     let begin = trace::now();
     let long_s = MONITOR_INTERVAL.as_secs();
     let script = format!(
@@ -166,42 +169,21 @@ fn renew_monitor(cluster: &WebCluster, node: &str) -> Result<()> {
            cibadmin --modify --xml-text "<op id='web-monitor' interval='$interval'/>""#,
         long_s - 1
     );
-    cluster.testbed.run(node, &script)?;
-    until_logged(cluster, begin, "the new monitor succeeds", |records| {
-        records.iter().any(|record| record.message.is_success_of("web", "monitor"))
+    testbed.run(node, &script)?;
+    wait::until("the new monitor succeeds", REACTION_TIMEOUT, || {
+        Ok(testbed.journal(begin)?.iter().any(|record| record.message.is_success_of("web", "monitor")))
     })
 }
 
-fn until_logged(
-    cluster: &WebCluster,
-    since: Duration,
-    what: &str,
-    happened: fn(&[Record]) -> bool,
-) -> Result<()> {
-    while !happened(&cluster.testbed.journal(since)?) {
-        ensure!(
-            trace::now() < since + REACTION_TIMEOUT,
-            "{what}: not within {} s",
-            REACTION_TIMEOUT.as_secs()
-        );
-        std::thread::sleep(Duration::from_millis(100));
-    }
-    Ok(())
-}
-
 /// Kills nginx, waits for exactly one failure and one restart, and clears the failure.
-fn control(cluster: &mut WebCluster, node: &str) -> Result<()> {
+fn control(testbed: &mut Testbed, node: &str) -> Result<()> {
     let begin = trace::now();
-    cluster.testbed.run(node, KILL_NGINX)?;
-    until_logged(cluster, begin, "control: a killed nginx causes one failure and one restart", |records| {
-        Alarms::count(records) == Alarms { failures: 1, restarts: 1 }
+    testbed.run(node, KILL_NGINX)?;
+    wait::until("control: a killed nginx causes one failure and one restart", REACTION_TIMEOUT, || {
+        Ok(Alarms::count(&testbed.journal(begin)?) == Alarms { failures: 1, restarts: 1 })
     })?;
-    cluster.settle()?;
-    cluster.testbed.run(node, "crm_resource --cleanup")?;
-    cluster
-        .testbed
-        .until_run(node, "cibadmin --query --scope status", |status| !status.contains("fail-count-"))?;
-    cluster.settle()
+    testbed.settle_served()?;
+    testbed.clean_up(node)
 }
 
 #[cfg(test)]

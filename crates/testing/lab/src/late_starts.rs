@@ -127,7 +127,7 @@ fn configure(testbed: &Testbed, statements: &str) -> Result<()> {
 }
 
 fn rest(testbed: &mut Testbed) -> Result<()> {
-    testbed.until_quiet(QUIET, SETTLE_TIMEOUT, |_| Ok(()))
+    testbed.rest(QUIET, SETTLE_TIMEOUT)
 }
 
 impl Cell {

@@ -39,6 +39,7 @@ pub mod tour;
 pub mod trace;
 mod vm;
 mod vm_pair;
+pub mod wait;
 pub mod web_cluster;
 
 use anyhow::Result;

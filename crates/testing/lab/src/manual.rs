@@ -10,7 +10,7 @@ use crate::paths::LabPaths;
 use crate::tour::testbed::Testbed;
 use anyhow::{Result, anyhow, ensure};
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 const INSTALL: &str = "install";
 
@@ -73,14 +73,8 @@ pub(crate) fn report(testbed: &Testbed, name: &str, result: &Result<String>, fol
 }
 
 /// Repeats an attempt until it succeeds.
-pub(crate) fn eventually<T>(mut attempt: impl FnMut() -> Result<T>) -> Result<T> {
-    let end = Instant::now() + STEP_TIMEOUT;
-    loop {
-        match attempt() {
-            Err(_) if Instant::now() < end => std::thread::sleep(Duration::from_secs(3)),
-            result => return result,
-        }
-    }
+pub(crate) fn eventually<T>(attempt: impl FnMut() -> Result<T>) -> Result<T> {
+    crate::wait::retry(STEP_TIMEOUT, Duration::from_secs(3), attempt)
 }
 
 /// Returns a node on which the trace has the resource running.

@@ -6,6 +6,9 @@ use anyhow::{Result, ensure};
 use std::fmt::Write as _;
 use std::path::PathBuf;
 
+const TOKEN_MS: u32 = 1000;
+const WATCHDOG_S: u32 = 5;
+
 #[derive(clap::Args, Clone, Debug)]
 pub struct Setup {
     /// The machines' images, in order
@@ -15,7 +18,7 @@ pub struct Setup {
     #[arg(long, value_name = "N")]
     pub members: Option<usize>,
     /// Corosync's token timeout
-    #[arg(long, value_name = "MS", default_value_t = 1000)]
+    #[arg(long, value_name = "MS", default_value_t = TOKEN_MS)]
     pub token: u32,
     /// Use this corosync.conf instead of the generated one
     #[arg(long, value_name = "FILE")]
@@ -24,11 +27,17 @@ pub struct Setup {
     #[arg(long, value_name = "MEGABYTES")]
     pub disk: Option<u32>,
     /// The timeout of /dev/watchdog, after which a machine is reset
-    #[arg(long, value_name = "SECONDS", default_value_t = 5)]
+    #[arg(long, value_name = "SECONDS", default_value_t = WATCHDOG_S)]
     pub watchdog: u32,
 }
 
 impl Setup {
+    /// Machines of one image that are all members, with the defaults of `up`.
+    pub fn new(image: &str, machines: usize) -> Setup {
+        let images = vec![image.to_owned(); machines];
+        Setup { images, members: None, token: TOKEN_MS, corosync: None, disk: None, watchdog: WATCHDOG_S }
+    }
+
     pub fn verify(&self) -> Result<()> {
         let machines = self.images.len();
         ensure!(machines <= names::MAX, "a lab can have at most {} machines", names::MAX);

@@ -5,9 +5,10 @@ use crate::journal::{Message, Record};
 use crate::paths::LabPaths;
 use crate::totem::{self, Totem};
 use crate::tour::DEBIAN;
+use crate::tour::testbed::Testbed;
 use crate::trace;
-use crate::web_cluster::{self, Configuration, IPADDR2, Nginx, WebCluster};
-use anyhow::{Result, bail, ensure};
+use crate::web_cluster::{self, Configuration, IPADDR2, Nginx};
+use anyhow::{Context, Result, bail, ensure};
 use std::time::Duration;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
@@ -39,12 +40,12 @@ pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
     let configuration = Configuration { address_agent: IPADDR2, nginx: Nginx::Systemd, monitor_interval };
     let totem = match &options.totem {
         Some(totem) => totem.clone(),
-        None => Totem::tune(&WebCluster::up(paths, &image, &configuration, None)?.testbed)?,
+        None => Totem::tune(&web_cluster::up(paths, &image, &configuration, None)?)?,
     };
-    let mut cluster = WebCluster::up(paths, &image, &configuration, Some(&totem))?;
-    println!("{totem}: {}", totem::effective_timeouts(&cluster.testbed)?);
+    let testbed = web_cluster::up(paths, &image, &configuration, Some(&totem))?;
+    println!("{totem}: {}", totem::effective_timeouts(&testbed)?);
     let duration = Duration::from_secs(u64::from(options.minutes) * 60);
-    let records = cluster.or_keep_evidence("soak", |cluster| soak(cluster, duration))?;
+    let records = soak(&testbed, duration).with_context(|| testbed.cite_evidence(&paths.evidence("soak")))?;
     let count = |is: fn(&Message) -> bool| records.iter().filter(|record| is(&record.message)).count();
     println!(
         "no membership change in {} min under load; {} token warnings, {} failed monitors",
@@ -56,8 +57,7 @@ pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
 }
 
 /// Runs the load, and returns the log records of that time. Fails at the first membership change.
-fn soak(cluster: &WebCluster, duration: Duration) -> Result<Vec<Record>> {
-    let testbed = &cluster.testbed;
+fn soak(testbed: &Testbed, duration: Duration) -> Result<Vec<Record>> {
     let begin = trace::now();
     let limit_s = (duration + LOAD_OVERTIME).as_secs();
     std::fs::write(testbed.shared.join("load.sh"), LOAD)?;

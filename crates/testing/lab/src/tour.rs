@@ -146,6 +146,7 @@ struct Tour<'a> {
 impl Tour<'_> {
     /// Runs a case, prints its result, and returns whether it passed.
     fn take(&mut self, case: &Case) -> Result<bool> {
+        let mut is_new = false;
         let mut testbed = match self.testbed.take() {
             Some(testbed)
                 if testbed.workload().name == case.workload.name
@@ -157,13 +158,12 @@ impl Tour<'_> {
             other => {
                 // The old lab must stop before the next one boots.
                 drop(other);
+                is_new = true;
                 let image = image_for(self.paths, self.stack, case.workload)?;
                 Testbed::up_with(self.paths, &image, case.workload, case.members, case.remotes)?
             }
         };
-        if !testbed.is_configured()
-            && let Err(error) = testbed.configure()
-        {
+        if is_new && let Err(error) = testbed.configure() {
             // Abort the tour: the remaining cases would fail in the same way.
             let kept = testbed.cite_evidence(&self.paths.evidence(&case.name));
             return Err(error.context(format!("the cluster failed to start ({kept})")));

@@ -31,16 +31,9 @@ pub fn make_images(paths: &LabPaths, name: &str, items: &[&str], script: &str) -
 }
 
 pub fn boot(paths: &LabPaths, image: &str, quorum: Quorum, workload: &'static Workload) -> Result<Testbed> {
-    let (file, members) =
-        (tempfile::NamedTempFile::new()?, [1, 2].map(|number| (number, names::node(number))));
-    std::fs::write(&file, setup::corosync_conf(TOKEN_MS, &members, (quorum == Quorum::Device).then_some(3)))?;
-    let setup = Setup {
-        images: [image, image, WITNESS_IMAGE].map(str::to_owned).to_vec(),
-        members: Some(2),
-        token: TOKEN_MS,
-        corosync: Some(file.path().to_owned()),
-        disk: Some(256),
-        watchdog: 5,
-    };
-    Testbed::boot(paths, &setup, workload)
+    let members = [1, 2].map(|number| (number, names::node(number)));
+    let corosync_conf = setup::corosync_conf(TOKEN_MS, &members, (quorum == Quorum::Device).then_some(3));
+    let mut setup = Setup { members: Some(2), disk: Some(256), ..Setup::new(image, 2) };
+    setup.images.push(WITNESS_IMAGE.to_owned());
+    Testbed::boot_with(paths, setup, &corosync_conf, workload)
 }

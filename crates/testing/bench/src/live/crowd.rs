@@ -9,7 +9,7 @@ use anyhow::{Result, anyhow, ensure};
 use lab::paths::LabPaths;
 use lab::totem::Totem;
 use lab::tour::testbed::{SETTLE_TIMEOUT, Testbed};
-use lab::web_cluster::{self, until_idle};
+use lab::{wait, web_cluster};
 use std::fmt::Write as _;
 use std::time::{Duration, Instant};
 
@@ -59,11 +59,12 @@ fn cold_starts(
     let (mut times, mut usages) = (Vec::new(), Vec::new());
     loop {
         let mut testbed = web_cluster::boot(paths, image, 3, totem)?;
+        testbed.until_online()?;
         // No node fails in this benchmark, so it needs no fencing.
         testbed.run("node1", "crm_attribute --name stonith-enabled --update false")?;
         testbed.run("node1", IGNORE_LOAD)?;
         std::thread::sleep(web_cluster::LOAD_INTERVAL);
-        until_idle(&mut testbed, TIMEOUT)?;
+        testbed.until_idle(TIMEOUT)?;
         let before = Usage::read(&testbed)?;
         times.push(start_all(&testbed, &resources(count), count, |name| name.starts_with("Dummy-"))?);
         usages.push(usage_until_idle(&mut testbed, &before)?);
@@ -99,28 +100,21 @@ pub fn start_all(
     std::fs::write(testbed.shared.join("resources.xml"), resources)?;
     let begin = Instant::now();
     testbed.run("node1", "cibadmin --replace --scope resources --xml-file /lab/resources.xml")?;
-    loop {
-        let started = |node: &String| -> Result<usize> {
-            let files = std::fs::read_dir(testbed.root(node)?.join("run"))?.flatten();
-            Ok(files.filter(|file| is_state_file(&file.file_name().to_string_lossy())).count())
-        };
+    let started = |node: &String| -> Result<usize> {
+        let files = std::fs::read_dir(testbed.root(node)?.join("run"))?.flatten();
+        Ok(files.filter(|file| is_state_file(&file.file_name().to_string_lossy())).count())
+    };
+    // Counting takes CPU time from the cluster, and grows with the resources.
+    wait::retry(TIMEOUT, Duration::from_micros(100) * u32::try_from(count.max(1000))?, || {
         let running: usize = testbed.members().iter().map(started).sum::<Result<_>>()?;
-        if running == count {
-            return Ok(begin.elapsed().as_secs_f64());
-        }
-        ensure!(
-            begin.elapsed() < TIMEOUT,
-            "only {running} of {count} resources run after {} s",
-            TIMEOUT.as_secs()
-        );
-        // Counting takes CPU time from the cluster, and grows with the resources.
-        std::thread::sleep(Duration::from_micros(100) * u32::try_from(count.max(1000))?);
-    }
+        ensure!(running == count, "only {running} of {count} resources run");
+        Ok(begin.elapsed().as_secs_f64())
+    })
 }
 
 fn usage_until_idle(testbed: &mut Testbed, before: &Usage) -> Result<Usage> {
     std::thread::sleep(TRAILING_WORK);
-    until_idle(testbed, TIMEOUT)?;
+    testbed.until_idle(TIMEOUT)?;
     before.elapsed(testbed)
 }
 

@@ -7,7 +7,7 @@ use super::samples::{Recorder, Unit};
 use anyhow::{Result, ensure};
 use lab::paths::LabPaths;
 use lab::tour::testbed::Testbed;
-use lab::web_cluster::{self, until_idle};
+use lab::web_cluster;
 
 const RESOURCES: usize = 4;
 const READINGS: usize = 10;
@@ -43,15 +43,16 @@ fn disk_use(testbed: &Testbed, node: &str) -> Result<f64> {
 
 pub fn measure(paths: &LabPaths, image: &str, events: usize, recorder: &mut Recorder<'_>) -> Result<()> {
     let mut testbed = web_cluster::boot(paths, image, 3, Some(&crowd::FEWER_ROTATIONS.parse()?))?;
+    testbed.until_online()?;
     testbed.run("node1", "crm_attribute --name stonith-enabled --update false")?;
     crowd::start_all(&testbed, &crowd::resources(RESOURCES), RESOURCES, |name| name.starts_with("Dummy-"))?;
-    until_idle(&mut testbed, TIMEOUT)?;
+    testbed.until_idle(TIMEOUT)?;
     let (dc, rounds) = (testbed.dc()?, events.div_ceil(EVENTS_PER_ROUND * READINGS).next_multiple_of(2));
     let mut readings = Vec::new();
     for reading in 0..READINGS {
         let (first, last) = (2 + reading * rounds, 1 + (reading + 1) * rounds);
         testbed.run_within(TIMEOUT, &dc, &format!("for round in $(seq {first} {last}); do {ROUND}; done"))?;
-        until_idle(&mut testbed, TIMEOUT)?;
+        testbed.until_idle(TIMEOUT)?;
         let values = GAUGES.iter().map(|(.., gauge)| gauge(&testbed, &dc)).collect::<Result<Vec<_>>>()?;
         println!("  after {} events: {values:.1?}", (reading + 1) * rounds * EVENTS_PER_ROUND);
         readings.push(values);

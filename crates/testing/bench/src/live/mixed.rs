@@ -28,6 +28,7 @@ type Running = Vec<usize>;
 /// Runs the benchmark with `count` resources on three nodes.
 pub fn measure(paths: &LabPaths, image: &str, count: usize, recorder: &mut Recorder<'_>) -> Result<()> {
     let testbed = lab::web_cluster::boot(paths, image, 3, None)?;
+    testbed.until_online()?;
     let first = testbed.members().first().context("the cluster has no nodes")?;
     for node in testbed.members() {
         testbed.run(node, &format!("COUNT={}\n{}", count.div_ceil(KINDS.len()), include_str!("mixed.sh")))?;

@@ -9,7 +9,8 @@ use super::cost;
 use super::options::Options;
 use super::samples::{Recorder, Stack, Unit};
 use anyhow::Result;
-use lab::web_cluster::{Configuration, IPADDR2, Nginx, WebCluster};
+use lab::tour::testbed::Testbed;
+use lab::web_cluster::{Configuration, IPADDR2, Nginx};
 use split::Split;
 use std::time::Duration;
 
@@ -63,23 +64,21 @@ pub fn configuration(stack: Stack, nginx: Nginx) -> Configuration {
 }
 
 pub fn measure(
-    cluster: &mut WebCluster,
+    testbed: &mut Testbed,
     rows: &[Row],
     options: &Options,
     recorder: &mut Recorder<'_>,
 ) -> Result<()> {
     for &row in rows {
-        let name = format!("{:?}-{row:?}", recorder.stack).to_lowercase();
-        let splits =
-            cluster.or_keep_evidence(&name, |cluster| faults::repeat(cluster, row, options.rounds.into()))?;
+        let splits = faults::repeat(testbed, row, options.rounds.into())?;
         record(row, &splits, options.nginx, recorder)?;
     }
     Ok(())
 }
 
 /// Records the memory of the DC's daemons. The other nodes stay off afterwards.
-pub fn memory(cluster: &WebCluster, recorder: &mut Recorder<'_>) -> Result<()> {
-    let megabytes = cost::memory(&cluster.testbed, &cluster.testbed.dc()?)?;
+pub fn memory(testbed: &Testbed, recorder: &mut Recorder<'_>) -> Result<()> {
+    let megabytes = cost::memory(testbed, &testbed.dc()?)?;
     recorder.record(
         "cluster with an address and nginx",
         "memory of the DC's daemons (PSS)",

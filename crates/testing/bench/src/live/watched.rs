@@ -7,7 +7,7 @@ use super::crowd::{TIMEOUT, start_all};
 use super::samples::{Recorder, Unit};
 use anyhow::{Result, ensure};
 use lab::paths::LabPaths;
-use lab::web_cluster::{self, until_idle};
+use lab::web_cluster;
 use std::fmt::Write as _;
 use std::time::Duration;
 
@@ -28,11 +28,12 @@ pub fn measure(
     let group = format!("an idle node with {count} processes, monitored every {} s", INTERVAL.as_secs());
     for (has_events, mode) in [(false, "polling alone"), (true, "with events")] {
         let mut testbed = web_cluster::boot(paths, image, 1, None)?;
+        testbed.until_online()?;
         std::fs::write(testbed.shared.join("process"), include_str!("watched.sh"))?;
         testbed.run("node1", "install -D /lab/process /usr/lib/ocf/resource.d/lab/process")?;
         testbed.run("node1", "crm_attribute --name stonith-enabled --update false")?;
         start_all(&testbed, &resources(count, has_events), count, |name| name.starts_with("watched-"))?;
-        until_idle(&mut testbed, TIMEOUT)?;
+        testbed.until_idle(TIMEOUT)?;
         // The start leaves files to write.
         std::thread::sleep(INTERVAL);
         let samples: Vec<f64> = (0..rounds).map(|_| cost::idle(&testbed, INTERVAL)).collect::<Result<_>>()?;

@@ -10,7 +10,7 @@ use anyhow::{Result, ensure};
 use lab::paths::LabPaths;
 use lab::request::Request;
 use lab::tour::testbed::Testbed;
-use lab::web_cluster::{self, until_idle};
+use lab::{wait, web_cluster};
 use std::time::{Duration, Instant};
 
 const IDLE: Duration = Duration::from_secs(30);
@@ -125,19 +125,17 @@ impl Run {
                 &format!("for number in $(seq {remotes}); do set -- $number; {REMOTE}; done"),
             )?;
         }
-        until_idle(&mut self.testbed, TIMEOUT)
+        self.testbed.until_idle(TIMEOUT)
     }
 
     fn until_online(&self, asked: &str, count: usize) -> Result<()> {
-        let end = Instant::now() + TIMEOUT;
-        let is_reached = |status: String| {
-            status.matches(r#" online="true""#).count() == count && !status.contains(r#" unclean="true""#)
-        };
-        while !self.testbed.run(asked, "crm_mon --output-as=xml").is_ok_and(is_reached) {
-            ensure!(Instant::now() < end, "not {count} nodes are online after {} s", TIMEOUT.as_secs());
-            std::thread::sleep(POLL_INTERVAL);
-        }
-        Ok(())
+        wait::retry(TIMEOUT, POLL_INTERVAL, || {
+            let status = self.testbed.run(asked, "crm_mon --output-as=xml")?;
+            let online = status.matches(r#" online="true""#).count();
+            ensure!(online == count, "{online} nodes are online, expected {count}");
+            ensure!(!status.contains(r#" unclean="true""#), "a node is unclean");
+            Ok(())
+        })
     }
 
     /// Waits for the end of a step, notes its cost on these members, and returns their CPU time so far.
@@ -150,7 +148,7 @@ impl Run {
         online: usize,
     ) -> Result<f64> {
         self.until_online(&members[0], online)?;
-        until_idle(&mut self.testbed, TIMEOUT)?;
+        self.testbed.until_idle(TIMEOUT)?;
         self.note(format!("{step}: until the DC stays idle"), begin.elapsed().as_secs_f64());
         std::thread::sleep(TRAILING_WORK);
         let after = Usage::read_on(&self.testbed, members)?.of_stack();

@@ -12,12 +12,12 @@ use crate::setup::Setup;
 use crate::tour::testbed::{ADDRESS, SETTLE_TIMEOUT, Testbed};
 use crate::tour::workload::SITE;
 use crate::tour::{Disk, steady_state};
-use crate::trace::Trace;
-use anyhow::{Context, Result, bail, ensure};
+use crate::wait;
+use anyhow::{Context, Result, anyhow};
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// The pause between two queries. Each may start tools in a machine, which costs CPU time that other labs need.
 const POLL_INTERVAL: Duration = Duration::from_millis(400);
@@ -50,12 +50,11 @@ impl Cluster {
     /// Boots the machines. The cluster software does not run until [`Cluster::set_up`].
     pub fn boot(paths: &LabPaths, image: &str, topology: Topology) -> Result<Cluster> {
         let setup = Setup {
-            images: vec![image.to_owned(); MEMBERS.len() + usize::from(topology == Topology::Remote)],
             members: Some(MEMBERS.len()),
             token: TOKEN_MS,
-            corosync: None,
             disk: Some(SITE.disk_mb),
             watchdog: WATCHDOG_S,
+            ..Setup::new(image, MEMBERS.len() + usize::from(topology == Topology::Remote))
         };
         let testbed = Testbed::boot(paths, &setup, &SITE)?;
         let sbd_disk = (topology == Topology::SbdDisk).then(|| Disk::make(&testbed, 0)).transpose()?;
@@ -144,7 +143,7 @@ impl Cluster {
     ) -> Result<()> {
         // The time of day relates the trace to the journals.
         let clock = self.testbed.run("node1", "date +%T")?;
-        Trace::open(&self.testbed.shared.join("trace"))?.line(&["step", clock.trim(), name]);
+        self.testbed.note(&["step", clock.trim(), name]);
         let ran = act(self).and_then(|()| self.settle()).and_then(|()| self.new_versions());
         if ran.is_err() {
             // A reset ends the commands in a machine before the trace records it.
@@ -160,34 +159,33 @@ impl Cluster {
         ran.map(drop).context(name.to_owned())
     }
 
-    /// Waits until `check` succeeds. Fails at once if a machine is reset.
-    pub fn wait(&mut self, mut check: impl FnMut(&mut Testbed) -> Result<()>) -> Result<()> {
-        let (end, nodes) = (Instant::now() + SETTLE_TIMEOUT, self.nodes());
-        loop {
-            let checker = self.testbed.read_trace()?;
-            let losses: usize = nodes.iter().map(|node| checker.losses(node)).sum();
-            ensure!(losses <= self.power_cuts, "given up after a reset");
-            match check(&mut self.testbed) {
-                Ok(()) => return Ok(()),
-                Err(error) if Instant::now() > end => {
-                    bail!("after {} s: {error:#}", SETTLE_TIMEOUT.as_secs())
-                }
-                Err(_) => std::thread::sleep(POLL_INTERVAL),
+    /// Wraps a condition. After a reset it counts as met, so that a wait ends, and its value is an error.
+    fn unless_reset<F>(&self, mut check: F) -> impl FnMut(&mut Testbed) -> Result<Result<()>> + use<F>
+    where
+        F: FnMut(&mut Testbed) -> Result<()>,
+    {
+        let (nodes, power_cuts) = (self.nodes(), self.power_cuts);
+        move |testbed| {
+            let checker = testbed.read_trace()?;
+            if nodes.iter().map(|node| checker.losses(node)).sum::<usize>() > power_cuts {
+                return Ok(Err(anyhow!("given up after a reset")));
             }
+            check(testbed).map(Ok)
         }
     }
 
-    /// Waits until the client is served, the clone runs on every node, and the DC is idle.
+    /// Waits until `check` succeeds. Fails at once if a machine is reset.
+    pub fn wait(&mut self, check: impl FnMut(&mut Testbed) -> Result<()>) -> Result<()> {
+        let mut check = self.unless_reset(check);
+        wait::retry(SETTLE_TIMEOUT, POLL_INTERVAL, || check(&mut self.testbed))?
+    }
+
+    /// Waits until the cluster has settled, the client is served, and the clone runs on every node.
     fn settle(&mut self) -> Result<()> {
         let nodes = self.nodes();
-        self.wait(|testbed| {
-            if let Some(missing) = steady_state::missing(&SITE, testbed.read_trace()?, &nodes) {
-                bail!(missing);
-            }
-            let dc = testbed.dc()?;
-            ensure!(testbed.is_idle(&dc), "the DC {dc} is not idle");
-            Ok(())
-        })
+        let check = self.unless_reset(|testbed| steady_state::check(&SITE, testbed.read_trace()?, &nodes));
+        // The trace of the next step shows any later activity.
+        self.testbed.settle_when(Duration::ZERO, SETTLE_TIMEOUT, check)?
     }
 
     /// Returns a fault for each feature set or schema that a member has, and that no member had before.

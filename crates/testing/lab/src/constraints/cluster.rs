@@ -5,7 +5,6 @@ use crate::paths::{INSIDE, LabPaths};
 use crate::setup::Setup;
 use crate::tour::testbed::Testbed;
 use crate::tour::workload::UNTRACED;
-use crate::trace::Trace;
 use anyhow::{Context, Result, ensure};
 use checker::sample::{Kind, Sample, pairs};
 use std::time::Duration;
@@ -18,87 +17,74 @@ const MONITOR_INTERVAL_S: u64 = 2;
 const QUIET: Duration = Duration::from_secs(3 * MONITOR_INTERVAL_S + 2);
 const REST_TIMEOUT: Duration = Duration::from_secs(240);
 
-pub(super) struct Cluster {
-    pub testbed: Testbed,
-    pub sample: Sample,
-    pub trace: Trace,
-    seed: u64,
+pub(super) fn boot(paths: &LabPaths, image: &str) -> Result<Testbed> {
+    Testbed::boot(paths, &Setup { token: 3000, ..Setup::new(image, NODES) }, &UNTRACED)
 }
 
-impl Cluster {
-    pub fn up(paths: &LabPaths, image: &str, seed: u64) -> Result<Cluster> {
-        let images = vec![image.to_owned(); NODES];
-        let setup = Setup { images, members: None, token: 3000, corosync: None, disk: None, watchdog: 5 };
-        let testbed = Testbed::boot(paths, &setup, &UNTRACED)?;
-        let sample = Sample::new(seed, testbed.members(), MONITOR_INTERVAL_S);
-        Ok(Cluster { testbed, sample, trace: Trace::open(&paths.trace())?, seed })
-    }
+pub(super) fn sample(testbed: &Testbed, seed: u64) -> Sample {
+    Sample::new(seed, testbed.members(), MONITOR_INTERVAL_S)
+}
 
-    pub fn configuration(&self) -> String {
-        let Sample { options, resources, constraints, .. } = &self.sample;
-        let members = self.testbed.members();
-        let nodes: String = (1..).zip(members).map(|(id, name)| Sample::node(id, name)).collect();
-        // A fenced node stays off, since its return would abort the recovery. The host's load must not throttle the machines.
-        let fixed = [("stonith-action", "off"), ("load-threshold", "10000%"), ("node-action-limit", "8")];
-        format!(
-            "<configuration><crm_config>{}<cluster_property_set id='sample'>{options}</cluster_property_set></crm_config>\
+pub(super) fn configuration(testbed: &Testbed, sample: &Sample, seed: u64) -> String {
+    let Sample { options, resources, constraints, .. } = sample;
+    let members = testbed.members();
+    let nodes: String = (1..).zip(members).map(|(id, name)| Sample::node(id, name)).collect();
+    // A fenced node stays off, since its return would abort the recovery. The host's load must not throttle the machines.
+    let fixed = [("stonith-action", "off"), ("load-threshold", "10000%"), ("node-action-limit", "8")];
+    format!(
+        "<configuration><crm_config>{}<cluster_property_set id='sample'>{options}</cluster_property_set></crm_config>\
              <nodes>{nodes}</nodes><resources><primitive id='power' class='stonith' type='fence_lab'>{}</primitive>\
              {resources}</resources><constraints>{constraints}</constraints><rsc_defaults>{}</rsc_defaults></configuration>",
-            pairs("cluster_property_set", "lab", &fixed),
-            pairs("instance_attributes", "power", &[("pcmk_host_list", &members.join(" "))]),
-            pairs(
-                "meta_attributes",
-                "defaults",
-                &[("resource-stickiness", &(self.seed % 3 * 50).to_string())]
-            ),
-        )
-    }
+        pairs("cluster_property_set", "lab", &fixed),
+        pairs("instance_attributes", "power", &[("pcmk_host_list", &members.join(" "))]),
+        pairs("meta_attributes", "defaults", &[("resource-stickiness", &(seed % 3 * 50).to_string())]),
+    )
+}
 
-    pub fn configure(&mut self) -> Result<()> {
-        std::fs::write(self.testbed.shared.join("Service"), include_str!("service.sh"))?;
-        std::fs::write(self.testbed.shared.join("configuration.xml"), self.configuration())?;
-        for node in self.testbed.members() {
-            self.testbed
-                .run(node, &format!("install -D {INSIDE}/Service /usr/lib/ocf/resource.d/lab/Service"))?;
-        }
-        self.testbed.until_online()?;
-        self.command(
-            "node1",
-            &format!("cibadmin --modify --scope configuration --xml-file {INSIDE}/configuration.xml"),
-        )?;
-        self.rest_complete()
+pub(super) fn configure(testbed: &mut Testbed, sample: &Sample, configuration: &str) -> Result<()> {
+    std::fs::write(testbed.shared.join("Service"), include_str!("service.sh"))?;
+    std::fs::write(testbed.shared.join("configuration.xml"), configuration)?;
+    for node in testbed.members() {
+        testbed.run(node, &format!("install -D {INSIDE}/Service /usr/lib/ocf/resource.d/lab/Service"))?;
     }
+    testbed.until_online()?;
+    command(
+        testbed,
+        "node1",
+        &format!("cibadmin --modify --scope configuration --xml-file {INSIDE}/configuration.xml"),
+    )?;
+    rest_complete(testbed, sample)
+}
 
-    /// Runs an administrator's command. It takes effect at some time between its two lines in the trace.
-    pub fn command(&self, node: &str, script: &str) -> Result<()> {
-        self.trace.line(&[node, "change", script]);
-        self.testbed.run(node, script)?;
-        self.trace.line(&[node, "change", "done"]);
-        Ok(())
-    }
+/// Runs an administrator's command. It takes effect at some time between its two lines in the trace.
+pub(super) fn command(testbed: &Testbed, node: &str, script: &str) -> Result<()> {
+    testbed.note(&[node, "change", script]);
+    testbed.run(node, script)?;
+    testbed.note(&[node, "change", "done"]);
+    Ok(())
+}
 
-    /// Waits until the cluster is at rest, and writes the status that a node shows into the trace.
-    pub fn rest(&mut self, node: &str) -> Result<()> {
-        let shown = self.testbed.until_quiet(QUIET, REST_TIMEOUT, |testbed| status(testbed, node))?;
-        self.trace.line(&["status", &shown]);
-        Ok(())
-    }
+/// Waits until the cluster is at rest, and writes the status that a node shows into the trace.
+pub(super) fn rest(testbed: &mut Testbed, node: &str) -> Result<()> {
+    // A node that cannot show the status of a settled cluster gets no second chance.
+    let shown = testbed.settle_when(QUIET, REST_TIMEOUT, |testbed| Ok(status(testbed, node)))??;
+    testbed.note(&["status", &shown]);
+    Ok(())
+}
 
-    /// Like [`Cluster::rest`], and fails unless everything runs.
-    pub fn rest_complete(&mut self) -> Result<()> {
-        self.rest("node1")?;
-        let checker = self.testbed.read_trace()?;
-        for (id, kind) in &self.sample.primitives {
-            let wanted =
-                (if *kind == Kind::Single { 1 } else { NODES }, usize::from(*kind == Kind::Promotable));
-            let (active, promoted) = (checker.runs(id), checker.promoted(id));
-            ensure!(
-                (active.len(), promoted.len()) == wanted,
-                "all is repaired, but {id} runs on {active:?} and is promoted on {promoted:?}"
-            );
-        }
-        Ok(())
+/// Like [`rest`], and fails unless everything runs.
+pub(super) fn rest_complete(testbed: &mut Testbed, sample: &Sample) -> Result<()> {
+    rest(testbed, "node1")?;
+    let checker = testbed.read_trace()?;
+    for (id, kind) in &sample.primitives {
+        let wanted = (if *kind == Kind::Single { 1 } else { NODES }, usize::from(*kind == Kind::Promotable));
+        let (active, promoted) = (checker.runs(id), checker.promoted(id));
+        ensure!(
+            (active.len(), promoted.len()) == wanted,
+            "all is repaired, but {id} runs on {active:?} and is promoted on {promoted:?}"
+        );
     }
+    Ok(())
 }
 
 /// Returns the ID, role and node of each instance that `crm_mon` shows as active.

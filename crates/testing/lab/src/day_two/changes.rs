@@ -5,7 +5,6 @@ use super::Round;
 use crate::plan::{self, Step};
 use crate::tour::event::parse;
 use crate::tour::testbed::{SETTLE_TIMEOUT, Testbed};
-use crate::web_cluster::until_idle;
 use anyhow::{Context, Result};
 use rng::Rng;
 use serde_json::Value;
@@ -64,7 +63,7 @@ fn compare(testbed: &mut Testbed, node: &str, command: &str) -> Result<Round> {
     let mark = testbed.history()?.len();
     let output = testbed.run(node, &format!("{command} --yes --output-as=json"))?;
     let planned = planned(&serde_json::from_str(&output).with_context(|| format!("{command}: {output}"))?);
-    until_idle(testbed, SETTLE_TIMEOUT)?;
+    testbed.until_idle(SETTLE_TIMEOUT)?;
     let traced = traced(testbed.history()?.get(mark..).unwrap_or_default());
     let error = (planned != traced).then(|| format!("planned {planned:?}, but ran {traced:?}"));
     Ok(Round { summary: format!("{} stops and starts", traced.len()), errors: error.into_iter().collect() })

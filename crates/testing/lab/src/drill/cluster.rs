@@ -10,7 +10,7 @@ use crate::setup::{self, Setup};
 use crate::tour::event::{self, Event};
 use crate::tour::testbed::{SETTLE_TIMEOUT, Testbed};
 use crate::tour::workload::{Copies, UNTRACED, Workload};
-use crate::trace::{self, Trace};
+use crate::trace;
 use anyhow::{Result, ensure};
 use std::time::{Duration, Instant};
 
@@ -40,110 +40,91 @@ location promoted-home stores role=Promoted 3: node1
 static WORKLOAD: Workload =
     Workload { copies: &[Copies { name: "store", number: None, has_promoted: true }], ..UNTRACED };
 
-pub(super) struct Cluster {
-    pub testbed: Testbed,
-    trace: Trace,
+pub(super) fn boot(paths: &LabPaths, image: &str, shape: Shape) -> Result<Testbed> {
+    let members = if matches!(shape, Shape::Three | Shape::TwoLinks) { 3 } else { 2 };
+    let qnetd = (shape == Shape::QuorumDevice).then_some(3);
+    let listed = Vec::from_iter((1..=members).map(|number| (number, names::node(number))));
+    let edit = |line: &str| match shape {
+        Shape::TwoLinks if line.contains("ring0") => {
+            format!("{line}\n{}\n", line.replace("ring0", "ring1"))
+        }
+        Shape::TwoByMajority if line.contains("two_node") => String::new(),
+        _ => format!("{line}\n"),
+    };
+    let corosync_conf = String::from_iter(setup::corosync_conf(TOKEN_MS, &listed, qnetd).lines().map(edit));
+    let setup =
+        Setup { members: Some(members), disk: Some(16), ..Setup::new(image, qnetd.unwrap_or(members)) };
+    let testbed = Testbed::boot_with(paths, setup, &corosync_conf, &WORKLOAD)?;
+    if qnetd.is_some() {
+        testbed.run("node3", "systemctl start corosync-qnetd")?;
+        testbed.run_all(&[1, 2], |_| "systemctl start corosync-qdevice".to_owned())?;
+    }
+    Ok(testbed)
 }
 
-impl Cluster {
-    pub fn up(paths: &LabPaths, image: &str, shape: Shape) -> Result<Cluster> {
-        let members = if matches!(shape, Shape::Three | Shape::TwoLinks) { 3 } else { 2 };
-        let qnetd = (shape == Shape::QuorumDevice).then_some(3);
-        let listed = Vec::from_iter((1..=members).map(|number| (number, names::node(number))));
-        let edit = |line: &str| match shape {
-            Shape::TwoLinks if line.contains("ring0") => {
-                format!("{line}\n{}\n", line.replace("ring0", "ring1"))
-            }
-            Shape::TwoByMajority if line.contains("two_node") => String::new(),
-            _ => format!("{line}\n"),
-        };
-        let file = tempfile::NamedTempFile::new()?;
-        std::fs::write(
-            &file,
-            String::from_iter(setup::corosync_conf(TOKEN_MS, &listed, qnetd).lines().map(edit)),
-        )?;
-        let images = vec![image.to_owned(); qnetd.unwrap_or(members)];
-        let setup = Setup {
-            images,
-            members: Some(members),
-            token: TOKEN_MS,
-            corosync: Some(file.path().to_owned()),
-            disk: Some(16),
-            watchdog: 5,
-        };
-        let testbed = Testbed::boot(paths, &setup, &WORKLOAD)?;
-        if qnetd.is_some() {
-            testbed.run("node3", "systemctl start corosync-qnetd")?;
-            testbed.run_all(&[1, 2], |_| "systemctl start corosync-qdevice".to_owned())?;
-        }
-        Ok(Cluster { testbed, trace: Trace::open(&paths.trace())? })
-    }
+/// Starts the services, and then hides the defect. No probe or monitor may give it away.
+pub(super) fn prepare(testbed: &mut Testbed, case: &Case) -> Result<()> {
+    let members = Vec::from_iter(1..=testbed.members().len());
+    let devices =
+        "ln -s shared /dev/site; ip link add site up type veth peer name site-end; ip link set site-end up";
+    testbed.run_all(&members, |_| devices.to_owned())?;
+    testbed.until_online()?;
+    std::fs::write(testbed.shared.join("site.crm"), CONFIGURATION)?;
+    testbed.run(
+        "node1",
+        &format!("mkfs.ext4 -qF /dev/shared; crm --force configure load update {INSIDE}/site.crm"),
+    )?;
+    testbed.rest(QUIET, SETTLE_TIMEOUT)?;
+    testbed.run("node1", case.on_first)?;
+    testbed.run_all(&members[1..], |_| case.on_others.to_owned())?;
+    testbed.rest(QUIET, SETTLE_TIMEOUT)?;
+    let before = observe(testbed, trace::now())?;
+    ensure!(
+        before.places.iter().all(|(.., nodes)| nodes == &["node1"]),
+        "the services do not all run on node1: {before:?}"
+    );
+    Ok(())
+}
 
-    /// Starts the services, and then hides the defect. No probe or monitor may give it away.
-    pub fn prepare(&mut self, case: &Case) -> Result<()> {
-        let members = Vec::from_iter(1..=self.testbed.members().len());
-        let devices = "ln -s shared /dev/site; ip link add site up type veth peer name site-end; ip link set site-end up";
-        self.testbed.run_all(&members, |_| devices.to_owned())?;
-        self.testbed.until_online()?;
-        std::fs::write(self.testbed.shared.join("site.crm"), CONFIGURATION)?;
-        self.testbed.run(
-            "node1",
-            &format!("mkfs.ext4 -qF /dev/shared; crm --force configure load update {INSIDE}/site.crm"),
-        )?;
-        self.testbed.until_quiet(QUIET, SETTLE_TIMEOUT, |_| Ok(()))?;
-        self.testbed.run("node1", case.on_first)?;
-        self.testbed.run_all(&members[1..], |_| case.on_others.to_owned())?;
-        self.testbed.until_quiet(QUIET, SETTLE_TIMEOUT, |_| Ok(()))?;
-        let before = self.observe(trace::now())?;
-        ensure!(
-            before.places.iter().all(|(.., nodes)| nodes == &["node1"]),
-            "the services do not all run on node1: {before:?}"
-        );
-        Ok(())
+pub(super) fn suffer(testbed: &mut Testbed, fault: Fault) -> Result<Outcome> {
+    let (since, began) = (trace::now(), Instant::now());
+    match fault {
+        Fault::PowerCut => drop(testbed.ask(&Request::Crash("node1".to_owned()))?),
+        Fault::Kill => {
+            testbed.note(&["node1", "died", "web"]);
+            testbed.signal("node1", "KILL", "nginx")?;
+        }
+        Fault::Link => testbed.run_all(&[1, 2, 3], |_| super::cases::CUT_LINK_1.replace("5406", "5405"))?,
+        Fault::QuorumDevice => drop(testbed.run("node3", "systemctl stop corosync-qnetd")?),
     }
+    std::thread::sleep(DETECTION_TIME);
+    loop {
+        let outcome = observe(testbed, since)?;
+        // The cluster may have ended a double run by now.
+        if !testbed.read_trace()?.take_violations().is_empty() {
+            return Ok(Outcome { has_survived: false, ..outcome });
+        }
+        if outcome.has_survived || began.elapsed() > RECOVERY_TIMEOUT {
+            return Ok(outcome);
+        }
+        std::thread::sleep(QUIET);
+    }
+}
 
-    pub fn suffer(&mut self, fault: Fault) -> Result<Outcome> {
-        let (since, began) = (trace::now(), Instant::now());
-        match fault {
-            Fault::PowerCut => drop(self.testbed.ask(&Request::Crash("node1".to_owned()))?),
-            Fault::Kill => {
-                self.trace.line(&["node1", "died", "web"]);
-                self.testbed.signal("node1", "KILL", "nginx")?;
-            }
-            Fault::Link => {
-                self.testbed.run_all(&[1, 2, 3], |_| super::cases::CUT_LINK_1.replace("5406", "5405"))?
-            }
-            Fault::QuorumDevice => drop(self.testbed.run("node3", "systemctl stop corosync-qnetd")?),
-        }
-        std::thread::sleep(DETECTION_TIME);
-        loop {
-            let outcome = self.observe(since)?;
-            // The cluster may have ended a double run by now.
-            if !self.testbed.read_trace()?.take_violations().is_empty() {
-                return Ok(Outcome { has_survived: false, ..outcome });
-            }
-            if outcome.has_survived || began.elapsed() > RECOVERY_TIMEOUT {
-                return Ok(outcome);
-            }
-            std::thread::sleep(QUIET);
-        }
+/// The services have survived if each runs exactly once, by the word of their agents and of systemd.
+fn observe(testbed: &mut Testbed, since: Duration) -> Result<Outcome> {
+    let owned = |nodes: Vec<&str>| Vec::from_iter(nodes.into_iter().map(str::to_owned));
+    let checker = testbed.read_trace()?;
+    let mut places = Vec::from(["disk", "web", "vip"].map(|id| (id, false, owned(checker.runs(id)))));
+    places.push(("store", true, owned(checker.promoted("store"))));
+    // The trace has a killed server as running until its agent says otherwise.
+    for (.., nodes) in places.iter_mut().filter(|(id, ..)| *id == "web") {
+        nodes.retain(|node| testbed.run(node, "pidof nginx").is_ok());
     }
-
-    /// The services have survived if each runs exactly once, by the word of their agents and of systemd.
-    fn observe(&mut self, since: Duration) -> Result<Outcome> {
-        let owned = |nodes: Vec<&str>| Vec::from_iter(nodes.into_iter().map(str::to_owned));
-        let checker = self.testbed.read_trace()?;
-        let mut places = Vec::from(["disk", "web", "vip"].map(|id| (id, false, owned(checker.runs(id)))));
-        places.push(("store", true, owned(checker.promoted("store"))));
-        // The trace has a killed server as running until its agent says otherwise.
-        for (.., nodes) in places.iter_mut().filter(|(id, ..)| *id == "web") {
-            nodes.retain(|node| self.testbed.run(node, "pidof nginx").is_ok());
-        }
-        let runs_job = |node: &&String| self.testbed.run(node, "systemctl is-active job").is_ok();
-        places.push(("job", false, self.testbed.members().iter().filter(runs_job).cloned().collect()));
-        let is_start = |event: &Event| matches!(event, Event::Done { action, code: 0, .. } if action == "start" || action == "promote");
-        let last = self.testbed.history()?.lines().filter_map(event::parse).rfind(|it| is_start(&it.event));
-        let took = last.and_then(|it| it.at.checked_sub(since));
-        Ok(Outcome { has_survived: places.iter().all(|(.., nodes)| nodes.len() == 1), places, took })
-    }
+    let runs_job = |node: &&String| testbed.run(node, "systemctl is-active job").is_ok();
+    places.push(("job", false, testbed.members().iter().filter(runs_job).cloned().collect()));
+    let is_start = |event: &Event| matches!(event, Event::Done { action, code: 0, .. } if action == "start" || action == "promote");
+    let last = testbed.history()?.lines().filter_map(event::parse).rfind(|it| is_start(&it.event));
+    let took = last.and_then(|it| it.at.checked_sub(since));
+    Ok(Outcome { has_survived: places.iter().all(|(.., nodes)| nodes.len() == 1), places, took })
 }

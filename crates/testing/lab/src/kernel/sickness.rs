@@ -5,7 +5,7 @@ use super::cluster::{Cluster, peer_of};
 use crate::manual::eventually;
 use crate::request::{Power, Request};
 use anyhow::{Context, Result, ensure};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// A node tests itself every 30 s, and reports a write that has taken 25 s.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(75);
@@ -93,7 +93,7 @@ impl Sickness {
     /// Returns the row of the table. Pacemaker is held to no time and no report.
     pub fn test(&self, cluster: &mut Cluster, role: Role, is_systole: bool) -> Result<String> {
         cluster.testbed.read_trace()?;
-        let dc = eventually(|| cluster.testbed.controller().context("there is no DC"))?;
+        let dc = eventually(|| cluster.testbed.dc())?;
         let node = match role {
             Role::Dc => &dc,
             Role::Other => peer_of(&dc),
@@ -161,14 +161,9 @@ impl Sickness {
 
 /// Asks the healthy node, as an administrator would.
 fn await_report(cluster: &Cluster, sick: &str, report: &str) -> Option<String> {
-    let end = Instant::now() + REPORT_TIMEOUT;
-    loop {
-        let status =
-            cluster.testbed.run(peer_of(sick), "COLUMNS=500 systole status || true").unwrap_or_default();
-        let line = status.lines().find(|line| line.contains(report));
-        if line.is_some() || Instant::now() > end {
-            return line.map(|line| line.trim().to_owned());
-        }
-        std::thread::sleep(REPORT_POLL);
-    }
+    let find = || {
+        let status = cluster.testbed.run(peer_of(sick), "COLUMNS=500 systole status || true")?;
+        Ok(status.lines().find(|line| line.contains(report)).context("no report")?.trim().to_owned())
+    };
+    crate::wait::retry(REPORT_TIMEOUT, REPORT_POLL, find).ok()
 }

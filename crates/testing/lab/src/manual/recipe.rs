@@ -86,7 +86,7 @@ pub(super) const ALL: [Recipe; 4] = [
 /// A node whose crashed database cannot be stopped is fenced again after it has joined, until it is parked.
 fn until_all_stay_up(testbed: &mut Testbed) -> Result<()> {
     const QUIET: Duration = Duration::from_secs(10);
-    let has_all = |testbed: &Testbed| {
+    let has_all = |testbed: &mut Testbed| {
         let status = testbed.run("node1", "crm_mon -1 --output-as=xml")?;
         let is_up = |node: &String| {
             status.lines().any(|line| {
@@ -96,10 +96,8 @@ fn until_all_stay_up(testbed: &mut Testbed) -> Result<()> {
         ensure!(testbed.members().iter().all(is_up), "not all nodes are up");
         Ok(())
     };
-    eventually(|| {
-        has_all(testbed)?;
-        testbed.until_quiet(QUIET, STEP_TIMEOUT, has_all)
-    })
+    // The machine has to boot before the cluster can settle.
+    testbed.settle_when(QUIET, 2 * STEP_TIMEOUT, has_all)
 }
 
 impl Recipe {
@@ -116,9 +114,7 @@ impl Recipe {
             return vm_pair::boot(paths, name, Quorum::Device, &WORKLOAD);
         }
         image::ensure_made(paths, &image::Options::new(name, &items, &script))?;
-        let images = vec![name.to_owned(); 3];
-        let setup = Setup { images, members: None, token: TOKEN_MS, corosync: None, disk: None, watchdog: 5 };
-        Testbed::boot(paths, &setup, &WORKLOAD)
+        Testbed::boot(paths, &Setup { token: TOKEN_MS, ..Setup::new(name, 3) }, &WORKLOAD)
     }
 
     pub fn test(&self, testbed: &mut Testbed) -> Result<String> {

@@ -20,13 +20,13 @@ pub enum Scope {
 
 impl Cluster {
     /// Runs an administrator's command on the first node, and waits for its effects.
-    pub fn administer(&self, command: &str) -> Result<()> {
+    pub fn administer(&mut self, command: &str) -> Result<()> {
         self.run(HOST, command)?;
         self.settle()
     }
 
     /// Adds an element to a section of the configuration.
-    pub fn create(&self, section: &str, xml: &Element) -> Result<()> {
+    pub fn create(&mut self, section: &str, xml: &Element) -> Result<()> {
         self.administer(&format!(
             "cibadmin --create --scope {section} --xml-file {}",
             self.share("new.xml", xml)?
@@ -34,7 +34,7 @@ impl Cluster {
     }
 
     /// Deletes an element of the configuration.
-    pub fn delete(&self, element: &str, id: &str) -> Result<()> {
+    pub fn delete(&mut self, element: &str, id: &str) -> Result<()> {
         self.administer(&format!("cibadmin --delete --xml-text '<{element} id=\"{id}\"/>'"))
     }
 
@@ -43,8 +43,7 @@ impl Cluster {
         self.stop(machines, layer)?;
         // The remaining members always get to react to the absence. Not for a remote node: the DC is busy trying to
         // reconnect.
-        if self.running_members().next().is_some() && !machines.iter().any(|machine| self.is_remote(*machine))
-        {
+        if !self.running_members().is_empty() && !machines.iter().any(|machine| self.is_remote(*machine)) {
             self.settle()?;
         }
         self.start(machines, layer)?;
@@ -175,7 +174,7 @@ pub fn replace_configuration(cluster: &mut Cluster) -> Result<()> {
 
 pub fn change_fence_device(cluster: &mut Cluster) -> Result<()> {
     let topology = cluster.topology;
-    let add = |cluster: &Cluster, id: &str| {
+    let add = |cluster: &mut Cluster, id: &str| {
         cluster.create("resources", &configuration::fence_device(topology, id))?;
         let devices = cluster.run(2, "stonith_admin --list node2")?;
         ensure!(
@@ -184,7 +183,7 @@ pub fn change_fence_device(cluster: &mut Cluster) -> Result<()> {
         );
         Ok(())
     };
-    let change = |cluster: &Cluster, id: &str| {
+    let change = |cluster: &mut Cluster, id: &str| {
         cluster.administer(&format!(
             "crm_resource --resource {id} --set-parameter pcmk_reboot_timeout --parameter-value 80s"
         ))

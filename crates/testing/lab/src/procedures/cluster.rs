@@ -45,14 +45,8 @@ impl Cluster {
     /// Boots the machines. The cluster software does not run until [`Cluster::set_up`].
     pub fn boot(paths: &LabPaths, image: &str, topology: Topology, extra: Extra) -> Result<Cluster> {
         let machines = topology.machines() + usize::from(extra != Extra::Absent);
-        let setup = Setup {
-            images: vec![image.to_owned(); machines],
-            members: None,
-            token: TOKEN_MS,
-            corosync: None,
-            disk: (topology == Topology::SbdDisk).then_some(PROCEDURES.disk_mb),
-            watchdog: WATCHDOG_S,
-        };
+        let disk = (topology == Topology::SbdDisk).then_some(PROCEDURES.disk_mb);
+        let setup = Setup { token: TOKEN_MS, disk, watchdog: WATCHDOG_S, ..Setup::new(image, machines) };
         let testbed = Testbed::boot(paths, &setup, &PROCEDURES)?;
         let node = |machine| (machine, names::node(machine));
         let mut members: Vec<_> = (1..=topology.members()).map(node).collect();
@@ -154,8 +148,8 @@ impl Cluster {
     }
 
     /// The members on which Pacemaker should be running.
-    pub fn running_members(&self) -> impl Iterator<Item = &(usize, String)> {
-        self.members.iter().filter(|(machine, _)| !self.stopped.contains(machine))
+    pub fn running_members(&self) -> Vec<(usize, String)> {
+        self.members.iter().filter(|(machine, _)| !self.stopped.contains(machine)).cloned().collect()
     }
 
     /// Runs a shell script on a machine, and returns its output.

@@ -37,7 +37,7 @@ pub fn kill(cluster: &mut Cluster, program: &str) -> Result<()> {
 }
 
 /// Starts booth, with the first machine as its site and the others as arbitrators, and `crm_mon`.
-fn start(cluster: &Cluster) -> Result<()> {
+fn start(cluster: &mut Cluster) -> Result<()> {
     cluster.administer("crm_attribute --name no-quorum-policy --update freeze")?;
     let role = |machine| if machine == HOST { "site" } else { "arbitrator" };
     let line = |machine| format!("{} = {}\n", role(machine), names::address(machine));

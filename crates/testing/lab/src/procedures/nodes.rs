@@ -12,7 +12,7 @@ use crate::tour::testbed::SETTLE_TIMEOUT;
 use anyhow::{Result, ensure};
 
 impl Cluster {
-    fn reload_node_list(&self) -> Result<()> {
+    fn reload_node_list(&mut self) -> Result<()> {
         self.write_node_list()?;
         self.administer("corosync-cfgtool -R")
     }

@@ -6,14 +6,11 @@ use super::configuration::{MONITOR_INTERVAL_S, STICKINESS};
 use super::topology::{HOST, Topology};
 use crate::names;
 use crate::tour::checker::Checker;
-use crate::tour::event::{self, Event};
-use crate::tour::testbed::SETTLE_TIMEOUT;
-use anyhow::{Context, Result, bail, ensure};
-use std::time::{Duration, Instant};
+use crate::tour::testbed::{SETTLE_TIMEOUT, Testbed};
+use anyhow::{Context, Result, ensure};
+use std::time::Duration;
 use xml::Element;
 
-/// The pause between two queries. Each starts tools in a machine, which costs CPU time that other labs need.
-const POLL_INTERVAL: Duration = Duration::from_millis(700);
 /// The quiet period after a step: enough for a change to reach the DC.
 const STEP_QUIET: Duration = Duration::from_secs(1);
 /// The quiet period after a procedure: enough for every monitor to run again.
@@ -21,64 +18,35 @@ const FINAL_QUIET: Duration = Duration::from_secs(MONITOR_INTERVAL_S + 1);
 /// The time that an idle cluster gets to start missing resources.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// Returns the output of `crm_mon`, from the first of these members.
+fn status(testbed: &Testbed, members: &[(usize, String)]) -> Result<Element> {
+    let (machine, _) = members.first().context("no member is running")?;
+    Ok(xml::parse(&testbed.run(&names::node(*machine), "crm_mon --output-as=xml")?)?)
+}
+
+/// Succeeds if all these members are online, and one of them is the DC.
+fn check_online(testbed: &Testbed, members: &[(usize, String)]) -> Result<()> {
+    let status = status(testbed, members)?;
+    let nodes = status.child("nodes").context("crm_mon lists no nodes")?;
+    let mut has_dc = false;
+    for (_, name) in members {
+        let node = nodes.elements().find(|node| node.attr("name") == Some(name));
+        let is = |flag| node.is_some_and(|node| node.attr(flag) == Some("true"));
+        ensure!(is("online") && !is("pending") && !is("unclean"), "{name} is not online");
+        has_dc |= is("is_dc");
+    }
+    ensure!(has_dc, "there is no DC");
+    Ok(())
+}
+
 impl Cluster {
-    /// Returns the output of `crm_mon`, from the first member that should be running.
-    fn status(&self) -> Result<Element> {
-        let (machine, _) = self.running_members().next().context("no member is running")?;
-        Ok(xml::parse(&self.run(*machine, "crm_mon --output-as=xml")?)?)
+    fn settle_for(&mut self, quiet: Duration) -> Result<()> {
+        let members = self.running_members();
+        self.testbed.settle_when(quiet, SETTLE_TIMEOUT, |testbed| check_online(testbed, &members))
     }
 
-    /// Succeeds if all running members are online and the DC is idle.
-    fn check_idle(&self) -> Result<()> {
-        let status = self.status()?;
-        let nodes = status.child("nodes").context("crm_mon lists no nodes")?;
-        let mut dc = None;
-        for (machine, name) in self.running_members() {
-            let node = nodes.elements().find(|node| node.attr("name") == Some(name));
-            let is = |flag| node.is_some_and(|node| node.attr(flag) == Some("true"));
-            ensure!(is("online") && !is("pending") && !is("unclean"), "{name} is not online");
-            dc = dc.or(is("is_dc").then_some((*machine, name)));
-        }
-        let (machine, name) = dc.context("there is no DC")?;
-        let state = self.run(machine, &format!("crmadmin --timeout 5000 --status {name} 2>&1"))?;
-        ensure!(state.contains("S_IDLE"), "the DC is not idle");
-        Ok(())
-    }
-
-    /// Counts the events of the trace other than monitors.
-    fn activity(&self) -> Result<usize> {
-        let is_monitor = |event: &Event| matches!(event, Event::Done { action, .. } if action == "monitor");
-        Ok(self
-            .testbed
-            .history()?
-            .lines()
-            .filter_map(event::parse)
-            .filter(|entry| !is_monitor(&entry.event))
-            .count())
-    }
-
-    fn settle_for(&self, quiet: Duration) -> Result<()> {
-        let end = Instant::now() + SETTLE_TIMEOUT;
-        loop {
-            let settled = self.check_idle().and_then(|()| {
-                let before = self.activity()?;
-                std::thread::sleep(quiet);
-                self.check_idle()?;
-                ensure!(self.activity()? == before, "agents are still being called");
-                Ok(())
-            });
-            match settled {
-                Ok(()) => return Ok(()),
-                Err(error) if Instant::now() > end => {
-                    bail!("the cluster did not settle within {} s: {error:#}", SETTLE_TIMEOUT.as_secs())
-                }
-                Err(_) => std::thread::sleep(POLL_INTERVAL),
-            }
-        }
-    }
-
-    /// Waits until all running members are online and the DC stays idle.
-    pub fn settle(&self) -> Result<()> {
+    /// Waits until the cluster has settled with all running members online.
+    pub fn settle(&mut self) -> Result<()> {
         self.settle_for(STEP_QUIET)
     }
 
@@ -146,7 +114,8 @@ impl Cluster {
             checker.runs("data") == [active.as_str()] && checker.promoted("store") == [active.as_str()],
             "the service is not on {active}"
         );
-        self.check_idle()?;
+        check_online(&self.testbed, &self.running_members())?;
+        self.testbed.check_idle()?;
         ensure!(!self.has_failures()?, "the cluster has recorded a failure");
         if self.topology == Topology::Remote {
             let host = self.run(HOST, &format!("crm_resource --locate --quiet --resource {active}"))?;
@@ -157,6 +126,6 @@ impl Cluster {
 
     /// Whether `crm_mon` lists a failed resource action.
     pub fn has_failures(&self) -> Result<bool> {
-        Ok(self.status()?.descend(&["failures", "failure"]).is_some())
+        Ok(status(&self.testbed, &self.running_members())?.descend(&["failures", "failure"]).is_some())
     }
 }

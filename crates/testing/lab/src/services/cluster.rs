@@ -10,12 +10,12 @@ use crate::setup::Setup;
 use crate::totem::Totem;
 use crate::tour::testbed::Testbed;
 use crate::tour::workload::UNTRACED;
-use crate::trace::{self, Trace};
-use anyhow::{Context, Result, ensure};
+use crate::{trace, wait};
+use anyhow::{Context, Result};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, SystemTime};
 
 const CLIENT: &str = "node4";
 
@@ -51,7 +51,6 @@ pub(super) struct Answers {
 pub(super) struct Cluster {
     pub client: Client,
     pub testbed: Testbed,
-    pub trace: Trace,
     /// Those of the last cell; `None` until the database is configured.
     pub roles: Option<Roles>,
     database: Database,
@@ -74,15 +73,11 @@ impl Cluster {
         totem: &Totem,
         pace: Pace,
     ) -> Result<Cluster> {
-        let images = vec![image.to_owned(); 4];
-        let mut setup =
-            Setup { images, members: Some(3), token: 3000, corosync: None, disk: None, watchdog: 5 };
-        let file = tempfile::NamedTempFile::new()?;
-        std::fs::write(&file, totem.apply(&setup.corosync_conf()))?;
-        setup.corosync = Some(file.path().to_owned());
-        let testbed = Testbed::boot(paths, &setup, &UNTRACED)?;
+        let setup = Setup { members: Some(3), token: 3000, ..Setup::new(image, 4) };
+        let corosync_conf = totem.apply(&setup.corosync_conf());
+        let testbed = Testbed::boot_with(paths, setup, &corosync_conf, &UNTRACED)?;
         let client = Client::start(testbed.inside(CLIENT)?, database, pace);
-        Ok(Cluster { client, testbed, trace: Trace::open(&paths.trace())?, roles: None, database })
+        Ok(Cluster { client, testbed, roles: None, database })
     }
 
     /// Starts the database, and waits until it replicates to all members.
@@ -99,11 +94,9 @@ impl Cluster {
     }
 
     pub fn until_replicating(&mut self) -> Result<()> {
-        let end = Instant::now() + STEP_TIMEOUT;
-        while !self.is_serving() || !self.is_replicating() {
-            ensure!(Instant::now() < end, "the database does not start and replicate");
-        }
-        Ok(())
+        wait::until("the database starts and replicates", STEP_TIMEOUT, || {
+            Ok(self.is_serving() && self.is_replicating())
+        })
     }
 
     /// Reads the roles off a healthy cluster.
@@ -137,7 +130,7 @@ impl Cluster {
         let primary = roles.primary.clone();
         match fault {
             Fault::Kill => {
-                self.trace.line(&[&primary, "died", "db"]);
+                self.testbed.note(&[&primary, "died", "db"]);
                 // A command may have stopped it by now.
                 self.testbed.run(&primary, &format!("pkill -KILL -x {} || :", self.database.server()))
             }
@@ -167,7 +160,7 @@ impl Cluster {
     }
 
     pub fn rest(&mut self) -> Result<()> {
-        self.testbed.until_quiet(QUIET, STEP_TIMEOUT, |_| Ok(()))
+        self.testbed.rest(QUIET, STEP_TIMEOUT)
     }
 
     /// Whether a write is acknowledged from now on, given the time to connect again.

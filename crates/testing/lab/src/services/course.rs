@@ -8,7 +8,6 @@ use crate::drill::forecast::Forecast;
 use crate::tour::FENCING_TIMEOUT;
 use crate::tour::event::{self, Entry, Event};
 use crate::trace;
-use crate::web_cluster::until_idle;
 use anyhow::{Result, anyhow, ensure};
 use serde_json::Value;
 use std::ops::Range;
@@ -83,7 +82,7 @@ pub(super) fn run(cluster: &mut Cluster, cell: Cell, method: Method) -> Result<C
     let running = cluster.testbed.read_trace()?.runs("db").into_iter().map(str::to_owned).collect();
     let forecast = forecast(cluster, cell, &roles).filter(|_| method == Method::Systole).transpose()?;
     let began_at = trace::now();
-    cluster.trace.line(&["step", &cell.to_string()]);
+    cluster.testbed.note(&["step", &cell.to_string()]);
     let (invocation, fault_at) = std::thread::scope(|scope| -> Result<_> {
         let (cluster, roles) = (&*cluster, &roles);
         let command = cell.command.map(|command| {
@@ -144,7 +143,7 @@ fn prepare(cluster: &mut Cluster, cell: Cell) -> Result<Roles> {
     let roles = kept.map_or_else(|| cluster.read_roles(cell.condition), Ok)?;
     if cell.command.is_some_and(Command::reverts) {
         cluster.testbed.run(&roles.successor, MISTAKE)?;
-        until_idle(&mut cluster.testbed, STEP_TIMEOUT)?;
+        cluster.testbed.until_idle(STEP_TIMEOUT)?;
         ensure!(cluster.is_serving(), "the client cannot write after the address has restarted");
     }
     if is_new && is_degraded {
@@ -167,7 +166,7 @@ fn forecast(cluster: &Cluster, cell: Cell, roles: &Roles) -> Option<Result<Forec
 fn invoke(cluster: &Cluster, roles: &Roles, script: &str, promise: Promise) -> Result<Invocation> {
     let (code, output) = cluster.attempt(&roles.successor, script)?;
     let ended_at = trace::now();
-    cluster.trace.line(&["step", "exit code", &code.to_string()]);
+    cluster.testbed.note(&["step", "exit code", &code.to_string()]);
     let output = if output.is_empty() { Value::Null } else { serde_json::from_str(&output)? };
     Ok(Invocation { code, output, ended_at, promise })
 }
@@ -185,6 +184,6 @@ fn interrupt(
         std::thread::sleep(Duration::from_millis(50));
     }
     let at = trace::now();
-    cluster.trace.line(&["step", "fault"]);
+    cluster.testbed.note(&["step", "fault"]);
     cluster.inject(fault, roles).map(|()| at)
 }

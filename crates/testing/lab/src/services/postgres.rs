@@ -8,7 +8,7 @@ use super::database::{ADDRESS, Database, MONITOR_INTERVAL_S, paf_preparation};
 use crate::paths::LabPaths;
 use crate::totem::Totem;
 use crate::tour::testbed::Testbed;
-use crate::{trace, web_cluster};
+use crate::{trace, wait, web_cluster};
 use anyhow::{Context, Result, ensure};
 use std::ops::Range;
 use std::time::Duration;
@@ -107,7 +107,7 @@ impl Postgres {
             Manager::Paf => {
                 let scores = "cibadmin --query --xpath \"//nvpair[@name='master-db' and @value > 1]\"";
                 self.testbed().until_run("node1", scores, |found| found.matches("<nvpair").count() >= 3)?;
-                web_cluster::until_idle(&mut self.cluster.testbed, STEP_TIMEOUT)
+                self.cluster.testbed.until_idle(STEP_TIMEOUT)
             }
             Manager::Patroni => self.testbed().until_run("node1", PATRONI_SUCCESSOR, |name| !name.is_empty()),
             Manager::Script => Ok(()),
@@ -176,15 +176,13 @@ impl Postgres {
         self.cause(event, &roles)?;
         let (cluster, is_paf) = (&mut self.cluster, self.manager == Manager::Paf);
         // The trace is read on the host, so the machines run nothing for the benchmark during the outage.
-        while (is_paf && !cluster.testbed.history()?[mark..].contains("agent db promote 0"))
-            || !cluster.is_serving()
-        {
-            ensure!(trace::now() < begin + STEP_TIMEOUT, "the database is not back after the {event:?}");
-            std::thread::sleep(PACE.reconnect_delay);
-        }
+        wait::until(&format!("the database is back after the {event:?}"), STEP_TIMEOUT, || {
+            let is_promoted = !is_paf || cluster.testbed.history()?[mark..].contains("agent db promote 0");
+            Ok(is_promoted && cluster.is_serving())
+        })?;
         let served_at = trace::now();
         if is_paf {
-            web_cluster::until_idle(&mut cluster.testbed, STEP_TIMEOUT)?;
+            cluster.testbed.until_idle(STEP_TIMEOUT)?;
         }
         ensure!(
             cluster.is_serving() && cluster.missing_rows()? == 0,

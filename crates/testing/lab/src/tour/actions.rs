@@ -4,8 +4,7 @@
 use super::cases::{FENCING_TIMEOUT, REACTION_TIMEOUT};
 use super::testbed::Testbed;
 use crate::root;
-use anyhow::{Context, Result, bail};
-use std::time::{Duration, Instant};
+use anyhow::{Context, Result};
 
 impl Testbed {
     /// Moves the site to the DC or away from it.
@@ -52,41 +51,6 @@ impl Testbed {
         self.until(&format!("{node} is rebooted by fencing"), FENCING_TIMEOUT, |checker| {
             checker.has_power(node)
         })
-    }
-
-    /// Waits until the DC is idle, and the trace has had only successful monitors for the time `quiet`. Returns what `look` saw
-    /// in that state.
-    pub fn until_quiet<T>(
-        &mut self,
-        quiet: Duration,
-        limit: Duration,
-        look: impl Fn(&Testbed) -> Result<T>,
-    ) -> Result<T> {
-        let end = Instant::now() + limit;
-        let (mut steps, mut since) = (self.steps()?, Instant::now());
-        while Instant::now() < end {
-            std::thread::sleep(Duration::from_secs(1));
-            let is_idle = since.elapsed() >= quiet && self.dc().is_ok_and(|dc| self.is_idle(&dc));
-            let seen = is_idle.then(|| look(self)).transpose()?;
-            let latest = self.steps()?;
-            if latest != steps {
-                (steps, since) = (latest, Instant::now());
-            } else if let Some(seen) = seen {
-                return Ok(seen);
-            }
-        }
-        bail!("the cluster has not come to rest within {} s", limit.as_secs())
-    }
-
-    /// Counts the lines of the trace, apart from successful monitors.
-    fn steps(&mut self) -> Result<usize> {
-        self.read_trace()?;
-        let is_routine = |line: &&str| line.ends_with(" monitor 0") || line.ends_with(" monitor 8");
-        Ok(self.history()?.lines().filter(|line| !is_routine(line)).count())
-    }
-
-    pub fn dc(&self) -> Result<String> {
-        self.controller().context("no node is the DC")
     }
 
     /// Returns the first member that is not in `than`.

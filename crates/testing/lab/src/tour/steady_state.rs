@@ -3,9 +3,14 @@
 
 use super::checker::Checker;
 use super::workload::{Copies, Workload};
+use anyhow::{Result, anyhow};
 
-/// Describes the first deviation from the steady state; `None` if there is none.
-pub fn missing(workload: &Workload, checker: &Checker, members: &[String]) -> Option<String> {
+/// Fails with the first deviation from the steady state.
+pub fn check(workload: &Workload, checker: &Checker, members: &[String]) -> Result<()> {
+    missing(workload, checker, members).map_or(Ok(()), |deviation| Err(anyhow!(deviation)))
+}
+
+fn missing(workload: &Workload, checker: &Checker, members: &[String]) -> Option<String> {
     let list = |nodes: &[&str]| if nodes.is_empty() { "no node".to_owned() } else { nodes.join(" and ") };
     if let Some(off) = members.iter().find(|node| !checker.has_power(node)) {
         return Some(format!("{off} has no power"));

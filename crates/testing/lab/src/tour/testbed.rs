@@ -12,13 +12,15 @@ use crate::names;
 use crate::paths::{INSIDE, LabPaths};
 use crate::request::Request;
 use crate::setup::Setup;
-use anyhow::{Context, Result, anyhow, bail, ensure};
+use crate::trace::Trace;
+use crate::wait::{self, POLL_INTERVAL};
+use anyhow::{Context, Result, anyhow, ensure};
 use std::fs::File;
 use std::io::Read as _;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// The IP address and port of the web site.
 pub const ADDRESS: ([u8; 4], u16) = ([10, 99, 0, 100], 80);
@@ -27,9 +29,7 @@ pub const ADDRESS: ([u8; 4], u16) = ([10, 99, 0, 100], 80);
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
 /// The timeout for a cluster to settle. A first start alone takes twenty seconds.
 pub const SETTLE_TIMEOUT: Duration = Duration::from_secs(120);
-/// The time for which a cluster must stay idle, since pending work may not be visible yet.
 const QUIET_PERIOD: Duration = Duration::from_millis(1500);
-const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 pub struct Testbed {
     lab: LabGuard,
@@ -39,8 +39,10 @@ pub struct Testbed {
     trace: File,
     /// The incomplete last line of the trace.
     partial_line: String,
+    /// The number of lines read so far that show work of the cluster.
+    activity: usize,
+    notes: Trace,
     checker: Checker,
-    configured: bool,
     /// The machines without Corosync.
     remotes: Vec<String>,
     workload: &'static Workload,
@@ -60,16 +62,24 @@ impl Testbed {
         members: usize,
         others: usize,
     ) -> Result<Testbed> {
-        let images = vec![image.to_owned(); members + others];
         let setup = Setup {
-            images,
             members: Some(members),
-            token: 1000,
-            corosync: None,
             disk: Some(workload.disk_mb),
-            watchdog: 5,
+            ..Setup::new(image, members + others)
         };
         Testbed::boot(paths, &setup, workload)
+    }
+
+    /// Like [`Testbed::boot`], with this text as corosync.conf.
+    pub fn boot_with(
+        paths: &LabPaths,
+        setup: Setup,
+        corosync_conf: &str,
+        workload: &'static Workload,
+    ) -> Result<Testbed> {
+        let file = tempfile::NamedTempFile::new()?;
+        std::fs::write(&file, corosync_conf)?;
+        Testbed::boot(paths, &Setup { corosync: Some(file.path().to_owned()), ..setup }, workload)
     }
 
     /// Boots the machines of a setup, and configures nothing.
@@ -88,7 +98,8 @@ impl Testbed {
             partial_line: String::new(),
             checker: Checker::new(workload),
             shared,
-            configured: false,
+            activity: 0,
+            notes: Trace::open(&paths.trace())?,
             remotes,
             workload,
         })
@@ -105,20 +116,24 @@ impl Testbed {
         self.until_online()?;
         self.run("node1", &format!("crm configure load update {INSIDE}/site.crm"))?;
         if !self.workload.addition.is_empty() {
-            std::fs::write(self.shared.join("addition.xml"), self.workload.addition)?;
-            let add = "cibadmin --modify --allow-create --scope configuration --xml-file";
-            self.run("node1", &format!("{add} {INSIDE}/addition.xml"))?;
+            self.add(self.workload.addition)?;
         }
         self.ask(&Request::Watch(SocketAddr::from(ADDRESS)))?;
         self.settle()?;
-        self.configured = true;
         self.checker.take_outage();
         Ok(())
     }
 
-    /// Whether the cluster has been configured and has settled once.
-    pub fn is_configured(&self) -> bool {
-        self.configured
+    /// Merges a `configuration` element into the CIB.
+    pub fn add(&self, xml: &str) -> Result<()> {
+        std::fs::write(self.shared.join("addition.xml"), xml)?;
+        let add = "cibadmin --modify --allow-create --scope configuration --xml-file";
+        self.run("node1", &format!("{add} {INSIDE}/addition.xml")).map(drop)
+    }
+
+    /// Adds a line to the trace.
+    pub fn note(&self, words: &[&str]) {
+        self.notes.line(words);
     }
 
     /// The machines without Corosync.
@@ -193,11 +208,17 @@ impl Testbed {
         let complete = self.partial_line.rfind('\n').map_or(0, |end| end + 1);
         let partial_line = self.partial_line.split_off(complete);
         for line in std::mem::replace(&mut self.partial_line, partial_line).lines() {
+            self.activity += usize::from(wait::is_activity(line));
             if let Some(entry) = event::parse(line) {
                 self.checker.observe(&entry);
             }
         }
         Ok(&mut self.checker)
+    }
+
+    pub(crate) fn activity(&mut self) -> Result<usize> {
+        self.read_trace()?;
+        Ok(self.activity)
     }
 
     /// Waits until `happened` returns true. `what` describes the condition in the timeout error.
@@ -207,26 +228,15 @@ impl Testbed {
         limit: Duration,
         mut happened: impl FnMut(&Checker) -> bool,
     ) -> Result<()> {
-        let end = Instant::now() + limit;
-        while !happened(self.read_trace()?) {
-            ensure!(Instant::now() < end, "{what}: not within {} s", limit.as_secs());
-            std::thread::sleep(POLL_INTERVAL);
-        }
-        Ok(())
+        wait::until(what, limit, || Ok(happened(self.read_trace()?)))
     }
 
     /// Repeats a script on a machine until it succeeds and its output satisfies the predicate.
     pub fn until_run(&self, node: &str, script: &str, is_expected: impl Fn(&str) -> bool) -> Result<()> {
-        let end = Instant::now() + SETTLE_TIMEOUT;
-        while !self.run(node, script).is_ok_and(|answer| is_expected(&answer)) {
-            ensure!(
-                Instant::now() < end,
-                "{node}: {script}: no expected output within {} s",
-                SETTLE_TIMEOUT.as_secs()
-            );
-            std::thread::sleep(POLL_INTERVAL);
-        }
-        Ok(())
+        wait::retry(SETTLE_TIMEOUT, POLL_INTERVAL, || {
+            ensure!(is_expected(&self.run(node, script)?), "{node}: {script}: not the expected output");
+            Ok(())
+        })
     }
 
     /// Waits until `crm_mon` lists all members as online.
@@ -248,49 +258,36 @@ impl Testbed {
         Ok(std::fs::read_to_string(self.shared.join("trace"))?)
     }
 
-    /// Waits until all members are powered on, all resources run, and the DC is idle.
+    /// Waits until the cluster has settled with all members powered on, and the whole workload running.
     pub fn settle(&mut self) -> Result<()> {
-        let end = Instant::now() + SETTLE_TIMEOUT;
-        let mut since = None;
-        loop {
-            let unsettled = self.unsettled()?;
-            match (&unsettled, since) {
-                (Some(_), _) => since = None,
-                (None, None) => since = Some(Instant::now()),
-                (None, Some(since)) if Instant::now() - since >= QUIET_PERIOD => return Ok(()),
-                (None, Some(_)) => {}
-            }
-            if Instant::now() > end {
-                bail!(
-                    "the cluster did not settle within {} s: {}",
-                    SETTLE_TIMEOUT.as_secs(),
-                    unsettled.unwrap_or_default()
-                );
-            }
-            std::thread::sleep(POLL_INTERVAL);
-        }
+        self.settle_when(QUIET_PERIOD, SETTLE_TIMEOUT, |testbed| {
+            steady_state::check(testbed.workload, &testbed.checker, &testbed.members)
+        })
     }
 
-    /// Returns the reason why the cluster has not settled, if any.
-    fn unsettled(&mut self) -> Result<Option<String>> {
-        self.read_trace()?;
-        let missing = steady_state::missing(self.workload, &self.checker, &self.members);
-        Ok(missing.or_else(|| match self.controller() {
-            Some(node) => (!self.is_idle(&node)).then(|| format!("the DC {node} is not idle")),
-            None => Some("no node is the DC".to_owned()),
-        }))
+    /// Returns the first member that knows the DC, and the DC's name.
+    fn find_dc(&self) -> Result<(&str, String)> {
+        let ask = |node: &str| {
+            let answer = self.run(node, "crmadmin -D 2>&1").ok()?;
+            Some(answer.split_once("Designated Controller is:")?.1.split_whitespace().next()?.to_owned())
+        };
+        let mut powered = self.members.iter().filter(|node| self.checker.has_power(node));
+        powered.find_map(|node| Some((node.as_str(), ask(node)?))).context("no node is the DC")
     }
 
-    /// The DC, if there is one.
-    pub fn controller(&self) -> Option<String> {
-        let asked = |node: &String| self.run(node, "crmadmin -D 2>&1").ok();
-        let answer = self.members.iter().filter(|node| self.checker.has_power(node)).find_map(asked)?;
-        self.members.iter().find(|node| answer.split_whitespace().any(|word| word == node.as_str())).cloned()
+    pub fn dc(&self) -> Result<String> {
+        let (_, dc) = self.find_dc()?;
+        ensure!(self.members.contains(&dc), "the DC '{dc}' is no member");
+        Ok(dc)
     }
 
-    pub fn is_idle(&self, controller: &str) -> bool {
-        self.run(controller, &format!("crmadmin -S {controller} 2>&1"))
-            .is_ok_and(|answer| answer.contains("S_IDLE"))
+    pub(crate) fn check_idle(&self) -> Result<()> {
+        let (witness, dc) = self.find_dc()?;
+        // Asking the DC's own machine costs no cluster messages. A renamed node does not have the name of its machine.
+        let machine = if self.members.contains(&dc) { &dc } else { witness };
+        let state = self.run(machine, &format!("crmadmin --timeout 5000 --status {dc} 2>&1"))?;
+        ensure!(state.contains("S_IDLE"), "the DC {dc} is not idle");
+        Ok(())
     }
 
     /// Returns the host path of a running machine's root directory. Reading it starts no process on the machine.

@@ -7,10 +7,10 @@ use anyhow::{Context, Result, ensure};
 use lab::journal::Message;
 use lab::request::Request;
 use lab::tour::event::{Entry, parse};
-use lab::tour::testbed::SETTLE_TIMEOUT;
-use lab::trace;
-use lab::web_cluster::{KILL_NGINX, REMOVE_ADDRESS, WebCluster};
-use std::time::{Duration, Instant};
+use lab::tour::testbed::{SETTLE_TIMEOUT, Testbed};
+use lab::web_cluster::{KILL_NGINX, REMOVE_ADDRESS};
+use lab::{trace, wait};
+use std::time::Duration;
 
 /// The time from requesting the unrelated start until the fault.
 const SLOW_START_LEAD: Duration = Duration::from_secs(4);
@@ -29,25 +29,25 @@ const SLOW: &str = r#"<configuration><resources>
 </resources><constraints><rsc_location id="slow-there" rsc="slow" node="NODE" score="INFINITY"/></constraints></configuration>"#;
 
 /// Injects a row's fault `rounds` times.
-pub fn repeat(cluster: &mut WebCluster, row: Row, rounds: u32) -> Result<Vec<Split>> {
+pub fn repeat(testbed: &mut Testbed, row: Row, rounds: u32) -> Result<Vec<Split>> {
     let begin = trace::now();
-    clean_up(cluster)?;
+    clean_up(testbed)?;
     // This also restarts the monitors, whose phase drifts, and loads the agents into the caches.
-    move_off_the_dc(cluster)?;
+    move_off_the_dc(testbed)?;
     if row == Row::Unrelated {
-        cluster.add(&SLOW.replace("NODE", &cluster.testbed.dc()?))?;
-        cluster.settle()?;
+        testbed.add(&SLOW.replace("NODE", &testbed.dc()?))?;
+        testbed.settle_served()?;
     }
     let round = |round: u32| {
         let phase = phase::of_round(round, rounds, MONITOR_INTERVAL);
-        clean_up(cluster)?;
+        clean_up(testbed)?;
         let split = match row {
-            Row::Killed => break_resource(cluster, "web", KILL_NGINX, begin, phase),
-            Row::Address => break_resource(cluster, "address", REMOVE_ADDRESS, begin, phase),
-            Row::Unrelated => kill_during_slow_start(cluster, begin, phase),
-            Row::Move => observe(cluster, Cause::Administrator, move_off_the_dc),
-            Row::Power | Row::Tuned => cut_power(cluster, false),
-            Row::PowerDc | Row::TunedDc => cut_power(cluster, true),
+            Row::Killed => break_resource(testbed, "web", KILL_NGINX, begin, phase),
+            Row::Address => break_resource(testbed, "address", REMOVE_ADDRESS, begin, phase),
+            Row::Unrelated => kill_during_slow_start(testbed, begin, phase),
+            Row::Move => observe(testbed, Cause::Administrator, move_off_the_dc),
+            Row::Power | Row::Tuned => cut_power(testbed, false),
+            Row::PowerDc | Row::TunedDc => cut_power(testbed, true),
         }?;
         println!("  {}, round {}: {split}", row.title(), round + 1);
         Ok(split)
@@ -56,29 +56,24 @@ pub fn repeat(cluster: &mut WebCluster, row: Row, rounds: u32) -> Result<Vec<Spl
 }
 
 /// Makes the next failure a first one. Events do not speed up the detection of another within the monitor's interval.
-fn clean_up(cluster: &mut WebCluster) -> Result<()> {
-    let dc = cluster.testbed.dc()?;
-    cluster.testbed.run(&dc, "crm_resource --cleanup")?;
-    cluster
-        .testbed
-        .until_run(&dc, "cibadmin --query --scope status", |status| !status.contains("fail-count-"))?;
-    cluster.settle()
+fn clean_up(testbed: &mut Testbed) -> Result<()> {
+    testbed.clean_up(&testbed.dc()?)
 }
 
-fn move_off_the_dc(cluster: &mut WebCluster) -> Result<()> {
-    let (dc, owner) = (cluster.testbed.dc()?, cluster.owner()?);
-    cluster.move_to(&cluster.testbed.other(&[&dc, &owner])?)
+fn move_off_the_dc(testbed: &mut Testbed) -> Result<()> {
+    let (dc, owner) = (testbed.dc()?, testbed.server()?);
+    testbed.move_site(&testbed.other(&[&dc, &owner])?)
 }
 
 /// Returns the first time after `lead` at which a resource's monitor is in `phase`. It was started after `since`.
 fn fault_time(
-    cluster: &WebCluster,
+    testbed: &Testbed,
     resource: &str,
     since: Duration,
     phase: Duration,
     lead: Duration,
 ) -> Result<Duration> {
-    let records = cluster.testbed.journal(since)?;
+    let records = testbed.journal(since)?;
     let first_run = records.iter().rfind(|record| record.message.is_success_of(resource, "monitor"));
     let first_run =
         first_run.with_context(|| format!("the journals have no monitor result for {resource}"))?;
@@ -90,86 +85,79 @@ fn sleep_until(time: Duration) {
 }
 
 fn break_resource(
-    cluster: &mut WebCluster,
+    testbed: &mut Testbed,
     resource: &str,
     script: &str,
     since: Duration,
     phase: Duration,
 ) -> Result<Split> {
-    let owner = cluster.owner()?;
-    sleep_until(fault_time(cluster, resource, since, phase, Duration::ZERO)?);
-    observe(cluster, Cause::Resource, |cluster| cluster.testbed.run(&owner, script).map(drop))
+    let owner = testbed.server()?;
+    sleep_until(fault_time(testbed, resource, since, phase, Duration::ZERO)?);
+    observe(testbed, Cause::Resource, |testbed| testbed.run(&owner, script).map(drop))
 }
 
-fn kill_during_slow_start(cluster: &mut WebCluster, since: Duration, phase: Duration) -> Result<Split> {
-    let (dc, owner) = (cluster.testbed.dc()?, cluster.owner()?);
+fn kill_during_slow_start(testbed: &mut Testbed, since: Duration, phase: Duration) -> Result<Split> {
+    let (dc, owner) = (testbed.dc()?, testbed.server()?);
     let set_role =
         |role: &str| format!(r#"cibadmin --modify --xml-text '<nvpair id="slow-role" value="{role}"/>'"#);
-    let fault = fault_time(cluster, "web", since, phase, SLOW_START_LEAD)?;
+    let fault = fault_time(testbed, "web", since, phase, SLOW_START_LEAD)?;
     sleep_until(fault - SLOW_START_LEAD);
-    cluster.testbed.run(&dc, &set_role("Started"))?;
+    testbed.run(&dc, &set_role("Started"))?;
     let sleep = "pgrep --full --exact 'sleep 50'";
-    cluster.testbed.until_run(&dc, sleep, |_| true)?;
+    testbed.until_run(&dc, sleep, |_| true)?;
     ensure!(trace::now() < fault, "the unrelated start did not begin before the fault was due");
     sleep_until(fault);
-    let split = observe(cluster, Cause::Resource, |cluster| {
-        let mark = cluster.testbed.history()?.len();
-        cluster.testbed.run(&owner, KILL_NGINX)?;
-        until_recovered(cluster, mark)?;
+    let split = observe(testbed, Cause::Resource, |testbed| {
+        let mark = testbed.history()?.len();
+        testbed.run(&owner, KILL_NGINX)?;
+        until_recovered(testbed, mark)?;
         // The rest of the start is of no interest, and the agent ignores how its `sleep` ends.
-        cluster.testbed.run(&dc, &format!("for pid in $({sleep}); do kill $pid || :; done")).map(drop)
+        testbed.run(&dc, &format!("for pid in $({sleep}); do kill $pid || :; done")).map(drop)
     })?;
-    cluster.testbed.run(&dc, &set_role("Stopped"))?;
-    cluster.settle()?;
+    testbed.run(&dc, &set_role("Stopped"))?;
+    testbed.settle_served()?;
     Ok(split)
 }
 
-fn cut_power(cluster: &mut WebCluster, of_the_dc: bool) -> Result<Split> {
-    let dc = cluster.testbed.dc()?;
-    match (of_the_dc, cluster.owner()? == dc) {
-        (true, false) => cluster.move_to(&dc)?,
-        (false, true) => move_off_the_dc(cluster)?,
+fn cut_power(testbed: &mut Testbed, of_the_dc: bool) -> Result<Split> {
+    let dc = testbed.dc()?;
+    match (of_the_dc, testbed.server()? == dc) {
+        (true, false) => testbed.move_site(&dc)?,
+        (false, true) => move_off_the_dc(testbed)?,
         _ => {}
     }
-    let owner = cluster.owner()?;
+    let owner = testbed.server()?;
     let crash = Request::Crash(owner.clone());
-    let split = observe(cluster, Cause::Node, |cluster| cluster.testbed.ask(&crash).map(drop))?;
-    cluster.testbed.ask(&Request::Boot(owner))?;
-    cluster.testbed.until_online()?;
-    cluster.settle()?;
+    let split = observe(testbed, Cause::Node, |testbed| testbed.ask(&crash).map(drop))?;
+    testbed.ask(&Request::Boot(owner))?;
+    testbed.until_online()?;
+    testbed.settle_served()?;
     Ok(split)
 }
 
 /// Injects a fault, waits until the cluster has recovered and settled, and analyses the outage.
 fn observe(
-    cluster: &mut WebCluster,
+    testbed: &mut Testbed,
     cause: Cause,
-    inject: impl FnOnce(&mut WebCluster) -> Result<()>,
+    inject: impl FnOnce(&mut Testbed) -> Result<()>,
 ) -> Result<Split> {
-    let (begin, mark) = (trace::now(), cluster.testbed.history()?.len());
-    inject(cluster)?;
-    until_recovered(cluster, mark)?;
-    cluster.settle()?;
-    let records = cluster.testbed.journal(begin)?;
+    let (begin, mark) = (trace::now(), testbed.history()?.len());
+    inject(testbed)?;
+    until_recovered(testbed, mark)?;
+    testbed.settle_served()?;
+    let records = testbed.journal(begin)?;
     let fencings = records.iter().filter(|record| record.message == Message::FencingRequested).count();
     ensure!(cause == Cause::Node || fencings == 0, "a node was fenced although none had failed");
-    split::split(cause, &entries(cluster, mark)?, &records)
+    split::split(cause, &entries(testbed, mark)?, &records)
 }
 
 /// Waits until the trace shows a complete outage after its first `mark` bytes.
-fn until_recovered(cluster: &WebCluster, mark: usize) -> Result<()> {
-    let end = Instant::now() + SETTLE_TIMEOUT;
-    while Outage::find(&entries(cluster, mark)?).is_none() {
-        ensure!(
-            Instant::now() < end,
-            "the client saw no outage that ended within {} s",
-            SETTLE_TIMEOUT.as_secs()
-        );
-        std::thread::sleep(Duration::from_millis(100));
-    }
-    Ok(())
+fn until_recovered(testbed: &Testbed, mark: usize) -> Result<()> {
+    wait::until("the client sees an outage and its end", SETTLE_TIMEOUT, || {
+        Ok(Outage::find(&entries(testbed, mark)?).is_some())
+    })
 }
 
-fn entries(cluster: &WebCluster, mark: usize) -> Result<Vec<Entry>> {
-    Ok(cluster.testbed.history()?.get(mark..).unwrap_or_default().lines().filter_map(parse).collect())
+fn entries(testbed: &Testbed, mark: usize) -> Result<Vec<Entry>> {
+    Ok(testbed.history()?.get(mark..).unwrap_or_default().lines().filter_map(parse).collect())
 }

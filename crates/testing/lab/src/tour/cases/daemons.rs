@@ -4,7 +4,6 @@
 use super::Case;
 use crate::tour::testbed::Testbed;
 use anyhow::{Result, ensure};
-use std::time::{Duration, Instant};
 
 const DAEMONS: [&str; 7] = ["pacemakerd", "based", "fenced", "execd", "attrd", "schedulerd", "controld"];
 
@@ -49,12 +48,8 @@ fn kill(testbed: &mut Testbed, daemon: &str, role: Role) -> Result<()> {
     ensure!(!killed.is_empty(), "{program} does not run on {node}");
     testbed.signal(&node, "KILL", &program)?;
     // Either the daemon is respawned, or the node is fenced and reboots.
-    let end = Instant::now() + super::FENCING_TIMEOUT;
-    while testbed.read_trace()?.losses(&node) == losses
-        && [String::new(), killed.clone()].contains(&process(testbed))
-    {
-        ensure!(Instant::now() < end, "{program} was not respawned on {node}");
-        std::thread::sleep(Duration::from_millis(100));
-    }
-    Ok(())
+    crate::wait::until(&format!("{program} is respawned on {node}"), super::FENCING_TIMEOUT, || {
+        Ok(testbed.read_trace()?.losses(&node) != losses
+            || ![String::new(), killed.clone()].contains(&process(testbed)))
+    })
 }
