@@ -1,132 +1,157 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Benchmarks of live clusters: Systole and Debian's Pacemaker, in the same lab. They measure outages, start-up time,
-//! idle cost, and operations on many resources.
+//! Benchmarks of live clusters: Systole and Debian's Pacemaker, in the same lab. They measure outages, and the cost of many
+//! resources, many nodes and long runs.
 
 mod chart;
 mod cost;
 mod crowd;
 mod database;
 mod endurance;
-mod failover;
-mod mixed;
 mod options;
 mod outage;
 mod report;
 mod samples;
-mod site;
 mod turns;
-mod watched;
 mod wide;
 
 use anyhow::{Context, Result, ensure};
 use lab::paths::LabPaths;
+use lab::runner::{Cell, Results, Runner, Slot, lock};
+use lab::stack::DEBIAN;
 use lab::totem::Totem;
-use lab::web_cluster::{self};
+use lab::web_cluster;
 pub use options::Options;
-use options::Part;
 use samples::{Recorder, Samples, Stack};
-use std::path::Path;
-use std::time::Instant;
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::sync::Mutex;
 
-pub fn run(options: &Options) -> Result<()> {
-    let folder = dev_support::target_dir().join("bench");
-    std::fs::create_dir_all(&folder).with_context(|| format!("cannot create {}", folder.display()))?;
-    let (file, mut samples) = match &options.samples {
-        Some(file) if options.print || file.exists() => (file.clone(), Samples::read(file)?),
-        Some(file) => (file.clone(), Samples::default()),
-        None => (folder.join("live.samples"), Samples::default()),
-    };
-    let failures = if options.print { Vec::new() } else { measure_all(options, &mut samples, &file)? };
-    print!("\n{}", report::table(&samples));
-    println!("samples: {}", file.display());
+/// What the cells of a run share.
+struct Bench<'a> {
+    options: &'a Options,
+    systole: lab::stack::Stack,
+    samples: Mutex<Samples>,
+    file: PathBuf,
+}
+
+pub fn run(options: &Options) -> Result<ExitCode> {
+    let paths = LabPaths::new(&options.folder, &options.name)?;
+    let runner = Runner::new("live", options.arguments(), lab::stack::Stack::new(paths, Some(DEBIAN)));
+    Ok(runner.conclude(|runner| measure(runner, options)))
+}
+
+fn measure(runner: &Runner, options: &Options) -> Result<Results> {
+    ensure!(runner.arguments.jobs == 1, "labs side by side would measure each other: leave out --jobs");
+    let folder = crate::process::input_folder("bench")?;
+    let file = options.samples.clone().unwrap_or_else(|| folder.join("live.samples"));
+    let is_continued =
+        options.print || file.exists() && (options.samples.is_some() || runner.arguments.failed);
+    let mut samples = if is_continued { Samples::read(&file)? } else { Samples::default() };
+    let mut results = Results::default();
+    if !options.print {
+        lab::tools::verify()?;
+        if let Some(totem) = &options.totem {
+            samples.set_totem(totem.clone(), outage::TUNED);
+        }
+        let bench = Bench::new(options, runner.paths().clone(), samples, file.clone());
+        results = runner.run(bench.cells())?;
+        samples = std::mem::take(&mut lock(&bench.samples));
+    }
+    if runner.arguments.list {
+        return Ok(results);
+    }
+    println!("\n{}samples: {}", report::table(&samples), file.display());
     if let Some(svg) = chart::svg(&samples, &outage::group(options.nginx)) {
         let chart = options.chart.clone().unwrap_or_else(|| folder.join("live.svg"));
-        std::fs::write(&chart, svg).with_context(|| format!("cannot write {}", chart.display()))?;
-        println!("chart: {}", chart.display());
+        let written =
+            std::fs::write(&chart, svg).with_context(|| format!("cannot write {}", chart.display()));
+        results.require(written.map(|()| println!("chart: {}", chart.display())));
     }
-    ensure!(failures.is_empty(), "cannot measure {}", failures.join(", "));
-    Ok(())
+    Ok(results)
 }
 
-/// Runs the selected benchmarks, and returns the names of those that failed. A failure does not end a long run.
-fn measure_all(options: &Options, samples: &mut Samples, file: &Path) -> Result<Vec<String>> {
-    lab::tools::verify()?;
-    let paths = LabPaths::new(&options.folder, &options.name)?;
-    let runs = options.runs();
-    ensure!(!runs.is_empty(), "the selected parts do not apply to the selected stacks: see --help");
-    if let Some(totem) = &options.totem {
+impl<'a> Bench<'a> {
+    fn new(options: &'a Options, paths: LabPaths, samples: Samples, file: PathBuf) -> Bench<'a> {
+        let systole = lab::stack::Stack::new(paths, options.package.as_deref());
+        Bench { options, systole, samples: Mutex::new(samples), file }
+    }
+
+    fn cells(&self) -> Vec<Cell<'_>> {
+        [outage::cells, database::cells, crowd::cells, wide::cells, endurance::cells]
+            .into_iter()
+            .flat_map(|of| of(self))
+            .collect()
+    }
+
+    /// Returns a cell whose steps record samples, of `stack` unless they choose another.
+    fn cell<'b>(
+        &'b self,
+        name: String,
+        stack: Stack,
+        steps: impl Fn(&mut Slot, &mut Recorder<'_>) -> Result<()> + Sync + 'b,
+    ) -> Cell<'b> {
+        Cell::new(name.to_lowercase(), move |slot| {
+            steps(slot, &mut Recorder { samples: &mut lock(&self.samples), file: &self.file, stack })?;
+            Ok("measured".to_owned())
+        })
+    }
+
+    /// Returns the software that a stack's machines install.
+    fn software(&self, stack: Stack) -> lab::stack::Stack {
+        if matches!(stack, Stack::Systole | Stack::Native) {
+            self.systole.clone()
+        } else {
+            self.systole.debian()
+        }
+    }
+
+    /// Returns the totem settings of the tuned rows, which all stacks share. The first call runs `systole tune`.
+    fn totem(&self, slot: &mut Slot, samples: &mut Samples) -> Result<Totem> {
+        if let Some(totem) = samples.totem() {
+            return Ok(totem.clone());
+        }
+        let totem = web_cluster::tune(
+            slot,
+            &self.systole,
+            &outage::configuration(Stack::Systole, self.options.nginx),
+        )?;
         samples.set_totem(totem.clone(), outage::TUNED);
-    }
-    let mut failures = Vec::new();
-    // These parts boot a cluster for each round, so their stacks can take turns.
-    let takes_turns = |part| matches!(part, Part::Database | Part::Wide);
-    for run in runs.chunk_by(|(first, _), (next, _)| first == next && takes_turns(*first)) {
-        let ((part, stack), stacks) = (run[0], Vec::from_iter(run.iter().map(|(_, stack)| *stack)));
-        let titles = Vec::from_iter(stacks.iter().map(|stack| stack.title()));
-        let name = format!("{part:?} on {}", titles.join(" and ")).to_lowercase();
-        println!("{name}");
-        let begin = Instant::now();
-        if let Err(error) = measure(options, &paths, part, &stacks, &mut Recorder { samples, file, stack }) {
-            eprintln!("{name}: {error:#}");
-            failures.push(name.clone());
-        }
-        println!("{name}: took {} s", begin.elapsed().as_secs());
-    }
-    Ok(failures)
-}
-
-fn measure(
-    options: &Options,
-    paths: &LabPaths,
-    part: Part,
-    stacks: &[Stack],
-    recorder: &mut Recorder<'_>,
-) -> Result<()> {
-    let package = options.package_of(recorder.stack);
-    let image = || web_cluster::image(paths, package);
-    let rounds = options.rounds.into();
-    match part {
-        Part::Outage => outages(options, paths, &image()?, recorder),
-        Part::Database => {
-            database::measure(options, paths, stacks, &totem(options, paths, recorder.samples)?, recorder)
-        }
-        Part::Crowd => crowd::measure(options, paths, &image()?, recorder),
-        Part::Watched => watched::measure(paths, &image()?, options.resources, rounds, recorder),
-        Part::Wide => wide::measure(options, paths, stacks, recorder),
-        Part::Endurance => endurance::measure(paths, &image()?, options.events, recorder),
-        Part::Site => site::measure(options, paths, &lab::tour::image(paths, package)?, recorder),
-        Part::Mixed => mixed::measure(paths, &image()?, options.mixed, recorder),
+        Ok(totem)
     }
 }
 
-/// Measures the selected rows on one cluster, and the tuned one on another.
-fn outages(options: &Options, paths: &LabPaths, image: &str, recorder: &mut Recorder<'_>) -> Result<()> {
-    let configuration = outage::configuration(recorder.stack, options.nginx);
-    let (tuned, others): (Vec<_>, Vec<_>) =
-        options.rows().into_iter().partition(|row| matches!(row, outage::Row::Tuned | outage::Row::TunedDc));
-    if !others.is_empty() {
-        let mut cluster = web_cluster::up(paths, image, &configuration, None)?;
-        outage::measure(&mut cluster, &others, options, recorder)?;
-        outage::memory(&cluster, recorder)?;
-    }
-    if !tuned.is_empty() {
-        let totem = totem(options, paths, recorder.samples)?;
-        let mut cluster = web_cluster::up(paths, image, &configuration, Some(&totem))?;
-        println!("  {totem}: {}", lab::totem::effective_timeouts(&cluster)?);
-        outage::measure(&mut cluster, &tuned, options, recorder)?;
-    }
-    Ok(())
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use clap::Parser as _;
 
-/// Returns the totem settings of the tuned row, which all stacks share. The first call runs `systole tune`.
-fn totem(options: &Options, paths: &LabPaths, samples: &mut Samples) -> Result<Totem> {
-    if let Some(totem) = samples.totem() {
-        return Ok(totem.clone());
+    #[derive(clap::Parser)]
+    struct Line {
+        #[command(flatten)]
+        options: Options,
     }
-    let image = web_cluster::image(paths, options.package.as_deref())?;
-    let cluster =
-        web_cluster::up(paths, &image, &outage::configuration(Stack::Systole, options.nginx), None)?;
-    let totem = Totem::tune(&cluster)?;
-    samples.set_totem(totem.clone(), outage::TUNED);
-    Ok(totem)
+
+    fn selected(line: &str) -> Result<Vec<String>> {
+        let options = Line::try_parse_from(format!("live {line}").split_whitespace())?.options;
+        let bench =
+            Bench::new(&options, LabPaths::new(&options.folder, "lab")?, Samples::default(), PathBuf::new());
+        options
+            .arguments()
+            .select(Vec::from_iter(bench.cells().into_iter().map(|cell| cell.name)), String::clone)
+    }
+
+    #[test]
+    fn options_select_parts_stacks_and_rows() {
+        assert_eq!(selected("").unwrap().len(), 35);
+        assert_eq!(selected("--only crowd").unwrap(), ["crowd/systole", "crowd/debian"]);
+        assert_eq!(
+            selected("--row tuned --only crowd --stack debian").unwrap(),
+            ["outage/tuned/debian", "crowd/debian"]
+        );
+        assert_eq!(
+            selected("--row unrelated --stack native").unwrap(),
+            ["outage/killed/native", "outage/unrelated/native", "outage/memory/native"]
+        );
+        assert!(selected("--only endurance --stack debian").is_err());
+    }
 }

@@ -16,6 +16,7 @@ mod table;
 
 use anyhow::Result;
 use std::path::PathBuf;
+use std::process::ExitCode;
 
 /// The allocator that the scheduler has in the product.
 #[global_allocator]
@@ -31,7 +32,7 @@ enum Task {
     Lab(Box<lab::Options>),
 }
 
-fn main() -> Result<()> {
+fn main() -> Result<ExitCode> {
     match <Task as clap::Parser>::parse() {
         Task::Bench(options) => run(&options),
         Task::Lab(options) => lab::run(&options),
@@ -73,7 +74,7 @@ enum Benchmark {
 }
 
 /// Runs a benchmark. A debug build delegates to a release build, as its own timings would be meaningless.
-fn run(options: &Options) -> Result<()> {
+fn run(options: &Options) -> Result<ExitCode> {
     let measures_other_program = matches!(
         options.what,
         Benchmark::Live(_) | Benchmark::Growth(_) | Benchmark::Drill(_) | Benchmark::Cost { .. }
@@ -81,12 +82,13 @@ fn run(options: &Options) -> Result<()> {
     if cfg!(debug_assertions) && !measures_other_program {
         let arguments = std::env::args_os().skip(1);
         let release = ["run", "--quiet", "--release", "--package", "bench", "--"];
-        return dev_support::check(dev_support::cargo().args(release).args(arguments));
+        return dev_support::check(dev_support::cargo().args(release).args(arguments))
+            .map(|()| ExitCode::SUCCESS);
     }
-    match &options.what {
+    let done = match &options.what {
         Benchmark::Cib(options) => cib::run(options),
         Benchmark::Scheduler(options) => scheduler::run(options),
-        Benchmark::Live(options) => live::run(options),
+        Benchmark::Live(options) => return live::run(options),
         Benchmark::Drill(options) => drill::run(options),
         Benchmark::Growth(options) => growth::run(options),
         Benchmark::Cost { limit_s, exit_code_max, command } => {
@@ -94,5 +96,6 @@ fn run(options: &Options) -> Result<()> {
         }
         Benchmark::Stages { file } => scheduler::stages(file),
         Benchmark::Memory { file, copies } => cib::memory(file, *copies),
-    }
+    };
+    done.map(|()| ExitCode::SUCCESS)
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `cargo xtask lab change-over`: a serving cluster changes from Debian's Pacemaker to Systole and back, node by node.
 //!
-//! This file has the command line, the image and the report. A `cell` selects the release, the topology and the order
+//! This file has the command line and the image. A `cell` selects the release, the topology and the order
 //! of the nodes. `steps` carries it out on a `cluster`, and `verdict` checks the trace of each step.
 
 mod cell;
@@ -10,80 +10,36 @@ mod configuration;
 mod steps;
 mod verdict;
 
-use super::paths::LabPaths;
-use super::release::Release;
-use super::{image, root, tour};
-use anyhow::{Context, Result, ensure};
+use crate::image;
+use crate::paths::LabPaths;
+use crate::release::Release;
+use crate::runner::{self, Results, Runner, Slot};
+use crate::stack::Stack;
+use anyhow::{Context, Result};
 use cell::Cell;
 use cluster::Cluster;
-use std::fmt::Write as _;
-use std::path::{Path, PathBuf};
-use std::time::Instant;
 
 /// The image has no Systole package, so it serves every package and can be made before one is built.
 const IMAGE: &str = "change-over";
 
 #[derive(clap::Args)]
 pub struct Options {
-    /// Run only these cells: RELEASE/TOPOLOGY/ORDER, of which any part may be left out
-    #[arg(value_name = "CELLS")]
-    patterns: Vec<String>,
-    /// The package to test, instead of the newest in target/deb; `debian` reinstalls Debian's Pacemaker, as a control
-    #[arg(long, value_name = "FILE.deb|debian")]
-    stack: Option<PathBuf>,
-    /// The number of labs that run side by side
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=16))]
-    jobs: u8,
-    /// List the cells, and run nothing
-    #[arg(long)]
-    list: bool,
     /// Make the images of these cells, and run nothing; needs no package
     #[arg(long, conflicts_with_all = ["list", "stack"])]
     prepare: bool,
 }
 
 /// Runs the selected cells of a release, or of all releases if `release` is `None`.
-pub fn run(paths: &LabPaths, release: Option<Release>, options: &Options) -> Result<()> {
-    let cells = cell::select(release, &options.patterns)?;
-    if options.list {
-        cells.iter().for_each(|cell| println!("{:<32} {}", cell.name(), cell.topology.about()));
-        return Ok(());
-    }
-    let package = if options.prepare { None } else { package(options.stack.as_deref())? };
-    for release in Release::ALL {
-        if cells.iter().any(|cell| cell.release == release) {
-            make_image(&paths.with_release(release))?;
-        }
-    }
+pub fn run(runner: &Runner, release: Option<Release>, options: &Options) -> Result<Results> {
     if options.prepare {
-        return Ok(());
+        let cells = runner.arguments.select(cell::all(release), |cell| cell.name())?;
+        cells.iter().try_for_each(|cell| make_image(&runner.paths().with_release(cell.release)))?;
+        return Ok(Results::default());
     }
-    let begin = Instant::now();
-    let results = crate::jobs::share(options.jobs, &cells, |lab, cell| {
-        Ok((*cell, run_cell(paths, lab, *cell, package.as_deref())?))
-    })?;
-    println!("\n{}", cell::table(&results));
-    let failed: Vec<String> =
-        results.iter().filter(|(_, passed)| !passed).map(|(cell, _)| cell.name()).collect();
-    ensure!(failed.is_empty(), "{} of {} cells failed: {}", failed.len(), cells.len(), failed.join(" "));
-    let took = begin.elapsed().as_secs();
-    println!("{} cells passed in {} min {} s", cells.len(), took / 60, took % 60);
-    Ok(())
-}
-
-/// Resolves `--stack` to a package file; `None` stands for Debian's Pacemaker.
-fn package(stack: Option<&Path>) -> Result<Option<PathBuf>> {
-    let Some(file) = stack else { return tour::newest_package().map(Some) };
-    if file == Path::new(tour::DEBIAN) {
-        return Ok(None);
-    }
-    ensure!(
-        file.is_file() && file.extension().is_some_and(|extension| extension == "deb"),
-        "'{}' is not a package: expected an existing FILE.deb, or '{}'",
-        file.display(),
-        tour::DEBIAN
-    );
-    Ok(Some(file.to_owned()))
+    runner.run(cell::all(release).into_iter().map(|cell| {
+        runner::Cell::new(cell.name(), move |slot| run_cell(slot, &runner.stack, cell))
+            .about(cell.topology.about())
+    }))
 }
 
 fn make_image(paths: &LabPaths) -> Result<()> {
@@ -96,32 +52,18 @@ fn make_image(paths: &LabPaths) -> Result<()> {
     image::ensure_made(paths, &image::Options::new(IMAGE, &packages, &script))
 }
 
-/// Runs a cell in the lab with this number, prints its result, and returns whether it passed.
-fn run_cell(paths: &LabPaths, lab: usize, cell: Cell, package: Option<&Path>) -> Result<bool> {
-    let begin = Instant::now();
-    let folder = paths.evidence(&format!("change-over/{}", cell.name()));
-    root::remove(&folder)?;
-    let lab = paths.sibling(lab)?.with_release(cell.release);
-    let (summary, faults) = match Cluster::boot(&lab, IMAGE, cell.topology) {
-        Err(error) => (String::new(), vec![format!("the machines did not boot: {error:#}")]),
-        Ok(mut cluster) => {
-            let ran = cluster
-                .set_up(package)
-                .context("the cluster could not be set up")
-                .and_then(|()| steps::there_and_back(&mut cluster, cell.order, package.is_some()));
-            let mut faults = std::mem::take(&mut cluster.faults);
-            faults.extend(ran.as_ref().err().map(|error| format!("{error:#}")));
-            if !faults.is_empty() {
-                faults.push(cluster.testbed.cite_evidence(&folder));
-            }
-            (ran.unwrap_or_default(), faults)
-        }
+fn run_cell(slot: &mut Slot, stack: &Stack, cell: Cell) -> Result<String> {
+    let package = (!stack.is_debian()).then(|| stack.package()).transpose()?;
+    let boot = |paths: &LabPaths| {
+        let paths = paths.with_release(cell.release);
+        make_image(&paths).and_then(|()| Cluster::boot(&paths, IMAGE, cell.topology))
     };
-    let (name, entry) = (cell.name(), cell::entry(faults.is_empty()));
-    let mut text = format!("{name:<32} {:>4} s  {entry:<6}  {summary}", begin.elapsed().as_secs());
-    for line in faults.iter().flat_map(|fault| fault.lines()) {
-        let _ = write!(text, "\n    {line}");
-    }
-    println!("{text}");
-    Ok(faults.is_empty())
+    // The set-up is the first step, whose faults are reported like those of the others.
+    let cluster = slot.cluster(boot, |_| Ok(()))?;
+    let ran = cluster
+        .set_up(package.as_deref())
+        .context("the cluster could not be set up")
+        .and_then(|()| steps::there_and_back(cluster, cell.order, package.is_some()));
+    let faults = cluster.faults.drain(..).chain(ran.as_ref().err().map(|error| format!("{error:#}")));
+    runner::verdict(String::new(), faults).and(ran).map(|turns| format!("ok\n{turns}"))
 }

@@ -5,16 +5,13 @@
 mod changes;
 mod faults;
 
-use crate::paths::LabPaths;
-use crate::tour::{self, testbed::Testbed};
-use anyhow::{Result, ensure};
+use crate::runner::{Cell, Results, Runner, Slot, verdict};
+use crate::tour::{self, testbed::Testbed, workload::SITE};
+use anyhow::Result;
 use rng::Rng;
 
 #[derive(clap::Args)]
 pub struct Options {
-    /// The package to test, instead of the newest in target/deb
-    #[arg(long, value_name = "FILE.deb")]
-    stack: Option<String>,
     /// The number of configuration changes
     #[arg(long, value_name = "N", default_value_t = 20)]
     changes: u32,
@@ -32,38 +29,27 @@ struct Round {
     errors: Vec<String>,
 }
 
-pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
-    let mut testbed = Testbed::up(paths, &tour::image(paths, options.stack.as_deref())?, 3)?;
-    testbed.configure()?;
-    let mut rng = Rng::new(options.seed);
-    let mut failed = 0;
-    let mut report = |testbed: &mut Testbed, name: String, mut round: Round| -> Result<()> {
-        println!("{name:<10} {}", round.summary);
-        round.errors.extend(testbed.read_trace()?.take_violations().into_iter().map(|found| found.what));
-        if !round.errors.is_empty() {
-            failed += 1;
-            let folder = paths.evidence(&name.replace(' ', "-"));
-            testbed.keep_evidence(&folder)?;
-            println!("    WRONG: {} (see {})", round.errors.join("; "), folder.display());
-        }
-        Ok(())
+pub fn run(runner: &Runner, options: &Options) -> Result<Results> {
+    let take = |slot: &mut Slot, steps: &dyn Fn(&mut Testbed) -> Result<Round>| {
+        let testbed =
+            slot.cluster(|paths| tour::boot(paths, &runner.stack, &SITE, 3, 0), Testbed::configure)?;
+        let Round { summary, errors } = steps(testbed)?;
+        let violations = testbed.read_trace()?.take_violations().into_iter().map(|found| found.what);
+        verdict(summary, errors.into_iter().chain(violations))
     };
-    changes::back_up(&testbed)?;
-    for number in 1..=options.changes {
-        let round = changes::apply_random(&mut testbed, &mut rng)?;
-        report(&mut testbed, format!("change {number}"), round)?;
-    }
-    let round = changes::restore(&mut testbed)?;
-    report(&mut testbed, "restore".to_owned(), round)?;
-    testbed.settle()?;
-    for number in 1..=options.faults {
-        let round = faults::inject_random(&mut testbed, &mut rng)?;
-        report(&mut testbed, format!("fault {number}"), round)?;
-    }
-    ensure!(failed == 0, "{failed} rounds failed");
-    println!(
-        "{} changes ran as planned, and the history is right about {} faults",
-        options.changes, options.faults
-    );
-    Ok(())
+    // Each change builds on the earlier ones, so they form one cell.
+    let changes = Cell::new("changes", |slot| {
+        take(slot, &|testbed| {
+            changes::apply_and_restore(testbed, options.changes, &mut Rng::new(options.seed))
+        })
+    });
+    let mut rng = Rng::new(options.seed);
+    let faults = (1..=options.faults).map(|number| {
+        let fault = *rng.one_of(&faults::Fault::ALL);
+        let cell = Cell::new(format!("fault-{number}"), move |slot| {
+            take(slot, &|testbed| faults::compare(testbed, fault))
+        });
+        cell.about(format!("{fault:?}"))
+    });
+    runner.run([changes].into_iter().chain(faults).map(|cell| cell.sharing("site")))
 }

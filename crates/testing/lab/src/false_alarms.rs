@@ -6,8 +6,7 @@
 //! falling back to polling after many events in a row, and nginx is killed after each series as a control.
 
 use crate::journal::{Message, Record};
-use crate::paths::LabPaths;
-use crate::tour::DEBIAN;
+use crate::runner::{Cell, Results, Runner};
 use crate::tour::testbed::Testbed;
 use crate::web_cluster::{self, Configuration, IPADDR2, KILL_NGINX, Nginx};
 use crate::{trace, wait};
@@ -39,15 +38,9 @@ enum Routine {
 
 #[derive(clap::Args)]
 pub struct Options {
-    /// The stack to test: a package (systole_*.deb), or `debian` for Debian's Pacemaker
-    #[arg(long, value_name = "FILE.deb|debian")]
-    stack: Option<String>,
     /// The number of rounds of each routine
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u16).range(1..))]
     rounds: u16,
-    /// Run only this routine; may be repeated
-    #[arg(long, value_name = "ROUTINE")]
-    only: Vec<Routine>,
     /// Run nginx only in this resource class
     #[arg(long, value_name = "CLASS")]
     nginx: Option<Nginx>,
@@ -100,44 +93,32 @@ impl Alarms {
     }
 }
 
-pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
-    let image = web_cluster::image(paths, options.stack.as_deref())?;
-    let (mut series, mut failed) = (0, 0);
-    for nginx in options.nginx.as_ref().map_or(Nginx::value_variants(), std::slice::from_ref) {
-        let configuration =
-            Configuration { address_agent: IPADDR2, nginx: *nginx, monitor_interval: MONITOR_INTERVAL };
-        let mut reusable = None;
+pub fn run(runner: &Runner, options: &Options) -> Result<Results> {
+    let mut cells = Vec::new();
+    for &nginx in options.nginx.as_ref().map_or(Nginx::value_variants(), std::slice::from_ref) {
         for routine in Routine::value_variants() {
-            let is_selected = options.only.is_empty() || options.only.contains(routine);
-            let Some(script) = routine.script(*nginx).filter(|_| is_selected) else { continue };
-            let mut testbed = match reusable.take() {
-                Some(testbed) => testbed,
-                None => web_cluster::up(paths, &image, &configuration, None)?,
-            };
-            let name = format!("{nginx:?}-{routine:?}").to_lowercase();
-            series += 1;
-            match repeat(&mut testbed, &name, &script, options)
-                .with_context(|| testbed.cite_evidence(&paths.evidence(&name)))
-            {
-                Ok(()) => reusable = Some(testbed),
-                Err(error) => {
-                    println!("    {error:#}");
-                    failed += 1;
+            let Some(script) = routine.script(nginx) else { continue };
+            let configuration =
+                Configuration { address_agent: IPADDR2, nginx, monitor_interval: MONITOR_INTERVAL };
+            let cell = Cell::new(format!("{nginx:?}/{routine:?}").to_lowercase(), move |slot| {
+                let testbed = web_cluster::serving(slot, &runner.stack, &configuration, None)?;
+                repeat(testbed, &script, options.rounds)?;
+                if !runner.stack.is_debian() {
+                    control(testbed)?;
                 }
-            }
+                Ok(format!("none in {} rounds", options.rounds))
+            });
+            cells.push(cell.sharing(nginx.agent()));
         }
     }
-    ensure!(series > 0, "the selected routines do not apply to this class: see --help");
-    ensure!(failed == 0, "{failed} of {series} series failed");
-    println!("no false alarm in {series} series of {} rounds", options.rounds);
-    Ok(())
+    runner.run(cells)
 }
 
-/// Runs a series and its control, and prints the counts.
-fn repeat(testbed: &mut Testbed, name: &str, script: &str, options: &Options) -> Result<()> {
+/// Runs a series, and fails if the cluster has reacted.
+fn repeat(testbed: &mut Testbed, script: &str, count: u16) -> Result<()> {
     let begin = trace::now();
     let mut rounds = 0;
-    let ran = (0..options.rounds).try_for_each(|_| -> Result<()> {
+    let ran = (0..count).try_for_each(|_| -> Result<()> {
         let node = testbed.server()?;
         renew_monitor(testbed, &node)?;
         std::thread::sleep(PAUSE);
@@ -149,14 +130,14 @@ fn repeat(testbed: &mut Testbed, name: &str, script: &str, options: &Options) ->
     std::thread::sleep(FINAL_PAUSE);
     // A needless recovery can also make the script fail, so count in any case.
     let alarms = Alarms::count(&testbed.journal(begin)?);
-    println!("{name:<16} {rounds} rounds: {} failures, {} restarts", alarms.failures, alarms.restarts);
-    ran?;
-    ensure!(alarms == Alarms::default(), "the cluster took the routine for a failure");
+    let counts = format!("{} failures and {} restarts in {rounds} rounds", alarms.failures, alarms.restarts);
+    ran.context(counts.clone())?;
+    ensure!(alarms == Alarms::default(), "the cluster took the routine for a failure: {counts}");
     let node = testbed.server()?;
     // The CIB confirms the journal, which can lose messages.
     let status = testbed.run(&node, "cibadmin --query --scope status")?;
     ensure!(!status.contains("fail-count-"), "the CIB has a fail count");
-    if options.stack.as_deref() == Some(DEBIAN) { Ok(()) } else { control(testbed, &node) }
+    Ok(())
 }
 
 /// Replaces nginx's monitor by one with another long interval, and waits for its first result.
@@ -176,14 +157,14 @@ fn renew_monitor(testbed: &Testbed, node: &str) -> Result<()> {
 }
 
 /// Kills nginx, waits for exactly one failure and one restart, and clears the failure.
-fn control(testbed: &mut Testbed, node: &str) -> Result<()> {
-    let begin = trace::now();
-    testbed.run(node, KILL_NGINX)?;
+fn control(testbed: &mut Testbed) -> Result<()> {
+    let (node, begin) = (testbed.server()?, trace::now());
+    testbed.run(&node, KILL_NGINX)?;
     wait::until("control: a killed nginx causes one failure and one restart", REACTION_TIMEOUT, || {
         Ok(Alarms::count(&testbed.journal(begin)?) == Alarms { failures: 1, restarts: 1 })
     })?;
     testbed.settle_served()?;
-    testbed.clean_up(node)
+    testbed.clean_up(&node)
 }
 
 #[cfg(test)]

@@ -19,6 +19,8 @@ use std::time::{Duration, Instant};
 
 /// The timeout of a request. Stopping many machines takes longest.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+/// The files of the shared directory that are evidence: the trace, the commands' output, and a generated configuration.
+const EVIDENCE: [&str; 3] = ["trace", "output", "configuration.xml"];
 /// The possible mount points of the host's cgroup v2 hierarchy.
 const HIERARCHIES: [&str; 2] = ["/sys/fs/cgroup/unified", "/sys/fs/cgroup"];
 
@@ -91,6 +93,36 @@ impl Lab {
         command.args(["env", "--ignore-environment", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root"]);
         command.args(["LC_ALL=C.UTF-8", &format!("TERM={terminal}")]);
         Ok(command)
+    }
+
+    /// Runs a shell script on a machine, and returns its stdout. Fails on a non-zero exit status or a timeout.
+    pub fn run(&self, limit: Duration, node: &str, script: &str) -> Result<String> {
+        let mut command = self.inside(node)?;
+        command.args(["timeout", "--kill-after=1", &limit.as_secs().to_string(), "sh", "-ec", script]);
+        let output = command.stdin(Stdio::null()).output()?;
+        let error = String::from_utf8_lossy(&output.stderr);
+        ensure!(output.status.success(), "{node}: {script}: {}: {}", output.status, error.trim_end());
+        Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    }
+
+    /// Saves the trace, the journals and the CIB in a directory.
+    pub fn keep_evidence(&self, folder: &Path) -> Result<()> {
+        for name in EVIDENCE.iter().filter(|name| self.0.shared().join(name).exists()) {
+            std::fs::copy(self.0.shared().join(name), folder.join(name))?;
+        }
+        let nodes = self.nodes()?;
+        for node in &nodes {
+            let (mut command, file) =
+                (self.journal(node), File::create(folder.join(format!("{node}.journal")))?);
+            command
+                .args(["--no-pager", "--output=short-precise"])
+                .stdout(file)
+                .stderr(Stdio::null())
+                .status()?;
+        }
+        // Some machines may be off or outside the cluster.
+        let cib = nodes.iter().find_map(|node| self.run(REQUEST_TIMEOUT, node, "cibadmin -Q").ok());
+        Ok(std::fs::write(folder.join("cib.xml"), cib.unwrap_or_default())?)
     }
 
     /// Returns the host path of a running machine's root directory, with the machine's mounts.

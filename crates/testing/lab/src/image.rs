@@ -9,9 +9,11 @@ use super::paths::LabPaths;
 use super::root::{self, Root};
 use super::{base, subprocess};
 use anyhow::{Context, Result, ensure};
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs::{File, TryLockError};
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 
 #[derive(clap::Args, Clone, Debug)]
 pub struct Options {
@@ -83,13 +85,21 @@ fn beside(paths: &LabPaths, name: &str, what: &str) -> PathBuf {
     paths.images().join(format!("{name}.{what}"))
 }
 
-/// Builds an image unless it is up to date.
+/// Builds an image unless it is up to date. A process decides that once for each image, so that a run keeps its package
+/// if that is built again, and does not repeat a failed build for each cell.
 pub fn ensure_made(paths: &LabPaths, options: &Options) -> Result<()> {
-    let made = std::fs::read_to_string(beside(paths, &options.name, "recipe"));
-    match made {
+    static IS_MADE: Mutex<BTreeMap<PathBuf, bool>> = Mutex::new(BTreeMap::new());
+    let (mut is_made, image) = (crate::runner::lock(&IS_MADE), layer(paths, &options.name));
+    if let Some(is_made) = is_made.get(&image) {
+        ensure!(is_made, "the image {} could not be built", options.name);
+        return Ok(());
+    }
+    let result = match std::fs::read_to_string(beside(paths, &options.name, "recipe")) {
         Ok(made) if options.recipe(paths).is_ok_and(|recipe| recipe == made) => Ok(()),
         _ => make(paths, options),
-    }
+    };
+    is_made.insert(image, result.is_ok());
+    result
 }
 
 /// Builds an image, replacing any of the same name.

@@ -3,9 +3,9 @@
 //! The service must end up there, and never run twice.
 
 use crate::paths::{INSIDE, LabPaths};
+use crate::runner::{Cell, Results, Runner};
 use crate::tour::testbed::{SETTLE_TIMEOUT, Testbed};
 use crate::tour::workload::UNTRACED;
-use crate::{image, manual, tour};
 use anyhow::{Result, ensure};
 use std::time::Duration;
 
@@ -61,64 +61,39 @@ const FAULTS: [(&str, &str, Fault); 7] = [
     ("remote-killed", REMOTE, Fault::KillExecutor),
 ];
 
-struct Cell {
-    name: String,
+struct Case {
     subject: Subject,
     /// The node whose start is held.
     node: &'static str,
     fault: Fault,
 }
 
-#[derive(clap::Args)]
-pub struct Options {
-    /// Run only the cells with these prefixes, such as "unit/" or "script/timeout"
-    #[arg(value_name = "CELL")]
-    cells: Vec<String>,
-    /// The package to test, instead of the newest in target/deb
-    #[arg(long, value_name = "FILE.deb")]
-    stack: Option<String>,
-}
-
-pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
-    let of_subject = |(prefix, subject)| {
-        FAULTS.map(|(name, node, fault)| Cell { name: format!("{prefix}/{name}"), subject, node, fault })
+pub fn run(runner: &Runner) -> Result<Results> {
+    let boot = |paths: &LabPaths| {
+        let image = runner.stack.image(
+            "late-starts",
+            &["crmsh", "podman", "crun"],
+            include_str!("late_starts/image.sh"),
+        )?;
+        Testbed::up(paths, &image, &UNTRACED, 2, 1)
     };
-    let mut cells = Vec::from_iter(SUBJECTS.into_iter().flat_map(of_subject));
-    cells.retain(|cell| options.cells.is_empty() || options.cells.iter().any(|it| cell.name.starts_with(it)));
-    ensure!(!cells.is_empty(), "no cell begins with any of {:?}", options.cells);
-    let (image, package) = tour::image_and_package(paths, "late-starts", options.stack.as_deref())?;
-    let script = include_str!("late_starts/image.sh");
-    image::ensure_made(paths, &image::Options::new(&image, &[&package, "crmsh", "podman", "crun"], script))?;
-    let (mut sound, mut failed) = (None, 0);
-    for cell in &cells {
-        let mut testbed = sound.take().map_or_else(|| boot(paths, &image), Ok)?;
-        let result = cell.run(&mut testbed);
-        if manual::report(
-            &testbed,
-            &cell.name,
-            &result,
-            &paths.evidence(&format!("late-starts/{}", cell.name)),
-        )? {
-            sound = Some(testbed);
-        } else {
-            failed += 1;
-        }
-    }
-    ensure!(failed == 0, "{failed} of {} cells failed", cells.len());
-    println!("{} cells passed", cells.len());
-    Ok(())
+    runner.run(SUBJECTS.into_iter().flat_map(|(held, subject)| {
+        FAULTS.map(|(name, node, fault)| {
+            let case = Case { subject, node, fault };
+            Cell::new(format!("{held}/{name}"), move |slot| case.run(slot.cluster(boot, set_up)?))
+                .sharing("remote")
+        })
+    }))
 }
 
-fn boot(paths: &LabPaths, image: &str) -> Result<Testbed> {
-    let testbed = Testbed::up_with(paths, image, &UNTRACED, 2, 1)?;
+fn set_up(testbed: &mut Testbed) -> Result<()> {
     testbed.run_all(&[1, 2, 3], |_| {
         "tar -C /srv/image -c . | podman import --quiet - localhost/empty; sync".to_owned()
     })?;
     testbed
         .run(REMOTE, "systemctl disable --now pacemaker; systemctl enable --now pacemaker_remote; sync")?;
     testbed.until_online()?;
-    configure(&testbed, CONFIGURATION)?;
-    Ok(testbed)
+    configure(testbed, CONFIGURATION)
 }
 
 fn configure(testbed: &Testbed, statements: &str) -> Result<()> {
@@ -130,7 +105,7 @@ fn rest(testbed: &mut Testbed) -> Result<()> {
     testbed.rest(QUIET, SETTLE_TIMEOUT)
 }
 
-impl Cell {
+impl Case {
     fn run(&self, testbed: &mut Testbed) -> Result<String> {
         testbed.until_run(SUCCESSOR, "crm_mon -1", |status| status.contains("RemoteOnline: [ node3 ]"))?;
         rest(testbed)?;
@@ -163,7 +138,7 @@ impl Cell {
         let remove = "crm_resource -r late -m -p target-role -v Stopped; crm_resource --wait
                       crm --force configure delete late; crm_resource -r node3 --clear; crm_resource --cleanup";
         testbed.run_within(SETTLE_TIMEOUT, SUCCESSOR, remove)?;
-        Ok(if before == after { "ran once" } else { "ran once; the remote node was fenced" }.to_owned())
+        Ok(if before == after { "ran once" } else { "ran once; remote node fenced" }.to_owned())
     }
 
     fn configuration(&self) -> String {

@@ -3,7 +3,8 @@
 //!
 //! Each machine boots its own systemd, has its own disk, network interface, D-Bus and journal, and can lose its power
 //! or its network. The machines share a kernel and a power switch, and have no external network. `image` builds their
-//! images, `supervisor` runs a lab in a separate process, and `handle` is its client.
+//! images, `supervisor` runs a lab in a separate process, and `handle` is its client. `runner` runs the cells of
+//! every test suite.
 
 mod base;
 mod change_over;
@@ -13,7 +14,6 @@ mod drill;
 mod false_alarms;
 mod handle;
 mod image;
-mod jobs;
 pub mod journal;
 mod kernel;
 mod late_starts;
@@ -27,9 +27,11 @@ mod recipes;
 mod release;
 pub mod request;
 mod root;
+pub mod runner;
 pub mod services;
 mod setup;
 mod soak;
+pub mod stack;
 mod subprocess;
 mod supervisor;
 pub mod table;
@@ -47,8 +49,11 @@ use handle::Lab;
 use paths::LabPaths;
 use release::Release;
 use request::Request;
+use runner::{Results, Runner};
+use stack::Stack;
 use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
+use std::process::ExitCode;
 use std::time::Duration;
 
 /// The timeout for booting, long enough for virtual machines on a loaded host.
@@ -70,6 +75,30 @@ pub struct Options {
     release: Option<Release>,
     #[command(subcommand)]
     what: Action,
+}
+
+/// The arguments of a suite, whose own are `T`.
+#[derive(clap::Args)]
+struct Suite<T: clap::Args = ()> {
+    #[command(flatten)]
+    arguments: runner::Arguments,
+    /// The package to test, instead of the newest in target/deb; `debian` for Debian's Pacemaker
+    #[arg(long, value_name = "FILE.deb|debian")]
+    stack: Option<String>,
+    #[command(flatten)]
+    own: T,
+}
+
+impl<T: clap::Args> Suite<T> {
+    fn run(
+        &self,
+        name: &'static str,
+        paths: LabPaths,
+        suite: impl FnOnce(&Runner, &T) -> Result<Results>,
+    ) -> Result<ExitCode> {
+        let runner = Runner::new(name, self.arguments.clone(), Stack::new(paths, self.stack.as_deref()));
+        Ok(runner.conclude(|runner| suite(runner, &self.own)))
+    }
 }
 
 #[derive(clap::Subcommand)]
@@ -105,31 +134,31 @@ enum Action {
     /// Set the failure mode of the power switch
     Switch { mode: request::SwitchMode },
     /// Inject faults into a three-node cluster, and check that its services recover and are never active twice
-    Tour(tour::Options),
+    Tour(Suite<tour::Options>),
     /// Repeat a fence race between two nodes; exactly one must survive
-    Race(race::Options),
+    Race(Suite<race::Options>),
     /// Run administrative procedures in every topology, and compare the effects with those under Pacemaker
-    Procedures(procedures::Options),
+    Procedures(Suite<procedures::Options>),
     /// Change a serving cluster from Debian's Pacemaker to Systole and back, node by node
-    ChangeOver(change_over::Options),
+    ChangeOver(Suite<change_over::Options>),
     /// Reload, restart and upgrade nginx under the cluster; none of that may count as a failure
-    FalseAlarms(false_alarms::Options),
+    FalseAlarms(Suite<false_alarms::Options>),
     /// Run CPU and disk load with the Corosync settings from `systole tune`; the membership must not change
-    Soak(soak::Options),
+    Soak(Suite<soak::Options>),
     /// Make random changes and inject random faults; `systole plan` and `history` must match what happens
-    DayTwo(day_two::Options),
+    DayTwo(Suite<day_two::Options>),
     /// Inject faults into random configurations; the agents' trace must keep their constraints
-    Constraints(constraints::Options),
+    Constraints(Suite<constraints::Options>),
     /// Cross PostgreSQL, Galera and Redis with faults and commands; a writing client judges Systole's answers
-    Services(services::Options),
+    Services(Suite<services::Options>),
     /// Hide defects in clusters, and compare the answer of `systole drill` with the real fault
-    Drill(drill::Options),
+    Drill(Suite),
     /// Interrupt starts that systemd or podman may still complete; no service may run twice
-    LateStarts(late_starts::Options),
+    LateStarts(Suite),
     /// Type the commands of the installation page and of the recipes, and cut the power
-    Manual(manual::Options),
+    Manual(Suite),
     /// Test storage, SBD and sick machines on kernels of their own, under QEMU
-    Kernel(kernel::Options),
+    Kernel(Suite),
     /// Stop the lab, and keep the images
     Down,
     /// Stop the lab, and remove all images
@@ -142,13 +171,13 @@ enum Action {
     Keep(setup::Setup),
 }
 
-pub fn run(options: &Options) -> Result<()> {
+pub fn run(options: &Options) -> Result<ExitCode> {
     tools::verify()?;
     let release = options.release;
     let paths = LabPaths::new(&options.folder, &options.name)?.with_release(release.unwrap_or_default());
     let lab = Lab::new(paths.clone());
     let node = |text: &str| names::read(text);
-    match &options.what {
+    let done = match &options.what {
         Action::Image(options) => image::make(&paths, options),
         Action::Make(options) => image::make_here(&paths, options),
         Action::Up(setup) => lab.up(setup)?.detach(),
@@ -163,24 +192,37 @@ pub fn run(options: &Options) -> Result<()> {
         }
         Action::Heal => lab.ask(&Request::Heal).map(|_| ()),
         Action::Switch { mode } => lab.ask(&Request::Switch(*mode)).map(|_| ()),
-        Action::Tour(options) => tour::run(&paths, options),
-        Action::Race(options) => race::run(&paths, options),
-        Action::Procedures(options) => procedures::run(&paths, options),
-        Action::ChangeOver(options) => change_over::run(&paths, release, options),
-        Action::FalseAlarms(options) => false_alarms::run(&paths, options),
-        Action::Soak(options) => soak::run(&paths, options),
-        Action::DayTwo(options) => day_two::run(&paths, options),
-        Action::Drill(options) => drill::run(&paths, options),
-        Action::Kernel(options) => kernel::run(&paths, options),
-        Action::LateStarts(options) => late_starts::run(&paths, options),
-        Action::Manual(options) => manual::run(&paths, options),
-        Action::Services(options) => services::run(&paths, options),
-        Action::Constraints(options) => constraints::run(&paths, options),
+        Action::Tour(suite) => return suite.run("tour", paths, tour::run),
+        Action::Race(suite) => return suite.run("race", paths, race::run),
+        Action::Procedures(suite) => return suite.run("procedures", paths, procedures::run),
+        Action::ChangeOver(suite) => {
+            return suite.run("change-over", paths, |runner, own| change_over::run(runner, release, own));
+        }
+        Action::FalseAlarms(suite) => return suite.run("false-alarms", paths, false_alarms::run),
+        Action::Soak(suite) => return suite.run("soak", paths, soak::run),
+        Action::DayTwo(suite) => return suite.run("day-two", paths, day_two::run),
+        Action::Drill(suite) => return suite.run("drill", paths, |runner, ()| drill::run(runner)),
+        Action::Kernel(suite) => return suite.run("kernel", paths, |runner, ()| kernel::run(runner)),
+        Action::LateStarts(suite) => {
+            return suite.run("late-starts", paths, |runner, ()| late_starts::run(runner));
+        }
+        Action::Manual(suite) => return suite.run("manual", paths, |runner, ()| manual::run(runner)),
+        Action::Services(suite) => return suite.run("services", paths, services::run),
+        Action::Constraints(suite) => return suite.run("constraints", paths, constraints::run),
         Action::Log { node: name, options } => Err(lab.journal(&node(name)?).args(options).exec().into()),
         Action::Down => lab.down(),
         Action::Forget => {
             lab.down()?;
             Release::ALL.into_iter().try_for_each(|release| image::forget(&paths.with_release(release)))
         }
+    };
+    done.map(|()| ExitCode::SUCCESS)
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_arguments_of_the_runner_and_of_the_suites_do_not_collide() {
+        <super::Options as clap::Args>::augment_args(clap::Command::new("lab")).debug_assert();
     }
 }

@@ -10,7 +10,7 @@ enum Task {
     Lab(lab::Options),
 }
 
-fn main() -> anyhow::Result<()> {
+fn main() -> anyhow::Result<std::process::ExitCode> {
     let Task::Lab(options) = Task::parse();
     lab::run(&options)
 }

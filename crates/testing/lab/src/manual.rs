@@ -5,11 +5,10 @@ mod install;
 mod page;
 mod recipe;
 
-use crate::jobs;
-use crate::paths::LabPaths;
+use crate::runner::{Cell, Results, Runner};
+use crate::stack::Stack;
 use crate::tour::testbed::Testbed;
-use anyhow::{Result, anyhow, ensure};
-use std::path::Path;
+use anyhow::{Result, anyhow};
 use std::time::Duration;
 
 const INSTALL: &str = "install";
@@ -17,59 +16,17 @@ const INSTALL: &str = "install";
 /// The limit of each command and each wait, long enough for emulated machines.
 pub(crate) const STEP_TIMEOUT: Duration = Duration::from_secs(420);
 
-#[derive(clap::Args)]
-pub struct Options {
-    /// Test only these pages
-    #[arg(value_name = "PAGE", value_parser = all_pages())]
-    pages: Vec<String>,
-    /// The package to test, instead of the newest in target/deb
-    #[arg(long, value_name = "FILE.deb")]
-    stack: Option<String>,
-    /// The number of labs that run side by side
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=16))]
-    jobs: u8,
+pub fn run(runner: &Runner) -> Result<Results> {
+    let stack = &runner.stack;
+    let install = Cell::new(INSTALL, |slot| {
+        install::test(slot.cluster(|paths| install::boot(paths, stack), |_| Ok(()))?)
+    });
+    runner.run([install].into_iter().chain(recipe::ALL.iter().map(|recipe| recipe.cell(stack))))
 }
 
-fn all_pages() -> Vec<&'static str> {
-    [INSTALL].into_iter().chain(recipe::ALL.iter().map(|it| it.name)).collect()
-}
-
-pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
-    let mut pages = all_pages();
-    pages.retain(|page| options.pages.is_empty() || options.pages.iter().any(|it| it == page));
-    let passed =
-        jobs::share(options.jobs, &pages, |lab, name| test_page(paths, lab, name, options.stack.as_deref()))?;
-    let failed = passed.iter().filter(|it| !**it).count();
-    ensure!(failed == 0, "{failed} of {} pages failed", pages.len());
-    println!("{} pages passed", pages.len());
-    Ok(())
-}
-
-/// Prints the page's result, and returns whether it has passed.
-pub(crate) fn test_page(paths: &LabPaths, lab: usize, name: &str, stack: Option<&str>) -> Result<bool> {
-    let (image, package) = crate::tour::image_and_package(paths, name, stack)?;
-    let (lab, recipe) = (paths.sibling(lab)?, recipe::ALL.iter().find(|it| it.name == name));
-    let mut testbed = match recipe {
-        Some(recipe) => recipe.boot(&lab, &image, &package)?,
-        None => install::boot(&lab, &image, &package)?,
-    };
-    let result = match recipe {
-        Some(recipe) => recipe.test(&mut testbed),
-        None => install::test(&mut testbed),
-    };
-    report(&testbed, name, &result, &paths.evidence(&format!("manual/{name}")))
-}
-
-/// Prints a summary, or keeps the evidence of a failure. Returns whether the case has passed.
-pub(crate) fn report(testbed: &Testbed, name: &str, result: &Result<String>, folder: &Path) -> Result<bool> {
-    match result {
-        Ok(summary) => println!("{name}: {summary}"),
-        Err(error) => {
-            println!("{name}: FAILED: {error:#}\n    see {}", folder.display());
-            testbed.keep_evidence(folder)?;
-        }
-    }
-    Ok(result.is_ok())
+/// The recipes that need virtual machines.
+pub(crate) fn kernel_cells(stack: &Stack) -> impl Iterator<Item = Cell<'_>> {
+    recipe::ALL.iter().filter(|recipe| recipe.needs_kernel).map(|recipe| recipe.cell(stack))
 }
 
 /// Repeats an attempt until it succeeds.

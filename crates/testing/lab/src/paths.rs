@@ -96,9 +96,9 @@ impl LabPaths {
         self.lab().join("disk")
     }
 
-    /// The directory for the journals, CIB and trace of a failed case.
-    pub fn evidence(&self, case: &str) -> PathBuf {
-        self.folder.join("failed").join(&self.name).join(case)
+    /// The directory for a suite's results, and for the evidence of its cells.
+    pub fn evidence(&self, suite: &str) -> PathBuf {
+        self.folder.join("failed").join(&self.name).join(suite)
     }
 
     /// The name of the lab's cgroup: unique on the host, and stable across runs.

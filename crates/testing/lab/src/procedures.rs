@@ -2,7 +2,7 @@
 //! `cargo xtask lab procedures`: administrative procedures in every topology, compared with their effects under
 //! Pacemaker.
 //!
-//! This file has the command line, the image and the report. A cell (`catalog`) is a procedure (`admin`, `nodes`, `neighbours`) in a
+//! This file has the command line, the image and the run of a cell. A cell (`catalog`) is a procedure (`admin`, `nodes`, `neighbours`) in a
 //! topology. Its `outcome` under Systole is compared with the `baseline` by the rule in `comparison`.
 
 mod admin;
@@ -14,91 +14,68 @@ pub mod configuration;
 mod neighbours;
 mod nodes;
 mod outcome;
-mod runner;
-mod table;
 mod topology;
 mod waiting;
 
-use super::paths::LabPaths;
-use super::release::Release;
-use super::{image, root, tour};
-use anyhow::{Context, Result, anyhow, ensure};
+use crate::paths::LabPaths;
+use crate::release::Release;
+use crate::runner::{self, Results, Runner, Slot, lock};
+use crate::stack::Stack;
+use anyhow::{Context, Result, bail};
 use baseline::Baseline;
-use catalog::Cell;
+use catalog::{Cell, Needs};
+use cluster::{Cluster, Extra};
 use comparison::{DIFFERENCES, Verdict};
 use outcome::Outcome;
-use runner::Runner;
-use std::fmt::Write as _;
-use std::path::PathBuf;
-use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::Instant;
+use std::sync::Mutex;
+use topology::HOST;
 
 /// The page that lists the intended differences, relative to the workspace.
 const MANUAL: &str = "docs/pacemaker.md";
-const FAILED: &str = "FAILED";
+/// The packages whose versions decide an outcome under Pacemaker.
+const PACKAGES: &str = "pacemaker corosync corosync-qdevice sbd resource-agents fence-agents podman";
 
 #[derive(clap::Args)]
 pub struct Options {
-    /// Run only these cells: TOPOLOGY, PROCEDURE or TOPOLOGY/PROCEDURE, each a name or a prefix
-    #[arg(value_name = "CELLS")]
-    patterns: Vec<String>,
-    /// The package to test, instead of the newest in target/deb
-    #[arg(long, value_name = "FILE.deb", conflicts_with = "record")]
-    stack: Option<PathBuf>,
     /// Run the cells on Debian's Pacemaker, and store the outcomes in crates/testing/lab/procedures.baseline
-    #[arg(long)]
+    #[arg(long, conflicts_with = "stack")]
     record: bool,
-    /// The number of labs that run side by side
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=16))]
-    jobs: u8,
-    /// List the cells, and run nothing
-    #[arg(long)]
-    list: bool,
 }
 
-pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
-    let cells = catalog::select(&options.patterns)?;
-    if options.list {
-        cells.iter().for_each(|cell| println!("{:<38} {}", cell.name(), cell.procedure.about));
-        return Ok(());
+pub fn run(runner: &Runner, options: &Options) -> Result<Results> {
+    let mut runner = runner.clone();
+    if options.record {
+        runner.stack = runner.stack.debian();
     }
     let read = |path: &str| {
         std::fs::read_to_string(dev_support::root().join(path)).with_context(|| format!("cannot read {path}"))
     };
     // A release without recorded outcomes is compared with the default release.
-    let own = baseline_file(paths.release());
-    let file = if dev_support::root().join(&own).exists() { own } else { baseline_file(Release::default()) };
-    let baseline = Baseline::parse(&read(&file)?).context(file.clone())?;
-    for name in cells.iter().map(Cell::name) {
-        ensure!(
-            options.record || baseline.get(&name).is_some(),
-            "{file} has no outcome for {name}: cargo xtask lab --release {} procedures --record {name}",
-            paths.release().name()
-        );
-    }
-    let run = Run {
-        paths,
-        image: make_image(paths, options)?,
-        is_recording: options.record,
-        manual: read(MANUAL)?,
-        baseline: Mutex::new(baseline),
-        batches: Mutex::new(runner::batches(&cells).into_iter()),
+    let (release, stack) = (runner.paths().release(), &runner.stack);
+    let own = baseline_file(release);
+    let file =
+        if dev_support::root().join(&own).exists() { &own } else { &baseline_file(Release::default()) };
+    let (baseline, manual) =
+        (Mutex::new(Baseline::parse(&read(file)?).context(file.clone())?), read(MANUAL)?);
+    let run_cell = |slot: &mut Slot, cell: &Cell| {
+        let name = cell.name();
+        if options.record {
+            return record(perform(slot, stack, cell)?, slot, &name, &baseline, &own);
+        }
+        let remedy = format!("cargo xtask lab --release {} procedures --record {name}", release.name());
+        let pacemaker = lock(&baseline).get(&name).cloned();
+        let pacemaker = pacemaker.with_context(|| format!("{file} has no outcome for {name}: {remedy}"))?;
+        let ours = perform(slot, stack, cell)?;
+        if !ours.fenced.is_empty() {
+            slot.discard();
+        }
+        compare(cell, &ours, &pacemaker, &manual)
     };
-    let begin = Instant::now();
-    let results = std::thread::scope(|scope| -> Result<Vec<_>> {
-        let run = &run;
-        let labs: Vec<_> = (1..=options.jobs).map(|lab| scope.spawn(move || run.work(lab.into()))).collect();
-        let results = labs.into_iter().map(|lab| lab.join().map_err(|_| anyhow!("a thread panicked"))?);
-        Ok(results.collect::<Result<Vec<_>>>()?.concat())
-    })?;
-    println!("\n{}", table::format(&results));
-    let failed: Vec<String> =
-        results.iter().filter(|(_, text)| *text == FAILED).map(|(cell, _)| cell.name()).collect();
-    ensure!(failed.is_empty(), "{} of {} cells failed: {}", failed.len(), cells.len(), failed.join(" "));
-    let took = begin.elapsed().as_secs();
-    let verb = if options.record { "recorded" } else { "passed" };
-    println!("{} cells {verb} in {} min {} s", cells.len(), took / 60, took % 60);
-    Ok(())
+    runner.run(catalog::cells().into_iter().map(|cell| {
+        let new =
+            runner::Cell::new(cell.name(), move |slot| run_cell(slot, &cell)).about(cell.procedure.about);
+        if cell.procedure.needs == Needs::Shared { new.sharing(cell.topology.name()) } else { new }
+    }))
 }
 
 /// Returns the file with the outcomes under a release's Pacemaker, relative to the workspace.
@@ -106,123 +83,77 @@ fn baseline_file(release: Release) -> String {
     format!("crates/testing/lab/procedures{}.baseline", release.suffix())
 }
 
-/// Makes the image unless it is up to date, and returns its name.
-fn make_image(paths: &LabPaths, options: &Options) -> Result<String> {
-    let mut items =
-        ["corosync-qdevice", "corosync-qnetd", "fence-agents", "podman"].map(str::to_owned).to_vec();
-    let mut script = [include_str!("tour/agents.sh"), include_str!("procedures/image.sh")].concat();
-    let name = if options.record {
-        items.extend(["pacemaker", "pacemaker-cli-utils", "sbd"].map(str::to_owned));
-        script += include_str!("tour/scenes/debian.sh");
-        "procedures-debian".to_owned()
-    } else {
-        let package = options.stack.clone().map_or_else(tour::newest_package, Ok)?.display().to_string();
-        ensure!(package.ends_with(".deb"), "'{package}' is not a package: expected FILE.deb");
-        items.extend([format!("{package}:/srv/packages/systole.deb"), package]);
-        format!("procedures-of-{}", paths.name())
+fn image(stack: &Stack) -> Result<String> {
+    let copy = format!("{}:/srv/packages/systole.deb", stack.package()?);
+    let (item, end) =
+        if stack.is_debian() { ("sbd", include_str!("tour/scenes/debian.sh")) } else { (&*copy, "") };
+    let script = [include_str!("tour/agents.sh"), include_str!("procedures/image.sh"), end].concat();
+    stack.image(
+        "procedures",
+        &["corosync-qdevice", "corosync-qnetd", "fence-agents", "podman", item],
+        &script,
+    )
+}
+
+/// An error means that no cluster could be set up; a procedure that fails is an outcome.
+fn perform(slot: &mut Slot, stack: &Stack, cell: &Cell) -> Result<Outcome> {
+    if slot.inherited().is_some_and(|cluster: &mut Cluster| cluster.reset().is_err()) {
+        slot.discard();
+    }
+    let extra = if let Needs::Own(extra) = cell.procedure.needs { extra } else { Extra::Absent };
+    let boot = |paths: &LabPaths| Cluster::boot(paths, &image(stack)?, cell.topology, extra);
+    let cluster = slot.cluster(boot, |cluster| {
+        if cell.procedure.has_neighbours {
+            cluster.install_neighbours()?;
+        }
+        cluster.set_up().and_then(|()| cluster.reset())
+    })?;
+    let begin = cluster.testbed.history()?.len();
+    let ran = (cell.procedure.run)(cluster).and_then(|()| cluster.finish());
+    let mut outcome = Outcome::of_trace(&cluster.testbed.history()?, begin, cell.procedure.is_simultaneous);
+    outcome.incomplete =
+        ran.err().map(|error| Vec::from_iter(format!("{error:#}").split_whitespace()).join(" "));
+    Ok(outcome)
+}
+
+/// Stores an outcome under Pacemaker. The file is written after each cell, so an interrupted run keeps its results.
+fn record(
+    outcome: Outcome,
+    slot: &mut Slot,
+    name: &str,
+    baseline: &Mutex<Baseline>,
+    file: &str,
+) -> Result<String> {
+    let cluster: &mut Cluster = slot.inherited().context("no machine has booted")?;
+    let query = format!("dpkg-query --show --showformat='${{Package}} ${{Version}}\\n' {PACKAGES}");
+    let versions = cluster.run(HOST, &query).or_else(|_| cluster.run(HOST + 1, &query))?;
+    let entry = match &outcome {
+        Outcome { twice, .. } if !twice.is_empty() => "twice",
+        Outcome { incomplete: Some(_), .. } => "incomplete",
+        Outcome { fenced, .. } if !fenced.is_empty() => "fences",
+        Outcome { stopped, .. } if !stopped.is_empty() => "stops",
+        _ => "harmless",
     };
-    let items: Vec<&str> = items.iter().map(String::as_str).collect();
-    image::ensure_made(paths, &image::Options::new(&name, &items, &script))?;
-    Ok(name)
-}
-
-/// The state that the labs of one invocation share.
-struct Run<'a> {
-    paths: &'a LabPaths,
-    image: String,
-    is_recording: bool,
-    manual: String,
-    baseline: Mutex<Baseline>,
-    /// The batches that no lab has taken yet.
-    batches: Mutex<std::vec::IntoIter<Vec<Cell>>>,
-}
-
-/// The result of a cell.
-struct Report {
-    /// The entry in the table.
-    entry: &'static str,
-    /// The numbers of stopped instances and fenced machines.
-    counts: String,
-    details: Vec<String>,
-    keeps_evidence: bool,
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-impl Run<'_> {
-    /// Runs batches in one lab until none is left, and returns the entries for the table.
-    fn work(&self, lab: usize) -> Result<Vec<(Cell, &'static str)>> {
-        let mut runner = Runner::new(self.paths.sibling(lab)?, &self.image);
-        let mut results = Vec::new();
-        for cell in std::iter::from_fn(|| lock(&self.batches).next()).flatten() {
-            results.push((cell, self.run_cell(&mut runner, &cell)?));
-        }
-        Ok(results)
+    if !["stops", "harmless"].contains(&entry) {
+        slot.keep_evidence();
+        slot.discard();
     }
+    let lines =
+        [&[entry.to_owned(), counts(&outcome)], &outcome.twice[..], outcome.incomplete.as_slice()].concat();
+    let mut baseline = lock(baseline);
+    baseline.record(&Vec::from_iter(versions.lines().map(str::to_owned)), name, outcome);
+    std::fs::write(dev_support::root().join(file), baseline.to_string())
+        .with_context(|| format!("cannot write {file}"))?;
+    Ok(lines.join("\n"))
+}
 
-    fn run_cell(&self, runner: &mut Runner<'_>, cell: &Cell) -> Result<&'static str> {
-        let (name, begin) = (cell.name(), Instant::now());
-        let outcome = runner.run(cell);
-        let is_fenced = outcome.as_ref().is_ok_and(|outcome| !outcome.fenced.is_empty());
-        let report = outcome.and_then(|outcome| match self.is_recording {
-            true => self.record(&runner.packages()?, &name, outcome),
-            false => self.compare(cell, &outcome),
-        });
-        let Report { entry, counts, mut details, keeps_evidence } = report.unwrap_or_else(|error| Report {
-            entry: FAILED,
-            counts: String::new(),
-            details: vec![format!("{error:#}")],
-            keeps_evidence: true,
-        });
-        let folder = self.paths.evidence(&name);
-        root::remove(&folder)?;
-        if keeps_evidence {
-            details.extend(runner.cite_evidence(&folder));
-        }
-        if keeps_evidence || is_fenced {
-            runner.discard();
-        }
-        let mut text = format!("{name:<38} {:>4} s  {entry:<10}  {counts}", begin.elapsed().as_secs());
-        for detail in details {
-            let _ = write!(text, "\n    {detail}");
-        }
-        println!("{text}");
-        Ok(entry)
-    }
-
-    /// Stores an outcome under Pacemaker. The file is written after each cell, so an interrupted run keeps its results.
-    fn record(&self, packages: &[String], name: &str, outcome: Outcome) -> Result<Report> {
-        let details: Vec<String> = outcome.twice.iter().chain(&outcome.incomplete).cloned().collect();
-        let entry = match &outcome {
-            Outcome { twice, .. } if !twice.is_empty() => "twice",
-            Outcome { incomplete: Some(_), .. } => "incomplete",
-            Outcome { fenced, .. } if !fenced.is_empty() => "fences",
-            Outcome { stopped, .. } if !stopped.is_empty() => "stops",
-            _ => "harmless",
-        };
-        let counts = counts(&outcome);
-        let mut baseline = lock(&self.baseline);
-        baseline.record(packages, name, outcome);
-        let file = baseline_file(self.paths.release());
-        std::fs::write(dev_support::root().join(&file), baseline.to_string())
-            .with_context(|| format!("cannot write {file}"))?;
-        Ok(Report { entry, counts, keeps_evidence: !details.is_empty() || entry == "fences", details })
-    }
-
-    fn compare(&self, cell: &Cell, ours: &Outcome) -> Result<Report> {
-        let name = &cell.name();
-        let baseline = lock(&self.baseline);
-        let pacemaker = baseline.get(name).context("no outcome is recorded")?;
-        let limit = comparison::limit(pacemaker, cell.procedure.loses_node);
-        let (entry, details) = match comparison::compare(name, ours, &limit, DIFFERENCES, &self.manual) {
-            Verdict::Passed => ("ok", Vec::new()),
-            Verdict::Documented(row) => ("documented", vec![format!("{MANUAL}: {row}")]),
-            Verdict::Failed(reasons) => (FAILED, reasons),
-        };
-        let counts = format!("{} (Pacemaker: {})", counts(ours), counts(pacemaker));
-        Ok(Report { entry, counts, details, keeps_evidence: entry == FAILED })
+fn compare(cell: &Cell, ours: &Outcome, pacemaker: &Outcome, manual: &str) -> Result<String> {
+    let counts = format!("{} (Pacemaker: {})", counts(ours), counts(pacemaker));
+    let limit = comparison::limit(pacemaker, cell.procedure.loses_node);
+    match comparison::compare(&cell.name(), ours, &limit, DIFFERENCES, manual) {
+        Verdict::Passed => Ok(format!("ok\n{counts}")),
+        Verdict::Documented(row) => Ok(format!("documented\n{counts}\n{MANUAL}: {row}")),
+        Verdict::Failed(reasons) => bail!("{counts}\n{}", reasons.join("\n")),
     }
 }
 

@@ -4,12 +4,12 @@
 //! After the link is cut, both nodes have quorum and try to fence each other. A fencing delay must let exactly one
 //! survive, and no resource may be active twice.
 
-use super::paths::LabPaths;
-use super::request::Request;
-use super::tour::testbed::Testbed;
-use super::tour::{FENCING_TIMEOUT, image};
-use anyhow::{Result, ensure};
-use std::io::Write as _;
+use crate::request::Request;
+use crate::runner::{Cell, Results, Runner, Slot, lock, verdict};
+use crate::tour::testbed::Testbed;
+use crate::tour::{self, FENCING_TIMEOUT, workload::SITE};
+use anyhow::Result;
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 /// The fencing delay that decides the race.
@@ -25,9 +25,6 @@ enum Delay {
 
 #[derive(clap::Args)]
 pub struct Options {
-    /// The stack to test: a package (systole_*.deb), or `debian` for Debian's Pacemaker
-    #[arg(long, value_name = "FILE.deb|debian")]
-    stack: Option<String>,
     /// The fencing delay that decides the race
     #[arg(long, value_name = "WHAT", default_value = "priority")]
     delay: Delay,
@@ -47,34 +44,30 @@ struct Round {
     violations: Vec<String>,
 }
 
-pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
-    let image = image(paths, options.stack.as_deref())?;
-    let mut testbed = Testbed::up(paths, &image, 2)?;
-    testbed.configure()?;
-    testbed.run("node1", options.delay.script())?;
-    testbed.settle()?;
-    let mut rounds = Vec::new();
-    let mut failed = 0;
-    for number in 1..=options.rounds {
+pub fn run(runner: &Runner, options: &Options) -> Result<Results> {
+    let rounds = Mutex::new(Vec::new());
+    let set_up = |testbed: &mut Testbed| {
+        testbed.configure()?;
+        testbed.run("node1", options.delay.script())?;
+        testbed.settle()
+    };
+    let race = |slot: &mut Slot, number: usize| {
+        let testbed = slot.cluster(|paths| tour::boot(paths, &runner.stack, &SITE, 2, 0), set_up)?;
         // The site is on the DC in every second round, because the other node takes longer to start fencing.
-        testbed.arrange(number % 2 == 0)?;
-        let expected = options.delay.survivor(&mut testbed)?;
-        let round = take(&mut testbed)?;
-        let violations = round.violations(expected.as_deref());
-        print!("{number:>4}  {} fenced after {:.1} s", round.lost.join(" and "), round.fenced.as_secs_f64());
-        println!(", not served for {:.1} s", round.outage.as_secs_f64());
-        if !violations.is_empty() {
-            failed += 1;
-            let folder = paths.evidence(&format!("race-{number}"));
-            testbed.keep_evidence(&folder)?;
-            println!("      WRONG: {} (see {})", violations.join("; "), folder.display());
-        }
-        std::io::stdout().flush()?;
-        rounds.push(round);
+        testbed.arrange(number.is_multiple_of(2))?;
+        let expected = options.delay.survivor(testbed)?;
+        let round = take(testbed)?;
+        let (lost, violations) = (round.lost.join(" and "), round.violations(expected.as_deref()));
+        let entry = format!("{lost} fenced after {:.1?}, not served for {:.1?}", round.fenced, round.outage);
+        lock(&rounds).push(round);
+        verdict(entry, violations)
+    };
+    let cell = |number| Cell::new(format!("round-{number}"), move |slot| race(slot, number)).sharing("pair");
+    let results = runner.run((1..=options.rounds).map(cell))?;
+    if !lock(&rounds).is_empty() {
+        println!("{}", summary(&lock(&rounds)));
     }
-    println!("{}", summary(&rounds));
-    ensure!(failed == 0, "{failed} of {} rounds failed", rounds.len());
-    Ok(())
+    Ok(results)
 }
 
 /// Runs one race: cuts the link, and restores it once a node is off.

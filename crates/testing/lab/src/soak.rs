@@ -2,13 +2,12 @@
 //! `cargo xtask lab soak`: with the settings from `systole tune`, Corosync must keep its membership under load.
 
 use crate::journal::{Message, Record};
-use crate::paths::LabPaths;
+use crate::runner::{Cell, Results, Runner};
 use crate::totem::{self, Totem};
-use crate::tour::DEBIAN;
 use crate::tour::testbed::Testbed;
 use crate::trace;
 use crate::web_cluster::{self, Configuration, IPADDR2, Nginx};
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Result, bail, ensure};
 use std::time::Duration;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
@@ -21,9 +20,6 @@ const LOAD: &str = "for _ in $(seq $(nproc)); do while :; do :; done & done
 
 #[derive(clap::Args)]
 pub struct Options {
-    /// The stack to test: a package (systole_*.deb), or `debian` for Debian's Pacemaker, which needs --totem
-    #[arg(long, value_name = "FILE.deb|debian")]
-    stack: Option<String>,
     /// The duration of the load
     #[arg(long, value_name = "M", default_value_t = 30, value_parser = clap::value_parser!(u32).range(1..=1440))]
     minutes: u32,
@@ -32,28 +28,25 @@ pub struct Options {
     totem: Option<Totem>,
 }
 
-pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
-    let stack = options.stack.as_deref();
-    ensure!(stack != Some(DEBIAN) || options.totem.is_some(), "Pacemaker has no `systole tune`: add --totem");
-    let image = web_cluster::image(paths, stack)?;
+pub fn run(runner: &Runner, options: &Options) -> Result<Results> {
+    let stack = &runner.stack;
+    ensure!(!stack.is_debian() || options.totem.is_some(), "Pacemaker has no `systole tune`: add --totem");
     let monitor_interval = Duration::from_secs(10);
     let configuration = Configuration { address_agent: IPADDR2, nginx: Nginx::Systemd, monitor_interval };
-    let totem = match &options.totem {
-        Some(totem) => totem.clone(),
-        None => Totem::tune(&web_cluster::up(paths, &image, &configuration, None)?)?,
-    };
-    let testbed = web_cluster::up(paths, &image, &configuration, Some(&totem))?;
-    println!("{totem}: {}", totem::effective_timeouts(&testbed)?);
-    let duration = Duration::from_secs(u64::from(options.minutes) * 60);
-    let records = soak(&testbed, duration).with_context(|| testbed.cite_evidence(&paths.evidence("soak")))?;
-    let count = |is: fn(&Message) -> bool| records.iter().filter(|record| is(&record.message)).count();
-    println!(
-        "no membership change in {} min under load; {} token warnings, {} failed monitors",
-        options.minutes,
-        count(|message| *message == Message::TokenLate),
-        count(Message::is_failed_monitor)
-    );
-    Ok(())
+    runner.run([Cell::new("load", |slot| {
+        let totem =
+            options.totem.clone().map_or_else(|| web_cluster::tune(slot, stack, &configuration), Ok)?;
+        let testbed = web_cluster::serving(slot, stack, &configuration, Some(&totem))?;
+        println!("{totem}: {}", totem::effective_timeouts(testbed)?);
+        let records = soak(testbed, Duration::from_secs(u64::from(options.minutes) * 60))?;
+        let count = |is: fn(&Message) -> bool| records.iter().filter(|record| is(&record.message)).count();
+        Ok(format!(
+            "no membership change in {} min; {} token warnings, {} failed monitors",
+            options.minutes,
+            count(|message| *message == Message::TokenLate),
+            count(Message::is_failed_monitor)
+        ))
+    })])
 }
 
 /// Runs the load, and returns the log records of that time. Fails at the first membership change.

@@ -11,3 +11,9 @@ pub fn align(rows: &[Vec<&str>]) -> String {
     };
     rows.iter().map(line).collect()
 }
+
+/// Returns the titles of rows or columns, each where it first occurs.
+pub fn distinct<'a>(titles: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
+    let mut seen = std::collections::BTreeSet::new();
+    titles.filter(|title| seen.insert(*title)).collect()
+}

@@ -3,6 +3,7 @@
 
 use crate::paths::LabPaths;
 use crate::setup::{self, Setup};
+use crate::stack::Stack;
 use crate::tour::testbed::Testbed;
 use crate::tour::workload::Workload;
 use crate::{image, names, vm};
@@ -19,15 +20,16 @@ pub enum Quorum {
     Device,
 }
 
-pub fn make_images(paths: &LabPaths, name: &str, items: &[&str], script: &str) -> Result<()> {
+/// Builds the images of the witness and of the virtual machines, and returns the name of the latter.
+pub fn image(stack: &Stack, kind: &str, items: &[&str], script: &str) -> Result<String> {
     let without_tls = "echo 'COROSYNC_QNETD_OPTIONS=\"-s off\"' >> /etc/default/corosync-qnetd";
     image::ensure_made(
-        paths,
+        stack.paths(),
         &image::Options::new(WITNESS_IMAGE, &["corosync-qnetd", "libnfs-utils"], without_tls),
     )?;
     let items = [items, &vm::PACKAGES, &["corosync-qdevice"]].concat();
     let script = [script, vm::SCRIPT, "systemctl enable corosync-qdevice"].concat();
-    image::ensure_made(paths, &image::Options::new(name, &items, &script))
+    stack.image(kind, &items, &script)
 }
 
 pub fn boot(paths: &LabPaths, image: &str, quorum: Quorum, workload: &'static Workload) -> Result<Testbed> {

@@ -5,12 +5,13 @@ mod configuration;
 
 use crate::paths::LabPaths;
 use crate::request::Request;
+use crate::runner::Slot;
 use crate::setup::Setup;
+use crate::stack::Stack;
 use crate::totem::Totem;
 use crate::tour::testbed::{ADDRESS, SETTLE_TIMEOUT, Testbed};
 use crate::tour::workload::UNTRACED;
-use crate::tour::{DEBIAN, image_and_package};
-use crate::{image, wait};
+use crate::wait;
 use anyhow::{Context, Result};
 pub use configuration::{Configuration, IPADDR2, Nginx};
 use std::net::SocketAddr;
@@ -24,31 +25,18 @@ pub const REMOVE_ADDRESS: &str = "ip address delete 10.99.0.100/24 dev host0";
 /// Both stacks apply a new `load-threshold` at their next measurement. Until then the host's load makes them act one by one.
 pub const LOAD_INTERVAL: Duration = Duration::from_secs(32);
 
-/// Builds a stack's image unless it is up to date, and returns its name. `None` selects the newest package.
-pub fn image(paths: &LabPaths, stack: Option<&str>) -> Result<String> {
-    let (name, package) = image_and_package(paths, "web", stack)?;
-    let mut items = vec![package.as_str(), "logrotate"];
-    items.extend((stack == Some(DEBIAN)).then_some("pacemaker-cli-utils"));
-    let remote = if stack == Some(DEBIAN) { include_str!("tour/scenes/debian.sh") } else { "" };
-    let script = [include_str!("web_cluster/image.sh"), remote].concat();
-    image::ensure_made(paths, &image::Options::new(&name, &items, &script))?;
-    Ok(name)
-}
-
-/// Boots a cluster without resources. `totem` overrides the token of one second.
-pub fn boot(paths: &LabPaths, image: &str, members: usize, totem: Option<&Totem>) -> Result<Testbed> {
-    boot_with_others(paths, image, members, 0, totem)
-}
-
-/// The same with further machines that run no Corosync.
-pub fn boot_with_others(
+/// Boots `members` cluster nodes without resources, and `others` without Corosync. `totem` overrides the token of one second.
+pub fn boot(
     paths: &LabPaths,
-    image: &str,
+    stack: &Stack,
     members: usize,
     others: usize,
     totem: Option<&Totem>,
 ) -> Result<Testbed> {
-    let setup = Setup { members: Some(members), ..Setup::new(image, members + others) };
+    let remote = if stack.is_debian() { include_str!("tour/scenes/debian.sh") } else { "" };
+    let image =
+        stack.image("web", &["logrotate"], &[include_str!("web_cluster/image.sh"), remote].concat())?;
+    let setup = Setup { members: Some(members), ..Setup::new(&image, members + others) };
     let generated = setup.corosync_conf();
     Testbed::boot_with(
         paths,
@@ -58,27 +46,31 @@ pub fn boot_with_others(
     )
 }
 
-/// Boots three nodes, and waits until they serve the client.
-pub fn up(
-    paths: &LabPaths,
-    image: &str,
+/// Returns three nodes that serve the client.
+pub fn serving<'a>(
+    slot: &'a mut Slot,
+    stack: &Stack,
     configuration: &Configuration,
     totem: Option<&Totem>,
-) -> Result<Testbed> {
-    let mut testbed = boot(paths, image, 3, totem)?;
-    testbed.serve(configuration).with_context(|| testbed.cite_evidence(&paths.evidence("start")))?;
-    Ok(testbed)
+) -> Result<&'a mut Testbed> {
+    let set_up = |testbed: &mut Testbed| {
+        testbed.until_online()?;
+        testbed.add(&configuration.xml(testbed.members()))?;
+        testbed.ask(&Request::Watch(SocketAddr::from(ADDRESS)))?;
+        testbed.settle_served()
+    };
+    slot.cluster(|paths| boot(paths, stack, 3, 0, totem), set_up)
+}
+
+/// Returns the settings that `systole tune` recommends, on a cluster of its own.
+pub fn tune(slot: &mut Slot, stack: &Stack, configuration: &Configuration) -> Result<Totem> {
+    slot.discard();
+    let totem = Totem::tune(serving(slot, stack, configuration, None)?);
+    slot.discard();
+    totem
 }
 
 impl Testbed {
-    /// Configures the site, and waits until it serves the client.
-    pub fn serve(&mut self, configuration: &Configuration) -> Result<()> {
-        self.until_online()?;
-        self.add(&configuration.xml(self.members()))?;
-        self.ask(&Request::Watch(SocketAddr::from(ADDRESS)))?;
-        self.settle_served()
-    }
-
     /// Waits until the cluster has settled, and the client is served.
     pub fn settle_served(&mut self) -> Result<()> {
         self.server()?;

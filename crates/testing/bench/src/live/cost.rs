@@ -129,14 +129,6 @@ impl Usage {
     }
 }
 
-/// Returns the CPU seconds that the daemons of all nodes use in an idle period, without their children. Corosync is
-/// excluded, as both stacks use the same.
-pub fn idle(testbed: &Testbed, period: Duration) -> Result<f64> {
-    let before = Usage::read(testbed)?;
-    std::thread::sleep(period);
-    Ok(before.elapsed(testbed)?.seconds(|stat| if stat.daemon == COROSYNC { 0 } else { stat.own }))
-}
-
 /// Returns the total PSS of a node's daemons without Corosync, in megabytes. Powers the other nodes off first and leaves
 /// them off: unlike real machines, they share mapped files with this one.
 pub fn memory(testbed: &Testbed, node: &str) -> Result<f64> {
@@ -163,13 +155,6 @@ pub fn descriptors(testbed: &Testbed, node: &str) -> Result<usize> {
         .values()
         .map(|(_, folder)| Ok(std::fs::read_dir(folder.join("fd"))?.count()))
         .sum()
-}
-
-/// Returns the number of pidfds that a node's executor holds.
-pub fn pidfds(testbed: &Testbed, node: &str) -> Result<usize> {
-    let (_, folder) = daemons(testbed, node)?.remove(EXECUTOR).context("the executor is not running")?;
-    let targets = std::fs::read_dir(folder.join("fd"))?.flatten().filter_map(|fd| fd.path().read_link().ok());
-    Ok(targets.filter(|target| target.to_string_lossy().contains("pidfd")).count())
 }
 
 #[cfg(test)]

@@ -2,15 +2,14 @@
 //! Measures the start of many new resources at once, and a small change of the settled cluster. Running resources are
 //! counted by their agents' state files.
 
+use super::Bench;
 use super::cost::{DAEMONS, SCHEDULER, Usage};
-use super::options::Options;
 use super::samples::{Recorder, Stack, Unit};
-use anyhow::{Result, anyhow, ensure};
-use lab::paths::LabPaths;
+use anyhow::{Context, Result, anyhow, ensure};
+use lab::runner::{Cell, Slot};
 use lab::totem::Totem;
 use lab::tour::testbed::{SETTLE_TIMEOUT, Testbed};
 use lab::{wait, web_cluster};
-use std::fmt::Write as _;
 use std::time::{Duration, Instant};
 
 /// The timeout for all resources to start.
@@ -24,52 +23,78 @@ pub const IGNORE_LOAD: &str = "crm_attribute --name load-threshold --update 1000
 /// The totem setting that docs/settings.md recommends for large configurations.
 pub const FEWER_ROTATIONS: &str = "seqno_unchanged_const=3";
 
+pub const DAEMONS_TIME: &str = "CPU time of all daemons";
+
+pub fn start_group(count: usize) -> String {
+    format!("cold start of {count} Dummy resources")
+}
+
+pub fn cells<'a>(bench: &'a Bench<'_>) -> Vec<Cell<'a>> {
+    let cell = |stack| {
+        bench.cell(format!("crowd/{stack:?}"), stack, |slot, recorder| measure(bench, slot, recorder))
+    };
+    let stacks = bench.options.stacks(&[Stack::Systole, Stack::Debian]).into_iter();
+    stacks.map(|stack| cell(stack).about("the start of many resources, and changes of one")).collect()
+}
+
+/// Returns three new nodes without fencing, since none fails.
+pub fn unfenced<'a>(
+    slot: &'a mut Slot,
+    software: &lab::stack::Stack,
+    totem: Option<&Totem>,
+) -> Result<&'a mut Testbed> {
+    slot.discard();
+    slot.cluster(
+        |paths| web_cluster::boot(paths, software, 3, 0, totem),
+        |testbed| {
+            testbed.until_online()?;
+            testbed.run("node1", "crm_attribute --name stonith-enabled --update false").map(drop)
+        },
+    )
+}
+
 /// Starts the resources on three nodes, then stops and starts one of them. Systole's start is also measured with
 /// [`FEWER_ROTATIONS`].
-pub fn measure(options: &Options, paths: &LabPaths, image: &str, recorder: &mut Recorder<'_>) -> Result<()> {
-    let (count, rounds) = (options.resources, options.rounds);
+fn measure(bench: &Bench<'_>, slot: &mut Slot, recorder: &mut Recorder<'_>) -> Result<()> {
+    let (count, rounds) = (bench.options.resources, bench.options.rounds);
     ensure!(count > 0, "--resources is 0, expected at least 1");
     if recorder.stack == Stack::Systole {
-        drop(cold_starts(options, paths, image, Some(&FEWER_ROTATIONS.parse()?), recorder)?);
+        cold_starts(bench, slot, Some(&FEWER_ROTATIONS.parse()?), recorder)?;
     }
-    let mut testbed = cold_starts(options, paths, image, None, recorder)?;
+    cold_starts(bench, slot, None, recorder)?;
+    let testbed = slot.inherited().context("no cluster has started")?;
     let changes: Vec<Change> =
-        (0..rounds).map(|round| change(&mut testbed, round % 2 == 1)).collect::<Result<_>>()?;
+        (0..rounds).map(|round| change(testbed, round % 2 == 1)).collect::<Result<_>>()?;
     let group = format!("one change of target-role among {count} resources");
     let mut record = |figure: &str, of: fn(&Change) -> f64| {
         recorder.record(&group, figure, Unit::Seconds, changes.iter().map(of))
     };
     record("until the agent has acted", |change| change.effect)?;
     record("  until crm_resource has exited", |change| change.command)?;
-    record("CPU time of all daemons", |change| total(&change.usage))?;
+    record(DAEMONS_TIME, |change| total(&change.usage))?;
     record("  pacemaker-schedulerd", |change| change.usage.of(SCHEDULER))
 }
 
-/// Measures the start of the resources on new clusters, and returns the last.
+/// Measures the start of the resources on new clusters, of which the last remains.
 fn cold_starts(
-    options: &Options,
-    paths: &LabPaths,
-    image: &str,
+    bench: &Bench<'_>,
+    slot: &mut Slot,
     totem: Option<&Totem>,
     recorder: &mut Recorder<'_>,
-) -> Result<Testbed> {
-    let (count, setting) =
-        (options.resources, totem.map(|totem| format!(", with {totem}")).unwrap_or_default());
-    let group = format!("cold start of {count} Dummy resources{setting}");
+) -> Result<()> {
+    let count = bench.options.resources;
+    let group = start_group(count) + &totem.map(|totem| format!(", with {totem}")).unwrap_or_default();
     let (mut times, mut usages) = (Vec::new(), Vec::new());
-    loop {
-        let mut testbed = web_cluster::boot(paths, image, 3, totem)?;
-        testbed.until_online()?;
-        // No node fails in this benchmark, so it needs no fencing.
-        testbed.run("node1", "crm_attribute --name stonith-enabled --update false")?;
+    for _ in 0..bench.options.large_rounds {
+        let testbed = unfenced(slot, &bench.software(recorder.stack), totem)?;
         testbed.run("node1", IGNORE_LOAD)?;
         std::thread::sleep(web_cluster::LOAD_INTERVAL);
         testbed.until_idle(TIMEOUT)?;
-        let before = Usage::read(&testbed)?;
-        times.push(start_all(&testbed, &resources(count), count, |name| name.starts_with("Dummy-"))?);
-        usages.push(usage_until_idle(&mut testbed, &before)?);
+        let before = Usage::read(testbed)?;
+        times.push(start_all(testbed, count)?);
+        usages.push(usage_until_idle(testbed, &before)?);
         recorder.record(&group, "until all run", Unit::Seconds, times.clone())?;
-        recorder.record(&group, "CPU time of all daemons", Unit::Seconds, usages.iter().map(total))?;
+        recorder.record(&group, DAEMONS_TIME, Unit::Seconds, usages.iter().map(total))?;
         for daemon in DAEMONS {
             recorder.record(
                 &group,
@@ -84,25 +109,21 @@ fn cold_starts(
             Unit::Seconds,
             usages.iter().map(Usage::of_agents),
         )?;
-        if times.len() >= options.large_rounds.into() {
-            return Ok(testbed);
-        }
     }
+    Ok(())
 }
 
-/// Replaces the `resources` section, and returns the seconds until the nodes have `count` matching files in /run.
-pub fn start_all(
-    testbed: &Testbed,
-    resources: &str,
-    count: usize,
-    is_state_file: fn(&str) -> bool,
-) -> Result<f64> {
-    std::fs::write(testbed.shared.join("resources.xml"), resources)?;
+/// Configures `count` resources, and returns the seconds until all run.
+pub fn start_all(testbed: &Testbed, count: usize) -> Result<f64> {
+    let resource =
+        |number| format!(r#"<primitive id="r{number}" class="ocf" provider="pacemaker" type="Dummy"/>"#);
+    let resources = String::from_iter((1..=count).map(resource));
+    std::fs::write(testbed.shared.join("resources.xml"), format!("<resources>{resources}</resources>"))?;
     let begin = Instant::now();
     testbed.run("node1", "cibadmin --replace --scope resources --xml-file /lab/resources.xml")?;
     let started = |node: &String| -> Result<usize> {
         let files = std::fs::read_dir(testbed.root(node)?.join("run"))?.flatten();
-        Ok(files.filter(|file| is_state_file(&file.file_name().to_string_lossy())).count())
+        Ok(files.filter(|file| file.file_name().to_string_lossy().starts_with("Dummy-")).count())
     };
     // Counting takes CPU time from the cluster, and grows with the resources.
     wait::retry(TIMEOUT, Duration::from_micros(100) * u32::try_from(count.max(1000))?, || {
@@ -156,13 +177,4 @@ fn change(testbed: &mut Testbed, start: bool) -> Result<Change> {
         Ok((command - entry, effect - entry))
     })?;
     Ok(Change { command, effect, usage: usage_until_idle(testbed, &before)? })
-}
-
-pub fn resources(count: usize) -> String {
-    let mut text = "<resources>\n".to_owned();
-    for number in 1..=count {
-        let _ =
-            writeln!(text, r#"<primitive id="r{number}" class="ocf" provider="pacemaker" type="Dummy"/>"#);
-    }
-    text + "</resources>\n"
 }

@@ -3,15 +3,14 @@
 
 mod programs;
 
-use super::options::Options;
+use super::Bench;
 use super::outage::split::{self, Cause};
 use super::outage::{TUNED, phase};
-use super::samples::{Figures, Recorder, Stack};
-use super::turns::{Round, Turns};
+use super::samples::{Figures, Stack};
+use super::turns::{self, Round};
 use anyhow::{Context, Result};
-use lab::paths::LabPaths;
-use lab::services::postgres::{self, Event, Manager, Postgres};
-use lab::totem::Totem;
+use lab::runner::Cell;
+use lab::services::postgres::{Event, Manager, Postgres};
 use lab::tour::event;
 use lab::tour::testbed::Testbed;
 use lab::trace;
@@ -24,37 +23,44 @@ const ROWS: [(Event, Cause, &str); 3] = [
     (Event::PowerCut, Cause::Node, "the primary loses power"),
 ];
 
-pub fn measure(
-    options: &Options,
-    paths: &LabPaths,
-    stacks: &[Stack],
-    totem: &Totem,
-    recorder: &mut Recorder<'_>,
-) -> Result<()> {
-    let rounds = options.rounds.into();
-    let mut turns = Turns::new(stacks, rounds);
-    for (settings, tuning) in [(TUNED, Some(totem)), ("defaults", None)] {
-        turns.take(settings, recorder, |stack, round| {
-            // Each round has a new cluster, because a primary that has lost power may need a new copy of the data.
-            let (manager, image) = manager_and_image(options, paths, stack)?;
-            let mut postgres = Postgres::up(paths, &image, manager, tuning)?;
-            println!("    the cluster is ready");
-            let phase = phase::of_round(round, rounds, postgres.monitor_interval);
-            observe_rows(&mut postgres, manager, settings, phase).with_context(|| {
-                let name = format!("database-{}-{settings}-{}", stack.title(), round + 1);
-                postgres.testbed().cite_evidence(&paths.evidence(&name))
-            })
-        })?;
-    }
-    turns.finish()
+pub const DEFAULTS: &str = "defaults";
+pub const TOTAL: &str = "total";
+
+pub fn group(settings: &str, event: Event) -> String {
+    let title = ROWS.iter().find(|(of_row, ..)| *of_row == event).map_or("", |(.., title)| title);
+    format!("time without writes to PostgreSQL, {settings}: {title}")
 }
 
-fn manager_and_image(options: &Options, paths: &LabPaths, stack: Stack) -> Result<(Manager, String)> {
-    Ok(match stack {
-        Stack::Patroni => (Manager::Patroni, postgres::make_image_without_cluster(paths)?),
-        Stack::Floor => (Manager::Script, postgres::make_image_without_cluster(paths)?),
-        _ => (Manager::Paf, lab::services::make_image(paths, options.package_of(stack))?),
-    })
+pub fn cells<'a>(bench: &'a Bench<'_>) -> Vec<Cell<'a>> {
+    let stacks = bench.options.stacks(&[Stack::Systole, Stack::Debian, Stack::Patroni, Stack::Floor]);
+    let (rounds, Some(&first)) = (bench.options.rounds.into(), stacks.first()) else { return Vec::new() };
+    let cell = |settings: &'static str| {
+        let stacks = stacks.clone();
+        bench.cell(format!("database/{settings}"), first, move |slot, recorder| {
+            let tuning = (settings == TUNED).then(|| bench.totem(slot, recorder.samples)).transpose()?;
+            turns::take(&stacks, rounds, recorder, |stack, round| {
+                let manager = match stack {
+                    Stack::Patroni => Manager::Patroni,
+                    Stack::Floor => Manager::Script,
+                    _ => Manager::Paf,
+                };
+                // A primary that has lost power may need a new copy of the data.
+                turns::on_new_cluster(slot, |slot| {
+                    let postgres = Postgres::up(slot, &bench.software(stack), manager, tuning.as_ref())?;
+                    println!("    the cluster is ready");
+                    observe_rows(
+                        postgres,
+                        manager,
+                        settings,
+                        phase::of_round(round, rounds, postgres.monitor_interval),
+                    )
+                })
+            })
+        })
+    };
+    [TUNED, DEFAULTS]
+        .map(|settings| cell(settings).about("PostgreSQL after a switchover, a kill and a power cut"))
+        .into()
 }
 
 fn observe_rows(postgres: &mut Postgres, manager: Manager, settings: &str, phase: Duration) -> Result<Round> {
@@ -66,7 +72,7 @@ fn observe_rows(postgres: &mut Postgres, manager: Manager, settings: &str, phase
         let figures = figures.context(title)?;
         let texts = figures.iter().map(|(name, seconds)| format!("{} {seconds:.3}", name.trim()));
         println!("    {title}: {}", Vec::from_iter(texts).join(", "));
-        Ok((format!("time without writes to PostgreSQL, {settings}: {title}"), figures))
+        Ok((group(settings, event), figures))
     };
     ROWS.into_iter().map(observe).collect()
 }
@@ -74,7 +80,7 @@ fn observe_rows(postgres: &mut Postgres, manager: Manager, settings: &str, phase
 fn observe_total(postgres: &mut Postgres, event: Event, phase: Duration) -> Result<Figures> {
     std::thread::sleep(phase);
     let outage = postgres.measure(event, |_, _| Ok(()))?;
-    Ok(vec![("total".to_owned(), (outage.end - outage.start).as_secs_f64())])
+    Ok(vec![(TOTAL.to_owned(), (outage.end - outage.start).as_secs_f64())])
 }
 
 fn observe_parts(postgres: &mut Postgres, event: Event, cause: Cause, phase: Duration) -> Result<Figures> {
@@ -93,7 +99,7 @@ fn observe_parts(postgres: &mut Postgres, event: Event, cause: Cause, phase: Dur
     let split = split::split_between(cause, outage.clone(), &entries, &records)?;
     let [tools, database] =
         programs::shares(&tracer.finish()?, &split::operations(&records, outage.end), outage);
-    let mut figures = vec![("total".to_owned(), split.total())];
+    let mut figures = vec![(TOTAL.to_owned(), split.total())];
     figures.extend(split::PARTS.map(|(name, part)| (format!("  {name}"), part(&split))));
     let rest = (split.agents - tools - database).max(0.0);
     let shares = [("the cluster's tools", tools), ("the agents' own code", rest), ("the database", database)];

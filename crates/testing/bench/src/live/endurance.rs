@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Checks that nothing grows with the number of operations, changes and client connections.
 
-use super::cost;
 use super::crowd::{self, TIMEOUT};
-use super::samples::{Recorder, Unit};
+use super::samples::{Recorder, Stack, Unit};
+use super::{Bench, cost};
 use anyhow::{Result, ensure};
-use lab::paths::LabPaths;
+use lab::runner::{Cell, Slot};
 use lab::tour::testbed::Testbed;
-use lab::web_cluster;
 
 const RESOURCES: usize = 4;
 const READINGS: usize = 10;
@@ -41,11 +40,17 @@ fn disk_use(testbed: &Testbed, node: &str) -> Result<f64> {
     Ok(testbed.run(node, script)?.trim().parse::<f64>()? / 1024.0)
 }
 
-pub fn measure(paths: &LabPaths, image: &str, events: usize, recorder: &mut Recorder<'_>) -> Result<()> {
-    let mut testbed = web_cluster::boot(paths, image, 3, Some(&crowd::FEWER_ROTATIONS.parse()?))?;
-    testbed.until_online()?;
-    testbed.run("node1", "crm_attribute --name stonith-enabled --update false")?;
-    crowd::start_all(&testbed, &crowd::resources(RESOURCES), RESOURCES, |name| name.starts_with("Dummy-"))?;
+pub fn cells<'a>(bench: &'a Bench<'_>) -> Vec<Cell<'a>> {
+    let cell =
+        |stack| bench.cell("endurance".to_owned(), stack, |slot, recorder| measure(bench, slot, recorder));
+    let stacks = bench.options.stacks(&[Stack::Systole]).into_iter();
+    stacks.map(|stack| cell(stack).about("the DC's memory, descriptors and files must level off")).collect()
+}
+
+fn measure(bench: &Bench<'_>, slot: &mut Slot, recorder: &mut Recorder<'_>) -> Result<()> {
+    let events = bench.options.events;
+    let testbed = crowd::unfenced(slot, &bench.systole, Some(&crowd::FEWER_ROTATIONS.parse()?))?;
+    crowd::start_all(testbed, RESOURCES)?;
     testbed.until_idle(TIMEOUT)?;
     let (dc, rounds) = (testbed.dc()?, events.div_ceil(EVENTS_PER_ROUND * READINGS).next_multiple_of(2));
     let mut readings = Vec::new();
@@ -53,7 +58,7 @@ pub fn measure(paths: &LabPaths, image: &str, events: usize, recorder: &mut Reco
         let (first, last) = (2 + reading * rounds, 1 + (reading + 1) * rounds);
         testbed.run_within(TIMEOUT, &dc, &format!("for round in $(seq {first} {last}); do {ROUND}; done"))?;
         testbed.until_idle(TIMEOUT)?;
-        let values = GAUGES.iter().map(|(.., gauge)| gauge(&testbed, &dc)).collect::<Result<Vec<_>>>()?;
+        let values = GAUGES.iter().map(|(.., gauge)| gauge(testbed, &dc)).collect::<Result<Vec<_>>>()?;
         println!("  after {} events: {values:.1?}", (reading + 1) * rounds * EVENTS_PER_ROUND);
         readings.push(values);
     }
@@ -66,7 +71,7 @@ pub fn measure(paths: &LabPaths, image: &str, events: usize, recorder: &mut Reco
         }
         growing.extend((last > half + noise).then_some(name));
     }
-    recorder.record(&group, "memory at the end (PSS)", Unit::Megabytes, [cost::memory(&testbed, &dc)?])?;
+    recorder.record(&group, "memory at the end (PSS)", Unit::Megabytes, [cost::memory(testbed, &dc)?])?;
     ensure!(growing.is_empty(), "still growing: {}", growing.join(", "));
     Ok(())
 }

@@ -5,20 +5,23 @@ mod faults;
 pub(super) mod phase;
 pub(super) mod split;
 
-use super::cost;
-use super::options::Options;
 use super::samples::{Recorder, Stack, Unit};
+use super::{Bench, cost};
 use anyhow::Result;
-use lab::tour::testbed::Testbed;
-use lab::web_cluster::{Configuration, IPADDR2, Nginx};
+use clap::ValueEnum;
+use lab::runner::Cell;
+use lab::web_cluster::{self, Configuration, IPADDR2, Nginx};
 use split::Split;
 use std::time::Duration;
 
 const MONITOR_INTERVAL: Duration = Duration::from_secs(10);
 /// The word in the titles of all figures that depend on the totem settings.
 pub const TUNED: &str = "tuned";
+/// The heading and the name of the figure for memory.
+pub const MEMORY: (&str, &str) = ("cluster with an address and nginx", "memory of the DC's daemons (PSS)");
+pub const AFTER_DETECTION: &str = "the node loses power: after Corosync's detection";
 
-#[derive(clap::ValueEnum, Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(ValueEnum, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Row {
     /// nginx is killed
     Killed,
@@ -39,7 +42,7 @@ pub enum Row {
 }
 
 impl Row {
-    fn title(self) -> &'static str {
+    pub fn title(self) -> &'static str {
         match self {
             Row::Killed => "nginx is killed",
             Row::Address => "the address is removed",
@@ -63,28 +66,46 @@ pub fn configuration(stack: Stack, nginx: Nginx) -> Configuration {
     Configuration { address_agent, nginx, monitor_interval: MONITOR_INTERVAL }
 }
 
-pub fn measure(
-    testbed: &mut Testbed,
-    rows: &[Row],
-    options: &Options,
-    recorder: &mut Recorder<'_>,
-) -> Result<()> {
-    for &row in rows {
-        let splits = faults::repeat(testbed, row, options.rounds.into())?;
-        record(row, &splits, options.nginx, recorder)?;
+/// Each stack has one cluster for the tuned rows, and one for the others and for the memory.
+pub fn cells<'a>(bench: &'a Bench<'_>) -> Vec<Cell<'a>> {
+    let (options, mut cells) = (bench.options, Vec::new());
+    let (tuned, others): (Vec<_>, Vec<_>) =
+        options.rows().into_iter().partition(|row| matches!(row, Row::Tuned | Row::TunedDc));
+    for stack in options.stacks(&[Stack::Systole, Stack::Native, Stack::Debian]) {
+        let row_cell = |row: Row, is_tuned: bool| {
+            let name = row.to_possible_value().map(|it| it.get_name().to_owned()).unwrap_or_default();
+            let cell = bench.cell(format!("outage/{name}/{stack:?}"), stack, move |slot, recorder| {
+                let totem = is_tuned.then(|| bench.totem(slot, recorder.samples)).transpose()?;
+                let testbed = web_cluster::serving(
+                    slot,
+                    &bench.software(stack),
+                    &configuration(stack, options.nginx),
+                    totem.as_ref(),
+                )?;
+                if let Some(totem) = totem {
+                    println!("  {totem}: {}", lab::totem::effective_timeouts(testbed)?);
+                }
+                record(row, &faults::repeat(testbed, row, options.rounds.into())?, options.nginx, recorder)
+            });
+            cell.about(row.title()).sharing(format!("{stack:?} {is_tuned}"))
+        };
+        let memory = bench.cell(format!("outage/memory/{stack:?}"), stack, move |slot, recorder| {
+            let testbed = web_cluster::serving(
+                slot,
+                &bench.software(stack),
+                &configuration(stack, options.nginx),
+                None,
+            )?;
+            let megabytes = cost::memory(testbed, &testbed.dc()?)?;
+            slot.discard();
+            recorder.record(MEMORY.0, MEMORY.1, Unit::Megabytes, [megabytes])
+        });
+        cells.extend(others.iter().map(|row| row_cell(*row, false)));
+        cells
+            .extend((!others.is_empty()).then(|| memory.about(MEMORY.1).sharing(format!("{stack:?} false"))));
+        cells.extend(tuned.iter().map(|row| row_cell(*row, true)));
     }
-    Ok(())
-}
-
-/// Records the memory of the DC's daemons. The other nodes stay off afterwards.
-pub fn memory(testbed: &Testbed, recorder: &mut Recorder<'_>) -> Result<()> {
-    let megabytes = cost::memory(testbed, &testbed.dc()?)?;
-    recorder.record(
-        "cluster with an address and nginx",
-        "memory of the DC's daemons (PSS)",
-        Unit::Megabytes,
-        [megabytes],
-    )
+    cells
 }
 
 fn record(row: Row, splits: &[Split], nginx: Nginx, recorder: &mut Recorder<'_>) -> Result<()> {
@@ -92,7 +113,7 @@ fn record(row: Row, splits: &[Split], nginx: Nginx, recorder: &mut Recorder<'_>)
     recorder.record(&outages, row.title(), Unit::Seconds, splits.iter().map(Split::total))?;
     if row == Row::Power {
         let rest = splits.iter().map(|split| split.total() - split.detection);
-        recorder.record(&outages, "the node loses power: after Corosync's detection", Unit::Seconds, rest)?;
+        recorder.record(&outages, AFTER_DETECTION, Unit::Seconds, rest)?;
     } else if row == Row::Unrelated {
         let control = recorder.samples.get(recorder.stack, &outages, Row::Killed.title());
         let control = control.map(|series| series.values().to_vec()).unwrap_or_default();

@@ -6,6 +6,7 @@
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::ValueEnum;
+use lab::table::distinct;
 use lab::totem::Totem;
 use std::fmt;
 use std::path::Path;
@@ -151,11 +152,6 @@ impl Samples {
             self.totem = Some(totem);
         }
     }
-}
-
-fn distinct<'a>(titles: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
-    let mut seen = std::collections::BTreeSet::new();
-    titles.filter(|title| seen.insert(*title)).collect()
 }
 
 impl fmt::Display for Samples {

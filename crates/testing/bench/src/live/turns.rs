@@ -3,59 +3,49 @@
 
 use super::samples::{Figures, Recorder, Stack};
 use anyhow::{Result, ensure};
+use lab::runner::Slot;
 use std::collections::BTreeMap;
 
 /// The figures of one round, by group.
 pub type Round = Vec<(String, Figures)>;
 
-pub struct Turns<'a> {
-    stacks: &'a [Stack],
+/// Runs and records the rounds of one set-up, counted from 0, and fails at the end if one has failed. A stack that fails its
+/// first round gets no other, since it would only time out again.
+pub fn take(
+    stacks: &[Stack],
     rounds: u32,
-    missing: Vec<String>,
-}
-
-impl<'a> Turns<'a> {
-    pub fn new(stacks: &'a [Stack], rounds: u32) -> Turns<'a> {
-        Turns { stacks, rounds, missing: Vec::new() }
-    }
-
-    /// Runs and records the rounds of one set-up, counted from 0. A stack that fails its first round gets no other, since it
-    /// would only time out again.
-    pub fn take(
-        &mut self,
-        setup: &str,
-        recorder: &mut Recorder<'_>,
-        mut run: impl FnMut(Stack, u32) -> Result<Round>,
-    ) -> Result<()> {
-        let mut results = vec![BTreeMap::<String, Vec<Figures>>::new(); self.stacks.len()];
-        for round in 0..self.rounds {
-            for (&stack, groups) in self.stacks.iter().zip(&mut results) {
-                if round > 0 && groups.is_empty() {
-                    continue;
-                }
-                let title = format!("{}, {setup}, round {}", stack.title(), round + 1);
-                println!("  {title}");
-                let measured = run(stack, round).unwrap_or_else(|error| {
-                    eprintln!("    {error:#}");
-                    self.missing.push(title);
-                    Vec::new()
-                });
-                recorder.stack = stack;
-                for (group, figures) in measured {
-                    let rounds = groups.entry(group.clone()).or_default();
-                    rounds.push(figures);
-                    recorder.record_rounds(&group, rounds)?;
-                }
+    recorder: &mut Recorder<'_>,
+    mut run: impl FnMut(Stack, u32) -> Result<Round>,
+) -> Result<()> {
+    let (mut results, mut failures) =
+        (vec![BTreeMap::<String, Vec<Figures>>::new(); stacks.len()], Vec::new());
+    for round in 0..rounds {
+        for (&stack, groups) in stacks.iter().zip(&mut results) {
+            if round > 0 && groups.is_empty() {
+                continue;
+            }
+            let title = format!("{}, round {}", stack.title(), round + 1);
+            println!("  {title}");
+            let measured = run(stack, round).unwrap_or_else(|error| {
+                failures.push(format!("{title}: {error:#}"));
+                Vec::new()
+            });
+            recorder.stack = stack;
+            for (group, figures) in measured {
+                let rounds = groups.entry(group.clone()).or_default();
+                rounds.push(figures);
+                recorder.record_rounds(&group, rounds)?;
             }
         }
-        Ok(())
     }
+    ensure!(failures.is_empty(), failures.join("\n"));
+    Ok(())
+}
 
-    /// Fails if a round has failed.
-    pub fn finish(self) -> Result<()> {
-        ensure!(self.missing.is_empty(), "these rounds failed: {}", self.missing.join("; "));
-        Ok(())
-    }
+/// Runs a round on a new cluster. The cell keeps the evidence of its first failed round.
+pub fn on_new_cluster(slot: &mut Slot, round: impl FnOnce(&mut Slot) -> Result<Round>) -> Result<Round> {
+    slot.discard();
+    round(slot).inspect_err(|_| slot.keep_evidence())
 }
 
 #[cfg(test)]
@@ -68,28 +58,27 @@ mod tests {
         let (mut samples, file) = (Samples::default(), tempfile::NamedTempFile::new().unwrap());
         let mut recorder = Recorder { samples: &mut samples, file: file.path(), stack: Stack::Systole };
         let (stacks, mut turn) = ([Stack::Systole, Stack::Debian], 0);
-        let mut turns = Turns::new(&stacks, 3);
         let run = |_, _| {
             turn += 1;
             ensure!(turn != failing, "timed out");
             Ok(vec![("g".to_owned(), vec![("turn".to_owned(), f64::from(turn))])])
         };
-        turns.take("tuned", &mut recorder, run).unwrap();
+        let error = take(&stacks, 3, &mut recorder, run).unwrap_err();
         let completed = stacks.map(|stack| Some(samples.get(stack, "g", "turn")?.values().to_vec()));
-        (completed, turns.finish().unwrap_err().to_string())
+        (completed, error.to_string())
     }
 
     #[test]
     fn a_failure_costs_only_its_round() {
         let (completed, error) = take_with_failure_in(4);
         assert_eq!(completed, [Some(vec![1.0, 3.0, 5.0]), Some(vec![2.0, 6.0])]);
-        assert_eq!(error, "these rounds failed: Pacemaker, tuned, round 2");
+        assert_eq!(error, "Pacemaker, round 2: timed out");
     }
 
     #[test]
     fn a_stack_that_fails_its_first_round_gets_no_other() {
         let (completed, error) = take_with_failure_in(2);
         assert_eq!(completed, [Some(vec![1.0, 3.0, 4.0]), None]);
-        assert_eq!(error, "these rounds failed: Pacemaker, tuned, round 1");
+        assert_eq!(error, "Pacemaker, round 1: timed out");
     }
 }

@@ -16,7 +16,6 @@ use crate::wait;
 use anyhow::{Context, Result, anyhow};
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
-use std::path::Path;
 use std::time::Duration;
 
 /// The pause between two queries. Each may start tools in a machine, which costs CPU time that other labs need.
@@ -63,10 +62,10 @@ impl Cluster {
     }
 
     /// Starts the cluster with Debian's Pacemaker, and offers `package` to the machines as /lab/systole.deb.
-    pub fn set_up(&mut self, package: Option<&Path>) -> Result<()> {
+    pub fn set_up(&mut self, package: Option<&str>) -> Result<()> {
         if let Some(package) = package {
             std::fs::copy(package, self.testbed.shared.join("systole.deb"))
-                .with_context(|| format!("cannot copy {}", package.display()))?;
+                .with_context(|| format!("cannot copy {package}"))?;
         }
         let machines: Vec<usize> = (1..=self.nodes().len()).collect();
         let configuration = configuration::configuration(self.topology, &machines);

@@ -28,16 +28,28 @@ const EDITS: [&str; 12] = [
 
 const BACKUP: &str = "/lab/backup.xml";
 
-pub fn back_up(testbed: &Testbed) -> Result<()> {
-    testbed.run("node1", &format!("systole config backup {BACKUP}")).map(drop)
-}
-
-pub fn restore(testbed: &mut Testbed) -> Result<Round> {
-    compare(testbed, "node1", &format!("systole config restore {BACKUP}"))
+/// Applies random changes, and then restores the first configuration.
+pub fn apply_and_restore(testbed: &mut Testbed, count: u32, rng: &mut Rng) -> Result<Round> {
+    testbed.run("node1", &format!("systole config backup {BACKUP}"))?;
+    let mut all = Round { summary: format!("{count} changes and a restore"), errors: Vec::new() };
+    for number in 1..=count + 1 {
+        let (name, round) = match number <= count {
+            true => (format!("change {number}"), apply_random(testbed, rng)),
+            false => {
+                ("restore".to_owned(), compare(testbed, "node1", &format!("systole config restore {BACKUP}")))
+            }
+        };
+        let round = round.with_context(|| {
+            format!("{}\n{name}", [&[all.summary.clone()], &all.errors[..]].concat().join("\n"))
+        })?;
+        all.summary += &format!("\n{name}: {}", round.summary);
+        all.errors.extend(round.errors.iter().map(|error| format!("{name}: {error}")));
+    }
+    testbed.settle().map(|()| all)
 }
 
 /// Edits a copy of the CIB until it differs, and applies it.
-pub fn apply_random(testbed: &mut Testbed, rng: &mut Rng) -> Result<Round> {
+fn apply_random(testbed: &mut Testbed, rng: &mut Rng) -> Result<Round> {
     let members = testbed.members().to_vec();
     loop {
         let edit = rng.one_of(&EDITS).replace("NODE", rng.one_of::<String>(&members));

@@ -7,7 +7,6 @@ use crate::tour::FENCING_TIMEOUT;
 use crate::tour::testbed::Testbed;
 use crate::web_cluster::{KILL_NGINX, REMOVE_ADDRESS};
 use anyhow::{Context, Result};
-use rng::Rng;
 use serde_json::Value;
 use std::time::{Duration, SystemTime};
 
@@ -20,7 +19,7 @@ const SITE: [&str; 2] = ["address", "web"];
 
 /// Each affects the node that serves the client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Fault {
+pub enum Fault {
     PowerLoss,
     CutCable,
     FencingRequest,
@@ -33,7 +32,7 @@ enum Fault {
 }
 
 impl Fault {
-    const ALL: [Fault; 8] = [
+    pub const ALL: [Fault; 8] = [
         Fault::PowerLoss,
         Fault::CutCable,
         Fault::FencingRequest,
@@ -92,8 +91,9 @@ impl Fault {
     }
 }
 
-pub fn inject_random(testbed: &mut Testbed, rng: &mut Rng) -> Result<Round> {
-    let (fault, node) = (*rng.one_of(&Fault::ALL), testbed.owner()?);
+/// Injects a fault, and compares the history with what the client has seen.
+pub fn compare(testbed: &mut Testbed, fault: Fault) -> Result<Round> {
+    let node = testbed.owner()?;
     let has_events = fault != Fault::KilledPolledService;
     testbed.run(&node, &format!("crm_resource -r web --meta -p monitor-events -v {has_events}"))?;
     // This takes longer than the second to which `--since` is rounded.

@@ -54,16 +54,15 @@ pub(super) fn boot(paths: &LabPaths, image: &str, shape: Shape) -> Result<Testbe
     let corosync_conf = String::from_iter(setup::corosync_conf(TOKEN_MS, &listed, qnetd).lines().map(edit));
     let setup =
         Setup { members: Some(members), disk: Some(16), ..Setup::new(image, qnetd.unwrap_or(members)) };
-    let testbed = Testbed::boot_with(paths, setup, &corosync_conf, &WORKLOAD)?;
-    if qnetd.is_some() {
-        testbed.run("node3", "systemctl start corosync-qnetd")?;
-        testbed.run_all(&[1, 2], |_| "systemctl start corosync-qdevice".to_owned())?;
-    }
-    Ok(testbed)
+    Testbed::boot_with(paths, setup, &corosync_conf, &WORKLOAD)
 }
 
 /// Starts the services, and then hides the defect. No probe or monitor may give it away.
 pub(super) fn prepare(testbed: &mut Testbed, case: &Case) -> Result<()> {
+    if case.shape == Shape::QuorumDevice {
+        testbed.run("node3", "systemctl start corosync-qnetd")?;
+        testbed.run_all(&[1, 2], |_| "systemctl start corosync-qdevice".to_owned())?;
+    }
     let members = Vec::from_iter(1..=testbed.members().len());
     let devices =
         "ln -s shared /dev/site; ip link add site up type veth peer name site-end; ip link set site-end up";

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The fencing methods, and a failover by each.
 
-use super::cluster::Cluster;
+use super::ledger;
 use crate::manual::{eventually, until_online};
 use crate::request::Request;
+use crate::tour::testbed::Testbed;
 use crate::vm_pair::Quorum;
 use anyhow::{Result, ensure};
 
@@ -69,11 +70,12 @@ impl Fencing {
         }
     }
 
-    pub fn set_up(self, cluster: &Cluster) -> Result<()> {
-        let on_both =
-            |script: &str| ["node1", "node2"].iter().try_for_each(|node| cluster.run(node, script).map(drop));
+    pub fn set_up(self, testbed: &Testbed) -> Result<()> {
+        let on_both = |script: &str| {
+            ["node1", "node2"].iter().try_for_each(|node| ledger::run(testbed, node, script).map(drop))
+        };
         let set = |name: &str, value: u32| {
-            cluster.run("node1", &format!("crm_attribute -n {name} -v {value}")).map(drop)
+            ledger::run(testbed, "node1", &format!("crm_attribute -n {name} -v {value}")).map(drop)
         };
         let start_sbd = |setting: &str| {
             on_both("systemctl stop pacemaker")?;
@@ -82,7 +84,7 @@ impl Fencing {
                  systemctl --quiet enable systole-sbd; sync"
             ))?;
             on_both("systemctl start --no-block pacemaker corosync-qdevice")?;
-            until_online(&cluster.testbed)?;
+            until_online(testbed)?;
             set("stonith-timeout", 2 * WATCHDOG_WAIT_S)
         };
         match self {
@@ -92,7 +94,7 @@ impl Fencing {
                 let create = format!(
                     "/usr/lib/pacemaker/sbd -d /dev/mapper/sbd -1 {WATCHDOG_S} -4 {MSGWAIT_S} create"
                 );
-                cluster.run("node1", &create)?;
+                ledger::run(testbed, "node1", &create)?;
                 start_sbd("SBD_DEVICE=/dev/mapper/sbd")
             }
             Fencing::SbdDiskless => {
@@ -103,36 +105,40 @@ impl Fencing {
     }
 
     /// Takes node2 out of the cluster while its service runs, and can still be reached by the client.
-    pub fn test(self, cluster: &mut Cluster) -> Result<String> {
-        cluster.serve_on("node2")?;
-        let mark = cluster.mark()?;
+    pub fn test(self, testbed: &mut Testbed) -> Result<String> {
+        ledger::serve_on(testbed, "node2")?;
+        let mark = ledger::mark(testbed)?;
         if self == Fencing::Scsi {
-            cluster.run("node2", "pkill -KILL -x corosync; systemctl stop --no-block pacemaker corosync")?;
-            cluster.until_recovered(&mark)?;
+            ledger::run(
+                testbed,
+                "node2",
+                "pkill -KILL -x corosync; systemctl stop --no-block pacemaker corosync",
+            )?;
+            ledger::until_recovered(testbed, &mark)?;
             // The service runs on, so only the disk can show the fencing, and not the trace.
             let write = "pgrep socat >&2; echo 0 | ledger store || true";
-            ensure!(cluster.run("node2", write)?.is_empty(), "node2 can write after its fencing");
-            cluster.check_writes("node1")?;
-            let outage = cluster.outage(&mark).as_secs();
-            eventually(|| cluster.run("node2", "pkill socat || true; umount /srv/site"))?;
-            cluster.run("node2", "systemctl start pacemaker")?;
-            until_online(&cluster.testbed)?;
-            cluster.serve_on("node2")?;
-            cluster.check_writes("node2")?;
+            ensure!(ledger::run(testbed, "node2", write)?.is_empty(), "node2 can write after its fencing");
+            ledger::check_writes(testbed, "node1")?;
+            let outage = ledger::outage(testbed, &mark).as_secs();
+            eventually(|| ledger::run(testbed, "node2", "pkill socat || true; umount /srv/site"))?;
+            ledger::run(testbed, "node2", "systemctl start pacemaker")?;
+            until_online(testbed)?;
+            ledger::serve_on(testbed, "node2")?;
+            ledger::check_writes(testbed, "node2")?;
             return Ok(format!("{outage} s; node2 lost its access, and regained it by unfencing"));
         }
         if self == Fencing::SbdDiskless {
             // Leaves the reset to the watchdog itself.
-            cluster.run("node2", "kill -STOP $(cat /run/sbd.pid)")?;
+            ledger::run(testbed, "node2", "kill -STOP $(cat /run/sbd.pid)")?;
         }
-        cluster.testbed.ask(&Request::CutLink("node1".to_owned(), "node2".to_owned()))?;
-        cluster.until_recovered(&mark)?;
-        cluster.testbed.ask(&Request::Heal)?;
-        until_online(&cluster.testbed)?;
-        cluster.check()?;
-        let trace = cluster.testbed.read_trace()?;
+        testbed.ask(&Request::CutLink("node1".to_owned(), "node2".to_owned()))?;
+        ledger::until_recovered(testbed, &mark)?;
+        testbed.ask(&Request::Heal)?;
+        until_online(testbed)?;
+        ledger::check(testbed)?;
+        let trace = testbed.read_trace()?;
         let resets = [trace.losses("node1"), trace.losses("node2")];
         ensure!(resets == [0, 1], "the nodes were reset {resets:?} times");
-        Ok(format!("{} s; node2 was reset, and has returned", cluster.outage(&mark).as_secs()))
+        Ok(format!("{} s; node2 was reset, and has returned", ledger::outage(testbed, &mark).as_secs()))
     }
 }

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Makes the node that runs the service sick, and measures the recovery.
 
-use super::cluster::{Cluster, peer_of};
+use super::ledger::{self, peer_of};
 use crate::manual::eventually;
 use crate::request::{Power, Request};
+use crate::tour::testbed::Testbed;
 use anyhow::{Context, Result, ensure};
 use std::time::Duration;
 
@@ -91,28 +92,28 @@ impl Sickness {
     }
 
     /// Returns the row of the table. Pacemaker is held to no time and no report.
-    pub fn test(&self, cluster: &mut Cluster, role: Role, is_systole: bool) -> Result<String> {
-        cluster.testbed.read_trace()?;
-        let dc = eventually(|| cluster.testbed.dc())?;
+    pub fn test(&self, testbed: &mut Testbed, role: Role, is_systole: bool) -> Result<String> {
+        testbed.read_trace()?;
+        let dc = eventually(|| testbed.dc())?;
         let node = match role {
             Role::Dc => &dc,
             Role::Other => peer_of(&dc),
         };
-        cluster.serve_on(node)?;
-        let losses = |cluster: &mut Cluster| {
-            cluster.testbed.read_trace().map(|it| (it.losses(node), it.losses(peer_of(node))))
+        ledger::serve_on(testbed, node)?;
+        let losses = |testbed: &mut Testbed| {
+            testbed.read_trace().map(|it| (it.losses(node), it.losses(peer_of(node))))
         };
-        let daemons = |cluster: &Cluster| cluster.run(node, "pgrep -P $(pgrep -ox pacemakerd)").ok();
-        let (mark, before, processes) = (cluster.mark()?, losses(cluster)?, daemons(cluster));
-        let status = self.run_course(cluster, node, self.report.filter(|_| is_systole));
-        let (outage_s, after) = (cluster.outage(&mark).as_secs(), losses(cluster)?);
+        let daemons = |testbed: &Testbed| ledger::run(testbed, node, "pgrep -P $(pgrep -ox pacemakerd)").ok();
+        let (mark, before, processes) = (ledger::mark(testbed)?, losses(testbed)?, daemons(testbed));
+        let status = self.run_course(testbed, node, self.report.filter(|_| is_systole));
+        let (outage_s, after) = (ledger::outage(testbed, &mark).as_secs(), losses(testbed)?);
         let is_fenced = after.0 > before.0;
-        let has_restarted = !is_fenced && status.is_ok() && daemons(cluster) != processes;
+        let has_restarted = !is_fenced && status.is_ok() && daemons(testbed) != processes;
         if !is_fenced {
-            self.heal(cluster, node, status.is_ok())?;
+            self.heal(testbed, node, status.is_ok())?;
         }
         let status = status?;
-        cluster.check()?;
+        ledger::check(testbed)?;
         let notes = [
             (is_fenced, ", fenced"),
             (has_restarted, ", daemons restarted"),
@@ -128,41 +129,42 @@ impl Sickness {
     }
 
     /// Returns the line of `systole status` that has the report.
-    fn run_course(&self, cluster: &mut Cluster, node: &str, report: Option<&str>) -> Result<Option<String>> {
-        let (mark, mut status) = (cluster.mark()?, None);
+    fn run_course(&self, testbed: &mut Testbed, node: &str, report: Option<&str>) -> Result<Option<String>> {
+        let (mark, mut status) = (ledger::mark(testbed)?, None);
         match self.course {
             Course::Latent(script) => {
-                cluster.run(node, script)?;
-                status = report.and_then(|report| await_report(cluster, node, report));
+                ledger::run(testbed, node, script)?;
+                status = report.and_then(|report| await_report(testbed, node, report));
                 // The node may have been fenced already.
-                let _ = cluster.run(node, "pkill -KILL socat");
+                let _ = ledger::run(testbed, node, "pkill -KILL socat");
             }
-            Course::Fatal(script) => drop(cluster.run(node, &format!("{AS_SERVICE}; {script}"))?),
-            Course::Paused => cluster.testbed.pause(node)?,
+            Course::Fatal(script) => drop(ledger::run(testbed, node, &format!("{AS_SERVICE}; {script}"))?),
+            Course::Paused => testbed.pause(node)?,
             Course::Harmless(script) => {
-                cluster.run(node, script)?;
-                return cluster.until_written().map(|()| None);
+                ledger::run(testbed, node, script)?;
+                return ledger::until_written(testbed).map(|()| None);
             }
         }
-        cluster.until_recovered(&mark)?;
-        Ok(status.or_else(|| await_report(cluster, node, report?)))
+        ledger::until_recovered(testbed, &mark)?;
+        Ok(status.or_else(|| await_report(testbed, node, report?)))
     }
 
-    fn heal(&self, cluster: &mut Cluster, node: &str, has_recovered: bool) -> Result<()> {
-        let is_cured = self.cure.is_some_and(|cure| cluster.run(node, &format!("{cure}\nsync")).is_ok());
+    fn heal(&self, testbed: &mut Testbed, node: &str, has_recovered: bool) -> Result<()> {
+        let is_cured =
+            self.cure.is_some_and(|cure| ledger::run(testbed, node, &format!("{cure}\nsync")).is_ok());
         if !(is_cured && has_recovered) {
             // Its fencing switches it on again.
-            cluster.testbed.ask(&Request::Fence(Power::Off, node.to_owned(), "host".to_owned()))?;
-            cluster.until_written()?;
+            testbed.ask(&Request::Fence(Power::Off, node.to_owned(), "host".to_owned()))?;
+            ledger::until_written(testbed)?;
         }
         Ok(())
     }
 }
 
 /// Asks the healthy node, as an administrator would.
-fn await_report(cluster: &Cluster, sick: &str, report: &str) -> Option<String> {
+fn await_report(testbed: &Testbed, sick: &str, report: &str) -> Option<String> {
     let find = || {
-        let status = cluster.testbed.run(peer_of(sick), "COLUMNS=500 systole status || true")?;
+        let status = testbed.run(peer_of(sick), "COLUMNS=500 systole status || true")?;
         Ok(status.lines().find(|line| line.contains(report)).context("no report")?.trim().to_owned())
     };
     crate::wait::retry(REPORT_TIMEOUT, REPORT_POLL, find).ok()

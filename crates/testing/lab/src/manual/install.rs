@@ -6,6 +6,7 @@ use super::{INSTALL, STEP_TIMEOUT, eventually, until_online};
 use crate::paths::LabPaths;
 use crate::request::Request;
 use crate::setup::Setup;
+use crate::stack::Stack;
 use crate::tour::testbed::Testbed;
 use crate::tour::workload::UNTRACED;
 use crate::{image, recipes};
@@ -17,7 +18,8 @@ const BMC_IMAGE: &str = "bmc";
 /// The watchdog timeout that the page sets.
 const WATCHDOG_S: u32 = 10;
 
-pub(super) fn boot(paths: &LabPaths, name: &str, package: &str) -> Result<Testbed> {
+pub(super) fn boot(paths: &LabPaths, stack: &Stack) -> Result<Testbed> {
+    let (name, package) = (&*stack.image_name(INSTALL), stack.package()?);
     let script = format!(
         "cd /root; set -- {}\n{}",
         Page::read(INSTALL)?.packages().join(" "),

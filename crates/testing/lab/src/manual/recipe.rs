@@ -4,12 +4,14 @@
 use super::page::Page;
 use super::{STEP_TIMEOUT, eventually, host_of, until_online};
 use crate::paths::LabPaths;
+use crate::recipes;
 use crate::request::Request;
+use crate::runner::Cell;
 use crate::setup::Setup;
+use crate::stack::Stack;
 use crate::tour::testbed::Testbed;
 use crate::tour::workload::{Copies, UNTRACED, Workload};
 use crate::vm_pair::{self, Quorum, TOKEN_MS, WITNESS};
-use crate::{image, recipes};
 use anyhow::{Result, ensure};
 use std::time::Duration;
 
@@ -17,8 +19,8 @@ static WORKLOAD: Workload =
     Workload { copies: &[Copies { name: "files", number: None, has_promoted: false }], ..UNTRACED };
 
 pub(super) struct Recipe {
-    pub name: &'static str,
-    needs_kernel: bool,
+    name: &'static str,
+    pub needs_kernel: bool,
     /// The resource whose node serves the clients.
     front: &'static str,
     /// `None` for the serving node.
@@ -33,7 +35,7 @@ pub(super) struct Recipe {
     operations: &'static [&'static str],
 }
 
-pub(super) const ALL: [Recipe; 4] = [
+pub(super) static ALL: [Recipe; 4] = [
     Recipe {
         name: "postgresql",
         needs_kernel: false,
@@ -105,19 +107,27 @@ impl Recipe {
         Page::read(&format!("recipe-{}", self.name))
     }
 
-    pub fn boot(&self, paths: &LabPaths, name: &str, package: &str) -> Result<Testbed> {
-        let page = self.page()?;
-        let items = [vec![package, "crmsh"], page.packages()].concat();
-        let script = format!("{}{}\n", include_str!("../tour/agents.sh"), recipes::adapt_installed());
-        if self.needs_kernel {
-            vm_pair::make_images(paths, name, &items, &script)?;
-            return vm_pair::boot(paths, name, Quorum::Device, &WORKLOAD);
-        }
-        image::ensure_made(paths, &image::Options::new(name, &items, &script))?;
-        Testbed::boot(paths, &Setup { token: TOKEN_MS, ..Setup::new(name, 3) }, &WORKLOAD)
+    pub fn cell<'a>(&'a self, stack: &'a Stack) -> Cell<'a> {
+        Cell::new(self.name, |slot| self.test(slot.cluster(|paths| self.boot(paths, stack), |_| Ok(()))?))
     }
 
-    pub fn test(&self, testbed: &mut Testbed) -> Result<String> {
+    fn boot(&self, paths: &LabPaths, stack: &Stack) -> Result<Testbed> {
+        let page = self.page()?;
+        let items = [vec!["crmsh"], page.packages()].concat();
+        let script = format!("{}{}\n", include_str!("../tour/agents.sh"), recipes::adapt_installed());
+        if self.needs_kernel {
+            return vm_pair::boot(
+                paths,
+                &vm_pair::image(stack, self.name, &items, &script)?,
+                Quorum::Device,
+                &WORKLOAD,
+            );
+        }
+        let image = stack.image(self.name, &items, &script)?;
+        Testbed::boot(paths, &Setup { token: TOKEN_MS, ..Setup::new(&image, 3) }, &WORKLOAD)
+    }
+
+    fn test(&self, testbed: &mut Testbed) -> Result<String> {
         let page = self.page()?.without_installation();
         until_online(testbed)?;
         // The host's load must not throttle the machines.

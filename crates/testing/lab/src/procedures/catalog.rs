@@ -5,7 +5,7 @@ use super::cluster::{Cluster, Extra};
 use super::topology::{HOST, Topology};
 use super::{admin, neighbours, nodes};
 use admin::Scope;
-use anyhow::{Result, ensure};
+use anyhow::Result;
 
 /// The cluster that a procedure needs.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -176,23 +176,6 @@ impl Cell {
     pub fn name(&self) -> String {
         format!("{}/{}", self.topology.name(), self.procedure.name)
     }
-
-    /// Whether `pattern` selects this cell. It is `TOPOLOGY/PROCEDURE`, or either alone; each may be a prefix.
-    pub fn matches(&self, pattern: &str) -> bool {
-        // A complete name selects only itself, even if it is the prefix of another.
-        let selects = |part: &str, name: &str| {
-            let mut names = procedures()
-                .into_iter()
-                .map(|procedure| procedure.name)
-                .chain(Topology::ALL.map(Topology::name));
-            if names.any(|name| name == part) { name == part } else { name.starts_with(part) }
-        };
-        let (topology, procedure) = (self.topology.name(), self.procedure.name);
-        match pattern.split_once('/') {
-            Some((first, second)) => selects(first, topology) && selects(second, procedure),
-            None => selects(pattern, topology) || selects(pattern, procedure),
-        }
-    }
 }
 
 pub fn cells() -> Vec<Cell> {
@@ -201,43 +184,4 @@ pub fn cells() -> Vec<Cell> {
         procedures().into_iter().filter(applies).map(move |procedure| Cell { topology, procedure })
     };
     Topology::ALL.into_iter().flat_map(of).collect()
-}
-
-/// Returns the cells that any of the patterns selects; all if there is no pattern.
-pub fn select(patterns: &[String]) -> Result<Vec<Cell>> {
-    let mut cells = cells();
-    for pattern in patterns {
-        ensure!(
-            cells.iter().any(|cell| cell.matches(pattern)),
-            "'{pattern}' selects no cell: expected TOPOLOGY, PROCEDURE or TOPOLOGY/PROCEDURE, see --list"
-        );
-    }
-    cells.retain(|cell| patterns.is_empty() || patterns.iter().any(|pattern| cell.matches(pattern)));
-    Ok(cells)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn selected(patterns: &[&str]) -> Result<Vec<String>> {
-        let patterns: Vec<String> = patterns.iter().map(|pattern| (*pattern).to_owned()).collect();
-        Ok(select(&patterns)?.iter().map(Cell::name).collect())
-    }
-
-    #[test]
-    fn patterns_select_by_topology_procedure_or_both() {
-        assert_eq!(selected(&["remote/cut-cable"]).unwrap(), ["remote/cut-cable"]);
-        assert_eq!(selected(&["remote/cut"]).unwrap(), ["remote/cut-cable", "remote/cut-cable-host"]);
-        assert_eq!(selected(&["sbd/standby"]).unwrap(), ["sbd-diskless/standby", "sbd-disk/standby"]);
-        assert_eq!(selected(&["sbd-disk/standby"]).unwrap(), ["sbd-disk/standby"]);
-        assert_eq!(selected(&["standby"]).unwrap().len(), Topology::ALL.len());
-        assert!(selected(&["guest"]).unwrap().iter().all(|name| name.starts_with("guest/")));
-    }
-
-    #[test]
-    fn a_pattern_that_selects_nothing_is_refused() {
-        let error = selected(&["standby", "guest/cut-cable-host"]).unwrap_err();
-        assert!(error.to_string().starts_with("'guest/cut-cable-host' selects no cell"), "{error}");
-    }
 }

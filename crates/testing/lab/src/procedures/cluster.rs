@@ -65,10 +65,6 @@ impl Cluster {
         self.testbed.run_all(&self.machines(), |_| include_str!("neighbours.sh").to_owned())
     }
 
-    pub fn has_neighbours(&self) -> bool {
-        self.has_neighbours
-    }
-
     /// Configures and starts the cluster.
     pub fn set_up(&mut self) -> Result<()> {
         self.testbed.run_all(&self.machines(), |machine| self.provisioning(machine))?;

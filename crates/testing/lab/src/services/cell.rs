@@ -3,8 +3,6 @@
 
 use super::command::Command;
 use super::database::Database;
-use anyhow::{Result, ensure};
-use std::collections::BTreeMap;
 use std::fmt;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -49,23 +47,17 @@ pub(super) struct Cell {
     pub database: Database,
 }
 
-impl Cell {
-    fn row(self) -> String {
-        let condition = if self.condition == Condition::Healthy { "healthy" } else { "degraded" };
-        let event: Vec<&str> =
-            self.command.map(Command::name).into_iter().chain(self.fault.map(Fault::name)).collect();
-        format!("{condition}/{}", event.join("+"))
-    }
-}
-
 impl fmt::Display for Cell {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", self.database.name(), self.row())
+        let condition = if self.condition == Condition::Healthy { "healthy" } else { "degraded" };
+        let event =
+            Vec::from_iter(self.command.map(Command::name).into_iter().chain(self.fault.map(Fault::name)));
+        write!(f, "{}/{condition}/{}", self.database.name(), event.join("+"))
     }
 }
 
 /// Unless `is_full`, the faults in the middle of a command take turns, so that each pair occurs with one database.
-fn all(is_full: bool) -> Vec<Cell> {
+pub(super) fn all(is_full: bool) -> Vec<Cell> {
     let mut cells = Vec::new();
     for (column, database) in Database::ALL.into_iter().enumerate() {
         for condition in [Condition::Healthy, Condition::Degraded] {
@@ -86,46 +78,6 @@ fn all(is_full: bool) -> Vec<Cell> {
     cells
 }
 
-pub(super) fn select(patterns: &[String], is_full: bool) -> Result<Vec<Cell>> {
-    let matches = |cell: &Cell, pattern: &String| {
-        pattern.split('/').all(|part| cell.to_string().split('/').any(|own| own == part))
-    };
-    let mut cells = all(is_full);
-    for pattern in patterns {
-        ensure!(
-            cells.iter().any(|cell| matches(cell, pattern)),
-            "no cell matches '{pattern}'; --list shows them"
-        );
-    }
-    cells.retain(|cell| patterns.is_empty() || patterns.iter().any(|pattern| matches(cell, pattern)));
-    Ok(cells)
-}
-
-/// Groups the cells that may share a cluster: the commands without a fault. The longest series come first.
-pub(super) fn series(cells: &[Cell]) -> Vec<Vec<Cell>> {
-    let mut series: BTreeMap<_, Vec<Cell>> = BTreeMap::new();
-    for &cell in cells {
-        series.entry((cell.fault.map(|_| cell), cell.database, cell.condition)).or_default().push(cell);
-    }
-    series.into_values().collect()
-}
-
-/// Formats the summaries of cells; `None` stands for a failed one.
-pub(super) fn table(results: &[(Cell, Option<String>)]) -> String {
-    let mut rows = BTreeMap::new();
-    for (cell, summary) in results {
-        let key = (cell.condition, cell.command, cell.fault);
-        let (_, entries) = rows.entry(key).or_insert_with(|| (cell.row(), ["-"; Database::ALL.len()]));
-        entries[cell.database as usize] = summary.as_deref().unwrap_or("FAILED");
-    }
-    let head = (String::new(), Database::ALL.map(Database::name));
-    let rows = [&head]
-        .into_iter()
-        .chain(rows.values())
-        .map(|(name, entries)| [&[name.as_str()], &entries[..]].concat());
-    crate::table::align(&rows.collect::<Vec<_>>())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -134,10 +86,12 @@ mod tests {
     fn each_fault_interrupts_each_operation_on_one_database() {
         for command in Command::ALL.into_iter().filter(|command| command.is_operation()) {
             for fault in Fault::ALL {
-                let pattern = [format!("{}+{}", command.name(), fault.name())];
-                assert_eq!([false, true].map(|is_full| select(&pattern, is_full).unwrap().len()), [1, 8]);
+                let is_pair = |cell: &Cell| (cell.command, cell.fault) == (Some(command), Some(fault));
+                assert_eq!(
+                    [false, true].map(|is_full| all(is_full).into_iter().filter(is_pair).count()),
+                    [1, 8]
+                );
             }
         }
-        assert!(select(&["paf/redis".to_owned()], true).is_err());
     }
 }

@@ -2,7 +2,7 @@
 //! Three members with a database, and a fourth machine with the client.
 
 use super::cell::{Condition, Fault};
-use super::client::{Client, PATIENT, Pace, WRITE_TIMEOUT};
+use super::client::{Client, Pace, WRITE_TIMEOUT};
 use super::database::{ADDRESS, Database, MONITOR_INTERVAL_S};
 use crate::paths::{INSIDE, LabPaths};
 use crate::request::Request;
@@ -14,7 +14,6 @@ use crate::{trace, wait};
 use anyhow::{Context, Result};
 use serde_json::Value;
 use std::collections::BTreeSet;
-use std::path::Path;
 use std::time::{Duration, SystemTime};
 
 const CLIENT: &str = "node4";
@@ -51,20 +50,12 @@ pub(super) struct Answers {
 pub(super) struct Cluster {
     pub client: Client,
     pub testbed: Testbed,
-    /// Those of the last cell; `None` until the database is configured.
+    /// Those of the last cell; `None` before the first.
     pub roles: Option<Roles>,
     database: Database,
 }
 
 impl Cluster {
-    pub fn up(paths: &LabPaths, image: &str, database: Database) -> Result<Cluster> {
-        // Corosync's idle rotations after each of the agents' updates would take a tenth of the host.
-        let cluster = Cluster::boot(paths, image, database, &"seqno_unchanged_const=3".parse()?, PATIENT)?;
-        cluster.testbed.run_all(&[1, 2, 3], |number| database.preparation(number))?;
-        cluster.testbed.until_online()?;
-        Ok(cluster)
-    }
-
     /// Boots the machines and starts the client, but prepares nothing.
     pub fn boot(
         paths: &LabPaths,
@@ -80,13 +71,15 @@ impl Cluster {
         Ok(Cluster { client, testbed, roles: None, database })
     }
 
-    /// Starts the database, and waits until it replicates to all members.
-    pub fn configure(&mut self) -> Result<()> {
+    /// Starts the database, and waits until it replicates to all members and its monitors have run.
+    pub fn set_up(&mut self) -> Result<()> {
+        self.testbed.run_all(&[1, 2, 3], |number| self.database.preparation(number))?;
+        self.testbed.until_online()?;
         self.load(&self.database.configuration())?;
         self.rest()
     }
 
-    /// The same with this configuration, without the wait for the monitors.
+    /// Loads a configuration, and waits until the database replicates to all members.
     pub fn load(&mut self, configuration: &str) -> Result<()> {
         std::fs::write(self.testbed.shared.join("db.crm"), configuration)?;
         self.testbed.run("node1", &format!("crm --force configure load update {INSIDE}/db.crm"))?;
@@ -217,11 +210,5 @@ impl Cluster {
             history: serde_json::from_str(&history).with_context(|| format!("systole history: {history}"))?,
             booted_at: SystemTime::now().duration_since(SystemTime::UNIX_EPOCH)? - trace::now(),
         })
-    }
-
-    pub fn keep_evidence(&self, folder: &Path) -> Result<()> {
-        self.testbed.keep_evidence(folder)?;
-        let output = std::fs::read(self.testbed.shared.join("output")).unwrap_or_default();
-        Ok(std::fs::write(folder.join("output"), output)?)
     }
 }

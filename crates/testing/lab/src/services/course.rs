@@ -136,9 +136,6 @@ pub(super) fn run(cluster: &mut Cluster, cell: Cell, method: Method) -> Result<C
 /// command that goes back in time could erase that record.
 fn prepare(cluster: &mut Cluster, cell: Cell) -> Result<Roles> {
     let (is_new, is_degraded) = (cluster.roles.is_none(), cell.condition == Condition::Degraded);
-    if is_new {
-        cluster.configure()?;
-    }
     let kept = cluster.roles.take().filter(|_| is_degraded);
     let roles = kept.map_or_else(|| cluster.read_roles(cell.condition), Ok)?;
     if cell.command.is_some_and(Command::reverts) {

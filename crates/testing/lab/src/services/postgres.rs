@@ -6,6 +6,8 @@ use super::client::Pace;
 use super::cluster::{Cluster, Roles, STEP_TIMEOUT};
 use super::database::{ADDRESS, Database, MONITOR_INTERVAL_S, paf_preparation};
 use crate::paths::LabPaths;
+use crate::runner::Slot;
+use crate::stack::Stack;
 use crate::totem::Totem;
 use crate::tour::testbed::Testbed;
 use crate::{trace, wait, web_cluster};
@@ -46,18 +48,6 @@ pub enum Manager {
     Script,
 }
 
-/// Builds the image for Patroni and the script, and returns its name.
-pub fn make_image_without_cluster(paths: &LabPaths) -> Result<String> {
-    let script = "systemctl --quiet disable corosync pacemaker etcd patroni\n";
-    super::make_image_with(
-        paths,
-        "patroni",
-        Some(crate::tour::DEBIAN),
-        &["patroni", "python3-etcd", "etcd-server"],
-        script,
-    )
-}
-
 pub struct Postgres {
     cluster: Cluster,
     manager: Manager,
@@ -67,14 +57,36 @@ pub struct Postgres {
 
 impl Postgres {
     /// With totem settings, everything is tuned: PAF follows the manual's recipe. Without, everything has its defaults.
-    pub fn up(paths: &LabPaths, image: &str, manager: Manager, tuning: Option<&Totem>) -> Result<Postgres> {
-        let mut cluster =
-            Cluster::boot(paths, image, Database::Paf, tuning.unwrap_or(&"token=3000".parse()?), PACE)?;
-        let (testbed, is_tuned) = (&cluster.testbed, tuning.is_some());
+    pub fn up<'a>(
+        slot: &'a mut Slot,
+        stack: &Stack,
+        manager: Manager,
+        tuning: Option<&Totem>,
+    ) -> Result<&'a mut Postgres> {
+        let boot = |paths: &LabPaths| {
+            let without_cluster = "systemctl --quiet disable corosync pacemaker etcd patroni\n";
+            let image = match manager {
+                Manager::Paf => super::image(stack, "databases", &[], ""),
+                _ => super::image(
+                    stack,
+                    "patroni",
+                    &["patroni", "python3-etcd", "etcd-server"],
+                    without_cluster,
+                ),
+            }?;
+            let cluster =
+                Cluster::boot(paths, &image, Database::Paf, tuning.unwrap_or(&"token=3000".parse()?), PACE)?;
+            Ok(Postgres { cluster, manager, monitor_interval: Duration::ZERO })
+        };
+        slot.cluster(boot, |postgres| postgres.set_up(tuning.is_some()))
+    }
+
+    fn set_up(&mut self, is_tuned: bool) -> Result<()> {
+        let testbed = self.testbed();
         std::fs::write(testbed.shared.join("floor.sh"), include_str!("floor.sh"))?;
         std::fs::write(testbed.shared.join("patroni.sh"), include_str!("patroni.sh"))?;
-        let interval_s = match manager {
-            Manager::Paf => start_paf(&mut cluster, is_tuned)?,
+        let interval_s = match self.manager {
+            Manager::Paf => start_paf(&mut self.cluster, is_tuned)?,
             Manager::Patroni => {
                 // The lowest values and the defaults in Patroni's "Dynamic Configuration Settings".
                 let (ttl, loop_wait, rest) = if is_tuned { (20, 1, "3 200ms") } else { (30, 10, "10 5s") };
@@ -91,9 +103,8 @@ impl Postgres {
                 0
             }
         };
-        let mut postgres = Postgres { cluster, manager, monitor_interval: Duration::from_secs(interval_s) };
-        postgres.until_ready()?;
-        Ok(postgres)
+        self.monitor_interval = Duration::from_secs(interval_s);
+        self.until_ready()
     }
 
     pub fn testbed(&self) -> &Testbed {

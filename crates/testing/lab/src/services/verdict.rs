@@ -240,6 +240,7 @@ fn history(course: &Course, answers: &Answers) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use super::super::cell::Cell;
     use super::super::cluster::Roles;
     use super::*;
     use crate::tour::event::parse;
@@ -261,7 +262,12 @@ mod tests {
             actions.map(|(at, action)| [format!("{at} {action}"), format!("{at}.5 {action} 0")]).concat();
         let [primary, successor, spare, target] = ["node1", "node2", "node3", "node2"].map(str::to_owned);
         let course = Course {
-            cell: super::super::cell::select(&["paf/healthy/move".to_owned()], false).unwrap()[0],
+            cell: Cell {
+                condition: Condition::Healthy,
+                command: Some(Command::Move),
+                fault: None,
+                database: Database::Paf,
+            },
             invocation: Some(Invocation {
                 code: 0,
                 output: json!({"plan": {"step": ["demote of db:0 on node1", "stop of vip on node1"]}}),

@@ -27,7 +27,7 @@ pub const REACTION_TIMEOUT: Duration = Duration::from_secs(30);
 pub const FENCING_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The body of a case.
-type Run = Box<dyn Fn(&mut Testbed) -> Result<()>>;
+type Run = Box<dyn Fn(&mut Testbed) -> Result<()> + Sync>;
 
 pub struct Case {
     pub name: String,
@@ -46,7 +46,7 @@ pub struct Case {
 }
 
 impl Case {
-    fn new(name: &str, about: &str, run: impl Fn(&mut Testbed) -> Result<()> + 'static) -> Case {
+    fn new(name: &str, about: &str, run: impl Fn(&mut Testbed) -> Result<()> + Sync + 'static) -> Case {
         let (name, about) = (name.to_owned(), about.to_owned());
         Case {
             name,

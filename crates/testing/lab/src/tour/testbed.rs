@@ -4,7 +4,7 @@
 use super::checker::Checker;
 use super::event;
 use super::steady_state;
-use super::workload::{SITE, Workload};
+use super::workload::Workload;
 use crate::BOOT_TIMEOUT;
 use crate::handle::{Lab, LabGuard};
 use crate::journal::{self, Record};
@@ -18,8 +18,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use std::fs::File;
 use std::io::Read as _;
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
-use std::process::Stdio;
+use std::path::PathBuf;
 use std::time::Duration;
 
 /// The IP address and port of the web site.
@@ -49,13 +48,8 @@ pub struct Testbed {
 }
 
 impl Testbed {
-    /// Boots the machines for the default workload.
-    pub fn up(paths: &LabPaths, image: &str, members: usize) -> Result<Testbed> {
-        Testbed::up_with(paths, image, &SITE, members, 0)
-    }
-
     /// Boots `members` cluster nodes and `others` machines without Corosync.
-    pub fn up_with(
+    pub fn up(
         paths: &LabPaths,
         image: &str,
         workload: &'static Workload,
@@ -164,14 +158,7 @@ impl Testbed {
 
     /// Like [`Testbed::run`], with another time limit.
     pub fn run_within(&self, limit: Duration, node: &str, script: &str) -> Result<String> {
-        let mut command = self.lab.inside(node)?;
-        command
-            .args(["timeout", "--kill-after=1", &limit.as_secs().to_string(), "sh", "-ec", script])
-            .stdin(Stdio::null());
-        let output = command.output()?;
-        let error = String::from_utf8_lossy(&output.stderr);
-        ensure!(output.status.success(), "{node}: {script}: {}: {}", output.status, error.trim_end());
-        Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+        self.lab.run(limit, node, script)
     }
 
     /// Returns a command that runs its arguments on a machine.
@@ -303,28 +290,5 @@ impl Testbed {
         }
         records.sort_by_key(|record| record.at);
         Ok(records)
-    }
-
-    /// Keeps the evidence of a failure, and returns a message with its location. An error in that must not hide the failure.
-    pub fn cite_evidence(&self, folder: &Path) -> String {
-        match self.keep_evidence(folder) {
-            Ok(()) => format!("journals, CIB and trace: {}", folder.display()),
-            Err(error) => format!("cannot keep the evidence: {error:#}"),
-        }
-    }
-
-    /// Saves the trace, the journals and the CIB in a directory.
-    pub fn keep_evidence(&self, folder: &Path) -> Result<()> {
-        std::fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
-        std::fs::write(folder.join("trace"), self.history()?)?;
-        for node in self.members.iter().chain(&self.remotes) {
-            let journal = File::create(folder.join(format!("{node}.journal")))?;
-            let mut command = self.lab.journal(node);
-            command.args(["--no-pager", "--output=short-precise"]).stdout(journal).stderr(Stdio::null());
-            command.status()?;
-        }
-        // Some members may be off or outside the cluster.
-        let cib = self.members.iter().find_map(|node| self.run(node, "cibadmin -Q").ok());
-        Ok(std::fs::write(folder.join("cib.xml"), cib.unwrap_or_default())?)
     }
 }
