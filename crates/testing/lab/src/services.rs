@@ -69,9 +69,8 @@ fn cluster<'a>(slot: &'a mut Slot, stack: &Stack, cell: Cell) -> Result<&'a mut 
 }
 
 fn run_cell(slot: &mut Slot, stack: &Stack, cell: Cell) -> Result<String> {
-    let ours = cluster(slot, stack, cell)?;
-    let course = course::run(ours, cell, Method::Systole)?;
-    runner::verdict(course.summary(), verdict::problems(&course, &ours.answers()?))?;
+    let (course, answers) = course::run(cluster(slot, stack, cell)?, cell, Method::Systole)?;
+    runner::verdict(course.summary(), verdict::problems(&course, &answers))?;
     if course.lost > 0 || !verdict::is_reusable(&course) {
         slot.discard();
     }
@@ -81,7 +80,7 @@ fn run_cell(slot: &mut Slot, stack: &Stack, cell: Cell) -> Result<String> {
     slot.keep_evidence();
     let mut by_hand = 0;
     for _ in 0..CONTROL_RUNS {
-        by_hand = course::run(cluster(slot, &stack.debian(), cell)?, cell, Method::ByHand)?.lost;
+        by_hand = course::run(cluster(slot, &stack.debian(), cell)?, cell, Method::ByHand)?.0.lost;
         slot.discard();
         if by_hand > 0 {
             break;

@@ -11,12 +11,15 @@ use crate::totem::Totem;
 use crate::tour::testbed::Testbed;
 use crate::tour::workload::UNTRACED;
 use crate::{trace, wait};
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime};
 
 const CLIENT: &str = "node4";
+
+/// The agent `pgsql` starts no former primary until its administrator has removed this file.
+const PGSQL_LOCK: &str = "/var/lib/postgresql/tmp/PGSQL.lock";
 
 /// The time without an action in which each monitor has run twice.
 const QUIET: Duration = Duration::from_secs(2 * MONITOR_INTERVAL_S + 2);
@@ -169,9 +172,37 @@ impl Cluster {
         self.testbed.members().iter().all(|node| self.rows(node).is_ok_and(|rows| rows.contains(&last.row)))
     }
 
-    /// Counts the acknowledged rows that the promoted instance lacks. Without one, the cluster has not discarded any yet.
-    pub fn lost_rows(&mut self) -> Result<usize> {
-        if self.testbed.read_trace()?.runs("vip").is_empty() { Ok(0) } else { self.missing_rows() }
+    /// Counts the acknowledged rows that the database lacks. If it is down, that takes the repairs of an administrator.
+    pub fn lost_rows(&mut self, roles: &Roles) -> Result<usize> {
+        if !self.testbed.read_trace()?.runs("vip").is_empty() {
+            return self.missing_rows();
+        }
+        self.repair(roles).context("the rows cannot be counted, since the database does not come back")?;
+        self.missing_rows()
+    }
+
+    /// Removes every fault, and whatever keeps the cluster from starting the database. It chooses the primary itself.
+    fn repair(&mut self, roles: &Roles) -> Result<()> {
+        self.testbed.note(&["step", "repair"]);
+        self.testbed.ask(&Request::Heal)?;
+        self.testbed.ask(&Request::Boot(roles.primary.clone()))?;
+        for node in self.testbed.members() {
+            let script =
+                format!("nft 'table ip replication; delete table ip replication'; rm -f {PGSQL_LOCK}");
+            self.testbed.until_run(
+                node,
+                &format!("{script}; crm_standby --node {node} --update off"),
+                |_| true,
+            )?;
+        }
+        self.testbed.until_online()?;
+        self.testbed
+            .run(&roles.successor, "crm_resource --resource db-clone --clear; crm_resource --cleanup")?;
+        // An instance may answer before the cluster has chosen the one that stays.
+        self.testbed.settle_when(QUIET, STEP_TIMEOUT, |testbed| {
+            ensure!(!testbed.read_trace()?.runs("vip").is_empty(), "the address does not run");
+            Ok(())
+        })
     }
 
     /// Counts the acknowledged rows that the instance with the address lacks.

@@ -2,13 +2,13 @@
 //! Runs a cell, and records what the agents and the client have seen.
 
 use super::cell::{Cell, Condition, Fault};
-use super::cluster::{Cluster, Roles, STEP_TIMEOUT};
+use super::cluster::{Answers, Cluster, Roles, STEP_TIMEOUT};
 use super::command::{Command, MISTAKE, Promise};
 use crate::drill::forecast::Forecast;
 use crate::tour::FENCING_TIMEOUT;
 use crate::tour::event::{self, Entry, Event};
 use crate::trace;
-use anyhow::{Result, anyhow, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use serde_json::Value;
 use std::ops::Range;
 use std::time::Duration;
@@ -73,7 +73,8 @@ impl Course {
     }
 }
 
-pub(super) fn run(cluster: &mut Cluster, cell: Cell, method: Method) -> Result<Course> {
+/// A run by hand has no answers.
+pub(super) fn run(cluster: &mut Cluster, cell: Cell, method: Method) -> Result<(Course, Answers)> {
     let roles = prepare(cluster, cell)?;
     let configuration = |cluster: &Cluster| -> Result<Element> {
         Ok(xml::parse(&cluster.testbed.run(&roles.successor, "cibadmin --query --scope configuration")?)?)
@@ -110,7 +111,7 @@ pub(super) fn run(cluster: &mut Cluster, cell: Cell, method: Method) -> Result<C
     }
     let is_serving = cluster.is_serving();
     let period = began_at..trace::now();
-    Ok(Course {
+    let course = Course {
         writes: cluster
             .client
             .acknowledged()
@@ -121,7 +122,7 @@ pub(super) fn run(cluster: &mut Cluster, cell: Cell, method: Method) -> Result<C
         trace: cluster.testbed.history()?.lines().filter_map(event::parse).collect(),
         configurations: [before, configuration(cluster)?],
         is_replicating: is_serving && cluster.is_replicating(),
-        lost: cluster.lost_rows()?,
+        lost: 0,
         forecast,
         cell,
         roles,
@@ -129,7 +130,11 @@ pub(super) fn run(cluster: &mut Cluster, cell: Cell, method: Method) -> Result<C
         invocation,
         fault_at,
         is_serving,
-    })
+    };
+    // The count comes last, because it may have to repair the cluster.
+    let answers = if method == Method::Systole { cluster.answers()? } else { Answers::default() };
+    let lost = cluster.lost_rows(&course.roles).with_context(|| course.summary())?;
+    Ok((Course { lost, ..course }, answers))
 }
 
 /// Brings the cluster into the cell's condition. The agents record a broken replica after the administrator's mistake, so a
