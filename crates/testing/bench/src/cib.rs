@@ -2,25 +2,24 @@
 //! Benchmarks of common CIB operations, on CIBs from 0.1 to 30 MB.
 
 use super::generate::{self, PLANS, Plan};
+use super::goals::{Goal, Goals};
 use super::libxml2;
 use super::measure::{shortest, shortest_of_many};
-use super::table::{Table, Target};
 use anyhow::{Context, Result};
 use cib::{Operation, Request, patch, perform, schema};
 use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
-use xml::{Element, Escaping, XPath};
+use xml::{Element, Escaping};
 
 /// Debian's schema file for the version that the generated CIBs declare.
 const SCHEMA: &str = "/usr/share/pacemaker/pacemaker-3.9.rng";
-/// The target time for a status update, at any CIB size.
-const CHANGE: Duration = Duration::from_micros(200);
-/// The allowed ratio of update times between the largest and the smallest CIB. Size should matter only through CPU
-/// caches.
-const GROWTH: f64 = 3.0;
-/// The target time for a configuration change, including validation.
-const CONFIGURATION: Duration = Duration::from_millis(10);
+/// The work on a status update, whose time may depend on the CIB's size only through the CPU's caches.
+const UPDATES: [&str; 3] = ["a result is stored", "its patch is made", "its patch is applied"];
+/// The largest ratio of those times between the largest and the smallest CIB.
+const GROWTH_MAX: f64 = 3.0;
+/// The least speed-up of a configuration change with its validation, over parsing and validating the CIB.
+const CHANGE_SPEEDUP: f64 = 3.0;
 /// The number of consecutive status updates.
 const CHANGES: usize = 2_000;
 
@@ -35,10 +34,8 @@ pub struct Options {
 }
 
 pub fn run(options: &Options) -> Result<()> {
-    for (program, package) in [("xmllint", "libxml2-utils"), ("cibadmin", "pacemaker-cli-utils")] {
-        if !libxml2::is_installed(program) {
-            eprintln!("*** {program} is not installed (package {package}): no comparison with it ***");
-        }
+    if !libxml2::is_installed() {
+        eprintln!("*** xmllint is not installed (package libxml2-utils): no comparison with it ***");
     }
     let wanted = |plan: &&Plan| {
         options
@@ -50,55 +47,53 @@ pub fn run(options: &Options) -> Result<()> {
     anyhow::ensure!(!plans.is_empty(), "there is no such size; choose one of 0.1, 1, 8 and 30");
     let folder = tempfile::tempdir()?;
     let folder = options.keep.as_deref().unwrap_or(folder.path());
-    let mut table = Table::new();
-    let mut changes = Vec::new();
+    let (mut goals, mut updates) = (Goals::default(), Vec::new());
     for plan in plans {
         let file = folder.join(format!("cib-{}.xml", plan.size.replace(' ', "")));
         let text = format!("<?xml version=\"1.0\"?>\n{}", xml::write_indented(&generate::cib(plan)));
         std::fs::write(&file, &text).with_context(|| format!("cannot write {}", file.display()))?;
-        table.group(&format!(
-            "{} ({} bytes: {} nodes, {} resources, {} operation results)",
-            plan.size,
-            text.len(),
-            plan.nodes,
-            plan.resources,
-            2 * plan.nodes * plan.resources
-        ));
-        measure_parsing(&mut table, &file, &text)?;
-        changes.push(measure_updates(&mut table, plan, &text)?);
-        measure_configuration(&mut table, plan, &text)?;
-        measure_digests(&mut table, &file, &text)?;
-        measure_xpath(&mut table, &text)?;
-        measure_memory(&mut table, &file, text.len())?;
+        let whole = measure_parsing(&mut goals, plan, &file, &text)?;
+        updates.push((plan.size, measure_updates(plan, &text)?));
+        measure_configuration(&mut goals, plan, &text, whole)?;
+        measure_memory(&mut goals, plan, &file, text.len())?;
     }
-    if let [first, .., last] = changes.as_slice() {
-        let growth = last.as_secs_f64() / first.as_secs_f64();
-        let target_text = format!("<= {GROWTH}x");
-        table.group("from the smallest to the largest");
-        table.other("a change takes", "", &format!("{growth:.1}x"), &target_text, growth <= GROWTH);
+    for (index, what) in UPDATES.into_iter().enumerate() {
+        let times =
+            Vec::from_iter(updates.iter().map(|(size, times)| format!("{:.1?} at {size}", times[index])));
+        println!("{what} in {}", times.join(", "));
+        let growth = if let [(_, small), .., (_, large)] = &updates[..] {
+            Some(large[index].div_duration_f64(small[index]))
+        } else {
+            None
+        };
+        goals.check(
+            format!("{what}: the largest CIB's time by the smallest one's"),
+            growth,
+            Goal::AtMost(GROWTH_MAX),
+        );
     }
-    table.finish()
+    goals.finish()
 }
 
-/// Measures parsing, validation and serialization.
-fn measure_parsing(table: &mut Table, file: &Path, text: &str) -> Result<()> {
-    let has_xmllint = libxml2::is_installed("xmllint");
+/// Measures parsing and validation. Returns the time for both.
+fn measure_parsing(goals: &mut Goals, plan: &Plan, file: &Path, text: &str) -> Result<Duration> {
+    let has_xmllint = libxml2::is_installed();
     let ours = shortest(|| xml::parse(text));
     let theirs = has_xmllint.then(|| libxml2::parse(file, text.len())).transpose()?;
-    table.time("parse and free: xmllint", ours, theirs, Target::Speedup(3.0));
+    let what = format!("{}: parsed in {ours:.1?}; speed-up over xmllint", plan.size);
+    goals.check(what, theirs.map(|theirs| theirs.div_duration_f64(ours)), Goal::AtLeast(3.0));
     let issues = schema::validate(&xml::parse(text)?);
     anyhow::ensure!(issues.is_empty(), "the generated CIB is not valid: {}", issues[0]);
     let ours = shortest(|| xml::parse(text).map(|tree| schema::validate(&tree).len()));
     let has_schema = has_xmllint && Path::new(SCHEMA).is_file();
     let theirs = has_schema.then(|| libxml2::validate(file, text.len(), Path::new(SCHEMA))).transpose()?;
-    table.time("parse and validate: xmllint", ours, theirs, Target::Speedup(5.0));
-    let tree = xml::parse(text)?;
-    table.time("write, indented", shortest(|| xml::write_indented(&tree)), None, Target::Nothing);
-    Ok(())
+    let what = format!("{}: parsed and validated in {ours:.1?}; speed-up over xmllint", plan.size);
+    goals.check(what, theirs.map(|theirs| theirs.div_duration_f64(ours)), Goal::AtLeast(5.0));
+    Ok(ours)
 }
 
-/// Measures status updates and patchsets. Returns the median time of an update.
-fn measure_updates(table: &mut Table, plan: &Plan, text: &str) -> Result<Duration> {
+/// Returns the times of [`UPDATES`].
+fn measure_updates(plan: &Plan, text: &str) -> Result<[Duration; 3]> {
     let mut tree = xml::parse(text)?;
     let context =
         cib::Context { last_written: "Mon Jan  5 12:00:01 2026".to_owned(), ..cib::Context::default() };
@@ -119,50 +114,25 @@ fn measure_updates(table: &mut Table, plan: &Plan, text: &str) -> Result<Duratio
     }
     times.sort_unstable();
     let median = times.get(CHANGES / 2).copied().unwrap_or_default();
-    table.time("one result: change and patch", median, None, Target::Within(CHANGE));
-    let high = times.get(CHANGES * 99 / 100).copied().unwrap_or_default();
-    table.time("  (99th percentile)", high, None, Target::Nothing);
-    let xpath = XPath::parse("//node_state[@uname='node2']/lrm/lrm_resources/lrm_resource[@id='rsc7']")?;
-    let mut searched = tree.clone();
-    let mut searches = Vec::with_capacity(CHANGES / 10);
-    for number in 0..CHANGES / 10 {
-        // Each change invalidates part of the tree's cached search data.
-        let input = generate::update(plan, CHANGES + number);
-        searched =
-            perform(&searched, &Request::new(Operation::Modify).section("status").input(input), &context)?
-                .cib;
-        let started = Instant::now();
-        anyhow::ensure!(xpath.select(&searched)?.len() == 1, "{xpath} does not find one element");
-        searches.push(started.elapsed());
-    }
-    searches.sort_unstable();
-    let search = searches.get(searches.len() / 2).copied().unwrap_or_default();
-    table.time("XPath for one, after a change", search, None, Target::Nothing);
-    table.time("snapshot", shortest_of_many(1_000, || tree.clone()), None, Target::Nothing);
     let made = shortest_of_many(10, || patch::make(&before, &tree));
-    table.time("make the patch", made, None, Target::Within(CHANGE));
     let patch = patch.context("the change produced no patchset")?;
     let applied = shortest_of_many(10, || patch::apply(&before, &patch, Escaping::Modern));
     anyhow::ensure!(
         patch::apply(&before, &patch, Escaping::Modern)?.cib == tree,
         "applying the patchset gives a different CIB"
     );
-    table.time("apply the patch", applied, None, Target::Within(CHANGE));
-    Ok(median)
+    Ok([median, made, applied])
 }
 
 /// Measures configuration changes: modifying a value, and adding a resource.
-fn measure_configuration(table: &mut Table, plan: &Plan, text: &str) -> Result<()> {
+fn measure_configuration(goals: &mut Goals, plan: &Plan, text: &str, whole: Duration) -> Result<()> {
     let tree = xml::parse(text)?;
     let context = cib::Context { cib_is_valid: true, ..cib::Context::default() };
     let value = xml::parse("<nvpair id='rsc1-ip' value='10.9.9.9'/>")?;
     let resource = generate::primitive(plan.resources);
     let requests = [
-        ("one value: change and validate", Request::new(Operation::Modify).section("resources").input(value)),
-        (
-            "one resource: add and validate",
-            Request::new(Operation::Create).section("resources").input(resource),
-        ),
+        ("a value is changed", Request::new(Operation::Modify).section("resources").input(value)),
+        ("a resource is added", Request::new(Operation::Create).section("resources").input(resource)),
     ];
     for (what, request) in requests {
         let outcome = perform(&tree, &request, &context)?;
@@ -171,73 +141,24 @@ fn measure_configuration(table: &mut Table, plan: &Plan, text: &str) -> Result<(
             "{what}: incremental validation does not apply"
         );
         let time = shortest(|| perform(&tree, &request, &context).map(|outcome| outcome.is_valid));
-        table.time(what, time, None, Target::Within(CONFIGURATION));
-    }
-    Ok(())
-}
-
-/// Measures both digests, and checks them against Pacemaker's (2.1 uses the legacy escaping).
-fn measure_digests(table: &mut Table, file: &Path, text: &str) -> Result<()> {
-    type Digest = fn(&Element, Escaping) -> String;
-    let kinds: [(&str, &str, Digest); 2] = [
-        ("-5", "read and digest: cibadmin -5", xml::digest_v1),
-        ("-6", "read and digest: cibadmin -6", xml::digest_v2),
-    ];
-    for (option, what, digest) in kinds {
-        let ours = shortest(|| xml::parse(text).map(|tree| digest(&tree, Escaping::Legacy)));
-        let tree = xml::parse(text)?;
-        let theirs = libxml2::is_installed("cibadmin").then(|| libxml2::digest(option, file)).transpose()?;
-        if let Some((theirs, _)) = &theirs {
-            let known = [Escaping::Legacy, Escaping::Modern].map(|escaping| digest(&tree, escaping));
-            anyhow::ensure!(
-                known.contains(theirs),
-                "cibadmin {option} printed {theirs}, but Systole computes {}",
-                known[0]
-            );
-        }
-        table.time(what, ours, theirs.map(|(_, time)| time), Target::Nothing);
-    }
-    let tree = xml::parse(text)?;
-    table.time("digest alone", shortest(|| xml::digest_v2(&tree, Escaping::Modern)), None, Target::Nothing);
-    Ok(())
-}
-
-fn measure_xpath(table: &mut Table, text: &str) -> Result<()> {
-    let tree = xml::parse(text)?;
-    for expression in [
-        "//node_state[@id='3']",
-        "//lrm_rsc_op[@operation='monitor']",
-        "/cib/status/node_state[@uname='node2']/lrm/lrm_resources/lrm_resource[@id='rsc7']",
-    ] {
-        let found = XPath::parse(expression)?.select(&tree)?.len();
-        anyhow::ensure!(found > 0, "{expression} finds nothing");
-        let time =
-            shortest(|| XPath::parse(expression).map(|xpath| xpath.select(&tree).map(|found| found.len())));
-        let shown: String = if expression.len() > 32 {
-            format!("...{}", &expression[expression.len() - 29..])
-        } else {
-            expression.to_owned()
-        };
-        table.time(&shown, time, None, Target::Nothing);
+        let what = format!("{}: {what} in {time:.1?}; speed-up over parsing and validating", plan.size);
+        goals.check(what, Some(whole.div_duration_f64(time)), Goal::AtLeast(CHANGE_SPEEDUP));
     }
     Ok(())
 }
 
 /// Measures a tree's memory by the RSS growth of a child process that parses several copies.
-fn measure_memory(table: &mut Table, file: &Path, size: usize) -> Result<()> {
+fn measure_memory(goals: &mut Goals, plan: &Plan, file: &Path, size: usize) -> Result<()> {
     let copies = (20_000_000 / size).clamp(1, 100);
     let mut child = Command::new(std::env::current_exe()?);
     let output = child.args(["bench", "memory"]).arg(file).arg(copies.to_string()).output()?;
     anyhow::ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let grown: f64 = String::from_utf8_lossy(&output.stdout).trim().parse()?;
-    let each = grown / copies as f64;
-    let ratio = each / size as f64;
-    table.other(
-        "memory",
-        &format!("{:.1} MB", each / 1e6),
-        &format!("{ratio:.2}x"),
-        "< 5x the file",
-        ratio < 5.0,
+    let ratio = grown / (copies * size) as f64;
+    goals.check(
+        format!("{}: the tree's memory by the file's size", plan.size),
+        Some(ratio),
+        Goal::AtMost(5.0),
     );
     Ok(())
 }

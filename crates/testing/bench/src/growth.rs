@@ -10,10 +10,12 @@ use std::path::{Path, PathBuf};
 
 /// The ratio of the large input to the small one.
 const FACTOR: usize = 10;
-/// The target for the ratio of their CPU times.
+/// The goal for the ratio of their CPU times.
 const GROWTH_MAX: f64 = 15.0;
-/// The target for `explain` with 10,000 resources.
-const EXPLAIN_MAX_S: f64 = 3.0;
+/// The command that makes one plan, which is the floor of an explanation.
+const FLOOR: &str = "crm_simulate --simulate --xml-file new.xml";
+/// The rows that explain, each with its goal for the large input as a multiple of the floor.
+const FLOORS_MAX: [(&str, f64); 2] = [("explain", 4.0), ("explain RESOURCE", 10.0)];
 /// A large input runs once in a round, and other load can only add time. So a miss is measured again, on both inputs.
 const ROUNDS_MAX: usize = 3;
 /// The events in the small journal.
@@ -28,7 +30,7 @@ const COMMANDS: [(&str, &str); 14] = [
     ("crm_verify", "crm_verify --xml-file old.xml"),
     ("crm_mon", "crm_mon --one-shot --include all"),
     ("crm_resource --why", "crm_resource --why"),
-    ("crm_simulate", "crm_simulate --simulate --xml-file new.xml"),
+    ("crm_simulate", FLOOR),
     ("explain", "explain -x old.xml"),
     ("explain RESOURCE", "explain -x old.xml r0"),
     ("lint", "lint old.xml"),
@@ -119,28 +121,29 @@ struct Bench {
 
 impl Bench {
     fn cell(&mut self, (name, arguments): (&str, &str), inputs: &Inputs) -> Result<String> {
-        let mut fastest_s = [f64::INFINITY; 2];
-        let (mut text, mut is_met) = (String::new(), false);
+        let floors_max = FLOORS_MAX.iter().find(|(row, _)| *row == name).map(|(_, most)| *most);
+        let mut runs = vec![(arguments, &inputs.small), (arguments, &inputs.large)];
+        runs.extend(floors_max.map(|_| (FLOOR, &inputs.large)));
+        let (mut fastest_s, mut text) = ([f64::INFINITY; 3], String::new());
         for _ in 0..ROUNDS_MAX {
-            for (fastest_s, folder) in fastest_s.iter_mut().zip([&inputs.small, &inputs.large]) {
+            for (fastest_s, (arguments, folder)) in fastest_s.iter_mut().zip(&runs) {
                 *fastest_s = self
                     .measure(arguments, folder)?
                     .cost()
                     .map_or(*fastest_s, |cost| fastest_s.min(cost.cpu_s));
             }
-            let [small_s, large_s] = fastest_s;
+            let [small_s, large_s, floor_s] = fastest_s;
             if !(small_s + large_s).is_finite() {
                 text = format!("(over {})", self.limit_s);
                 break;
             }
-            text = format!("{:.0}x ({large_s:.2})", large_s / small_s);
-            is_met = large_s / small_s <= GROWTH_MAX && (name != "explain" || large_s <= EXPLAIN_MAX_S);
-            if is_met {
-                break;
+            let (growth, floors) = (large_s / small_s, large_s / floor_s);
+            text = format!("{growth:.0}x ({large_s:.2})");
+            if floors_max.is_some_and(|most| floors > most) {
+                text += &format!(", {floors:.0} plans");
+            } else if growth <= GROWTH_MAX {
+                return Ok(text);
             }
-        }
-        if is_met {
-            return Ok(text);
         }
         self.missed.push(format!("{name} with {}", inputs.dimension));
         Ok(format!("**{text}**"))

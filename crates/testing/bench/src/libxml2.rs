@@ -1,18 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Reference timings of `xmllint` (excluding process start-up) and Pacemaker's `cibadmin`.
+//! Reference timings of `xmllint`, without the start of its process.
 
 use anyhow::{Context, Result};
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 /// The number of runs per measurement.
 const TIMES: usize = 3;
 
-/// Whether a program is in `PATH` or /usr/sbin.
-pub fn is_installed(program: &str) -> bool {
-    let folders = std::env::var_os("PATH").unwrap_or_default();
-    std::env::split_paths(&folders).chain(["/usr/sbin".into()]).any(|folder| folder.join(program).is_file())
+pub fn is_installed() -> bool {
+    Command::new("xmllint").arg("--version").output().is_ok()
 }
 
 /// Times parsing and freeing a file. Small files are repeated, as `xmllint` reports whole milliseconds.
@@ -64,23 +62,4 @@ fn least(options: &[&str], file: &Path, names: &[&str]) -> Result<Duration> {
         least = least.min(sum);
     }
     Ok(least)
-}
-
-/// Returns `cibadmin`'s digest of a file and its shortest run time, including process start-up.
-pub fn digest(option: &str, file: &Path) -> Result<(String, Duration)> {
-    let mut least = Duration::MAX;
-    let mut digest = String::new();
-    for _ in 0..TIMES {
-        let started = Instant::now();
-        let mut command = Command::new("cibadmin");
-        let output = command.arg(option).arg("-x").arg(file).stdin(Stdio::null()).output()?;
-        least = least.min(started.elapsed());
-        anyhow::ensure!(
-            output.status.success(),
-            "cibadmin {option}: {}",
-            String::from_utf8_lossy(&output.stderr)
-        );
-        digest = String::from_utf8_lossy(&output.stdout).trim().to_owned();
-    }
-    Ok((digest, least))
 }

@@ -2,11 +2,13 @@
 //! Benchmarks of live clusters: Systole and Debian's Pacemaker, in the same lab. They measure outages, and the cost of many
 //! resources, many nodes and long runs.
 
+mod axis;
 mod chart;
 mod cost;
 mod crowd;
 mod database;
 mod endurance;
+mod goals;
 mod options;
 mod outage;
 mod report;
@@ -67,6 +69,7 @@ fn measure(runner: &Runner, options: &Options) -> Result<Results> {
             std::fs::write(&chart, svg).with_context(|| format!("cannot write {}", chart.display()));
         results.require(written.map(|()| println!("chart: {}", chart.display())));
     }
+    results.require(goals::check(&samples).finish());
     Ok(results)
 }
 

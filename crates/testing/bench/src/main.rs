@@ -2,17 +2,16 @@
 //! `cargo xtask bench`: benchmarks of the CIB, the scheduler and live clusters, compared with Pacemaker and libxml2
 //! where they have a counterpart.
 
-mod axis;
 mod cib;
 mod drill;
 mod generate;
+mod goals;
 mod growth;
 mod libxml2;
 mod live;
 mod measure;
 mod process;
 mod scheduler;
-mod table;
 
 use anyhow::Result;
 use std::path::PathBuf;

@@ -3,7 +3,6 @@
 //! Systole's time per stage.
 
 mod generate;
-mod plot;
 mod report;
 mod stages;
 
@@ -84,19 +83,16 @@ pub fn run(options: &Options) -> Result<()> {
             report.add(bench.measure(size, state, file)?);
         }
     }
-    let drawing = bench.folder.join("scheduler.svg");
-    std::fs::write(&drawing, plot::svg(report.rows()))
-        .with_context(|| format!("cannot write {}", drawing.display()))?;
-    println!("cost against size: {}", drawing.display());
     report.finish()
 }
 
-/// Writes the CIB of a running cluster, and returns its path.
-pub fn write_steady(program: &Path, size: Size) -> Result<PathBuf> {
+/// Writes the CIB of a running cluster, and returns its path with the cost of planning for one lost node.
+pub fn write_steady(program: &Path, size: Size) -> Result<(PathBuf, Outcome)> {
     let (folder, options) = (process::input_folder("bench")?, &Options::default());
-    let [_, steady, _] =
+    let [_, steady, node_lost] =
         Bench { ours: program.to_owned(), folder, options, theirs: false }.write_clusters(size)?;
-    Ok(steady)
+    let graph = node_lost.with_extension("systole.graph");
+    Ok((steady, simulate(&[program, Path::new("crm_simulate")], &node_lost, &graph, OUR_LIMIT_S)?))
 }
 
 pub use stages::measure as stages;

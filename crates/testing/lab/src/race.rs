@@ -58,7 +58,8 @@ pub fn run(runner: &Runner, options: &Options) -> Result<Results> {
         let expected = options.delay.survivor(testbed)?;
         let round = take(testbed)?;
         let (lost, violations) = (round.lost.join(" and "), round.violations(expected.as_deref()));
-        let entry = format!("{lost} fenced after {:.1?}, not served for {:.1?}", round.fenced, round.outage);
+        let [fenced_s, outage_s] = [round.fenced, round.outage].map(|time| time.as_secs_f64());
+        let entry = format!("{lost} fenced after {fenced_s:.1} s, not served for {outage_s:.1} s");
         lock(&rounds).push(round);
         verdict(entry, violations)
     };

@@ -20,12 +20,13 @@ pub struct Dimension {
     parts: fn(usize) -> Parts,
 }
 
-pub const DIMENSIONS: [Dimension; 11] = [
+pub const DIMENSIONS: [Dimension; 12] = [
     Dimension { name: "resources", small: 1_000, parts: resources },
     Dimension { name: "nodes", small: 10, parts: nodes },
     Dimension { name: "grouped", small: 200, parts: grouped },
     Dimension { name: "cloned", small: 100, parts: cloned },
     Dimension { name: "restarted", small: 200, parts: restarted },
+    Dimension { name: "unprobed", small: 100, parts: unprobed },
     Dimension {
         name: "colocated",
         small: 200,
@@ -151,6 +152,12 @@ fn cloned(count: usize) -> Parts {
 
 fn grouped(count: usize) -> Parts {
     Parts { resources: format!("<group id='all'>{}</group>", primitives(count)), ..Parts::default() }
+}
+
+/// A running group that has yet to be probed on the other node. Each probe precedes the stops of all later members, so the
+/// plan itself is quadratic.
+fn unprobed(count: usize) -> Parts {
+    Parts { probes: String::new(), ..restarted(count) }
 }
 
 /// A running group whose first member has failed, which restarts one member after the other.

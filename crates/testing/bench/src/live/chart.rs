@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A chart of the outage per scenario and stack, as SVG: a dot at the median, and a line to the worst sample.
 
+use super::axis::Axis;
 use super::report::quantity;
 use super::samples::{Samples, Series, Stack};
-use crate::axis::Axis;
 use std::fmt::Write as _;
 
 const WIDTH: f64 = 860.0;

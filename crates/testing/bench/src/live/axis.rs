@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The axis of the benchmarks' charts.
+//! The axis of the chart.
 
 /// A logarithmic axis that spans whole powers of ten.
 pub struct Axis {
