@@ -86,48 +86,48 @@ impl Runner {
     pub fn run<'a>(&self, cells: impl IntoIterator<Item = Cell<'a>>) -> Result<Results> {
         let cells = self.arguments.select(Vec::from_iter(cells), |cell| cell.name.clone())?;
         if self.arguments.list {
-            print!(
-                "{}",
-                crate::table::align(&Vec::from_iter(cells.iter().map(|it| vec![&*it.name, &it.about])))
-            );
+            let rows = Vec::from_iter(cells.iter().map(|cell| vec![&*cell.name, &cell.about]));
+            print!("{}", crate::table::align(&rows));
             return Ok(Results::default());
         }
+        // Without a package, every cell would fail and replace the last run's evidence.
         self.stack.package()?;
-        let (file, names) =
-            (self.paths().evidence(self.suite).join("results"), cells.iter().map(|it| &*it.name));
-        let mut results = Results::new(file, &self.command, names);
+        let file = self.paths().evidence(self.suite).join("results");
+        let mut results = Results::new(file, &self.command, cells.iter().map(|cell| &*cell.name));
         if self.arguments.failed {
             results.resume()?;
         }
-        let queue =
-            Mutex::new(Queue::new(cells.iter().enumerate().filter(|(row, _)| !results.has_passed(*row))));
-        let results = Mutex::new(results);
+        let queue = Queue::new(cells.iter().enumerate().filter(|(row, _)| !results.has_passed(*row)));
+        let (queue, results) = (Mutex::new(queue), Mutex::new(results));
         let width = cells.iter().map(|cell| cell.name.len()).max().unwrap_or_default();
-        let work = |lab: u8| -> Result<()> {
-            let (mut slot, mut last) = (Slot::new(self.paths().sibling(lab.into())?), None::<&Cell<'_>>);
-            for (row, cell) in std::iter::from_fn(|| lock(&queue).next(lab)) {
-                if cell.cluster.is_none() || last.is_none_or(|last| last.cluster != cell.cluster) {
-                    slot.discard();
-                }
-                let failures = lock(&results).begin(row)?;
-                let entry = self.run_cell(cell, failures, &mut slot, width);
-                lock(&results).end(row, entry)?;
-                if slot.has_failed_set_up() {
-                    lock(&queue).note_failed_set_up(cell);
-                }
-                last = Some(cell);
+        std::thread::scope(|scope| {
+            for lab in 1..=self.arguments.jobs {
+                let (queue, results) = (&queue, &results);
+                scope.spawn(move || {
+                    let ended = self.work(lab, queue, results, width);
+                    lock(results).require(ended);
+                });
             }
-            Ok(())
-        };
-        let ended = std::thread::scope(|scope| {
-            let labs = Vec::from_iter((1..=self.arguments.jobs).map(|lab| scope.spawn(move || work(lab))));
-            Vec::from_iter(
-                labs.into_iter().map(|lab| lab.join().unwrap_or_else(|_| Err(anyhow!("a thread panicked")))),
-            )
         });
-        let mut results = results.into_inner().unwrap_or_else(PoisonError::into_inner);
-        ended.into_iter().for_each(|ended| results.require(ended));
-        Ok(results)
+        Ok(results.into_inner().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// Runs cells in one lab until none is left.
+    fn work(&self, lab: u8, queue: &Mutex<Queue<'_>>, results: &Mutex<Results>, width: usize) -> Result<()> {
+        let (mut slot, mut kind) = (Slot::new(self.paths().sibling(lab.into())?), &None);
+        for (row, cell) in std::iter::from_fn(|| lock(queue).next(lab)) {
+            if cell.cluster.is_none() || cell.cluster != *kind {
+                slot.discard();
+            }
+            kind = &cell.cluster;
+            let failures = lock(results).begin(row)?;
+            let entry = self.run_cell(cell, failures, &mut slot, width);
+            lock(results).end(row, entry)?;
+            if slot.has_failed_set_up() {
+                lock(queue).note_failed_set_up(cell);
+            }
+        }
+        Ok(())
     }
 
     /// Runs a cell that has failed so many times before, and prints its line. Returns its entry if it has passed.
