@@ -18,8 +18,8 @@ const SCHEMA: &str = "/usr/share/pacemaker/pacemaker-3.9.rng";
 const UPDATES: [&str; 3] = ["a result is stored", "its patch is made", "its patch is applied"];
 /// The largest ratio of those times between the largest and the smallest CIB.
 const GROWTH_MAX: f64 = 3.0;
-/// The least speed-up of a configuration change with its validation, over parsing and validating the CIB.
-const CHANGE_SPEEDUP: f64 = 3.0;
+/// A validated change of the configuration may cost as much as parsing and validating this many of the CIB's resources.
+const CHANGE_RESOURCES_MAX: f64 = 10.0;
 /// The number of consecutive status updates.
 const CHANGES: usize = 2_000;
 
@@ -141,8 +141,12 @@ fn measure_configuration(goals: &mut Goals, plan: &Plan, text: &str, whole: Dura
             "{what}: incremental validation does not apply"
         );
         let time = shortest(|| perform(&tree, &request, &context).map(|outcome| outcome.is_valid));
-        let what = format!("{}: {what} in {time:.1?}; speed-up over parsing and validating", plan.size);
-        goals.check(what, Some(whole.div_duration_f64(time)), Goal::AtLeast(CHANGE_SPEEDUP));
+        let what = format!("{}: {what} in {time:.1?}; by one resource's share of the whole", plan.size);
+        goals.check(
+            what,
+            Some(time.div_duration_f64(whole) * plan.resources as f64),
+            Goal::AtMost(CHANGE_RESOURCES_MAX),
+        );
     }
     Ok(())
 }
