@@ -28,7 +28,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Mutex;
 
-/// What the cells of a run share.
+/// The state that the cells of a run share.
 struct Bench<'a> {
     options: &'a Options,
     systole: lab::stack::Stack,

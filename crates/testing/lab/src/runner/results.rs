@@ -58,7 +58,7 @@ pub struct Results {
     file: PathBuf,
     command: String,
     rows: Vec<Row>,
-    /// What is wrong with the run as a whole.
+    /// The failed verdicts on the run as a whole.
     problems: Vec<String>,
 }
 
