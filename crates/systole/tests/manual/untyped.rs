@@ -79,6 +79,8 @@ const UNTYPED: &[(&str, &[&str])] = &[
             "cargo xtask lab services paf/degraded/move",
             "cargo xtask lab up debian debian debian --disk 200",
             "cargo xtask lab wait",
+            "cargo xtask release-check --list",
+            "cargo xtask release-check demo procedures",
         ],
     ),
     (
