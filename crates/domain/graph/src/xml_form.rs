@@ -35,8 +35,9 @@ impl TransitionGraph {
         tree(|markup| self.describe(markup))
     }
 
-    /// Writes the graph as indented XML, without building a tree.
-    pub fn write_indented(&self, out: impl fmt::Write) -> fmt::Result {
+    /// Writes the graph as indented XML, without building a tree. A generic writer would be compiled in the caller's crate,
+    /// which is optimized for size.
+    pub fn write_indented(&self, out: &mut String) -> fmt::Result {
         let mut markup = TextMarkup::new(out);
         self.describe(&mut markup);
         markup.finish()
