@@ -37,7 +37,9 @@ fn runs_twice_for_a_while(text: &str, fault: &str) {
 
 #[test]
 fn a_false_fencing_lasts_until_the_node_rejoins() {
-    runs_twice_for_a_while(include_str!("broken_premises/false-switch.scenario"), "false-switch");
+    let text = include_str!("broken_premises/false-switch.scenario");
+    harm(text, "false-switch", "recovered before fencing");
+    runs_twice_for_a_while(text, "false-switch");
 }
 
 #[test]
