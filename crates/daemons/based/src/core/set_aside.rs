@@ -106,9 +106,10 @@ impl Keeper {
     /// Adds what the entries of a synced CIB lack, and drops the copies that they show as dismissed. Returns whether there
     /// is something to write.
     pub fn follow(&mut self, cib: &Element, is_on_all_nodes: bool, out: &mut Outbox) -> bool {
-        let was_open = std::mem::replace(&mut self.open, set_aside::open(cib).map(|it| it.id).collect());
+        let was_open = std::mem::take(&mut self.open);
         let (mut missing, mut has_dropped) = (self.held.clone(), false);
         for entry in set_aside::all(cib) {
+            self.open.extend((!entry.is_dismissed).then(|| entry.id.clone()));
             let held = self.held.get(&entry.id).map(|own| own.is_dismissed);
             let seen = (was_open.contains(&entry.id) && !is_on_all_nodes).then_some(false);
             let Some(was_dismissed) = held.or(seen) else { continue };

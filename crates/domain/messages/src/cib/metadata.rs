@@ -112,7 +112,7 @@ mod tests {
                 lineage: model::Lineage::parse("3f 7e 0.2 none a:1@0.3").unwrap(),
                 names: 0x9c,
                 resources: vec![1, 10],
-                has_had_majority: true,
+                is_quorum_backed: true,
                 fits_node_list: true,
                 status: crate::cib::StatusAge::Current(12),
             }),

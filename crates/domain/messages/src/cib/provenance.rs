@@ -38,7 +38,7 @@ pub struct Provenance {
     pub resources: Vec<u32>,
     /// Whether it has been used with quorum since the sender started: by more than half of the nodes, or by fewer that
     /// continue what such a majority has written under the same node list.
-    pub has_had_majority: bool,
+    pub is_quorum_backed: bool,
     /// Whether the configuration was last used with quorum under the sender's present node list.
     pub fits_node_list: bool,
     pub status: StatusAge,
@@ -52,7 +52,7 @@ impl Provenance {
     const CURRENT: &str = "quorate ";
 
     pub(super) fn of(message: &Element) -> Option<Provenance> {
-        let [lineage, names, resources, has_had_majority, fits_node_list, status] =
+        let [lineage, names, resources, is_quorum_backed, fits_node_list, status] =
             Provenance::NAMES.map(|name| message.attr(name));
         let status = match status.map(|text| (text.strip_prefix(Provenance::CURRENT), text)) {
             None => StatusAge::Unconfirmed,
@@ -68,19 +68,19 @@ impl Provenance {
                 .take(Provenance::RESOURCES_MAX)
                 .map(|word| u32::from_str_radix(word, 16).ok())
                 .collect::<Option<_>>()?,
-            has_had_majority: has_had_majority.is_some(),
+            is_quorum_backed: is_quorum_backed.is_some(),
             fits_node_list: fits_node_list.is_some(),
             status,
         })
     }
 
     pub(super) fn write(&self, message: &mut Element) {
-        let [lineage, names, resources, has_had_majority, fits_node_list, status] = Provenance::NAMES;
+        let [lineage, names, resources, is_quorum_backed, fits_node_list, status] = Provenance::NAMES;
         message.set_attr(lineage, &self.lineage);
         message.set_attr(names, format_args!("{:x}", self.names));
         message
             .set_attr(resources, Vec::from_iter(self.resources.iter().map(|id| format!("{id:x}"))).join(" "));
-        message.set_attr_opt(has_had_majority, self.has_had_majority.then_some("true"));
+        message.set_attr_opt(is_quorum_backed, self.is_quorum_backed.then_some("true"));
         message.set_attr_opt(fits_node_list, self.fits_node_list.then_some("true"));
         let age = match self.status {
             StatusAge::Unconfirmed => None,

@@ -96,8 +96,8 @@ pub struct Descent {
     listed: usize,
     node_list: u64,
     ring: u64,
-    /// See [`Provenance::has_had_majority`].
-    has_had_majority: bool,
+    /// See [`Provenance::is_quorum_backed`].
+    is_quorum_backed: bool,
     /// Whether this manager has put the configuration to use under another node list than its last.
     has_changed_node_list: bool,
     /// The series of this manager's next change; `None` if that begins a new one.
@@ -134,7 +134,7 @@ impl Descent {
     pub fn provenance(&self, status: StatusAge) -> Provenance {
         Provenance {
             resources: self.names.resource_hashes().to_vec(),
-            has_had_majority: self.has_had_majority,
+            is_quorum_backed: self.is_quorum_backed,
             lineage: self.lineage.clone(),
             names: self.names.hash(),
             fits_node_list: self.lineage.node_list() == Some(self.node_list),
@@ -154,7 +154,7 @@ impl Descent {
         self.has_changed_node_list |= self.lineage.node_list() != Some(self.node_list);
         // A smaller quorum continues a majority's configuration, unlike a node that was reinstalled and set up alone.
         let was_shared = self.lineage.confirmed().is_some() || self.lineage.horizon() > RevisionId::default();
-        self.has_had_majority |= is_majority || was_shared && !self.has_changed_node_list;
+        self.is_quorum_backed |= is_majority || was_shared && !self.has_changed_node_list;
         self.lineage.set_node_list(self.node_list);
     }
 
@@ -205,7 +205,7 @@ impl Descent {
     pub fn synced(&mut self, [old, new]: [&Element; 2], theirs: Option<&Provenance>, is_blank: bool) {
         (self.names, self.series, self.reported) = (Names::of(new), None, None);
         if let Some(theirs) = theirs {
-            (self.lineage, self.has_had_majority) = (theirs.lineage.clone(), theirs.has_had_majority);
+            (self.lineage, self.is_quorum_backed) = (theirs.lineage.clone(), theirs.is_quorum_backed);
         } else if old.child("configuration") != new.child("configuration") {
             let origin = self.lineage.origin().filter(|_| !is_foreign(new, old));
             self.lineage = self.adopted(new, is_blank, origin);

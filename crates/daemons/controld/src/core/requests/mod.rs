@@ -86,7 +86,7 @@ impl Controld {
             "maintenance_nodes" => self.maintenance_nodes(&message),
             "noop" => {
                 witness::read_announcement(&mut self.cx.view, &message);
-                self.cx.sickness_reporter().time_announced(&message);
+                self.cx.sickness_reporter().announcement_received(&message);
             }
             "join_announce" | "join_request" | "join_confirm" => {}
             other => {

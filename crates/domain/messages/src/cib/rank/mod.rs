@@ -56,13 +56,13 @@ enum Usage {
     /// Last in use with quorum under this node list. That is all that can be said of a node that was reinstalled, and
     /// has quorum alone.
     TheseNodes,
-    /// See [`Provenance::has_had_majority`].
+    /// See [`Provenance::is_quorum_backed`].
     Majority { has_quorum: bool },
 }
 
 impl Usage {
     fn of(cib: &Provenance) -> Usage {
-        match (cib.fits_node_list, cib.has_had_majority) {
+        match (cib.fits_node_list, cib.is_quorum_backed) {
             (true, true) => Usage::Majority { has_quorum: matches!(cib.status, StatusAge::Current(_)) },
             (true, false) => Usage::TheseNodes,
             (false, _) if cib.status == StatusAge::Unconfirmed => Usage::None,

@@ -107,7 +107,7 @@ impl SicknessReporter<'_> {
     }
 
     /// Handles any `noop`. A step of the DC's clock does not wait for this node's next checkup.
-    pub fn time_announced(&mut self, message: &Envelope) {
+    pub fn announcement_received(&mut self, message: &Envelope) {
         let Some(dc) = self.note_time(message) else { return };
         self.compare_node_lists(&dc, message);
         if !self.view.shutting_down && !self.sickness.clocks.is_confirmed(&dc, self.io.now) {
