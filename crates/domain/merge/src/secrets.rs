@@ -78,7 +78,7 @@ impl SecretNames {
 }
 
 /// The XML attributes that are passed to programs: of `nvpair`s and alert recipients, and of a bundle's container.
-const FREE_TEXT: [&str; 3] = ["value", "options", "run-command"];
+pub const FREE_TEXT: [&str; 3] = ["value", "options", "run-command"];
 
 /// Puts the values of `source` in place of the masks in an edited copy. Returns the IDs of the masks that remain.
 pub fn unmask(copy: &mut Element, source: &Element) -> Vec<String> {

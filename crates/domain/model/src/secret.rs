@@ -34,6 +34,26 @@ pub fn is_secret(name: &str) -> bool {
         || words.any(|word| ENDINGS.iter().any(|end| word.ends_with(end)))
 }
 
+/// Whether a value is a tool's replacement for a secret: asterisks (`crm_report`, crmsh, sos, Ansible), or the words of
+/// Ansible, Puppet or supportconfig.
+pub fn is_mask(value: &str) -> bool {
+    const PHRASES: [&str; 4] = [
+        "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER",
+        "[redacted]",
+        "Sensitive [value redacted]",
+        "*REMOVED BY SUPPORTCONFIG*",
+    ];
+    value.len() >= MASK.len() && value.bytes().all(|byte| byte == b'*') || PHRASES.contains(&value)
+}
+
+/// Whether a value is a mask, or has one where [`mask_by_form`] puts it.
+pub fn has_mask(value: &str) -> bool {
+    let is_in_place = |(before, after): (&str, &str)| {
+        mask_by_form(&format!("{before}x{after}"), &['=', ':']).starts_with(&format!("{before}{MASK}"))
+    };
+    is_mask(value) || value.split_once(MASK).is_some_and(is_in_place)
+}
+
 /// Masks the password of a URL, and all that follows the name of a secret and one of `separators`, as in `password=`.
 pub fn mask_by_form(text: &str, separators: &[char]) -> String {
     mask_assignment(mask_urls(text), separators)
@@ -68,7 +88,8 @@ fn mask_assignment(mut text: String, separators: &[char]) -> String {
     let mut start = 0;
     let end = text.char_indices().filter(|(_, letter)| !is_name(*letter)).find_map(|(at, letter)| {
         let name = &text[std::mem::replace(&mut start, at + letter.len_utf8())..at];
-        if name.is_empty() {
+        // The executor's "Unable to load CIB secrets: CAUSE" has no value.
+        if name.is_empty() || text[..start].ends_with("CIB secrets:") {
             return None;
         }
         let value = text[at..].trim_start_matches(['"', '\'', ' ']).strip_prefix(separators);
@@ -79,4 +100,26 @@ fn mask_assignment(mut text: String, separators: &[char]) -> String {
         text.replace_range(end.., MASK);
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_cause_of_missing_secrets_stays_readable() {
+        let reason = "Unable to load CIB secrets: secret value of parameter 'passwd' not found";
+        assert_eq!(mask_by_form(reason, &['=', ':']), reason);
+        assert_eq!(mask_by_form("secrets: sesame", &['=', ':']), "secrets:****");
+    }
+
+    #[test]
+    fn masks_are_told_from_values_with_asterisks() {
+        for value in ["****", "******", "[redacted]", "https://ann:****@host/", "-e TOKEN=********"] {
+            assert!(has_mask(value), "{value}");
+        }
+        for value in ["***", "a****b", "banner=****", "https://ann:sesame@host/****"] {
+            assert!(!has_mask(value), "{value}");
+        }
+    }
 }

@@ -1,17 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! CIBs whose passwords `crm_report` has masked. Pacemaker's writes the same mask (`sanitize_xml_attrs()`).
+//! CIBs whose passwords `crm_report` or another tool has masked.
 
 use crate::filtered::without_definition_changes;
+use merge::secrets::FREE_TEXT;
 use model::WallTime;
-use model::secret::MASK;
+use model::secret::has_mask;
 use std::collections::BTreeSet;
 use xml::Element;
 
-/// Returns the IDs of the `nvpair`s whose value is masked.
+/// Returns the IDs of the elements with a masked value; for a bundle's container, that of the bundle.
 pub fn masked_values(document: &Element) -> Vec<&str> {
-    let configuration = document.child("configuration").unwrap_or(document);
-    let pairs = configuration.descendants().filter(|element| element.name() == "nvpair");
-    pairs.filter(|pair| pair.attr("value") == Some(MASK)).filter_map(Element::id).collect()
+    let is_masked =
+        |element: &&Element| FREE_TEXT.iter().any(|name| element.attr(name).is_some_and(has_mask));
+    let parents = document.child("configuration").unwrap_or(document).descendants();
+    let ids = parents
+        .flat_map(|parent| parent.elements().filter(is_masked).filter_map(|it| it.id().or(parent.id())));
+    ids.collect()
 }
 
 /// Returns a CIB in which resources with masked parameters count as running with their present definition. Otherwise

@@ -14,7 +14,7 @@ use tempfile::TempDir;
 use xml::Element;
 
 /// Words that programs take apart, if they are not quoted.
-const HARD: &str = r#"<cib validate-with="pacemaker-4.0" admin_epoch="0" epoch="1" num_updates="0"><configuration><crm_config>
+pub(super) const HARD: &str = r#"<cib validate-with="pacemaker-4.0" admin_epoch="0" epoch="1" num_updates="0"><configuration><crm_config>
 <cluster_property_set id="cib-bootstrap-options"><nvpair id="o1" name="fencing-enabled" value="false"/></cluster_property_set>
 </crm_config><nodes><node id="1" uname="n1"/></nodes><resources>
 <primitive id="plain" class="ocf" provider="pacemaker" type="Dummy"><instance_attributes id="i1">
@@ -31,10 +31,10 @@ fn milder() -> String {
 }
 
 /// A folder with an empty CIB, and all our programs by their names.
-struct Stage(TempDir);
+pub(super) struct Stage(TempDir);
 
 impl Stage {
-    fn new() -> Stage {
+    pub fn new() -> Stage {
         let folder = tempfile::tempdir().unwrap();
         let binary = env!("CARGO_BIN_EXE_systole");
         let bin = folder.path().join("bin");
@@ -53,11 +53,11 @@ impl Stage {
         Stage(folder)
     }
 
-    fn path(&self, name: &str) -> PathBuf {
+    pub fn path(&self, name: &str) -> PathBuf {
         self.0.path().join(name)
     }
 
-    fn shell(&self, script: &str) -> Output {
+    pub fn shell(&self, script: &str) -> Output {
         let path = format!("{}:/usr/sbin:/usr/bin:/bin", self.path("bin").display());
         let mut shell = Command::new("/bin/sh");
         shell.args(["-e", "-c", script]).env_clear().env("PATH", path).env("HOME", self.0.path());
@@ -84,7 +84,7 @@ impl Stage {
 }
 
 /// What a configuration says, without the ids and the order of what is inside of objects.
-fn meaning(element: &Element) -> Vec<String> {
+pub(super) fn meaning(element: &Element) -> Vec<String> {
     let mut lines = Vec::new();
     for section in element.elements() {
         for object in section.elements() {
@@ -130,7 +130,7 @@ fn plain(element: &Element, is_named: bool) -> String {
 }
 
 /// Some CIBs of the corpus; none if it is not here, which has been said then.
-fn some_of_corpus(rounds: usize) -> Vec<PathBuf> {
+pub(super) fn some_of_corpus(rounds: usize) -> Vec<PathBuf> {
     let Some(files) = dev_support::corpus_files(&["scheduler/xml"]) else { return Vec::new() };
     let number = |name: &str, usual: usize| std::env::var(name).map_or(usual, |text| text.parse().unwrap());
     let (seed, rounds) = (number("SYSTOLE_SEED", 1), number("SYSTOLE_ROUNDS", rounds));

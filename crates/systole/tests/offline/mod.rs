@@ -3,6 +3,7 @@
 
 mod commands;
 mod crm_report;
+mod crmsh_files;
 mod debian_dates;
 mod debian_digests;
 mod faults;

@@ -128,7 +128,9 @@ fn given(text: &str, stdin: &mut dyn Read, log: &Log, out: &mut Output<'_>) -> R
         let bytes = match read_bytes_or_stdin(Path::new("-"), &mut bytes.as_slice()) {
             Ok(decoded) => decoded,
             // These get the parser's messages, as from Pacemaker.
-            Err(DocumentError::NotXml { format: Format::Empty | Format::Text, .. }) => bytes,
+            Err(DocumentError::NotXml {
+                format: Format::Empty | Format::Text | Format::Comments, ..
+            }) => bytes,
             Err(error) => {
                 return Err(Failure::new(ExitCode::DATAERR, unparsable).with_detail(error.located_message()));
             }

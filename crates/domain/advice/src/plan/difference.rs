@@ -13,6 +13,8 @@ use xml::Element;
 const DEPTH_MAX: usize = 64;
 /// Maximum number of nvpairs listed for a set.
 const SETTINGS_SHOWN: usize = 4;
+/// Stands for two values that are both masked.
+const SECRET_CHANGED: &str = "changed (a secret)";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
@@ -210,7 +212,7 @@ fn changes(old: &Element, new: &Element, secrets: &SecretNames) -> Vec<String> {
     differ
         .map(|name| {
             let [was, is] = secrets.quoted([old, new], name);
-            format!("{name} {was} -> {is}")
+            if was == is { format!("{name} {SECRET_CHANGED}") } else { format!("{name} {was} -> {is}") }
         })
         .collect()
 }

@@ -1,18 +1,22 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Has crmsh's library convert between its syntax and XML, in memory.
+"""Has crmsh's library parse or print single statements, in memory. Each field of the input and output ends with a NUL.
 
-The input is a <configuration>, whose statements are printed. If a NUL and statements follow it, they replace its own, as in
-`crm configure edit`, and it is printed as it was before and after that, with a NUL between.
+parse: the input is the names of the nodes, and the statements. The output has an element for each, or `!` and an error.
+print: the input is a <configuration>. The output has a statement for each object that crmsh can print.
 """
 
 import logging
 import os
+import shlex
 import subprocess
 import sys
-from typing import Any, List
+from typing import Any, Iterator, List
 
 EMPTY = b"""<cib validate-with="pacemaker-3.7" admin_epoch="0" epoch="1" num_updates="0">
 <configuration><crm_config/><nodes/><resources/><constraints/></configuration></cib>"""
+
+# The exit code if the library is missing, or older than 4.4.
+UNSUPPORTED = 5
 
 
 def forbid_commands() -> None:
@@ -28,7 +32,7 @@ def forbid_commands() -> None:
 
 
 class Errors(logging.Handler):
-    """crmsh reports some mistakes only in its log, such as a group's unknown member, and drops that part."""
+    """crmsh reports mistakes only in its log."""
 
     def __init__(self) -> None:
         super().__init__(logging.ERROR)
@@ -38,65 +42,86 @@ class Errors(logging.Handler):
         self.messages.append(record.getMessage())
 
 
-def main() -> None:
-    forbid_commands()
-    from crmsh import log
-
-    # With this argument it opens no log file.
-    log.setup_logging(only_help=True)
-    logger, errors = logging.getLogger("crmsh"), Errors()
-    for handler in logger.handlers:
-        handler.setLevel(logging.CRITICAL)
-    logger.addHandler(errors)
-    from crmsh import cibconfig, clidisplay, config
+def load(configuration: str, nodes: List[str]) -> Any:
+    """Returns crmsh's factory, without which its parser knows no schema."""
+    from crmsh import cibconfig, config
     from lxml import etree
 
     etree.set_default_parser(etree.XMLParser(resolve_entities=False))
     # The checks need the agents' meta-data; `systole lint` makes them.
     config.core.check_frequency = "never"
     config.core.ignore_missing_metadata = "yes"
-    config.core.sort_elements = "yes"
+    # The caller makes a stricter check, and this one raises exceptions for some values.
+    cibconfig.CibObject.cli_use_validate = lambda _object: True
+    # The targets of `fencing_topology DEVICE...`.
+    cibconfig.CibFactory.node_id_list = lambda _factory: nodes
+    # The caller resolves references, when it has all statements.
+    cibconfig.CibFactory.resolve_id_ref = lambda _factory, _tag, reference: reference
     factory = cibconfig.cib_factory if hasattr(cibconfig, "cib_factory") else cibconfig.cib_factory_instance()
+    cib = etree.fromstring(EMPTY)
+    if configuration:
+        cib[0] = etree.fromstring(configuration.encode())
+    factory.initialize(cib=cib)
+    return factory
 
-    def load(configuration: bytes) -> None:
-        cib = etree.fromstring(EMPTY)
-        if configuration:
-            cib[0] = etree.fromstring(configuration)
-        factory.reset()
-        if not factory.initialize(cib=cib):
-            sys.exit("; ".join(errors.messages) or "it cannot read the configuration")
-        errors.messages.clear()
 
-    def show() -> str:
-        with clidisplay.nopretty():
-            return str(cibconfig.mkset_obj().repr())
+def parse_one(statement: str, nodes: List[str], errors: Errors) -> str:
+    from crmsh import parse
+    from lxml import etree
 
-    def edit(text: str) -> bool:
-        return bool(cibconfig.mkset_obj().save(text))
+    errors.messages.clear()
+    try:
+        # Given a string, crmsh would replace all letters outside ASCII.
+        element = parse.parse(shlex.split(statement))
+    except Exception:
+        element = None
+    if not etree.iselement(element) or errors.messages:
+        return "!" + "".join(errors.messages[:1])
+    if element.tag == "node" and element.get("uname") not in nodes:
+        nodes.append(element.get("uname"))
+    # These IDs are crmsh's own, and would replace those that the cluster has.
+    for recipient in element.iter("recipient"):
+        recipient.attrib.pop("id", None)
+    return str(etree.tostring(element, encoding="unicode"))
 
-    def result() -> bytes:
-        return bytes(etree.tostring(factory.cib_elem.find("configuration")))
 
-    current, is_edit, statements = sys.stdin.buffer.read().partition(b"\0")
+def parse_all(names: str, statements: List[str], errors: Errors) -> List[str]:
+    nodes = names.split()
+    load("", nodes)
+    nodes_first = sorted(statements, key=lambda statement: not statement.lower().startswith("node"))
+    parsed = {statement: parse_one(statement, nodes, errors) for statement in nodes_first}
+    return [parsed[statement] for statement in statements]
+
+
+def print_all(configuration: str) -> Iterator[str]:
+    from crmsh import clidisplay
+
+    # Without nodes, it names the target of each fencing level.
+    for item in load(configuration, []).cib_objects:
+        try:
+            with clidisplay.nopretty():
+                yield str(item.repr_cli())
+        except Exception:
+            continue
+
+
+def main() -> None:
+    forbid_commands()
+    first, *rest = sys.stdin.buffer.read().decode().split("\0")[:-1]
     output, sys.stdout = sys.stdout.buffer, sys.stderr
-    if not is_edit:
-        load(current)
-        output.write(show().encode())
-        return
+    try:
+        from crmsh import log
 
-    text = statements.decode("utf-8-sig")
-    load(b"")
-    if not edit(text) or errors.messages:
-        sys.exit("; ".join(errors.messages[:3]) or "it rejects the statements")
-    wanted, after = show(), result()
-    load(current)
-    before = result()
-    # An edit keeps the IDs and the order. But it can fail, or do more than the text says: a deletion changes constraints.
-    if edit(show()):
-        normalized = result()
-        if edit(text) and edit(text) and sorted(show().splitlines()) == sorted(wanted.splitlines()):
-            before, after = normalized, result()
-    output.write(before + b"\0" + after)
+        # With this argument it opens no log file.
+        log.setup_logging(only_help=True)
+    except (ImportError, AttributeError, TypeError):
+        sys.exit(UNSUPPORTED)
+    logger, errors = logging.getLogger("crmsh"), Errors()
+    for handler in logger.handlers:
+        handler.setLevel(logging.CRITICAL)
+    logger.addHandler(errors)
+    for field in parse_all(first, rest, errors) if sys.argv[1] == "parse" else print_all(first):
+        output.write(field.encode() + b"\0")
 
 
 main()

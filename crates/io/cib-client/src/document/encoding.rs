@@ -79,6 +79,17 @@ pub fn to_utf8(bytes: Vec<u8>) -> io::Result<Vec<u8>> {
     Ok(text.into_bytes())
 }
 
+/// Like [`to_utf8`], for a text that no XML parser checks afterwards.
+pub(crate) fn to_text(bytes: Vec<u8>) -> io::Result<String> {
+    String::from_utf8(to_utf8(bytes)?).map_err(|error| {
+        let valid = &error.as_bytes()[..error.utf8_error().valid_up_to()];
+        let line = valid.iter().filter(|byte| **byte == b'\n').count() + 1;
+        io::Error::other(format!(
+            "line {line}: is not UTF-8; convert the file, as with 'iconv -f ISO-8859-1 -t UTF-8'"
+        ))
+    })
+}
+
 /// Returns the range of `encoding="NAME"` in the XML declaration, and the name.
 fn declared(text: &str) -> Option<(std::ops::Range<usize>, &str)> {
     let declaration = text.split_once("?>")?.0;

@@ -2,6 +2,7 @@
 //! Recognises what a user has passed instead of a CIB, so that the error can name it and the remedy.
 
 use super::encoding::lossy;
+use crate::crmsh::{Likeness, likeness};
 use archive::Compression;
 use std::fmt;
 
@@ -12,6 +13,8 @@ pub enum Format {
     /// XML that begins on this line, after other text.
     XmlAfterText(usize),
     CrmshConfiguration,
+    /// Lines that begin with `#`, as far as the text was examined.
+    Comments,
     PcsConfiguration,
     CorosyncConfiguration,
     ClusterStatus,
@@ -47,30 +50,6 @@ const MAGIC: [(&[u8], Format); 13] = [
     (b"\0\0\xfe\xff", Format::Utf32),
 ];
 
-/// The first words of `crm configure show`'s statements (`Parser` classes in crmsh's `parse.py`).
-const CRMSH_STATEMENTS: [&str; 20] = [
-    "node",
-    "primitive",
-    "group",
-    "clone",
-    "ms",
-    "location",
-    "colocation",
-    "order",
-    "property",
-    "rsc_defaults",
-    "op_defaults",
-    "rsc_template",
-    "rsc_ticket",
-    "bundle",
-    "fencing_topology",
-    "alert",
-    "tag",
-    "role",
-    "acl_target",
-    "xml",
-];
-
 impl Format {
     /// Examines the start of a decompressed file. Returns `None` if it may be XML.
     pub fn of(content: &[u8]) -> Option<Format> {
@@ -88,17 +67,19 @@ impl Format {
             None | Some('<') => None,
             Some(_) if text.contains('\0') => Some(Format::Binary("binary data")),
             Some('{' | '[') if text.contains("\":") => Some(Format::Json),
-            Some(_) => Some(Format::of_text(&text)),
+            // The last line may be cut off.
+            Some(_) => match text.rsplit_once(['\n', '\r']).filter(|_| start.len() == START_BYTES) {
+                Some((lines, _)) => Some(Format::of_text(lines)),
+                None => Some(Format::of_text(&text)),
+            },
         }
     }
 
-    fn of_text(text: &str) -> Format {
+    pub(super) fn of_text(text: &str) -> Format {
         let lines = || text.lines().map(str::trim);
         let has_line =
             |starts: &[&str]| lines().any(|line| starts.iter().any(|start| line.starts_with(start)));
-        let first_statement =
-            lines().find(|line| !line.is_empty() && !line.starts_with('#')).unwrap_or_default();
-        let first_word = first_statement.split_whitespace().next().unwrap_or_default();
+        let likeness = likeness(text);
         let is_xml =
             |line: &str| ["<?xml", "<cib ", "<configuration>"].iter().any(|tag| line.starts_with(tag));
         if let Some(index) = lines().position(is_xml) {
@@ -109,8 +90,10 @@ impl Format {
             Format::ClusterStatus
         } else if has_line(&["Cluster Name:", "Corosync Nodes:", "pcs resource create ", "pcs -f "]) {
             Format::PcsConfiguration
-        } else if CRMSH_STATEMENTS.contains(&first_word) {
+        } else if likeness == Likeness::Statements {
             Format::CrmshConfiguration
+        } else if likeness == Likeness::OnlyComments {
+            Format::Comments
         } else if text.trim().len() == 32 && text.trim().bytes().all(|byte| byte.is_ascii_hexdigit()) {
             Format::Signature
         } else {
@@ -125,6 +108,7 @@ impl fmt::Display for Format {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (what, remedy) = match *self {
             Format::Empty => return write!(f, "is empty; {SAVE_THE_CIB}"),
+            Format::Comments => return write!(f, "has only comments; {SAVE_THE_CIB}"),
             Format::XmlAfterText(line) => {
                 return write!(f, "has other text before the XML; remove the lines before line {line}");
             }

@@ -169,15 +169,17 @@ fn stream_bytes(path: &Path, source: &mut dyn Read) -> Result<Text, DocumentErro
     if stream.is_tar() {
         return report::newest_cib(path, |walk| walk.stream(stream)).map(Text::of_report).map_err(unreadable);
     }
-    if let Some(format) = Format::of(stream.start()) {
-        let text = (format == Format::CrmshConfiguration)
-            .then(|| stream.read_document(crmsh::BYTES_MAX, crmsh::BYTES_MAX));
-        let text = text.map(|text| String::from_utf8(encoding::to_utf8(text?)?).map_err(io::Error::other));
-        return Err(DocumentError::NotXml {
-            path: path.to_owned(),
-            format,
-            statements: text.transpose().map_err(unreadable)?,
-        });
+    let not_xml =
+        |format, statements| Err(DocumentError::NotXml { path: path.to_owned(), format, statements });
+    match Format::of(stream.start()) {
+        None => {}
+        Some(format @ (Format::CrmshConfiguration | Format::Comments)) => {
+            let bytes = stream.read_document(crmsh::BYTES_MAX, crmsh::BYTES_MAX);
+            let text = bytes.and_then(encoding::to_text).map_err(unreadable)?;
+            let format = if format == Format::Comments { Format::of_text(&text) } else { format };
+            return not_xml(format, (format == Format::CrmshConfiguration).then_some(text));
+        }
+        Some(format) => return not_xml(format, None),
     }
     let limit = size_limit(&stream);
     let bytes =

@@ -49,8 +49,9 @@ impl Change {
         base: Document,
         proposed: Document,
     ) -> Result<Change, Failure> {
-        let (masked, known) = (masked_values(&proposed.configuration), masked_values(&revisions.current));
-        if masked.iter().any(|id| !known.contains(id)) {
+        let (mut masked, known) = (masked_values(&proposed.configuration), masked_values(&revisions.current));
+        masked.retain(|id| !known.contains(id));
+        if !masked.is_empty() {
             let text = format!(
                 "the values of {} are masked, as in a crm_report; put the real ones in",
                 listed(masked)

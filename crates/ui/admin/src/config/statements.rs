@@ -5,8 +5,6 @@ use super::document::Document;
 use cib_client::crmsh::{self, CrmshError};
 use diagnostics::Failure;
 use merge::secrets::SecretNames;
-use model::ExitCode;
-use operations::listed;
 use std::collections::BTreeSet;
 use xml::Element;
 
@@ -20,26 +18,9 @@ fn failure(error: CrmshError) -> Failure {
     Failure::new(error.exit_code(), error)
 }
 
-/// Fails if the text would not restore all elements: crmsh leaves out the kinds that it does not know.
+/// Fails if the text would not restore the configuration.
 pub(super) fn of(cib: &Element) -> Result<String, Failure> {
-    let configuration = Document::new(cib, cib).configuration;
-    let text = crmsh::show(&configuration).map_err(failure)?;
-    let restored = crmsh::read(&text, None).map_err(failure)?;
-    let present: BTreeSet<&str> = restored.descendants().filter_map(Element::id).collect();
-    // crmsh gives fencing levels new IDs, and drops empty sets.
-    let counts = |it: &&Element| {
-        it.name() != "fencing-level"
-            && (it.attributes().into_iter().count() > 1 || it.first_element().is_some())
-    };
-    let objects = configuration.elements().flat_map(Element::elements).filter(counts);
-    let lost: Vec<&str> = objects.filter_map(Element::id).filter(|id| !present.contains(id)).collect();
-    if lost.is_empty() {
-        return Ok(text);
-    }
-    Err(Failure::new(
-        ExitCode::DATAERR,
-        format_args!("this crmsh cannot write {}; use --syntax xml", listed(lost)),
-    ))
+    crmsh::show(&Document::new(cib, cib).configuration).map_err(failure)
 }
 
 /// Returns the lines of the statements that only one side has, after `-` or `+`.
@@ -48,24 +29,34 @@ pub(super) fn difference(
     to: &Document,
     secrets: &SecretNames,
 ) -> Result<Vec<String>, Failure> {
-    let (old, new) = (split(&from.configuration)?, split(&to.configuration)?);
+    let (old, new) = (statements(from, secrets)?, statements(to, secrets)?);
     let mut lines = Vec::new();
-    for (sign, document, own, other) in [('-', from, &old, &new), ('+', to, &new, &old)] {
-        let mut masked = document.configuration.clone();
-        secrets.mask(&mut masked);
-        let other = BTreeSet::from_iter(other);
-        // The real statements are compared, so that a changed password shows.
-        for (_, shown) in own.iter().zip(split(&masked)?).filter(|(real, _)| !other.contains(real)) {
+    for (sign, own, other) in [('-', &old, &new), ('+', &new, &old)] {
+        let reals = BTreeSet::from_iter(other.iter().map(|it| &it.real));
+        for Statement { shown, .. } in own.iter().filter(|it| !reals.contains(&it.real)) {
+            if sign == '+' && other.iter().any(|it| it.shown == *shown) {
+                lines.push("+ # a secret has changed".to_owned());
+            }
             lines.extend(shown.lines().map(|line| format!("{sign} {}", line.replace('\t', "    "))));
         }
     }
     Ok(lines)
 }
 
-fn split(configuration: &Element) -> Result<Vec<String>, Failure> {
-    let text = crmsh::show(configuration).map_err(failure)?;
-    Ok(Vec::from_iter(text.lines())
-        .split_inclusive(|line| !line.ends_with('\\'))
-        .map(|lines| lines.join("\n"))
-        .collect())
+struct Statement {
+    /// This is compared, so that a changed password shows.
+    real: String,
+    shown: String,
+}
+
+fn statements(document: &Document, secrets: &SecretNames) -> Result<Vec<Statement>, Failure> {
+    let real = crmsh::statements(&document.configuration).map_err(failure)?;
+    let mut masked = document.configuration.clone();
+    secrets.mask(&mut masked);
+    let shown = if masked == document.configuration {
+        real.clone()
+    } else {
+        crmsh::statements(&masked).map_err(failure)?
+    };
+    Ok(real.into_iter().zip(shown).map(|(real, shown)| Statement { real, shown }).collect())
 }
