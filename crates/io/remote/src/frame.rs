@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Pacemaker's framing for remote connections: a 40-byte header, then NUL-terminated XML.
 //!
+//! Pacemaker accepts a payload that is compressed with bzip2 (`pcmk__remote_message_xml()`), so a later release may send one.
+//!
 //! We add one bit to the header's `flags`, a field that Pacemaker sends as zero and never reads: [`ACCEPTS_LARGE`].
 
+use bzip2::read::BzDecoder;
+use std::io::Read as _;
 use xml::Element;
 
 /// The largest message that we accept, in bytes of text. [`ACCEPTS_LARGE`] promises this much, so a larger value needs a
@@ -38,9 +42,9 @@ pub enum FrameError {
         /// The receiver's limit.
         max: usize,
     },
-    /// The payload is compressed, which no Pacemaker release does.
-    #[error("compressed messages are not supported (no Pacemaker release sends them)")]
-    Compressed,
+    /// The payload is damaged, or does not expand to the size in the header.
+    #[error("a compressed message does not expand to its stated size of {0} bytes")]
+    Compressed(usize),
     /// The payload is not UTF-8 or not well-formed XML.
     #[error("cannot parse message: {0}")]
     Text(String),
@@ -102,20 +106,22 @@ impl Assembler {
 
     /// The next message, if it is complete.
     pub fn next_message(&mut self) -> Result<Option<Element>, FrameError> {
-        let Some(total) = self.total()? else { return Ok(None) };
+        let Some(Sizes { total, expanded }) = self.sizes()? else { return Ok(None) };
         if self.held.len() < total {
             return Ok(None);
         }
         let frame: Vec<u8> = self.held.drain(..total).collect();
         self.peer_accepts_large = flags(&frame) & ACCEPTS_LARGE != 0;
-        let text = frame.get(HEADER..total).unwrap_or_default();
+        let payload = frame.get(HEADER..total).unwrap_or_default();
+        let expanded = expanded.map(|bytes| expand(payload, bytes)).transpose()?;
+        let text = expanded.as_deref().unwrap_or(payload);
         let text = text.split(|byte| *byte == 0).next().unwrap_or_default();
         let text = std::str::from_utf8(text).map_err(|error| FrameError::Text(error.to_string()))?;
         xml::parse(text).map(Some).map_err(|error| FrameError::Text(error.to_string()))
     }
 
-    /// Validates the header and returns the frame's total size; `None` until the header is complete.
-    fn total(&self) -> Result<Option<usize>, FrameError> {
+    /// Validates the header and returns the frame's sizes; `None` until the header is complete.
+    fn sizes(&self) -> Result<Option<Sizes>, FrameError> {
         let number = |at: usize| {
             let bytes = self.held.get(at..at + 4)?;
             Some(u32::from_ne_bytes(bytes.try_into().ok()?))
@@ -129,17 +135,32 @@ impl Assembler {
         let swap = |number: u32| if magic == MAGIC { number } else { number.swap_bytes() };
         let [total, offset, compressed, plain] =
             [total, offset, compressed, plain].map(|number| swap(number) as usize);
-        if compressed > 0 {
-            return Err(FrameError::Compressed);
+        let bytes = plain.max(compressed);
+        if bytes > self.bytes_max {
+            return Err(FrameError::TooLarge { bytes, max: self.bytes_max });
         }
-        if plain > self.bytes_max {
-            return Err(FrameError::TooLarge { bytes: plain, max: self.bytes_max });
-        }
-        if offset != HEADER || total != offset + plain {
-            let text = format!("total size {total}, payload size {plain}, payload offset {offset}");
+        let payload = if compressed > 0 { compressed } else { plain };
+        if offset != HEADER || total != offset + payload {
+            let text = format!("total size {total}, payload size {payload}, payload offset {offset}");
             return Err(FrameError::Sizes(text));
         }
-        Ok(Some(total))
+        Ok(Some(Sizes { total, expanded: (compressed > 0).then_some(plain) }))
+    }
+}
+
+struct Sizes {
+    /// Of the frame, in bytes.
+    total: usize,
+    /// Of a compressed payload's text, in bytes.
+    expanded: Option<usize>,
+}
+
+/// Decompresses a payload, and stops one byte after the size that its header states.
+fn expand(payload: &[u8], bytes: usize) -> Result<Vec<u8>, FrameError> {
+    let mut text = Vec::new();
+    match BzDecoder::new(payload).take(bytes as u64 + 1).read_to_end(&mut text) {
+        Ok(read) if read == bytes => Ok(text),
+        _ => Err(FrameError::Compressed(bytes)),
     }
 }
 
@@ -220,6 +241,32 @@ mod tests {
     }
 
     #[test]
+    fn a_compressed_message_expands_to_its_stated_size_and_no_further() {
+        let text = format!("<a b='{}'/>\0", "x".repeat(5000));
+        let mut payload = Vec::new();
+        bzip2::read::BzEncoder::new(text.as_bytes(), bzip2::Compression::best())
+            .read_to_end(&mut payload)
+            .unwrap();
+        let read = |stated: usize, limit| {
+            let header = CStruct::new("remote_header_v0")
+                .int("endian", 0xBADA_DBBD)
+                .int("version", 1)
+                .int("size_total", (HEADER + payload.len()) as u64)
+                .int("payload_offset", 40)
+                .int("payload_compressed", payload.len() as u64)
+                .int("payload_uncompressed", stated as u64);
+            let mut assembler = Assembler::default();
+            assembler.limit(limit);
+            assembler.take(&[&header.build()[..], &payload].concat());
+            assembler.next_message()
+        };
+        assert_eq!(read(text.len(), 6000).unwrap().unwrap().attr("b").unwrap().len(), 5000);
+        assert_eq!(read(text.len(), 1000), Err(FrameError::TooLarge { bytes: text.len(), max: 1000 }));
+        assert_eq!(read(900, 1000), Err(FrameError::Compressed(900)));
+        assert_eq!(read(5900, 6000), Err(FrameError::Compressed(5900)));
+    }
+
+    #[test]
     fn a_stranger_may_be_held_short() {
         let frame = encode(7, &Element::new("a").with_attr("b", "x".repeat(2000))).unwrap();
         let mut assembler = Assembler::default();
@@ -243,7 +290,7 @@ mod tests {
         assert!(matches!(refusal(&|frame| frame[0] = 1), FrameError::Magic(_)));
         assert!(matches!(refusal(&|frame| frame[24] += 1), FrameError::Sizes(_)));
         assert!(matches!(refusal(&|frame| frame[36..40].fill(0x7f)), FrameError::TooLarge { .. }));
-        assert_eq!(refusal(&|frame| frame[32] = 1), FrameError::Compressed);
+        assert_eq!(refusal(&|frame| frame.copy_within(36..40, 32)), FrameError::Compressed(5));
         assert!(matches!(refusal(&|frame| frame[40] = b'x'), FrameError::Text(_)));
         assert!(matches!(refusal(&|frame| frame[41] = 0xff), FrameError::Text(_)));
     }
