@@ -3,6 +3,9 @@
 //!
 //! `RESOURCE/PARAMETER` holds the value, and `PARAMETER.sign` beside it the MD5 digest. Each file is written
 //! atomically, synced to disk, and readable only by its owner.
+//!
+//! The two cannot change at once. So a new digest is first written as `.PARAMETER.sign`, which readers accept too, and gets
+//! its name only after the value has. `cibsecret` does the same on other nodes.
 
 use md5::{Digest, Md5};
 use std::collections::BTreeMap;
@@ -14,6 +17,9 @@ use std::path::{Path, PathBuf};
 
 /// The maximum size of a secret, in bytes.
 const BYTES_MAX: u64 = 1 << 20;
+
+/// The attempts to read a value that matches its digest.
+const READS_MAX: usize = 5;
 
 /// The placeholder for a secret value in the CIB.
 pub const MAGIC: &str = "lrm://";
@@ -74,14 +80,20 @@ impl Secrets {
         read(&sum_of(&self.file(resource, parameter)))
     }
 
+    fn next_sum(&self, resource: &str, parameter: &str) -> PathBuf {
+        sum_of(&self.file(resource, &format!(".{parameter}")))
+    }
+
     /// Creates or replaces a secret and its digest.
     pub fn store(&self, resource: &str, parameter: &str, value: &str) -> io::Result<()> {
         let file = self.file(resource, parameter);
         let folder = self.0.join(resource);
         DirBuilder::new().recursive(true).mode(0o700).create(&folder)?;
-        write(&file, &format!("{value}\n"))?;
         // The digest covers the value as it is read back, without trailing whitespace.
-        write(&sum_of(&file), &format!("{}\n", md5(value.trim_end())))?;
+        let next = self.next_sum(resource, parameter);
+        write(&next, &format!("{}\n", md5(value.trim_end())))?;
+        write(&file, &format!("{value}\n"))?;
+        fs::rename(next, sum_of(&file))?;
         File::open(folder)?.sync_all()
     }
 
@@ -110,16 +122,24 @@ impl Secrets {
         let folder = self.0.display();
         let unreadable = |error: io::Error| format!("cannot be read from {folder}: {error}");
         let missing = || format!("not found in {folder}");
-        let value = self.value(resource, parameter).map_err(unreadable)?.ok_or_else(missing)?;
-        let sum = self.sum(resource, parameter).map_err(unreadable)?.unwrap_or_default();
-        let is_it = sum.eq_ignore_ascii_case(&md5(&value));
-        if is_it { Ok(value) } else { Err("does not match its stored md5 sum".to_owned()) }
+        // A whole change may take place between the reads of the value and of its digest.
+        for _ in 0..READS_MAX {
+            let value = self.value(resource, parameter).map_err(unreadable)?.ok_or_else(missing)?;
+            // In this order, because the first is renamed to the second.
+            for path in [self.next_sum(resource, parameter), sum_of(&self.file(resource, parameter))] {
+                if read(&path).map_err(unreadable)?.is_some_and(|sum| sum.eq_ignore_ascii_case(&md5(&value)))
+                {
+                    return Ok(value);
+                }
+            }
+        }
+        Err("does not match its stored md5 sum".to_owned())
     }
 
     /// Removes a secret and its digest. Missing files are not an error.
     pub fn remove(&self, resource: &str, parameter: &str) -> io::Result<()> {
         let file = self.file(resource, parameter);
-        for path in [sum_of(&file), file] {
+        for path in [self.next_sum(resource, parameter), sum_of(&file), file] {
             match fs::remove_file(path) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
                 _ => {}
@@ -164,6 +184,20 @@ fn write(path: &Path, text: &str) -> io::Result<()> {
 mod tests {
     use super::*;
     use std::os::unix::fs::PermissionsExt;
+
+    #[test]
+    fn a_reader_gets_the_old_or_the_new_value_at_each_step_of_a_change() {
+        let folder = tempfile::tempdir().unwrap();
+        let secrets = Secrets::in_folder(folder.path());
+        secrets.store("db", "passwd", "old").unwrap();
+        let (file, next) = (secrets.file("db", "passwd"), secrets.next_sum("db", "passwd"));
+        fs::write(&next, md5("new")).unwrap();
+        assert_eq!(secrets.checked("db", "passwd").unwrap(), "old");
+        fs::write(&file, "new").unwrap();
+        assert_eq!(secrets.checked("db", "passwd").unwrap(), "new");
+        fs::write(&file, "damaged").unwrap();
+        assert!(secrets.checked("db", "passwd").is_err());
+    }
 
     #[test]
     fn a_secret_is_its_owners_alone() {

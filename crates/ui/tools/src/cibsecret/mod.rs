@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `cibsecret`: keeps resource parameters in root-only files on each node ([`agents::secrets`]) instead of the CIB.
 //!
-//! A secret is written locally, then to the peers, and only then referenced in the CIB, so a failure leaves at most an
-//! unused file.
+//! A secret is written locally, then to the peers, and only then referenced in the CIB, and it is removed in the opposite
+//! order. So a failure leaves at most an unused file.
 
 mod parameter;
 mod peers;
@@ -53,7 +53,7 @@ unstash <resource-id> <resource-parameter>
 
 Known limitations:
 
-While a secret changes, nodes may have different values: put the cluster into maintenance mode first.
+While a secret changes, nodes have different values for a moment. An action gets the old or the new one.
 Agents are not notified of a new value, because the CIB does not change.
 A node that is down needs 'cibsecret sync' (from another node) before the cluster is started on it.
 Secrets can be managed on full cluster nodes only.
@@ -233,11 +233,9 @@ impl Secret<'_> {
     }
 
     fn delete(mut self, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
+        let was_set = self.cib.as_mut().map(Parameter::remove).transpose()?;
         let code = self.remove_files(out)?;
-        if code == ExitCode::OK
-            && let Some(cib) = &mut self.cib
-            && !cib.remove()?
-        {
+        if code == ExitCode::OK && was_set == Some(false) {
             let Secret { resource, parameter, .. } = self;
             let text = format!("Resource {resource} parameter {parameter} is not in the CIB");
             return Ok(told(out, ExitCode::ERROR, text));
@@ -271,13 +269,10 @@ impl Secret<'_> {
                  anyway"
             ))?;
         }
-        let code = self.remove_files(out)?;
-        if code == ExitCode::OK
-            && let Some(cib) = &mut self.cib
-        {
+        if let Some(cib) = &mut self.cib {
             cib.set(&value)?;
         }
-        Ok(code)
+        self.remove_files(out)
     }
 
     fn remove_files(&self, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
@@ -296,7 +291,7 @@ impl Secret<'_> {
         let (verb, to) = if is_there { ("Syncing", "to") } else { ("Deleting", "from") };
         out.info(format_args!("{verb} {} {to} {} ...", file.display(), peers.names()))?;
         let done = match is_there {
-            true => peers.copy_with_sum(&file, out),
+            true => peers.copy_with_sum(&self.secrets, self.resource, self.parameter, out),
             false => peers.remove_with_sum(&file, out),
         };
         Ok(if done { ExitCode::OK } else { ExitCode::ERROR })
@@ -313,7 +308,7 @@ fn synchronize(secrets: &Secrets, out: &mut Output<'_>) -> Result<ExitCode, Fail
         return Ok(told(out, ExitCode::NOSUCH, text));
     }
     out.info(format_args!("Syncing {} to {} ...", folder.display(), peers.names()))?;
-    Ok(if peers.replace_folder(folder, out) { ExitCode::OK } else { ExitCode::ERROR })
+    Ok(if peers.replace_all(secrets, out) { ExitCode::OK } else { ExitCode::ERROR })
 }
 
 fn unreadable(error: io::Error) -> Failure {

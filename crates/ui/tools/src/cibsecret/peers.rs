@@ -3,7 +3,7 @@
 
 use super::PROGRAM;
 use crate::controller::{Controller, REPLY_TIMEOUT};
-use agents::secrets::sum_of;
+use agents::secrets::{Secrets, sum_of};
 use cib_client::CibSession;
 use diagnostics::Failure;
 use model::ExitCode;
@@ -11,7 +11,7 @@ use model::options::meta;
 use output::{Entry, Message, Output};
 use std::ffi::{OsStr, OsString};
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use xml::Element;
 
@@ -76,23 +76,32 @@ impl Peers {
     }
 
     /// Copies a secret and its checksum. On failure, prints the error and returns false.
-    pub fn copy_with_sum(&self, file: &Path, out: &mut Output<'_>) -> bool {
-        let folder = file.parent().unwrap_or(Path::new("/"));
-        self.run(&format!("mkdir -p {}", quoted(folder)), out)
-            && self.copy(file, folder, out)
-            && self.copy(&sum_of(file), folder, out)
+    pub fn copy_with_sum(
+        &self,
+        secrets: &Secrets,
+        resource: &str,
+        parameter: &str,
+        out: &mut Output<'_>,
+    ) -> bool {
+        let (file, incoming) = (secrets.file(resource, parameter), incoming(secrets));
+        let folder = incoming.join(resource);
+        self.run(&format!("umask 077; rm -rf {}; mkdir -p {}", quoted(&incoming), quoted(&folder)), out)
+            && self.copy(&file, &folder, out)
+            && self.copy(&sum_of(&file), &folder, out)
+            && self.run(&installation(secrets, false), out)
     }
 
     pub fn remove_with_sum(&self, file: &Path, out: &mut Output<'_>) -> bool {
         self.run(&format!("rm -f {} {}", quoted(file), quoted(&sum_of(file))), out)
     }
 
-    /// Replaces a directory on the peers with a recursive copy of the local one.
-    pub fn replace_folder(&self, folder: &Path, out: &mut Output<'_>) -> bool {
-        let above = folder.parent().unwrap_or(Path::new("/"));
-        self.run(&format!("rm -rf {}", quoted(folder)), out)
-            && self.run(&format!("mkdir -p {}", quoted(above)), out)
-            && self.copy(folder, above, out)
+    /// Replaces all secrets on the peers with the local ones.
+    pub fn replace_all(&self, secrets: &Secrets, out: &mut Output<'_>) -> bool {
+        let incoming = incoming(secrets);
+        let above = incoming.parent().unwrap_or(Path::new("/"));
+        self.run(&format!("umask 077; rm -rf {}; mkdir -p {}", quoted(&incoming), quoted(above)), out)
+            && self.copy(secrets.folder(), above, out)
+            && self.run(&installation(secrets, true), out)
     }
 
     /// Runs a shell command on all peers.
@@ -151,6 +160,27 @@ impl Peers {
             }),
         }
     }
+}
+
+/// Returns the folder that a peer receives secrets in. A copy to their real place would show half-written files to its executor.
+fn incoming(secrets: &Secrets) -> PathBuf {
+    let folder = secrets.folder();
+    folder.with_extension("incoming").join(folder.file_name().unwrap_or_default())
+}
+
+/// Returns the shell command that moves the received secrets into place, in the order that [`agents::secrets`] describes.
+fn installation(secrets: &Secrets, deletes_others: bool) -> String {
+    let (from, to) = (quoted(&incoming(secrets)), quoted(secrets.folder()));
+    let prune = r#"for f in "$to"/*/*; do
+        [ -e "$from/$(basename "$(dirname "$f")")/$(basename "$f")" ] || rm -rf "$f"; done"#;
+    let install = r#"for f in "$from"/*/*; do
+        [ -f "$f.sign" ] || continue; d=$to/$(basename "$(dirname "$f")") p=$(basename "$f"); mkdir -p "$d";
+        sync "$f" "$f.sign"; mv "$f.sign" "$d/.$p.sign"; mv "$f" "$d/$p"; mv "$d/.$p.sign" "$d/$p.sign"; sync "$d"; done"#;
+    let steps =
+        [if deletes_others { prune } else { ":" }, install, r#"rm -r "$(dirname "$from")""#].join("; ");
+    let steps = Vec::from_iter(steps.split_whitespace()).join(" ");
+    // The login shell need not be a POSIX shell.
+    format!("sh -ec {}", shell_quoting::quote(&format!("umask 077; from={from} to={to}; {steps}")))
 }
 
 /// Returns the CIB's nodes except the local one, which is unknown for a CIB file.
@@ -306,6 +336,23 @@ mod tests {
             <nvpair id="n" name="remote-node" value="guest"/></meta_attributes></primitive></group>
             </resources></configuration></cib>"#;
         assert_eq!(nodes(&xml::parse(cib).unwrap()), ["a", "b", "guest", "r"]);
+    }
+
+    #[test]
+    fn received_secrets_replace_the_old_ones() {
+        let root = tempfile::tempdir().unwrap();
+        let secrets = Secrets::in_folder(&root.path().join("it's/secrets"));
+        secrets.store("db", "passwd", "old").unwrap();
+        secrets.store("gone", "passwd", "old").unwrap();
+        for (value, deletes_others) in [("new", false), ("newer", true)] {
+            Secrets::in_folder(&incoming(&secrets)).store("db", "passwd", value).unwrap();
+            let line = installation(&secrets, deletes_others);
+            assert!(Command::new("/bin/sh").args(["-c", &line]).status().unwrap().success());
+            let parameters = [("passwd".to_owned(), agents::secrets::MAGIC.to_owned())].into();
+            assert_eq!(secrets.reveal("db", &parameters).0["passwd"], value);
+            assert_eq!(secrets.reveal("gone", &parameters).1.is_err(), deletes_others);
+            assert_eq!(std::fs::read_dir(root.path().join("it's")).unwrap().count(), 1);
+        }
     }
 
     #[test]
