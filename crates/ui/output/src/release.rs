@@ -119,6 +119,21 @@ impl Release {
         self.version >= [2, 1, 8]
     }
 
+    /// The generated meta-data of systemd units and init scripts has times with a unit (`lib/services/systemd.c`).
+    pub fn has_units_in_metadata(self) -> bool {
+        self.version >= [2, 1, 8]
+    }
+
+    /// An unclean node or another problem of the status fails `crm_verify` (`pe_warn` in `pengine/internal.h`).
+    pub fn verifies_status(self) -> bool {
+        self.version < [2, 1, 8]
+    }
+
+    /// `crm_shadow --reset` needs `--force` (ChangeLog of 3.0.0).
+    pub fn guards_shadow_reset(self) -> bool {
+        !self.is_2_1()
+    }
+
     /// `cibadmin` says "CIB API call failed" after its name, not only "Call failed".
     pub fn names_cib_api(self) -> bool {
         self.version >= [3, 0, 2]

@@ -137,7 +137,9 @@ fn metadata(finder: &Finder, spec: &str, out: &mut Output<'_>) -> Result<ExitCod
     };
     match described.filter(|text| !text.is_empty()) {
         Some(text) => {
-            out.xml("metadata", &text)?;
+            let is_generated = Standard::named(standard).is_some_and(|it| !it.has_parameters());
+            let keeps_units = !is_generated || output::release().has_units_in_metadata();
+            out.xml("metadata", &if keeps_units { text } else { without_units(&text) })?;
             Ok(ExitCode::OK)
         }
         None => {
@@ -147,9 +149,26 @@ fn metadata(finder: &Finder, spec: &str, out: &mut Output<'_>) -> Result<ExitCod
     }
 }
 
+/// pcs puts an action's interval into the ID of its operation, as it is spelled here.
+fn without_units(metadata: &str) -> String {
+    let line = |line: &str| match line.trim_start().starts_with("<action ") {
+        true => ('0'..='9')
+            .fold(line.to_owned(), |line, digit| line.replace(&format!("{digit}s"), &digit.to_string())),
+        false => line.to_owned(),
+    };
+    metadata.split_inclusive('\n').map(line).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_the_times_of_actions_lose_their_unit() {
+        let text =
+            "<shortdesc>k8s</shortdesc>\n  <action name=\"status\" timeout=\"100s\" interval='15s' />\n";
+        assert_eq!(without_units(text), text.replace("100s", "100").replace("15s", "15"));
+    }
 
     #[test]
     fn agents_are_named_by_their_standard() {

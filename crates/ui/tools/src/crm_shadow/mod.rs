@@ -176,12 +176,14 @@ impl Task<'_> {
     }
 
     fn create(&self, reset: bool, out: &mut Output<'_>) -> Result<(), Failure> {
-        if !self.options.force {
-            if reset {
+        match (self.options.force, reset) {
+            (false, true) if output::release().guards_shadow_reset() => {
                 let reason = "The reset command overwrites the active shadow configuration";
                 return Err(self.danger(ExitCode::USAGE, self.with_mismatch(reason), Endangered::Shadow));
             }
-            self.must_be_new()?;
+            (false, true) => self.shadow.must_exist()?,
+            (false, false) => self.must_be_new()?,
+            (true, _) => {}
         }
         let real = query_real()?;
         self.write(&real, if reset { "reset" } else { "create" })?;

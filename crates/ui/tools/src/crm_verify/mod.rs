@@ -50,7 +50,9 @@ fn work(
     // Structured output always includes all issues; text output requires `--verbose`.
     let verbosity = options.common.verbose.saturating_sub(u8::from(options.quiet));
     let tells_all = verbosity > 0 || !out.is_text();
-    let mut findings = Findings::default();
+    let has_status = given.cib.child("status").is_some_and(|status| status.first_element().is_some());
+    let mut findings =
+        Findings { counts_state: has_status && output::release().verifies_status(), ..Findings::default() };
     check(given, now, out, &mut findings);
     out.flush()?;
     let log = Log::new(Options::NAME, verbosity);
@@ -170,6 +172,8 @@ struct Findings {
     issues: Vec<ConfigIssue>,
 
     worst: Option<Severity>,
+    /// A problem of the status fails the check too.
+    counts_state: bool,
 }
 
 impl Findings {
@@ -178,9 +182,9 @@ impl Findings {
         for issue in
             issues.into_iter().filter(|issue| reports_deprecations || issue.about != About::Deprecation)
         {
-            // Cluster state problems and deprecated names must not fail the check: Debian 12's crmsh runs it before
-            // each change, and refuses the change if it fails.
-            if issue.about == About::Configuration {
+            // Deprecated names, and the unclean nodes of a CIB without status, must not fail the check: Debian 12's crmsh
+            // runs it on the configuration before each change, and refuses the change if it fails.
+            if issue.about == About::Configuration || issue.about == About::State && self.counts_state {
                 self.worst = self.worst.max(Some(issue.severity));
             }
             self.issues.push(issue);
