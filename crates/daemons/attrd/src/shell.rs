@@ -21,8 +21,6 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     let daemon = Daemon::of(Service::Attrd).alone(config.stand_alone);
     let mut journal = JournalFile::in_directory(&environment.paths.run);
     let inherited = if config.stand_alone { String::new() } else { journal.inherit(environment.respawned) };
-    let core = Attrd::new(config)
-        .with_journal(&inherited)
-        .with_local_time(alerts::LocalTime::new(runtime::utc_offsets()));
+    let core = Attrd::new(config).with_journal(&inherited);
     runtime::run(daemon, &environment, core, journal)
 }

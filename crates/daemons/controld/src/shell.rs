@@ -79,10 +79,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
             .map(|limit| u32::try_from(limit.max(0)).unwrap_or(u32::MAX)),
     };
     let examiner = Arc::new(Mutex::new(Examiner::new(&environment, config.have_watchdog)));
-    let local_time = alerts::LocalTime::new(runtime::utc_offsets());
-    let core = Controld::new(config, environment.now())
-        .with_local_time(local_time)
-        .with_rule_time(rules::LocalTime::new(environment.rule_offsets()));
+    let core = Controld::new(config, environment.now());
     runtime::run(
         Daemon::of(Service::Controld),
         &environment,

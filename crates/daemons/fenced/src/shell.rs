@@ -41,9 +41,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     let daemon = Daemon::of(Service::Fenced).alone(matches.get_flag("stand-alone"));
     // Files that agents create are not world-readable, as with all of Pacemaker's daemons.
     nix::sys::stat::umask(nix::sys::stat::Mode::from_bits_truncate(0o026));
-    let mut core = Fencer::new(Config { pid: std::process::id() }, environment.now())
-        .with_history()
-        .with_rule_time(rules::LocalTime::new(environment.rule_offsets()));
+    let mut core = Fencer::new(Config { pid: std::process::id() }, environment.now()).with_history();
     let sbd = runtime::sbd::state(&environment.paths);
     if sbd != SbdState::Absent {
         core = core.with_sbd(runtime::sbd::watchdog_timeout(), sbd);

@@ -63,7 +63,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     runtime::run(
         Daemon::of(Service::Schedulerd),
         &environment,
-        Schedulerd::new(config).with_local_time(rules::LocalTime::new(environment.rule_offsets())),
+        Schedulerd::new(config),
         Saver { directory, writer: None },
     )
 }

@@ -128,12 +128,13 @@ pub(crate) fn without_option(cib: &Element, name: &str) -> Option<Element> {
     Some(cib)
 }
 
-/// Returns the first of an option's `names` that is configured, or else the last name.
-pub(crate) fn option_name<'n>(cib: &Element, names: &[&'n str]) -> &'n str {
+/// Returns the name of a cluster option that is configured and counts, or else the one that all releases know.
+pub(crate) fn option_name(cib: &Element, option: &model::options::OptionInfo) -> &'static str {
     let options = cib.descend(&["configuration", "crm_config"]);
     let pairs = options.into_iter().flat_map(Element::elements).flat_map(Element::elements);
     let set: Vec<&str> = pairs.filter_map(|pair| pair.attr("name")).collect();
-    names.iter().copied().find(|name| set.contains(name)).or(names.last().copied()).unwrap_or_default()
+    let mut names = option.names(cib.attr("crm_feature_set")).into_iter();
+    names.find(|name| set.contains(name)).or(option.alias).unwrap_or(option.name)
 }
 
 /// Sets a cluster option in the first property set.

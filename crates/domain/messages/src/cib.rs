@@ -163,6 +163,12 @@ pub fn feature_set_after(patchset: &Element) -> Option<&str> {
     changes.find_map(|change| change.descend(&["change-result", "cib"])?.attr("crm_feature_set"))
 }
 
+/// Whether a `<change>` of a patchset sets the CIB's feature set.
+pub fn changes_level(change: &Element) -> bool {
+    let mut attributes = change.child("change-list").into_iter().flat_map(Element::elements);
+    change.attr("path") == Some("/cib") && attributes.any(|it| it.attr("name") == Some("crm_feature_set"))
+}
+
 /// Returns the new value of `have-quorum`, if a patchset sets it.
 pub fn quorum_change(patchset: &Element) -> Option<bool> {
     let changes = patchset.elements_named("change").filter(|change| change.attr("path") == Some("/cib"));

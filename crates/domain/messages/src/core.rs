@@ -28,6 +28,9 @@ pub trait Core {
     /// The deadline for the next [`Input::Tick`]; `None` if no timer is running.
     fn next_timeout(&self) -> Option<Instant>;
 
+    /// Takes the host's time zone: before the first input, and before the first after each change. Until then it is UTC.
+    fn set_time_zone(&mut self, _zone: TimeZone) {}
+
     /// The current states of the core's state machines, in any order and possibly repeated. Only the simulator
     /// calls this.
     fn states(&self) -> Vec<MachineState> {
@@ -41,6 +44,15 @@ pub trait Core {
     fn check_invariants(&self) -> Result<(), String> {
         Ok(())
     }
+}
+
+/// A time zone as tables of UTC offsets: pairs of the start (Unix time) and the offset in seconds. An empty table means UTC.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct TimeZone {
+    /// For timestamps that people read.
+    pub offsets: Vec<(i64, i32)>,
+    /// For date rules, which a host may read in UTC.
+    pub rule_offsets: Vec<(i64, i32)>,
 }
 
 /// Identifies an IPC client connection. Never reused.

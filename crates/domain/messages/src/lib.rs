@@ -22,6 +22,7 @@ pub mod attrd;
 pub mod cib;
 pub mod controller;
 pub mod core;
+pub mod digest_change;
 pub mod execd;
 pub mod failures;
 pub mod fencer;

@@ -236,6 +236,11 @@ impl CompatLevel {
         i32::from(self >= Self::V2_1_10)
     }
 
+    /// `fencing-enabled` and the other renamed cluster options are known by their new names (`lib/common/options.c`).
+    pub fn has_new_option_names(self) -> bool {
+        self >= Self::V3_0_2
+    }
+
     /// Names such as `stonith-enabled`, which the shells of older releases write, are reported as deprecated.
     pub fn reports_deprecations(self) -> bool {
         self >= Self::V3_0_2

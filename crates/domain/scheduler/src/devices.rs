@@ -52,7 +52,9 @@ pub struct FenceDevice {
 pub fn fence_devices(cib: &Element, now: WallTime, node: &str) -> FenceDevices {
     let configuration = if cib.name() == "configuration" { Some(cib) } else { cib.child("configuration") };
     let Some(configuration) = configuration else { return FenceDevices::default() };
-    let excerpt = ::rules::with_utc_offset(excerpt(configuration, node), ::rules::utc_offset_s(cib).into());
+    let mut excerpt =
+        ::rules::with_utc_offset(excerpt(configuration, node), ::rules::utc_offset_s(cib).into());
+    excerpt.set_attr_opt("crm_feature_set", cib.attr("crm_feature_set"));
     let (cluster, _) = crate::unpack(&excerpt, now);
     let Plan { mut status, mut placement, mut actions, mut cache, mut report } = Plan::new(&cluster);
     NodeScorer::new(&cluster, &mut status, &mut placement, &mut actions, &mut cache, &mut report)

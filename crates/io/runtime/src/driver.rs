@@ -5,6 +5,7 @@ use crate::alarm::Alarm;
 use crate::batch::Batch;
 use crate::core_clock::CoreClock;
 use crate::group::Group;
+use crate::local_time::ZoneWatch;
 use crate::log::{Log, Reason};
 use crate::run::FIRST_REMOTE_CLIENT;
 use crate::self_check::SelfCheck;
@@ -32,6 +33,7 @@ pub struct Driver<C: Core, E> {
     effects: E,
     clock: Clock,
     core_clock: CoreClock,
+    zone: ZoneWatch,
     log: Log,
     /// The core's messages about the present input, which are logged together.
     unlogged: Vec<(Level, String)>,
@@ -87,6 +89,7 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
             effects,
             clock: environment.clock,
             core_clock: CoreClock::default(),
+            zone: ZoneWatch::new(environment),
             log,
             unlogged: Vec::new(),
             server,
@@ -159,6 +162,9 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
             },
             () = self.batch.ready() => return self.send_batch(),
         };
+        if let Some(zone) = self.zone.changed() {
+            self.core.set_time_zone(zone);
+        }
         let mut now = self.clock.now_with_recent_cpu();
         now.instant = self.core_clock.advance(now.instant, &input);
         self.core.handle(now, input);

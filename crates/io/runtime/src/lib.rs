@@ -37,7 +37,6 @@ pub use command_line::{answer, command_line, flag};
 pub use core_clock::CoreClock;
 pub use detection::{DEFAULT_SYNC_TIMEOUT_MS, Pauses, detection_time, quorum_uncertainty};
 pub use environment::{Clock, Environment, LogOptions, Paths};
-pub use local_time::utc_offsets;
 pub use log::Log;
 pub use off_loop::{off_loop, off_loop_watched};
 pub use run::{Daemon, DaemonNames, Effects, FIRST_REMOTE_CLIENT, Outcomes, run, run_as};

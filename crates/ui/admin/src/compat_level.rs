@@ -26,7 +26,7 @@ const CIB_TIMEOUT: Duration = Duration::from_secs(30);
 /// with that release can join, and programs built for it can read the CIB.
 ///
 /// A raise takes effect at once, restarts nothing, and cannot be undone: older Pacemaker nodes can no longer join. It
-/// is refused if a node, or a program on a node, could not read the result.
+/// is refused if a node, or a program on a node, could not read the result, or if it would change an option's value.
 ///
 /// Exit codes: 0 on success; 64 for a usage error; 102 if the cluster is not running on this node; 107 if a raise is
 /// refused.
@@ -136,6 +136,8 @@ struct Report {
     level: CompatLevel,
     nodes: Vec<(String, Limits)>,
     neighbours: Vec<Neighbour>,
+    /// The options with different values under their two names: the name that counts now, and the other.
+    contradictions: Vec<[String; 2]>,
 }
 
 impl Report {
@@ -146,11 +148,20 @@ impl Report {
             level: ::cib::compat::level_of(cib).unwrap_or_else(|| host.level()),
             nodes: cluster.nodes.iter().map(|node| (node.name.to_string(), Limits::of(node))).collect(),
             neighbours: host.neighbours(),
+            contradictions: advice::lint::contradicting_names(cib)
+                .into_iter()
+                .map(|pairs| pairs.map(|pair| pair.attr("name").unwrap_or_default().to_owned()))
+                .collect(),
         })
     }
 
     fn of_stopped_node(host: &Host) -> Report {
-        Report { level: host.level(), nodes: Vec::new(), neighbours: host.neighbours() }
+        Report {
+            level: host.level(),
+            nodes: Vec::new(),
+            neighbours: host.neighbours(),
+            contradictions: Vec::new(),
+        }
     }
 
     fn check_raise(&self, target: CompatLevel, force: bool) -> Result<(), Failure> {
@@ -190,7 +201,14 @@ impl Report {
             )),
             Limits::Known { .. } => None,
         });
-        local.chain(nodes).collect()
+        let swaps_names = target.has_new_option_names() && !self.level.has_new_option_names();
+        let options = self.contradictions.iter().filter(|_| swaps_names).map(|[old, new]| {
+            let reason = format!(
+                "The option {new} would override {old}, which has another value; delete one of them."
+            );
+            (Severity::Unsafe, reason)
+        });
+        local.chain(nodes).chain(options).collect()
     }
 }
 

@@ -3,7 +3,6 @@
 //!
 //! As in Pacemaker, the writer sends them, for all values of each attribute that it writes.
 
-use super::Attrd;
 use super::cib::Purpose;
 use super::handlers::{Alerter, CibWriter};
 use alerts::{Alerts, Event, EventKind, LocalTime};
@@ -20,15 +19,6 @@ pub(super) struct AlertLink {
     configured: Alerts,
     executor_is_up: bool,
     last_call: i32,
-}
-
-impl Attrd {
-    /// Sets the time zone for alert timestamps.
-    #[must_use]
-    pub fn with_local_time(mut self, local_time: LocalTime) -> Attrd {
-        self.alerts.local_time = local_time;
-        self
-    }
 }
 
 impl Alerter<'_> {

@@ -279,6 +279,10 @@ impl Core for Attrd {
         self.outbox.pop()
     }
 
+    fn set_time_zone(&mut self, zone: messages::core::TimeZone) {
+        self.alerts.local_time = ::alerts::LocalTime::new(zone.offsets);
+    }
+
     fn next_timeout(&self) -> Option<Instant> {
         let writes = self.attributes.values().filter_map(|attribute| attribute.write_at).min();
         let election = self.writership.election.as_ref().and_then(Election::next_timeout);

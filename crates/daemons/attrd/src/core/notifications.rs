@@ -5,6 +5,7 @@ use super::Attrd;
 use super::write::Scope;
 use messages::cib::{Notification, Reply, SAFE_CLIENTS};
 use messages::core::Level;
+use messages::digest_change::DigestChange;
 use model::Now;
 use xml::Element;
 
@@ -39,6 +40,10 @@ impl Attrd {
         if notification.rc.is_ok() && changes(patchset, "/cib/configuration", "alerts") {
             self.cib_writer().read_alerts(now);
         }
+        // A replacement may bring outdated values.
+        if notification.rc.is_ok() && &*notification.op != "cib_replace" && !self.is_trusted(&notification) {
+            self.adopt_digests(patchset);
+        }
         if !notification.rc.is_ok() || !self.writership.is_writer() {
             return;
         }
@@ -54,6 +59,17 @@ impl Attrd {
             let text = format!("Updating all attributes after cib_diff_notify event triggered by {client}");
             self.outbox.log(Level::Notice, text);
             self.cib_writer().write_all(now, Scope::All, false);
+        }
+    }
+
+    /// Takes the digests that a client has changed, instead of writing the old ones again (rule J3). Every manager sees the change.
+    fn adopt_digests(&mut self, patchset: &Element) {
+        for change in DigestChange::all(patchset) {
+            let DigestChange::Node { node_id, name, value } = change else { continue };
+            let values = self.attributes.get_mut(name).into_iter().flat_map(|it| it.values.values_mut());
+            for known in values.filter(|known| self.view.ids.of_value(known).as_deref() == Some(node_id)) {
+                known.current = Some(value.to_owned());
+            }
         }
     }
 

@@ -702,6 +702,20 @@ fn foreign_changes_of_the_status_are_put_right() {
 }
 
 #[test]
+fn digests_that_a_client_writes_are_kept() {
+    let mut world = World::new(2);
+    world.update(0, Update::set("#digests-all", "old"));
+    world.cib.clear();
+    let text = "<notify t='cib_notify' subt='cib_diff_notify' cib_op='cib_apply_diff' cib_rc='0' cib_clientname='cibadmin'>\
+        <cib_update_result><diff format='2'><change operation='modify' path=\"/cib/status/node_state[@id='1']/x/nvpair\">\
+        <change-list><change-attr name='value' operation='set' value='new'/></change-list>\
+        <change-result><nvpair name='#digests-all' value='new'/></change-result></change></diff></cib_update_result></notify>";
+    world.feed(0, Input::ServiceEvent { service: Service::Based, message: xml::parse(text).unwrap() });
+    let written = world.cib_about("#digests-all");
+    assert!(matches!(&written[..], [(_, request)] if request.contains(r#"value="new""#)), "{written:?}");
+}
+
+#[test]
 fn a_late_erasure_by_a_starting_manager_is_put_right() {
     let mut world = World::new(2);
     world.update(1, Update::set("new", "2"));

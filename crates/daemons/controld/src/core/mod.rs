@@ -76,20 +76,6 @@ impl Controld {
         }
     }
 
-    /// Sets the time zone of the timestamps in alerts.
-    #[must_use]
-    pub fn with_local_time(mut self, local_time: alerts::LocalTime) -> Controld {
-        self.cx.alerts.set_local_time(local_time);
-        self
-    }
-
-    /// Evaluates date rules in this zone instead of UTC.
-    #[must_use]
-    pub fn with_rule_time(mut self, rule_time: rules::LocalTime) -> Controld {
-        self.cx.view.rule_time = rule_time;
-        self
-    }
-
     /// Returns the name of the current state (`S_…`).
     pub fn state_name(&self) -> &'static str {
         self.state.name().as_str()
@@ -204,6 +190,11 @@ impl Core for Controld {
     fn poll(&mut self) -> Option<Output<Effect>> {
         let output = self.cx.io.pop()?;
         Some(self.cx.proxy().redirect(output))
+    }
+
+    fn set_time_zone(&mut self, zone: messages::core::TimeZone) {
+        self.cx.alerts.set_local_time(rules::LocalTime::new(zone.offsets));
+        self.cx.view.rule_time = rules::LocalTime::new(zone.rule_offsets);
     }
 
     fn next_timeout(&self) -> Option<Instant> {

@@ -2,7 +2,7 @@
 //! The cluster options that the controller uses.
 
 use model::options::{Key, cluster as option};
-use model::{Interval, WallTime};
+use model::{CompatLevel, Interval, WallTime};
 use rules::LocalTime;
 use std::time::Duration;
 use xml::Element;
@@ -55,16 +55,21 @@ pub(super) struct Options {
 
 impl Default for Options {
     fn default() -> Options {
-        Options::read(None, WallTime::default(), &LocalTime::default())
+        Options::read(None, CompatLevel::NEWEST, WallTime::default(), &LocalTime::default())
     }
 }
 
 impl Options {
     /// Reads `<crm_config>`, with its rules evaluated at `now`.
-    pub fn read(crm_config: Option<&Element>, now: WallTime, zone: &LocalTime) -> Options {
+    pub fn read(
+        crm_config: Option<&Element>,
+        level: CompatLevel,
+        now: WallTime,
+        zone: &LocalTime,
+    ) -> Options {
         // The scheduler resolves rules, precedence, legacy names and invalid values.
         let configuration = Element::new("configuration").with_children(crm_config.cloned());
-        let cib = zone.cib_of(configuration, now);
+        let cib = zone.cib_of(configuration, now).with_attr("crm_feature_set", level.feature_set());
         let (cluster, _) = scheduler::unpack(&cib, now);
         let value = |name: &str| cluster.options.value(name);
         let configured = |name: &str| {
@@ -149,7 +154,24 @@ mod tests {
 
     fn read(sets: &str, now: i64) -> Options {
         let config = xml::parse(&format!("<crm_config>{sets}</crm_config>")).unwrap();
-        Options::read(Some(&config), WallTime::from_secs(now), &LocalTime::default())
+        Options::read(Some(&config), CompatLevel::NEWEST, WallTime::from_secs(now), &LocalTime::default())
+    }
+
+    #[test]
+    fn a_name_that_the_level_lacks_does_not_override_a_known_one() {
+        let attempts = |level, pairs: &str| {
+            let text = format!(
+                "<crm_config><cluster_property_set id='s'>{pairs}</cluster_property_set></crm_config>"
+            );
+            let config = xml::parse(&text).unwrap();
+            Options::read(Some(&config), level, WallTime::default(), &LocalTime::default())
+                .fencing_max_attempts
+        };
+        let new = "<nvpair id='n' name='fencing-max-attempts' value='7'/>";
+        let both = format!("{new}<nvpair id='o' name='stonith-max-attempts' value='3'/>");
+        assert_eq!(attempts(CompatLevel::V3_0_1, &both), 3);
+        assert_eq!(attempts(CompatLevel::V3_0_2, &both), 7);
+        assert_eq!(attempts(CompatLevel::V2_1_5, new), 7);
     }
 
     #[test]
@@ -161,8 +183,13 @@ mod tests {
         )
         .unwrap();
         let applies = |offset_s| {
-            Options::read(Some(&config), WallTime::from_secs(86_400), &LocalTime::new(vec![(0, offset_s)]))
-                .shutdown_lock
+            Options::read(
+                Some(&config),
+                CompatLevel::NEWEST,
+                WallTime::from_secs(86_400),
+                &LocalTime::new(vec![(0, offset_s)]),
+            )
+            .shutdown_lock
         };
         assert_eq!([0, 9 * 3600].map(applies), [false, true]);
     }

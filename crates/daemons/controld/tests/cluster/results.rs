@@ -187,3 +187,32 @@ fn a_failure_of_something_that_did_not_run_is_older_than_what_is_done_about_it()
         |entry| world.history(1, "mail", entry).unwrap().attr("call-id").unwrap().parse::<i32>().unwrap();
     assert!(call("mail_last_failure_0") < call("mail_last_0"));
 }
+
+#[test]
+fn digests_that_a_client_writes_cause_no_election_and_outlast_one() {
+    let mut is_first = true;
+    let planner = move |_: &Element| {
+        let mut plan = Plan::new();
+        if std::mem::take(&mut is_first) {
+            plan.operation("web", "start", 0, ("2", "n2"), &[]);
+        }
+        plan.graph()
+    };
+    let mut world = World::new(&["n1", "n2"], Box::new(planner));
+    world.boot_all();
+    world.run_for(Duration::from_secs(30));
+    let elections = |world: &World| world.has_logged("Populating nodes and starting an election");
+    let set = |name: &str| {
+        format!(
+            "<status><node_state id='2'><lrm id='2'><lrm_resources><lrm_resource id='web'>\
+             <lrm_rsc_op id='web_last_0' {name}='changed'/></lrm_resource></lrm_resources></lrm></node_state></status>"
+        )
+    };
+    world.modify_as("cibadmin", "status", &set("op-digest"));
+    assert!(!elections(&world));
+    world.modify_as("cibadmin", "status", &set("exit-reason"));
+    world.run_for(Duration::from_secs(30));
+    assert!(elections(&world));
+    let entry = world.history(1, "web", "web_last_0").unwrap();
+    assert_eq!((entry.attr("op-digest"), entry.attr("exit-reason")), (Some("changed"), Some("")));
+}

@@ -42,11 +42,13 @@ pub(super) struct Link {
 struct Read {
     version_call: i32,
     configuration_call: i32,
-    version: ConfigVersion,
+    /// The `<cib>` without its children, which has the version and the level.
+    root: Element,
 }
 
 /// A reply of the CIB manager.
 pub(super) enum Answer {
+    /// The CIB without its status.
     Configuration(Element),
     /// The whole CIB; `None` if it cannot be read.
     Status(Option<Element>),
@@ -97,7 +99,7 @@ impl Link {
         }
         let version_call = self.query(io, None, option::NO_CHILDREN);
         let configuration_call = self.query(io, Some("configuration"), option::NONE);
-        self.read = Some(Read { version_call, configuration_call, version: ConfigVersion::default() });
+        self.read = Some(Read { version_call, configuration_call, root: Element::new("cib") });
         self.has_changed = false;
     }
 
@@ -149,7 +151,7 @@ impl Link {
         let data =
             reply.and_then(|reply| if reply.rc.is_ok() { Ok(reply.data) } else { Err(reply.rc.text()) });
         if let Some(read) = self.read.as_mut().filter(|read| read.version_call == call) {
-            read.version = data.ok().flatten().as_ref().map(ConfigVersion::of).unwrap_or_default();
+            read.root = data.ok().flatten().map_or(Element::new("cib"), |root| root.without_children());
             return None;
         }
         if self.status_query.take_if(|query| *query == call).is_some() {
@@ -160,8 +162,8 @@ impl Link {
         };
         match data.and_then(|data| data.ok_or_else(|| "empty reply".to_owned())) {
             Ok(configuration) => {
-                self.version = Some(read.version);
-                Some(Answer::Configuration(configuration))
+                self.version = Some(ConfigVersion::of(&read.root));
+                Some(Answer::Configuration(read.root.with_child(configuration)))
             }
             Err(reason) => {
                 io.log(Level::Error, format!("Couldn't retrieve the CIB: {reason}"));
@@ -205,7 +207,10 @@ fn touches_configuration(patch: &Element) -> bool {
         let created = change.first_element().map(Element::name);
         match path {
             // The root's own attributes, or a whole section.
-            "/cib" => change.attr("operation") == Some("create") && created != Some("status"),
+            "/cib" => {
+                change.attr("operation") == Some("create") && created != Some("status")
+                    || cib::changes_level(change)
+            }
             path => !path.starts_with("/cib/status"),
         }
     })

@@ -42,9 +42,12 @@ impl Configuration {
     pub fn read(cib: &Element, node: &str, now: WallTime, zone: &LocalTime) -> Configuration {
         let configuration =
             if cib.name() == "configuration" { Some(cib) } else { cib.child("configuration") };
-        let found = configuration
-            .map(|it| scheduler::fence_devices(&zone.cib_of(it.clone(), now), now, node))
-            .unwrap_or_default();
+        let found = configuration.map(|it| {
+            let mut input = zone.cib_of(it.clone(), now);
+            input.set_attr_opt("crm_feature_set", cib.attr("crm_feature_set"));
+            scheduler::fence_devices(&input, now, node)
+        });
+        let found = found.unwrap_or_default();
         let (levels, issues) = configuration.map(fencing_topology::configured).unwrap_or_default();
         let nodes = configuration.and_then(|configuration| configuration.child("nodes"));
         let nodes = nodes.iter().flat_map(|nodes| nodes.elements_named("node"));
@@ -128,6 +131,24 @@ fn texts(values: &scheduler::Parameters) -> Parameters {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_watchdog_timeout_has_the_name_that_the_level_knows() {
+        for (feature_set, expected) in [("3.16.1", Some("20s")), ("3.20.5", None)] {
+            let cib = format!(
+                "<cib crm_feature_set='{feature_set}'><configuration><crm_config><cluster_property_set id='s'>\
+                 <nvpair id='n' name='fencing-watchdog-timeout' value='0'/><nvpair id='h' name='have-watchdog' value='true'/>\
+                 <nvpair id='o' name='stonith-watchdog-timeout' value='20s'/></cluster_property_set></crm_config></configuration></cib>"
+            );
+            let found = Configuration::read(
+                &xml::parse(&cib).unwrap(),
+                "n1",
+                WallTime::default(),
+                &LocalTime::default(),
+            );
+            assert_eq!(found.watchdog_timeout.as_deref(), expected, "{feature_set}");
+        }
+    }
 
     #[test]
     fn rules_follow_the_time_zone() {

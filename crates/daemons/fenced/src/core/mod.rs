@@ -142,13 +142,6 @@ impl Fencer {
         self
     }
 
-    /// Evaluates date rules in this zone instead of UTC.
-    #[must_use]
-    pub fn with_rule_time(mut self, rule_time: rules::LocalTime) -> Fencer {
-        self.rule_time = rule_time;
-        self
-    }
-
     /// Starts on a node where SBD runs in this state, with this `SBD_WATCHDOG_TIMEOUT`.
     pub fn with_sbd(mut self, watchdog: Duration, state: SbdState) -> Fencer {
         self.watchdog.set_sbd(watchdog, state);
@@ -304,6 +297,10 @@ impl Core for Fencer {
 
     fn poll(&mut self) -> Option<Output<Effect>> {
         self.io.pop()
+    }
+
+    fn set_time_zone(&mut self, zone: messages::core::TimeZone) {
+        self.rule_time = rules::LocalTime::new(zone.rule_offsets);
     }
 
     fn next_timeout(&self) -> Option<Instant> {

@@ -107,11 +107,6 @@ impl Schedulerd {
         }
     }
 
-    /// Evaluates date rules in this zone instead of UTC.
-    pub fn with_local_time(self, local_time: rules::LocalTime) -> Schedulerd {
-        Schedulerd { local_time, ..self }
-    }
-
     fn request(&mut self, now: Now, client: ClientId, request: i32, wants_response: bool, message: &Element) {
         let (status, envelope) = match Envelope::from_xml(message) {
             Err(error) => {
@@ -422,6 +417,10 @@ impl Core for Schedulerd {
 
     fn poll(&mut self) -> Option<Output<Effect>> {
         self.outputs.pop_front()
+    }
+
+    fn set_time_zone(&mut self, zone: messages::core::TimeZone) {
+        self.local_time = rules::LocalTime::new(zone.rule_offsets);
     }
 
     fn next_timeout(&self) -> Option<Instant> {

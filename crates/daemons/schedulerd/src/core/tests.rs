@@ -60,7 +60,9 @@ fn logged(outputs: &[Output<Effect>], level: Level, what: &str) -> bool {
 
 #[test]
 fn a_saved_input_records_the_time_zone() {
-    let mut core = daemon().with_local_time(rules::LocalTime::new(vec![(0, 7200), (1_600_000_000, 3600)]));
+    let mut core = daemon();
+    let rule_offsets = vec![(0, 7200), (1_600_000_000, 3600)];
+    core.set_time_zone(messages::core::TimeZone { rule_offsets, offsets: Vec::new() });
     let outputs = ask(&mut core, request("pe_calc", Some(::cib::empty(CompatLevel::NEWEST))));
     assert!(outputs.iter().any(|output| {
         matches!(output, Output::Effect { effect: Effect::Save { input, .. }, .. } if rules::utc_offset_s(input) == 3600)

@@ -79,13 +79,11 @@ impl<'a> Facts<'a> {
         sets.flat_map(Element::elements).filter(|pair| pair.name() == "nvpair")
     }
 
-    /// Finds a cluster option's nvpair by its current name or its alias.
+    /// Finds a cluster option's nvpair, under the name that counts.
     pub fn property(&self, name: &str) -> Option<&'a Element> {
-        let alias = model::options::cluster_option(name).and_then(|option| option.alias);
-        self.properties().find(|pair| {
-            let given = pair.attr("name");
-            given == Some(name) || given.is_some() && given == alias
-        })
+        let names = model::options::cluster_option(name).map(|it| it.names(self.cib.attr("crm_feature_set")));
+        let named = |name: &str| self.properties().find(|pair| pair.attr("name") == Some(name));
+        names.unwrap_or([name; 2]).into_iter().find_map(named)
     }
 
     pub fn property_value(&self, name: &str) -> Option<&'a str> {

@@ -18,7 +18,7 @@ pub use facts::agent;
 pub(crate) use facts::is_resource;
 pub use installed::{Agent, AgentName, Agents, Parameter, Recommendation, agent_label};
 use model::WallTime;
-pub use rules::releases::{ChangeKind, ReleaseChange, changes_since};
+pub use rules::releases::{ChangeKind, ReleaseChange, changes_since, contradicting_names};
 use std::collections::BTreeSet;
 use xml::Element;
 

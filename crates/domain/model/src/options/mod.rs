@@ -19,6 +19,7 @@ pub mod fencing;
 mod key;
 pub mod meta;
 
+use crate::CompatLevel;
 pub use cluster::{CLUSTER_OPTIONS, SYSTOLE_CLUSTER_OPTIONS};
 pub use fencing::FENCING_PARAMETERS;
 pub use key::{Key, Source, Text, Value};
@@ -114,6 +115,18 @@ pub struct OptionInfo {
     pub short: &'static str,
     /// Full description.
     pub long: Option<&'static str>,
+}
+
+impl OptionInfo {
+    /// Returns a cluster option's names; the first that is set counts. `crm_feature_set` is that of the CIB. A name that its
+    /// release does not know applies only where the known one is unset.
+    pub fn names(&self, crm_feature_set: Option<&str>) -> [&'static str; 2] {
+        let older = self.alias.unwrap_or(self.name);
+        match CompatLevel::of_attribute(crm_feature_set).unwrap_or_default().has_new_option_names() {
+            true => [self.name, older],
+            false => [older, self.name],
+        }
+    }
 }
 
 /// Finds a cluster option by its current or legacy name.

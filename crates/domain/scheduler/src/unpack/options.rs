@@ -111,17 +111,17 @@ impl OptionReader<'_> {
                 values.insert(Arc::from(name), value);
             }
         }
+        let feature_set = self.cluster.cib.attr("crm_feature_set");
         let used = USED.iter().map(|info| (info, info.default));
         for (info, default) in used.chain(VALIDATED.iter().map(|info| (info, None))) {
             let (name, older) = (info.name, info.alias.unwrap_or_default());
-            let legacy = values.get(older).filter(|_| !values.contains_key(name)).cloned();
-            if legacy.is_some() {
+            if values.contains_key(older) && !values.contains_key(name) {
                 self.report.add_issue(ConfigIssue::deprecated(format!(
                     "Support for legacy name '{older}' for cluster option '{name}' is deprecated and will be removed in a \
                      future release"
                 )).on(Topic::LegacyName));
             }
-            let configured = values.get(name).cloned().or(legacy);
+            let configured = info.names(feature_set).iter().find_map(|name| values.get(*name)).cloned();
             let valid = configured.clone().filter(|value| is_valid(info, value));
             if let (Some(value), None) = (&configured, &valid) {
                 let issue =

@@ -4,6 +4,7 @@
 use compat::{Host, RunningSbd};
 use messages::fencer::SbdState;
 use model::lenient;
+use model::options::cluster::FENCING_WATCHDOG_TIMEOUT;
 use std::collections::BTreeMap;
 use xml::Element;
 
@@ -49,7 +50,8 @@ impl Context {
 fn watchdog_fencing_ms(cib: &Element) -> Option<i64> {
     let options = cib.descend(&["configuration", "crm_config"])?;
     let value = |name| options.descendants().find(|pair| pair.attr("name") == Some(name))?.attr("value");
-    let text = value("fencing-watchdog-timeout").or_else(|| value("stonith-watchdog-timeout"))?;
+    let text =
+        FENCING_WATCHDOG_TIMEOUT.info.names(cib.attr("crm_feature_set")).into_iter().find_map(value)?;
     if text.trim_start().starts_with('-') {
         Some(-1)
     } else {

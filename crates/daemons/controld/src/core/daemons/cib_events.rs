@@ -9,8 +9,9 @@ use crate::core::node::witness;
 use crate::core::options::Options;
 use crate::core::signal::Signal;
 use crate::core::state::State;
-use messages::cib::SAFE_CLIENTS;
+use messages::cib::{SAFE_CLIENTS, changes_level};
 use messages::core::Level;
+use messages::digest_change::DigestChange;
 use model::LegacyRc;
 use xml::Element;
 
@@ -47,6 +48,7 @@ impl Controld {
         }
         self.cx.view.park_due.read_diff(diff);
         self.cx.operations().watch_own_history(notification, diff);
+        self.cx.operations().adopt_digests(diff);
         self.cx.operations().review_watch_policies(diff);
         if let Some(client) = self.untrusted_client(notification).filter(|_| touches(touches_nodes)) {
             // The client may have changed or erased anything about the nodes, so the DC collects it all again.
@@ -162,7 +164,8 @@ impl Controld {
             "cib" => data.descend(&["configuration", "crm_config"]),
             _ => data.child("crm_config"),
         });
-        self.cx.view.options = Options::read(section, self.cx.io.now.wall, &self.cx.view.rule_time);
+        self.cx.view.options =
+            Options::read(section, self.cx.view.compat(), self.cx.io.now.wall, &self.cx.view.rule_time);
         self.cx.operations().repeat_watch_query();
         self.cx.remote_watchdogs().write_due_problems();
         if self.cx.cib.options_read() {
@@ -171,8 +174,10 @@ impl Controld {
     }
 }
 
+/// The level decides which of an option's names counts.
 fn touches_options(path: &str, change: &Element) -> bool {
     path.starts_with("/cib/configuration/crm_config")
+        || changes_level(change)
         || matches!(path, "/cib/configuration" | "/cib")
             && change.descendants().any(|inner| inner.name() == "crm_config")
 }
@@ -183,7 +188,7 @@ fn touches_nodes(path: &str, change: &Element) -> bool {
         |root: &str| path.strip_prefix(root).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
     let is_set_aside =
         path.strip_prefix("/cib/status/").is_some_and(|rest| rest.starts_with(node_state::set_aside::TAG));
-    is_inside("/cib/status") && !is_set_aside
+    is_inside("/cib/status") && !is_set_aside && DigestChange::of(change).is_none()
         || is_inside("/cib/configuration/nodes")
         || (path == "/cib" && matches!(created, "status" | "configuration"))
         || (path == "/cib/configuration" && created == "nodes")

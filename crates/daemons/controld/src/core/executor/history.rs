@@ -4,6 +4,7 @@
 //! The scheduler and the DC know a node's resources by nothing else, so IDs, keys, magic and digests ([`super::digests`]) are
 //! exactly Pacemaker's.
 
+use super::adopted::Adopted;
 use super::digests;
 use crate::core::NodeId;
 use messages::execd::{Agent, OpResult, ParameterLists, Parameters};
@@ -31,6 +32,7 @@ pub(in crate::core) struct ResourceHistory {
     pub stop_parameters: Option<Parameters>,
     /// The agent's last lists of private and non-reloadable parameters.
     pub lists: ParameterLists,
+    pub(super) adopted: Adopted,
 }
 
 /// The histories of a node, by resource ID.
@@ -47,6 +49,7 @@ impl ResourceHistory {
             recurring: Vec::new(),
             stop_parameters: None,
             lists: ParameterLists::default(),
+            adopted: Adopted::default(),
         }
     }
 
@@ -143,6 +146,7 @@ pub(in crate::core) fn to_lrm(
         for result in known.failed.iter().chain(&known.latest).chain(migration).chain(recurring) {
             add_operation(&mut resource, result, node, ORIGIN, version);
         }
+        known.adopted.apply(&mut resource);
         resources.push(resource);
     }
     for (agent, pending) in under_way {

@@ -2,6 +2,7 @@
 //! Resource operations on this node and on the remote nodes that it hosts: requests to the executor, and the recording of
 //! results.
 
+mod adopted;
 mod cancel;
 mod digests;
 mod disconnect;

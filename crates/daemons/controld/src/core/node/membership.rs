@@ -149,8 +149,12 @@ mod tests {
             "<crm_config><cluster_property_set id='a'><nvpair id='b' name='no-quorum-policy' value='{policy}'/>
              </cluster_property_set></crm_config>"
         );
-        cx.view.options =
-            Options::read(Some(&xml::parse(&text).unwrap()), cx.io.now.wall, &cx.view.rule_time);
+        cx.view.options = Options::read(
+            Some(&xml::parse(&text).unwrap()),
+            cx.view.compat(),
+            cx.io.now.wall,
+            &cx.view.rule_time,
+        );
         self_fence_without_quorum(&mut cx.io, &cx.view);
         matches!(cx.io.next_internal(), Some(Internal::Signal(Signal::Exit(ExitCode::PANIC))))
     }

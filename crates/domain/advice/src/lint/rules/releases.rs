@@ -4,19 +4,29 @@
 
 use crate::lint::facts::{Facts, at, ms, name};
 use crate::lint::{Found, Rule, Severity};
-use model::options::{cluster_option, meta};
+use model::options::{CLUSTER_OPTIONS, Kind, OptionInfo, cluster_option, meta};
 use model::{CompatLevel, lenient};
 use scheduler::{Cluster, Variant};
 use xml::Element;
 
-pub(super) const RULES: &[Rule] = &[Rule {
-    id: "SL085",
-    name: "read-differently",
-    severity: Severity::Warning,
-    consequence: "the cluster behaves differently under Systole and under the Pacemaker of its compatibility level",
-    remedy: "use the form that both read alike, as the finding says",
-    check: read_differently,
-}];
+pub(super) const RULES: &[Rule] = &[
+    Rule {
+        id: "SL085",
+        name: "read-differently",
+        severity: Severity::Warning,
+        consequence: "the cluster behaves differently under Systole and under the Pacemaker of its compatibility level",
+        remedy: "use the form that both read alike, as the finding says",
+        check: read_differently,
+    },
+    Rule {
+        id: "SL086",
+        name: "option-under-both-names",
+        severity: Severity::Warning,
+        consequence: "one of the values has no effect: the old name counts below compatibility level 3.0.2, and the new one from there on",
+        remedy: "delete one of the two, or give both the same value",
+        check: under_both_names,
+    },
+];
 
 /// The way in which releases differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,6 +54,38 @@ fn read_differently(facts: &Facts<'_>, found: &mut Vec<Found>) {
     found.extend(
         changes.iter().map(|change| at(change.element, format!("{}. {}", change.fact, change.remedy))),
     );
+}
+
+fn under_both_names(facts: &Facts<'_>, found: &mut Vec<Found>) {
+    for [used, ignored] in contradicting_names(facts.cib) {
+        let [used_name, ignored_name] = [used, ignored].map(|pair| pair.attr("name").unwrap_or_default());
+        let [used_value, value] = [used, ignored].map(|pair| pair.attr("value").unwrap_or_default());
+        found.push(at(ignored, format!("{ignored_name}={value} is ignored for {used_name}={used_value}")));
+    }
+}
+
+/// Lists the cluster options that have different values under their two names: the `nvpair` that counts, and the other.
+pub fn contradicting_names(cib: &Element) -> Vec<[&Element; 2]> {
+    let Some(options) = cib.descend(&["configuration", "crm_config"]) else { return Vec::new() };
+    let differing = |option: &OptionInfo| {
+        let [used, ignored] = option.names(cib.attr("crm_feature_set")).map(|name| pair_named(options, name));
+        let [one, other] = [used?.attr("value")?, ignored?.attr("value")?];
+        let is_same = match option.kind {
+            Kind::Boolean => model::parse_bool(one) == model::parse_bool(other),
+            Kind::Duration | Kind::Timeout if ms(Some(one)).is_some() => ms(Some(one)) == ms(Some(other)),
+            _ => one == other,
+        };
+        (!is_same).then_some([used?, ignored?])
+    };
+    CLUSTER_OPTIONS.iter().filter(|option| option.alias.is_some()).filter_map(differing).collect()
+}
+
+/// Finds an option's `nvpair` in `<crm_config>`.
+fn pair_named<'a>(options: &'a Element, name: &str) -> Option<&'a Element> {
+    options
+        .elements()
+        .flat_map(|set| set.elements_named("nvpair"))
+        .find(|pair| pair.attr("name") == Some(name))
 }
 
 /// Lists the settings that the Pacemaker of `level` reads differently.
@@ -140,6 +182,10 @@ fn changed_pair<'a>(owner: &Element, set: &Element, element: &'a Element) -> Opt
         }
         ("cluster_property_set", _) => {
             let older = cluster_option(option)?.alias.filter(|alias| *alias != option)?;
+            // The older name counts then, as it does for that Pacemaker.
+            if pair_named(owner, older).is_some() {
+                return None;
+            }
             (CompatLevel::V3_0_2, format!("Delete it, and set {older} if it is to apply"))
         }
         ("meta_attributes", "allow-unhealthy-nodes") => (CompatLevel::V2_1_4, delete()),

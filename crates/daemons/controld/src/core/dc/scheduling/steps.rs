@@ -180,8 +180,8 @@ fn reconcile(cx: &mut Planner<'_>, cib: &mut Element) {
         cx.cib().erase_history_except(&guest, unprobed, Locks::Keep, ParkMark::Erase);
     }
     // Rules may select other property sets by now.
-    cx.view.options =
-        Options::read(cib.descend(&["configuration", "crm_config"]), cx.io.now.wall, &cx.view.rule_time);
+    let section = cib.descend(&["configuration", "crm_config"]);
+    cx.view.options = Options::read(section, cx.view.compat(), cx.io.now.wall, &cx.view.rule_time);
     cx.fencer.plan_with(cib);
 }
 
