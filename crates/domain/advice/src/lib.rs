@@ -35,6 +35,7 @@
 //! ```
 
 mod agent_attributes;
+mod blocked;
 pub mod drill;
 mod edit;
 pub mod explain;

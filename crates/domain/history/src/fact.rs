@@ -146,7 +146,7 @@ pub struct Loss<'a> {
     pub nodes: &'a str,
 }
 
-/// A new value of a transient node attribute, or with an empty `node`, of a ticket's `granted`.
+/// A new value of a transient node attribute, or with an empty `node`, what was done to a ticket.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Attribute<'a> {
     pub node: &'a str,

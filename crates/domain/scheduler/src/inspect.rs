@@ -4,6 +4,7 @@
 use crate::parse::RuleEffects;
 use crate::plan::Plan;
 use crate::plan::placement::colocations::ColocationId;
+use crate::relation;
 use crate::resolve::Resolver;
 use crate::stage::scores::NodeScorer;
 use crate::unpack::status::history::{active_range, compare_operations, sorted_operations};
@@ -227,6 +228,19 @@ impl Cluster {
     /// Iterates over the colocations in which the resource is the primary, highest priority first.
     pub fn colocations_as_primary(&self, id: ResourceId) -> impl Iterator<Item = ColocationInfo<'_>> {
         self.initial.placement.resource(id).with_this.iter().map(|&id| self.colocation_info(id))
+    }
+
+    /// Iterates over the ordering constraints by which an action cannot run without another: the first resource and its task,
+    /// then the second.
+    pub fn prerequisites(&self) -> impl Iterator<Item = [(ResourceId, String); 2]> {
+        let blocks = relation::UNRUNNABLE_FIRST_BLOCKS | relation::ASYMMETRIC;
+        let orderings = self.initial.actions.orderings.iter().filter(move |it| it.flags.intersects(blocks));
+        orderings.filter_map(|ordering| {
+            let [first, then] = [&ordering.first, &ordering.then].map(|side| {
+                Some((side.resource?, side.key.as_ref()?.parse::<model::OpKey>().ok()?.operation))
+            });
+            Some([first?, then?])
+        })
     }
 
     fn colocation_info(&self, id: ColocationId) -> ColocationInfo<'_> {

@@ -36,6 +36,9 @@ impl Report<'_> {
             (Kind::NoQuorum, _) => self.overview.blockers.is_empty(),
             (Kind::NodeHealth, _) => true,
             (Kind::NoDc, _) => self.overview.items.is_empty(),
+            (Kind::NoTicket, Subject::Resource(id)) => {
+                self.overview.items.iter().all(|item| item.resource != *id)
+            }
             (Kind::Banned, Subject::Resource(id)) => !missing_agents.contains(id),
             (_, Subject::Node(name)) => self.overview.nodes.iter().all(|(node, _)| node != name),
             _ => !concern.is_resource_state() || self.overview.items.is_empty(),

@@ -148,7 +148,8 @@ impl Status {
 
 /// Words a verdict of the level `Ok`.
 pub(crate) fn all_clear(verdict: &Verdict) -> &'static str {
-    if verdict.concerns().is_empty() { "no problems" } else { "no known problems" }
+    let has_unchecked = verdict.concerns().iter().any(|concern| concern.kind == Kind::Unchecked);
+    if has_unchecked { "no known problems" } else { "no problems" }
 }
 
 impl Message for Status {

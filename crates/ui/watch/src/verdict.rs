@@ -166,6 +166,7 @@ fn title(verdict: &Verdict, troubles: &[Trouble], (online, nodes): (usize, usize
     };
     match (first.kind, troubles.iter().find(|trouble| trouble.tone == tone(first.kind))) {
         (Kind::Unchecked, _) => "No problems are known".to_owned(),
+        (Kind::NoTicket, _) => "The cluster is healthy, and lacks a ticket".to_owned(),
         (Kind::Incomplete, _) => counted("is incomplete", "are incomplete"),
         (Kind::Disabled, _) if first.is_resource_state() => counted("is stopped", "are stopped"),
         (Kind::Unprobed, _) => counted("is in an unknown state", "are in an unknown state"),

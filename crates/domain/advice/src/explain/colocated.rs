@@ -50,6 +50,9 @@ impl View<'_> {
         {
             return Some(format!("target-role is {target}"));
         }
+        if let Some(ticket) = self.ticket_for_promotion(clone) {
+            return Some(ticket);
+        }
         let runs = |id: &&ResourceId| self.primitives(**id).iter().any(|&id| self.destination(id).is_some());
         let promotions: Vec<_> = instances.iter().filter(runs).filter_map(|&id| self.promotion(id)).collect();
         let reasons = self.schedule.reasons.as_ref()?;

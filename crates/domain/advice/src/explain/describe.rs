@@ -3,6 +3,7 @@
 
 use super::{Term, View};
 use crate::failure;
+use crate::health::tickets;
 use model::options::{cluster as option, meta};
 use model::{OcfCode, Score};
 use scheduler::{Cause, Cluster, FailedOperation, FailureKind, NodeId, QuorumPolicy, ResourceId};
@@ -132,7 +133,9 @@ impl View<'_> {
                 ("shutdown-lock", None, text)
             }
             Cause::Ticket { id, ticket } => {
-                ("ticket", Some(id.to_string()), format!("ticket {ticket} is not granted (constraint {id})"))
+                let missing = self.cluster.missing_tickets.iter().find(|it| it.constraint == *id);
+                let text = missing.map_or_else(|| format!("ticket {ticket} is missing"), tickets::describe);
+                ("ticket", Some(id.to_string()), text)
             }
             Cause::Role { role } => ("role", None, self.describe_role(of, *role)),
             Cause::Removed => ("removed", None, "it is no longer configured".to_owned()),
@@ -192,10 +195,22 @@ impl View<'_> {
                 ("promotion", Some(name(*instance)), format!("promotion priority of {}", name(*instance)))
             }
             Cause::PromotionBarred => {
-                ("ticket", None, "a ticket that promotion needs is not granted".to_owned())
+                let text = self.ticket_for_promotion(of);
+                (
+                    "ticket",
+                    None,
+                    text.unwrap_or_else(|| "a ticket that promotion needs is missing".to_owned()),
+                )
             }
             Cause::Unknown => ("unknown", None, "not accounted for".to_owned()),
         }
+    }
+
+    /// Describes the missing ticket that keeps a resource, or its instances, from being promoted.
+    pub(super) fn ticket_for_promotion(&self, id: ResourceId) -> Option<String> {
+        let top = self.cluster.root_of(id);
+        let mut missing = self.cluster.missing_tickets.iter();
+        missing.find(|it| self.cluster.root_of(it.resource) == top).map(tickets::describe)
     }
 
     /// Returns a resource's failures on a node, newest first.

@@ -377,13 +377,11 @@ impl View<'_> {
         {
             notes.push(format!("target-role is {target}"));
         }
-        if let Some(node) = state.lock_node {
-            let how = match self.cluster.node(node).state.online {
-                true => "is being shut down",
-                false => "was shut down; it stays stopped until the node rejoins (shutdown-lock)",
-            };
-            notes.push(format!("it is locked to {}, which {how}", self.node_name(node)));
-        }
+        let leaving = state.lock_node.filter(|&node| self.cluster.node(node).state.online);
+        notes.extend(
+            leaving.map(|node| format!("it is locked to {}, which is being shut down", self.node_name(node))),
+        );
+        notes.extend(crate::blocked::shutdown_lock(self.cluster, id));
         notes
     }
 }

@@ -39,10 +39,12 @@ impl View<'_> {
         let parked = state.parked.as_ref().map(|series| {
             format!("it is parked: {}; release it with: {}", series.reason(), release_command(&known.name))
         });
-        if let Some(why) = parked.as_ref().or(unverified.as_ref()) {
+        let failed = state.standby_on_fail.then(|| {
+            let command = crate::blocked::end_standby_command(known);
+            format!("it is in standby after a resource failure (on-fail=standby); end that with: {command}")
+        });
+        if let Some(why) = parked.as_ref().or(unverified.as_ref()).or(failed.as_ref()) {
             words.push(why);
-        } else if state.standby_on_fail {
-            words.push("it is in standby after a resource failure (on-fail=standby)");
         } else if state.standby {
             words.push("it is in standby");
         }

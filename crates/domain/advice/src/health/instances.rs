@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Counts the instances of a clone or bundle, and determines how many the configuration asks for.
 
+use super::tickets::{Step, Withheld};
 use super::{Finding, ProblemKind, bundle_of, is_absent, is_active, is_disabled, primitives, target_role};
 use model::options::meta;
 use model::{Role, Score};
@@ -44,7 +45,18 @@ impl Instances {
 
 /// Counts the instances of a top-level resource; `None` unless it is a clone or bundle. See [`super::health`] for `absent`.
 pub fn instances(cluster: &Cluster, id: ResourceId, absent: &[&str]) -> Option<Instances> {
+    due(cluster, id, absent, &Withheld::of(cluster))
+}
+
+pub(super) fn due(
+    cluster: &Cluster,
+    id: ResourceId,
+    absent: &[&str],
+    withheld: &Withheld<'_>,
+) -> Option<Instances> {
     let resource = cluster.resource(id);
+    let is_off =
+        |member: ResourceId| is_disabled(cluster, member) || withheld.ticket(member, Step::Start).is_some();
     // The members of each instance. The first is the one that the others need, and the last has the instance's role.
     let all: Vec<Vec<ResourceId>> = match resource.variant {
         Variant::Primitive | Variant::Group => return None,
@@ -57,16 +69,17 @@ pub fn instances(cluster: &Cluster, id: ResourceId, absent: &[&str]) -> Option<I
     };
     let runs = |members: &&Vec<ResourceId>| {
         members.iter().any(|&member| is_active(cluster, member))
-            && members.iter().all(|&member| is_active(cluster, member) || is_disabled(cluster, member))
+            && members.iter().all(|&member| is_active(cluster, member) || is_off(member))
     };
     let is_promoted = |members: &&Vec<ResourceId>| {
         members.iter().any(|&member| cluster.resource(member).state.role == Role::Promoted)
     };
     let sample = all.first().map_or(&[][..], Vec::as_slice);
-    let is_enabled = sample.first().is_some_and(|&member| !is_disabled(cluster, member));
+    let is_enabled = sample.first().is_some_and(|&member| !is_off(member));
     let wanted = if is_enabled { wanted(cluster, id, absent) } else { 0 };
     let promotable = sample.last().filter(|&&member| {
         cluster.is_promotable(member)
+            && withheld.ticket(member, Step::Promotion).is_none()
             && !matches!(target_role(cluster, member), Some(Role::Stopped | Role::Unpromoted))
     });
     // A bundle's inner clone can also be made promotable by a meta-attribute.

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Decides whether everything that is configured runs, in the right number and role.
 //!
-//! Only the present state counts; the scheduler does not run. Disabled resources, standby and maintenance are
-//! configuration, not problems. Operations wait for this; users are shown the [`crate::verdict`], which includes it.
+//! Only the present state counts; the scheduler does not run. Disabled resources, standby, maintenance and a
+//! ticket at another site are configuration, not problems. Operations wait for this; users are shown the [`crate::verdict`], which includes it.
 
 mod instances;
 #[cfg(test)]
 mod tests;
+pub(crate) mod tickets;
 
 pub(crate) use instances::hosts;
 pub use instances::{Instances, instances};
@@ -16,6 +17,7 @@ use model::options::meta;
 use model::status::base_name;
 use scheduler::{Cluster, Node, NodeKind, QuorumPolicy, ResourceId};
 use std::fmt;
+use tickets::{Step, Withheld};
 
 /// The result of [`health`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -99,8 +101,9 @@ pub fn health(cluster: &Cluster, absent: &[&str]) -> Health {
             add(Subject::Node(node.name.to_string()), finding);
         }
     }
+    let withheld = Withheld::of(cluster);
     for &id in &cluster.top {
-        if let Some(finding) = judge_resource(cluster, id, absent) {
+        if let Some(finding) = judge_resource(cluster, id, absent, &withheld) {
             add(Subject::Resource(cluster.resource(id).id.to_string()), finding);
         }
     }
@@ -134,7 +137,12 @@ fn judge_node(node: &Node, absent: &[&str]) -> Option<Finding> {
     Some((kind, format!("{} is {what}", node.name)))
 }
 
-fn judge_resource(cluster: &Cluster, id: ResourceId, absent: &[&str]) -> Option<Finding> {
+fn judge_resource(
+    cluster: &Cluster,
+    id: ResourceId,
+    absent: &[&str],
+    withheld: &Withheld<'_>,
+) -> Option<Finding> {
     let parts = primitives(cluster, id);
     let find = |judge: fn(&Cluster, ResourceId) -> Option<Finding>| {
         parts.iter().find_map(|&part| judge(cluster, part))
@@ -147,10 +155,26 @@ fn judge_resource(cluster: &Cluster, id: ResourceId, absent: &[&str]) -> Option<
         return None;
     }
     let unknown = || Some((ProblemKind::Unprobed, parts.iter().find_map(|&part| unprobed(cluster, part))?));
-    match instances(cluster, id, absent) {
+    let is_barred = |part: ResourceId, step| withheld.ticket(part, step).is_some();
+    let overstays = |&&part: &&ResourceId| {
+        let state = &cluster.resource(part).state;
+        let step = if state.role == Role::Promoted { Step::Promotion } else { Step::Start };
+        state.managed && is_active(cluster, part) && is_barred(part, step)
+    };
+    if let Some(&part) = parts.iter().find(overstays) {
+        let name = base_name(&cluster.resource(part).id);
+        return Some((
+            ProblemKind::InTransition,
+            format!("{name} has lost its ticket, but is still active or promoted"),
+        ));
+    }
+    match instances::due(cluster, id, absent, withheld) {
         // An unprobed instance may be the missing one, or the promoted one.
         Some(instances) => unknown().or_else(|| instances.judge(&resource.id)),
-        None => stopped_member(cluster, id, &parts, absent).or_else(unknown),
+        None => {
+            let due = Vec::from_iter(parts.iter().copied().filter(|&part| !is_barred(part, Step::Start)));
+            stopped_member(cluster, id, &due, absent).or_else(unknown)
+        }
     }
 }
 

@@ -303,7 +303,7 @@ type Causes = BTreeMap<String, Vec<(BTreeSet<String>, String)>>;
 
 /// Reverts each difference on its own, and attributes the changed actions to it.
 fn causes(new: &Element, now: WallTime, plan: &mut Plan, with: &ActionKeys) -> Causes {
-    let mut causes = Causes::new();
+    let (mut causes, mut decisive) = (Causes::new(), Causes::new());
     plan.attribution_incomplete = plan.differences.len() > DIFFERENCES_MAX;
     for difference in plan.differences.iter().take(DIFFERENCES_MAX) {
         let Some(cib) = difference.reverted(new) else { continue };
@@ -314,9 +314,13 @@ fn causes(new: &Element, now: WallTime, plan: &mut Plan, with: &ActionKeys) -> C
             nodes.entry(resource).or_default().insert(node.clone());
         }
         for (resource, nodes) in nodes {
-            causes.entry(resource.clone()).or_default().push((nodes, difference.text.clone()));
+            let is_decisive = !resource.is_empty() && without.iter().all(|(other, ..)| other != resource);
+            let list = if is_decisive { &mut decisive } else { &mut causes };
+            list.entry(resource.clone()).or_default().push((nodes, difference.text.clone()));
         }
     }
+    // A difference without which a resource has no action at all hides those that only change its node.
+    causes.extend(decisive);
     causes
 }
 

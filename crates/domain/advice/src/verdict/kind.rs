@@ -94,4 +94,5 @@ kinds! {
     Hidden, "hidden", Unknown;
     Unprobed, "unprobed", Unknown;
     Unchecked, "unchecked", Ok;
+    NoTicket, "no-ticket", Ok;
 }

@@ -2,6 +2,7 @@
 //! Concerns about the cluster as a whole, and about its nodes.
 
 use super::{Concern, Kind, Subject};
+use crate::blocked;
 use crate::failure::one_line;
 use crate::health::{Health, ProblemKind, bundle_of, is_disabled};
 use model::Score;
@@ -39,7 +40,10 @@ fn of_cluster(cluster: &Cluster, health: &Health) -> Vec<Concern> {
         add(
             Kind::NoQuorum,
             &problem.to_string(),
-            "no resources are started until enough nodes rejoin, so that none runs twice",
+            &format!(
+                "no resources are started, so that none runs twice; {}",
+                blocked::quorum_remedy(cluster)
+            ),
         );
     }
     if cluster.dc.is_none() {
@@ -128,10 +132,9 @@ fn restrictions(node: &Node) -> Vec<Concern> {
             about(node, Kind::Unfenceable, "cannot be fenced by its watchdog").with_detail(one_line(problem)),
         );
     } else if state.standby_on_fail {
-        found.push(
-            about(node, Kind::Banned, "is in standby after a failure")
-                .with_detail("the operation has on-fail=standby"),
-        );
+        let concern = about(node, Kind::Banned, "is in standby after a failure");
+        let command = Some(blocked::end_standby_command(node));
+        found.push(Concern { command, ..concern.with_detail("the operation has on-fail=standby") });
     } else if state.standby {
         found.push(about(node, Kind::Standby, "is in standby"));
     }

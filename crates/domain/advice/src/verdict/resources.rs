@@ -4,8 +4,10 @@
 use super::bans::Bans;
 use super::{Concern, Kind, RedisPrimary, Subject};
 use crate::agent_attributes::published;
+use crate::blocked;
 use crate::explain::is_drbd_constraint;
 use crate::failure::{self};
+use crate::health::tickets::{self, Step, Withheld};
 use crate::health::{Health, ProblemKind, is_disabled, is_stopped, primitives};
 use crate::replicas::{Fitness, Replica, replicas};
 use model::Role;
@@ -13,13 +15,14 @@ use model::status::base_name;
 use scheduler::{Cluster, ResourceId};
 
 pub(super) fn concerns(cluster: &Cluster, health: &Health) -> Vec<Concern> {
-    let (bans, mut found) = (Bans::of(cluster), Vec::new());
+    let (bans, withheld, mut found) = (Bans::of(cluster), Withheld::of(cluster), Vec::new());
     for &id in &cluster.top {
         let resource = Judged { cluster, id, name: &cluster.resource(id).id, parts: primitives(cluster, id) };
         found.extend(resource.state(health));
         if !cluster.resource(id).state.removed {
             let subject = resource.subject();
             found.extend(resource.modes());
+            found.extend(resource.ticket(&withheld).filter(|_| health.of_resource(resource.name).is_none()));
             found.extend(resource.parts.iter().flat_map(|&part| bans.by_failure(part, &subject)));
             found.extend(resource.parts.iter().filter_map(|&part| resource.connectivity(part)));
             found.extend(resource.replication(&bans));
@@ -66,7 +69,20 @@ impl Judged<'_> {
         } else {
             self.concern(kind, problem.to_string())
         };
-        Some(Concern { detail, ..concern })
+        let lock = self.parts.iter().find_map(|&part| blocked::shutdown_lock(self.cluster, part));
+        let command = self.parts.iter().find_map(|&part| blocked::release_command(self.cluster, part));
+        Some(Concern { detail: lock.filter(|_| kind == Kind::Stopped).or(detail), command, ..concern })
+    }
+
+    /// Names the ticket that the resource waits for at this site.
+    fn ticket(&self, withheld: &Withheld<'_>) -> Option<Concern> {
+        [(Step::Start, "does not run"), (Step::Promotion, "is not promoted")].into_iter().find_map(
+            |(step, what)| {
+                let missing = self.parts.iter().find_map(|&part| withheld.ticket(part, step))?;
+                let concern = self.concern(Kind::NoTicket, format!("{} {what} at this site", self.name));
+                Some(concern.with_detail(tickets::describe(missing)))
+            },
+        )
     }
 
     /// Finds the settings that keep the cluster from running or recovering the resource.

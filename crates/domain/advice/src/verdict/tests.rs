@@ -102,6 +102,46 @@ fn node_attributes_that_hinder_recovery_are_warnings() {
     }
 }
 
+/// The database's cluster with further resources and constraints, and with nothing promoted.
+fn site(resources: &str, constraints: &str, ticket: &str) -> Element {
+    let text =
+        database("x", SOUND).to_string().replace("promote\"", "start\"").replace("_promote_", "_start_");
+    let text = text
+        .replace("</resources>", &format!("{resources}</resources>"))
+        .replace("<constraints/>", &format!("<constraints>{constraints}</constraints>"))
+        .replace("</status>", &format!("<tickets><ticket_state id='t' {ticket}/></tickets></status>"));
+    xml::parse(&text).unwrap()
+}
+
+#[test]
+fn a_site_without_its_ticket_is_healthy() {
+    let primitive =
+        |id: &str| format!("<primitive id='{id}' class='ocf' provider='heartbeat' type='Dummy'/>");
+    let resources = format!("{}<group id='g'>{}{}</group>", primitive("ip"), primitive("a"), primitive("b"));
+    let constraints = "<rsc_ticket id='needs' ticket='t' rsc='c' rsc-role='Promoted' loss-policy='demote'/>\
+        <rsc_colocation id='with' rsc='ip' with-rsc='c' with-rsc-role='Promoted' score='INFINITY'/>\
+        <rsc_order id='after' first='ip' then='a'/>";
+    let judged = |resources: &str, ticket| verdict(&site(resources, constraints, ticket), Sight::Whole);
+    for ticket in ["granted='false'", "granted='true' standby='true'"] {
+        let verdict = judged(&resources, ticket);
+        assert_eq!((kinds(&verdict), verdict.level()), (vec![Kind::NoTicket; 3], Level::Ok), "{verdict:?}");
+    }
+    let expected = "c is not promoted at this site: ticket t is not granted (constraint needs)";
+    assert_eq!(judged(&resources, "").concerns()[0].to_string(), expected);
+    assert_eq!(
+        kinds(&judged(&resources, "granted='true'")),
+        [Kind::Stopped, Kind::Stopped, Kind::Unpromoted]
+    );
+    assert_eq!(judged(&(resources + &primitive("free")), "").concerns()[0].title, "free does not run");
+}
+
+#[test]
+fn an_instance_that_is_promoted_without_its_ticket_is_a_concern() {
+    let needs = "<rsc_ticket id='needs' ticket='t' rsc='c' rsc-role='Promoted' loss-policy='demote'/>";
+    let cib = crate::edit::with_constraint(&database("x", SOUND), xml::parse(needs).unwrap()).unwrap();
+    assert_eq!(kinds(&verdict(&cib, Sight::Whole)), [Kind::InTransition]);
+}
+
 #[test]
 fn nothing_is_concluded_from_what_acls_hide() {
     let mut cib = crate::edit::without(&database("x", SOUND), "power").unwrap();

@@ -154,13 +154,15 @@ fn is_notable(name: &str, value: &str) -> bool {
 
 pub(super) fn ticket_changes(old: Option<&Element>, new: &Element, emit: Emit<'_>) {
     for pair in changed_children(old, Some(new)) {
-        let [was, is] = [pair.old, pair.new].map(|ticket| is_true(ticket.and_then(|it| it.attr("granted"))));
-        if let Some(name) = pair.new.or(pair.old).and_then(Element::id).filter(|_| was != is) {
-            emit(Fact::Attribute(Attribute {
-                node: "",
-                name,
-                value: if is { "granted" } else { "revoked" },
-            }));
+        let Some(name) = pair.new.or(pair.old).and_then(Element::id) else { continue };
+        for (attribute, [on, off]) in
+            [("granted", ["granted", "revoked"]), ("standby", ["put in standby", "activated"])]
+        {
+            let [was, is] =
+                [pair.old, pair.new].map(|ticket| is_true(ticket.and_then(|it| it.attr(attribute))));
+            if was != is {
+                emit(Fact::Attribute(Attribute { node: "", name, value: if is { on } else { off } }));
+            }
         }
     }
 }

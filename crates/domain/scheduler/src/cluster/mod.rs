@@ -48,6 +48,8 @@ pub struct Cluster {
     pub locations: Vec<Location>,
     /// Tickets by name, including those that only constraints mention.
     pub tickets: BTreeMap<Arc<str>, Ticket>,
+    /// The constraints whose ticket is revoked or in standby, for each resource.
+    pub missing_tickets: Vec<MissingTicket>,
     /// The failed actions that status displays list.
     pub failed: Vec<FailedOperation>,
     /// Number of blocked resource instances.
@@ -123,6 +125,19 @@ pub struct Ticket {
     pub last_granted: Option<i64>,
     /// All attributes of the `ticket_state` except its ID.
     pub attributes: Parameters,
+}
+
+/// A ticket that a resource needs, and that this site may not use.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MissingTicket {
+    pub resource: ResourceId,
+    pub ticket: Arc<str>,
+    /// The ID of the constraint.
+    pub constraint: Arc<str>,
+    /// It is granted, but in standby.
+    pub is_standby: bool,
+    /// The resource may still run, unpromoted.
+    pub bars_only_promotion: bool,
 }
 
 /// `loss-policy`: the response for active resources when their ticket is revoked.

@@ -104,6 +104,7 @@ fn empty(cib: Element, now: WallTime) -> Cluster {
         top: Vec::new(),
         locations: Vec::new(),
         tickets: Default::default(),
+        missing_tickets: Vec::new(),
         failed: Vec::new(),
         blocked_count: 0,
         disabled_count: 0,

@@ -108,38 +108,42 @@ impl Scope<'_> {
     }
 
     fn tickets(&self) -> Vec<Suspect> {
-        let section = self.cib.descend(&["configuration", "constraints"]);
-        let constraints = section.into_iter().flat_map(|section| section.elements_named("rsc_ticket"));
-        let mut found = Vec::new();
-        for constraint in constraints {
-            let Some(name) = constraint.attr("ticket") else { continue };
-            let state = self.view.cluster.tickets.get(name);
-            if state.is_some_and(|ticket| ticket.granted && !ticket.standby) {
+        let (mut found, mut seen) = (Vec::new(), BTreeSet::new());
+        for missing in &self.view.cluster.missing_tickets {
+            let Some(distance) = self.distance(missing.resource).filter(|_| seen.insert(&missing.constraint))
+            else {
                 continue;
-            }
-            let members = constraint.descendants().filter(|element| element.name() == "resource_ref");
-            let named = constraint.attr("rsc").into_iter().chain(members.filter_map(Element::id));
-            let Some(&distance) = named.filter_map(|id| self.related.get(id)).min() else { continue };
-            let word = shell_word(name);
-            let is_granted = state.is_some_and(|ticket| ticket.granted);
-            let (why, text, option) = match is_granted {
-                true => ("is in standby", format!("activate ticket {name}"), "--activate"),
+            };
+            let (name, word) = (&*missing.ticket, shell_word(&missing.ticket));
+            let (text, option) = match missing.is_standby {
+                true => (format!("activate ticket {name}"), "--activate"),
                 false => (
-                    "is not granted",
                     format!("grant ticket {name} to this cluster (only if no other site holds it)"),
                     "--grant",
+                ),
+            };
+            // A grant by `crm_ticket` would bypass booth's vote, and the ticket could be at two sites.
+            let is_booths =
+                self.view.cluster.tickets.get(name).is_some_and(|it| it.attributes.contains_key("expires"));
+            let (text, commands) = match is_booths && !missing.is_standby {
+                true => (
+                    format!("have booth move ticket {name} here: revoke it, and run 'booth grant {word}'"),
+                    Vec::new(),
+                ),
+                false => (
+                    text,
+                    ["", " --force"]
+                        .map(|force| format!("crm_ticket --ticket {word} {option}{force}"))
+                        .into(),
                 ),
             };
             found.push(Suspect {
                 class: Class::Ticket,
                 distance,
-                why: format!("ticket {name} {why} (constraint {})", constraint.id().unwrap_or_default()),
+                why: crate::health::tickets::describe(missing),
                 remedy: Candidate {
                     text,
-                    commands: vec![
-                        format!("crm_ticket --ticket {word} {option}"),
-                        format!("crm_ticket --ticket {word} {option} --force"),
-                    ],
+                    commands,
                     cib: edit::with_ticket(self.cib, name).into(),
                     is_done_by_nodes: false,
                 },

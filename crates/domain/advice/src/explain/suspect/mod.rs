@@ -12,7 +12,7 @@ pub(super) use failure::cleanup;
 use super::View;
 use super::change::Candidate;
 use super::describe::shell_word;
-use crate::edit;
+use crate::{blocked, edit};
 use model::options::cluster as option;
 use model::status::base_name;
 use scheduler::{NodeId, NodeKind, ResourceId};
@@ -32,6 +32,8 @@ pub(super) enum Class {
     /// A constraint from `crm_resource --move` or `--ban`.
     CliConstraint,
     Failure,
+    /// A shutdown lock.
+    Lock,
     /// A ticket is revoked or in standby.
     Ticket,
     /// A location rule on a node attribute.
@@ -85,6 +87,7 @@ impl Scope<'_> {
     pub fn suspects(&self) -> Vec<Suspect> {
         let mut all = self.of_cluster();
         all.extend(self.of_nodes());
+        all.extend(self.locks());
         all.extend(self.settings());
         all.extend(self.failures());
         all.extend(self.constraints());
@@ -111,7 +114,7 @@ impl Scope<'_> {
             found.push(suspect(format!("{option} is set: {what}"), remedy));
         }
         if cluster.options.fencing_enabled && !cluster.has_fencing() {
-            let name = edit::option_name(self.cib, &["fencing-enabled", "stonith-enabled"]);
+            let name = edit::option_name(self.cib, &option::FENCING_ENABLED.info);
             let device = Candidate {
                 text: "configure a fence device for every node".to_owned(),
                 commands: Vec::new(),
@@ -131,12 +134,30 @@ impl Scope<'_> {
             let policy = option::NO_QUORUM_POLICY.text(&cluster.options);
             let mut cib = self.cib.clone();
             cib.set_attr("have-quorum", "1");
-            let text = "restore quorum: start more nodes, or repair the network between them".to_owned();
+            let text = format!("restore quorum: {}", blocked::quorum_remedy(cluster));
             let remedy =
                 Candidate { text, commands: Vec::new(), cib: Some(cib).into(), is_done_by_nodes: false };
             found.push(suspect(format!("the partition has no quorum (no-quorum-policy={policy})"), remedy));
         }
         found
+    }
+
+    /// Finds the shutdown locks of related resources.
+    fn locks(&self) -> Vec<Suspect> {
+        let cluster = self.view.cluster;
+        let locked = (0..cluster.resources.len()).map(ResourceId::new).filter_map(|id| {
+            let (distance, why) = self.distance(id).zip(blocked::shutdown_lock(cluster, id))?;
+            let (name, node) =
+                (&cluster.resource(id).id, cluster.node(cluster.resource(id).state.lock_node?));
+            let remedy = Candidate {
+                text: format!("release the shutdown lock of {name}"),
+                commands: vec![blocked::unlock_command(cluster, id, node)],
+                cib: edit::without_failures(self.cib, name, &node.name).into(),
+                is_done_by_nodes: true,
+            };
+            Some(Suspect { class: Class::Lock, distance, why, remedy })
+        });
+        locked.take(NODES_MAX).collect()
     }
 
     fn of_nodes(&self) -> Vec<Suspect> {
@@ -184,9 +205,13 @@ impl Scope<'_> {
             ));
         }
         if !state.online || state.unclean || state.shutdown {
-            let why = self.view.unavailable(id).unwrap_or_default();
+            let cluster = self.view.cluster;
+            let mut related =
+                (0..cluster.resources.len()).map(ResourceId::new).filter(|&it| self.distance(it).is_some());
+            let locked = related.find(|&it| cluster.resource(it).state.lock_node == Some(id));
+            let why = locked.and_then(|it| blocked::shutdown_lock(cluster, it));
             found.push(suspect(
-                format!("{name}: {why}"),
+                why.unwrap_or_else(|| format!("{name}: {}", self.view.unavailable(id).unwrap_or_default())),
                 format!("bring {name} back into the cluster"),
                 Vec::new(),
                 edit::with_node_up(self.cib, &node.id),

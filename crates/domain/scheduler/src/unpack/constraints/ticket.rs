@@ -3,7 +3,7 @@
 //! policies.
 
 use super::ConstraintReader;
-use crate::cluster::{LossPolicy, TicketConstraint};
+use crate::cluster::{LossPolicy, MissingTicket, TicketConstraint};
 use crate::{ConfigIssue, ResourceId};
 use model::Role;
 use std::sync::Arc;
@@ -52,7 +52,14 @@ impl ConstraintReader<'_> {
                 }
             };
             let policy = self.loss_policy(policy, role, name);
-            let (constraint, ticket) = (Arc::from(id), Arc::from(name));
+            let (constraint, ticket): (Arc<str>, Arc<str>) = (Arc::from(id), Arc::from(name));
+            self.cluster.missing_tickets.extend((!granted || standby).then(|| MissingTicket {
+                resource,
+                ticket: ticket.clone(),
+                constraint: constraint.clone(),
+                is_standby: granted,
+                bars_only_promotion: role == Role::Promoted && policy != LossPolicy::Stop,
+            }));
             let entry = TicketConstraint { constraint, ticket, granted, standby, role, policy };
             self.cluster.ticket_constraints.push((resource, entry));
         }

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The ways out of states that last until an administrator acts. `status` and `explain` give the same ones.
+
+use model::Interval;
+use model::status::base_name;
+use scheduler::{Cluster, Node, NodeKind, ResourceId};
+use shell_quoting::quote;
+
+/// Describes a primitive's lock to a node that was shut down, and how the lock ends.
+pub(crate) fn shutdown_lock(cluster: &Cluster, id: ResourceId) -> Option<String> {
+    let state = &cluster.resource(id).state;
+    let node = cluster.node(state.lock_node.filter(|_| cluster.options.shutdown_lock)?);
+    let limit = match cluster.options.shutdown_lock_limit_ms {
+        0 => String::new(),
+        limit_ms => {
+            let elapsed_s = u64::try_from(cluster.now.secs.saturating_sub(state.lock_time)).unwrap_or(0);
+            let left = Interval::from_secs((limit_ms / 1000).saturating_sub(elapsed_s).max(1));
+            format!(", or for another {} (shutdown-lock-limit)", left.readable())
+        }
+    };
+    (!node.state.online).then(|| {
+        format!(
+            "shutdown-lock keeps it stopped until {} rejoins{limit}; to start it elsewhere now, run: {}",
+            node.name,
+            unlock_command(cluster, id, node)
+        )
+    })
+}
+
+/// Pacemaker Explained, option `shutdown-lock`: a refresh needs both the resource and the node.
+pub(crate) fn unlock_command(cluster: &Cluster, id: ResourceId, node: &Node) -> String {
+    let resource = base_name(&cluster.resource(id).id);
+    format!("crm_resource --refresh --resource {} --node {}", quote(resource), quote(&node.name))
+}
+
+/// Returns the command that has the cluster manage a blocked primitive again.
+pub(crate) fn release_command(cluster: &Cluster, id: ResourceId) -> Option<String> {
+    let resource = Some(cluster.resource(id)).filter(|resource| resource.state.blocked)?;
+    // An instance that is stopped by hand has no failure to clean up.
+    let option = if resource.state.active_on.len() > 1 { "--refresh" } else { "--cleanup" };
+    Some(format!("crm_resource {option} --resource {}", quote(base_name(&resource.id))))
+}
+
+/// Returns the command that ends a standby that `on-fail=standby` has caused. `crm_standby` does not.
+pub(crate) fn end_standby_command(node: &Node) -> String {
+    format!("crm_resource --cleanup --node {}", quote(&node.name))
+}
+
+/// Says how a partition can get quorum.
+pub(crate) fn quorum_remedy(cluster: &Cluster) -> String {
+    let nodes = Vec::from_iter(cluster.nodes.iter().filter(|node| node.kind == NodeKind::Cluster));
+    match nodes[..] {
+        // votequorum(5): `two_node` implies `wait_for_all`.
+        [one, other] | [other, one] if one.state.online && !other.state.online => format!(
+            "start {}; if it will not return and Corosync has two_node, this node fences it after: \
+             corosync-cmapctl -s quorum.cancel_wait_for_all u8 1",
+            other.name
+        ),
+        _ => "start more nodes, or repair the network between them".to_owned(),
+    }
+}
