@@ -109,7 +109,7 @@ done
 %posttrans
 %{restore_units}
 
-%triggerprein -- pacemaker < 4, pacemaker-cli, pacemaker-remote
+%triggerprein -- pacemaker < 4, pacemaker-cli < 4, pacemaker-remote < 4
 %{save_units}
 
 %preun

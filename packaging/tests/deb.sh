@@ -22,6 +22,8 @@ mount -t proc proc "$root/proc"
 mount --bind /dev "$root/dev"
 printf '#!/bin/sh\nexit 101\n' | install /dev/stdin "$root/usr/sbin/policy-rc.d"
 cp "$1" "$root/run/systole.deb"
+mkdir "$root/run/empty"
+cp "${1%/*}"/pacemaker*_all.deb "$root/run/empty"
 (cd "$root/run" && quietly apt-get download pacemaker{,-remote,-cli-utils,-common,-resource-agents})
 
 shared=(pacemaker-cli-utils pacemaker-common pacemaker-resource-agents)
@@ -95,4 +97,28 @@ install_debians pacemaker-remote
 dpkg_inside --purge systole
 units_are "a remote node's way back" pacemaker_remote
 [ -e "$cib" ] || fail "our purge deleted the CIB of Debian's packages"
+
+# The documented installation: apt upgrades Debian's packages to the empty ones, and only then unpacks ours.
+names=(pacemaker pacemaker-remote "${shared[@]}")
+apt_inside() { inside sh -c "apt-get -y --no-install-recommends -o DPkg::Options::=--force-unsafe-io $*"; }
+install_all() { apt_inside install '/run/systole.deb /run/empty/*.deb'; }
+install_all
+units_are "a remote node's change-over with the empty packages" pacemaker_remote
+[ -e "$chosen" ] || fail "the change-over with the empty packages chose no output"
+expect "the packages that dpkg lists" "installed installed installed installed installed" \
+    "$(chroot "$root" dpkg-query --show --showformat='${db:Status-Status}\n' "${names[@]}" | xargs)"
+for command in "install ${names[*]}" full-upgrade; do
+    plan=$(chroot "$root" sh -c "apt-get --simulate $command")
+    ! grep -E '^(Remv|Inst) (systole|pacemaker)' <<<"$plan" || fail "apt-get $command changes our packages"
+done
+dpkg_inside --remove "${names[@]}"
+inside systemctl disable pacemaker_remote
+inside systemctl enable pacemaker
+apt_inside install pacemaker pacemaker-cli-utils
+expect "the owner of pacemakerd" pacemaker "$(chroot "$root" dpkg-query --search /usr/sbin/pacemakerd | cut -d: -f1)"
+install_all
+units_are "a cluster node's change-over with the empty packages" pacemaker
+[ ! -e "$root/run/systole-install" ] || fail "the installation left its notes"
+dpkg_inside --purge "${names[@]}"
+[ -e "$cib" ] || fail "the purge of the empty packages deleted the CIB"
 echo "deb: passed"

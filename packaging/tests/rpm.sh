@@ -106,16 +106,19 @@ units_are "the removal" ""
 rpm_inside --install "$work"/{pacemaker,neighbours}.rpm
 quietly systemctl --root "$root" enable pacemaker
 echo PCMK_debug=yes >"$root/etc/sysconfig/pacemaker"
-rpm_inside --upgrade "$package"
+release=$(rpm -qp --qf '%{RELEASE}' "$package")
+empty=("${package%/*}"/pacemaker-*".${release#*.}.noarch.rpm") names=(pacemaker pacemaker-cli pacemaker-remote)
+rpm_inside --upgrade "$package" "${empty[@]}"
+rpm_inside --query "${names[@]}"
 expect "the owner of pacemakerd" systole "$(rpm --root "$root" -qf --qf '%{NAME}' /usr/sbin/pacemakerd)"
 units_are "the change-over" pacemaker
 settings_are_kept "the change-over"
-release=$(rpm -qp --qf '%{RELEASE}' "$package")
-rpm_inside --install "${package%/*}"/pacemaker-*".${release#*.}.noarch.rpm"
-[ ! -e "$root/run/systole-rpm" ] || fail "the empty package was taken for the way back"
+rpm_inside --erase "${names[@]}"
+rpm_inside --install "${empty[@]}"
+[ ! -e "$root/run/systole-rpm" ] || fail "an empty package was taken for the way back"
 rpm_inside --upgrade --replacepkgs "$package"
-rpm_inside --query pacemaker
-rpm_inside --erase pacemaker
+rpm_inside --query "${names[@]}"
+rpm_inside --erase "${names[@]}"
 rpm_inside --upgrade "$work/back.rpm"
 expect "the owner of pacemakerd" pacemaker "$(rpm --root "$root" -qf --qf '%{NAME}' /usr/sbin/pacemakerd)"
 units_are "the way back" pacemaker

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `deb`: one package for Debian and Ubuntu that replaces Pacemaker's. Its control files are in `packaging/deb`.
+//! `deb`: the package for Debian and Ubuntu that replaces Pacemaker's, and empty ones with their names. The control
+//! files are in `packaging/deb`.
 
 use crate::install::{Program, copy_tree};
 use crate::linkage::Linkage;
@@ -27,6 +28,13 @@ const REPLACED_UNITS: [&str; 2] = ["pacemaker.service", "pacemaker_remote.servic
 /// The format requires an address, and the project has none.
 const MAINTAINER: &str = "The Systole maintainers <maintainers@systole.invalid>";
 const VERSION: &str = env!("CARGO_PKG_VERSION");
+/// Debian's packages that ours replaces. apt prefers them to a `Provides`, so each has an empty package too.
+const REPLACED: [&str; 5] =
+    ["pacemaker", "pacemaker-cli-utils", "pacemaker-common", "pacemaker-remote", "pacemaker-resource-agents"];
+/// Puts the empty packages above every version of Debian's, which have no epoch (Debian Policy, 5.6.12).
+const EPOCH: &str = "1:";
+/// Scripts that compare it get the release that Systole follows.
+const EMPTY_VERSION: &str = concat!("3.0.2+systole", env!("CARGO_PKG_VERSION"));
 
 /// Builds the program and packs it.
 pub fn run(options: &Options) -> Result<()> {
@@ -40,39 +48,62 @@ pub fn run(options: &Options) -> Result<()> {
     Ok(())
 }
 
-/// Makes the package and returns its path.
+/// Makes the package and returns its path. The empty packages are put beside it.
 pub fn make(program: &Program, build: Build, into: &Path) -> Result<PathBuf> {
     let architecture = output(Command::new("dpkg").arg("--print-architecture"))
         .context("this package is made on Debian and its derivatives")?;
     fs::create_dir_all(into)?;
+    REPLACED.iter().try_for_each(|name| make_empty(name, into))?;
     let staging = tempfile::tempdir_in(into)?;
-    let tree = staging.path();
-    lay(program, tree)?;
+    lay(program, staging.path())?;
+    let fields = [
+        ("@ARCH@", architecture.clone()),
+        ("@GLIBC@", Linkage::read(&program.installed)?.glibc.to_string()),
+        ("@REPLACED@", REPLACED.map(|name| format!("{name} (<< {EPOCH}0)")).join(", ")),
+    ];
+    add_control(staging.path(), "control", &fields, &SCRIPTS)?;
+    let package = into.join(format!("systole_{VERSION}_{architecture}.deb"));
+    pack(staging.path(), build, &package).map(|()| package)
+}
 
+fn make_empty(name: &str, into: &Path) -> Result<()> {
+    let staging = tempfile::tempdir_in(into)?;
+    let documents = staging.path().join("usr/share/doc").join(name);
+    fs::create_dir_all(&documents)?;
+    fs::copy(root().join("packaging/deb/root/usr/share/doc/systole/copyright"), documents.join("copyright"))?;
+    write_changelog(&documents)?;
+    let fields = [("@NAME@", name), ("@EPOCH@", EPOCH), ("@EMPTY_VERSION@", EMPTY_VERSION)];
+    add_control(
+        staging.path(),
+        "control-empty",
+        &fields.map(|(key, it)| (key, it.to_owned())),
+        &["preinst"],
+    )?;
+    pack(staging.path(), Build::Release, &into.join(format!("{name}_{EMPTY_VERSION}_all.deb")))
+}
+
+/// Completes a package's tree with the control file from `template`, and the maintainer scripts.
+fn add_control(tree: &Path, template: &str, fields: &[(&str, String)], scripts: &[&str]) -> Result<()> {
     let (sources, meta) = (root().join("packaging/deb"), tree.join("DEBIAN"));
-    let control = fs::read_to_string(sources.join("control"))?
+    let control = fs::read_to_string(sources.join(template))?
         .replace("@VERSION@", VERSION)
-        .replace("@ARCH@", &architecture)
         .replace("@MAINTAINER@", MAINTAINER)
-        .replace("@GLIBC@", &Linkage::read(&program.installed)?.glibc.to_string())
         .replace("@INSTALLED_SIZE@", &kibibytes(tree)?.to_string());
     fs::create_dir(&meta)?;
-    fs::write(meta.join("control"), control)?;
-    for name in SCRIPTS {
+    fs::write(
+        meta.join("control"),
+        fields.iter().fold(control, |text, (key, value)| text.replace(key, value)),
+    )?;
+    for name in scripts {
         fs::copy(sources.join(name), meta.join(name))?;
     }
-    package::normalize_modes(tree)?;
+    package::normalize_modes(tree)
+}
 
-    let package = into.join(format!("systole_{VERSION}_{architecture}.deb"));
+fn pack(tree: &Path, build: Build, package: &Path) -> Result<()> {
     let compression = if build == Build::Release { ["-Zxz", "-z6"] } else { ["-Zgzip", "-z1"] };
-    output(
-        Command::new("dpkg-deb")
-            .args(compression)
-            .args(["--root-owner-group", "--build"])
-            .arg(tree)
-            .arg(&package),
-    )?;
-    Ok(package)
+    let mut dpkg = Command::new("dpkg-deb");
+    output(dpkg.args(compression).args(["--root-owner-group", "--build"]).arg(tree).arg(package)).map(drop)
 }
 
 fn lay(program: &Program, tree: &Path) -> Result<()> {
@@ -88,9 +119,12 @@ fn lay(program: &Program, tree: &Path) -> Result<()> {
     for unit in REPLACED_UNITS {
         fs::copy(tree.join("usr/lib/systemd/system").join(unit), copies.join(unit))?;
     }
+    write_changelog(&tree.join("usr/share/doc/systole"))
+}
 
+fn write_changelog(documents: &Path) -> Result<()> {
     let date = output(Command::new("date").arg("--rfc-email"))?;
-    let changelog = tree.join("usr/share/doc/systole/changelog");
+    let changelog = documents.join("changelog");
     let entry = format!(
         "systole ({VERSION}) unstable; urgency=medium\n\n  * The changes are listed in CHANGELOG.md.\n\n -- {MAINTAINER}  {date}\n"
     );

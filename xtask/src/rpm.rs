@@ -62,6 +62,8 @@ impl Distribution {
 /// The SELinux policy labels these paths `cluster_exec_t` (`rhcs.fc`) and all our other programs `bin_t`. A label
 /// belongs to an inode, so these two cannot be links to `systole`.
 const SELINUX_ENTRY_POINTS: [&str; 2] = ["usr/sbin/pacemakerd", "usr/sbin/pacemaker-remoted"];
+/// The distribution's packages that ours obsoletes.
+const REPLACED: [&str; 3] = ["pacemaker", "pacemaker-cli", "pacemaker-remote"];
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// Builds the program and packs it for each distribution.
@@ -88,7 +90,7 @@ pub fn run(options: &Options) -> Result<()> {
     Ok(())
 }
 
-/// Makes one package and returns its path. The empty package with Pacemaker's name is put beside it.
+/// Makes one package and returns its path. The empty packages with Pacemaker's names are put beside it.
 pub fn make(program: &Program, distribution: Distribution, build: Build, into: &Path) -> Result<PathBuf> {
     let traits = distribution.traits();
     fs::create_dir_all(into)?;
@@ -112,13 +114,17 @@ pub fn make(program: &Program, distribution: Distribution, build: Build, into: &
         format!("corosync_version {}", traits.corosync),
         format!("suse {}", u8::from(traits.is_suse)),
     ];
-    let companion = format!("pacemaker-{}-1.systole.{}.noarch.rpm", traits.pacemaker, traits.tag);
-    for (spec, file) in [("systole.spec", &name), ("pacemaker.spec", &companion)] {
+    let pack = |spec: &str, own: &[String]| {
         let mut rpmbuild = Command::new("rpmbuild");
-        for definition in definitions.iter().chain([&format!("_rpmfilename {file}")]) {
+        for definition in definitions.iter().chain(own) {
             rpmbuild.arg("--define").arg(definition);
         }
-        output(rpmbuild.args(["--quiet", "-bb"]).arg(root().join("packaging/rpm").join(spec)))?;
+        output(rpmbuild.args(["--quiet", "-bb"]).arg(root().join("packaging/rpm").join(spec)))
+    };
+    pack("systole.spec", &[format!("_rpmfilename {name}")])?;
+    for empty in REPLACED {
+        let file = format!("{empty}-{}-1.systole.{}.noarch.rpm", traits.pacemaker, traits.tag);
+        pack("empty.spec", &[format!("empty_name {empty}"), format!("_rpmfilename {file}")])?;
     }
     Ok(into.join(name))
 }

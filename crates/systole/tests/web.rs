@@ -413,24 +413,21 @@ fn metrics_can_be_had_without_a_login_where_that_is_wanted() -> Result<()> {
     Ok(())
 }
 
-/// The lab's case `web-pam` runs the unit. The settings are those of systemd.exec(5) that hide files or make them read-only.
+/// `packaging/README.md` has the reasons, and the lab's case `web-pam` runs the web server's unit.
 #[test]
-fn the_unit_hides_no_files_from_pam() -> Result<()> {
-    const HIDING: [&str; 9] = [
-        "ProtectHome",
-        "ProtectSystem",
-        "InaccessiblePaths",
-        "ReadOnlyPaths",
-        "BindReadOnlyPaths",
-        "TemporaryFileSystem",
-        "RootDirectory",
-        "DynamicUser",
-        "PrivateUsers",
-    ];
-    let file = dev_support::root().join("packaging/root/usr/lib/systemd/system/systole-web.service");
-    let unit = std::fs::read_to_string(file)?;
-    let settings = unit.lines().filter_map(|line| Some(line.split_once('=')?.0));
-    let hiding = Vec::from_iter(settings.filter(|name| HIDING.contains(name)));
-    ensure!(hiding.is_empty(), "{hiding:?}");
+fn the_units_have_only_the_sandbox_settings_that_were_checked() -> Result<()> {
+    /// The beginnings of the names in systemd.exec(5), from "Capabilities" to "System Call Filtering", and of those for paths.
+    const SANDBOX: &str = "Protect Private Restrict Capability NoNewPriv SecureBits SystemCall Lock Memory Read Inaccessible \
+                           Bind Temporary Root Dynamic NoExec Device IPAddress Mount Proc RemoveIPC";
+    const OF_WEB: [&str; 3] = ["ProtectKernelModules", "ProtectKernelTunables", "ProtectControlGroups"];
+    for file in std::fs::read_dir(dev_support::root().join("packaging/root/usr/lib/systemd/system"))? {
+        let path = file?.path();
+        let unit = std::fs::read_to_string(&path)?;
+        let settings = unit.lines().filter_map(|line| Some(line.split_once('=')?.0));
+        let found =
+            Vec::from_iter(settings.filter(|name| SANDBOX.split_whitespace().any(|it| name.starts_with(it))));
+        let expected = if path.ends_with("systole-web.service") { &OF_WEB[..] } else { &[] };
+        ensure!(found == expected, "{}: {found:?}", path.display());
+    }
     Ok(())
 }

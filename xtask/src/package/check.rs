@@ -38,7 +38,15 @@ pub fn run(options: &Options) -> Result<()> {
     }
     let folder = tempfile::tempdir()?;
     let package = deb::make(&program, Build::Development, folder.path())?;
-    check(Command::new("lintian").args(["--allow-root", "--fail-on", "error,warning"]).arg(&package))?;
+    // The empty packages differ only in their names.
+    let packages = std::fs::read_dir(folder.path())?.flatten().map(|entry| entry.path());
+    let empty = packages.filter(|path| *path != package).min();
+    check(
+        Command::new("lintian")
+            .args(["--allow-root", "--fail-on", "error,warning"])
+            .arg(&package)
+            .args(empty),
+    )?;
     check(script("deb.sh").arg(&package))?;
     check(script("ubuntu.sh").arg(&package).arg(Linkage::read(&program.built)?.glibc.to_string()))?;
     // One of each family; together they have both directories for daemons.

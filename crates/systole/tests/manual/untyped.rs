@@ -40,7 +40,7 @@ const UNTYPED: &[(&str, &[&str])] = &[
     (
         "changes the machine, as root",
         &[
-            "apt install ./systole_*.deb",
+            "apt install ./systole_*.deb ./pacemaker*_all.deb",
             "apt install pacemaker pacemaker-cli-utils",
             "apt install systemd-container debootstrap iproute2 nftables",
             "chgrp haclient /etc/pacemaker/authkey",
@@ -48,6 +48,7 @@ const UNTYPED: &[(&str, &[&str])] = &[
             "chmod 640 /etc/pacemaker/authkey",
             "chown hacluster:haclient /etc/pacemaker/cib-credentials",
             "dd if=/dev/urandom of=/etc/pacemaker/authkey bs=4096 count=1",
+            "dpkg --remove pacemaker{,-cli-utils,-common,-remote,-resource-agents}",
             "install /usr/share/pacemaker/alerts/alert_file.sh.sample /etc/alert_file.sh",
             "install --owner=hacluster --mode=0600 /dev/null /var/log/alerts.log",
             "psktool --username hacluster --pskfile /etc/pacemaker/cib-credentials",

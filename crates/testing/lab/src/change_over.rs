@@ -53,7 +53,8 @@ fn make_image(paths: &LabPaths) -> Result<()> {
 }
 
 fn run_cell(slot: &mut Slot, stack: &Stack, cell: Cell) -> Result<String> {
-    let package = (!stack.is_debian()).then(|| stack.package()).transpose()?;
+    let mut packages = stack.empty_packages()?;
+    packages.extend((!stack.is_debian()).then(|| stack.package()).transpose()?);
     let boot = |paths: &LabPaths| {
         let paths = paths.with_release(cell.release);
         make_image(&paths).and_then(|()| Cluster::boot(&paths, IMAGE, cell.topology))
@@ -61,9 +62,9 @@ fn run_cell(slot: &mut Slot, stack: &Stack, cell: Cell) -> Result<String> {
     // The set-up is the first step, whose faults are reported like those of the others.
     let cluster = slot.cluster(boot, |_| Ok(()))?;
     let ran = cluster
-        .set_up(package.as_deref())
+        .set_up(&packages)
         .context("the cluster could not be set up")
-        .and_then(|()| steps::there_and_back(cluster, cell.order, package.is_some()));
+        .and_then(|()| steps::there_and_back(cluster, cell.order, !packages.is_empty()));
     let faults = cluster.faults.drain(..).chain(ran.as_ref().err().map(|error| format!("{error:#}")));
     runner::verdict(String::new(), faults).and(ran).map(|turns| format!("ok\n{turns}"))
 }

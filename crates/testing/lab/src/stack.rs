@@ -3,6 +3,7 @@
 
 use crate::image;
 use crate::paths::LabPaths;
+use crate::release::Release;
 use anyhow::{Context, Result, ensure};
 use std::path::Path;
 
@@ -24,6 +25,11 @@ impl Stack {
     /// Debian's Pacemaker in the same lab.
     pub fn debian(&self) -> Stack {
         Stack::new(self.paths.clone(), Some(DEBIAN))
+    }
+
+    /// The same software on another release of Debian.
+    pub fn on(&self, release: Release) -> Stack {
+        Stack { paths: self.paths.with_release(release), choice: self.choice.clone() }
     }
 
     pub fn is_debian(&self) -> bool {
@@ -50,6 +56,20 @@ impl Stack {
         }
     }
 
+    /// Returns the files of the empty packages beside Systole's. Only images that name them have them, because they hide
+    /// Debian's packages from `apt-get download`.
+    pub fn empty_packages(&self) -> Result<Vec<String>> {
+        if self.is_debian() {
+            return Ok(Vec::new());
+        }
+        let folder = Path::new(&self.package()?).with_file_name(".");
+        let files = std::fs::read_dir(folder)?.flatten().map(|entry| entry.path());
+        let empty = files.filter(|path| is_package(path, "pacemaker", "_all.deb"));
+        let mut all = Vec::from_iter(empty.map(|path| path.display().to_string()));
+        all.sort();
+        Ok(all)
+    }
+
     /// Labs that run side by side may have different packages, so each has its own images of Systole.
     pub fn image_name(&self, kind: &str) -> String {
         if self.is_debian() { format!("{kind}-debian") } else { format!("{kind}-of-{}", self.paths.name()) }
@@ -64,10 +84,15 @@ impl Stack {
     }
 }
 
+fn is_package(path: &Path, start: &str, end: &str) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    name.starts_with(start) && name.ends_with(end)
+}
+
 fn newest_package() -> Result<String> {
     let folder = dev_support::root().join("target/deb");
     let files = std::fs::read_dir(&folder).into_iter().flatten().flatten().map(|entry| entry.path());
-    let packages = files.filter(|path| path.extension().is_some_and(|extension| extension == "deb"));
+    let packages = files.filter(|path| is_package(path, "systole_", ".deb"));
     let newest = packages.max_by_key(|path| path.metadata().and_then(|about| about.modified()).ok());
     let newest =
         newest.with_context(|| format!("there is no package in {}: cargo xtask deb", folder.display()))?;

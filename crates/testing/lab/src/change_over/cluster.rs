@@ -61,10 +61,10 @@ impl Cluster {
         Ok(Cluster { sbd_disk, testbed, topology, faults, versions, checked: 0, power_cuts: 0 })
     }
 
-    /// Starts the cluster with Debian's Pacemaker, and offers `package` to the machines as /lab/systole.deb.
-    pub fn set_up(&mut self, package: Option<&str>) -> Result<()> {
-        if let Some(package) = package {
-            std::fs::copy(package, self.testbed.shared.join("systole.deb"))
+    /// Starts the cluster with Debian's Pacemaker, and offers `packages` to the machines in /lab.
+    pub fn set_up(&mut self, packages: &[String]) -> Result<()> {
+        for (index, package) in packages.iter().enumerate() {
+            std::fs::copy(package, self.testbed.shared.join(format!("{index}.deb")))
                 .with_context(|| format!("cannot copy {package}"))?;
         }
         let machines: Vec<usize> = (1..=self.nodes().len()).collect();
@@ -123,7 +123,13 @@ impl Cluster {
 
     /// Runs `apt install` on a node. The output goes to the journal, so that it is part of the evidence.
     pub fn install(&self, node: &str, arguments: &str) -> Result<()> {
-        let apt = format!("DEBIAN_FRONTEND=noninteractive systemd-cat -t apt apt install --yes {arguments}");
+        // The way back begins with the removal of the empty packages, which need not be there.
+        let apt = format!(
+            "! dpkg-query --show --showformat='${{Version}}' pacemaker | grep -q systole ||
+                 systemd-cat -t apt dpkg --remove pacemaker pacemaker-cli-utils pacemaker-common pacemaker-remote \\
+                     pacemaker-resource-agents
+             DEBIAN_FRONTEND=noninteractive systemd-cat -t apt apt install --yes {arguments}"
+        );
         self.testbed.run_within(INSTALL_TIMEOUT, node, &apt).map(drop)
     }
 

@@ -84,7 +84,7 @@ fn choose<'a>(order: Order, candidates: &'a [String], dc: &str, remotes: &[Strin
 fn change(cluster: &mut Cluster, node: &str, stack: Stack) -> Result<()> {
     let is_remote = cluster.testbed.remotes().iter().any(|remote| remote == node);
     let (name, package, arguments) = match (stack, is_remote) {
-        (Stack::Systole, _) => ("Systole", "systole", "/lab/systole.deb"),
+        (Stack::Systole, _) => ("Systole", "systole", "/lab/*.deb"),
         (Stack::Debian, false) => ("Pacemaker", "pacemaker", "--reinstall pacemaker pacemaker-cli-utils"),
         (Stack::Debian, true) => {
             ("Pacemaker", "pacemaker-remote", "--reinstall pacemaker-remote pacemaker-cli-utils")

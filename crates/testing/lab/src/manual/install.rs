@@ -19,7 +19,11 @@ const BMC_IMAGE: &str = "bmc";
 const WATCHDOG_S: u32 = 10;
 
 pub(super) fn boot(paths: &LabPaths, stack: &Stack) -> Result<Testbed> {
-    let (name, package) = (&*stack.image_name(INSTALL), stack.package()?);
+    let name = &*stack.image_name(INSTALL);
+    let empty = (1..)
+        .zip(stack.empty_packages()?)
+        .map(|(number, file)| format!("{file}:/root/pacemaker{number}_all.deb"));
+    let copies = Vec::from_iter(empty.chain([format!("{}:/root/systole_lab.deb", stack.package()?)]));
     let script = format!(
         "cd /root; set -- {}\n{}",
         Page::read(INSTALL)?.packages().join(" "),
@@ -27,7 +31,7 @@ pub(super) fn boot(paths: &LabPaths, stack: &Stack) -> Result<Testbed> {
     );
     image::ensure_made(
         paths,
-        &image::Options::new(name, &[&format!("{package}:/root/systole_lab.deb")], &script),
+        &image::Options::new(name, &Vec::from_iter(copies.iter().map(String::as_str)), &script),
     )?;
     image::ensure_made(paths, &image::Options::new(BMC_IMAGE, &["openipmi"], include_str!("bmc.sh")))?;
     let images = [name, name, name, BMC_IMAGE].map(str::to_owned).to_vec();

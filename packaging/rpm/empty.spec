@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# An empty package for installers and checks that run "rpm -q pacemaker", which no Provides satisfies.
+# An empty package for installers and checks that run "rpm -q NAME", which no Provides satisfies. `cargo xtask rpm` defines
+# empty_name.
 
-Name:           pacemaker
+Name:           %{empty_name}
 # Puts it above the versions that systole obsoletes.
 Epoch:          1
 Version:        %{pacemaker_version}
