@@ -28,6 +28,7 @@ fn normalize(element: &mut Element) {
                 | ("rule", "boolean-op", "and")
                 | ("rule", "score", "INFINITY" | "+INFINITY")
                 | ("expression", "value-source", "literal")
+                | ("expression", "type", "string")
                 | ("resource_set", "sequential" | "require-all", "true")
         )
     });

@@ -61,12 +61,20 @@ fn element(stated: &Element, present: &Element, taken: &BTreeSet<String>) -> Ele
 fn meaning(element: &Element, name: &str) -> Option<String> {
     let value = element.attr(name)?;
     let usual = match name {
+        // crmsh does not print it. Only the comparisons of size are numerical by default.
+        "type" if element.name() == "expression" && value == "string" && !compares_sizes(element) => {
+            return None;
+        }
         "score" => value.parse::<Score>().ok().map(|score| score.to_string()),
         _ if name.ends_with("role") => value.parse::<Role>().ok().map(|role| role.to_string()),
         _ => None,
     };
     let value = usual.unwrap_or_else(|| value.to_owned());
     (!DEFAULTS.contains(&(element.name(), name, &value))).then_some(value)
+}
+
+fn compares_sizes(expression: &Element) -> bool {
+    matches!(expression.attr("operation"), Some("lt" | "gt" | "lte" | "gte"))
 }
 
 fn children(stated: &Element, present: &Element, taken: &BTreeSet<String>) -> Vec<Node> {

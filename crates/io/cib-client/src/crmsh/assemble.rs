@@ -84,9 +84,14 @@ fn joined(first: &Object, second: &Object) -> Result<Element, CrmshError> {
 }
 
 fn unique_ids(objects: &[Object]) -> Result<BTreeSet<String>, CrmshError> {
-    let mut lines = BTreeMap::new();
+    // Nodes have IDs of their own.
+    let (mut lines, mut nodes) = (BTreeMap::new(), BTreeMap::new());
     for object in objects {
-        for id in identifiers::defined(&object.element) {
+        let node = object.element.id().filter(|_| object.section == "nodes");
+        for (id, is_node) in
+            identifiers::defined(&object.element).map(|id| (id, false)).chain(node.map(|id| (id, true)))
+        {
+            let lines = if is_node { &mut nodes } else { &mut lines };
             if let Some(first) = lines.insert(id.to_owned(), object.line) {
                 let problem = format_args!("the ID {id} is used on line {first} too; rename one");
                 return Err(CrmshError::at(object.line, problem));

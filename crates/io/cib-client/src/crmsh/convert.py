@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Has crmsh's library parse or print single statements, in memory. Each field of the input and output ends with a NUL.
 
-parse: the input is the names of the nodes, and the statements. The output has an element for each, or `!` and an error.
+parse: the input is the names of the nodes, and the statements. The output has an element for each, or `!` and crmsh's error, or `?` and
+       the name of a setting that is given more often than the element has it.
 print: the input is a <configuration>. The output has a statement for each object that crmsh can print.
 """
 
@@ -10,6 +11,7 @@ import os
 import shlex
 import subprocess
 import sys
+from collections import Counter
 from typing import Any, Iterator, List
 
 EMPTY = b"""<cib validate-with="pacemaker-3.7" admin_epoch="0" epoch="1" num_updates="0">
@@ -71,12 +73,17 @@ def parse_one(statement: str, nodes: List[str], errors: Errors) -> str:
 
     errors.messages.clear()
     try:
+        words = shlex.split(statement)
         # Given a string, crmsh would replace all letters outside ASCII.
-        element = parse.parse(shlex.split(statement))
+        element = parse.parse(list(words))
     except Exception:
         element = None
     if not etree.iselement(element) or errors.messages:
         return "!" + "".join(errors.messages[:1])
+    kept = Counter(name for inner in element.iter() for name in (*inner.keys(), inner.get("name")))
+    for name, count in Counter(word.split("=")[0] for word in words if "=" in word).items():
+        if 0 < kept[name] < count:
+            return "?" + name
     if element.tag == "node" and element.get("uname") not in nodes:
         nodes.append(element.get("uname"))
     # These IDs are crmsh's own, and would replace those that the cluster has.

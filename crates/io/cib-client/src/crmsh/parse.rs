@@ -38,11 +38,14 @@ pub(super) fn each(
     let mut output = output.iter().map(String::as_str);
     let parse = |statement: &Statement| {
         let text = statement.xml().or_else(|| output.next()).unwrap_or_default();
-        let element = match text.strip_prefix('!').filter(|_| statement.xml().is_none()) {
-            Some(message) => Err(complaint(message, &statement.text)),
-            None => xml::parse(text).map_err(|_| "is not one well-formed XML element".to_owned()),
+        let element = match text.split_at_checked(1).filter(|_| statement.xml().is_none()) {
+            Some(("!", message)) => Err(complaint(message, &statement.text)),
+            Some(("?", name)) => Err(format!("{name} is given twice; keep one")),
+            _ => xml::parse(text).map_err(|_| "is not one well-formed XML element".to_owned()),
         };
-        element.and_then(|it| objects_of(statement, it)).map_err(|it| CrmshError::at(statement.line, it))
+        element
+            .and_then(|it| objects_of(statement, it, current))
+            .map_err(|it| CrmshError::at(statement.line, it))
     };
     Ok(statements.iter().map(parse).collect())
 }
@@ -68,7 +71,18 @@ fn complaint(message: &str, statement: &str) -> String {
     }
 }
 
-fn objects_of(statement: &Statement, element: Element) -> Result<Vec<Object>, String> {
+/// crmsh prints a set of defaults as XML without its section, which only `current` or an `op_expression` can tell.
+fn in_defaults(set: Element, current: &Element) -> Result<Element, String> {
+    let has_it =
+        |name: &&str| current.child(name).is_some_and(|it| it.elements().any(|own| own.id() == set.id()));
+    let of_operations = set.descendants().any(|it| it.name() == "op_expression").then_some("op_defaults");
+    let section = ["rsc_defaults", "op_defaults"].into_iter().find(has_it).or(of_operations);
+    let section = section.ok_or("put this <meta_attributes> into <rsc_defaults> or <op_defaults>")?;
+    Ok(Element::new(section).with_child(set))
+}
+
+fn objects_of(statement: &Statement, element: Element, current: &Element) -> Result<Vec<Object>, String> {
+    let element = if element.name() == "meta_attributes" { in_defaults(element, current)? } else { element };
     let (section, default_id) = match element.name() {
         "node" => ("nodes", None),
         // `op` is a `monitor` statement.
@@ -86,7 +100,7 @@ fn objects_of(statement: &Statement, element: Element) -> Result<Vec<Object>, St
         }
     };
     if statement.xml().is_none() {
-        check_words(statement, &element)?;
+        check_words(statement, &element, current)?;
     }
     let is_wrapper = section.ends_with("_defaults");
     let mut elements = if is_wrapper { element.elements().cloned().collect() } else { vec![element] };
@@ -116,12 +130,18 @@ fn objects_of(statement: &Statement, element: Element) -> Result<Vec<Object>, St
 }
 
 /// Refuses the words that crmsh's parser drops, or takes for something else.
-fn check_words(statement: &Statement, element: &Element) -> Result<(), String> {
-    let is_remark = |pair: &Element| {
-        pair.attr("name").is_some_and(|name| name.starts_with('#')) && pair.attr("value").is_none()
-    };
-    if element.descendants().any(is_remark) {
-        return Err("a comment after a statement needs a blank after its '#'".to_owned());
+fn check_words(statement: &Statement, element: &Element, current: &Element) -> Result<(), String> {
+    let is_bare =
+        |pair: &&Element| pair.name() == "nvpair" && pair.attr("value").or(pair.attr("id-ref")).is_none();
+    let is_known =
+        |pair: &Element| current.descendants().filter(is_bare).any(|it| it.attr("name") == pair.attr("name"));
+    // The word is not shown, since it may be the rest of a password.
+    if element.descendants().filter(is_bare).any(|pair| !is_known(pair)) {
+        return Err(
+            "has a word where NAME=VALUE is expected; quote a value with blanks, and put a blank after a \
+                    comment's '#'"
+                .to_owned(),
+        );
     }
     if element.name() != TOPOLOGY {
         return Ok(());

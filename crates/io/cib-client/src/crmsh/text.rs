@@ -109,13 +109,21 @@ fn plain(text: &str) -> String {
 /// Joins continued lines as crmsh does (`lines2cli` in its `utils.py`), except that a comment hides no statement.
 pub(super) fn split(text: &str) -> Result<Vec<Statement>, CrmshError> {
     let mut statements = Vec::new();
-    let (mut comments, mut open) = (Vec::new(), None::<(usize, String)>);
+    let (mut comments, mut open) = (Vec::new(), None::<Joined>);
     let mut is_comment_continued = false;
     let text = plain(text);
     // The empty line at the end closes a statement that ends with a backslash.
     for (number, line) in (1..).zip(text.lines().chain([""])) {
         if let Some(letter) = line.chars().find(|letter| letter.is_ascii_control() && *letter != '\t') {
             let problem = format_args!("has the control character {}; remove it", letter.escape_unicode());
+            return Err(CrmshError::at(number, problem));
+        }
+        // crmsh indents the rest of a statement.
+        if open.as_ref().is_some_and(|it| it.quote.is_none())
+            && line.trim_end().contains(' ')
+            && is_statement(line)
+        {
+            let problem = "begins a statement, but the line before ends with a backslash; remove that, or indent this line";
             return Err(CrmshError::at(number, problem));
         }
         let line = line.trim();
@@ -127,14 +135,17 @@ pub(super) fn split(text: &str) -> Result<Vec<Statement>, CrmshError> {
         };
         is_comment_continued = is_comment && is_continued && open.is_none();
         if !is_comment {
-            open.get_or_insert((number, String::new())).1 += line.trim_end_matches('\\');
+            let joined = open.get_or_insert_with(|| Joined { line: number, ..Joined::default() });
+            joined.append(number, line.trim_end_matches('\\'))?;
         } else if open.is_none() && line.starts_with('#') {
             comments.push(line.trim_end_matches(['\\', ' ']).to_owned());
         }
-        let Some((line, text)) = open.take_if(|_| !is_continued) else { continue };
+        let Some(Joined { line, text, quote, .. }) = open.take_if(|_| !is_continued) else { continue };
+        if let Some(quote) = quote {
+            return Err(CrmshError::at(line, format_args!("a {quote} is not closed")));
+        }
         let text = text.trim();
         let text = after_word(text, "configure").unwrap_or(text);
-        let text = if after_word(text, "xml").is_some() { text } else { without_remark(line, text)? };
         if !text.is_empty() && !NAVIGATION.iter().any(|word| text.eq_ignore_ascii_case(word)) {
             statements.push(Statement {
                 line,
@@ -153,31 +164,44 @@ fn begins_with_builtin(line: &str) -> bool {
         .any(|name| after_word(line, name).is_some())
 }
 
-/// Cuts a statement at a lone `#`, whose words crmsh would take for parameters. Quotes are those of a POSIX shell.
-fn without_remark(line: usize, text: &str) -> Result<&str, CrmshError> {
-    let (mut quote, mut is_escaped, mut previous) = (None, false, ' ');
-    for (at, letter) in text.char_indices() {
-        match (quote, letter) {
-            _ if is_escaped => is_escaped = false,
-            (None | Some('"'), '\\') => is_escaped = true,
-            (None, '"' | '\'') => quote = Some(letter),
-            (Some(opening), _) if letter == opening => quote = None,
-            (None, '#') if previous.is_whitespace() && after_word(&text[at..], "#").is_some() => {
-                return Ok(text[..at].trim_end());
-            }
-            (None, _) if LOOKALIKES.contains(&letter) => {
-                let code = letter.escape_unicode();
-                let problem =
-                    format_args!("has the character {code}; use a plain blank or quote, or quote the value");
-                return Err(CrmshError::at(line, problem));
-            }
-            _ => {}
+/// The lines of a statement so far. Quotes are those of a POSIX shell.
+#[derive(Default)]
+struct Joined {
+    line: usize,
+    text: String,
+    quote: Option<char>,
+    is_escaped: bool,
+}
+
+impl Joined {
+    /// Cuts the line at a lone `#`, whose words crmsh would take for parameters.
+    fn append(&mut self, number: usize, line: &str) -> Result<(), CrmshError> {
+        let beginning = if self.text.is_empty() { line } else { &self.text };
+        if after_word(after_word(beginning, "configure").unwrap_or(beginning), "xml").is_some() {
+            self.text += line;
+            return Ok(());
         }
-        previous = letter;
-    }
-    match quote {
-        Some(quote) => Err(CrmshError::at(line, format_args!("a {quote} is not closed"))),
-        None => Ok(text),
+        for (at, letter) in line.char_indices() {
+            match (self.quote, letter) {
+                _ if self.is_escaped => self.is_escaped = false,
+                (None | Some('"'), '\\') => self.is_escaped = true,
+                (None, '"' | '\'') => self.quote = Some(letter),
+                (Some(opening), _) if letter == opening => self.quote = None,
+                (None, '#') if self.text.ends_with([' ', '\t']) && after_word(&line[at..], "#").is_some() => {
+                    break;
+                }
+                (None, _) if LOOKALIKES.contains(&letter) => {
+                    let code = letter.escape_unicode();
+                    let problem = format_args!(
+                        "has the character {code}; use a plain blank or quote, or quote the value"
+                    );
+                    return Err(CrmshError::at(number, problem));
+                }
+                _ => {}
+            }
+            self.text.push(letter);
+        }
+        Ok(())
     }
 }
 
@@ -195,6 +219,7 @@ mod tests {
             "\nnode n1\nprimitive a Dummy \\\n\top start\n",
             "\u{feff}\r\n  node n1 \r\nprimitive a Dummy \\ \r\n op start \\",
             "\rnode n1\rprimitive a Dummy op start",
+            "\nnode n1\nprimitive a Dummy # it's new \\\n op start",
             "configure\nnode n1 # the first\nconfigure primitive a Dummy op start\nverify\nCOMMIT\n",
             "\n\u{1b}[33mnode\u{1b}(B\u{1b}[m n1\n\u{1b}[1;33mprimitive\u{1b}[m\u{f} a Dummy op start",
             "# old \\\nnode n1\nprimitive a Dummy \\\n# op monitor \\\n#op stop \\\nop start\n# primitive b Dummy \\\n op stop",
@@ -215,6 +240,7 @@ mod tests {
         for (file, expected) in [
             ("\nproperty password=\"sesame", "line 2: a \" is not closed"),
             ("property a=\u{201c}b\u{201d}", "line 1: has the character \\u{201c}; use a plain"),
+            ("group g a \\\nlocation l g 1: n1", "line 2: begins a statement, but the line before"),
             ("\n\nnode\0n1", "line 3: has the control character \\u{0}"),
         ] {
             assert!(split(file).unwrap_err().to_string().starts_with(expected), "{file:?}");

@@ -55,6 +55,7 @@ Known limitations:
 
 While a secret changes, nodes have different values for a moment. An action gets the old or the new one.
 Agents are not notified of a new value, because the CIB does not change.
+stash and unstash change the CIB, so a running resource is reloaded or restarted, as for any new value.
 A node that is down needs 'cibsecret sync' (from another node) before the cluster is started on it.
 Secrets can be managed on full cluster nodes only.
 
