@@ -18,7 +18,8 @@ pub(crate) fn shutdown_lock(cluster: &Cluster, id: ResourceId) -> Option<String>
             format!(", or for another {} (shutdown-lock-limit)", left.readable())
         }
     };
-    (!node.state.online).then(|| {
+    // A remote node counts as online while its connection is being retried.
+    (!node.state.online || state.active_on.is_empty() && node.kind != NodeKind::Cluster).then(|| {
         format!(
             "shutdown-lock keeps it stopped until {} rejoins{limit}; to start it elsewhere now, run: {}",
             node.name,

@@ -36,6 +36,8 @@ impl Report<'_> {
             (Kind::NoQuorum, _) => self.overview.blockers.is_empty(),
             (Kind::NodeHealth, _) => true,
             (Kind::NoDc, _) => self.overview.items.is_empty(),
+            // A blocked resource's entry lacks the way out.
+            (Kind::Failed, _) if concern.command.is_some() => true,
             (Kind::NoTicket, Subject::Resource(id)) => {
                 self.overview.items.iter().all(|item| item.resource != *id)
             }

@@ -97,6 +97,14 @@ impl View<'_> {
         if state.maintenance {
             return Some("it or its node is in maintenance mode".to_owned());
         }
+        let frozen =
+            self.cluster.missing_tickets.iter().find(|it| self.chain(id).any(|id| id == it.resource));
+        if let Some(missing) = frozen.filter(|_| state.managed && planned == Some(false)) {
+            return Some(format!(
+                "{}, and loss-policy=freeze leaves it as it is",
+                crate::health::tickets::describe(missing)
+            ));
+        }
         let own = self
             .cluster
             .resource(id)

@@ -353,9 +353,14 @@ impl View<'_> {
             return notes;
         }
         notes.extend(health::unprobed(self.cluster, id));
-        if state.blocked {
-            notes.push("it is blocked: the cluster takes no action on it until it is cleaned up".to_owned());
-        }
+        notes.extend(crate::blocked::release_command(self.cluster, id).map(|command| {
+            let first = if state.active_on.len() > 1 {
+                "stop it by hand on all nodes but one"
+            } else {
+                "fix the cause"
+            };
+            format!("it is blocked: the cluster takes no action on it; {first}, and run: {command}")
+        }));
         if self.cluster.options.maintenance_mode {
             notes.push("the whole cluster is in maintenance mode: nothing is started or stopped".to_owned());
         } else if state.maintenance {
@@ -377,7 +382,9 @@ impl View<'_> {
         {
             notes.push(format!("target-role is {target}"));
         }
-        let leaving = state.lock_node.filter(|&node| self.cluster.node(node).state.online);
+        let leaving = state
+            .lock_node
+            .filter(|&node| self.cluster.node(node).state.online && !state.active_on.is_empty());
         notes.extend(
             leaving.map(|node| format!("it is locked to {}, which is being shut down", self.node_name(node))),
         );

@@ -156,17 +156,22 @@ fn judge_resource(
     }
     let unknown = || Some((ProblemKind::Unprobed, parts.iter().find_map(|&part| unprobed(cluster, part))?));
     let is_barred = |part: ResourceId, step| withheld.ticket(part, step).is_some();
-    let overstays = |&&part: &&ResourceId| {
+    let overstays = |&part: &ResourceId| {
         let state = &cluster.resource(part).state;
-        let step = if state.role == Role::Promoted { Step::Promotion } else { Step::Start };
-        state.managed && is_active(cluster, part) && is_barred(part, step)
-    };
-    if let Some(&part) = parts.iter().find(overstays) {
+        let (step, role) = if state.role == Role::Promoted {
+            (Step::Promotion, "promoted")
+        } else {
+            (Step::Start, "active")
+        };
+        let missing = withheld.ticket(part, step).filter(|_| state.managed && is_active(cluster, part))?;
         let name = base_name(&cluster.resource(part).id);
-        return Some((
+        Some((
             ProblemKind::InTransition,
-            format!("{name} has lost its ticket, but is still active or promoted"),
-        ));
+            format!("{name} is still {role}, although {}", tickets::describe(missing)),
+        ))
+    };
+    if let Some(finding) = parts.iter().find_map(overstays) {
+        return Some(finding);
     }
     match instances::due(cluster, id, absent, withheld) {
         // An unprobed instance may be the missing one, or the promoted one.
@@ -205,7 +210,11 @@ fn failure(cluster: &Cluster, id: ResourceId) -> Option<Finding> {
     let state = &resource.state;
     let nodes = || state.active_on.iter().map(|&node| cluster.node(node));
     let what = match nodes().find(|node| node.state.unclean) {
-        _ if state.blocked => "is blocked".to_owned(),
+        _ if state.blocked && state.active_on.len() < 2 => "is blocked".to_owned(),
+        _ if state.blocked => {
+            let nodes = Vec::from_iter(nodes().map(|node| &*node.name)).join(" and ");
+            format!("is blocked, and active on {nodes}; stop it by hand on all but one")
+        }
         _ if state.failed && is_active(cluster, id) => "has failed".to_owned(),
         Some(node) => format!("may still be active on {}, which is unclean", node.name),
         None if state.active_on.len() > 1 && state.pending_action.is_none() => {

@@ -136,6 +136,16 @@ fn a_site_without_its_ticket_is_healthy() {
 }
 
 #[test]
+fn a_guest_and_what_is_bound_to_it_wait_for_its_ticket() {
+    let resources = "<primitive id='vm' class='ocf' provider='heartbeat' type='Dummy'><meta_attributes id='v'>\
+        <nvpair id='v1' name='remote-node' value='guest'/></meta_attributes></primitive>\
+        <primitive id='app' class='ocf' provider='heartbeat' type='Dummy'/>";
+    let constraints = "<rsc_ticket id='t1' ticket='t' rsc='vm'/><rsc_ticket id='t2' ticket='t' rsc='c' rsc-role='Promoted' loss-policy='demote'/>\
+        <rsc_location id='l' rsc='app' node='guest' score='INFINITY' resource-discovery='exclusive'/>";
+    assert_eq!(kinds(&verdict(&site(resources, constraints, ""), Sight::Whole)), [Kind::NoTicket; 4]);
+}
+
+#[test]
 fn an_instance_that_is_promoted_without_its_ticket_is_a_concern() {
     let needs = "<rsc_ticket id='needs' ticket='t' rsc='c' rsc-role='Promoted' loss-policy='demote'/>";
     let cib = crate::edit::with_constraint(&database("x", SOUND), xml::parse(needs).unwrap()).unwrap();

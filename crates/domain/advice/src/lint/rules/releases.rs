@@ -80,12 +80,10 @@ pub fn contradicting_names(cib: &Element) -> Vec<[&Element; 2]> {
     CLUSTER_OPTIONS.iter().filter(|option| option.alias.is_some()).filter_map(differing).collect()
 }
 
-/// Finds an option's `nvpair` in `<crm_config>`.
+/// Finds an option's `nvpair` in `<crm_config>`. The scheduler skips one whose value is `#default`.
 fn pair_named<'a>(options: &'a Element, name: &str) -> Option<&'a Element> {
-    options
-        .elements()
-        .flat_map(|set| set.elements_named("nvpair"))
-        .find(|pair| pair.attr("name") == Some(name))
+    let mut pairs = options.elements().flat_map(|set| set.elements_named("nvpair"));
+    pairs.find(|pair| pair.attr("name") == Some(name) && pair.attr("value") != Some("#default"))
 }
 
 /// Lists the settings that the Pacemaker of `level` reads differently.

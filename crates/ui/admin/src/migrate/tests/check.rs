@@ -48,7 +48,7 @@ fn differences_are_grouped_by_cause() {
     node.input(2, &Cib { resources: "<primitive id='old' class='upstart' type='x'/>", ..Cib::default() });
     node.input(
         3,
-        &Cib { option: Some(("fencing-enabled", "false")), nodes: "<node id='3' uname='n3'/>", ..fencing },
+        &Cib { option: Some(("fencing-action", "off")), nodes: "<node id='3' uname='n3'/>", ..fencing },
     );
     let result = node.check(&[]);
     assert_eq!(result.code, 1);
