@@ -128,3 +128,25 @@ fn a_refresh_ends_a_lock() {
     world.run_for(Duration::from_secs(10));
     assert_eq!((lock(&world, 1), where_it_runs(&world).len()), (None, 1), "{:#?}", world.tail());
 }
+
+#[test]
+fn a_resource_starts_when_fencing_has_erased_its_lock() {
+    let mut world = cluster(&[("shutdown-lock", "true")]);
+    shut_down(&mut world, 1);
+    world.run_for(Duration::from_secs(10));
+    assert!(where_it_runs(&world).is_empty());
+    // Only the scheduler finds the node unclean, as it does a remote node whose connection cannot start.
+    world.modify_as(
+        "crmd",
+        "status",
+        "<status><node_state id='2' in_ccm='false' expected='member'/></status>",
+    );
+    world.modify("crm_config", "<crm_config><cluster_property_set id='x'/></crm_config>");
+    world.run_for(Duration::from_secs(20));
+    assert_eq!(
+        (&*world.fenced, where_it_runs(&world).len()),
+        (&["n2".to_owned()][..], 1),
+        "{:#?}",
+        world.tail()
+    );
+}

@@ -170,6 +170,10 @@ impl Dc {
             Some(node) if view.remote_nodes.is_known(&node) && path.contains("/transient_attributes[") => {
                 self.abort(io, 0, Next::Restart, reason, Some(by));
             }
+            // The history of a fenced node takes its shutdown locks with it, which the plan has kept.
+            Some(_) if view.options.shutdown_lock && path.contains("/lrm[") => {
+                self.abort(io, 0, Next::Restart, reason, Some(by));
+            }
             Some(_) => {}
         }
     }
