@@ -236,7 +236,9 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let machine = machine(folder.path());
         let secret = machine.secrets.file("db", "password");
-        std::fs::create_dir_all(secret.parent().unwrap()).unwrap();
+        // A value without its digest would be read again.
+        machine.secrets.store("db", "password", "sesame").unwrap();
+        std::fs::remove_file(&secret).unwrap();
         nix::unistd::mkfifo(&secret, nix::sys::stat::Mode::S_IRWXU).unwrap();
         let mut events = Vec::new();
         let report = |event| {

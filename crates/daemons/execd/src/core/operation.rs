@@ -134,9 +134,10 @@ impl Op {
         }
     }
 
-    /// Merges a duplicate request, adopting its call ID and user data.
+    /// Merges a duplicate request, which replaces the old one. Its parameters can differ: the controller that takes over a
+    /// remote connection does not know the operations of its predecessor, and so cannot cancel them first.
     pub fn take_over(&mut self, exec: Exec, call_id: i32) {
-        self.exec.user_data = exec.user_data;
+        self.exec = exec;
         self.call_id = call_id;
         self.last_notified = None;
     }

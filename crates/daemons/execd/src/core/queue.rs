@@ -34,7 +34,7 @@ impl Executor {
         }
     }
 
-    /// Merges a duplicate recurring operation into the existing one, which takes the new call ID and user data, and
+    /// Merges a duplicate recurring operation into the existing one, which takes the new request and its call ID, and
     /// skips the rest of its interval. Returns whether there was one.
     fn merge_into_equal(&mut self, exec: &Exec, call_id: i32, now: Now) -> bool {
         if exec.interval.is_zero() {

@@ -108,6 +108,20 @@ fn an_equal_recurring_one_is_merged_and_run_at_once() {
 }
 
 #[test]
+fn a_merged_recurring_one_runs_with_the_new_parameters() {
+    let mut world = World::new();
+    world.register("a", "ocf");
+    world.exec("a", "monitor", 10_000, 0);
+    world.end(OK.0, OK.1);
+    world.results();
+    let parameters = [("fake".into(), "new".into())].into();
+    world.ask(Request::Exec(Exec { parameters, timeout_ms: 30_000, ..op("a", "monitor", 10_000) }));
+    assert_eq!(world.runs[0].1.timeout_ms, 30_000);
+    world.end(OK.0, OK.1);
+    assert_eq!(world.results()[0].parameters["fake"], "new");
+}
+
+#[test]
 fn cancelling_what_waits_what_recurs_and_what_runs() {
     let mut world = World::new();
     world.register("a", "ocf");
