@@ -38,4 +38,11 @@ done <<END
 2.1.10 3.20.0 pacemaker-4.0 3.19.6 pacemaker-3.10
 3.0.0 3.20.5 pacemaker-4.0 3.20.0 pacemaker-4.0
 END
+
+CIB_file=$work/cib.xml systole crm_attribute --name fencing-action --update off
+warnings() {
+    "$here/../root/usr/lib/systole/downgrade-cib" "$1" "$work/cib.xml" 2>&1 >/dev/null
+}
+expect "warnings for 3.0.2" "" "$(warnings 3.0.2)"
+expect "warnings for 2.1.5" "Warning: Pacemaker 2.1.5 ignores fencing-action=off. Set stonith-action instead." "$(warnings 2.1.5)"
 echo "downgrade-cib: passed"

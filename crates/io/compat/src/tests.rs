@@ -164,6 +164,15 @@ fn the_downgrade_script_has_the_first_release_of_every_level() {
 }
 
 #[test]
+fn the_downgrade_script_has_every_renamed_option() {
+    let script = include_str!("../../../../packaging/root/usr/lib/systole/downgrade-cib");
+    let table = script.split_once("<<NAMES\n").unwrap().1.split_once("\nNAMES\n").unwrap().0;
+    let renamed =
+        model::options::CLUSTER_OPTIONS.iter().filter_map(|it| Some(format!("{} {}", it.name, it.alias?)));
+    assert_eq!(Vec::from_iter(table.lines()), Vec::from_iter(renamed));
+}
+
+#[test]
 fn sbd_is_judged_by_the_file_that_its_unit_reads() {
     for (unit, is_diskless) in [
         ("EnvironmentFile=-/etc/default/sbd", true),

@@ -31,8 +31,10 @@ impl Page {
         let text =
             std::fs::read_to_string(&file).with_context(|| format!("cannot read {}", file.display()))?;
         let blocks = text.split("```").filter_map(|block| block.strip_prefix("sh\n# On ")?.split_once('\n'));
-        let blocks =
-            blocks.map(|(nodes, script)| Block { nodes: nodes.to_owned(), script: recipes::adapted(script) });
+        let blocks = blocks.map(|(nodes, script)| Block {
+            nodes: nodes.to_owned(),
+            script: with_installation_joined(&recipes::adapted(script)),
+        });
         let (repair, setup) = blocks.partition(|block| block.nodes == FAILED_NODE);
         Ok(Page { setup, repair })
     }
@@ -53,6 +55,15 @@ impl Page {
         }
         self
     }
+}
+
+/// Puts each [`INSTALL_COMMAND`] on one line.
+fn with_installation_joined(script: &str) -> String {
+    let lines = script.split_inclusive('\n');
+    String::from_iter(lines.map(|line| match line.starts_with(INSTALL_COMMAND) {
+        true => line.strip_suffix("\\\n").unwrap_or(line),
+        false => line,
+    }))
 }
 
 impl Block {
