@@ -98,10 +98,10 @@ fn differential_runs_catch_their_mutants() {
 fn operations_catch_their_mutants() {
     let mutants = [
         ("false Done", Flaw::DoneUnobserved, 0),
-        ("leftover setting", Flaw::HoldsEndByDate, 0),
-        ("operations succeed", Flaw::HoldsEndByDate, 0),
-        ("stays drained", Flaw::FailedUpdateUndrains, 0),
-        ("unplanned stop", Flaw::PlanEndsWithHolds, 0),
+        ("leftover setting", Flaw::HoldsEndByDate, 5),
+        ("operations succeed", Flaw::HoldsEndByDate, 5),
+        ("stays drained", Flaw::FailedUpdateUndrains, 2),
+        ("unplanned stop", Flaw::PlanEndsWithHolds, 4),
     ];
     crate::with_mutants(|| {
         for mutant in mutants {

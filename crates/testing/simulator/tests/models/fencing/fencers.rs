@@ -193,8 +193,8 @@ impl Fencers {
         core.handle(*now, input);
         while let Some(output) = core.poll() {
             match output {
-                Output::Call { service, call, .. } => {
-                    let data = Some(self.configuration.clone());
+                Output::Call { service, call, message, .. } => {
+                    let data = message.attr("cib_section").map(|_| self.configuration.clone());
                     let reply = cib::Reply {
                         op: "cib_query".into(),
                         call_id: call,
