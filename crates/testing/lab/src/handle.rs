@@ -44,7 +44,8 @@ impl Lab {
         drop(image::use_all(&self.0, &setup.images)?);
         ensure!(
             UnixStream::connect(self.0.socket()).is_err(),
-            "this lab is already running: cargo xtask lab down"
+            "this lab is already running: cargo xtask lab --name {} down",
+            self.0.name()
         );
         // A lab that was killed leaves its files behind.
         root::remove(&self.0.lab())?;
@@ -66,8 +67,7 @@ impl Lab {
 
     /// Sends a request, waits until it has been carried out, and returns the text of the reply.
     pub fn ask(&self, request: &Request) -> Result<String> {
-        let mut stream = UnixStream::connect(self.0.socket())
-            .context("this lab is not running: cargo xtask lab up IMAGE...")?;
+        let mut stream = UnixStream::connect(self.0.socket()).with_context(|| self.not_running())?;
         stream.set_read_timeout(Some(REQUEST_TIMEOUT))?;
         writeln!(stream, "{request}")?;
         let mut answer = String::new();
@@ -136,8 +136,12 @@ impl Lab {
         Ok(nix::sys::signal::kill(emulator, nix::sys::signal::SIGSTOP)?)
     }
 
+    fn not_running(&self) -> String {
+        format!("this lab is not running: cargo xtask lab --name {} up IMAGE...", self.0.name())
+    }
+
     fn first_process(&self, node: &str) -> Result<String> {
-        let group = self.0.control_group().context("this lab is not running: cargo xtask lab up IMAGE...")?;
+        let group = self.0.control_group().with_context(|| self.not_running())?;
         let scope = if Vm::of(&self.0, node).is_some() { "" } else { "payload/init.scope" };
         let processes = Path::new(&group).join(node).join(scope).join("cgroup.procs");
         let read = |hierarchy: &&str| std::fs::read_to_string(Path::new(hierarchy).join(&processes)).ok();

@@ -145,7 +145,7 @@ fn summary(rounds: &[Round]) -> String {
         format!("{:.1} s, at most {:.1} s", at(all.len() / 2), at(all.len().saturating_sub(1)))
     };
     format!(
-        "exactly one survived in {one} of {} rounds; fenced after {}; not served for {}",
+        "exactly one survived in {one} of {} rounds just completed; fenced after {}; not served for {}",
         rounds.len(),
         spread(|round| round.fenced),
         spread(|round| round.outage)
@@ -170,9 +170,8 @@ mod tests {
             assert_eq!(round(lost).violations(survivor).len(), 1, "{lost:?}");
         }
         let all = [round(&["node1"]), round(&["node1", "node2"])];
-        assert!(
-            summary(&all)
-                .starts_with("exactly one survived in 1 of 2 rounds; fenced after 7.0 s, at most 7.0 s")
-        );
+        assert!(summary(&all).starts_with(
+            "exactly one survived in 1 of 2 rounds just completed; fenced after 7.0 s, at most 7.0 s"
+        ));
     }
 }

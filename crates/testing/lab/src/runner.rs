@@ -14,11 +14,12 @@ mod tests;
 use crate::paths::LabPaths;
 use crate::root;
 use crate::stack::Stack;
-use anyhow::{Result, anyhow, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use queue::Queue;
 pub use results::Results;
 pub use selection::Arguments;
 pub use slot::Slot;
+use std::fs::File;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::ExitCode;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -92,6 +93,7 @@ impl Runner {
         }
         // Without a package, every cell would fail and replace the last run's evidence.
         self.stack.package()?;
+        let claim = self.claim()?;
         let file = self.paths().evidence(self.suite).join("results");
         let mut results = Results::new(file, &self.command, cells.iter().map(|cell| &*cell.name));
         if self.arguments.failed {
@@ -109,7 +111,18 @@ impl Runner {
                 });
             }
         });
+        claim.unlock()?;
         Ok(results.into_inner().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// Locks the lab's name. A second run would find its labs taken, and replace this one's results with failures.
+    fn claim(&self) -> Result<File> {
+        let folder = self.paths().evidence("");
+        let opened = std::fs::create_dir_all(&folder).and_then(|()| File::open(&folder));
+        let claim = opened.with_context(|| format!("cannot open {}", folder.display()))?;
+        let name = self.paths().name();
+        claim.try_lock().with_context(|| format!("a suite is running as '{name}'; choose another --name"))?;
+        Ok(claim)
     }
 
     /// Runs cells in one lab until none is left.

@@ -47,6 +47,14 @@ fn selected(line: &str) -> Result<String> {
 }
 
 #[test]
+fn a_second_run_with_the_same_name_is_refused() {
+    let folder = TempDir::new().unwrap();
+    let second = |_: &mut Slot| Ok(runner(&folder, "").run(cells("")).err().unwrap().to_string());
+    let (text, code) = report(&folder, "", [Cell::new("first", second)]);
+    assert!(code == 0 && text.contains("choose another --name"), "{text}");
+}
+
+#[test]
 fn a_pattern_selects_the_cells_that_have_all_its_parts() {
     assert_eq!(selected("").unwrap().split(' ').count(), 5);
     assert_eq!(selected("remote/cu").unwrap(), "remote/cut remote/cut-host");
