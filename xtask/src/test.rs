@@ -9,17 +9,23 @@ pub mod layout;
 mod pool;
 mod report;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 pub use catalog::Suite;
 use clap::Args;
+use dev_support::target_dir;
+use std::fs;
+use std::path::PathBuf;
 
-#[derive(Args)]
+#[derive(Args, Default)]
 pub struct Options {
     /// Run only the tests whose `CRATE NAME` contains this text
     filter: Option<String>,
     /// Run the simulations and model checks at full size and with their mutants, in an optimized build
     #[arg(long)]
     long: bool,
+    /// Run only the tests that the last complete run has skipped
+    #[arg(long, conflicts_with_all = ["long", "filter"])]
+    skipped: bool,
     /// Fail if a test is skipped
     #[arg(long)]
     no_skips: bool,
@@ -27,7 +33,17 @@ pub struct Options {
 
 pub fn run(options: &Options) -> Result<()> {
     let suite = if options.long { Suite::Long } else { Suite::Workspace };
-    run_suites(&[suite], options.filter.as_deref(), options.no_skips)
+    run_suites(&[suite], options)
+}
+
+/// Runs the tests of all suites.
+pub fn run_all(no_skips: bool) -> Result<()> {
+    run_suites(&Suite::ALL, &Options { no_skips, ..Options::default() })
+}
+
+/// The list of the tests that the last complete run has skipped, one per line.
+fn skipped_file() -> PathBuf {
+    target_dir().join("skipped-tests")
 }
 
 /// Builds the tests without running them.
@@ -36,20 +52,31 @@ pub fn build(suites: &[Suite]) -> Result<()> {
 }
 
 /// Builds and runs the tests, and prints the totals. Ends the process if they are not acceptable, so that they stay the last line.
-pub fn run_suites(suites: &[Suite], filter: Option<&str>, no_skips: bool) -> Result<()> {
+fn run_suites(suites: &[Suite], options: &Options) -> Result<()> {
     let mut tests = Vec::new();
     for suite in suites {
         // The long suite runs first. At the end, its slowest test would leave the other processors idle for minutes.
         let at = if matches!(suite, Suite::Long) { 0 } else { tests.len() };
         tests.splice(at..at, suite.tests()?);
     }
-    if let Some(filter) = filter {
+    if let Some(filter) = &options.filter {
         tests.retain(|test| test.to_string().contains(filter));
         ensure!(!tests.is_empty(), "no test's crate and name contain '{filter}'");
     }
+    let file = skipped_file();
+    if options.skipped {
+        let names = fs::read_to_string(&file)
+            .with_context(|| format!("cannot read {}; run all tests first", file.display()))?;
+        tests.retain(|test| names.lines().any(|name| name == test.to_string()));
+        ensure!(tests.len() >= names.lines().count(), "the tests have changed; run all of them first");
+    }
     let report = pool::run(&tests);
+    if options.filter.is_none() && !options.long && !options.skipped {
+        fs::write(&file, String::from_iter(report.skipped().map(|name| format!("{name}\n"))))
+            .with_context(|| format!("cannot write {}", file.display()))?;
+    }
     print!("\n{report}");
-    if !report.is_acceptable(no_skips) {
+    if !report.is_acceptable(options.no_skips) {
         std::process::exit(1);
     }
     Ok(())

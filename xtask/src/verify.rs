@@ -58,7 +58,7 @@ pub fn run(options: &Options) -> Result<()> {
         test::build(&Suite::ALL)?;
     } else if !options.quick {
         step("tests");
-        test::run_suites(&Suite::ALL, None, options.no_skips)?;
+        test::run_all(options.no_skips)?;
     }
     step("done");
     println!("verify: no check failed");

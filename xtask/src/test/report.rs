@@ -74,6 +74,10 @@ impl Report {
         self.groups.get(group).copied().unwrap_or_default()
     }
 
+    pub fn skipped(&self) -> impl Iterator<Item = &String> {
+        self.skipped.values().flatten()
+    }
+
     pub fn is_acceptable(&self, no_skips: bool) -> bool {
         self.total.failed == 0 && !(no_skips && self.total.skipped > 0)
     }
@@ -128,6 +132,7 @@ mod tests {
         report.add("x", "x a".to_owned(), Outcome::read(None, skip));
         report.add("x", "x b".to_owned(), Outcome::read(None, "test b ... ok\n"));
         assert!(report.is_acceptable(false) && !report.is_acceptable(true));
+        assert_eq!(Vec::from_iter(report.skipped()), ["x a"]);
         let text = report.to_string();
         assert!(text.starts_with("Skipped without crmsh, root:\n  x a\n"), "{text}");
         assert!(text.contains("apt install crmsh\n") && text.contains("as root"), "{text}");
