@@ -20,7 +20,7 @@ const CHECKS: &[(&str, &str)] = &[
     ("demo", ".ci/newcomer demo --release"),
     ("conformance", "cargo xtask conformance"),
     ("faults", "cargo xtask faults"),
-    ("models", "cargo xtask test --long"),
+    ("verify", "cargo xtask verify --no-skips"),
     ("seeds", "cargo run --release -p simulator -- --new 500 --faults 60 --topology all --jobs JOBS"),
     ("seeds-life", "cargo run --release -p simulator -- --new 500 --faults 60 --topology life --jobs JOBS"),
     ("mutants", "cargo run --release -p simulator --features flaws -- --flaw all --jobs JOBS"),
@@ -39,6 +39,8 @@ const CHECKS: &[(&str, &str)] = &[
     ("day-two", "cargo xtask lab day-two --jobs JOBS"),
     ("false-alarms", "cargo xtask lab false-alarms --jobs JOBS"),
     ("race", "cargo xtask lab race --jobs JOBS"),
+    ("sites", "cargo xtask lab sites"),
+    ("automation", "cargo xtask lab automation --jobs JOBS"),
     ("manual", "cargo xtask lab manual --jobs JOBS"),
     ("kernel", "cargo xtask lab kernel --jobs JOBS"),
     ("soak", "cargo xtask lab soak"),
@@ -54,7 +56,7 @@ pub struct Options {
     #[arg(long)]
     list: bool,
     /// The number of labs or simulations that run at once
-    #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u8).range(1..))]
+    #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u8).range(1..=16))]
     jobs: u8,
 }
 

@@ -6,6 +6,7 @@
 //! images, `supervisor` runs a lab in a separate process, and `handle` is its client. `runner` runs the cells of
 //! every test suite.
 
+mod automation;
 mod base;
 mod change_over;
 mod constraints;
@@ -30,6 +31,7 @@ mod root;
 pub mod runner;
 pub mod services;
 mod setup;
+mod sites;
 mod soak;
 pub mod stack;
 mod subprocess;
@@ -155,6 +157,10 @@ enum Action {
     Drill(Suite),
     /// Interrupt starts that systemd or podman may still complete; no service may run twice
     LateStarts(Suite),
+    /// Run two clusters with booth and an arbitrator; the service must never be active at both
+    Sites(Suite),
+    /// Have Puppet and Ansible manage a running cluster; nothing may be removed or interrupted
+    Automation(Suite),
     /// Type the commands of the installation page and of the recipes, and cut the power
     Manual(Suite),
     /// Test storage, SBD and sick machines on kernels of their own, under QEMU
@@ -205,6 +211,10 @@ pub fn run(options: &Options) -> Result<ExitCode> {
         Action::Kernel(suite) => return suite.run("kernel", paths, |runner, ()| kernel::run(runner)),
         Action::LateStarts(suite) => {
             return suite.run("late-starts", paths, |runner, ()| late_starts::run(runner));
+        }
+        Action::Sites(suite) => return suite.run("sites", paths, |runner, ()| sites::run(runner)),
+        Action::Automation(suite) => {
+            return suite.run("automation", paths, |runner, ()| automation::run(runner));
         }
         Action::Manual(suite) => return suite.run("manual", paths, |runner, ()| manual::run(runner)),
         Action::Services(suite) => return suite.run("services", paths, services::run),
