@@ -106,7 +106,7 @@ install_all
 units_are "a remote node's change-over with the empty packages" pacemaker_remote
 [ -e "$chosen" ] || fail "the change-over with the empty packages chose no output"
 expect "the packages that dpkg lists" "installed installed installed installed installed" \
-    "$(chroot "$root" dpkg-query --show --showformat='${db:Status-Status}\n' "${names[@]}" | xargs)"
+    "$(chroot "$root" dpkg-query --show --showformat="\${db:Status-Status}\n" "${names[@]}" | xargs)"
 for command in "install ${names[*]}" full-upgrade; do
     plan=$(chroot "$root" sh -c "apt-get --simulate $command")
     ! grep -E '^(Remv|Inst) (systole|pacemaker)' <<<"$plan" || fail "apt-get $command changes our packages"

@@ -41,7 +41,7 @@ END
 
 CIB_file=$work/cib.xml systole crm_attribute --name fencing-action --update off
 warnings() {
-    "$here/../root/usr/lib/systole/downgrade-cib" "$1" "$work/cib.xml" 2>&1 >/dev/null
+    { "$here/../root/usr/lib/systole/downgrade-cib" "$1" "$work/cib.xml" >/dev/null; } 2>&1
 }
 expect "warnings for 3.0.2" "" "$(warnings 3.0.2)"
 expect "warnings for 2.1.5" "Warning: Pacemaker 2.1.5 ignores fencing-action=off. Set stonith-action instead." "$(warnings 2.1.5)"
