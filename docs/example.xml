@@ -8,7 +8,7 @@
       <node id="3" uname="node3"/>
     </nodes>
     <resources>
-      <primitive id="power" class="stonith" type="fence_ipmilan">
+      <primitive id="power" class="stonith" type="fence_apc">
         <instance_attributes id="power-params">
           <nvpair id="power-ip" name="ip" value="10.0.0.100"/>
           <nvpair id="power-hosts" name="pcmk_host_list" value="node1 node2"/>
@@ -60,7 +60,7 @@
     <node_state id="1" uname="node1" in_ccm="true" crmd="online" join="member" expected="member">
       <lrm id="1">
         <lrm_resources>
-          <lrm_resource id="power" class="stonith" type="fence_ipmilan">
+          <lrm_resource id="power" class="stonith" type="fence_apc">
             <lrm_rsc_op id="power_last_0" operation_key="power_start_0" operation="start" crm_feature_set="3.20.5" transition-key="2:-1:0:example" transition-magic="0:0;2:-1:0:example" exit-reason="" on_node="node1" call-id="2" rc-code="0" op-status="0" interval="0" last-rc-change="1797778403" op-digest="0d4c549aa5debb32f5cc51d9af74e5c5"/>
             <lrm_rsc_op id="power_monitor_60000" operation_key="power_monitor_60000" operation="monitor" crm_feature_set="3.20.5" transition-key="3:-1:0:example" transition-magic="0:0;3:-1:0:example" exit-reason="" on_node="node1" call-id="3" rc-code="0" op-status="0" interval="60000" last-rc-change="1797778403" op-digest="a40e28883440d38e0082c22ce6cd7422"/>
           </lrm_resource>
@@ -90,7 +90,7 @@
     <node_state id="2" uname="node2" in_ccm="true" crmd="online" join="member" expected="member">
       <lrm id="2">
         <lrm_resources>
-          <lrm_resource id="power" class="stonith" type="fence_ipmilan">
+          <lrm_resource id="power" class="stonith" type="fence_apc">
             <lrm_rsc_op id="power_last_0" operation_key="power_monitor_0" operation="monitor" crm_feature_set="3.20.5" transition-key="1:-1:7:example" transition-magic="0:7;1:-1:7:example" exit-reason="" on_node="node2" call-id="1" rc-code="7" op-status="0" interval="0" last-rc-change="1797778403" op-digest="0d4c549aa5debb32f5cc51d9af74e5c5"/>
           </lrm_resource>
           <lrm_resource id="disk" class="ocf" provider="heartbeat" type="Filesystem">
@@ -113,7 +113,7 @@
     <node_state id="3" uname="node3" in_ccm="true" crmd="online" join="member" expected="member">
       <lrm id="3">
         <lrm_resources>
-          <lrm_resource id="power" class="stonith" type="fence_ipmilan">
+          <lrm_resource id="power" class="stonith" type="fence_apc">
             <lrm_rsc_op id="power_last_0" operation_key="power_monitor_0" operation="monitor" crm_feature_set="3.20.5" transition-key="1:-1:7:example" transition-magic="0:7;1:-1:7:example" exit-reason="" on_node="node3" call-id="1" rc-code="7" op-status="0" interval="0" last-rc-change="1797778403" op-digest="0d4c549aa5debb32f5cc51d9af74e5c5"/>
           </lrm_resource>
           <lrm_resource id="disk" class="ocf" provider="heartbeat" type="Filesystem">

@@ -73,7 +73,7 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "admin",
         "model xml cib merge messages advice diagnostics cib-client output reports operations agents \
-         archive cluster compat graph history ipc rules runtime scheduler shell-quoting status sys watch \
+         archive cluster compat graph history ipc rules runtime scheduler shell-quoting status sys triggers watch \
          node-state",
     ),
     (

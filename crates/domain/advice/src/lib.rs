@@ -42,9 +42,12 @@ pub mod explain;
 pub mod failure;
 pub mod health;
 pub mod lint;
+pub mod names;
 pub mod plan;
+mod plugs;
 pub mod rehearse;
 pub mod replicas;
+mod risks;
 #[cfg(test)]
 mod tests;
 pub mod verdict;

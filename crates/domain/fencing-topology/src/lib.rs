@@ -3,6 +3,8 @@
 //!
 //! All devices of a level must succeed; otherwise the fencer tries the next level.
 
+pub mod plugs;
+
 use messages::fencer::{Level, LevelTarget};
 use model::NodeName;
 use rules::{Pattern, PatternError};

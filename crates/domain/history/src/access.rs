@@ -86,6 +86,7 @@ impl<'a> Access<'a> {
                 let fact = Fact::Fencing(Fencing { reason, ..fencing });
                 return self.shows_node(fencing.target).then(|| rewritten(fact));
             }
+            Fact::Switched { device, target } => self.shows_history(target, device),
             Fact::Gap { .. } => true,
             Fact::Change(change) => self.shows_change(&change),
         };

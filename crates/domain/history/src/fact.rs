@@ -16,6 +16,11 @@ pub enum Fact<'a> {
     Loss(Loss<'a>),
     Attribute(Attribute<'a>),
     Fencing(Fencing<'a>),
+    /// A fence device has reported that it has switched a node off, or reset it.
+    Switched {
+        device: &'a str,
+        target: &'a str,
+    },
     Change(Change<'a>),
     /// A node has dropped events since this time, in milliseconds since the epoch.
     Gap {

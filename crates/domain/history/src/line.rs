@@ -155,6 +155,7 @@ impl<'a> Line<'a> {
                     is_by_agent: next() == AGENT,
                 })
             }
+            "switched" => Fact::Switched { device: next(), target: next() },
             "gap" => Fact::Gap { since_ms: number(next())? },
             _ => return None,
         })
@@ -211,6 +212,7 @@ fn body(fact: &Fact<'_>) -> String {
         Fact::Loss(it) => {
             fields(&["loss", it.observer, flag(it.is_quorate), &it.detection_ms.to_string(), it.nodes])
         }
+        Fact::Switched { device, target } => fields(&["switched", device, target]),
         Fact::Gap { since_ms } => fields(&["gap", &since_ms.to_string()]),
         Fact::Attribute(it) => fields(&["attribute", it.node, &pair(it.name, it.value)]),
         Fact::Fencing(Fencing { target, action, stage, client, origin, delegate, reason, error }) => {

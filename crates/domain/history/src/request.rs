@@ -81,10 +81,14 @@ pub(crate) fn read_texts(parent: &Element, name: &str) -> Vec<String> {
     parent.elements_named(name).filter_map(|line| line.attr("text")).map(str::to_owned).collect()
 }
 
-/// Builds the fencer's report of an operation. All fencers report it with the same ID, so it counts once.
-pub fn report_fencing(call: i32, operation: &str, fencing: Fencing<'_>) -> Element {
-    let stage = if fencing.stage == FencingStage::Requested { "request" } else { "result" };
-    let line = line::write_with_id(0, line::hash(&[operation, stage]), &Fact::Fencing(fencing));
+/// Builds the fencer's report of an operation, or of a device's part in it. All fencers report it with the same ID, so it counts once.
+pub fn report_fencing(call: i32, operation: &str, fact: &Fact<'_>) -> Element {
+    let id = match fact {
+        Fact::Fencing(Fencing { stage: FencingStage::Requested, .. }) => line::hash(&[operation, "request"]),
+        Fact::Switched { device, .. } => line::hash(&[operation, "switched", device]),
+        _ => line::hash(&[operation, "result"]),
+    };
+    let line = line::write_with_id(0, id, fact);
     let data = Element::new(FENCING).with_attr("text", line);
     Command::new("noop", call, option::SCOPE_LOCAL | option::DISCARD_REPLY).data(data).to_xml()
 }

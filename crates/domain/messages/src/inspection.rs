@@ -12,6 +12,8 @@ pub const AGENT: &str = "inspect";
 pub const ACTION: &str = "check";
 /// Limit on the time that a request may allow.
 pub const TIMEOUT_MAX_S: u64 = 600;
+/// Limit on the things of a request, in bytes. The agent gets them in its environment.
+pub const THINGS_BYTES_MAX: usize = 512 << 10;
 
 /// The payload of a request. Systole 0.2.0 ignores it, which keeps its nodes from running `validate-all`.
 const REQUEST: &str = "systole_check";
@@ -22,15 +24,18 @@ const ELEMENT: &str = "systole_inspection";
 pub struct Request {
     pub node: String,
     pub timeout_s: u64,
+    /// The things to look for, one per line; `None` asks for the resources' needs instead.
+    pub things: Option<String>,
 }
 
 impl Request {
     /// `host` is the node itself, or the one that is connected to it.
     pub fn to_envelope(&self, host: &str, client: &str) -> Envelope {
-        let payload =
+        let mut payload =
             Element::new(REQUEST).with_attr("node", &self.node).with_attr("timeout", self.timeout_s);
-        let request =
-            Envelope::request("ping", format!("{AGENT}-{}", self.node), "crmd", client).with_payload(payload);
+        payload.set_attr_opt("things", self.things.as_ref());
+        let reference = format!("{AGENT}-{}-{}", usize::from(self.things.is_some()), self.node);
+        let request = Envelope::request("ping", reference, "crmd", client).with_payload(payload);
         Envelope { host_to: Some(host.to_owned()), ..request }
     }
 
@@ -38,8 +43,15 @@ impl Request {
     pub fn of(ping: &Envelope) -> Option<Request> {
         let payload = ping.payload.as_ref().filter(|it| [REQUEST, ELEMENT].contains(&it.name()))?;
         let timeout_s = payload.attr("timeout")?.parse::<u64>().ok()?.clamp(1, TIMEOUT_MAX_S);
-        Some(Request { node: payload.attr("node")?.to_owned(), timeout_s })
+        let things = payload.attr("things").map(|all| whole_lines(all, THINGS_BYTES_MAX).to_owned());
+        Some(Request { node: payload.attr("node")?.to_owned(), timeout_s, things })
     }
+}
+
+/// Returns as many lines from the start of a text as fit into `bytes`.
+pub fn whole_lines(text: &str, bytes: usize) -> &str {
+    let Some(start) = text.as_bytes().get(..=bytes) else { return text };
+    &text[..start[..bytes].iter().rposition(|&byte| byte == b'\n').map_or(0, |end| end + 1)]
 }
 
 /// Answers with the agent's report, or with the reason why there is none.
@@ -54,4 +66,40 @@ pub fn reply(request: &Envelope, result: Result<Element, String>) -> Envelope {
 pub fn result(reply: &Envelope) -> Option<Result<&Element, &str>> {
     let payload = reply.payload.as_ref().filter(|it| it.name() == ELEMENT)?;
     Some(payload.first_element().ok_or_else(|| payload.attr("error").unwrap_or_default()))
+}
+
+/// A node's last reports, for users who may only read. The agent checks nothing for them, and marks its report with `reader`.
+#[derive(Clone, Debug, Default)]
+pub struct Kept([Option<Element>; 2]);
+
+impl Kept {
+    /// Keeps the agent's report without the attributes `private`, or completes a reader's with the one that is kept.
+    pub fn pass(&mut self, request: &Request, mut report: Element) -> Element {
+        let kept = &mut self.0[usize::from(request.things.is_some())];
+        if report.attr("reader").is_none() {
+            let copy = kept.insert(report.clone());
+            copy.remove_elements(|child| child.name() == "ring");
+            copy.elements_mut().for_each(|child| _ = child.remove_attr("private"));
+        } else if let Some(kept) = kept {
+            ["at", "version"].into_iter().for_each(|name| report.set_attr_opt(name, kept.attr(name)));
+            kept.elements().for_each(|child| report.push(child.clone()));
+        }
+        report
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reader_gets_the_last_report_without_private_digests() {
+        let request = Request { node: "n1".into(), timeout_s: 1, things: Some("user a\nuser b".into()) };
+        assert_eq!(Request::of(&request.to_envelope("n1", "test")), Some(request.clone()));
+        let mut kept = Kept::default();
+        let mut pass = |text| xml::write_compact(&kept.pass(&request, xml::parse(text).unwrap()));
+        assert_eq!(pass("<i reader='true'/>"), r#"<i reader="true"/>"#);
+        assert!(pass("<i at='5'><ring/><fact of='a' private='x'/></i>").contains("private"));
+        assert_eq!(pass("<i reader='true'/>"), r#"<i reader="true" at="5"><fact of="a"/></i>"#);
+    }
 }

@@ -22,6 +22,7 @@ mod duration;
 mod feature;
 pub mod flaw;
 mod interval;
+pub mod known_agents;
 pub mod lenient;
 mod level;
 pub mod limits;

@@ -9,13 +9,13 @@ use std::path::{Path, PathBuf};
 /// Limits what is read of a file.
 const BYTES_MAX: u64 = 4096;
 
-/// A file in `HA_RSCTMP`, whose default is that of `ocf-directories` in resource-agents.
+/// A file in `HA_RSCTMP`.
 pub struct StateFile(PathBuf);
 
 impl StateFile {
     pub fn new(name: &str) -> StateFile {
         let folder = std::env::var_os("HA_RSCTMP").filter(|folder| !folder.is_empty());
-        StateFile(folder.map_or_else(|| "/run/resource-agents".into(), PathBuf::from).join(name))
+        StateFile(folder.map_or_else(|| model::known_agents::STATE_FOLDER.into(), PathBuf::from).join(name))
     }
 
     /// Returns the text; `None` if the file is missing or unreadable.

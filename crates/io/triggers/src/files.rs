@@ -10,7 +10,7 @@ use std::path::Path;
 use std::time::SystemTime;
 
 /// Returns up to `limit` bytes of a regular file, and its modification time. A symbolic link is an error.
-pub(crate) fn read_regular(path: &Path, limit: u64) -> io::Result<(String, SystemTime)> {
+pub fn read_regular(path: &Path, limit: u64) -> io::Result<(String, SystemTime)> {
     // `O_PATH` does not open the object itself. Opening a FIFO blocks, and opening a watchdog device arms it.
     let handle = OpenOptions::new().read(true).custom_flags(libc::O_PATH | libc::O_NOFOLLOW).open(path)?;
     let metadata = handle.metadata()?;

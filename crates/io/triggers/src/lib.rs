@@ -23,6 +23,8 @@ mod target;
 mod unit;
 mod web_servers;
 
+pub use files::read_regular;
+pub use mount::mounts;
 pub use target::{PidFile, Target};
 
 use agents::systemd::Units;

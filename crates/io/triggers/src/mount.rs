@@ -65,12 +65,18 @@ async fn serve(table: AsyncFd<File>, subscribers: Arc<Subscribers<PathBuf>>) {
     }
 }
 
-/// Reads the table, whose size the kernel limits (`fs.mount-max`).
 fn mount_points() -> Result<BTreeSet<PathBuf>, Unavailable> {
-    let table = std::fs::read(TABLE).map_err(no_table)?;
-    let fields =
-        table.split(|&byte| byte == b'\n').filter_map(|line| line.split(|&byte| byte == b' ').nth(4));
-    Ok(fields.map(unescape).collect())
+    Ok(mounts().map_err(no_table)?.into_iter().map(|(point, _)| point).collect())
+}
+
+/// Lists the mount points with the kinds of their file systems. The kernel limits their number (`fs.mount-max`).
+pub fn mounts() -> std::io::Result<Vec<(PathBuf, String)>> {
+    let mount = |line: &[u8]| {
+        let mut fields = line.split(|&byte| byte == b' ');
+        let (point, kind) = (fields.nth(4)?, fields.skip_while(|field| field != b"-").nth(1)?);
+        Some((unescape(point), String::from_utf8_lossy(kind).into_owned()))
+    };
+    Ok(std::fs::read(TABLE)?.split(|&byte| byte == b'\n').filter_map(mount).collect())
 }
 
 /// Decodes the octal escapes of white space and backslashes, such as `\040`.

@@ -86,6 +86,14 @@ async fn successor(
     }
 }
 
+impl PidFile {
+    /// Returns the process that the file names. It blocks.
+    pub fn pid(self, state_folder: &Path) -> Option<u32> {
+        let (text, _) = files::read_regular(&locate(self, state_folder).ok()?, READ_MAX).ok()?;
+        text.split_whitespace().next()?.parse().ok().filter(|&pid| pid > 1)
+    }
+}
+
 fn locate(file: PidFile, state_folder: &Path) -> Result<PathBuf, Unavailable> {
     let path = match file {
         PidFile::Path(path) => PathBuf::from(path),

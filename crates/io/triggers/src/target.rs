@@ -4,32 +4,8 @@
 //! Parameter names and defaults are those of Debian 12's `resource-agents` 4.12.
 
 use messages::execd::{Agent, Parameters};
+use model::known_agents::{self, Provides};
 use std::net::{IpAddr, Ipv4Addr};
-
-/// Agents of the provider `heartbeat` with a parameter for their pid file, and its default. `%` is the resource ID,
-/// and an empty default means that there is none.
-const PID_FILES: [(&str, &str, &str); 17] = [
-    ("Pure-FTPd", "pidfile", "/run/resource-agents/pure-ftpd-%.pid"),
-    ("Squid", "squid_pidfile", ""),
-    ("anything", "pidfile", "/var/run/anything_%.pid"),
-    ("dovecot", "pid_file", "/var/run/dovecot/master.pid"),
-    ("galera", "pid", MYSQL_PID_FILE),
-    ("garbd", "pid", "/var/run/garbd.pid"),
-    ("lvmlockd", "pidfile", "/run/lvmlockd.pid"),
-    ("mariadb", "pid", MYSQL_PID_FILE),
-    ("minio", "pidfile", "/var/run/minio.pid"),
-    ("mysql", "pid", MYSQL_PID_FILE),
-    ("mysql-proxy", "pidfile", "/run/resource-agents/mysql-proxy-%.pid"),
-    ("nagios", "pid", "/var/run/nagios.pid"),
-    ("named", "named_pidfile", "/var/run/named/named.pid"),
-    ("proftpd", "pidfile", "/var/run/proftpd.pid"),
-    ("slapd", "pidfile", ""),
-    ("vsftpd", "pidfile", "/var/run/vsftpd.pid"),
-    ("zabbixserver", "pid", "/var/run/zabbix-server/zabbix_server.pid"),
-];
-
-/// The default in `mysql-common.sh`.
-const MYSQL_PID_FILE: &str = "/var/run/mysqld/mysqld.pid";
 
 /// An object whose disappearance suggests that a resource has failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -79,6 +55,7 @@ impl Target {
             |name: &str| value(name).filter(|value| *value != agents::secrets::MAGIC).map(str::to_owned);
         let is_true = |name: &str| value(name).and_then(model::parse_bool) == Some(true);
         let path = |path: String| Some(Target::PidFile(PidFile::Path(path)));
+        let provides = known_agents::named(&agent.kind).provides;
         match (agent.provider.as_deref().filter(|_| is_class("ocf"))?, agent.kind.as_str()) {
             // Netlink reports only the executor's own network namespace.
             _ if value("network_namespace").is_some() => None,
@@ -87,13 +64,11 @@ impl Target {
                 let last = first.checked_add(value("CRM_meta_clone").unwrap_or("0").parse().ok()?)?;
                 Some(Target::Address(IpAddr::from([a, b, c, last])))
             }
-            ("heartbeat", "IPaddr2" | "IPaddr") | ("systole", "address") => {
-                value("ip")?.parse().ok().map(Target::Address)
-            }
-            ("heartbeat", "IPv6addr") => {
-                value("ipv6addr")?.split('/').next()?.parse().ok().map(Target::Address)
-            }
-            ("heartbeat", "Filesystem") => owned("directory").map(Target::Mount),
+            ("heartbeat" | "systole", _) if provides != Provides::Service => match provides {
+                Provides::Address(name) => value(name)?.split('/').next()?.parse().ok().map(Target::Address),
+                Provides::Mount(name) => owned(name).map(Target::Mount),
+                _ => None,
+            },
             ("heartbeat", engine @ ("podman" | "docker")) => {
                 // `container` is the Docker agent's deprecated name for `name`.
                 let name = owned("container").filter(|_| engine == "docker").or_else(|| owned("name"));
@@ -116,7 +91,7 @@ impl Target {
                 path(format!("{folder}/{}", value("pidfile_name").unwrap_or("redis-server.pid")))
             }
             ("heartbeat", kind) => {
-                let (_, parameter, default) = PID_FILES.iter().find(|(known, ..)| *known == kind)?;
+                let (parameter, default) = known_agents::named(kind).pid_file?;
                 let default = || (!default.is_empty()).then(|| default.replace('%', resource));
                 path(owned(parameter).or_else(default)?)
             }
@@ -172,7 +147,9 @@ mod tests {
         if !dev_support::installed(finder.ocf_agent("heartbeat", "anything").unwrap(), "resource-agents") {
             return;
         }
-        for (kind, parameter, default) in PID_FILES {
+        for (kind, (parameter, default)) in
+            known_agents::ALL.iter().filter_map(|it| Some((it.name, it.pid_file?)))
+        {
             let mut command = std::process::Command::new(finder.ocf_agent("heartbeat", kind).unwrap());
             command.arg("meta-data").env("OCF_ROOT", &finder.ocf_root).env("OCF_RESOURCE_INSTANCE", "%");
             let metadata = String::from_utf8(command.output().unwrap().stdout).unwrap();

@@ -30,6 +30,10 @@ const UNTYPED: &[(&str, &[&str])] = &[
         ],
     ),
     (
+        "names a user's own resource; the tests of the drill's report set such a property",
+        &["crm_attribute -n accept-risk.no-node.licences -v \"the dongle is in node1\""],
+    ),
+    (
         "needs crmsh; tests/cli/crmsh-syntax.case does the same",
         &[
             "systole config apply site.crm",

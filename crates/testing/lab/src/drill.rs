@@ -11,7 +11,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use cases::Case;
 use forecast::Forecast;
 
-/// Limits the cases for which the drill may have no answer, for another reason than untested starts.
+/// Limits the cases for which the drill may have no answer.
 const UNKNOWN_MAX: usize = 5;
 const UNKNOWN: &str = "unknown";
 
@@ -41,9 +41,6 @@ fn run_case(slot: &mut Slot, stack: &Stack, case: &Case, is_sound: bool) -> Resu
     let forecast = Forecast::ask(testbed, "node2", kind, name, "node1")?;
     let outcome = cluster::suffer(testbed, case.fault)?;
     ensure!(outcome.has_survived == is_sound, "the case is mislabelled: {outcome:?}\n{forecast}");
-    if case.needs_start && forecast.has_only_untested_starts() {
-        return Ok(format!("untested\n{forecast}"));
-    }
     let times = forecast.check(&outcome).with_context(|| forecast.to_string())?;
     let answer = forecast.is_ready().map_or(UNKNOWN, |is_ready| if is_ready { "ready" } else { "not ready" });
     Ok(format!("{answer}{times}\n{forecast}"))

@@ -4,7 +4,7 @@
 use crate::connection::Connection;
 use crate::core::{self, CommandEnd, Environment, Event, Guard, Interruption, Job, Preview, Reading};
 use crate::node_command::NodeCommand;
-use advice::verdict::{Probes, RedisPrimary};
+use advice::verdict::{Primary, Probes};
 use cib_client::CibLocation;
 use cib_client::filtered::is_filtered;
 use diagnostics::Failure;
@@ -69,7 +69,7 @@ impl Environment for System<'_> {
         matches!(CibLocation::from_environment(), Ok(CibLocation::Live | CibLocation::Remote))
     }
 
-    fn probe(&mut self, primaries: Vec<RedisPrimary>) -> Probes {
+    fn probe(&mut self, primaries: Vec<Primary>) -> Probes {
         match CibLocation::from_environment() {
             Ok(CibLocation::Live) => reports::probe::probe_local(primaries),
             _ => Probes::default(),

@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The report of `systole drill`.
 
-use crate::records;
-use advice::drill::{Drill, Estimate, Evidence, Fault, Finding, Prediction, Readiness, Service};
-use advice::verdict::{Kind, Level, Sight, Verdict};
-use model::Interval;
-use output::{Entry, Message, Style, printable};
-use scheduler::Cluster;
-use std::fmt::Write as _;
+mod text;
 
-/// Limits the crashes that are simulated. Each costs as much as the loss of a node.
+use crate::records;
+use advice::drill::{Basis, Drill, Evidence, Fault, Finding, Prediction, Readiness, day};
+use advice::verdict::{Kind, Level, Sight, Verdict};
+use output::{Entry, Message, Style};
+use scheduler::Cluster;
+use std::collections::BTreeMap;
+
+/// Limits the crashes that are simulated one by one. Each costs as much as the loss of a node.
 const CRASHES_MAX: usize = 100;
-/// Limits the services and the findings of a fault in text; the other formats have all.
-const SHOWN: usize = 10;
 
 struct Row {
     kind: &'static str,
@@ -26,7 +25,27 @@ pub struct Report {
     rows: Vec<Row>,
     /// The reasons why the rows do not tell everything.
     gaps: Vec<Finding>,
+    /// The text has each fault's course, and not only the problems.
+    is_detailed: bool,
     style: Style,
+}
+
+/// Returns the version of the configuration.
+pub fn version(cluster: &Cluster) -> String {
+    let version = cib::Version::of(&cluster.cib);
+    format!("{}.{}", version.admin_epoch, version.epoch)
+}
+
+/// Says how old the checks are that a user gets who may only read.
+fn reader_gap(cluster: &Cluster, evidence: &Evidence) -> Option<Finding> {
+    let reports = || evidence.inspections.iter().flat_map(|all| all.reports()).map(|(_, it)| it);
+    let oldest = reports().filter(|it| it.is_for_reader).min_by_key(|it| it.at_s)?;
+    let why = "a user who may only read the CIB gets the nodes' checks of the last drill";
+    Some(match oldest.at_s.map(day) {
+        None => Finding::unknown(format!("{why}, and a node has had none since it started")),
+        Some(day) if oldest.version == Some(version(cluster)) => Finding::note(format!("{why}, on {day}")),
+        Some(day) => Finding::unknown(format!("{why}, on {day}; the configuration has changed since")),
+    })
 }
 
 impl Report {
@@ -34,30 +53,33 @@ impl Report {
     pub fn of(
         cluster: &Cluster,
         evidence: &Evidence,
-        mut faults: Vec<Fault>,
+        faults: Vec<Fault>,
         style: Style,
         progress: impl Fn(usize, usize),
     ) -> Report {
-        let mut crashes = 0;
-        faults.retain(|fault| {
-            let is_crash = matches!(fault, Fault::Crash { .. });
-            crashes += usize::from(is_crash);
-            !is_crash || crashes <= CRASHES_MAX
-        });
         let drill = Drill::new(cluster, evidence);
-        let row = |(done, fault): (usize, &Fault)| {
-            progress(done, faults.len());
-            let prediction = drill.predict(fault, &mut |cluster, graph, cib| {
-                status::dry_run::executed(cluster, graph, cib, cluster.now)
-            });
-            Row {
+        let execute =
+            &mut |cluster: &Cluster, graph, cib| status::dry_run::executed(cluster, graph, cib, cluster.now);
+        let is_crash = |fault: &Fault| matches!(fault, Fault::Crash { .. });
+        let mut together = match faults.iter().filter(|it| is_crash(it)).count() {
+            0..=CRASHES_MAX => BTreeMap::new(),
+            _ => drill.predict_together(&faults, execute),
+        };
+        let mut crashes = 0;
+        let row = |(index, fault): (usize, &Fault)| {
+            progress(index, faults.len());
+            let prediction = together.remove(&index).or_else(|| {
+                crashes += usize::from(is_crash(fault));
+                (!is_crash(fault) || crashes <= CRASHES_MAX).then(|| drill.predict(fault, execute))
+            })?;
+            Some(Row {
                 kind: fault.kind(),
                 name: fault.name(cluster),
                 node: fault.place(cluster).map(str::to_owned),
                 prediction,
-            }
+            })
         };
-        let rows: Vec<Row> = faults.iter().enumerate().map(row).collect();
+        let rows: Vec<Row> = faults.iter().enumerate().filter_map(row).collect();
         let verdict = Verdict::of(cluster, &advice::health::health(cluster, &[]), Sight::Whole);
         let critical = verdict.concerns().iter().find(|it| it.kind.level() == Level::Critical);
         let unprobed = verdict.concerns().iter().find(|it| it.kind == Kind::Unprobed);
@@ -71,13 +93,22 @@ impl Report {
                     crashes - CRASHES_MAX
                 )
             }),
+            (evidence.ring.as_ref().err().filter(|_| evidence.inspections.is_ok()))
+                .map(|why| format!("Corosync's links and quorum device were not drilled: {why}")),
             rows.is_empty().then(|| "there is no fault to drill".to_owned()),
         ];
-        Report { rows, gaps: gaps.into_iter().flatten().map(Finding::unknown).collect(), style }
+        let gaps =
+            gaps.into_iter().flatten().map(Finding::unknown).chain(reader_gap(cluster, evidence)).collect();
+        Report { rows, gaps, is_detailed: false, style }
+    }
+
+    #[must_use]
+    pub fn detailed(self, is_detailed: bool) -> Report {
+        Report { is_detailed, ..self }
     }
 
     pub fn impossible(why: String, style: Style) -> Report {
-        Report { rows: Vec::new(), gaps: vec![Finding::unknown(why)], style }
+        Report { rows: Vec::new(), gaps: vec![Finding::unknown(why)], is_detailed: false, style }
     }
 
     pub fn readiness(&self) -> Readiness {
@@ -88,64 +119,21 @@ impl Report {
             .chain(self.gaps.iter().map(|it| it.readiness));
         all.max().unwrap_or(Readiness::Unknown)
     }
-
-    fn count(&self, readiness: Readiness) -> usize {
-        self.rows.iter().filter(|row| row.prediction.readiness() == readiness).count()
-    }
-
-    fn label(&self, readiness: Readiness) -> String {
-        match readiness {
-            Readiness::Ready => self.style.good("ready"),
-            Readiness::Unknown => self.style.warning("unknown"),
-            Readiness::NotReady => self.style.bad("not ready"),
-        }
-    }
-
-    fn write_row(&self, text: &mut String, row: &Row) {
-        let Prediction { services, findings, estimate, .. } = &row.prediction;
-        let _ = writeln!(
-            text,
-            "{}: {}",
-            self.style.heading(&printable(&row.title())),
-            self.label(row.prediction.readiness())
-        );
-        let mut services = Vec::from_iter(services);
-        services.sort_by_key(|it| !it.to.is_empty());
-        let finding = |it: &Finding| {
-            let label =
-                if it.readiness == Readiness::Ready { "note".to_owned() } else { self.label(it.readiness) };
-            let remedy = it.remedy.as_ref().map(|remedy| format!("\n    remedy: {}", printable(remedy)));
-            format!("{label}: {}{}", printable(&it.text), remedy.unwrap_or_default())
-        };
-        let services = services.into_iter().map(|it| printable(&service_line(it)).to_string()).collect();
-        for lines in
-            [services, Vec::from_iter(estimate.map(time_line)), findings.iter().map(finding).collect()]
-        {
-            text.extend(lines.iter().take(SHOWN).map(|line| format!("  {line}\n")));
-            text.extend(
-                (lines.len() > SHOWN)
-                    .then(|| format!("  and {} more (--output-as=json lists all)\n", lines.len() - SHOWN)),
-            );
-        }
-    }
 }
 
 impl Row {
-    fn title(&self) -> String {
-        let subject = format!("{} {}", self.kind.replace('-', " "), self.name);
-        format!(
-            "{} fails{}",
-            subject.trim_end(),
-            self.node.as_ref().map(|node| format!(" on {node}")).unwrap_or_default()
-        )
-    }
-
     fn record(&self) -> records::Fault {
         let Prediction { quorum, fencing, services, estimate, findings } = &self.prediction;
         let services = services.iter().map(|it| records::Service {
             id: it.name.clone(),
             promoted: it.is_promoted,
             down: it.to.is_empty(),
+            evidence: it.basis.map(Basis::as_str),
+            ran_ms: if let Some(Basis::Ran(at_s)) = it.basis {
+                Some(at_s.saturating_mul(1000))
+            } else {
+                None
+            },
             from: records::nodes(&it.from),
             to: records::nodes(&it.to),
         });
@@ -159,6 +147,7 @@ impl Row {
             detection_ms: estimate.and_then(|it| it.detection_ms),
             recovery_ms: estimate.and_then(|it| it.recovery_ms),
             limit_ms: estimate.map(|it| it.limit_ms),
+            evidence: self.prediction.basis().as_str(),
             service: services.collect(),
             finding: findings.iter().map(finding_record).collect(),
         }
@@ -168,45 +157,16 @@ impl Row {
 fn finding_record(it: &Finding) -> records::DrillFinding {
     records::DrillFinding {
         result: it.readiness.as_str(),
-        reason: it.text.clone(),
+        reason: it.sentence(&it.subject),
         remedy: it.remedy.clone(),
+        risk: it.risk.clone(),
+        accepted: it.accepted.as_deref().map(str::to_owned),
     }
-}
-
-fn service_line(Service { name, is_promoted, from, to, .. }: &Service) -> String {
-    let verb = match is_promoted {
-        true if to.is_empty() => return format!("{name} is promoted nowhere"),
-        false if to.is_empty() => return format!("{name} stays down"),
-        true => "is promoted on",
-        false if to == from && to.len() == 1 => "restarts on",
-        false if to.is_disjoint(from) => "moves to",
-        false => "runs on",
-    };
-    format!("{name} {verb} {}", Vec::from_iter(to.iter().map(String::as_str)).join(", "))
-}
-
-fn time_line(Estimate { detection_ms, recovery_ms, limit_ms }: Estimate) -> String {
-    let span = |ms: u64| Interval::from_secs(ms.div_ceil(1000)).readable();
-    let parts = [
-        detection_ms.filter(|&ms| ms > 0).map(|ms| format!("noticed within {}", span(ms))),
-        recovery_ms.map(|ms| format!("recovered in about {}", span(ms))),
-        Some(format!("the timeouts allow {}", span(limit_ms))),
-    ];
-    Vec::from_iter(parts.into_iter().flatten()).join("; ")
 }
 
 impl Message for Report {
     fn text(&self, quiet: bool) -> String {
-        let mut text = String::new();
-        for row in self.rows.iter().filter(|row| !quiet || row.prediction.readiness() != Readiness::Ready) {
-            self.write_row(&mut text, row);
-        }
-        text.extend(
-            self.gaps.iter().map(|it| format!("{}: {}\n", self.label(it.readiness), printable(&it.text))),
-        );
-        let [ready, unknown, not_ready] = Readiness::ALL.map(|it| self.count(it));
-        let _ = writeln!(text, "{ready} ready, {not_ready} not ready, {unknown} unknown");
-        self.style.fit(text)
+        self.style.fit(text::write(self, quiet))
     }
 
     fn entry(&self) -> Option<Entry> {

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Asks the programs outside the cluster manager on which the verdict depends. Nothing is changed, and no password is sent.
 
+mod postgres;
+
 use advice::drill::{Ring, Votes};
 use advice::failure::one_line;
-use advice::verdict::{DeadLink, Links, Probes, QuorumRule, RedisPrimary};
+use advice::verdict::{DeadLink, Links, Primary, Probes, QuorumRule, RedisPrimary};
 use cluster::corosync::{Map, Tally, configured_links, tally};
 use ipc::ClientOptions;
 use std::io;
@@ -21,14 +23,21 @@ const ANSWER_BYTES_MAX: u64 = 64 << 10;
 const LAG_MAX_S: u64 = 10;
 
 /// Probes from the node that `ipc` leads to. The nodes of the engine `local` have neither a Corosync nor addresses.
-pub async fn probe(ipc: &ClientOptions, primaries: Vec<RedisPrimary>) -> Probes {
+pub async fn probe(ipc: &ClientOptions, primaries: Vec<Primary>) -> Probes {
     if !ipc.name_prefix.is_empty() {
         return Probes::default();
     }
     let mut asked = JoinSet::new();
     for primary in primaries {
         asked.spawn(async {
-            let answer = following_replicas(&primary).await;
+            let answer = match primary.clone() {
+                Primary::Redis(primary) => following_replicas(&primary).await,
+                Primary::Postgres { folder } => {
+                    limited(tokio::task::spawn_blocking(move || postgres::synchronous_standbys(&folder)))
+                        .await
+                        .flatten()
+                }
+            };
             (primary, answer)
         });
     }
@@ -41,7 +50,7 @@ pub async fn probe(ipc: &ClientOptions, primaries: Vec<RedisPrimary>) -> Probes 
         ),
         Err(why) => (Links::Unknown(why), None),
     };
-    Probes { links, quorum, redis: asked.join_all().await.into_iter().collect() }
+    Probes { links, quorum, replicas: asked.join_all().await.into_iter().collect() }
 }
 
 async fn quorum_rule() -> Result<QuorumRule, cluster::JoinError> {
@@ -54,7 +63,7 @@ async fn quorum_rule() -> Result<QuorumRule, cluster::JoinError> {
 }
 
 /// Runs [`probe`] on the local node.
-pub fn probe_local(primaries: Vec<RedisPrimary>) -> Probes {
+pub fn probe_local(primaries: Vec<Primary>) -> Probes {
     match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => {
             let probes = runtime.block_on(probe(&ClientOptions::from_environment(), primaries));

@@ -124,10 +124,13 @@ records! {
     Fault {
         kind: &'static str, name: String, node: Option<String>, result: &'static str, quorum: Option<&'static str>,
         fencing: Option<&'static str>, detection_ms: Option<u64>, recovery_ms: Option<u64>, limit_ms: Option<u64>,
-        service: Vec<Service>, finding: Vec<DrillFinding>,
+        evidence: &'static str, service: Vec<Service>, finding: Vec<DrillFinding>,
     }
-    Service { id: String, promoted: bool, down: bool, from: Vec<Node>, to: Vec<Node> }
-    DrillFinding { result: &'static str, reason: String, remedy: Option<String> }
+    Service {
+        id: String, promoted: bool, down: bool, evidence: Option<&'static str>, ran_ms: Option<i64>, from: Vec<Node>,
+        to: Vec<Node>,
+    }
+    DrillFinding { result: &'static str, reason: String, remedy: Option<String>, risk: Option<String>, accepted: Option<String> }
 }
 
 // `systole history`; docs/history.md explains the fields.

@@ -82,6 +82,8 @@ struct Counts {
     online: usize,
     resources: usize,
     active: usize,
+    /// Those that run, and all.
+    services: (usize, usize),
 }
 
 /// The report of `systole status`.
@@ -122,6 +124,7 @@ impl Status {
             online: nodes().filter(|node| node.state.online).count(),
             resources: resources().count(),
             active: resources().filter(|&&id| runs(id)).count(),
+            services: advice::drill::count_services(&cluster),
         });
         let cluster_name = cluster.options.cluster_name.as_deref().map(str::to_owned);
         Status { cluster_name, ignored: all - verdict.concerns().len(), verdict, counts, style }
@@ -158,10 +161,10 @@ impl Message for Status {
         let name = self.cluster_name.as_ref().map(|name| format!("cluster {name}: ")).unwrap_or_default();
         let mut text = format!("{level}: {}\n", printable(&(name + &self.summary())));
         if !quiet {
-            if let Some(Counts { nodes, online, resources, active }) = &self.counts {
+            if let Some(Counts { nodes, online, services: (running, services), .. }) = &self.counts {
                 let _ = writeln!(
                     text,
-                    "{online} of {nodes} nodes online, {active} of {resources} resources active"
+                    "{online} of {nodes} nodes online, {running} of {services} services running"
                 );
             }
             write_concerns(&mut text, self.style, self.verdict.concerns().iter());
@@ -176,6 +179,7 @@ impl Message for Status {
         let entry = entry.attr("summary", self.summary()).attr("ignored", self.ignored);
         let Some(counts) = &self.counts else { return Some(entry) };
         let entry = entry.attr("nodes", counts.nodes).attr("online", counts.online);
+        let entry = entry.attr("services", counts.services.1).attr("running", counts.services.0);
         Some(entry.attr("resources", counts.resources).attr("active", counts.active))
     }
 }

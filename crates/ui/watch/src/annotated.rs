@@ -5,7 +5,7 @@ use crate::fencing::Fencing;
 use crate::items::{self, NodeItem, ResourceItem};
 use crate::summary::Tone;
 use crate::verdict::{Counts, Headline, Trouble, lasting_waits, troubles};
-use advice::verdict::{Concern, Probes, RedisPrimary, Sight, Subject, Verdict};
+use advice::verdict::{Concern, Primary, Probes, Sight, Subject, Verdict};
 use output::Entry;
 use reports::progress::{Answer, Progress};
 use reports::verdict::{controller_concern, wait_concern};
@@ -54,7 +54,7 @@ impl AnnotatedStatus {
         let (health, is_hidden) = (advice::health::health(cluster, &[]), sight.hides_status(&cluster.cib));
         let mut status = AnnotatedStatus {
             cluster_name: cluster.options.cluster_name.as_deref().map(str::to_owned),
-            of_cib: Verdict::of(cluster, &health, sight),
+            of_cib: Verdict::of(cluster, &health, sight).with_stranded(cluster, sight),
             is_hidden,
             lacks_status: is_hidden || sight == Sight::NoStatus,
             ..AnnotatedStatus::default()
@@ -111,8 +111,8 @@ impl AnnotatedStatus {
         &self.verdict
     }
 
-    pub fn redis_primaries(&self) -> Vec<RedisPrimary> {
-        self.of_cib.redis_primaries()
+    pub fn primaries(&self) -> Vec<Primary> {
+        self.of_cib.primaries()
     }
 
     /// Recomputes the verdict and the problem list.

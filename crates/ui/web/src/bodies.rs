@@ -80,7 +80,7 @@ bodies! {
     Search { change: Vec<Suggestion> }
     Suggestion { command: Option<String> }
     Drill { result: String, fault: Vec<Fault> }
-    Fault { kind: String, name: String, node: String, result: String }
+    Fault { kind: String, name: String, node: String, result: String, evidence: String }
 }
 
 impl Report {

@@ -189,13 +189,20 @@ impl Worker {
             }
             HistoryJob::Fencing { at_us, line, cib } => {
                 let Some(line) = Line::parse(&line) else { return };
-                let Some(Fact::Fencing(fencing)) = line.fact() else { return };
-                let error = &Secrets::of(&[&cib]).mask_text(fencing.error);
-                self.observed(line::write_with_id(
-                    at_us,
-                    line.id,
-                    &Fact::Fencing(Fencing { error, ..fencing }),
-                ));
+                match line.fact() {
+                    Some(Fact::Fencing(fencing)) => {
+                        let error = &Secrets::of(&[&cib]).mask_text(fencing.error);
+                        self.observed(line::write_with_id(
+                            at_us,
+                            line.id,
+                            &Fact::Fencing(Fencing { error, ..fencing }),
+                        ));
+                    }
+                    Some(fact @ Fact::Switched { .. }) => {
+                        self.observed(line::write_with_id(at_us, line.id, &fact))
+                    }
+                    _ => {}
+                }
             }
             HistoryJob::Peer { from, message } => {
                 self.write();

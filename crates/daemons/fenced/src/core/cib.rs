@@ -3,7 +3,7 @@
 
 use super::io::Io;
 use super::timers::Timer;
-use history::Fencing;
+use history::Fact;
 use history::request::report_fencing;
 use messages::cib::{self, Command, DIFF_NOTIFY, Notification, Reply, option};
 use messages::core::{Level, Output, Service};
@@ -132,10 +132,10 @@ impl Link {
     }
 
     /// Reports that an operation has begun or ended. Nothing waits for the CIB manager, which does not reply.
-    pub fn report_to_history(&mut self, io: &mut Io, id: &str, fencing: Fencing<'_>) {
+    pub fn report_to_history(&mut self, io: &mut Io, id: &str, fact: &Fact<'_>) {
         if self.reports_history && self.up {
             self.last_call = self.last_call.checked_add(1).unwrap_or(1);
-            let (call, message) = (self.last_call, report_fencing(self.last_call, id, fencing));
+            let (call, message) = (self.last_call, report_fencing(self.last_call, id, fact));
             io.push(Output::Call { service: Service::Based, call, respond: false, message });
         }
     }

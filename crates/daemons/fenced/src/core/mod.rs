@@ -159,7 +159,7 @@ impl Fencer {
     }
 
     fn runner(&mut self) -> Runner<'_> {
-        self.devices.runner(&mut self.io, &self.nodes, &self.topology, &self.watchdog)
+        self.devices.runner(&mut self.io, &mut self.cib, &self.nodes, &self.topology, &self.watchdog)
     }
 
     fn announcer(&mut self) -> Announcer<'_> {

@@ -17,6 +17,23 @@ pub struct Estimate {
     pub limit_ms: u64,
 }
 
+/// For each transition, the time at which each top-level resource is done, by the recorded durations and by the timeouts. A
+/// fencing has the empty name.
+#[derive(Default)]
+pub(super) struct Spans(Vec<[BTreeMap<String, Option<u64>>; 2]>);
+
+impl Spans {
+    pub fn estimate(&self, detection_ms: Option<u64>, counts: impl Fn(&str) -> bool) -> Estimate {
+        let total = |which: usize| {
+            self.0.iter().try_fold(0, |sum: u64, transition| {
+                let mut ends = transition[which].iter().filter(|(root, _)| counts(root));
+                Some(sum.saturating_add(ends.try_fold(0, |latest, (_, end)| Some(latest.max((*end)?)))?))
+            })
+        };
+        Estimate { detection_ms, recovery_ms: total(0), limit_ms: total(1).unwrap_or(0) }
+    }
+}
+
 /// The recorded durations of each primitive's actions.
 pub(super) struct Durations(BTreeMap<String, BTreeMap<String, u64>>);
 
@@ -49,16 +66,10 @@ impl Durations {
     }
 
     /// Adds a transition, in which a fencing takes `fencing_ms`.
-    pub fn add(
-        &self,
-        estimate: &mut Estimate,
-        cluster: &Cluster,
-        schedule: &Schedule,
-        fencing_ms: Option<u64>,
-    ) {
+    pub fn add(&self, spans: &mut Spans, cluster: &Cluster, schedule: &Schedule, fencing_ms: Option<u64>) {
         let typical = longest_path(cluster, schedule, |action| match action.resource {
             Some(id) => self.of_action(&cluster.resource(id).id, &action.task),
-            None => fencing_ms,
+            None => fencing_ms.map(|ms| ms.saturating_add(priority_delay_ms(action))),
         });
         let fencing_timeout = cluster.options.value(model::options::cluster::FENCING_TIMEOUT.name());
         let limit = longest_path(cluster, schedule, |action| match action.resource {
@@ -67,12 +78,20 @@ impl Durations {
                 fencing_timeout
                     .and_then(model::lenient::parse_interval)
                     .map_or(0, |it| it.as_ms())
-                    .max(fencing_ms.unwrap_or(0)),
+                    .max(fencing_ms.unwrap_or(0))
+                    .saturating_add(priority_delay_ms(action)),
             ),
         });
-        estimate.recovery_ms = estimate.recovery_ms.zip(typical).map(|(sum, more)| sum.saturating_add(more));
-        estimate.limit_ms = estimate.limit_ms.saturating_add(limit.unwrap_or(0));
+        spans.0.push([typical, limit]);
     }
+}
+
+fn priority_delay_ms(fencing: &Action) -> u64 {
+    fencing
+        .meta("priority-fencing-delay")
+        .and_then(|it| it.parse::<u64>().ok())
+        .unwrap_or(0)
+        .saturating_mul(1000)
 }
 
 /// Counts fencing, and the services' actions before their monitors.
@@ -80,17 +99,26 @@ fn longest_path(
     cluster: &Cluster,
     schedule: &Schedule,
     duration_ms: impl Fn(&Action) -> Option<u64>,
-) -> Option<u64> {
-    let mut ends = vec![0_u64; schedule.actions.len()];
+) -> BTreeMap<String, Option<u64>> {
+    let (mut ends, mut by_root) = (vec![Some(0_u64); schedule.actions.len()], BTreeMap::new());
+    let later = |a: Option<u64>, b: Option<u64>| Some(a?.max(b?));
     for index in walked(&schedule.graph).into_iter().filter_map(|id| usize::try_from(id - 1).ok()) {
-        let action = schedule.actions.get(index)?;
+        let Some(action) = schedule.actions.get(index) else { continue };
         let counts = match action.resource {
             Some(id) => !cluster.resource(id).state.fence_device && action.interval.is_zero(),
             None => action.task == Task::Fence,
         };
-        let begin =
-            action.before.iter().filter(|it| it.graphed).map(|it| ends[it.action.index()]).max().unwrap_or(0);
-        ends[index] = begin.saturating_add(if counts && !action.pseudo { duration_ms(action)? } else { 0 });
+        let begin = action
+            .before
+            .iter()
+            .filter(|it| it.graphed)
+            .map(|it| ends[it.action.index()])
+            .fold(Some(0), later);
+        let took = if counts && !action.pseudo { duration_ms(action) } else { Some(0) };
+        ends[index] = begin.zip(took).map(|(begin, took)| begin.saturating_add(took));
+        let root = action.resource.map(|id| cluster.resource(cluster.root_of(id)).id.to_string());
+        let end = by_root.entry(root.unwrap_or_default()).or_insert(Some(0));
+        *end = later(*end, ends[index]);
     }
-    Some(ends.into_iter().max().unwrap_or(0))
+    by_root
 }

@@ -108,6 +108,14 @@ impl Fault {
         }
     }
 
+    /// Returns the names that select it: its own, and those of a crashed primitive's groups, clone or bundle.
+    pub fn names(&self, cluster: &Cluster) -> Vec<String> {
+        let first =
+            if let Fault::Crash { resource, .. } = self { cluster.resource(*resource).parent } else { None };
+        let parents = std::iter::successors(first, |&id| cluster.resource(id).parent);
+        parents.map(|id| base_name(&cluster.resource(id).id).to_owned()).chain([self.name(cluster)]).collect()
+    }
+
     /// Returns the node of a crash.
     pub fn place<'c>(&self, cluster: &'c Cluster) -> Option<&'c str> {
         let Fault::Crash { node, .. } = self else { return None };

@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Whether the remaining nodes could fence one, by the tests of a rehearsal.
 
-use super::{Drill, Finding, Readiness};
+use super::{Drill, Finding, Readiness, day};
 use crate::lint::Severity;
+use crate::plugs;
 use crate::rehearse::{self, Device, Outcome, Step, TargetPlan, Trial, WATCHDOG};
 use model::lenient::parse_interval;
 use std::collections::{BTreeMap, BTreeSet};
-
-/// Parts of the names of the agents for management controllers, which run on their server's power supply.
-const ON_BOARD: [&str; 9] = ["ipmi", "_ilo", "riloe", "drac", "_imm", "_irmc", "redfish", "_amt", "_rsa"];
 
 /// The results of a rehearsal.
 #[derive(Clone, Debug, Default)]
@@ -23,6 +21,9 @@ pub struct FenceTests {
 /// Returns the time that the fencing of a node should take, or the obstacle. The `lost` nodes have no power.
 pub(super) fn judge(drill: &Drill<'_>, target: &str, lost: &[&str]) -> Result<u64, Finding> {
     let cluster = drill.cluster;
+    if let Some(plug) = drill.shared_plugs.iter().find(|plug| plug.nodes.contains(target)) {
+        return Err(Finding::not_ready(format!("{plug}: {}", plugs::CONSEQUENCE), plugs::REMEDY));
+    }
     let plan = drill.fence_plans.iter().find(|plan| plan.target == target && !plan.steps.is_empty());
     let Some(mut plan) = plan.cloned() else {
         return Err(Finding::not_ready(
@@ -30,14 +31,14 @@ pub(super) fn judge(drill: &Drill<'_>, target: &str, lost: &[&str]) -> Result<u6
             "configure one",
         ));
     };
-    let is_dead =
-        |device: &Device| lost.contains(&target) && ON_BOARD.iter().any(|it| device.agent.contains(it));
+    let is_dead = |device: &Device| lost.contains(&target) && plugs::is_on_board(&device.agent);
     plan.steps.retain(|step| !step.devices.iter().any(is_dead));
     if plan.steps.is_empty() {
-        return Err(Finding::not_ready(
-            format!("the fence device of {target} shares its power, and cannot confirm a power cut"),
-            "add SBD or a power switch as the next fencing level",
-        ));
+        let text =
+            "could not be fenced after a power cut: a fence device that shares its power cannot confirm that";
+        return Err(
+            Finding::not_ready(text, "add SBD or a power switch as the next fencing level").about(target)
+        );
     }
     let tests = drill.evidence.fence_tests.as_ref();
     let tests = tests.map_err(|why| Finding::unknown(format!("the fence devices were not tested: {why}")))?;
@@ -60,6 +61,29 @@ pub(super) fn judge(drill: &Drill<'_>, target: &str, lost: &[&str]) -> Result<u6
         }
     }
     Err(obstacle)
+}
+
+/// Notes what the history shows of each device's real use for a node. A device can answer queries and yet switch nothing.
+pub(super) fn proofs(drill: &Drill<'_>, target: &str) -> Vec<Finding> {
+    let Ok(past) = &drill.evidence.past else { return Vec::new() };
+    let steps = drill.fence_plans.iter().filter(|plan| plan.target == target).flat_map(|plan| &plan.steps);
+    let devices =
+        steps.flat_map(|step| &step.devices).filter(|it| it.id != WATCHDOG && it.agent != "fence_watchdog");
+    let note = |Device { id, .. }: &Device| {
+        let remedy = Some("test it with 'systole rehearse --for-real'".to_owned());
+        let (text, remedy) = match past.fenced.get(&(id.clone(), target.to_owned())) {
+            None => (format!("may never have been fenced by {id}: the history has no such event"), remedy),
+            Some(&(at_s, true)) => (
+                format!("could be fenced by {id} on {}, but its settings have changed since", day(at_s)),
+                remedy,
+            ),
+            Some(&(at_s, false)) => {
+                (format!("could be fenced by {id} on {}, with today's settings", day(at_s)), None)
+            }
+        };
+        Finding { remedy, ..Finding::note(text).about(target) }
+    };
+    devices.map(note).collect()
 }
 
 fn duration_ms(drill: &Drill<'_>, step: &Step, trials: &[Trial]) -> u64 {
@@ -87,9 +111,7 @@ pub(super) fn without_device(plans: &[TargetPlan], device: &str) -> Option<Findi
     let needs = |step: &Step| step.devices.iter().any(|it| it.id == device);
     let exposed = plans.iter().filter(|plan| !plan.steps.is_empty() && plan.steps.iter().all(needs));
     let nodes = Vec::from_iter(exposed.map(|plan| &*plan.target)).join(", ");
-    (!nodes.is_empty()).then(|| Finding {
-        readiness: Readiness::Ready,
-        text: format!("no service stops, but {nodes} cannot be fenced meanwhile"),
-        remedy: None,
+    (!nodes.is_empty()).then(|| {
+        Finding::note(format!("no service stops if {device} fails, but {nodes} cannot be fenced meanwhile"))
     })
 }

@@ -38,14 +38,9 @@ pub(super) fn crash(
     let failed =
         histories.and_then(|all| fail_monitor(all.child_with_id_mut("lrm_resource", name)?, cluster));
     let Some(interval_ms) = failed else {
-        return Err(Finding::not_ready(
-            format!(
-                "no monitor would notice that {} has ended on {}",
-                base_name(name),
-                cluster.node(node).name
-            ),
-            "add a monitor operation for its present role, or end its maintenance",
-        ));
+        let remedy = "add a monitor operation for its present role, or end its maintenance";
+        let finding = Finding::not_ready("could end unnoticed, since no monitor runs", remedy);
+        return Err(finding.about(base_name(name)).with_risk("no-monitor", base_name(name)));
     };
     count_failure(cib, cluster, (id, node), &format!("monitor_{interval_ms}"), Score::new(1));
     Ok(interval_ms)
@@ -86,21 +81,23 @@ fn count_failure(
     operation: &str,
     count: Score,
 ) {
-    let Some(state) = state(cib, cluster, node) else { return };
-    let set = state.child_or_insert("transient_attributes").child_or_insert("instance_attributes");
     let suffix = format!("{}#{operation}", crate::plan::name_of(cluster, id));
     let name = format!("fail-count-{suffix}");
     let before =
         cluster.node(node).attributes.get(&*name).and_then(|it| it.parse().ok()).unwrap_or(Score::ZERO);
-    for (name, value) in
-        [(name, (before + count).to_string()), (format!("last-failure-{suffix}"), cluster.now.to_string())]
-    {
-        set.remove_elements(|pair| pair.attr("name") == Some(&name));
-        set.push(
-            Element::new("nvpair")
-                .with_attr("id", xml::sanitized_id(&name))
-                .with_attr("name", name)
-                .with_attr("value", value),
-        );
-    }
+    set_attribute(cib, cluster, node, &name, &(before + count).to_string());
+    set_attribute(cib, cluster, node, &format!("last-failure-{suffix}"), &cluster.now.to_string());
+}
+
+/// Sets a transient node attribute.
+pub(crate) fn set_attribute(cib: &mut Element, cluster: &Cluster, node: NodeId, name: &str, value: &str) {
+    let Some(state) = state(cib, cluster, node) else { return };
+    let set = state.child_or_insert("transient_attributes").child_or_insert("instance_attributes");
+    set.remove_elements(|pair| pair.attr("name") == Some(name));
+    set.push(
+        Element::new("nvpair")
+            .with_attr("id", xml::sanitized_id(name))
+            .with_attr("name", name)
+            .with_attr("value", value),
+    );
 }

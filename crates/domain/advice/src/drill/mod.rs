@@ -4,27 +4,32 @@
 //! The scheduler plans the recovery on a copy of the CIB. Each step of that plan then needs [`Evidence`]: the votes for quorum, a
 //! device's answer for the fencing, and the node's inspection for a start. A step without it makes the result unknown.
 
+mod batches;
 mod duration;
 mod fault;
 mod fencing;
-mod inject;
+mod finding;
+pub(crate) mod inject;
 pub mod inspection;
-mod promotion;
+pub(crate) mod promotion;
 mod recovery;
 mod ring;
-mod services;
+pub(crate) mod services;
 
 pub use duration::Estimate;
 pub use fault::Fault;
 pub use fencing::FenceTests;
+pub use finding::{Basis, Finding, day};
 pub use ring::{Ring, Votes};
-pub use services::Service;
+pub use services::{Service, count as count_services};
 
 use crate::plan::Execute;
+use crate::plugs::{self, SharedPlug};
 use crate::rehearse::{self, TargetPlan};
 use crate::verdict::{Level, Verdict};
 use inspection::Inspections;
 use scheduler::Cluster;
+use std::collections::BTreeMap;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Readiness {
@@ -59,24 +64,6 @@ impl Readiness {
     }
 }
 
-/// A reason for a result. One that is `Ready` is only a note.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Finding {
-    pub readiness: Readiness,
-    pub text: String,
-    pub remedy: Option<String>,
-}
-
-impl Finding {
-    pub fn unknown(text: impl Into<String>) -> Finding {
-        Finding { readiness: Readiness::Unknown, text: text.into(), remedy: None }
-    }
-
-    pub fn not_ready(text: impl Into<String>, remedy: impl Into<String>) -> Finding {
-        Finding { readiness: Readiness::NotReady, text: text.into(), remedy: Some(remedy.into()) }
-    }
-}
-
 fn worst(findings: &[Finding]) -> Readiness {
     findings.iter().map(|it| it.readiness).max().unwrap_or(Readiness::Ready)
 }
@@ -89,6 +76,16 @@ pub struct Evidence {
     pub inspections: Result<Inspections, String>,
     /// The concerns about replication that its agent does not report.
     pub replication: Verdict,
+    pub past: Result<Past, String>,
+}
+
+/// What the history shows. Times are in seconds since the epoch.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Past {
+    /// The last start, or with `true` promotion, by primitive and node, if it has succeeded with today's definition.
+    pub ran: BTreeMap<(String, String, bool), i64>,
+    /// The last real fencing by device and target, and whether the device's definition has changed since.
+    pub fenced: BTreeMap<(String, String), (i64, bool)>,
 }
 
 impl Evidence {
@@ -98,6 +95,7 @@ impl Evidence {
             fence_tests: Err(why.to_owned()),
             inspections: Err(why.to_owned()),
             replication: Verdict::default(),
+            past: Err(why.to_owned()),
         }
     }
 }
@@ -121,6 +119,11 @@ impl Prediction {
     pub fn readiness(&self) -> Readiness {
         worst(&self.findings)
     }
+
+    /// Returns the weakest basis among the services that would start or be promoted.
+    pub fn basis(&self) -> Basis {
+        self.services.iter().filter_map(|it| it.basis).min().unwrap_or_default()
+    }
 }
 
 /// A cluster in its present state, with what all faults share.
@@ -128,6 +131,7 @@ pub struct Drill<'a> {
     cluster: &'a Cluster,
     evidence: &'a Evidence,
     fence_plans: Vec<TargetPlan>,
+    shared_plugs: Vec<SharedPlug>,
     placement: services::Placement,
     durations: duration::Durations,
 }
@@ -138,6 +142,7 @@ impl<'a> Drill<'a> {
             cluster,
             evidence,
             fence_plans: rehearse::target_plans(&cluster.cib, cluster.now, None),
+            shared_plugs: plugs::shared(cluster),
             placement: services::placement(cluster),
             durations: duration::Durations::of(cluster),
         }
@@ -149,16 +154,24 @@ impl<'a> Drill<'a> {
             ..Prediction::default()
         };
         let ring = self.evidence.ring.as_ref().ok();
-        let mut prediction = match fault {
+        let prediction = match fault {
             Fault::Nodes { nodes, .. } => recovery::from_loss(self, nodes, execute),
             Fault::Crash { resource, node } => recovery::from_crash(self, *resource, *node, execute),
             Fault::FenceDevice(device) => only(fencing::without_device(&self.fence_plans, device)),
             Fault::Link(number) => {
-                only(ring.and_then(|it| it.without_link(*number, &self.evidence.inspections)))
+                let finding = ring.and_then(|it| it.without_link(*number, &self.evidence.inspections));
+                only(finding.map(|it| it.with_risk("link", &number.to_string())))
             }
             Fault::QuorumDevice => only(ring.and_then(|it| it.votes.without_device())),
         };
-        prediction.findings.sort_by(|a, b| (b.readiness, &a.text).cmp(&(a.readiness, &b.text)));
+        self.finished(prediction)
+    }
+
+    fn finished(&self, mut prediction: Prediction) -> Prediction {
+        prediction.findings.iter_mut().for_each(|it| it.accept_if_configured(self.cluster));
+        prediction
+            .findings
+            .sort_by(|a, b| (b.readiness, &a.subject, &a.text).cmp(&(a.readiness, &b.subject, &b.text)));
         prediction.findings.dedup();
         prediction
     }

@@ -3,14 +3,21 @@
 
 use super::{Drill, Finding, Service};
 use crate::health::primitives;
-use crate::replicas::{Fitness, replicas};
+use crate::replicas::{Fitness, Replica, replicas};
 use crate::verdict::{Kind, Subject};
-use scheduler::{Cluster, ResourceId};
+use scheduler::{Cluster, NodeId, ResourceId};
 
 fn has_agent(cluster: &Cluster, root: ResourceId, name: &str) -> bool {
     primitives(cluster, root)
         .into_iter()
         .any(|id| cluster.resource(id).agent.as_ref().is_some_and(|it| *it.name == *name))
+}
+
+/// Whether the agent's scores, and not the configuration, keep the other replicas from replacing the one on `node`.
+pub(crate) fn is_up_to_agent(cluster: &Cluster, root: ResourceId, node: NodeId) -> bool {
+    let all = replicas(cluster, root);
+    let is_chosen_by_score = |it: &Replica| it.node != node && it.fitness == Fitness::Promotable;
+    all.len() > 1 && (!all.iter().any(is_chosen_by_score) || has_agent(cluster, root, "pgsql"))
 }
 
 /// Explains why nothing is promoted `after` a fault; `None` unless the reason is with the agent.

@@ -1,29 +1,33 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Simulates the transitions after a fault, and checks each fencing and start against the evidence.
 
-use super::inspection::Inspections;
+use super::duration::Spans;
+use super::inspection::{Judgement, Step};
 use super::{
-    Drill, Estimate, Finding, Prediction, Readiness, Service, Votes, fencing, inject, promotion, services,
-    worst,
+    Basis, Drill, Finding, Prediction, Readiness, Service, Votes, fencing, inject, promotion, services, worst,
 };
 use crate::explain::reason_to_stay_down;
 use crate::plan::{Execute, ROUNDS_MAX};
+use crate::risks;
 use model::status::base_name;
-use scheduler::{Action, Cluster, NodeId, NodeKind, Options, QuorumPolicy, ResourceId, Schedule, Task};
-use std::collections::BTreeSet;
+use scheduler::{
+    Action, Cluster, NodeId, NodeKind, Options, QuorumPolicy, ResourceId, Schedule, Task, Variant,
+};
+use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
 /// Limits the resources whose reason to stay down is looked for.
-const REASONS_MAX: usize = 20;
+const REASONS_MAX: usize = 100;
 
 struct Recovery<'a> {
     drill: &'a Drill<'a>,
     /// The nodes without power.
     lost: Vec<&'a str>,
     prediction: Prediction,
-    estimate: Estimate,
+    detection_ms: Option<u64>,
+    spans: Spans,
     /// The services that are started or promoted.
-    begun: BTreeSet<(String, bool)>,
+    begun: BTreeMap<(String, bool), Basis>,
     /// The starts that would fail. The simulation goes on with those nodes banned.
     failed_starts: Vec<Finding>,
     /// A crashed primitive and its node, until an action attends to it.
@@ -62,7 +66,7 @@ pub(super) fn from_loss(drill: &Drill<'_>, nodes: &[NodeId], execute: &mut Execu
         let inspections = drill.evidence.inspections.iter();
         prediction.findings.extend(inspections.flat_map(|all| all.at_boot(&cluster.node(node).name)));
     }
-    recovery.run(cib, execute)
+    recovery.run(cib, execute).0
 }
 
 pub(super) fn from_crash(
@@ -78,7 +82,12 @@ pub(super) fn from_crash(
     };
     let unattended =
         Some((base_name(&cluster.resource(id).id).to_owned(), cluster.node(node).name.to_string()));
-    Recovery { unattended, ..Recovery::new(drill, Some(interval_ms)) }.run(cib, execute)
+    Recovery { unattended, ..Recovery::new(drill, Some(interval_ms)) }.run(cib, execute).0
+}
+
+/// Recovers from the faults that a CIB has.
+pub(super) fn from_state(drill: &Drill<'_>, cib: Element, execute: &mut Execute<'_>) -> (Prediction, Spans) {
+    Recovery::new(drill, None).run(cib, execute)
 }
 
 /// Whether an action changes what runs.
@@ -89,12 +98,11 @@ fn is_step(action: &&Action) -> bool {
 
 impl<'a> Recovery<'a> {
     fn new(drill: &'a Drill<'a>, detection_ms: Option<u64>) -> Recovery<'a> {
-        let (lost, prediction, begun, failed_starts, unattended) = Default::default();
-        let estimate = Estimate { detection_ms, recovery_ms: Some(0), limit_ms: 0 };
-        Recovery { drill, lost, prediction, estimate, begun, failed_starts, unattended }
+        let (lost, prediction, spans, begun, failed_starts, unattended) = Default::default();
+        Recovery { drill, lost, prediction, detection_ms, spans, begun, failed_starts, unattended }
     }
 
-    fn run(mut self, mut cib: Element, execute: &mut Execute<'_>) -> Prediction {
+    fn run(mut self, mut cib: Element, execute: &mut Execute<'_>) -> (Prediction, Spans) {
         for _ in 0..ROUNDS_MAX + self.drill.cluster.nodes.len() {
             let cluster = scheduler::unpack(&cib, self.drill.cluster.now).0;
             let schedule = scheduler::schedule(&cluster, &Options { is_for_dc: true, ..Options::default() });
@@ -105,14 +113,14 @@ impl<'a> Recovery<'a> {
                 return self.conclude(&cluster);
             }
             if self.check_starts(&cluster, &schedule, &mut cib) {
-                self.drill.durations.add(&mut self.estimate, &cluster, &schedule, fencing_ms);
+                self.drill.durations.add(&mut self.spans, &cluster, &schedule, fencing_ms);
                 let Some(next) = execute(&cluster, schedule.graph, cib) else { break };
                 cib = next;
             }
         }
         self.prediction.findings.push(Finding::unknown("the simulated cluster does not come to rest"));
         self.prediction.findings.extend(self.failed_starts);
-        self.prediction
+        (self.prediction, self.spans)
     }
 
     /// Returns the time for the fencing of the unclean nodes, if it is known. Fails if one cannot be fenced.
@@ -128,6 +136,7 @@ impl<'a> Recovery<'a> {
             if readiness == Readiness::NotReady {
                 return Err(());
             }
+            self.prediction.findings.extend(fencing::proofs(self.drill, &node.name));
         }
         Ok(longest_ms)
     }
@@ -136,54 +145,101 @@ impl<'a> Recovery<'a> {
     fn check_starts(&mut self, cluster: &Cluster, schedule: &Schedule, cib: &mut Element) -> bool {
         let steps =
             || schedule.actions.iter().filter(is_step).filter_map(|it| Some((it, it.resource?, it.node?)));
-        let (mut doubts, known) = (Vec::new(), self.failed_starts.len());
+        let (mut doubts, mut begun, known) = (Vec::new(), Vec::new(), self.failed_starts.len());
         // The start of a live migration is a pseudo-action, and needs the same of its node.
-        for (_, id, node) in
-            steps().filter(|(it, id, _)| it.task == Task::Start && services::name(cluster, *id).is_some())
-        {
-            let findings = Inspections::judge_start(&self.drill.evidence.inspections, cluster, id, node);
-            if worst(&findings) == Readiness::NotReady {
-                inject::failed_start(cib, cluster, id, node);
-                self.failed_starts
-                    .extend(findings.into_iter().filter(|it| it.readiness == Readiness::NotReady));
+        for (action, id, node) in steps().filter(|(it, ..)| matches!(it.task, Task::Start | Task::Promote)) {
+            let Some(service) = services::name(cluster, id) else { continue };
+            let is_promotion = action.task == Task::Promote;
+            let (Judgement { findings, is_fatal, .. }, basis) =
+                judge(self.drill, cluster, (id, node), is_promotion);
+            if worst(&findings) == Readiness::NotReady && !is_promotion {
+                let banned = (0..cluster.nodes.len()).map(NodeId::new).filter(|&it| it == node || is_fatal);
+                banned.for_each(|node| inject::failed_start(cib, cluster, id, node));
+                self.failed_starts.extend(findings.into_iter().filter(|it| it.readiness != Readiness::Ready));
             } else {
                 doubts.extend(findings);
+                begun.push(((service.to_owned(), is_promotion), basis));
             }
         }
         if self.failed_starts.len() > known {
             return false;
         }
         self.prediction.findings.extend(doubts);
-        for (action, id, node) in steps() {
+        for (service, basis) in begun {
+            self.begun.entry(service).and_modify(|known| *known = basis.min(*known)).or_insert(basis);
+        }
+        for (_, id, node) in steps() {
             self.unattended.take_if(|(name, on)| {
                 name == base_name(&cluster.resource(id).id) && **on == *cluster.node(node).name
             });
-            if let (Task::Start | Task::Promote, Some(name)) = (&action.task, services::name(cluster, id)) {
-                self.begun.insert((name.to_owned(), action.task == Task::Promote));
-            }
         }
         true
     }
 
-    fn conclude(self, after: &Cluster) -> Prediction {
+    fn conclude(self, after: &Cluster) -> (Prediction, Spans) {
         let Recovery { drill, mut prediction, failed_starts, .. } = self;
         let services = services::affected(&drill.placement, &services::placement(after), &self.begun);
         let (down, kept): (Vec<&Service>, Vec<&Service>) = services.iter().partition(|it| it.to.is_empty());
         if let Some((name, node)) = self.unattended {
-            prediction.findings.push(Finding::not_ready(
-                format!("the cluster would not recover {name} on {node}"),
-                "end its maintenance, let the cluster manage it, or change on-fail of its monitor",
-            ));
+            let remedy = "end its maintenance, let the cluster manage it, or change on-fail of its monitor";
+            let finding = Finding::not_ready(format!("would not be recovered on {node}"), remedy);
+            prediction.findings.push(finding.about(&name).with_risk("no-recovery", &name));
         }
         // After a failed start the agent has to stop the resource, and the node is fenced if that fails too.
         let readiness = if down.is_empty() { Readiness::Unknown } else { Readiness::NotReady };
-        prediction.findings.extend(failed_starts.into_iter().map(|it| Finding { readiness, ..it }));
+        let root_of =
+            |name: &String| after.resource_named(name).map(|id| &*after.resource(after.root_of(id)).id);
+        let failed = BTreeSet::from_iter(failed_starts.iter().filter_map(|it| root_of(it.subject.as_ref()?)));
+        prediction.findings.extend(
+            failed_starts.into_iter().map(|it| Finding { readiness: readiness.min(it.readiness), ..it }),
+        );
+        // An accepted risk must not hide another one.
+        prediction.findings.iter_mut().for_each(|it| it.accept_if_configured(drill.cluster));
+        let down = Vec::from_iter(down.into_iter().filter(|it| !failed.contains(&*it.root)));
         if !down.is_empty() && prediction.readiness() != Readiness::NotReady {
             prediction.findings.extend(reasons(after, &down));
         }
         prediction.findings.extend(kept.into_iter().filter_map(|it| promotion::doubt(drill, after, it)));
-        Prediction { estimate: (!self.begun.is_empty()).then_some(self.estimate), services, ..prediction }
+        let estimate = (!self.begun.is_empty()).then(|| self.spans.estimate(self.detection_ms, |_| true));
+        (Prediction { estimate, services, ..prediction }, self.spans)
     }
+}
+
+/// Judges a start or a promotion in the simulated `cluster`.
+fn judge(
+    drill: &Drill<'_>,
+    cluster: &Cluster,
+    (id, node): (ResourceId, NodeId),
+    is_promotion: bool,
+) -> (Judgement, Basis) {
+    let (resource, name) = (base_name(&cluster.resource(id).id), &*cluster.node(node).name);
+    let inspections = match &drill.evidence.inspections {
+        Ok(all) => all,
+        Err(why) => {
+            let findings = vec![Finding::unknown(format!("the nodes were not checked: {why}"))];
+            return (Judgement { findings, ..Judgement::default() }, Basis::Planned);
+        }
+    };
+    // The replicas of a bundle are not checked, which their start has said already.
+    if is_promotion && cluster.resource(cluster.root_of(id)).variant == Variant::Bundle {
+        return (Judgement::default(), Basis::Planned);
+    }
+    let nodes = drill.placement.get(&(resource.to_owned(), is_promotion)).map(|(_, nodes)| nodes);
+    let from = nodes.and_then(|all| all.get(name).or(all.first())).map(String::as_str);
+    let parameters = |node| cluster.parameters_on(id, Some(node));
+    let is_alike =
+        from.and_then(|it| cluster.node_named(it)).is_none_or(|other| parameters(other) == parameters(node));
+    let judgement = inspections.judge(&Step { resource, node: name, is_promotion, from, is_alike });
+    let key = (resource.to_owned(), name.to_owned(), is_promotion);
+    let ran_s = drill.evidence.past.iter().find_map(|past| past.ran.get(&key));
+    let basis = match ran_s
+        .filter(|&&at_s| judgement.changed_s <= at_s && worst(&judgement.findings) == Readiness::Ready)
+    {
+        _ if !judgement.is_compared => Basis::Planned,
+        Some(&at_s) => Basis::Ran(at_s),
+        None => Basis::Compared,
+    };
+    (judgement, basis)
 }
 
 /// Explains why services stay down. A missing promotion comes first, since the others may only follow from it.
@@ -195,12 +251,14 @@ fn reasons(after: &Cluster, down: &[&Service]) -> Vec<Finding> {
     }
     let cluster = scheduler::unpack_with_reasons(&after.cib, after.now).0;
     let schedule = scheduler::schedule(&cluster, &Options::default());
-    let reason = |root: &String| {
-        let why = cluster.resource_named(root).and_then(|id| reason_to_stay_down(&cluster, &schedule, id));
-        Finding::not_ready(
-            format!("{root} stays down{}", why.map(|why| format!(": {why}")).unwrap_or_default()),
-            format!("let it run on another node; 'systole explain {root}' shows what keeps it from each"),
-        )
+    let reason = |(index, root): (usize, &String)| {
+        let why = cluster
+            .resource_named(root)
+            .filter(|_| index < REASONS_MAX)
+            .and_then(|id| reason_to_stay_down(&cluster, &schedule, id));
+        let text = format!("would stay down{}", why.map(|why| format!(": {why}")).unwrap_or_default());
+        let remedy = "let it run on another node; 'systole explain RESOURCE' shows what keeps it from each";
+        Finding::not_ready(text, remedy).about(root).with_risk(risks::NO_NODE, root)
     };
-    BTreeSet::from_iter(down.iter().map(|it| &it.root)).into_iter().take(REASONS_MAX).map(reason).collect()
+    BTreeSet::from_iter(down.iter().map(|it| &it.root)).into_iter().enumerate().map(reason).collect()
 }

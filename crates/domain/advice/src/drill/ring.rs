@@ -5,6 +5,7 @@ use super::Finding;
 use super::inspection::Inspections;
 use scheduler::{Cluster, NodeId, NodeKind};
 use std::collections::BTreeMap;
+use xml::Element;
 
 /// The state of the cluster layer.
 #[derive(Clone, Debug, Default)]
@@ -71,6 +72,38 @@ impl Votes {
 }
 
 impl Ring {
+    pub(super) fn to_xml(&self) -> Element {
+        let Votes { of_nodes, device, present, needed, has_tie_breaker } = &self.votes;
+        let mut ring = Element::new("ring")
+            .with_attr("links", Vec::from_iter(self.links.iter().map(u8::to_string)).join(" "))
+            .with_attr("detection", self.detection_ms)
+            .with_attr("present", present)
+            .with_attr("needed", needed)
+            .with_attr("tie-breaker", has_tie_breaker);
+        ring.set_attr_opt("device", *device);
+        ring.with_children(
+            of_nodes
+                .iter()
+                .map(|(id, votes)| Element::new("node").with_attr("id", id).with_attr("votes", votes)),
+        )
+    }
+
+    pub(super) fn from_xml(ring: &Element) -> Option<Ring> {
+        let number = |element: &Element, name| element.attr(name)?.parse::<u32>().ok();
+        let votes = Votes {
+            of_nodes: ring
+                .elements()
+                .filter_map(|it| Some((it.id()?.to_owned(), number(it, "votes")?)))
+                .collect(),
+            device: number(ring, "device"),
+            present: number(ring, "present")?,
+            needed: number(ring, "needed")?,
+            has_tie_breaker: ring.attr("tie-breaker") == Some("true"),
+        };
+        let links = ring.attr("links")?.split(' ').filter_map(|it| it.parse().ok()).collect();
+        Some(Ring { votes, links, detection_ms: number(ring, "detection")?.into() })
+    }
+
     /// `None` if another link is up on all nodes.
     pub(super) fn without_link(
         &self,

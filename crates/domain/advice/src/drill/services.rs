@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Where each service runs, before and after a fault.
 
-use model::Role;
+use super::Basis;
+use crate::health::primitives;
 use model::status::base_name;
+use model::{Role, Score};
 use scheduler::{Cluster, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,13 +18,15 @@ pub struct Service {
     pub from: BTreeSet<String>,
     /// Empty if it stays down.
     pub to: BTreeSet<String>,
+    /// `None` unless it would start or be promoted.
+    pub basis: Option<Basis>,
 }
 
 /// The top-level resource and the nodes of each service that runs, by its name and role.
 pub(super) type Placement = BTreeMap<(String, bool), (String, BTreeSet<String>)>;
 
 /// `None` for what serves only the cluster: fence devices, connections, and the addresses of containers.
-pub(super) fn name(cluster: &Cluster, id: ResourceId) -> Option<&str> {
+pub(crate) fn name(cluster: &Cluster, id: ResourceId) -> Option<&str> {
     let resource = cluster.resource(id);
     let agent =
         resource.agent.as_ref().filter(|_| !resource.state.fence_device && !resource.state.removed)?;
@@ -52,21 +56,48 @@ pub(super) fn placement(cluster: &Cluster) -> Placement {
     placement
 }
 
+/// Counts the top-level resources that are services: those that run whole, with a promoted instance if they can have one, and all.
+pub fn count(cluster: &Cluster) -> (usize, usize) {
+    let placement = placement(cluster);
+    let is_whole = |&root: &ResourceId| {
+        let parts = primitives(cluster, root).into_iter();
+        let keys = parts.filter_map(|id| Some((name(cluster, id)?.to_owned(), cluster.is_promotable(id))));
+        keys.map(|key| placement.contains_key(&key)).min()
+    };
+    let all = Vec::from_iter(cluster.top.iter().filter_map(is_whole));
+    (all.iter().filter(|&&it| it).count(), all.len())
+}
+
 /// Lists the services that have changed their nodes, or have started or been promoted again.
 pub(super) fn affected(
     before: &Placement,
     after: &Placement,
-    begun: &BTreeSet<(String, bool)>,
+    begun: &BTreeMap<(String, bool), Basis>,
 ) -> Vec<Service> {
     let service = |(key, (root, from)): (&(String, bool), &(String, BTreeSet<String>))| {
         let to = after.get(key).map(|(_, nodes)| nodes);
-        (to != Some(from) || begun.contains(key)).then(|| Service {
+        (to != Some(from) || begun.contains_key(key)).then(|| Service {
             name: key.0.clone(),
             is_promoted: key.1,
             root: root.clone(),
             from: from.clone(),
             to: to.cloned().unwrap_or_default(),
+            basis: begun.get(key).copied().filter(|_| to.is_some()),
         })
     };
     before.iter().filter_map(service).collect()
+}
+
+/// Returns the primitives of the resources that a top-level one is colocated with, directly or not.
+pub(crate) fn primaries(cluster: &Cluster, root: ResourceId) -> Vec<ResourceId> {
+    let (mut seen, mut open) = (BTreeSet::from([root]), vec![root]);
+    while let Some(id) = open.pop() {
+        let colocations = primitives(cluster, id)
+            .into_iter()
+            .chain([id])
+            .flat_map(|it| cluster.colocations_as_dependent(it));
+        let roots = colocations.filter(|it| it.score > Score::ZERO).map(|it| cluster.root_of(it.primary));
+        open.extend(roots.filter(|&it| seen.insert(it)));
+    }
+    seen.into_iter().filter(|&id| id != root).flat_map(|id| primitives(cluster, id)).collect()
 }

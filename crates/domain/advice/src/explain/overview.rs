@@ -132,7 +132,7 @@ pub fn overview(
     });
     let unavailable = nodes.filter_map(|node| Some((view.node_name(node), view.unavailable(node)?)));
     let health = health::health(cluster, &[]);
-    let verdict = Verdict::of(cluster, &health, sight);
+    let verdict = Verdict::of(cluster, &health, sight).with_stranded(cluster, sight);
     if sight.hides_status(cib) {
         return Overview { verdict, ..Overview::default() };
     }

@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Finds the resources that a change leaves running, but with nothing to fail over to.
 
-use crate::health::primitives;
+use crate::names::listed;
 use crate::replicas::{Fitness, replicas};
 use crate::verdict::Bans;
 use model::Role;
 use scheduler::{Cluster, NodeId, ResourceId};
 use std::collections::BTreeMap;
-
-/// Limits the resources that are named for one node.
-const NAMES_SHOWN: usize = 5;
 
 /// Compares the final states without and with a change.
 pub(super) fn lost(before: &Cluster, after: &Cluster) -> Vec<String> {
@@ -30,21 +27,16 @@ pub(super) fn lost(before: &Cluster, after: &Cluster) -> Vec<String> {
         let Some(old) = before.resource_named(name) else { continue };
         if candidates(after, &new_bans, id) == 1 && candidates(before, &old_bans, old) > 1 {
             lost.push(format!("{name} would have no replica that could take over"));
-        } else if let [only] = *two_hosts(after, &new_bans, id)
-            && two_hosts(before, &old_bans, old).len() > 1
+        } else if let [only] = *new_bans.two_hosts(id)
+            && old_bans.two_hosts(old).len() > 1
         {
             confined.entry(only).or_default().push(name);
         }
     }
-    lost.extend(confined.into_iter().map(|(node, mut names)| {
-        let more = if names.len() > NAMES_SHOWN {
-            format!(" and {} more", names.len() - NAMES_SHOWN)
-        } else {
-            String::new()
-        };
-        names.truncate(NAMES_SHOWN);
-        format!("{}{more} could run only on {}", names.join(", "), after.node(node).name)
-    }));
+    let only_on = |(node, names): (NodeId, Vec<&str>)| {
+        format!("{} could run only on {}", listed(names), after.node(node).name)
+    };
+    lost.extend(confined.into_iter().map(only_on));
     lost
 }
 
@@ -53,16 +45,4 @@ fn candidates(cluster: &Cluster, bans: &Bans<'_>, id: ResourceId) -> usize {
     let is_allowed = |node| bans.constraint(id, node, Role::Promoted).is_none();
     let all = replicas(cluster, id).into_iter();
     all.filter(|it| it.is_promoted || it.fitness == Fitness::Promotable && is_allowed(it.node)).count()
-}
-
-/// Returns up to two nodes that could run a top-level resource, by its own constraints and failures.
-fn two_hosts(cluster: &Cluster, bans: &Bans<'_>, id: ResourceId) -> Vec<NodeId> {
-    let parts = primitives(cluster, id);
-    let is_host = |&node: &NodeId| {
-        cluster.node(node).state.is_available()
-            && crate::health::bundle_of(cluster, cluster.node(node)).is_none()
-            && bans.is_intended(id, node)
-            && !parts.iter().any(|&part| bans.has_reached_threshold(part, node))
-    };
-    (0..cluster.nodes.len()).map(NodeId::new).filter(is_host).take(2).collect()
 }

@@ -3,6 +3,7 @@
 
 use super::{Concern, Kind, Subject};
 use crate::failure::{self};
+use crate::health::{bundle_of, primitives};
 use model::status::base_name;
 use model::{Role, Score};
 use scheduler::{Cluster, FailedOperation, Location, NodeId, ResourceId};
@@ -84,6 +85,18 @@ impl<'c> Bans<'c> {
     fn is_hard(&self, id: ResourceId, node: NodeId, failed: &FailedOperation) -> bool {
         self.cluster.nodes_considered(id).any(|entry| entry == (node, Score::MINUS_INFINITY))
             && (failure::task(failed) != "probe" || self.is_intended(id, node))
+    }
+
+    /// Returns up to two nodes that could run a top-level resource, by its own constraints and failures.
+    pub fn two_hosts(&self, id: ResourceId) -> Vec<NodeId> {
+        let (cluster, parts) = (self.cluster, primitives(self.cluster, id));
+        let is_host = |&node: &NodeId| {
+            cluster.node(node).state.is_available()
+                && bundle_of(cluster, cluster.node(node)).is_none()
+                && self.is_intended(id, node)
+                && !parts.iter().any(|&part| self.has_reached_threshold(part, node))
+        };
+        (0..cluster.nodes.len()).map(NodeId::new).filter(is_host).take(2).collect()
     }
 
     /// Whether location constraints let a resource run on a node.

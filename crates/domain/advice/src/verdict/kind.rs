@@ -67,6 +67,8 @@ kinds! {
     Unpromoted, "unpromoted", Critical;
     FenceDevice, "fence-device", Critical;
     NoFenceDevice, "no-fence-device", Critical;
+    SharedPlug, "shared-plug", Critical;
+    CommitsWait, "commits-wait", Critical;
     Waiting, "waiting", Warning;
     NoDc, "no-dc", Warning;
     InTransition, "in-transition", Warning;
@@ -89,10 +91,12 @@ kinds! {
     Disabled, "disabled", Warning;
     Unavailable, "node-unavailable", Warning;
     Standby, "standby", Warning;
+    NoNode, "no-node", Warning;
     Unreachable, "unreachable", Unknown;
     NoStatus, "no-status", Unknown;
     Hidden, "hidden", Unknown;
     Unprobed, "unprobed", Unknown;
     Unchecked, "unchecked", Ok;
     NoTicket, "no-ticket", Ok;
+    Accepted, "accepted", Ok;
 }

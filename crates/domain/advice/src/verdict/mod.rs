@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The one verdict on a cluster: whether everything runs ([`crate::health`]), and whether anything is known that would
-//! hinder the next recovery. The scheduler does not run.
+//! hinder the next recovery. Only [`Verdict::with_stranded`] runs the scheduler.
 
 mod bans;
 mod kind;
@@ -8,13 +8,14 @@ mod nodes;
 mod probes;
 mod resources;
 mod sight;
+mod stranded;
 #[cfg(test)]
 mod tests;
 
 pub use crate::health::Subject;
 pub(crate) use bans::Bans;
 pub use kind::{Kind, Level};
-pub use probes::{DeadLink, Links, Probes, QuorumRule, RedisPrimary};
+pub use probes::{DeadLink, Links, Primary, Probes, QuorumRule, RedisPrimary};
 pub use sight::Sight;
 
 use crate::health::Health;
@@ -33,7 +34,7 @@ pub struct Concern {
     /// The command to run once the cause is fixed.
     pub command: Option<String>,
     /// The server that can answer what the CIB leaves [unchecked](Kind::Unchecked).
-    probe: Option<RedisPrimary>,
+    probe: Option<Primary>,
 }
 
 impl Concern {

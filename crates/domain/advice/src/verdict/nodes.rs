@@ -5,6 +5,7 @@ use super::{Concern, Kind, Subject};
 use crate::blocked;
 use crate::failure::one_line;
 use crate::health::{Health, ProblemKind, bundle_of, is_disabled};
+use crate::plugs;
 use model::Score;
 use model::options::fencing::PCMK_HOST_CHECK;
 use model::sickness::{
@@ -16,6 +17,9 @@ use std::collections::BTreeSet;
 
 pub(super) fn concerns(cluster: &Cluster, health: &Health) -> Vec<Concern> {
     let mut found = of_cluster(cluster, health);
+    found.extend(plugs::shared(cluster).iter().filter(|_| cluster.options.fencing_enabled).map(|plug| {
+        Concern::new(Kind::SharedPlug, Subject::Cluster, plug.to_string()).with_detail(plugs::CONSEQUENCE)
+    }));
     found.extend(node_state::set_aside::open(&cluster.cib).map(|entry| {
         Concern::new(Kind::SetAside, Subject::Cluster, entry.title()).with_detail(entry.remedy())
     }));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Adds to a verdict what the CIB does not show: Corosync's links and votes, and the replication of Redis.
+//! Adds to a verdict what the CIB does not show: Corosync's links and votes, and the replication of Redis and PostgreSQL.
 
 use super::{Concern, Kind, Sight, Subject, Verdict};
 use crate::health::Health;
@@ -15,8 +15,36 @@ pub struct Probes {
     pub links: Links,
     /// `None` if Corosync was not asked or has not answered, which `links` then shows.
     pub quorum: Option<QuorumRule>,
-    /// The number of replicas that follow each server, or the reason why it is unknown.
-    pub redis: BTreeMap<RedisPrimary, Result<usize, String>>,
+    /// The number that each [`Primary`] asks for, or the reason why it is unknown.
+    pub replicas: BTreeMap<Primary, Result<usize, String>>,
+}
+
+/// A promoted server of which the CIB does not say enough.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Primary {
+    /// Asks for the number of replicas that follow it.
+    Redis(RedisPrimary),
+    /// One without a standby. Asks for the number that must confirm a commit, by the local copy of its configuration folder.
+    Postgres { folder: String },
+}
+
+impl Primary {
+    /// Unlike `pgsql`, PAF leaves `synchronous_standby_names` as it is when the last standby has gone. With `max_lag`, a
+    /// standby with a negative score may still confirm commits.
+    pub(super) fn without_standby(
+        cluster: &Cluster,
+        id: ResourceId,
+        node: NodeId,
+        resource: &str,
+    ) -> Option<Concern> {
+        cluster.resource(id).agent.as_ref().filter(|agent| *agent.name == *"pgsqlms")?;
+        let parameters = cluster.parameters_on(id, Some(node));
+        let folder = parameters.get("pgdata").map_or("/var/lib/pgsql/data", |it| it).to_owned();
+        let title = format!("the commits of {resource} may wait for a standby");
+        let concern = Concern::new(Kind::Unchecked, Subject::Resource(resource.to_owned()), title);
+        let has_lag_limit = parameters.get("max_lag").is_some_and(|bytes| **bytes != *"0");
+        Some(Concern { probe: (!has_lag_limit).then_some(Primary::Postgres { folder }), ..concern })
+    }
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -89,7 +117,7 @@ impl RedisPrimary {
     pub(super) fn unchecked(self, resource: &str) -> Concern {
         let title = format!("{resource} is not checked for broken replication");
         let concern = Concern::new(Kind::Unchecked, Subject::Resource(resource.to_owned()), title);
-        Concern { probe: Some(self), ..concern.with_detail("its agent does not report it") }
+        Concern { probe: Some(Primary::Redis(self)), ..concern.with_detail("its agent does not report it") }
     }
 }
 
@@ -99,16 +127,20 @@ impl Probes {
         let (Some(primary), Subject::Resource(name)) = (&concern.probe, &concern.subject) else {
             return Some(concern);
         };
-        let (host, replicas) = (&primary.host, primary.replicas.len());
-        match self.redis.get(primary) {
-            None => Some(concern),
-            Some(Err(why)) => {
+        match (primary, self.replicas.get(primary)) {
+            (_, None) => Some(concern),
+            (Primary::Postgres { .. }, Some(Err(why))) => Some(concern.with_detail(why)),
+            (Primary::Postgres { .. }, Some(Ok(needed))) => (*needed > 0).then(|| {
+                Concern::new(Kind::CommitsWait, concern.subject.clone(), format!("the commits of {name} cannot complete"))
+                    .with_detail("synchronous_standby_names is set, and no standby streams from the primary")
+            }),
+            (Primary::Redis(RedisPrimary { host, .. }), Some(Err(why))) => {
                 let detail = format!("its agent does not report it, and Redis on {host} did not say ({why})");
                 Some(concern.with_detail(detail))
             }
-            Some(Ok(following)) => (*following < replicas).then(|| {
+            (Primary::Redis(RedisPrimary { host, replicas, .. }), Some(Ok(following))) => (*following < replicas.len()).then(|| {
                 Concern::new(Kind::Replica, concern.subject.clone(), format!("{name} has broken replication")).with_detail(format!(
-                    "Redis on {host} has {following} of {replicas} replicas following it, and the agent may promote a stale one"
+                    "Redis on {host} has {following} of {} replicas following it, and the agent may promote a stale one", replicas.len()
                 ))
             }),
         }
@@ -117,19 +149,19 @@ impl Probes {
 
 impl Verdict {
     /// Returns only the concerns about replication that no agent reports, with the answers of `probe`.
-    pub fn of_replication(cluster: &Cluster, probe: impl FnOnce(Vec<RedisPrimary>) -> Probes) -> Verdict {
-        let unchecked =
-            Verdict::of(cluster, &Health::default(), Sight::Whole).without(|it| it.probe.is_none());
-        match unchecked.redis_primaries() {
+    pub fn of_replication(cluster: &Cluster, probe: impl FnOnce(Vec<Primary>) -> Probes) -> Verdict {
+        let unchecked = Verdict::of(cluster, &Health::default(), Sight::Whole)
+            .without(|it| !matches!(it.probe, Some(Primary::Redis(_))));
+        match unchecked.primaries() {
             primaries if primaries.is_empty() => unchecked,
             primaries => {
-                unchecked.with_probes(&Probes { redis: probe(primaries).redis, ..Probes::default() })
+                unchecked.with_probes(&Probes { replicas: probe(primaries).replicas, ..Probes::default() })
             }
         }
     }
 
     /// Lists the servers whose answers [`Verdict::with_probes`] needs.
-    pub fn redis_primaries(&self) -> Vec<RedisPrimary> {
+    pub fn primaries(&self) -> Vec<Primary> {
         self.concerns.iter().filter_map(|concern| concern.probe.clone()).collect()
     }
 

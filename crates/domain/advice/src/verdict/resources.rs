@@ -2,7 +2,7 @@
 //! Concerns about resources. The subject of each is a top-level resource.
 
 use super::bans::Bans;
-use super::{Concern, Kind, RedisPrimary, Subject};
+use super::{Concern, Kind, Primary, RedisPrimary, Subject};
 use crate::agent_attributes::published;
 use crate::blocked;
 use crate::explain::is_drbd_constraint;
@@ -152,6 +152,11 @@ impl Judged<'_> {
             } else {
                 obstacle.get_or_insert(format!("on {node}, {why}"));
             }
+        }
+        if let Some(primary) =
+            promoted.first().filter(|_| others.iter().all(|it| matches!(it.fitness, Fitness::Vetoed(_))))
+        {
+            found.extend(Primary::without_standby(cluster, part, primary.node, self.name));
         }
         if let Some(primary) = promoted.first().filter(|_| !others.is_empty()) {
             if !has_successor && promoted.len() == 1 {

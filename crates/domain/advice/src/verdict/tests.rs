@@ -66,8 +66,8 @@ fn a_drbd_constraint_marks_a_replica_and_an_administrators_does_not() {
 fn redis_is_unchecked_until_it_answers() {
     let unchecked = verdict(&database("redis", SOUND), Sight::Whole);
     let with = |answer| {
-        let redis = [(unchecked.redis_primaries().remove(0), answer)].into();
-        kinds(&unchecked.clone().with_probes(&Probes { redis, ..Probes::default() }))
+        let replicas = [(unchecked.primaries().remove(0), answer)].into();
+        kinds(&unchecked.clone().with_probes(&Probes { replicas, ..Probes::default() }))
     };
     assert_eq!(kinds(&unchecked), [Kind::Unchecked]);
     assert_eq!(with(Ok(2)), []);
@@ -182,4 +182,48 @@ fn a_quorum_of_half_the_votes_needs_wait_for_all() {
         let verdict = Verdict::default().with_probes(&Probes { quorum, ..Probes::default() });
         assert_eq!(kinds(&verdict), Vec::from_iter(is_reported.then_some(Kind::SplitQuorum)), "{quorum:?}");
     }
+}
+
+#[test]
+fn a_primary_without_a_standby_is_critical_if_its_commits_need_one() {
+    let alone = verdict(&database("pgsqlms", [SOUND[0], "master-db=-1000", "master-db=-1000"]), Sight::Whole);
+    let level = |needed| {
+        let replicas = [(alone.primaries().remove(0), Ok(needed))].into();
+        alone.clone().with_probes(&Probes { replicas, ..Probes::default() }).level()
+    };
+    assert_eq!([level(0), level(1)], [Level::Warning, Level::Critical]);
+}
+
+#[test]
+fn a_service_without_another_node_is_a_concern_unless_that_is_accepted() {
+    let stranded = |constraint: &str, property: &str| {
+        let mut cib = database("Stateful", SOUND);
+        let db = cib.descendants().find(|it| it.name() == "lrm_resource").map(xml::write_compact).unwrap();
+        let history = xml::parse(&db.replace("db", "app").replace("promote", "start")).unwrap();
+        node_state::find_mut(&mut cib, "1")
+            .unwrap()
+            .child_or_insert("lrm")
+            .child_or_insert("lrm_resources")
+            .push(history);
+        let options = format!(
+            "<crm_config><cluster_property_set id='o'>{property}</cluster_property_set></crm_config>"
+        );
+        let text = xml::write_compact(&cib)
+            .replace(
+                "</resources>",
+                "<primitive id='app' class='ocf' provider='heartbeat' type='Stateful'/></resources>",
+            )
+            .replace("<constraints/>", &format!("<constraints>{constraint}</constraints>"))
+            .replace("<crm_config/>", &options);
+        let cib = xml::parse(&text).unwrap();
+        kinds(&verdict(&cib, Sight::Whole).with_stranded(&scheduler::unpack(&cib, NOW).0, Sight::Whole))
+    };
+    let rule = "<rsc_location id='l' rsc='app'><rule id='r' score='-INFINITY'>\
+                <expression id='e' attribute='#uname' operation='ne' value='n1'/></rule></rsc_location>";
+    assert_eq!(stranded("", ""), []);
+    assert_eq!(stranded(rule, ""), [Kind::NoNode]);
+    assert_eq!(
+        stranded(rule, "<nvpair id='a' name='accept-risk.no-node.app' value='one licence'/>"),
+        [Kind::Accepted]
+    );
 }

@@ -111,6 +111,11 @@ pub fn reads_everything(cib: &Element, user: &str, facts: &Facts) -> bool {
     })
 }
 
+/// Whether a user may change any part of the CIB.
+pub fn may_write(cib: &Element, user: &str, facts: &Facts) -> bool {
+    Acl::enforced(cib, Some(user), facts).is_none_or(|acl| acl.may_write())
+}
+
 /// Returns the `acls` section; `None` unless there is exactly one.
 fn section(cib: &Element) -> Option<&Element> {
     let mut sections = find_section(cib, Some("configuration"))?.elements_named("acls");

@@ -147,7 +147,7 @@ impl<'a> Builder<'a> {
                 self.blind.add_everywhere(since_ms..event.at_ms);
                 self.resources.forget_instances(event.at_ms);
             }
-            Fact::Gap { .. } => {}
+            Fact::Gap { .. } | Fact::Switched { .. } => {}
             Fact::Change(change) => self.configuration(event, change),
         }
         if !matches!(fact, Fact::Node { change: crate::NodeChange::Starting, .. }) {

@@ -9,6 +9,7 @@ use super::KINDS;
 use crate::Verdict;
 use futures_core::Stream;
 use model::unit::{self, Activity, Presence};
+use std::collections::HashMap;
 use std::future::{Future, pending, poll_fn};
 use std::pin::Pin;
 use std::sync::{Arc, PoisonError};
@@ -16,7 +17,7 @@ use std::time::Duration;
 use tokio::sync::Mutex;
 use tokio::time::sleep;
 use zbus::proxy::{CacheProperties, SignalStream};
-use zbus::{Connection, Error, Message, ObjectPath, OwnedObjectPath, Proxy, Result, fdo};
+use zbus::{Connection, Error, Message, ObjectPath, OwnedObjectPath, OwnedVariant, Proxy, Result, fdo};
 
 /// The pause before a call that systemd did not answer is repeated.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
@@ -235,16 +236,16 @@ impl Unit {
         self.property(UNIT, name).await
     }
 
-    /// Returns the programs of a service's `ExecStart`, except those whose failure is ignored.
-    pub async fn programs(&self) -> Result<Vec<String>> {
-        type Command = (String, Vec<String>, bool, u64, u64, u64, u64, u32, i32, i32);
-        let call = |connection: Connection| async move {
-            proxy(&connection, self.path.as_ref(), "org.freedesktop.systemd1.Service")
+    /// Reads all properties of the interface `Unit`, or of a type's such as `Service`.
+    pub async fn properties(&self, kind: &str) -> Result<HashMap<String, OwnedVariant>> {
+        let interface = &format!("{SYSTEMD}.{kind}");
+        let get = |bus| async move {
+            proxy(&bus, self.path.as_ref(), "org.freedesktop.DBus.Properties")
                 .await?
-                .get_property::<Vec<Command>>("ExecStart")
+                .call("GetAll", interface)
                 .await
         };
-        Ok(self.bus.call(call).await?.into_iter().filter(|it| !it.2).map(|it| it.0).collect())
+        self.bus.call(get).await
     }
 
     async fn property(&self, interface: &str, name: &str) -> Result<String> {

@@ -5,6 +5,7 @@
 //! give its resulting state.
 
 mod bus;
+mod definition;
 mod drop_in;
 mod operations;
 mod reload;
@@ -20,6 +21,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Mutex;
 
+pub use definition::Definition;
 pub use operations::{timed_out, verdict};
 pub use signals::{Condition, UnitSignal, UnitSignals, UnitStatus};
 
@@ -111,21 +113,14 @@ impl Units {
         self.known(name).await.map_or_else(|_| self.is_booted(), |unit| unit.is_some())
     }
 
-    /// Returns a unit's `UnitFileState`, such as `enabled` or `masked`; `None` if the unit does not exist.
-    pub fn file_state<'a>(&'a self, name: &'a str) -> Boxed<'a, Result<Option<String>, String>> {
+    /// Returns what a unit's files say; `None` if the unit does not exist.
+    pub fn definition<'a>(&'a self, name: &'a str) -> Boxed<'a, Result<Option<Definition>, String>> {
         Box::pin(async move {
-            let Some(unit) = self.known(name).await.map_err(|error| bus::error_text(&error))? else {
-                return Ok(None);
+            let read = async {
+                let Some(unit) = self.known(name).await? else { return Ok(None) };
+                with_timeout(Definition::of(&unit)).await.map(Some)
             };
-            with_timeout(unit.get("UnitFileState")).await.map(Some).map_err(|error| bus::error_text(&error))
-        })
-    }
-
-    /// Returns the programs that a service starts; none for another kind of unit.
-    pub fn programs<'a>(&'a self, name: &'a str) -> Boxed<'a, Vec<String>> {
-        Box::pin(async move {
-            let Ok(Some(unit)) = self.known(name).await else { return Vec::new() };
-            with_timeout(unit.programs()).await.unwrap_or_default()
+            read.await.map_err(|error| bus::error_text(&error))
         })
     }
 

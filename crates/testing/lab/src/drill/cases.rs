@@ -42,15 +42,13 @@ pub(super) struct Case {
     /// A script for `node1`, and one for each other member.
     pub on_first: &'static str,
     pub on_others: &'static str,
-    /// Only the agent can find the defect, so the drill may say no more than that the start is untested.
-    pub needs_start: bool,
 }
 
 /// Link N has the port 5405 + N (corosync.conf(5), `mcastport`). The pause lets knet notice.
 pub(super) const CUT_LINK_1: &str = "nft 'table ip link5406 { chain input { type filter hook input priority 0; udp dport 5406 drop; }; }'; sleep 5";
 
 const fn first(name: &'static str, on_first: &'static str) -> Case {
-    Case { name, shape: Shape::Three, fault: Fault::PowerCut, on_first, on_others: "", needs_start: false }
+    Case { name, shape: Shape::Three, fault: Fault::PowerCut, on_first, on_others: "" }
 }
 
 const fn others(name: &'static str, on_others: &'static str) -> Case {
@@ -62,16 +60,12 @@ impl Case {
         Case { shape, ..self }
     }
 
-    const fn seen_only_by_agent(self) -> Case {
-        Case { needs_start: true, ..self }
-    }
-
     const fn under(self, fault: Fault) -> Case {
         Case { fault, ..self }
     }
 }
 
-static SOUND: [Case; 10] = [
+static SOUND: [Case; 13] = [
     first("plain", ""),
     first("two-nodes", "").of(Shape::Two),
     first("quorum-device", "").of(Shape::QuorumDevice),
@@ -82,16 +76,45 @@ static SOUND: [Case; 10] = [
     first("one-standby", "crm_standby -N node2 -v on"),
     first("fencing-delay", "crm_resource -r power -p pcmk_delay_base -v 10s"),
     others("mount-point-missing", "rmdir /srv/site"),
+    first(
+        "priority-delay",
+        "crm_resource -r job -m -p priority -v 1; crm_attribute -n priority-fencing-delay -v 20s",
+    )
+    .of(Shape::Two),
+    others(
+        "firewall-open",
+        "nft 'table ip guard { chain input { type filter hook input priority 0; tcp dport != 80 tcp dport 1-21 drop; }; }'",
+    ),
+    first("fstab-noauto", "echo '/dev/site /srv/site ext4 noauto' >> /etc/fstab"),
 ];
 
-static DEFECTIVE: [Case; 27] = [
-    others("program-missing", "rm /usr/sbin/nginx").seen_only_by_agent(),
+static DEFECTIVE: [Case; 37] = [
+    others("program-missing", "rm /usr/sbin/nginx"),
     others("agent-missing", "rm /usr/lib/ocf/resource.d/heartbeat/nginx"),
     others("configuration-missing", "rm /etc/site/nginx.conf"),
-    others("included-file-broken", "echo 'server {' > /etc/site/server.conf").seen_only_by_agent(),
-    others("user-missing", "userdel www-data").seen_only_by_agent(),
+    others("included-file-broken", "echo 'server {' > /etc/site/server.conf"),
+    others("user-missing", "userdel www-data"),
+    others("included-file-missing", "rm /etc/site/server.conf"),
+    others("port-in-use", "systemd-run -p Type=exec -p ExecStartPost='sleep 1' systemd-socket-activate -l 0.0.0.0:80 true"),
+    others("firewall-closed", "nft 'table ip guard { chain input { type filter hook input priority 0; tcp dport 80 drop; }; }'"),
+    others("no-carrier", "ip link set site-end down"),
+    others("disk-full", "mount -t tmpfs -o size=4k full /var/spool/job; cat /dev/zero > /var/spool/job/other || :"),
+    others("user-id-differs", "usermod -u 1234 job"),
+    others("library-missing", "rm /usr/lib/*/libcrypt.so.1"),
+    first(
+        "uuid-unknown",
+        "ssh node2 rm /dev/site /dev/shared; ssh node3 rm /dev/site /dev/shared
+         mkdir -p /dev/disk/by-uuid; uuid=$(blkid -p -s UUID -o value /dev/shared); ln -s /dev/shared /dev/disk/by-uuid/$uuid
+         crm_resource -r disk -p device -v UUID=$uuid",
+    ),
+    first(
+        "driver-missing",
+        "printf '#!/bin/sh\\nexec mount -t ext4 $1 $2\\n' > /sbin/mount.sitefs; chmod +x /sbin/mount.sitefs
+         echo 'exit 0' > /sbin/modprobe; chmod +x /sbin/modprobe; crm_resource -r disk -p fstype -v sitefs",
+    ),
+    first("plug-shared", "crm_resource -r power -p pcmk_host_map -v 'node1:node2;node2:node2;node3:node3'"),
     others("device-missing", "rm /dev/site"),
-    others("interface-missing", "ip link delete site").seen_only_by_agent(),
+    others("interface-missing", "ip link delete site"),
     others("unit-missing", "rm /usr/lib/systemd/system/job.service; systemctl daemon-reload"),
     others("unit-masked", "systemctl mask job"),
     others("unit-program-missing", "rm /usr/local/bin/job"),

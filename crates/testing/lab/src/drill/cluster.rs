@@ -37,6 +37,9 @@ location home { disk site job } 100: node1
 location promoted-home stores role=Promoted 3: node1
 ";
 
+/// The web server runs, and a client could reach it: its interface has a carrier, and no firewall drops the request.
+const SERVES: &str = "pidof nginx; ip link show site | grep LOWER_UP; curl -sf -m 2 localhost";
+
 static WORKLOAD: Workload =
     Workload { copies: &[Copies { name: "store", number: None, has_promoted: true }], ..UNTRACED };
 
@@ -118,7 +121,7 @@ fn observe(testbed: &mut Testbed, since: Duration) -> Result<Outcome> {
     places.push(("store", true, owned(checker.promoted("store"))));
     // The trace has a killed server as running until its agent says otherwise.
     for (.., nodes) in places.iter_mut().filter(|(id, ..)| *id == "web") {
-        nodes.retain(|node| testbed.run(node, "pidof nginx").is_ok());
+        nodes.retain(|node| testbed.run(node, SERVES).is_ok());
     }
     let runs_job = |node: &&String| testbed.run(node, "systemctl is-active job").is_ok();
     places.push(("job", false, testbed.members().iter().filter(runs_job).cloned().collect()));

@@ -9,8 +9,6 @@ use std::time::Duration;
 
 /// Added to both bounds of a time, since a factor of two means little for a fraction of a second.
 const SLACK: Duration = Duration::from_secs(1);
-/// The beginning of the reason that the drill gives for each node on which an OCF resource would start.
-const UNTESTED: &str = "no start was tested on ";
 
 /// What has happened after a fault.
 #[derive(Debug)]
@@ -42,19 +40,9 @@ impl Forecast {
         ))
     }
 
-    /// `None` stands for unknown. Untested starts alone count as ready, since no cluster with OCF resources gets a better answer.
+    /// `None` stands for unknown.
     pub fn is_ready(&self) -> Option<bool> {
-        if self.has_only_untested_starts() {
-            return Some(true);
-        }
         (self.0["result"] != "unknown").then(|| self.0["result"] == "ready")
-    }
-
-    pub fn has_only_untested_starts(&self) -> bool {
-        let is_untested =
-            |finding: &Value| finding["reason"].as_str().is_some_and(|it| it.starts_with(UNTESTED));
-        self.0["result"] == "unknown"
-            && list(&self.0["finding"]).all(|it| it["result"] == "ready" || is_untested(it))
     }
 
     /// Returns the real and the predicted time, as the end of a line.

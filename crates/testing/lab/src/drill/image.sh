@@ -14,13 +14,17 @@ events {}
 http { include /etc/site/server.conf; }
 END
 echo 'server { listen 80; return 200; }' > /etc/site/server.conf
+useradd --system job
+install -d -o job /var/spool/job
 cp /usr/bin/sleep /usr/local/bin/job
 cat > /usr/lib/systemd/system/job.service << 'END'
 [Service]
 Type=exec
+User=job
+ExecStartPre=cp /etc/passwd /var/spool/job/state.log
 ExecStart=/usr/local/bin/job infinity
-ExecStartPost=sh -c 'read -r now _ < /proc/uptime; printf "$$now %H agent job start %%s\\n" "" 0 >> /lab/trace'
-ExecStopPost=sh -c 'read -r now _ < /proc/uptime; printf "$$now %H agent job stop %%s\\n" "" 0 >> /lab/trace'
+ExecStartPost=+sh -c 'read -r now _ < /proc/uptime; printf "$$now %H agent job start %%s\\n" "" 0 >> /lab/trace'
+ExecStopPost=+sh -c 'read -r now _ < /proc/uptime; printf "$$now %H agent job stop %%s\\n" "" 0 >> /lab/trace'
 [Install]
 WantedBy=multi-user.target
 END

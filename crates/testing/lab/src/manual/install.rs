@@ -60,6 +60,8 @@ pub(super) fn test(testbed: &mut Testbed) -> Result<String> {
     let own = "[ $(crm_attribute -q -n cluster-name) = town ]; [ /proc/$(tr -d ' ' < /run/sbd.pid)/exe -ef /usr/lib/pacemaker/sbd ]
                hostname > /var/www/html/index.html";
     testbed.run_all(&[1, 2, 3], |_| own.to_owned())?;
+    let drill = testbed.run("node1", "systole drill --skip link --all")?;
+    ensure!(drill.matches("with today's settings").count() == 3, "not each node was really fenced: {drill}");
     let server =
         |testbed: &Testbed| anyhow::Ok(testbed.run(CLIENT, "curl -sf -m 2 10.99.0.10")?.trim().to_owned());
 
@@ -77,8 +79,8 @@ pub(super) fn test(testbed: &mut Testbed) -> Result<String> {
         &format!("crm_resource --cleanup; crm_resource --wait; stonith_admin --reboot {victim}"),
     )?;
     ensure!(
-        testbed.read_trace()?.switched(CLIENT, &victim) == 2,
-        "the BMC has not switched {victim} off and on"
+        testbed.read_trace()?.switched(CLIENT, &victim) == 4,
+        "the BMC has not switched {victim} off and on, for the page and again now"
     );
     until_online(testbed)?;
     tune(testbed, &successor)?;

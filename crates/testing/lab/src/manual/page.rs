@@ -9,10 +9,6 @@ use anyhow::{Context, Result};
 const FAILED_NODE: &str = "the failed node";
 const PASSWORD_PROMPTS: [&str; 2] = ["passwd ", "pcs host auth "];
 const INSTALL_COMMAND: &str = "apt install ";
-const DRILL_COMMAND: &str = "systole drill";
-/// Follows a drill, and accepts no doubt but untested starts.
-const DRILL_CHECK: &str = " > /tmp/drill || [ $? = 3 ] || { cat /tmp/drill; exit 1; }
-if grep '^ *unknown: ' /tmp/drill | grep -v 'no start was tested'; then exit 1; fi";
 
 pub(super) struct Block {
     nodes: String,
@@ -76,10 +72,10 @@ impl Block {
 
     pub fn run_on(&self, testbed: &Testbed, node: &str) -> Result<()> {
         let asks = |line: &str| PASSWORD_PROMPTS.iter().any(|command| line.starts_with(command));
-        let lines = self.script.lines().flat_map(|line| {
-            let end = if line.starts_with(DRILL_COMMAND) { DRILL_CHECK } else { "" };
-            [if asks(line) { "yes lab-only | setsid -w " } else { "" }, line, end, "\n"]
-        });
+        let lines = self
+            .script
+            .lines()
+            .flat_map(|line| [if asks(line) { "yes lab-only | setsid -w " } else { "" }, line, "\n"]);
         // An error has only stderr. The `sync` stands for the time that passes before a real power cut.
         let script = format!(
             "exec >&2; cd; export DEBIAN_FRONTEND=noninteractive\n{}sync -f /etc",
@@ -94,9 +90,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_cluster_takes_ten_commands() {
+    fn the_first_cluster_takes_ten_commands_besides_its_fencing_tests() {
         let page = Page::read("install").unwrap();
-        let lines = page.setup.iter().flat_map(|block| block.script.lines());
+        let lines = page
+            .setup
+            .iter()
+            .filter(|block| !block.script.contains("--for-real"))
+            .flat_map(|block| block.script.lines());
         assert_eq!(lines.filter(|line| !line.ends_with('\\')).count(), 10);
     }
 }

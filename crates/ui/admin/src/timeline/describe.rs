@@ -36,6 +36,7 @@ pub fn event(fact: &Fact<'_>) -> String {
             format!("attribute {name} was set to {value} on {node}")
         }
         Fact::Fencing(it) => fencing(it),
+        Fact::Switched { device, target } => format!("{device} fenced {target}"),
         Fact::Gap { .. } => "a node has dropped events".to_owned(),
         Fact::Change(it) if it.kind == ChangeKind::Sync => {
             format!("{} took configuration {} from its peers", it.origin, it.version)

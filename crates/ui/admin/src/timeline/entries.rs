@@ -119,7 +119,7 @@ fn event(facts: &[(i64, Fact<'_>)]) -> Option<records::Event> {
         Fact::Attribute(attribute) => ("attribute", attribute.node, "", false),
         Fact::Fencing(fencing) => ("fencing", fencing.target, "", fencing.stage == FencingStage::Failed),
         Fact::Change(_) => ("configuration", "", "", false),
-        Fact::Active(_) | Fact::Resource(_) | Fact::Gap { .. } => return None,
+        Fact::Active(_) | Fact::Resource(_) | Fact::Switched { .. } | Fact::Gap { .. } => return None,
     };
     let changes = facts
         .iter()

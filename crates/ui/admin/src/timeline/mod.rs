@@ -16,6 +16,11 @@ mod time;
 
 pub use command::{command, main};
 
+/// Returns the lines of the running cluster's journal, or the reason why there are none.
+pub(crate) fn live_events() -> Result<String, String> {
+    live::read().map(|events| events.text).map_err(|failure| failure.text.unwrap_or_default())
+}
+
 /// Events, as the lines of a journal.
 #[derive(Debug, Default)]
 struct Events {

@@ -184,7 +184,11 @@ impl<'t, 'a> Selection<'t, 'a> {
                     change.steps().filter_map(|(_, id)| id).filter(|id| innermost.is_none_or(|it| it == *id));
                 ids.chain(words).any(|word| is_node(word) || is_resource(word))
             }
-            Fact::Active(_) | Fact::Resource(_) | Fact::Loss(_) | Fact::Gap { .. } => false,
+            Fact::Active(_)
+            | Fact::Resource(_)
+            | Fact::Loss(_)
+            | Fact::Switched { .. }
+            | Fact::Gap { .. } => false,
         };
         incident.nodes.iter().any(|name| is_node(name))
             || incident.resource.is_some_and(is_resource)

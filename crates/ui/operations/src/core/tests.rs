@@ -5,7 +5,7 @@
 use super::hold::{Hold, Holds};
 use super::snapshot::Snapshot;
 use super::*;
-use advice::verdict::{Probes, RedisPrimary};
+use advice::verdict::{Primary, Probes};
 use model::{Instant, Now, WallTime};
 use std::time::Duration;
 use xml::Element;
@@ -114,8 +114,8 @@ impl Environment for Site {
         true
     }
 
-    fn probe(&mut self, mut primaries: Vec<RedisPrimary>) -> Probes {
-        Probes { redis: [(primaries.remove(0), self.following.clone())].into(), ..Probes::default() }
+    fn probe(&mut self, mut primaries: Vec<Primary>) -> Probes {
+        Probes { replicas: [(primaries.remove(0), self.following.clone())].into(), ..Probes::default() }
     }
 
     fn local_node(&self) -> Option<String> {

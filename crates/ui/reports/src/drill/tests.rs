@@ -2,8 +2,8 @@
 //! Drills of a database with its address, promoted on n1, in which all evidence is good until a test spoils it.
 
 use super::*;
-use advice::drill::inspection::{Checked, Inspection, Inspections, Path};
-use advice::drill::{FenceTests, Ring, Votes};
+use advice::drill::inspection::{Checked, Fact, Inspection, Inspections, Kind, Need, Source, Validation};
+use advice::drill::{FenceTests, Past, Ring, Votes};
 use advice::rehearse::{Outcome, Trial};
 
 const NODES: [&str; 3] = ["n1", "n2", "n3"];
@@ -43,15 +43,19 @@ fn evidence(cluster: &Cluster) -> Evidence {
         outcome: Outcome::Works,
     };
     let inspection = |node: &str| {
-        let path = Path { name: "/etc/x".into(), exists: true, digest: Some("a".into()) };
+        let need = Need::new(Kind::Configuration, "/etc/x", Source::Mentioned);
+        let fact = Fact { digest: Some("a".into()), changed_s: Some(100), ..Fact::default() };
         let checked = Checked {
             is_active: node == "n1",
-            paths: [("config".into(), path)].into(),
+            validation: Validation::Passed,
+            needs: [need.clone()].into(),
             ..Checked::default()
         };
         let report = Inspection {
-            resources: ["db", "vip"].map(|id| (id.into(), checked.clone())).into(),
+            resources: ["db", "vip", "app"].map(|id| (id.into(), checked.clone())).into(),
+            facts: [(need.thing, fact)].into(),
             dead_links: Some([].into()),
+            ..Inspection::default()
         };
         (node.to_owned(), Ok(Inspection::from_xml(&report.to_xml())))
     };
@@ -63,6 +67,7 @@ fn evidence(cluster: &Cluster) -> Evidence {
         }),
         inspections: Ok(Inspections(NODES.map(inspection).into())),
         replication: Verdict::default(),
+        past: Ok(Past::default()),
     }
 }
 
@@ -70,8 +75,22 @@ fn of_node<'e>(evidence: &'e mut Evidence, node: &str) -> &'e mut Inspection {
     evidence.inspections.as_mut().unwrap().0.get_mut(node).unwrap().as_mut().unwrap()
 }
 
-fn path<'e>(evidence: &'e mut Evidence, node: &str) -> &'e mut Path {
-    of_node(evidence, node).resources.get_mut("vip").unwrap().paths.get_mut("config").unwrap()
+fn path<'e>(evidence: &'e mut Evidence, node: &str) -> &'e mut Fact {
+    of_node(evidence, node).facts.values_mut().next().unwrap()
+}
+
+fn vip<'e>(evidence: &'e mut Evidence, node: &str) -> &'e mut Checked {
+    of_node(evidence, node).resources.get_mut("vip").unwrap()
+}
+
+/// Adds a need to `vip` on n1, where the thing is sound. The other nodes have a problem with it.
+fn lack(evidence: &mut Evidence, kind: Kind, name: &str) {
+    let need = Need::new(kind, name, Source::Observed);
+    vip(evidence, "n1").needs.insert(need.clone());
+    for node in NODES {
+        let fact = if node == "n1" { Fact::default() } else { Fact::problem("is bad") };
+        of_node(evidence, node).facts.insert(need.thing.clone(), fact);
+    }
 }
 
 #[track_caller]
@@ -81,7 +100,7 @@ fn assert_drill(name: &str, edit: (&str, &str), spoil: fn(&mut Evidence), expect
     spoil(&mut evidence);
     let mut faults = [Fault::singles(&cluster, &evidence), Fault::pairs(&cluster)].concat();
     faults.retain(|fault| fault.name(&cluster) == name);
-    let report = Report::of(&cluster, &evidence, faults, Style::default(), |_, _| {});
+    let report = Report::of(&cluster, &evidence, faults, Style::default(), |_, _| {}).detailed(true);
     assert!(
         report.readiness() == expected.0 && report.text(false).contains(expected.1),
         "{}",
@@ -95,16 +114,20 @@ fn the_plan_decides_where_the_evidence_is_good() {
     let ban = "<constraints><rsc_location id='l' rsc='vip'><rule id='r' score='-INFINITY'>\
                <expression id='e' attribute='#uname' operation='ne' value='n1'/></rule></rsc_location>";
     for (name, edit, expected) in [
-        ("n1", ("", ""), (Ready, "db is promoted on n2\n  vip moves to n2\n  noticed within 7s")),
-        ("vip", ("", ""), (Ready, "vip restarts on n1\n  noticed within 9s")),
-        ("db", ("", ""), (NotReady, "no monitor would notice that db has ended on n2")),
+        (
+            "n1",
+            ("", ""),
+            (Ready, "db is promoted on n2 (compared)\n  vip moves to n2 (compared)\n  noticed within 7s"),
+        ),
+        ("vip", ("", ""), (Ready, "vip restarts on n1 (compared)\n  noticed within 9s")),
+        ("db", ("", ""), (NotReady, "db could end unnoticed, since no monitor runs")),
         ("n1+n2", ("", ""), (NotReady, "it needs 2 votes, and has 1")),
         ("n1", ("value='1", "value='-1"), (NotReady, "no replica of c can be promoted")),
         ("n2", ("value='11", "value='-1"), (Unknown, "without a working standby")),
         ("n1", ("fence_apc", "fence_ipmilan"), (NotReady, "shares its power")),
-        ("n1", ("<constraints>", ban), (NotReady, "vip stays down: ")),
-        ("vip", ("id='v'", "id='v' on-fail='ignore'"), (NotReady, "would not recover vip")),
-        ("vip", ("id='v'", "id='v' on-fail='block'"), (NotReady, "would not recover vip")),
+        ("n1", ("<constraints>", ban), (NotReady, "vip would stay down: ")),
+        ("vip", ("id='v'", "id='v' on-fail='ignore'"), (NotReady, "vip would not be recovered")),
+        ("vip", ("id='v'", "id='v' on-fail='block'"), (NotReady, "vip would not be recovered")),
         ("vip", ("id='v'", "id='v' on-fail='fence'"), (Ready, "vip moves to n2")),
     ] {
         assert_drill(name, edit, |_| {}, expected);
@@ -112,28 +135,94 @@ fn the_plan_decides_where_the_evidence_is_good() {
 }
 
 #[test]
-fn untested_starts_are_unknown_once_for_each_node() {
+fn the_overview_has_each_problem_once() {
     let cluster = cluster((
         "</resources>",
         "<primitive id='app' class='ocf' provider='heartbeat' type='Dummy'/></resources>",
     ));
     let mut evidence = evidence(&cluster);
-    let untested =
-        Checked { is_untested: true, obstacle: Some(Finding::unknown("untested")), ..Checked::default() };
-    for node in NODES {
-        let report = Inspection {
-            resources: ["db", "vip", "app"].map(|id| (id.into(), untested.clone())).into(),
-            dead_links: Some([].into()),
-        };
-        *of_node(&mut evidence, node) = Inspection::from_xml(&report.to_xml());
+    evidence.fence_tests = Err("why".into());
+    let faults =
+        Vec::from_iter(Fault::singles(&cluster, &evidence).into_iter().filter(|it| it.kind() != "resource"));
+    let text = Report::of(&cluster, &evidence, faults, Style::default(), |_, _| {}).text(true);
+    let expected = "node n1, n2 or n3 fails: unknown\n  unknown: the fence devices were not tested: why\n";
+    assert_eq!(text, format!("{expected}3 with no obstacle found, 0 not ready, 3 unknown\n"));
+}
+
+#[test]
+fn what_the_running_service_uses_is_looked_for_on_the_target() {
+    use Readiness::{NotReady, Ready, Unknown};
+    let check = |spoil, expected| assert_drill("n1", ("", ""), spoil, expected);
+    check(|it| lack(it, Kind::User, "web"), (NotReady, "vip would not start on n2: the user web is bad"));
+    check(|it| lack(it, Kind::File, "/srv/a"), (Unknown, "vip may not start on n2: /srv/a is bad"));
+    let on_shared_disk = |it: &mut Evidence| {
+        lack(it, Kind::Program, "/srv/disk/run");
+        of_node(it, "n2").later.insert("/srv/disk".into());
+    };
+    check(on_shared_disk, (Ready, "vip moves to n2"));
+    // The agent would answer "not configured", so no other node is tried.
+    let without_interface = |it: &mut Evidence| {
+        lack(it, Kind::Interface, "eth1");
+        of_node(it, "n3").facts.values_mut().for_each(|fact| fact.problem = None);
+    };
+    check(without_interface, (NotReady, "vip stays down"));
+    let refuses = |it: &mut Evidence| vip(it, "n2").validation = Validation::RefusedEverywhere("no".into());
+    check(refuses, (NotReady, "its agent refuses (no)"));
+    let needs_more = |it: &mut Evidence| {
+        NODES.iter().for_each(|node| vip(it, node).validation = Validation::Refused("no".into()))
+    };
+    check(needs_more, (Unknown, "refuses in isolation"));
+    let mounts_at_boot = |it: &mut Evidence| {
+        let need = Need::new(Kind::IdleMount, "/srv", Source::Mentioned);
+        of_node(it, "n1").facts.insert(need.thing.clone(), Fact::problem("is in /etc/fstab"));
+        vip(it, "n2").needs.insert(need);
+    };
+    check(mounts_at_boot, (NotReady, "vip would run twice when n1 boots"));
+}
+
+#[test]
+fn the_history_is_evidence_until_something_changes() {
+    fn ran(evidence: &mut Evidence, at_s: i64) {
+        evidence.past.as_mut().unwrap().ran.insert(("vip".into(), "n2".into(), false), at_s);
     }
-    let mut faults = Fault::singles(&cluster, &evidence);
-    faults.retain(|fault| fault.name(&cluster) == "n1");
-    let report = Report::of(&cluster, &evidence, faults, Style::default(), |_, _| {});
-    let text = report.text(false);
-    assert_eq!(report.readiness(), Readiness::Unknown, "{text}");
-    assert_eq!(text.matches("no start was tested on n2").count(), 1, "{text}");
-    assert!(!text.contains("may not start"), "{text}");
+    let check = |spoil, text| assert_drill("n1", ("", ""), spoil, (Readiness::Ready, text));
+    check(|it| ran(it, 100), "vip moves to n2 (ran there on 1970-01-01)");
+    check(|it| ran(it, 99), "vip moves to n2 (compared)");
+    check(|_| {}, "n1 may never have been fenced by power");
+    check(
+        |it| _ = it.past.as_mut().unwrap().fenced.insert(("power".into(), "n1".into()), (0, true)),
+        "have changed since",
+    );
+}
+
+#[test]
+fn an_accepted_risk_is_shown_and_hides_no_other() {
+    let accepts = "<crm_config><cluster_property_set id='s'><nvpair id='r' name='accept-risk.user.vip' value='made at start'/>\
+                   </cluster_property_set></crm_config>";
+    let check = |spoil, expected| assert_drill("n1", ("<crm_config/>", accepts), spoil, expected);
+    check(|it| lack(it, Kind::User, "web"), (Readiness::Ready, "reason: made at start"));
+    check(
+        |it| [Kind::User, Kind::Group].into_iter().for_each(|kind| lack(it, kind, "web")),
+        (Readiness::NotReady, "the group web"),
+    );
+}
+
+#[test]
+fn the_time_includes_the_priority_fencing_delay() {
+    let limit_ms = |delay_s: u32| {
+        let options = format!(
+            "<rsc_defaults><meta_attributes id='d'><nvpair id='dp' name='priority' value='1'/></meta_attributes></rsc_defaults>\
+             <crm_config><cluster_property_set id='s'><nvpair id='r' name='priority-fencing-delay' value='{delay_s}'/>\
+             </cluster_property_set></crm_config>"
+        );
+        let cluster = cluster(("<crm_config/>", &options));
+        // The delay applies only if no majority is left.
+        let mut evidence = evidence(&cluster);
+        evidence.ring.as_mut().unwrap().votes.needed = 1;
+        let report = Report::of(&cluster, &evidence, Fault::pairs(&cluster), Style::default(), |_, _| {});
+        report.rows[0].prediction.estimate.unwrap().limit_ms
+    };
+    assert_eq!(limit_ms(15), limit_ms(0) + 15_000);
 }
 
 #[test]
@@ -143,19 +232,53 @@ fn a_step_without_good_evidence_is_never_ready() {
     check("n1", |it| it.ring = Err("why".into()), (Unknown, "votes were not read: why"));
     check("n1", |it| it.fence_tests = Err("why".into()), (Unknown, "not tested: why"));
     check("n1", |it| it.inspections = Err("why".into()), (Unknown, "not checked: why"));
-    check("n1", |it| of_node(it, "n2").resources.clear(), (Unknown, "vip was not checked on n2"));
+    check("n1", |it| of_node(it, "n2").resources.clear(), (Unknown, "vip could not be checked on n2"));
     check(
         "n1",
         |it| it.fence_tests.as_mut().unwrap().trials.retain(|it| it.host == "n1"),
         (NotReady, "only n1 itself"),
     );
     check("n1", |it| path(it, "n2").digest = Some("b".into()), (Unknown, "/etc/x differs from that on n1"));
-    check("n1", |it| path(it, "n2").exists = false, (Unknown, "vip moves to n3"));
+    check("n1", |it| path(it, "n2").problem = Some("is missing".into()), (Unknown, "vip moves to n3"));
     check(
         "n1",
-        |it| NODES[1..].iter().for_each(|node| path(it, node).exists = false),
+        |it| NODES[1..].iter().for_each(|node| path(it, node).problem = Some("is missing".into())),
         (NotReady, "/etc/x is missing"),
     );
     check("0", |it| of_node(it, "n3").dead_links = Some([1].into()), (NotReady, "the cluster splits"));
     check("0", |it| of_node(it, "n3").dead_links = None, (Unknown, "other links"));
+}
+
+#[test]
+fn crashes_that_share_a_simulation_have_the_results_of_single_ones() {
+    let primitive = |id: String, operation: &str| {
+        format!(
+            "<primitive id='{id}' class='ocf' provider='heartbeat' type='Dummy'><operations>\
+             <op id='{id}-m' name='monitor' interval='7s' {operation}/></operations></primitive>"
+        )
+    };
+    let group = |(index, operation)| {
+        format!(
+            "<group id='g{index}'>{}{}</group>",
+            primitive(format!("a{index}"), ""),
+            primitive(format!("b{index}"), operation)
+        )
+    };
+    let groups = String::from_iter(
+        ["", "", "on-fail='ignore'", "enabled='false'", "on-fail='stop'"].into_iter().enumerate().map(group),
+    );
+    let cluster = cluster((
+        "</resources><constraints>",
+        &format!("{groups}</resources><constraints><rsc_order id='x' first='b0' then='g1'/>"),
+    ));
+    let evidence = Evidence::missing("why");
+    let (drill, faults) = (Drill::new(&cluster, &evidence), Fault::singles(&cluster, &evidence));
+    let execute =
+        &mut |cluster: &Cluster, graph, cib| status::dry_run::executed(cluster, graph, cib, cluster.now);
+    let together = drill.predict_together(&faults, execute);
+    let names = Vec::from_iter(together.keys().map(|&index| faults[index].name(&cluster)));
+    assert_eq!(names, ["a0", "b0", "a1", "b1", "a2", "a3", "b3", "a4"]);
+    for (index, prediction) in together {
+        assert_eq!(format!("{prediction:?}"), format!("{:?}", drill.predict(&faults[index], execute)));
+    }
 }

@@ -5,7 +5,7 @@ use super::Family;
 use crate::api::drill::command;
 use crate::app::lock;
 use crate::bodies::{Drill, Report};
-use advice::drill::Readiness;
+use advice::drill::{Basis, Readiness};
 use std::sync::Mutex;
 use std::time::Duration;
 use watch::Gate;
@@ -25,19 +25,32 @@ pub(super) fn last() -> Vec<Family> {
     lock(&LAST).iter().flat_map(families).collect()
 }
 
-fn families(drill: &Drill) -> [Family; 2] {
+fn families(drill: &Drill) -> [Family; 3] {
     let code = |result| f64::from(Readiness::named(result).level().code());
     let mut faults = Family::gauge(
         "systole_drill_fault",
         "The last drill's result for a fault: 0 ready, 2 not ready, 3 unknown",
     );
+    let mut evidence = Family::gauge(
+        "systole_drill_evidence",
+        "The evidence for that result: 0 planned only, 1 compared, 2 ran there",
+    );
     for it in &drill.fault {
-        faults.add(&[("kind", &it.kind), ("name", &it.name), ("node", &it.node)], code(&it.result));
+        let labels = [("kind", &*it.kind), ("name", &it.name), ("node", &it.node)];
+        faults.add(&labels, code(&it.result));
+        evidence.add(
+            &labels,
+            (0..)
+                .zip(Basis::NAMES)
+                .find(|(_, name)| *name == it.evidence)
+                .map_or(0.0, |(rank, _)| f64::from(rank)),
+        );
     }
     [
         Family::gauge("systole_drill", "The last drill's result: 0 ready, 2 not ready, 3 unknown")
             .with(&[], code(&drill.result)),
         faults,
+        evidence,
     ]
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Has an executor run the agent that checks its node for a drill. The agent has a queue of its own and leaves no history, so it
-//! delays no recovery. It reads the CIB itself: a request cannot choose what runs as root.
+//! delays no recovery. It reads the CIB itself: a request cannot choose what runs as root, only what is looked for.
 
 use super::Call;
 use crate::core::context::Operations;
@@ -14,6 +14,19 @@ use xml::Element;
 pub(super) const RESOURCE: &str = "#inspection";
 /// The agent's time to report after its checks have timed out.
 const REPORT_S: u64 = 2;
+
+/// Linux limits a variable to 128 KiB (`MAX_ARG_STRLEN` in execve(2)).
+const PARAMETER_BYTES_MAX: usize = 100 << 10;
+
+/// Splits a text into at least one part. It ends before a line that is too long.
+fn parts(text: &str) -> impl Iterator<Item = &str> {
+    let mut rest = Some(text);
+    std::iter::from_fn(move || {
+        let (part, more) = rest?.split_at(inspection::whole_lines(rest?, PARAMETER_BYTES_MAX).len());
+        rest = Some(more).filter(|more| !more.is_empty() && !part.is_empty());
+        Some(part)
+    })
+}
 
 impl Operations<'_> {
     pub fn inspect(&mut self, message: &Envelope, request: &inspection::Request) {
@@ -40,6 +53,9 @@ impl Operations<'_> {
             ("user", user.to_owned()),
             ("timeout", request.timeout_s.to_string()),
         ];
+        let parameters = parameters.map(|(name, value)| (format!("drill_{name}"), value));
+        let things = request.things.iter().flat_map(|all| parts(all)).enumerate();
+        let things = things.map(|(index, part)| (format!("drill_things_{index}"), part.to_owned()));
         let exec = Exec {
             resource: RESOURCE.into(),
             action: inspection::ACTION.into(),
@@ -47,8 +63,7 @@ impl Operations<'_> {
             timeout_ms: (request.timeout_s + REPORT_S) * 1000,
             start_delay_ms: 0,
             user_data: None,
-            // The agents whose meta-data it reads inherit these, and must not take them for their own.
-            parameters: parameters.map(|(name, value)| (format!("drill_{name}"), value)).into(),
+            parameters: parameters.into_iter().chain(things).collect(),
         };
         self.call(
             Command { options: execd::OPT_NOTIFY_ORIGIN_ONLY, ..Command::new(Request::Exec(exec)) },
@@ -65,8 +80,11 @@ impl Operations<'_> {
     }
 
     pub(super) fn answer_inspection(&mut self, result: Result<Element, String>) {
-        if let Some(request) = self.executor.inspection.take() {
-            self.io.relay(inspection::reply(&request, result));
+        if let Some(message) = self.executor.inspection.take()
+            && let Some(request) = inspection::Request::of(&message)
+        {
+            let result = result.map(|report| self.executor.last_inspections.pass(&request, report));
+            self.io.relay(inspection::reply(&message, result));
         }
     }
 }

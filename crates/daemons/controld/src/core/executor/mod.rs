@@ -131,6 +131,7 @@ pub(super) struct Executor {
     watch_support: WatchSupport,
     /// The request of a drill, while its agent runs.
     inspection: Option<Box<Envelope>>,
+    last_inspections: messages::inspection::Kept,
     pub possibly_active: PossiblyActive,
 }
 

@@ -86,7 +86,7 @@ impl Coordinator<'_> {
             !verdict.result.is_ok() && !verdict.is_merged && self.nodes.is_local(&operation.order().origin);
         self.io.log(if is_error { Level::Error } else { Level::Notice }, summary(operation.order(), verdict));
         if !verdict.is_merged {
-            self.cib.report_to_history(self.io, id, operation.to_event());
+            self.cib.report_to_history(self.io, id, &operation.to_event());
         }
         operation.answer_client(self.io);
         let mut notice = operation.notice(self.io.now);
@@ -124,7 +124,7 @@ impl Coordinator<'_> {
             order.short_id()
         );
         self.io.log(Level::Notice, text);
-        self.cib.report_to_history(self.io, id, operation.to_event());
+        self.cib.report_to_history(self.io, id, &operation.to_event());
         self.io.notify_history_changed();
         for merged in operation.take_merged() {
             self.with(&merged, Operation::released);

@@ -132,7 +132,7 @@ impl Coordinator<'_> {
             );
             self.io.log(Level::Notice, text);
         } else {
-            self.cib.report_to_history(self.io, &id, operation.to_event());
+            self.cib.report_to_history(self.io, &id, &operation.to_event());
             self.io.notify_history_changed();
         }
         self.operations.by_id.insert(id, operation);

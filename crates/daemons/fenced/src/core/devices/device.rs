@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A fence device: its targets, its capabilities, and the actions that this node may run with it.
 
-use super::parameters::{HostCheck, host_map};
+use super::parameters::HostCheck;
+use fencing_topology::plugs::host_map;
 use messages::execd::Parameters;
 use messages::fencer::{self, ActionLimits, PeerDevice, RemapLimits, SupportFlags};
 use model::options::fencing as parameter;

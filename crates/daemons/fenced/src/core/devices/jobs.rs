@@ -7,6 +7,7 @@ use super::search::Wanted;
 use crate::core::io::ReplyTo;
 use crate::core::nodes::Names;
 use crate::core::timers::Timer;
+use history::Fact;
 use messages::core::Level;
 use messages::fencer::{ActionResult, Command, Fence, SupportFlags, WATCHDOG_ID, is_fencing_action};
 use model::{ExecStatus, NodeName};
@@ -163,6 +164,15 @@ impl Runner<'_> {
                 self.answer_job(&job, &reply_to, &command, &result, false);
                 if result.is_ok() {
                     self.answer_equal_jobs(&job, &command, &result);
+                    if let Some((id, target)) = command.remote_op.as_deref().zip(job.target.as_deref())
+                        && is_fencing_action(&job.action)
+                    {
+                        self.cib.report_to_history(
+                            self.io,
+                            id,
+                            &Fact::Switched { device: &job.device, target },
+                        );
+                    }
                 }
             }
         }

@@ -21,6 +21,7 @@ use super::io::{Io, Purpose};
 use super::nodes::Nodes;
 use super::timers::Timer;
 use super::watchdog::Watchdog;
+use crate::core::cib::Link;
 use device::Device;
 use fencing_topology::Topology;
 use job::{Job, JobState};
@@ -44,6 +45,7 @@ pub(super) struct Runner<'a> {
     jobs: &'a mut BTreeMap<u64, Job>,
     searches: &'a mut BTreeMap<u64, Search>,
     io: &'a mut Io,
+    cib: &'a mut Link,
     nodes: &'a Nodes,
     topology: &'a Topology,
     watchdog: &'a Watchdog,
@@ -53,12 +55,13 @@ impl Devices {
     pub fn runner<'a>(
         &'a mut self,
         io: &'a mut Io,
+        cib: &'a mut Link,
         nodes: &'a Nodes,
         topology: &'a Topology,
         watchdog: &'a Watchdog,
     ) -> Runner<'a> {
         let Devices { by_id: devices, agents, jobs, searches } = self;
-        Runner { devices, agents, jobs, searches, io, nodes, topology, watchdog }
+        Runner { devices, agents, jobs, searches, io, cib, nodes, topology, watchdog }
     }
 
     /// Marks the CIB's devices as stale until they are registered again.

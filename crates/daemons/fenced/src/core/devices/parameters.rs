@@ -4,11 +4,11 @@
 //! The rules are those of "Special Instance Attributes for Fencing Resources" in Pacemaker Explained.
 
 use super::device::Device;
+use fencing_topology::plugs::{host_and_plug, host_pairs};
 use messages::execd::Parameters;
 use messages::fencer::{SupportFlags, is_fencing_action};
 use model::options::fencing as parameter;
 use model::{Interval, NodeName};
-use std::collections::BTreeMap;
 
 /// `pcmk_host_check`: the way to determine which nodes a device can fence.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -103,35 +103,6 @@ impl Device {
 fn span_s(text: &str) -> u32 {
     let span = text.trim().parse::<Interval>().unwrap_or_default();
     u32::try_from(span.as_secs()).unwrap_or(u32::MAX)
-}
-
-/// Splits a `pcmk_host_map` such as `n1:1;n2=2` into pairs at semicolons and whitespace. A backslash escapes a
-/// separator.
-fn host_pairs(text: &str) -> Vec<String> {
-    let (mut pairs, mut pair) = (Vec::new(), String::new());
-    let is_separator = |c: char| matches!(c, ';' | ' ' | '\t' | '\n');
-    let mut rest = text.chars().peekable();
-    while let Some(c) = rest.next() {
-        match c {
-            '\\' if rest.peek().is_some_and(|next| is_separator(*next)) => pair.extend(rest.next()),
-            c if is_separator(c) => pairs.push(std::mem::take(&mut pair)),
-            c => pair.push(c),
-        }
-    }
-    pairs.push(pair);
-    pairs.retain(|pair| !pair.is_empty());
-    pairs
-}
-
-fn host_and_plug(pair: &str) -> Option<(&str, &str)> {
-    pair.split_once([':', '=']).filter(|(node, plug)| !node.is_empty() && !plug.is_empty())
-}
-
-/// Parses a `pcmk_host_map` into plugs by node name.
-pub(super) fn host_map(text: &str) -> BTreeMap<String, String> {
-    let pairs = host_pairs(text);
-    let named = pairs.iter().filter_map(|pair| host_and_plug(pair));
-    named.map(|(node, plug)| (node.to_owned(), plug.to_owned())).collect()
 }
 
 /// Returns a warning for each invalid parameter, with the expected form and the fallback. A typo would otherwise show
@@ -256,13 +227,6 @@ mod tests {
                 assert_eq!((&*sent, device.timeout_s(action), device.tries(action)), expected);
             }
         }
-    }
-
-    #[test]
-    fn plugs_may_have_blanks_in_their_names() {
-        let map = host_map("n1:7; n2=8,9\tn3:old\\ rack\\;1 n4:DOMAIN\\vm n5: :6");
-        let expected = [("n1", "7"), ("n2", "8,9"), ("n3", "old rack;1"), ("n4", "DOMAIN\\vm")];
-        assert_eq!(map, expected.map(|(node, plug)| (node.to_owned(), plug.to_owned())).into());
     }
 
     #[test]

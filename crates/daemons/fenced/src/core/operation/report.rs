@@ -4,7 +4,7 @@
 use super::attempt::Attempt;
 use super::{Operation, Progress, Record};
 use crate::core::io::{Io, ReplyTo};
-use history::{Fencing, FencingStage};
+use history::{Fact, Fencing, FencingStage};
 use messages::fencer::{ActionResult, Fence, FenceNotice, HistoryEntry, OpState, Reply, Request};
 use model::{Instant, MachineState, Now, WallTime};
 use std::time::Duration;
@@ -104,7 +104,7 @@ impl Operation {
     }
 
     /// Returns the event for the cluster's history.
-    pub fn to_event(&self) -> Fencing<'_> {
+    pub fn to_event(&self) -> Fact<'_> {
         let (stage, error) = match self.record() {
             Some(Record { state: OpState::Done, .. }) => (FencingStage::Succeeded, ""),
             Some(Record { state: OpState::Failed, result, .. }) => {
@@ -113,7 +113,7 @@ impl Operation {
             _ => (FencingStage::Requested, ""),
         };
         let (order, client) = (&self.order, self.order.client_name());
-        Fencing {
+        Fact::Fencing(Fencing {
             target: &order.target,
             action: order.action.as_str(),
             stage,
@@ -122,7 +122,7 @@ impl Operation {
             delegate: self.delegate().unwrap_or_default(),
             reason: order.reason.as_deref().unwrap_or_default(),
             error,
-        }
+        })
     }
 
     /// Replies to the requesting client, if that is connected to this node.

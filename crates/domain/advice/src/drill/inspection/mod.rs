@@ -1,68 +1,65 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What each node has found of the resources that it may have to start, and what that means for a start.
+//! What each node has found of the resources that it may have to start.
+//!
+//! The nodes are asked twice. First each lists the [`Need`]s of those resources, by their definitions and by the processes of
+//! the ones that it runs. Then each reports a [`Fact`] for all things that any node has listed, and `comparison` judges them.
 
 mod candidate;
+mod comparison;
+mod needs;
 
-pub use candidate::{Candidate, candidates};
+pub use candidate::{Candidate, Follows, candidates, provided_paths};
+pub(super) use comparison::{Judgement, Step};
+pub use needs::{Fact, Kind, Need, Source, Thing};
 
-use super::{Finding, Readiness};
-use model::status::base_name;
-use scheduler::{Cluster, NodeId, ResourceId};
+use super::{Finding, Readiness, Ring};
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
 /// One node's report.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default)]
 pub struct Inspection {
     /// By the primitive's ID, without an instance number.
     pub resources: BTreeMap<String, Checked>,
+    pub facts: BTreeMap<Thing, Fact>,
+    /// The mount points and links that resources would add to the node.
+    pub later: BTreeSet<String>,
     /// The numbers of Corosync's links that are down; `None` if it did not say.
     pub dead_links: Option<BTreeSet<u8>>,
+    pub ring: Option<Ring>,
+    /// The user may only read, so the resources and facts are those of an earlier drill, if any.
+    pub is_for_reader: bool,
+    /// When the resources were checked, in seconds since the epoch.
+    pub at_s: Option<i64>,
+    /// The version of the configuration at that time.
+    pub version: Option<String>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Checked {
     pub is_active: bool,
-    /// Its unit is enabled, although only one node may run it.
+    /// Its own unit is enabled. Only the drill of release 0.2.0 reads this.
     pub starts_at_boot: bool,
     /// The text is a clause that names neither the resource nor the node.
     pub obstacle: Option<Finding>,
-    /// The obstacle is only that no check shows whether its OCF agent could start it.
-    pub is_untested: bool,
-    /// By parameter.
-    pub paths: BTreeMap<String, Path>,
+    pub validation: Validation,
+    pub needs: BTreeSet<Need>,
+    pub follows: Follows,
+    /// It runs here, and may be a daemon, but none was found.
+    pub lacks_processes: bool,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Path {
-    pub name: String,
-    pub exists: bool,
-    /// Of a configuration file's content.
-    pub digest: Option<String>,
-}
-
-/// The use of a path, by the name of its parameter. Meta-data has no type for paths.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Purpose {
-    Configuration,
-    /// A program or a device.
-    Essential,
-    /// A folder, which the agent might create.
-    Data,
-}
-
-impl Purpose {
-    /// `None` for what exists only while the resource runs, and for any other name.
-    pub fn of(parameter: &str) -> Option<Purpose> {
-        let name = parameter.to_lowercase();
-        let has = |words: &[&str]| words.iter().any(|word| name.contains(word));
-        match () {
-            () if has(&["pid", "log", "sock", "tmp", "run", "lock", "state", "status"]) => None,
-            () if has(&["conf", "cfg"]) => Some(Purpose::Configuration),
-            () if has(&["bin", "exec", "dev", "httpd", "ctl", "command"]) => Some(Purpose::Essential),
-            () => has(&["data", "dir"]).then_some(Purpose::Data),
-        }
-    }
+/// The result of the agent's `validate-all`, in isolation.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Validation {
+    #[default]
+    NotNeeded,
+    Passed,
+    Refused(String),
+    /// With "not configured", which bans a resource from all nodes.
+    RefusedEverywhere(String),
+    /// With the reason.
+    NotRun(String),
 }
 
 /// Each node's report, or the reason why there is none.
@@ -70,79 +67,73 @@ impl Purpose {
 pub struct Inspections(pub BTreeMap<String, Result<Inspection, String>>);
 
 impl Inspections {
+    pub fn reports(&self) -> impl Iterator<Item = (&str, &Inspection)> {
+        self.0.iter().filter_map(|(node, report)| Some((node.as_str(), report.as_ref().ok()?)))
+    }
+
+    /// Returns the things that any node has listed.
+    pub fn things(&self) -> BTreeSet<&Thing> {
+        let resources = self.reports().flat_map(|(_, report)| report.resources.values());
+        resources.flat_map(|it| &it.needs).map(|need| &need.thing).collect()
+    }
+
     /// Returns the links that are down anywhere, and whether all nodes have said.
     pub(super) fn dead_links(&self) -> (BTreeSet<u8>, bool) {
         let reports = || self.0.values().map(|it| it.as_ref().ok()?.dead_links.as_ref());
         (reports().flatten().flatten().copied().collect(), reports().all(|it| it.is_some()))
     }
-
-    /// Finds what a lost node would start by itself when it returns.
-    pub(super) fn at_boot(&self, node: &str) -> Vec<Finding> {
-        let resources = self.0.get(node).into_iter().flatten().flat_map(|it| &it.resources);
-        let finding = |(name, _)| {
-            let text = format!(
-                "the unit of {name} is enabled on {node}, so it would run twice when that node boots"
-            );
-            Finding::not_ready(text, "disable the unit there, with 'systemctl disable'")
-        };
-        resources.filter(|(_, it)| it.starts_at_boot).map(finding).collect()
-    }
-
-    /// Returns nothing if a primitive can be expected to start on a node.
-    pub(super) fn judge_start(
-        all: &Result<Inspections, String>,
-        cluster: &Cluster,
-        id: ResourceId,
-        node: NodeId,
-    ) -> Vec<Finding> {
-        let (name, node) = (base_name(&cluster.resource(id).id), &*cluster.node(node).name);
-        let all = match all {
-            Ok(all) => &all.0,
-            Err(why) => return vec![Finding::unknown(format!("the nodes were not checked: {why}"))],
-        };
-        let checked = match all.get(node) {
-            Some(Err(why)) => return vec![Finding::unknown(format!("{node} was not checked: {why}"))],
-            inspection => inspection.into_iter().flatten().find_map(|it| it.resources.get(name)),
-        };
-        let Some(checked) = checked else {
-            return vec![Finding::unknown(format!("{name} was not checked on {node}"))];
-        };
-        let mut others =
-            all.iter().filter_map(|(node, it)| Some((node, it.as_ref().ok()?.resources.get(name)?)));
-        let working = others.find(|(_, it)| it.is_active && !checked.is_active);
-        let differences = checked.paths.iter().filter_map(|(parameter, path)| {
-            let (other, there) = working?;
-            path.difference(Purpose::of(parameter)?, other, there.paths.get(parameter)?)
-        });
-        let in_full = |it: Finding| {
-            let verb = if it.readiness == Readiness::NotReady { "would" } else { "may" };
-            Finding { text: format!("{name} {verb} not start on {node}: {}", it.text), ..it }
-        };
-        // The same words for all resources of a node, so that a report has them once.
-        let untested = checked.is_untested.then(|| {
-            Finding::unknown(format!(
-                "no start was tested on {node}: an agent's validate-all can change the node, so none is run"
-            ))
-        });
-        let obstacle = checked.obstacle.clone().filter(|_| !checked.is_untested);
-        obstacle.into_iter().chain(differences).map(in_full).chain(untested).collect()
-    }
 }
 
-impl Path {
-    /// Compares with the node `other`, where the resource works.
-    fn difference(&self, purpose: Purpose, other: &str, there: &Path) -> Option<Finding> {
-        if there.exists && !self.exists {
-            let missing =
-                Finding::not_ready(format!("{} is missing", self.name), format!("provide it as on {other}"));
-            return Some(if purpose == Purpose::Data {
-                Finding { readiness: Readiness::Unknown, ..missing }
-            } else {
-                missing
-            });
+impl Checked {
+    fn to_xml(&self, id: &str) -> Element {
+        let mut resource = Element::new("resource").with_attr("id", id).with_attr("active", self.is_active);
+        let flags = [
+            ("starts-at-boot", self.starts_at_boot),
+            ("lacks-processes", self.lacks_processes),
+            ("follows-address", self.follows.address),
+            ("follows-path", self.follows.path),
+            ("follows-other", self.follows.other),
+            // Release 0.2.0 compares nothing of this report, and must not call it ready.
+            ("untested", self.obstacle.is_none()),
+        ];
+        flags.into_iter().for_each(|(name, is_set)| resource.set_attr_opt(name, is_set.then_some(true)));
+        let obstacle =
+            self.obstacle.clone().unwrap_or_else(|| Finding::unknown("its node runs a later release"));
+        resource.set_attr("result", obstacle.readiness.as_str());
+        resource.set_attr("obstacle", obstacle.text);
+        resource.set_attr_opt("remedy", obstacle.remedy);
+        match &self.validation {
+            Validation::NotNeeded => {}
+            Validation::Passed => resource.set_attr("validated", true),
+            Validation::Refused(why) => resource.set_attr("refused", why),
+            Validation::RefusedEverywhere(why) => resource.set_attr("refused-everywhere", why),
+            Validation::NotRun(why) => resource.set_attr("not-validated", why),
         }
-        let differs = self.name == there.name && self.digest.as_ref()? != there.digest.as_ref()?;
-        differs.then(|| Finding::unknown(format!("{} differs from that on {other}", self.name)))
+        resource.with_children(self.needs.iter().map(Need::to_xml))
+    }
+
+    fn from_xml(resource: &Element) -> Checked {
+        let text = |name| resource.attr(name).map(str::to_owned);
+        let flag = |name| resource.attr(name) == Some("true");
+        let readiness = Readiness::named(resource.attr("result").unwrap_or_default());
+        let obstacle = |clause| Finding { readiness, remedy: text("remedy"), ..Finding::unknown(clause) };
+        let validation = (flag("validated").then_some(Validation::Passed))
+            .or(text("refused").map(Validation::Refused))
+            .or(text("refused-everywhere").map(Validation::RefusedEverywhere))
+            .or(text("not-validated").map(Validation::NotRun));
+        Checked {
+            is_active: flag("active"),
+            starts_at_boot: flag("starts-at-boot"),
+            obstacle: text("obstacle").filter(|_| !flag("untested")).map(obstacle),
+            validation: validation.unwrap_or_default(),
+            needs: resource.elements_named("need").filter_map(Need::from_xml).collect(),
+            follows: Follows {
+                address: flag("follows-address"),
+                path: flag("follows-path"),
+                other: flag("follows-other"),
+            },
+            lacks_processes: flag("lacks-processes"),
+        }
     }
 }
 
@@ -152,59 +143,28 @@ impl Inspection {
         let links =
             self.dead_links.as_ref().map(|all| Vec::from_iter(all.iter().map(u8::to_string)).join(" "));
         xml.set_attr_opt("dead-links", links);
-        for (id, checked) in &self.resources {
-            let mut resource = Element::new("resource")
-                .with_attr("id", id)
-                .with_attr("active", checked.is_active)
-                .with_attr("starts-at-boot", checked.starts_at_boot);
-            if let Some(Finding { readiness, text, remedy }) = &checked.obstacle {
-                resource.set_attr("result", readiness.as_str());
-                resource.set_attr("obstacle", text);
-                resource.set_attr("untested", checked.is_untested);
-                resource.set_attr_opt("remedy", remedy.as_ref());
-            }
-            for (parameter, Path { name, exists, digest }) in &checked.paths {
-                let mut path = Element::new("path")
-                    .with_attr("id", parameter)
-                    .with_attr("name", name)
-                    .with_attr("exists", exists);
-                path.set_attr_opt("digest", digest.as_ref());
-                resource.push(path);
-            }
-            xml.push(resource);
-        }
-        xml
+        xml.set_attr_opt("reader", self.is_for_reader.then_some(true));
+        xml.set_attr_opt("at", self.at_s);
+        xml.set_attr_opt("version", self.version.as_ref());
+        xml.with_children(self.ring.iter().map(Ring::to_xml))
+            .with_children(self.later.iter().map(|path| Element::new("later").with_attr("path", path)))
+            .with_children(self.resources.iter().map(|(id, checked)| checked.to_xml(id)))
+            .with_children(self.facts.iter().map(|(thing, fact)| fact.to_xml(thing)))
     }
 
     pub fn from_xml(xml: &Element) -> Inspection {
-        let text = |it: &Element, name| it.attr(name).map(str::to_owned);
-        let flag = |it: &Element, name| it.attr(name) == Some("true");
-        let path = |it: &Element| {
-            Some((
-                text(it, "id")?,
-                Path { name: text(it, "name")?, exists: flag(it, "exists"), digest: text(it, "digest") },
-            ))
-        };
-        let resource = |it: &Element| {
-            let readiness = Readiness::named(it.attr("result").unwrap_or_default());
-            let checked = Checked {
-                is_active: flag(it, "active"),
-                is_untested: flag(it, "untested"),
-                starts_at_boot: flag(it, "starts-at-boot"),
-                obstacle: text(it, "obstacle").map(|clause| Finding {
-                    readiness,
-                    text: clause,
-                    remedy: text(it, "remedy"),
-                }),
-                paths: it.elements_named("path").filter_map(path).collect(),
-            };
-            Some((text(it, "id")?, checked))
-        };
+        let resource = |it: &Element| Some((it.id()?.to_owned(), Checked::from_xml(it)));
         Inspection {
             resources: xml.elements_named("resource").filter_map(resource).collect(),
+            facts: xml.elements_named("fact").filter_map(Fact::from_xml).collect(),
+            later: xml.elements_named("later").filter_map(|it| it.attr("path")).map(str::to_owned).collect(),
             dead_links: xml
                 .attr("dead-links")
                 .map(|all| all.split(' ').filter_map(|it| it.parse().ok()).collect()),
+            ring: xml.child("ring").and_then(Ring::from_xml),
+            is_for_reader: xml.attr("reader").is_some(),
+            at_s: xml.attr("at").and_then(|it| it.parse().ok()),
+            version: xml.attr("version").map(str::to_owned),
         }
     }
 }

@@ -131,6 +131,7 @@ fn unknown_option(facts: &Facts<'_>, found: &mut Vec<Found>) {
             if model::options::cluster_option(name).is_some()
                 || KNOWN.contains(&name)
                 || name.starts_with('#')
+                || name.starts_with(crate::risks::PREFIX)
             {
                 continue;
             }

@@ -6,7 +6,7 @@ mod cluster;
 mod constraints;
 mod cycles;
 pub(super) mod fencing;
-mod fencing_age;
+mod fencing_proof;
 mod instances;
 mod operations;
 mod options;
@@ -26,7 +26,7 @@ use super::Rule;
 pub(super) const ALL: &[&[Rule]] = &[
     fencing::RULES,
     cluster::RULES,
-    fencing_age::RULES,
+    fencing_proof::RULES,
     operations::RULES,
     temporary::RULES,
     instances::RULES,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Asks Corosync, the nodes, the fence devices and Redis what a drill needs to know.
+//! Asks Corosync, the nodes, the fence devices, the databases and the history what a drill needs to know.
 
 use super::show_progress;
 use crate::advice::rehearse;
@@ -10,9 +10,9 @@ use ::advice::verdict::Verdict;
 use ipc::ClientOptions;
 use ipc::blocking::Client;
 use messages::controller::Envelope;
-use messages::inspection::{self, Request};
+use messages::inspection::{self, Request, THINGS_BYTES_MAX};
 use model::CompatLevel;
-use scheduler::Cluster;
+use scheduler::{Cluster, Node};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
@@ -43,15 +43,19 @@ pub(super) fn gather(cluster: &Cluster, timeout_s: u32) -> Evidence {
         rehearse::tests(&cluster.cib, timeout_s, answers.silent.clone())
             .map_err(|failure| failure.text.unwrap_or_default())
     });
+    let inspections = answers.map(|it| it.inspections);
+    // Corosync does not answer a user who has haclient as a supplementary group, but it has answered the nodes' checks.
+    let reported = || inspections.iter().flat_map(Inspections::reports).find_map(|(_, it)| it.ring.clone());
     Evidence {
-        ring: ring(cluster),
+        ring: ring(cluster).or_else(|why| reported().ok_or(why)),
         fence_tests,
-        inspections: answers.map(|it| it.inspections),
+        inspections,
+        past: crate::timeline::live_events().map(|text| super::past::read(&text)),
         replication: Verdict::of_replication(cluster, reports::probe::probe_local),
     }
 }
 
-fn ring(cluster: &Cluster) -> Result<Ring, String> {
+pub(super) fn ring(cluster: &Cluster) -> Result<Ring, String> {
     // The engine `local` notices a loss at once.
     if !ClientOptions::from_environment().name_prefix.is_empty() {
         return Ok(Ring { votes: Votes::majority(cluster), ..Ring::default() });
@@ -60,15 +64,47 @@ fn ring(cluster: &Cluster) -> Result<Ring, String> {
     runtime.map_err(|error| error.to_string())?.block_on(reports::probe::ring())
 }
 
-/// Asks all nodes at once, so that any number of hung ones cost one timeout.
+/// Asks for the needs of all resources, and then for the facts.
 fn ask_nodes(cluster: &Cluster, timeout_s: u32) -> Result<Answers, String> {
     let mut client =
         Client::connect("crmd", &ClientOptions::from_environment()).map_err(|error| error.to_string())?;
+    let mut nodes = Vec::from_iter(
+        cluster.nodes.iter().filter(|node| node.state.online && bundle_of(cluster, node).is_none()),
+    );
+    let mut answers = ask(&mut client, cluster, &nodes, timeout_s, None)?;
+    let things = String::from_iter(answers.inspections.things().into_iter().map(|it| it.to_line() + "\n"));
+    let things = inspection::whole_lines(&things, THINGS_BYTES_MAX);
+    nodes.retain(|node| answers.inspections.0.get(&*node.name).is_some_and(Result::is_ok));
+    if !things.is_empty() {
+        let second = ask(&mut client, cluster, &nodes, timeout_s, Some(things))?;
+        answers.silent.extend(second.silent);
+        for (node, result) in second.inspections.0 {
+            answers.inspections.0.entry(node).and_modify(|first| match (first, result) {
+                (Ok(first), Ok(second)) => first.facts = second.facts,
+                (first, failure) => *first = failure,
+            });
+        }
+    }
+    Ok(answers)
+}
+
+/// Asks all nodes at once, so that any number of hung ones cost one timeout.
+fn ask(
+    client: &mut Client,
+    cluster: &Cluster,
+    nodes: &[&Node],
+    timeout_s: u32,
+    things: Option<&str>,
+) -> Result<Answers, String> {
     let (mut awaited, mut answers) = (BTreeMap::new(), Answers::default());
-    for node in cluster.nodes.iter().filter(|node| node.state.online && bundle_of(cluster, node).is_none()) {
+    for &node in nodes {
         let host = node.connection.and_then(|id| cluster.node_of(id)).map_or(node, |host| cluster.node(host));
-        let request = Request { node: node.name.to_string(), timeout_s: timeout_s.into() }
-            .to_envelope(&host.name, CLIENT);
+        let request = Request {
+            node: node.name.to_string(),
+            timeout_s: timeout_s.into(),
+            things: things.map(str::to_owned),
+        }
+        .to_envelope(&host.name, CLIENT);
         client
             .request(&request.to_xml(CLIENT, CompatLevel::NEWEST.feature_set()), Some(GRACE))
             .map_err(|error| error.to_string())?;

@@ -3,6 +3,7 @@
 
 mod evidence;
 pub mod inspect;
+mod past;
 
 use ::advice::drill::{Evidence, Fault};
 use ::advice::verdict::Sight;
@@ -21,17 +22,17 @@ use std::path::PathBuf;
 /// Say whether the cluster would survive each single fault
 ///
 /// Simulates the failure of each node, resource, fence device, Corosync link and quorum device. On a running cluster, it also
-/// counts the votes, queries the fence devices, and has each node check the resources that it may have to start. Nothing is
-/// stopped, fenced or reconfigured.
+/// counts the votes, queries the fence devices, and compares each node with the one that runs a service. Agents run in
+/// isolation, and nothing is stopped, fenced or reconfigured.
 ///
-/// Exit codes: 0 if the cluster is ready for all faults; 2 if it is not ready for one; 3 if a result is unknown, as it is for
-/// a file, and if an OCF resource would start on another node; 64 for a usage error; 102 if the cluster is not running on this node; 105 for an unknown name.
+/// Exit codes: 0 if no obstacle was found; 2 if the cluster is not ready for a fault; 3 if a result is unknown, as it is for
+/// a file; 64 for a usage error; 102 if the cluster is not running on this node; 105 for an unknown name.
 #[derive(Clone, Debug, Parser)]
 #[command(after_help = "Examples:
 
-Show the faults that need attention:
+Show the problems:
 
-\tsystole drill --quiet
+\tsystole drill
 
 What happens if node2 loses power?
 
@@ -51,13 +52,16 @@ struct Options {
     /// Add the loss of each site: of the nodes that share a value of this node attribute
     #[arg(long, value_name = "ATTRIBUTE")]
     sites: Option<String>,
-    /// Timeout for the nodes' checks, and for each test of a fence device, in seconds
+    /// Timeout for each of the two rounds of the nodes' checks, and for each test of a fence device, in seconds
     #[arg(short = 't', long, value_name = "S", default_value_t = 20, value_parser = clap::value_parser!(u32).range(1..=TIMEOUT_MAX_S.cast_signed()))]
     timeout: u32,
-    /// Leave out the faults that the cluster is ready for
+    /// Show the course of each fault, as for a NAME, and not only the problems
+    #[arg(short = 'a', long)]
+    all: bool,
+    /// Leave out the notes, and the faults without an obstacle
     #[arg(short = 'q', long)]
     quiet: bool,
-    /// Drill only the faults of these nodes, primitives, fence devices or sites
+    /// Drill only the faults of these nodes, resources, fence devices or sites
     #[arg(value_name = "NAME")]
     names: Vec<String>,
 }
@@ -89,6 +93,7 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
         Report::of(&cluster, &evidence, faults, style, |done, all| {
             show_progress(&format!("{done} of {all} faults"))
         })
+        .detailed(options.all || !options.names.is_empty())
     };
     show_progress("");
     out.emit(&report)?;
@@ -110,16 +115,18 @@ fn select(options: &Options, cluster: &Cluster, evidence: &Evidence) -> Result<V
         }
         faults.extend(sites);
     }
-    let known: Vec<String> = faults.iter().map(|fault| fault.name(cluster)).collect();
+    let known: Vec<String> = faults.iter().flat_map(|fault| fault.names(cluster)).collect();
     if let Some(name) = options.names.iter().find(|name| !known.contains(name)) {
         let hint = names::suggestion(name, &Vec::from_iter(known.iter().map(String::as_str)));
         let hint = hint.map(|hint| format!(": {hint}")).unwrap_or_default();
         return Err(Failure::new(
             ExitCode::NOSUCH,
-            format_args!("'{name}' is no online node, running primitive, fence device or site{hint}"),
+            format_args!("'{name}' is no online node, running resource, fence device or site{hint}"),
         ));
     }
-    faults.retain(|fault| options.names.is_empty() || options.names.contains(&fault.name(cluster)));
+    faults.retain(|fault| {
+        options.names.is_empty() || fault.names(cluster).iter().any(|name| options.names.contains(name))
+    });
     faults.retain(|fault| !options.skip.iter().any(|kind| kind == fault.kind()));
     Ok(faults)
 }

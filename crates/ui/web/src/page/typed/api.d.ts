@@ -82,7 +82,7 @@ interface ClusterHistory {
 interface Revision { id: string; time?: string; user?: string; client?: string; state?: boolean; undone?: boolean; undoes?: string; difference?: { text: string }[] }
 
 type Readiness = "ready" | "unknown" | "not-ready";
-interface DrillFinding { result: Readiness; reason: string; remedy?: string }
+interface DrillFinding { result: Readiness; reason: string; remedy?: string; accepted?: string }
 interface DrillService { id: string; promoted: boolean; down: boolean; to?: { node: string }[] }
 
 interface DrillFault {
@@ -90,6 +90,7 @@ interface DrillFault {
   name: string;
   node?: string;
   result: Readiness;
+  evidence: "planned" | "compared" | "ran";
   detection_ms?: number;
   recovery_ms?: number;
   service?: DrillService[];

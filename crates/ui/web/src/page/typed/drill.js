@@ -7,6 +7,9 @@ const DRILL_SERVICES_MAX = 30;
 /** @type {Record<Readiness, Tone>} */
 const READINESS_TONES = { ready: "good", unknown: "warn", "not-ready": "bad" };
 
+/** @type {Record<DrillFault["evidence"], string>} */
+const EVIDENCE_WORDS = { planned: "planned only", compared: "compared", ran: "ran there" };
+
 const drillState = { isRunning: false, at: 0, revision: seen.revision, report: /** @type {Drill | null} */ (null), error: "" };
 
 async function runDrill() {
@@ -21,8 +24,10 @@ async function runDrill() {
 function drawDrill() {
   const { isRunning, at, revision, report, error } = drillState;
   const isStale = revision !== seen.revision;
-  const faults = report?.fault ?? [];
-  const explained = faults.filter((fault) => fault.finding);
+  /** @type {(fault: DrillFault) => number} */
+  const rank = ({ result }) => ["not-ready", "unknown", "ready"].indexOf(result);
+  const faults = [...report?.fault ?? []].sort((a, b) => rank(a) - rank(b));
+  const explained = drillProblems(faults);
   part("drill", [isRunning, at, isStale], () => [
     h("div", {},
       h("div.head.spread", {}, h("h2", {}, "Would it fail over?"),
@@ -33,8 +38,30 @@ function drawDrill() {
     error && placeholder(error),
     report?.finding?.map(({ reason }) => h("p.sum.warn", {}, capital(reason))),
     faults.length > 0 && drillMatrix(faults),
-    explained.length > 0 && h("ul.card.reasons", {}, explained.map((fault) => h("li", {}, h("h3", {}, faultName(fault)), fault.finding?.map(drillFinding)))),
+    explained.length > 0 && h("ul.card.reasons", {}, explained.map(([names, findings]) => h("li", {}, h("h3", {}, names), findings.map(drillFinding)))),
   ]);
+}
+
+/**
+ * Lists each finding once, under the names of the faults that have it.
+ * @param {DrillFault[]} faults
+ */
+function drillProblems(faults) {
+  /** @type {Map<string, { finding: DrillFinding, names: string[] }>} */
+  const byReason = new Map();
+  for (const fault of faults) {
+    for (const finding of fault.finding ?? []) {
+      const key = `${finding.result} ${finding.reason}`;
+      byReason.set(key, { finding, names: [...byReason.get(key)?.names ?? [], faultName(fault)] });
+    }
+  }
+  /** @type {Map<string, DrillFinding[]>} */
+  const byFaults = new Map();
+  for (const { finding, names } of byReason.values()) {
+    const key = list(names, 3);
+    byFaults.set(key, [...byFaults.get(key) ?? [], finding]);
+  }
+  return [...byFaults];
 }
 
 /** @param {DrillFault} fault */
@@ -44,12 +71,14 @@ function faultName({ kind, name, node }) {
 
 /** @param {Readiness} result */
 function readinessWord(result) {
-  return word(READINESS_TONES[result], result.replace("-", " "));
+  return word(READINESS_TONES[result], result === "ready" ? "no obstacle found" : result.replace("-", " "));
 }
 
 /** @param {DrillFinding} finding */
-function drillFinding({ result, reason, remedy }) {
-  return h("p.small", {}, result === "ready" ? word("", "note") : readinessWord(result), ` ${reason}. `, remedy && h("span.soft", {}, `Remedy: ${remedy}.`));
+function drillFinding({ result, reason, remedy, accepted }) {
+  const label = result === "ready" ? word("", accepted ? "accepted" : "note") : readinessWord(result);
+  const advice = accepted ? `Reason: ${accepted}` : remedy && `Remedy: ${remedy}.`;
+  return h("p.small", {}, label, ` ${reason}. `, advice && h("span.soft", {}, advice));
 }
 
 /** @param {DrillFault[]} faults */
@@ -65,10 +94,11 @@ function drillMatrix(faults) {
   const time = ({ detection_ms: detection, recovery_ms: recovery }) => detection !== undefined && recovery !== undefined && `${Math.ceil((detection + recovery) / 1000)} s`;
   return h("div.card", {},
     h("div.matrix", { tabindex: 0, role: "region", "aria-label": "Faults and services" }, h("table", {},
-      h("thead", {}, h("tr", {}, ["If this fails", "Result", "About", ...columns].map((text) => h("th", { scope: "col" }, text)))),
+      h("thead", {}, h("tr", {}, ["If this fails", "Result", "Evidence", "About", ...columns].map((text) => h("th", { scope: "col" }, text)))),
       h("tbody", {}, faults.map((fault) => h("tr", {},
         h("th", { scope: "row" }, faultName(fault)),
         h("td", {}, readinessWord(fault.result)),
+        h("td", {}, EVIDENCE_WORDS[fault.evidence]),
         h("td", {}, time(fault)),
         columns.map((name) => h("td", {}, cell(fault.service?.find((service) => column(service) === name))))))))),
     h("p.soft.small", {}, "A cell names the nodes that would run the service afterwards. ",

@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Reads from PostgreSQL's configuration files whether commits wait for a standby ("Setting Parameters" in its manual).
+
+use std::collections::BTreeMap;
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
+
+const FILE_BYTES_MAX: u64 = 1 << 20;
+/// Limits the files that are read, which may include each other.
+const FILES_MAX: usize = 100;
+
+#[derive(Default)]
+struct Settings {
+    values: BTreeMap<String, String>,
+    files: usize,
+}
+
+/// Returns 1 if a commit needs the confirmation of any standby, and otherwise 0.
+pub(super) fn synchronous_standbys(folder: &str) -> Result<usize, String> {
+    let mut settings = Settings::default();
+    let unreadable = |error| format!("this node's configuration in {folder} cannot be read ({error})");
+    settings.read(&Path::new(folder).join("postgresql.conf")).map_err(unreadable)?;
+    let data = settings.values.get("data_directory").map_or(folder, String::as_str);
+    settings.read(&Path::new(data).join("postgresql.auto.conf")).map_err(unreadable)?;
+    let value = |name: &str| settings.values.get(name).map_or("", String::as_str);
+    let is_local = value("synchronous_commit") == "local"
+        || model::parse_bool(value("synchronous_commit")) == Some(false);
+    Ok(usize::from(!value("synchronous_standby_names").is_empty() && !is_local))
+}
+
+impl Settings {
+    fn read(&mut self, file: &Path) -> io::Result<()> {
+        self.files += 1;
+        if self.files > FILES_MAX || !file.metadata()?.is_file() {
+            return Err(io::Error::other("too many files, or not a regular one"));
+        }
+        let mut bytes = Vec::new();
+        std::fs::File::open(file)?.take(FILE_BYTES_MAX).read_to_end(&mut bytes)?;
+        for line in String::from_utf8_lossy(&bytes).lines() {
+            let line = line.split('#').next().unwrap_or_default().trim();
+            let Some((name, value)) = line.split_once([' ', '\t', '=']) else { continue };
+            let value = value.trim_start_matches([' ', '\t', '=']).trim_matches('\'').trim();
+            let path = file.with_file_name("").join(value);
+            match name.to_lowercase().as_str() {
+                "include_if_exists" if !path.exists() => {}
+                "include" | "include_if_exists" => self.read(&path)?,
+                "include_dir" => {
+                    let mut files: Vec<PathBuf> =
+                        path.read_dir()?.flatten().map(|entry| entry.path()).collect();
+                    files.retain(|file| file.extension().is_some_and(|it| it == "conf"));
+                    files.sort();
+                    files.iter().try_for_each(|file| self.read(file))?;
+                }
+                name => drop(self.values.insert(name.to_owned(), value.to_owned())),
+            }
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_last_setting_of_all_files_counts() {
+        let folder = tempfile::tempdir().unwrap();
+        let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
+        let needed = || synchronous_standbys(folder.path().to_str().unwrap());
+        assert!(needed().is_err());
+        write("postgresql.conf", "#synchronous_standby_names = '*'\ninclude_if_exists 'ha.conf'\n");
+        write("postgresql.auto.conf", "");
+        assert_eq!(needed(), Ok(0));
+        write("ha.conf", "synchronous_standby_names='ANY 1 (*)' # any\n");
+        assert_eq!(needed(), Ok(1));
+        write("postgresql.auto.conf", "synchronous_standby_names = ''\n");
+        assert_eq!(needed(), Ok(0));
+        write("ha.conf", "include 'ha.conf'");
+        assert!(needed().is_err());
+    }
+}
