@@ -15,5 +15,5 @@ pub(crate) fn id(kind: &str, subject: &str) -> String {
 /// Returns the reason for which a risk is accepted.
 pub(crate) fn accepted(cluster: &Cluster, id: &str) -> Option<String> {
     let reason = cluster.options.value(&format!("{PREFIX}{id}")).map(crate::failure::one_line);
-    reason.filter(|reason| !reason.is_empty())
+    reason.filter(|reason| !reason.is_empty()).map(|reason| model::secret::mask_by_form(&reason, &['=', ':']))
 }

@@ -32,7 +32,7 @@ pub async fn probe(ipc: &ClientOptions, primaries: Vec<Primary>) -> Probes {
         asked.spawn(async {
             let answer = match primary.clone() {
                 Primary::Redis(primary) => following_replicas(&primary).await,
-                Primary::Postgres { folder } => {
+                Primary::Postgres { folder, .. } => {
                     limited(tokio::task::spawn_blocking(move || postgres::synchronous_standbys(&folder)))
                         .await
                         .flatten()

@@ -8,6 +8,9 @@ use crate::rehearse::{self, Device, Outcome, Step, TargetPlan, Trial, WATCHDOG};
 use model::lenient::parse_interval;
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The time by which a node may start before its fencing is recorded, if the device is slow or the clocks differ.
+const REPORT_DELAY_MAX_S: i64 = 60;
+
 /// The results of a rehearsal.
 #[derive(Clone, Debug, Default)]
 pub struct FenceTests {
@@ -69,16 +72,32 @@ pub(super) fn proofs(drill: &Drill<'_>, target: &str) -> Vec<Finding> {
     let steps = drill.fence_plans.iter().filter(|plan| plan.target == target).flat_map(|plan| &plan.steps);
     let devices =
         steps.flat_map(|step| &step.devices).filter(|it| it.id != WATCHDOG && it.agent != "fence_watchdog");
+    let booted_s =
+        drill.evidence.inspections.iter().find_map(|all| all.0.get(target)?.as_ref().ok()?.booted_s);
+    let cuts_power = |id: &str| {
+        drill
+            .cluster
+            .resource_named(id)
+            .is_some_and(|id| !drill.cluster.resource(id).meta.contains_key("provides"))
+    };
     let note = |Device { id, .. }: &Device| {
+        if let Some(&(at_s, false)) = past.fenced.get(&(id.clone(), target.to_owned()))
+            && booted_s.is_some_and(|booted_s| booted_s + REPORT_DELAY_MAX_S < at_s)
+            && cuts_power(id)
+        {
+            let text = format!("did not restart when {id} reported that it had fenced it, on {}", day(at_s));
+            let remedy = Some("see which machine that device switches".to_owned());
+            return Finding { remedy, ..Finding::unknown(text) }.about(target).with_risk("no-restart", id);
+        }
         let remedy = Some("test it with 'systole rehearse --for-real'".to_owned());
         let (text, remedy) = match past.fenced.get(&(id.clone(), target.to_owned())) {
             None => (format!("may never have been fenced by {id}: the history has no such event"), remedy),
             Some(&(at_s, true)) => (
-                format!("could be fenced by {id} on {}, but its settings have changed since", day(at_s)),
+                format!("had been fenced by {id} on {}, but its settings have changed since", day(at_s)),
                 remedy,
             ),
             Some(&(at_s, false)) => {
-                (format!("could be fenced by {id} on {}, with today's settings", day(at_s)), None)
+                (format!("had been fenced by {id} on {}, with today's settings", day(at_s)), None)
             }
         };
         Finding { remedy, ..Finding::note(text).about(target) }

@@ -20,6 +20,7 @@ pub use duration::Estimate;
 pub use fault::Fault;
 pub use fencing::FenceTests;
 pub use finding::{Basis, Finding, day};
+pub use promotion::standbys_needed;
 pub use ring::{Ring, Votes};
 pub use services::{Service, count as count_services};
 
@@ -76,6 +77,8 @@ pub struct Evidence {
     pub inspections: Result<Inspections, String>,
     /// The concerns about replication that its agent does not report.
     pub replication: Verdict,
+    /// See [`standbys_needed`].
+    pub standbys_needed: BTreeMap<String, usize>,
     pub past: Result<Past, String>,
 }
 
@@ -95,6 +98,7 @@ impl Evidence {
             fence_tests: Err(why.to_owned()),
             inspections: Err(why.to_owned()),
             replication: Verdict::default(),
+            standbys_needed: BTreeMap::new(),
             past: Err(why.to_owned()),
         }
     }

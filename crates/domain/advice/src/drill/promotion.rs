@@ -4,8 +4,22 @@
 use super::{Drill, Finding, Service};
 use crate::health::primitives;
 use crate::replicas::{Fitness, Replica, replicas};
-use crate::verdict::{Kind, Subject};
+use crate::verdict::{Kind, Primary, Probes, Subject};
 use scheduler::{Cluster, NodeId, ResourceId};
+use std::collections::BTreeMap;
+
+/// Returns the number of standbys that the commits of each clone under PAF need, as far as `probe` tells.
+pub fn standbys_needed(cluster: &Cluster, probe: impl Fn(Vec<Primary>) -> Probes) -> BTreeMap<String, usize> {
+    let needed = |&root: &ResourceId| {
+        let primary =
+            primitives(cluster, root).into_iter().find_map(|id| Primary::postgres(cluster, id, 0))?;
+        Some((
+            cluster.resource(root).id.to_string(),
+            probe(vec![primary]).replicas.into_values().next()?.ok()?,
+        ))
+    };
+    cluster.top.iter().filter_map(needed).collect()
+}
 
 fn has_agent(cluster: &Cluster, root: ResourceId, name: &str) -> bool {
     primitives(cluster, root)
@@ -49,13 +63,17 @@ pub(super) fn doubt(drill: &Drill<'_>, after: &Cluster, service: &Service) -> Op
     let all = replicas(after, id);
     if !service.is_promoted {
         // Unlike pgsql, PAF leaves `synchronous_standby_names` to the administrator.
-        let is_alone = all.iter().any(|it| it.is_promoted)
-            && all.iter().all(|it| it.is_promoted || it.fitness != Fitness::Promotable);
-        return (is_alone && has_agent(after, id, "pgsqlms")).then(|| {
-            Finding::unknown(format!(
-                "{root} is left without a working standby, so synchronous commits would wait"
-            ))
-        });
+        if !all.iter().any(|it| it.is_promoted) || !has_agent(after, id, "pgsqlms") {
+            return None;
+        }
+        let left = all.iter().filter(|it| !it.is_promoted && it.fitness == Fitness::Promotable).count();
+        return match drill.evidence.standbys_needed.get(root) {
+            Some(&needed) => (left < needed).then(|| {
+                let text = format!("would complete no commit: synchronous_standby_names asks for more standbys than the {left} left");
+                Finding::not_ready(text, "add a standby, or lower that number").about(root).with_risk("commits-wait", root)
+            }),
+            None => (left == 0).then(|| Finding::unknown(format!("{root} is left without a working standby, so synchronous commits would wait"))),
+        };
     }
     // By its default weights, a Galera cluster needs more than half of its last members.
     if has_agent(after, id, "galera") && service.from.len() == 2 {

@@ -7,6 +7,7 @@ use super::{
     Basis, Drill, Finding, Prediction, Readiness, Service, Votes, fencing, inject, promotion, services, worst,
 };
 use crate::explain::reason_to_stay_down;
+use crate::health::primitives;
 use crate::plan::{Execute, ROUNDS_MAX};
 use crate::risks;
 use model::status::base_name;
@@ -150,14 +151,14 @@ impl<'a> Recovery<'a> {
         for (action, id, node) in steps().filter(|(it, ..)| matches!(it.task, Task::Start | Task::Promote)) {
             let Some(service) = services::name(cluster, id) else { continue };
             let is_promotion = action.task == Task::Promote;
-            let (Judgement { findings, is_fatal, .. }, basis) =
+            let (Judgement { findings, for_clients, is_fatal, .. }, basis) =
                 judge(self.drill, cluster, (id, node), is_promotion);
             if worst(&findings) == Readiness::NotReady && !is_promotion {
                 let banned = (0..cluster.nodes.len()).map(NodeId::new).filter(|&it| it == node || is_fatal);
                 banned.for_each(|node| inject::failed_start(cib, cluster, id, node));
                 self.failed_starts.extend(findings.into_iter().filter(|it| it.readiness != Readiness::Ready));
             } else {
-                doubts.extend(findings);
+                doubts.extend(findings.into_iter().chain(for_clients));
                 begun.push(((service.to_owned(), is_promotion), basis));
             }
         }
@@ -185,18 +186,25 @@ impl<'a> Recovery<'a> {
             let finding = Finding::not_ready(format!("would not be recovered on {node}"), remedy);
             prediction.findings.push(finding.about(&name).with_risk("no-recovery", &name));
         }
-        // After a failed start the agent has to stop the resource, and the node is fenced if that fails too.
-        let readiness = if down.is_empty() { Readiness::Unknown } else { Readiness::NotReady };
         let root_of =
             |name: &String| after.resource_named(name).map(|id| &*after.resource(after.root_of(id)).id);
-        let failed = BTreeSet::from_iter(failed_starts.iter().filter_map(|it| root_of(it.subject.as_ref()?)));
+        let is_down = |root: &&str| down.iter().any(|it| it.root == *root);
+        let failed = |finding: &Finding| finding.subject.as_ref().and_then(root_of).filter(is_down);
+        let explained = BTreeSet::from_iter(failed_starts.iter().filter_map(failed));
+        // After a failed start the agent has to stop the resource, and the node is fenced if that fails too.
+        let limit =
+            |it: &Finding| if failed(it).is_some() { Readiness::NotReady } else { Readiness::Unknown };
         prediction.findings.extend(
-            failed_starts.into_iter().map(|it| Finding { readiness: readiness.min(it.readiness), ..it }),
+            failed_starts.iter().map(|it| Finding { readiness: limit(it).min(it.readiness), ..it.clone() }),
         );
-        // An accepted risk must not hide another one.
-        prediction.findings.iter_mut().for_each(|it| it.accept_if_configured(drill.cluster));
-        let down = Vec::from_iter(down.into_iter().filter(|it| !failed.contains(&*it.root)));
-        if !down.is_empty() && prediction.readiness() != Readiness::NotReady {
+        // Without quorum or fencing, everything stays down for that one reason.
+        let is_halted = [
+            prediction.quorum.filter(|_| after.options.quorum_policy != QuorumPolicy::Ignore),
+            prediction.fencing.filter(|_| after.options.fencing_enabled),
+        ]
+        .contains(&Some(Readiness::NotReady));
+        let down = Vec::from_iter(down.iter().copied().filter(|it| !explained.contains(&*it.root)));
+        if !down.is_empty() && !is_halted {
             prediction.findings.extend(reasons(after, &down));
         }
         prediction.findings.extend(kept.into_iter().filter_map(|it| promotion::doubt(drill, after, it)));
@@ -229,36 +237,53 @@ fn judge(
     let parameters = |node| cluster.parameters_on(id, Some(node));
     let is_alike =
         from.and_then(|it| cluster.node_named(it)).is_none_or(|other| parameters(other) == parameters(node));
-    let judgement = inspections.judge(&Step { resource, node: name, is_promotion, from, is_alike });
     let key = (resource.to_owned(), name.to_owned(), is_promotion);
-    let ran_s = drill.evidence.past.iter().find_map(|past| past.ran.get(&key));
-    let basis = match ran_s
-        .filter(|&&at_s| judgement.changed_s <= at_s && worst(&judgement.findings) == Readiness::Ready)
-    {
+    let ran_s = drill.evidence.past.iter().find_map(|past| past.ran.get(&key)).copied();
+    let mut judgement =
+        inspections.judge(&Step { resource, node: name, is_promotion, from, is_alike, ran_s });
+    let is_clear = worst(&judgement.findings).max(worst(&judgement.for_clients)) == Readiness::Ready;
+    // The plan goes on as if an accepted risk did not exist.
+    judgement.findings.iter_mut().for_each(|it| it.accept_if_configured(drill.cluster));
+    let basis = match ran_s.filter(|&at_s| judgement.changed_s <= at_s && is_clear) {
         _ if !judgement.is_compared => Basis::Planned,
-        Some(&at_s) => Basis::Ran(at_s),
+        Some(at_s) => Basis::Ran(at_s),
         None => Basis::Compared,
     };
     (judgement, basis)
 }
 
-/// Explains why services stay down. A missing promotion comes first, since the others may only follow from it.
+/// Explains why services stay down. A missing promotion stands for the services that are colocated with it.
 fn reasons(after: &Cluster, down: &[&Service]) -> Vec<Finding> {
     let unpromoted = down.iter().filter(|it| it.is_promoted);
-    let of_agents = Vec::from_iter(unpromoted.filter_map(|it| promotion::without_successor(after, &it.root)));
-    if !of_agents.is_empty() {
-        return of_agents;
-    }
+    let of_agents = BTreeMap::from_iter(
+        unpromoted.filter_map(|it| Some((&*it.root, promotion::without_successor(after, &it.root)?))),
+    );
+    let is_with_unpromoted = |root: &str| {
+        let Some(id) = after.resource_named(root) else { return false };
+        services::primaries(after, id)
+            .into_iter()
+            .map(|it| after.root_of(it))
+            .chain([id])
+            .any(|it| of_agents.contains_key(&*after.resource(it).id))
+    };
+    let roots = BTreeSet::from_iter(down.iter().map(|it| &it.root).filter(|it| !is_with_unpromoted(it)));
     let cluster = scheduler::unpack_with_reasons(&after.cib, after.now).0;
     let schedule = scheduler::schedule(&cluster, &Options::default());
     let reason = |(index, root): (usize, &String)| {
-        let why = cluster
-            .resource_named(root)
-            .filter(|_| index < REASONS_MAX)
-            .and_then(|id| reason_to_stay_down(&cluster, &schedule, id));
+        let id = cluster.resource_named(root);
+        if id.is_some_and(|id| primitives(&cluster, id).iter().any(|&it| !cluster.resource(it).state.managed))
+        {
+            let finding = Finding::not_ready(
+                "would stay down, being unmanaged or in maintenance",
+                "let the cluster manage it again",
+            );
+            return finding.about(root).with_risk("no-recovery", root);
+        }
+        let why =
+            id.filter(|_| index < REASONS_MAX).and_then(|id| reason_to_stay_down(&cluster, &schedule, id));
         let text = format!("would stay down{}", why.map(|why| format!(": {why}")).unwrap_or_default());
         let remedy = "let it run on another node; 'systole explain RESOURCE' shows what keeps it from each";
         Finding::not_ready(text, remedy).about(root).with_risk(risks::NO_NODE, root)
     };
-    BTreeSet::from_iter(down.iter().map(|it| &it.root)).into_iter().enumerate().map(reason).collect()
+    roots.into_iter().enumerate().map(reason).chain(of_agents.into_values()).collect()
 }

@@ -24,26 +24,29 @@ pub struct Probes {
 pub enum Primary {
     /// Asks for the number of replicas that follow it.
     Redis(RedisPrimary),
-    /// One without a standby. Asks for the number that must confirm a commit, by the local copy of its configuration folder.
-    Postgres { folder: String },
+    /// Asks for the number of standbys that must confirm a commit, by the local copy of its configuration folder.
+    Postgres { folder: String, standbys: usize },
 }
 
 impl Primary {
-    /// Unlike `pgsql`, PAF leaves `synchronous_standby_names` as it is when the last standby has gone. With `max_lag`, a
-    /// standby with a negative score may still confirm commits.
-    pub(super) fn without_standby(
-        cluster: &Cluster,
-        id: ResourceId,
-        node: NodeId,
-        resource: &str,
-    ) -> Option<Concern> {
+    /// Unlike `pgsql`, PAF leaves `synchronous_standby_names` as it is when standbys have gone. With `max_lag`, a standby with a
+    /// negative score may still confirm commits, so their number is unknown.
+    pub(crate) fn postgres(cluster: &Cluster, id: ResourceId, standbys: usize) -> Option<Primary> {
         cluster.resource(id).agent.as_ref().filter(|agent| *agent.name == *"pgsqlms")?;
-        let parameters = cluster.parameters_on(id, Some(node));
+        let parameters = cluster.parameters_on(id, cluster.resource(id).state.active_on.first().copied());
         let folder = parameters.get("pgdata").map_or("/var/lib/pgsql/data", |it| it).to_owned();
+        parameters
+            .get("max_lag")
+            .is_none_or(|bytes| **bytes == *"0")
+            .then_some(Primary::Postgres { folder, standbys })
+    }
+
+    pub(super) fn lacking_standbys(self, resource: &str) -> Concern {
         let title = format!("the commits of {resource} may wait for a standby");
-        let concern = Concern::new(Kind::Unchecked, Subject::Resource(resource.to_owned()), title);
-        let has_lag_limit = parameters.get("max_lag").is_some_and(|bytes| **bytes != *"0");
-        Some(Concern { probe: (!has_lag_limit).then_some(Primary::Postgres { folder }), ..concern })
+        Concern {
+            probe: Some(self),
+            ..Concern::new(Kind::Unchecked, Subject::Resource(resource.to_owned()), title)
+        }
     }
 }
 
@@ -130,9 +133,9 @@ impl Probes {
         match (primary, self.replicas.get(primary)) {
             (_, None) => Some(concern),
             (Primary::Postgres { .. }, Some(Err(why))) => Some(concern.with_detail(why)),
-            (Primary::Postgres { .. }, Some(Ok(needed))) => (*needed > 0).then(|| {
+            (Primary::Postgres { standbys, .. }, Some(Ok(needed))) => (needed > standbys).then(|| {
                 Concern::new(Kind::CommitsWait, concern.subject.clone(), format!("the commits of {name} cannot complete"))
-                    .with_detail("synchronous_standby_names is set, and no standby streams from the primary")
+                    .with_detail(format!("standbys that stream from the primary: {standbys}; that this node's synchronous_standby_names asks for: {needed}"))
             }),
             (Primary::Redis(RedisPrimary { host, .. }), Some(Err(why))) => {
                 let detail = format!("its agent does not report it, and Redis on {host} did not say ({why})");

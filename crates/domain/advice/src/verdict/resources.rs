@@ -153,10 +153,9 @@ impl Judged<'_> {
                 obstacle.get_or_insert(format!("on {node}, {why}"));
             }
         }
-        if let Some(primary) =
-            promoted.first().filter(|_| others.iter().all(|it| matches!(it.fitness, Fitness::Vetoed(_))))
-        {
-            found.extend(Primary::without_standby(cluster, part, primary.node, self.name));
+        let standbys = others.iter().filter(|it| !matches!(it.fitness, Fitness::Vetoed(_))).count();
+        if !promoted.is_empty() && standbys + 1 < cluster.resource(cluster.top_of(part)).children.len() {
+            found.extend(Primary::postgres(cluster, part, standbys).map(|it| it.lacking_standbys(self.name)));
         }
         if let Some(primary) = promoted.first().filter(|_| !others.is_empty()) {
             if !has_successor && promoted.len() == 1 {

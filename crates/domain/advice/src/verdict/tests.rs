@@ -33,10 +33,10 @@ fn kinds_are_ordered_by_level_and_documented() {
 #[test]
 fn a_negative_or_missing_score_marks_a_replica() {
     assert_eq!(of("pgsqlms", SOUND), []);
-    assert_eq!(of("pgsqlms", [SOUND[0], SOUND[1], "master-db=-1000"]), [Kind::Replica]);
+    assert_eq!(of("pgsqlms", [SOUND[0], SOUND[1], "master-db=-1000"]), [Kind::Replica, Kind::Unchecked]);
     assert_eq!(
         of("pgsqlms", [SOUND[0], "", "master-db=-1"]),
-        [Kind::NoSuccessor, Kind::Replica, Kind::Replica]
+        [Kind::NoSuccessor, Kind::Replica, Kind::Replica, Kind::Unchecked]
     );
     assert_eq!(of("Unscored", [""; 3]), []);
 }

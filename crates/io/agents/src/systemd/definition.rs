@@ -24,6 +24,7 @@ pub struct Definition {
     pub user: String,
     pub group: String,
     pub working_folder: String,
+    pub has_runtime_folder: bool,
 }
 
 impl Definition {
@@ -62,6 +63,7 @@ impl Definition {
             user,
             group,
             working_folder: text("WorkingDirectory"),
+            has_runtime_folder: !lists(&["RuntimeDirectory"]).is_empty(),
         })
     }
 }

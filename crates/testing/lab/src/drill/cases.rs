@@ -105,12 +105,12 @@ static DEFECTIVE: [Case; 37] = [
         "uuid-unknown",
         "ssh node2 rm /dev/site /dev/shared; ssh node3 rm /dev/site /dev/shared
          mkdir -p /dev/disk/by-uuid; uuid=$(blkid -p -s UUID -o value /dev/shared); ln -s /dev/shared /dev/disk/by-uuid/$uuid
-         crm_resource -r disk -p device -v UUID=$uuid",
+         crm_resource -r disk -p device -v \"-U $uuid\"",
     ),
     first(
         "driver-missing",
-        "printf '#!/bin/sh\\nexec mount -t ext4 $1 $2\\n' > /sbin/mount.sitefs; chmod +x /sbin/mount.sitefs
-         echo 'exit 0' > /sbin/modprobe; chmod +x /sbin/modprobe; crm_resource -r disk -p fstype -v sitefs",
+        "printf '#!/bin/sh\\nexec mount -t ext4 $1 $2\\n' > /sbin/mount.fuse.site; chmod +x /sbin/mount.fuse.site
+         crm_resource -r disk -p run_fsck -v no; crm_resource -r disk -p fstype -v fuse.site",
     ),
     first("plug-shared", "crm_resource -r power -p pcmk_host_map -v 'node1:node2;node2:node2;node3:node3'"),
     others("device-missing", "rm /dev/site"),

@@ -94,6 +94,8 @@ pub(super) fn suffer(testbed: &mut Testbed, fault: Fault) -> Result<Outcome> {
         Fault::PowerCut => drop(testbed.ask(&Request::Crash("node1".to_owned()))?),
         Fault::Kill => {
             testbed.note(&["node1", "died", "web"]);
+            // Otherwise the master may replace a worker before it is killed itself.
+            testbed.signal("node1", "STOP", "nginx")?;
             testbed.signal("node1", "KILL", "nginx")?;
         }
         Fault::Link => testbed.run_all(&[1, 2, 3], |_| super::cases::CUT_LINK_1.replace("5406", "5405"))?,

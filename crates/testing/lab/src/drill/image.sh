@@ -21,7 +21,7 @@ cat > /usr/lib/systemd/system/job.service << 'END'
 [Service]
 Type=exec
 User=job
-ExecStartPre=cp /etc/passwd /var/spool/job/state.log
+ExecStartPre=cp /usr/lib/os-release /var/spool/job/state.log
 ExecStart=/usr/local/bin/job infinity
 ExecStartPost=+sh -c 'read -r now _ < /proc/uptime; printf "$$now %H agent job start %%s\\n" "" 0 >> /lab/trace'
 ExecStopPost=+sh -c 'read -r now _ < /proc/uptime; printf "$$now %H agent job stop %%s\\n" "" 0 >> /lab/trace'

@@ -67,6 +67,7 @@ fn evidence(cluster: &Cluster) -> Evidence {
         }),
         inspections: Ok(Inspections(NODES.map(inspection).into())),
         replication: Verdict::default(),
+        standbys_needed: [].into(),
         past: Ok(Past::default()),
     }
 }
@@ -166,12 +167,17 @@ fn what_the_running_service_uses_is_looked_for_on_the_target() {
         of_node(it, "n3").facts.values_mut().for_each(|fact| fact.problem = None);
     };
     check(without_interface, (NotReady, "vip stays down"));
-    let refuses = |it: &mut Evidence| vip(it, "n2").validation = Validation::RefusedEverywhere("no".into());
-    check(refuses, (NotReady, "its agent refuses (no)"));
+    let refuses = |it: &mut Evidence| vip(it, "n2").validation = Validation::Refused("no".into());
+    check(refuses, (Unknown, "its agent refuses (no)"));
     let needs_more = |it: &mut Evidence| {
         NODES.iter().for_each(|node| vip(it, node).validation = Validation::Refused("no".into()))
     };
-    check(needs_more, (Unknown, "refuses in isolation"));
+    check(needs_more, (Ready, "refuses the running service too"));
+    let is_unobserved = |it: &mut Evidence| {
+        NODES.iter().for_each(|node| vip(it, node).validation = Validation::Refused("no".into()));
+        vip(it, "n1").lacks_processes = true;
+    };
+    check(is_unobserved, (Unknown, "refuses in isolation"));
     let mounts_at_boot = |it: &mut Evidence| {
         let need = Need::new(Kind::IdleMount, "/srv", Source::Mentioned);
         of_node(it, "n1").facts.insert(need.thing.clone(), Fact::problem("is in /etc/fstab"));
@@ -281,4 +287,57 @@ fn crashes_that_share_a_simulation_have_the_results_of_single_ones() {
     for (index, prediction) in together {
         assert_eq!(format!("{prediction:?}"), format!("{:?}", drill.predict(&faults[index], execute)));
     }
+}
+
+#[test]
+fn one_services_problem_hides_no_other_ones() {
+    let pinned = "<primitive id='app' class='ocf' provider='heartbeat' type='Dummy'/></resources><constraints>\
+                  <rsc_location id='l' rsc='app'><rule id='r' score='-INFINITY'>\
+                  <expression id='e' attribute='#uname' operation='ne' value='n1'/></rule></rsc_location>";
+    let spoil = |it: &mut Evidence| vip(it, "n2").validation = Validation::Refused("no".into());
+    for text in ["  not ready: app would stay down: ", "  unknown: vip would not start on n2"] {
+        assert_drill("n1", ("</resources><constraints>", pinned), spoil, (Readiness::NotReady, text));
+    }
+}
+
+#[test]
+fn a_closed_port_does_not_move_the_service_on() {
+    let spoil = |it: &mut Evidence| lack(it, Kind::Firewall, "tcp/80");
+    assert_drill("n1", ("", ""), spoil, (Readiness::NotReady, "vip would not serve on n2"));
+    assert_drill("n1", ("", ""), spoil, (Readiness::NotReady, "vip moves to n2"));
+}
+
+#[test]
+fn a_difference_that_the_service_has_run_with_is_only_a_note() {
+    fn differ(evidence: &mut Evidence, ran_s: i64) {
+        path(evidence, "n2").digest = Some("b".into());
+        evidence.past.as_mut().unwrap().ran.insert(("vip".into(), "n2".into(), false), ran_s);
+    }
+    assert_drill("n1", ("", ""), |it| differ(it, 101), (Readiness::Ready, "note: vip on n2: /etc/x differs"));
+    assert_drill("n1", ("", ""), |it| differ(it, 99), (Readiness::Unknown, "/etc/x differs"));
+}
+
+#[test]
+fn a_fencing_that_did_not_restart_its_node_proves_nothing() {
+    let spoil = |it: &mut Evidence| {
+        it.past.as_mut().unwrap().fenced.insert(("power".into(), "n1".into()), (1000, false));
+        of_node(it, "n1").booted_s = Some(500);
+    };
+    assert_drill("n1", ("", ""), spoil, (Readiness::Unknown, "n1 did not restart when power reported"));
+}
+
+#[test]
+fn commits_need_as_many_standbys_as_postgresql_asks_for() {
+    assert_drill(
+        "n3",
+        ("", ""),
+        |it| it.standbys_needed = [("c".into(), 2)].into(),
+        (Readiness::NotReady, "complete no commit"),
+    );
+    assert_drill(
+        "n3",
+        ("", ""),
+        |it| it.standbys_needed = [("c".into(), 1)].into(),
+        (Readiness::Ready, "db runs on n1, n2"),
+    );
 }

@@ -15,7 +15,7 @@ struct Settings {
     files: usize,
 }
 
-/// Returns 1 if a commit needs the confirmation of any standby, and otherwise 0.
+/// Returns the number of standbys that must confirm a commit.
 pub(super) fn synchronous_standbys(folder: &str) -> Result<usize, String> {
     let mut settings = Settings::default();
     let unreadable = |error| format!("this node's configuration in {folder} cannot be read ({error})");
@@ -25,7 +25,10 @@ pub(super) fn synchronous_standbys(folder: &str) -> Result<usize, String> {
     let value = |name: &str| settings.values.get(name).map_or("", String::as_str);
     let is_local = value("synchronous_commit") == "local"
         || model::parse_bool(value("synchronous_commit")) == Some(false);
-    Ok(usize::from(!value("synchronous_standby_names").is_empty() && !is_local))
+    // `[FIRST | ANY] NUMBER (NAMES)`, or only names for one of them.
+    let names = value("synchronous_standby_names");
+    let number = names.split_once('(').and_then(|(start, _)| start.split_whitespace().last()?.parse().ok());
+    Ok(if names.is_empty() || is_local { 0 } else { number.unwrap_or(1) })
 }
 
 impl Settings {
@@ -71,8 +74,8 @@ mod tests {
         write("postgresql.conf", "#synchronous_standby_names = '*'\ninclude_if_exists 'ha.conf'\n");
         write("postgresql.auto.conf", "");
         assert_eq!(needed(), Ok(0));
-        write("ha.conf", "synchronous_standby_names='ANY 1 (*)' # any\n");
-        assert_eq!(needed(), Ok(1));
+        write("ha.conf", "synchronous_standby_names='ANY 2 (*)' # any\n");
+        assert_eq!(needed(), Ok(2));
         write("postgresql.auto.conf", "synchronous_standby_names = ''\n");
         assert_eq!(needed(), Ok(0));
         write("ha.conf", "include 'ha.conf'");

@@ -4,6 +4,7 @@
 use super::{Checked, Fact, Inspection, Inspections, Kind, Need, Source, Thing, Validation};
 use crate::drill::{Finding, Readiness};
 use std::collections::BTreeSet;
+use std::net::SocketAddr;
 use std::path::Path;
 
 /// A start or a promotion in a plan.
@@ -15,11 +16,15 @@ pub(in crate::drill) struct Step<'a> {
     pub from: Option<&'a str>,
     /// Both nodes give it the same parameters, so that it would use the same files.
     pub is_alike: bool,
+    /// When it has last succeeded on the node with today's parameters, in seconds since the epoch.
+    pub ran_s: Option<i64>,
 }
 
 #[derive(Default)]
 pub(in crate::drill) struct Judgement {
     pub findings: Vec<Finding>,
+    /// The findings that let the step succeed, but keep clients from the service.
+    pub for_clients: Vec<Finding>,
     /// A failure would ban the resource from all nodes.
     pub is_fatal: bool,
     pub is_compared: bool,
@@ -96,7 +101,7 @@ impl Comparison<'_> {
                     self.step.is_alike
                         || !matches!(
                             need.thing.kind,
-                            Kind::File | Kind::Configuration | Kind::Folder | Kind::Port
+                            Kind::File | Kind::Configuration | Kind::Folder | Kind::Output | Kind::Port
                         )
                 }
                 // The target cannot read that file yet.
@@ -111,6 +116,8 @@ impl Comparison<'_> {
                 Kind::Replication => self.step.is_promotion,
                 // A replica runs with these faults, and fails only as the primary.
                 Kind::Firewall | Kind::Space => true,
+                // Only the running service shows whether it writes without root's privileges.
+                Kind::Output if need.source != Source::Observed => false,
                 kind => !kind.is_about_boot() && !self.step.is_promotion,
             }
         };
@@ -131,16 +138,20 @@ impl Comparison<'_> {
 
     /// Adds a finding whose text is a clause.
     fn add(&mut self, finding: Finding, risk: &str) {
+        self.add_to(finding, risk, self.step.is_promotion);
+    }
+
+    fn add_to(&mut self, finding: Finding, risk: &str, is_for_clients: bool) {
         let (node, clause) = (self.step.node, &finding.text);
-        let verb = if self.step.is_promotion { "serve" } else { "start" };
+        let verb = if is_for_clients { "serve" } else { "start" };
         let text = match finding.readiness {
             Readiness::NotReady => format!("would not {verb} on {node}: {clause}"),
             Readiness::Unknown => format!("may not {verb} on {node}: {clause}"),
             Readiness::Ready => format!("on {node}: {clause}"),
         };
-        self.judgement
-            .findings
-            .push(Finding { text, ..finding }.about(self.step.resource).with_risk(risk, self.step.resource));
+        let list =
+            if is_for_clients { &mut self.judgement.for_clients } else { &mut self.judgement.findings };
+        list.push(Finding { text, ..finding }.about(self.step.resource).with_risk(risk, self.step.resource));
     }
 
     fn facts(&self, thing: &Thing) -> (Option<&Fact>, Option<&Fact>) {
@@ -168,6 +179,7 @@ impl Comparison<'_> {
         let digests = here.digest.as_ref().zip(there.digest.as_ref()).filter(differs);
         (versions.map(|(here, there)| format!("has {here}, and on {node} {there}")))
             .or(digests.map(|_| format!("differs from that on {node}")))
+            .or((here.is_empty && !there.is_empty).then(|| format!("is empty, unlike that on {node}")))
     }
 
     fn compare(&mut self, Need { thing, source }: &Need, has_other_versions: bool) {
@@ -177,17 +189,22 @@ impl Comparison<'_> {
                 .add(Finding::unknown("its checks did not end within the drill's --timeout"), "timeout");
         };
         let (follows, risk) = (self.target.checked.follows, thing.kind.as_str());
-        if matches!(thing.kind, Kind::Program | Kind::Library | Kind::Configuration) {
+        if matches!(thing.kind, Kind::Program | Kind::Library | Kind::Configuration | Kind::Unit) {
             self.judgement.changed_s = self.judgement.changed_s.max(here.changed_s.unwrap_or(0));
         }
         if let Some(why) = here.unread {
             return self.judgement.findings.push(Finding::note(format!("on {}, {why}", self.step.node)));
         }
         let Some(problem) = here.problem else {
+            let changed_s = here.changed_s.max(there.and_then(|it| it.changed_s));
+            let is_proven =
+                changed_s.zip(self.step.ran_s).is_some_and(|(changed_s, ran_s)| changed_s < ran_s);
             let readiness = match thing.kind {
                 // IDs matter only for the files on shared storage.
                 Kind::User | Kind::Group if !follows.has_storage() => Readiness::Ready,
                 Kind::Library => Readiness::Ready,
+                // It has worked with this very difference.
+                Kind::Program | Kind::Configuration | Kind::Unit if is_proven => Readiness::Ready,
                 _ => Readiness::Unknown,
             };
             if let Some(difference) = self.difference(thing) {
@@ -195,7 +212,25 @@ impl Comparison<'_> {
             }
             return;
         };
+        let of_working = || self.working.iter().flat_map(|side| &side.checked.needs).map(|it| &it.thing);
+        let is_floating = || {
+            let mut all = self.target.report.resources.values().flat_map(|it| &it.needs);
+            all.any(|it| it.thing.kind == Kind::IdleAddress && it.thing.name == thing.name)
+        };
         let counts = match thing.kind {
+            // The configuration names an address that the service listens on. A resource may add it first, unless the
+            // working node does without that.
+            Kind::Address => {
+                let listens = |port: &Thing| {
+                    port.name.split_once('/').and_then(|(_, it)| it.parse::<SocketAddr>().ok())
+                };
+                let is_bound = of_working()
+                    .filter(|it| it.kind == Kind::Port)
+                    .filter_map(listens)
+                    .any(|it| it.ip().to_string() == thing.name);
+                is_bound
+                    && (!is_floating() || !follows.address && there.is_some_and(|it| it.version.is_some()))
+            }
             // Where the resource runs, it has the port itself.
             Kind::Port => !self.target.checked.is_active,
             _ => {
@@ -207,9 +242,11 @@ impl Comparison<'_> {
         let is_uncertain = match thing.kind {
             Kind::File | Kind::Folder => true,
             Kind::Library => has_other_versions,
+            Kind::Address => is_floating() || follows.other,
             Kind::Unit => follows.has_storage() && *source == Source::Required,
-            Kind::Interface => follows.other,
-            Kind::Network => follows.address || follows.other,
+            // No resource gives a carrier to an interface that exists.
+            Kind::Interface => follows.other && here.version.is_none(),
+            Kind::Network => (follows.address || follows.other) && here.version.is_none(),
             Kind::Port => {
                 self.target.report.resources.values().flat_map(|it| &it.needs).any(|it| it.thing == *thing)
             }
@@ -224,9 +261,14 @@ impl Comparison<'_> {
                 format!("{thing} {problem}"),
                 remedy.unwrap_or_else(|| "correct that".to_owned()),
             );
-            self.add(
-                if is_uncertain { Finding { readiness: Readiness::Unknown, ..finding } } else { finding },
+            let finding =
+                if is_uncertain { Finding { readiness: Readiness::Unknown, ..finding } } else { finding };
+            let lacks_carrier =
+                matches!(thing.kind, Kind::Interface | Kind::Network) && here.version.is_some();
+            self.add_to(
+                finding,
                 risk,
+                self.step.is_promotion || thing.kind == Kind::Firewall || lacks_carrier,
             );
             // `findif_check_params()` of resource-agents answers "not configured" for an unknown interface.
             self.judgement.is_fatal |=
@@ -244,14 +286,11 @@ impl Comparison<'_> {
         let Checked { validation, follows, .. } = self.target.checked;
         let why = match validation {
             Validation::NotNeeded | Validation::Passed => return,
-            // The same words for all resources of a node, so that a report has them once.
             Validation::NotRun(why) => {
-                return self
-                    .judgement
-                    .findings
-                    .push(Finding::unknown(format!("no start was tested on {}: {why}", self.step.node)));
+                let text = format!("could not be tested on {}: {why}", self.step.node);
+                return self.judgement.findings.push(Finding::unknown(text).about(self.step.resource));
             }
-            Validation::Refused(why) | Validation::RefusedEverywhere(why) => why,
+            Validation::Refused(why) => why,
         };
         let finding = match working {
             Some(working) if working.validation == Validation::Passed => {
@@ -259,15 +298,16 @@ impl Comparison<'_> {
                     format!("its agent refuses ({why})"),
                     "install or correct that on the node",
                 );
-                self.judgement.is_fatal |=
-                    !follows.has_storage() && matches!(validation, Validation::RefusedEverywhere(_));
                 if follows.has_storage() {
                     Finding { readiness: Readiness::Unknown, ..finding }
                 } else {
                     finding
                 }
             }
-            Some(working) if follows.has_storage() && !working.lacks_processes => {
+            Some(working) if !working.lacks_processes && working.validation == *validation => Finding::note(
+                format!("its agent's check says nothing, since it refuses the running service too ({why})"),
+            ),
+            Some(working) if !working.lacks_processes && follows.has_storage() => {
                 Finding::note("its agent cannot check it without the resources before it")
             }
             _ => Finding::unknown(format!(

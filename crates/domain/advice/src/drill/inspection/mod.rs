@@ -33,6 +33,8 @@ pub struct Inspection {
     pub at_s: Option<i64>,
     /// The version of the configuration at that time.
     pub version: Option<String>,
+    /// When the node has started, in seconds since the epoch.
+    pub booted_s: Option<i64>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -56,8 +58,6 @@ pub enum Validation {
     NotNeeded,
     Passed,
     Refused(String),
-    /// With "not configured", which bans a resource from all nodes.
-    RefusedEverywhere(String),
     /// With the reason.
     NotRun(String),
 }
@@ -106,7 +106,6 @@ impl Checked {
             Validation::NotNeeded => {}
             Validation::Passed => resource.set_attr("validated", true),
             Validation::Refused(why) => resource.set_attr("refused", why),
-            Validation::RefusedEverywhere(why) => resource.set_attr("refused-everywhere", why),
             Validation::NotRun(why) => resource.set_attr("not-validated", why),
         }
         resource.with_children(self.needs.iter().map(Need::to_xml))
@@ -119,7 +118,6 @@ impl Checked {
         let obstacle = |clause| Finding { readiness, remedy: text("remedy"), ..Finding::unknown(clause) };
         let validation = (flag("validated").then_some(Validation::Passed))
             .or(text("refused").map(Validation::Refused))
-            .or(text("refused-everywhere").map(Validation::RefusedEverywhere))
             .or(text("not-validated").map(Validation::NotRun));
         Checked {
             is_active: flag("active"),
@@ -145,6 +143,7 @@ impl Inspection {
         xml.set_attr_opt("dead-links", links);
         xml.set_attr_opt("reader", self.is_for_reader.then_some(true));
         xml.set_attr_opt("at", self.at_s);
+        xml.set_attr_opt("booted", self.booted_s);
         xml.set_attr_opt("version", self.version.as_ref());
         xml.with_children(self.ring.iter().map(Ring::to_xml))
             .with_children(self.later.iter().map(|path| Element::new("later").with_attr("path", path)))
@@ -164,6 +163,7 @@ impl Inspection {
             ring: xml.child("ring").and_then(Ring::from_xml),
             is_for_reader: xml.attr("reader").is_some(),
             at_s: xml.attr("at").and_then(|it| it.parse().ok()),
+            booted_s: xml.attr("booted").and_then(|it| it.parse().ok()),
             version: xml.attr("version").map(str::to_owned),
         }
     }

@@ -40,6 +40,8 @@ kinds! {
     Configuration, "configuration", "";
     File, "file", "";
     Folder, "folder", "the folder ";
+    /// A file that the service writes, if it exists.
+    Output, "output", "";
     /// A path that is free for a symbolic link.
     Link, "link", "the path ";
     /// Room to write in a folder.
@@ -54,6 +56,10 @@ kinds! {
     Port, "port", "the port ";
     /// A port that is open to clients, as `PROTOCOL/PORT`.
     Firewall, "firewall", "the port ";
+    /// An IP address that a server could listen on.
+    Address, "address", "the address ";
+    /// A name in `/etc/hosts`.
+    Host, "host", "the host name ";
     Interface, "interface", "the interface ";
     /// An interface in the network of an address.
     Network, "network", "the network of ";
@@ -114,6 +120,8 @@ pub struct Fact {
     pub digest: Option<String>,
     /// Not every user may read the file, and so its digest.
     pub is_private: bool,
+    /// It is a folder without entries.
+    pub is_empty: bool,
     /// The path with the links followed, if that is another one.
     pub real_path: Option<String>,
     pub mount_point: Option<String>,
@@ -187,6 +195,7 @@ impl Fact {
         ] {
             fact.set_attr_opt(name, value.as_ref());
         }
+        fact.set_attr_opt("empty", self.is_empty.then_some(true));
         fact.set_attr_opt("changed", self.changed_s);
         fact
     }
@@ -199,6 +208,7 @@ impl Fact {
             version: text("version"),
             digest: text("digest").or(text("private")),
             is_private: fact.attr("private").is_some(),
+            is_empty: fact.attr("empty").is_some(),
             real_path: text("real-path"),
             mount_point: text("mount-point"),
             changed_s: fact.attr("changed").and_then(|it| it.parse().ok()),

@@ -12,7 +12,7 @@ use ipc::blocking::Client;
 use messages::controller::Envelope;
 use messages::inspection::{self, Request, THINGS_BYTES_MAX};
 use model::CompatLevel;
-use scheduler::{Cluster, Node};
+use scheduler::{Cluster, Node, NodeKind};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
@@ -47,11 +47,22 @@ pub(super) fn gather(cluster: &Cluster, timeout_s: u32) -> Evidence {
     // Corosync does not answer a user who has haclient as a supplementary group, but it has answered the nodes' checks.
     let reported = || inspections.iter().flat_map(Inspections::reports).find_map(|(_, it)| it.ring.clone());
     Evidence {
-        ring: ring(cluster).or_else(|why| reported().ok_or(why)),
+        ring: ring(cluster).or_else(|why| reported().ok_or(why)).and_then(|ring| unchanged(cluster, ring)),
         fence_tests,
         inspections,
+        standbys_needed: ::advice::drill::standbys_needed(cluster, reports::probe::probe_local),
         past: crate::timeline::live_events().map(|text| super::past::read(&text)),
         replication: Verdict::of_replication(cluster, reports::probe::probe_local),
+    }
+}
+
+/// The votes of another membership than the CIB's would count a lost node twice.
+fn unchanged(cluster: &Cluster, ring: Ring) -> Result<Ring, String> {
+    let mut members = cluster.nodes.iter().filter(|node| node.kind == NodeKind::Cluster && node.state.online);
+    match members.find(|node| !ring.votes.of_nodes.is_empty() && !ring.votes.of_nodes.contains_key(&*node.id))
+    {
+        Some(node) => Err(format!("{} has just left the cluster; run the drill again", node.name)),
+        None => Ok(ring),
     }
 }
 

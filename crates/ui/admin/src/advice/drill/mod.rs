@@ -118,6 +118,8 @@ fn select(options: &Options, cluster: &Cluster, evidence: &Evidence) -> Result<V
     let known: Vec<String> = faults.iter().flat_map(|fault| fault.names(cluster)).collect();
     if let Some(name) = options.names.iter().find(|name| !known.contains(name)) {
         let hint = names::suggestion(name, &Vec::from_iter(known.iter().map(String::as_str)));
+        let hint =
+            hint.filter(|_| cluster.node_named(name).is_none() && cluster.resource_named(name).is_none());
         let hint = hint.map(|hint| format!(": {hint}")).unwrap_or_default();
         return Err(Failure::new(
             ExitCode::NOSUCH,

@@ -55,9 +55,52 @@ pub(super) fn follow(needs: &mut Needs<'_>) {
                     [("user", Kind::User), ("group", Kind::Group)].iter().find(|it| it.0 == name)
                 {
                     needs.add(*kind, value, &source);
-                } else if !secret::is_secret(&name) || name.contains("file") || name.contains("cert") {
+                } else if !secret::is_secret(&name)
+                    || name.contains("file")
+                    || name.contains("cert")
+                    || value.contains("://")
+                {
                     needs.mentioned(directive, &source);
                 }
+            }
+        }
+    }
+}
+
+/// Adds the modules that the Python programs among the needs import, where this node has them. No process keeps them open.
+pub(super) fn add_imports(needs: &mut Needs<'_>) {
+    let paths = needs.paths;
+    let files = Vec::from_iter(needs.named(Kind::File).chain(needs.named(Kind::Program)).map(str::to_owned));
+    let interpreters = needs.named(Kind::Program).filter_map(|it| it.rsplit_once("/bin/python3"));
+    let prefixes = BTreeSet::from_iter(
+        interpreters.map(|(prefix, _)| prefix.to_owned()).chain(["/usr/local".to_owned()]),
+    );
+    let versions = prefixes
+        .iter()
+        .flat_map(|prefix| ["lib", "lib64"].map(|lib| paths.matches(&format!("{prefix}/{lib}/python3*"))));
+    let shared = Vec::from_iter(
+        versions.flatten().flat_map(|it| ["dist", "site"].map(|kind| format!("{it}/{kind}-packages"))),
+    );
+    for file in files.iter().filter(|_| prefixes.len() > 1) {
+        let is_python = |text: &String| {
+            file.ends_with(".py")
+                || text.lines().next().is_some_and(|it| it.starts_with("#!") && it.contains("python"))
+        };
+        let Some(text) = paths.read(file).filter(is_python) else { continue };
+        let own = file.rsplit_once('/').unwrap_or_default().0.to_owned();
+        let imported = text.lines().filter_map(|line| {
+            line.strip_prefix("import ").or(line.strip_prefix("from ").and_then(|it| it.split(' ').next()))
+        });
+        for module in imported
+            .flat_map(|it| it.split(','))
+            .filter_map(|it| it.trim().split(['.', ' ']).next().filter(|it| !it.is_empty()))
+        {
+            let mut places = [&own]
+                .into_iter()
+                .chain(&shared)
+                .flat_map(|it| ["", ".py"].map(|end| format!("{it}/{module}{end}")));
+            if let Some(place) = places.find(|it| paths.metadata(it).is_some()) {
+                needs.add(Kind::File, &place, &Source::Observed);
             }
         }
     }
@@ -92,7 +135,7 @@ mod tests {
             "ssl_certificate_key \"/etc/a.key\"; log /var/log/a/b; location /no/such { pid /run/a; }",
         );
         let paths = Paths::new([].into()).unwrap();
-        let mut needs = Needs { paths: &paths, all: [].into() };
+        let mut needs = Needs::new(&paths);
         needs.add(Kind::Configuration, &format!("{root}/main"), &Source::Mentioned);
         follow(&mut needs);
         let lines = BTreeSet::from_iter(needs.all.iter().map(|it| it.thing.to_line().replace(&root, "~")));
@@ -102,6 +145,7 @@ mod tests {
             "configuration ~/d/a.conf",
             "configuration ~/main",
             "folder /var/log/a",
+            "output /var/log/a/b",
             "space /var/log/a",
             "user web",
         ];

@@ -2,13 +2,16 @@
 //! Looks for the things that resources need.
 
 use super::firewall::Firewall;
+use super::needs::is_volatile;
 use super::network::{self, Listener};
 use super::packages::Packages;
 use super::paths::{Lookup, Paths};
 use super::{boot, workers};
 use ::advice::drill::inspection::{Fact, Kind, Thing};
+use ::advice::names::listed;
 use agents::Finder;
 use agents::secrets::md5;
+use agents::systemd::Definition;
 use nix::sys::stat::{major, minor};
 use nix::sys::statvfs::{FsFlags, statvfs};
 use nix::unistd::{Gid, Group, Uid, User};
@@ -51,9 +54,13 @@ impl Host {
             found.ok().flatten().map_or_else(missing, |id| has(format!("the ID {id}")))
         };
         match kind {
-            Kind::Program | Kind::Library | Kind::File | Kind::Folder | Kind::Space | Kind::Replication => {
-                self.path(*kind, name)
-            }
+            Kind::Program
+            | Kind::Library
+            | Kind::File
+            | Kind::Folder
+            | Kind::Output
+            | Kind::Space
+            | Kind::Replication => self.path(*kind, name),
             Kind::Configuration => match name.rsplit_once('/').filter(|(_, last)| last.contains('*')) {
                 Some((folder, _)) => {
                     let digest = Some(md5(&self.paths.matches(name).join("\n")));
@@ -77,18 +84,35 @@ impl Host {
             Kind::Group => id(Group::from_name(name).map(|it| it.map(|it| it.gid.as_raw()))),
             Kind::Unit => match boot::definition(units, name) {
                 Ok(Some(unit)) if unit.file_state.starts_with("masked") => Fact::problem("is masked"),
-                Ok(Some(_)) => Fact::default(),
+                Ok(Some(unit)) => self.unit(&unit),
                 Ok(None) => Fact::problem("is not installed"),
                 Err(why) => Fact::unread(format!("systemd did not answer: {why}")),
             },
             Kind::Port => network::port(&self.listeners, name),
             Kind::Firewall => self.firewall.judge(name),
+            Kind::Address => network::bindable(name),
+            Kind::Host => network::host(name),
             Kind::Interface => network::interface(name),
             Kind::Network => network::network(name),
             Kind::IdleUnit | Kind::IdleNamesake => boot::unit(units, name, *kind == Kind::IdleNamesake),
             Kind::IdleMount => boot::mount(&self.paths, units, name),
             Kind::IdleAddress => boot::address(&self.paths, name),
         }
+    }
+
+    /// The drop-ins in `/run` are the cluster's own.
+    fn unit(&self, unit: &Definition) -> Fact {
+        let files = Vec::from_iter(unit.files.iter().filter(|file| !is_volatile(file)));
+        let drop_ins = Vec::from_iter(
+            files.iter().filter(|it| it.ends_with(".conf")).filter_map(|it| it.rsplit('/').next()),
+        );
+        let version = if drop_ins.is_empty() {
+            "no drop-in".to_owned()
+        } else {
+            format!("the drop-in {}", listed(drop_ins))
+        };
+        let changed_s = files.iter().filter_map(|file| self.paths.metadata(file)).map(|it| it.ctime()).max();
+        Fact { changed_s, ..has(version) }
     }
 
     fn path(&self, kind: Kind, name: &str) -> Fact {
@@ -100,8 +124,8 @@ impl Host {
                     mount.and_then(|(_, kind)| NETWORK_KINDS.into_iter().find(|it| kind.starts_with(it)));
                 Fact { changed_s: Some(metadata.ctime()), ..self.found(kind, &path, &metadata, network) }
             }
-            // The need for the folder itself reports that.
-            Lookup::Missing if kind == Kind::Space => Fact::default(),
+            // The need for the folder itself reports that, and the service creates its output.
+            Lookup::Missing if matches!(kind, Kind::Space | Kind::Output) => Fact::default(),
             Lookup::Missing => Fact::problem("is missing"),
             Lookup::Later => Fact::default(),
             Lookup::Unread(why) => Fact::unread(why),
@@ -115,7 +139,10 @@ impl Host {
 
     fn found(&self, kind: Kind, path: &str, metadata: &Metadata, network: Option<&str>) -> Fact {
         let with_digest = |fact| Fact {
-            digest: self.paths.read(path).map(|text| md5(&text)),
+            digest: self
+                .paths
+                .read(path)
+                .map(|text| md5(&if kind == Kind::Configuration { without_comments(&text) } else { text })),
             is_private: metadata.mode() & 0o004 == 0,
             ..fact
         };
@@ -130,13 +157,42 @@ impl Host {
             Kind::Configuration => with_digest(has(access(metadata, network))),
             Kind::Space => space(path),
             Kind::Device if metadata.file_type().is_block_device() => disk(metadata.rdev()),
-            Kind::Replication if !self.paths.read(path).is_none_or(|rules| admits_standbys(&rules)) => {
-                Fact::problem("admits no standby")
+            Kind::Replication => match self.paths.read(path) {
+                Some(rules) if !admits_standbys(&rules) => Fact::problem("admits no standby"),
+                rules => Fact {
+                    digest: rules.map(|it| md5(&for_clients(&it))),
+                    is_private: true,
+                    ..Fact::default()
+                },
+            },
+            Kind::Output if metadata.is_file() => has(format!("the owner {}", owner(metadata))),
+            Kind::File if std::fs::read_dir(path).is_ok_and(|mut all| all.next().is_none()) => {
+                Fact { is_empty: true, ..has(access(metadata, network)) }
             }
             Kind::File | Kind::Folder => has(access(metadata, network)),
             _ => Fact::default(),
         }
     }
+}
+
+fn without_comments(text: &str) -> String {
+    let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+    Vec::from_iter(lines.flat_map(str::split_whitespace)).join(" ")
+}
+
+/// Returns the rules of `pg_hba.conf` that are not for standbys. Under PAF, each node rejects its own.
+fn for_clients(rules: &str) -> String {
+    without_comments(
+        &Vec::from_iter(rules.lines().filter(|line| line.split_whitespace().nth(1) != Some("replication")))
+            .join("\n"),
+    )
+}
+
+fn owner(metadata: &Metadata) -> String {
+    User::from_uid(Uid::from_raw(metadata.uid()))
+        .ok()
+        .flatten()
+        .map_or(metadata.uid().to_string(), |it| it.name)
 }
 
 /// Describes who may use a file. The owner of one that all may read makes no difference.
@@ -145,10 +201,7 @@ fn access(metadata: &Metadata, network: Option<&str>) -> String {
     if metadata.is_file() && metadata.mode() & 0o004 != 0 {
         return format!("a mode that lets all read{place}");
     }
-    let user = User::from_uid(Uid::from_raw(metadata.uid()))
-        .ok()
-        .flatten()
-        .map_or(metadata.uid().to_string(), |it| it.name);
+    let user = owner(metadata);
     let group = Group::from_gid(Gid::from_raw(metadata.gid()))
         .ok()
         .flatten()
@@ -163,7 +216,7 @@ fn space(folder: &str) -> Fact {
         Ok(it) if it.files() > 0 && it.files_available() == 0 => Fact::problem("has no free inode"),
         Ok(it)
             if it.blocks_available()
-                < (FREE_BYTES_MIN / it.fragment_size().max(1)).min(it.blocks() / 100) =>
+                < (FREE_BYTES_MIN / it.fragment_size().max(1)).min(it.blocks().div_ceil(100)) =>
         {
             Fact::problem("is full")
         }

@@ -116,7 +116,10 @@ fn links(cluster: &Cluster, node: NodeId) -> Inspection {
         Links::Known(dead) => Some(dead.iter().map(|link| link.number).collect()),
         _ => None,
     };
-    Inspection { dead_links, ring: super::evidence::ring(cluster).ok(), ..Inspection::default() }
+    // The nodes of the engine `local` are only processes.
+    let is_machine = ipc::ClientOptions::from_environment().name_prefix.is_empty();
+    let booted_s = processes::uptime_s().filter(|_| is_machine).map(|up_s| cluster.now.secs - up_s);
+    Inspection { dead_links, booted_s, ring: super::evidence::ring(cluster).ok(), ..Inspection::default() }
 }
 
 fn resources(cluster: &Cluster, node: NodeId, paths: Paths, deadline: Instant) -> BTreeMap<String, Checked> {

@@ -4,6 +4,7 @@
 use super::paths::Paths;
 use ::advice::drill::inspection::{Kind, Need, Source};
 use std::collections::BTreeSet;
+use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 
 /// Limit the needs of one resource, and the name of each.
@@ -20,6 +21,10 @@ const CONFIGURATION_ENDINGS: [&str; 9] =
 pub(super) struct Needs<'a> {
     pub paths: &'a Paths,
     pub all: BTreeSet<Need>,
+    /// The folders in `/run` that hold the files which were mentioned.
+    pub run_folders: BTreeSet<String>,
+    /// The names in `/etc/hosts`, except those of the loopback addresses.
+    hosts: BTreeSet<String>,
 }
 
 pub(super) fn is_volatile(path: &str) -> bool {
@@ -30,7 +35,17 @@ fn has_ending(path: &str, endings: &[&str]) -> bool {
     Path::new(path).extension().is_some_and(|ending| endings.iter().any(|it| ending == *it))
 }
 
-impl Needs<'_> {
+impl<'a> Needs<'a> {
+    pub fn new(paths: &'a Paths) -> Needs<'a> {
+        let text = paths.read("/etc/hosts").unwrap_or_default();
+        let lines = text.lines().filter_map(|line| line.split('#').next());
+        let lines = lines.filter(|line| {
+            words(line).next().and_then(|it| it.parse::<IpAddr>().ok()).is_some_and(|it| !it.is_loopback())
+        });
+        let hosts = lines.flat_map(|line| words(line).skip(1)).map(str::to_owned).collect();
+        Needs { paths, all: BTreeSet::new(), run_folders: BTreeSet::new(), hosts }
+    }
+
     pub fn add(&mut self, kind: Kind, name: &str, source: &Source) {
         // A request has a line for each.
         let is_valid = (1..=NAME_BYTES_MAX).contains(&name.len()) && !name.contains(char::is_control);
@@ -48,11 +63,33 @@ impl Needs<'_> {
         if let Some(folder) = Path::new(file).parent().and_then(Path::to_str).filter(|_| !is_volatile(file)) {
             self.add(Kind::Folder, folder, source);
             self.add(Kind::Space, folder, source);
+            self.add(Kind::Output, file, &Source::Mentioned);
         }
     }
 
-    /// Adds the paths among the words of a text.
+    /// Adds the paths, addresses and host names among the words of a text.
     pub fn mentioned(&mut self, text: &str, source: &Source) {
+        for word in words(text) {
+            let address = word.parse::<IpAddr>().or(word.parse::<SocketAddr>().map(|it| it.ip()));
+            if let Some(address) = address.ok().filter(|it| !it.is_unspecified() && !it.is_loopback()) {
+                // Only the target's own configuration says where it would listen.
+                self.add(Kind::Address, &address.to_string(), &Source::Mentioned);
+            }
+            // A URL has the name between these.
+            if let Some(name) = word
+                .split(['/', ':', '@'])
+                .find(|it| self.hosts.contains(*it))
+                .filter(|_| !word.starts_with('/'))
+            {
+                self.add(Kind::Host, name, &Source::Observed);
+            }
+            let in_run = word
+                .strip_prefix("/var")
+                .unwrap_or(word)
+                .strip_prefix("/run/")
+                .and_then(|it| it.split_once('/'));
+            self.run_folders.extend(in_run.map(|(folder, _)| format!("/run/{folder}")));
+        }
         for word in words(text).filter(|word| self.is_path(word)).collect::<Vec<_>>() {
             let word = word.trim_end_matches('/');
             if WRITTEN.0.iter().any(|it| Path::new(word).starts_with(it)) || has_ending(word, &WRITTEN.1) {

@@ -5,7 +5,7 @@ use ::advice::drill::inspection::Fact;
 use nix::ifaddrs::{InterfaceAddress, getifaddrs};
 use nix::net::if_::InterfaceFlags;
 use nix::sys::socket::SockaddrStorage;
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 
 /// The kernel chooses ports from here on for a socket that asks for none (`ip_local_port_range` in ip(7)).
 const EPHEMERAL_MIN: u16 = 32768;
@@ -60,6 +60,31 @@ pub(super) fn port(listeners: &[Listener], name: &str) -> Fact {
     if listeners.iter().any(conflicts) { Fact::problem("is in use") } else { Fact::default() }
 }
 
+/// A node that lets servers listen on any address has a `version`.
+pub(super) fn bindable(address: &str) -> Fact {
+    let Ok(address) = address.parse::<IpAddr>() else { return Fact::default() };
+    let setting = format!("/proc/sys/net/ipv{}/ip_nonlocal_bind", if address.is_ipv4() { 4 } else { 6 });
+    if std::fs::read_to_string(setting).is_ok_and(|it| it.trim() == "1") {
+        return Fact { version: Some(String::new()), ..Fact::default() };
+    }
+    match getifaddrs().map(|mut all| all.any(|it| ip(it.address) == Some(address))) {
+        Ok(false) => Fact::problem("is not on this node, and ip_nonlocal_bind is off"),
+        _ => Fact::default(),
+    }
+}
+
+pub(super) fn host(name: &str) -> Fact {
+    (name, 0).to_socket_addrs().map_or_else(|_| Fact::problem("does not resolve"), |_| Fact::default())
+}
+
+fn ip(address: Option<SockaddrStorage>) -> Option<IpAddr> {
+    let address = address?;
+    address
+        .as_sockaddr_in()
+        .map(|it| IpAddr::from(it.ip()))
+        .or(address.as_sockaddr_in6().map(|it| it.ip().into()))
+}
+
 fn obstacle(interface: &InterfaceAddress) -> Option<&'static str> {
     // The agents bring an interface up, and only then has it a carrier or none (`IFF_RUNNING` in netdevice(7)).
     (interface.flags.contains(InterfaceFlags::IFF_UP)
@@ -67,6 +92,7 @@ fn obstacle(interface: &InterfaceAddress) -> Option<&'static str> {
     .then_some("has no carrier")
 }
 
+/// An interface that exists has a `version`.
 pub(super) fn interface(name: &str) -> Fact {
     // `eth0:1` has a label.
     let name = name.split(':').next().unwrap_or_default();
@@ -87,10 +113,6 @@ pub(super) fn network(address: &str) -> Fact {
         IpAddr::V4(it) => u128::from(it.to_bits()),
         IpAddr::V6(it) => it.to_bits(),
     };
-    let ip = |it: Option<SockaddrStorage>| {
-        let it = it?;
-        it.as_sockaddr_in().map(|it| IpAddr::from(it.ip())).or(it.as_sockaddr_in6().map(|it| it.ip().into()))
-    };
     let (Ok(wanted), Ok(all)) = (address.parse::<IpAddr>(), getifaddrs()) else { return Fact::default() };
     let is_near = |it: &InterfaceAddress| {
         ip(it.address).zip(ip(it.netmask)).is_some_and(|(own, mask)| {
@@ -100,7 +122,7 @@ pub(super) fn network(address: &str) -> Fact {
     let near = all.filter(|it| is_near(it) && it.flags.contains(InterfaceFlags::IFF_UP));
     match near.map(|it| obstacle(&it).map(|why| format!("is on {}, which {why}", it.interface_name))).min() {
         None => Fact::problem("is on no interface that is up"),
-        Some(problem) => Fact { problem, ..Fact::default() },
+        Some(problem) => Fact { problem, version: Some(String::new()), ..Fact::default() },
     }
 }
 

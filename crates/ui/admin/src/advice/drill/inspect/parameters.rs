@@ -35,7 +35,10 @@ pub(super) fn add_known(candidate: &Candidate, needs: &mut Needs<'_>) {
             let device = [("-U", "UUID"), ("--uuid", "UUID"), ("-L", "LABEL"), ("--label", "LABEL")]
                 .iter()
                 .find_map(|(option, tag)| {
-                    Some(format!("{tag}={}", text("device").strip_prefix(option)?.trim()))
+                    Some(format!(
+                        "{tag}={}",
+                        text("device").strip_prefix(option)?.trim_start_matches([' ', '='])
+                    ))
                 })
                 .unwrap_or_else(|| text("device").to_owned())
                 .replace('"', "");

@@ -43,6 +43,14 @@ fn numbers_in(folder: &str) -> impl Iterator<Item = u32> + use<> {
     entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok())
 }
 
+/// Returns the age of the first process, which in a container is less than the kernel's.
+pub(super) fn uptime_s() -> Option<i64> {
+    let kernel_s: f64 = std::fs::read_to_string("/proc/uptime").ok()?.split(' ').next()?.parse().ok()?;
+    // `starttime` is the 22nd field, and the name before the third may have spaces.
+    let ticks: i64 = read(1, "stat").rsplit_once(") ")?.1.split(' ').nth(19)?.parse().ok()?;
+    Some(kernel_s as i64 - ticks / nix::unistd::sysconf(nix::unistd::SysconfVar::CLK_TCK).ok()??)
+}
+
 impl Process {
     fn read(pid: u32, node: &str) -> Option<Process> {
         let (status, groups, environment) = (read(pid, "status"), read(pid, "cgroup"), read(pid, "environ"));
@@ -94,6 +102,10 @@ impl Processes {
     pub fn foreign_unit(&self, pid: u32) -> Option<&str> {
         let unit = |pid| self.all.get(&pid)?.unit.as_deref();
         unit(pid).filter(|it| Some(*it) != unit(std::process::id()) && !it.starts_with("user@"))
+    }
+
+    pub fn is_root(&self, pid: u32) -> bool {
+        self.all.get(&pid).is_some_and(|it| it.ids[0] == 0)
     }
 
     pub fn observe(&self, pid: u32, needs: &mut Needs<'_>) {
@@ -188,7 +200,7 @@ mod tests {
         }
         let (processes, paths) = (Processes::read("here"), Paths::new([].into()).unwrap());
         assert_eq!(processes.of("observed", None, None), [child.id()]);
-        let mut needs = Needs { paths: &paths, all: [].into() };
+        let mut needs = Needs::new(&paths);
         processes.observe(child.id(), &mut needs);
         drop(child.stdin.take());
         child.wait().unwrap();

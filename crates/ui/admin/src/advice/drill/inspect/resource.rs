@@ -10,6 +10,7 @@ use ::advice::drill::Finding;
 use ::advice::drill::inspection::{Candidate, Checked, Kind, Source, Validation};
 use ::advice::failure::one_line;
 use agents::secrets::{MAGIC, Secrets};
+use agents::systemd::Definition;
 use agents::{Call, Description, End, Finder, Standard, ocf};
 use model::known_agents::{self, Provides};
 use model::{OcfCode, secret};
@@ -38,6 +39,19 @@ pub(super) struct Inspector {
     agents: Mutex<BTreeMap<(String, String), Arc<Described>>>,
 }
 
+/// Adds what a service without root's privileges cannot make for itself: access to its files, and its folders in `/run`.
+fn add_unprivileged(unit: Option<&Definition>, needs: &mut Needs<'_>) {
+    for file in Vec::from_iter(needs.named(Kind::Output).map(str::to_owned)) {
+        needs.add(Kind::Output, &file, &Source::Observed);
+    }
+    // An agent makes such folders, and so may systemd or an earlier command.
+    if unit.is_some_and(|it| !it.user.is_empty() && !it.has_runtime_folder && it.commands.len() == 1) {
+        std::mem::take(&mut needs.run_folders)
+            .iter()
+            .for_each(|folder| needs.add(Kind::Folder, folder, &Source::Observed));
+    }
+}
+
 impl Inspector {
     pub fn new(cluster: &Cluster, node: NodeId, paths: Paths, deadline: Instant) -> Inspector {
         let (node, cib, finder) =
@@ -48,7 +62,7 @@ impl Inspector {
     pub fn check(&self, candidate: &Candidate) -> Checked {
         let mut checked =
             Checked { is_active: candidate.is_active, follows: candidate.follows, ..Checked::default() };
-        let mut needs = Needs { paths: &self.paths, all: BTreeSet::new() };
+        let mut needs = Needs::new(&self.paths);
         checked.obstacle = self.list(candidate, &mut checked, &mut needs).err();
         Checked { needs: needs.all, ..checked }
     }
@@ -70,7 +84,7 @@ impl Inspector {
                 "install it on the node",
             ));
         }
-        let mut unit = None;
+        let mut unit: Option<Definition> = None;
         if standard == Standard::Ocf {
             checked.validation = self.list_for_agent(candidate, provider, needs)?;
         } else {
@@ -80,7 +94,7 @@ impl Inspector {
                 needs.add(Kind::Program, &script.to_string_lossy(), &Source::Mentioned);
             }
             // systemd runs an init script as a unit too.
-            unit = boot::definition(&self.finder.units, name).ok().flatten().map(|it| it.id);
+            unit = boot::definition(&self.finder.units, name).ok().flatten();
             if !candidate.is_cloned {
                 needs.add(Kind::IdleUnit, name, &Source::Required);
             }
@@ -88,9 +102,12 @@ impl Inspector {
         if candidate.known.provides != Provides::Service {
             return Ok(());
         }
-        if candidate.is_active {
-            checked.lacks_processes = !self.observe(candidate, unit.as_deref(), needs);
-        }
+        let pids = if candidate.is_active {
+            self.observe(candidate, unit.as_ref().map(|it| &*it.id), needs)
+        } else {
+            Vec::new()
+        };
+        checked.lacks_processes = candidate.is_active && pids.is_empty();
         // A unit's own files, and those with its variables, are not its server's configuration.
         let is_servers = |file: &str| {
             !file.contains("/systemd/")
@@ -110,11 +127,17 @@ impl Inspector {
             );
         }
         configuration::follow(needs);
+        if let Some(processes) = self.processes.get().filter(|_| !pids.is_empty()) {
+            configuration::add_imports(needs);
+            if !pids.iter().any(|&pid| processes.is_root(pid)) {
+                add_unprivileged(unit.as_ref(), needs);
+            }
+        }
         Ok(())
     }
 
-    /// Returns whether the resource has any process.
-    fn observe(&self, candidate: &Candidate, unit: Option<&str>, needs: &mut Needs<'_>) -> bool {
+    /// Returns the resource's processes.
+    fn observe(&self, candidate: &Candidate, unit: Option<&str>, needs: &mut Needs<'_>) -> Vec<u32> {
         let scheduler::Agent { class, provider, name } = &candidate.agent;
         let agent = messages::execd::Agent {
             class: class.to_string(),
@@ -134,7 +157,7 @@ impl Inspector {
         }
         let pids = processes.of(&candidate.name, unit, main);
         pids.iter().for_each(|&pid| processes.observe(pid, needs));
-        !pids.is_empty()
+        pids
     }
 
     /// Adds a unit and the services that it requires, and returns whether it is enabled.
@@ -156,11 +179,8 @@ impl Inspector {
             open.extend(
                 unit.required.into_iter().filter(|it| it.ends_with(".service") || it.ends_with(".socket")),
             );
-            for (index, file) in unit.files.iter().enumerate().filter(|(_, file)| !is_volatile(file)) {
+            for file in unit.files.iter().filter(|file| !is_volatile(file)) {
                 needs.add(Kind::Configuration, file, &Source::Mentioned);
-                if index > 0 && unit.is_active {
-                    needs.add(Kind::File, file, &Source::Observed);
-                }
             }
             for (program, arguments) in &unit.commands {
                 if program.starts_with('/') {
@@ -229,7 +249,6 @@ impl Inspector {
         Ok(match rc {
             OcfCode::OK => Validation::Passed,
             OcfCode::UNIMPLEMENT_FEATURE => Validation::NotNeeded,
-            OcfCode::NOT_CONFIGURED => Validation::RefusedEverywhere(self.reason(&stderr, rc)),
             _ => Validation::Refused(self.reason(&stderr, rc)),
         })
     }
