@@ -39,7 +39,7 @@ impl fmt::Display for SharedPlug {
 pub(crate) const CONSEQUENCE: &str =
     "fencing switches off the wrong node, while the lost one may still run its resources";
 pub(crate) const REMEDY: &str =
-    "give each node its own plug or BMC address, and test each with 'systole rehearse --for-real'";
+    "give each node its own plug or BMC address, and test each with 'systole rehearse --for-real NODE'";
 
 pub(crate) fn shared(cluster: &Cluster) -> Vec<SharedPlug> {
     let mut outlets: BTreeMap<(String, String), SharedPlug> = BTreeMap::new();

@@ -103,7 +103,7 @@ fn the_drill_shows_a_matrix_of_faults_and_services() -> Result<()> {
     browser.click("#tabs a", "Drill")?;
     browser.click("#drill button", "Run the drill")?;
     browser.read("#drill thead", "mail")?;
-    browser.read("#drill tbody tr:nth-child(3)", "down")?;
+    browser.read("#drill tbody tr:nth-child(1)", "down")?;
     browser.read("#drill .reasons", "no fence device is configured for node3")
 }
 
