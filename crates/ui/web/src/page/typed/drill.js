@@ -37,8 +37,8 @@ function drawDrill() {
         : "The drill simulates each single fault of the present cluster, and checks the nodes and fence devices. It changes nothing.")),
     error && placeholder(error),
     report?.finding?.map(({ reason }) => h("p.sum.warn", {}, capital(reason))),
-    faults.length > 0 && drillMatrix(faults),
     explained.length > 0 && h("ul.card.reasons", {}, explained.map(([names, findings]) => h("li", {}, h("h3", {}, names), findings.map(drillFinding)))),
+    faults.length > 0 && drillMatrix(faults),
   ]);
 }
 
