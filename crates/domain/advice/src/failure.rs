@@ -4,6 +4,7 @@
 use crate::health::primitives;
 use model::status::base_name;
 use model::{ExecStatus, OcfCode};
+use node_state::OpRecord;
 use scheduler::{Agent, Cluster, FailedOperation, ResourceId};
 use shell_quoting::quote;
 use std::fmt;
@@ -18,12 +19,8 @@ pub fn one_line(text: &str) -> String {
     printable.take(TEXT_CHARS_MAX).chain(text.chars().nth(TEXT_CHARS_MAX).map(|_| '…')).collect()
 }
 
-fn number(operation: &Element, name: &str) -> Option<i32> {
-    operation.attr(name)?.parse().ok()
-}
-
 fn status(operation: &Element) -> ExecStatus {
-    ExecStatus::from_value(number(operation, "op-status").unwrap_or(0))
+    OpRecord(operation).status().unwrap_or(ExecStatus::Done)
 }
 
 pub(crate) fn is_agent_missing(failed: &FailedOperation) -> bool {
@@ -32,15 +29,12 @@ pub(crate) fn is_agent_missing(failed: &FailedOperation) -> bool {
 
 /// Returns the recorded exit code. The scheduler's own may be remapped, as for a probe that cannot run.
 pub(crate) fn exit_code(failed: &FailedOperation) -> Option<i32> {
-    number(&failed.operation, "rc-code")
+    failed.record().rc().map(OcfCode::value)
 }
 
 /// Returns the operation's name, `probe` for a monitor without an interval.
 pub(crate) fn task(failed: &FailedOperation) -> &str {
-    match failed.operation.attr("operation") {
-        Some("monitor") if failed.operation.attr("interval") == Some("0") => "probe",
-        task => task.unwrap_or("an operation"),
-    }
+    if failed.record().is_probe() { "probe" } else { failed.record().action().unwrap_or("an operation") }
 }
 
 pub fn exit_reason(failed: &FailedOperation) -> Option<String> {
@@ -65,8 +59,7 @@ pub fn failures(cluster: &Cluster, id: ResourceId) -> Vec<&FailedOperation> {
     }
     let mut all =
         cluster.failures_of(primitives(cluster, id).into_iter().map(|id| &*cluster.resource(id).id));
-    let time = |failed: &FailedOperation| failed.operation.attr("last-rc-change")?.parse::<i64>().ok();
-    all.sort_by_key(|failed| std::cmp::Reverse(time(failed)));
+    all.sort_by_key(|failed| std::cmp::Reverse(failed.record().changed_at()));
     all
 }
 

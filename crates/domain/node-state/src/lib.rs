@@ -5,10 +5,12 @@
 
 mod entry;
 pub mod history;
+mod record;
 pub mod set_aside;
 mod tracker;
 
 pub use entry::{Entry, Expected, Fields, Join, Since};
+pub use record::OpRecord;
 pub use tracker::{Replacement, Tracker};
 use xml::Element;
 

@@ -3,34 +3,25 @@
 
 use super::View;
 use model::{ExecStatus, Interval, OcfCode, OpKey};
+use node_state::OpRecord;
 use output::date;
 use output::outline::Outline;
 use output::{Entry, release};
 use scheduler::{Cluster, FailedOperation, NodeId, ResourceId, Variant};
 use xml::Element;
 
-fn number<T: std::str::FromStr>(operation: &Element, name: &str) -> Option<T> {
-    operation.attr(name)?.parse().ok()
-}
-
-fn code(operation: &Element) -> OcfCode {
-    OcfCode::new(number(operation, "rc-code").unwrap_or(0))
+/// Returns the exit code to print. Pacemaker prints a missing one as 0.
+pub(crate) fn code(operation: &Element) -> OcfCode {
+    OpRecord(operation).rc().unwrap_or(OcfCode::OK)
 }
 
 fn status(operation: &Element) -> ExecStatus {
-    ExecStatus::from_value(number(operation, "op-status").unwrap_or(0))
-}
-
-/// Returns the operation key, falling back to the ID for very old histories.
-fn key(operation: &Element) -> Option<&str> {
-    operation.attr("operation_key").or(operation.id())
+    OpRecord(operation).status().unwrap_or(ExecStatus::Done)
 }
 
 /// Returns whether a probe failed only because the resource cannot run on the node.
 fn is_masked_probe(operation: &Element) -> bool {
-    let probe = operation.attr("operation") == Some("monitor")
-        && number::<i64>(operation, "interval").unwrap_or(0) == 0;
-    probe
+    OpRecord(operation).is_probe()
         && (matches!(code(operation), OcfCode::NOT_INSTALLED | OcfCode::INVALID_PARAM)
             || status(operation) == ExecStatus::NotInstalled)
 }
@@ -48,7 +39,7 @@ pub(super) fn failed_probe(cluster: &Cluster, id: ResourceId, node: Option<NodeI
         let operation = &failed.operation;
         let Some(on_node) = operation.attr("on_node") else { return false };
         let here = node.is_none_or(|node| cluster.node(node).name == on_node);
-        let of_it = || key(operation)?.parse::<OpKey>().ok().map(|key| key.resource == wanted);
+        let of_it = || OpRecord(operation).key()?.parse::<OpKey>().ok().map(|key| key.resource == wanted);
         here && is_masked_probe(operation) && of_it() == Some(true)
     };
     cluster.failures_of([wanted]).into_iter().find(matches).map(|failed| code(&failed.operation))
@@ -57,7 +48,7 @@ pub(super) fn failed_probe(cluster: &Cluster, id: ResourceId, node: Option<NodeI
 /// Returns the failed operations to display.
 fn shown(view: View<'_>) -> impl Iterator<Item = &FailedOperation> {
     view.cluster.failed.iter().filter(move |failed| {
-        let parsed = key(&failed.operation).and_then(|key| key.parse::<OpKey>().ok());
+        let parsed = OpRecord(&failed.operation).key().and_then(|key| key.parse::<OpKey>().ok());
         view.nodes.has_node(&failed.node)
             && !is_masked_probe(&failed.operation)
             && parsed.is_some_and(|key| view.resources.has(&key.resource))
@@ -87,28 +78,28 @@ fn failure(failed: &FailedOperation) -> Entry {
     let name = if operation.attr("operation_key").is_some() { "op_key" } else { "id" };
     let reason = operation.attr("exit-reason").unwrap_or("none");
     let entry = Entry::new("failure")
-        .attr_opt(name, key(operation))
+        .attr_opt(name, OpRecord(operation).key())
         .attr("node", &failed.node)
         .attr("exitstatus", release().agent_result(code(operation)))
         .attr("exitreason", reason)
         .attr("exitcode", code(operation).value())
         .attr_opt("call", operation.attr("call-id"))
         .attr("status", release().exec_status(status(operation)));
-    let changed: Option<i64> = number(operation, "last-rc-change").filter(|&secs: &i64| secs > 0);
+    let changed = OpRecord(operation).changed_at().filter(|&secs| secs > 0);
     let Some(changed) = changed else { return entry };
     entry
         .attr("last-rc-change", date::utc(changed))
         .attr_opt("queued", operation.attr("queue-time"))
         .attr_opt("exec", operation.attr("exec-time"))
-        .attr("interval", number::<i64>(operation, "interval").unwrap_or(0))
-        .attr_opt("task", operation.attr("operation"))
+        .attr("interval", i64::try_from(OpRecord(operation).interval().as_ms()).unwrap_or(0))
+        .attr_opt("task", OpRecord(operation).action())
 }
 
 fn technical(failed: &FailedOperation) -> String {
     let operation = &failed.operation;
     let mut text = format!(
         "{} on {} '{}' ({}): call={}, status='{}'",
-        key(operation).unwrap_or("unknown operation"),
+        OpRecord(operation).key().unwrap_or("unknown operation"),
         failed.node,
         release().agent_result(code(operation)),
         code(operation).value(),
@@ -120,7 +111,7 @@ fn technical(failed: &FailedOperation) -> String {
             text.push_str(&format!(", {label}={before}{value}{after}"));
         }
     };
-    let changed = number(operation, "last-rc-change").map(date::local);
+    let changed = OpRecord(operation).changed_at().map(date::local);
     add("exitreason", operation.attr("exit-reason"), ("'", "'"));
     add("last-rc-change", changed.as_deref(), ("'", "'"));
     add("queued", operation.attr("queue-time"), ("", "ms"));
@@ -130,7 +121,7 @@ fn technical(failed: &FailedOperation) -> String {
 
 fn friendly(failed: &FailedOperation) -> String {
     let operation = &failed.operation;
-    let parsed = key(operation).and_then(|key| key.parse::<OpKey>().ok());
+    let parsed = OpRecord(operation).key().and_then(|key| key.parse::<OpKey>().ok());
     let (resource, task, interval) = match &parsed {
         Some(key) => (&*key.resource, &*key.operation, key.interval),
         None => ("unknown resource", "unknown action", Interval::ZERO),
@@ -154,10 +145,10 @@ fn friendly(failed: &FailedOperation) -> String {
         }
         text.push(')');
     }
-    if let Some(changed) = number(operation, "last-rc-change") {
+    if let Some(changed) = OpRecord(operation).changed_at() {
         text.push_str(&format!(" at {}", date::local(changed)));
     }
-    if let Some(ms) = number(operation, "exec-time").filter(|&ms| ms > 0) {
+    if let Some(ms) = OpRecord(operation).exec_ms().filter(|&ms| ms > 0) {
         text.push_str(&format!(" after {}", Interval::from_ms(ms).readable()));
     }
     text

@@ -3,8 +3,9 @@
 
 use super::resources::printable_id;
 use super::{Show, View, nodes};
-use model::{Interval, OcfCode};
-use node_state::history::{is_probe, number};
+use crate::failures::code;
+use model::OcfCode;
+use node_state::OpRecord;
 use output::date;
 use output::outline::Outline;
 use output::{Entry, release};
@@ -128,8 +129,8 @@ fn record_entry(view: View<'_>, record: &Record<'_>) -> Entry {
 }
 
 fn operation_entry(operation: &Element, show: Show) -> Entry {
-    let code = OcfCode::new(i32::try_from(number(operation, "rc-code")).unwrap_or(1));
-    let interval = number(operation, "interval");
+    let code = code(operation);
+    let interval = OpRecord(operation).interval().as_ms();
     let entry = Entry::new("operation_history")
         .attr_opt("call", operation.attr("call-id"))
         .attr("task", task(operation))
@@ -139,7 +140,7 @@ fn operation_entry(operation: &Element, show: Show) -> Entry {
     if !show.timing {
         return entry;
     }
-    let changed = number(operation, "last-rc-change");
+    let changed = OpRecord(operation).changed_at().unwrap_or(0);
     let ms = |name| operation.attr(name).map(|value| format!("{value}ms"));
     entry
         .attr_opt("last-rc-change", (changed > 0).then(|| date::local(changed)))
@@ -148,15 +149,15 @@ fn operation_entry(operation: &Element, show: Show) -> Entry {
 }
 
 fn task(operation: &Element) -> &str {
-    if is_probe(operation) { "probe" } else { operation.attr("operation").unwrap_or_default() }
+    if OpRecord(operation).is_probe() { "probe" } else { OpRecord(operation).action().unwrap_or_default() }
 }
 
 /// Returns the operations in execution order, except notifications and probes that found the resource stopped.
 fn operations(history: &Element) -> Vec<Element> {
     let mut all = scheduler::operations_of(history, false);
     all.retain(|op| {
-        let found_nothing = is_probe(op) && number(op, "rc-code") == i64::from(OcfCode::NOT_RUNNING.value());
-        op.attr("operation") != Some("notify") && !found_nothing
+        let found_nothing = OpRecord(op).is_probe() && code(op) == OcfCode::NOT_RUNNING;
+        !OpRecord(op).is("notify") && !found_nothing
     });
     all
 }
@@ -164,7 +165,7 @@ fn operations(history: &Element) -> Vec<Element> {
 fn describe(operation: &Element, show: Show) -> String {
     let call = operation.attr("call-id").unwrap_or_default();
     let task = task(operation);
-    let interval = Interval::from_ms(u64::try_from(number(operation, "interval")).unwrap_or(0));
+    let interval = OpRecord(operation).interval();
     let interval =
         if interval.is_zero() { String::new() } else { format!(" interval=\"{}ms\"", interval.as_ms()) };
     if !show.timing {
@@ -172,7 +173,7 @@ fn describe(operation: &Element, show: Show) -> String {
         return format!("({call}) {task}{colon}{interval}");
     }
     let mut text = format!("({call}) {task}:{interval}");
-    let changed = number(operation, "last-rc-change");
+    let changed = OpRecord(operation).changed_at().unwrap_or(0);
     if changed > 0 {
         text.push_str(&format!(" last-rc-change=\"{}\"", date::local(changed)));
     }
@@ -181,6 +182,6 @@ fn describe(operation: &Element, show: Show) -> String {
             text.push_str(&format!(" {name}=\"{value}ms\""));
         }
     }
-    let code = OcfCode::new(i32::try_from(number(operation, "rc-code")).unwrap_or(1));
+    let code = code(operation);
     text + &format!(" rc={} ({})", code.value(), release().agent_result(code))
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The last stop and start durations of resources, for estimating downtime.
 
+use node_state::OpRecord;
 use std::collections::BTreeMap;
 use xml::Element;
 
@@ -22,15 +23,13 @@ pub fn durations(cib: &Element) -> BTreeMap<String, Durations> {
         .flat_map(|list| list.elements_named("lrm_resource"));
     for resource in resources {
         let Some(id) = resource.id().and_then(|id| id.split(':').next()) else { continue };
-        for operation in resource.elements_named("lrm_rsc_op") {
-            let is_start = match operation.attr("operation") {
+        for operation in OpRecord::all(resource) {
+            let is_start = match operation.action() {
                 Some("start") => true,
                 Some("stop") => false,
                 _ => continue,
             };
-            let number = |name: &str| operation.attr(name)?.parse::<i64>().ok();
-            let (Some(when), Some(took)) = (number("last-rc-change"), number("exec-time")) else { continue };
-            let took = u64::try_from(took).unwrap_or(0);
+            let Some((when, took)) = operation.changed_at().zip(operation.exec_ms()) else { continue };
             let known = last.entry((id.to_owned(), is_start)).or_insert((when, took));
             if when > known.0 {
                 *known = (when, took);

@@ -3,8 +3,10 @@
 //! proportional to the change and not to the cluster.
 
 use crate::annotated::{Key, RESOURCE_SECTIONS};
+use model::OcfCode;
 use model::options::meta;
 use model::status::UNPROBED;
+use node_state::OpRecord;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use xml::{Element, Node};
@@ -143,7 +145,7 @@ pub fn excerpt(index: &mut ResourceIndex, before: &Element, now: &Element) -> Op
     for history in failed {
         let position = index.of_history(history);
         // Whether a probe that finds no installation is a concern depends on the constraints.
-        let is_not_installed = history.elements().any(|operation| operation.attr("rc-code") == Some("5"));
+        let is_not_installed = OpRecord::all(history).any(|it| it.rc() == Some(OcfCode::NOT_INSTALLED));
         if is_not_installed && position.is_some_and(|position| affected.contains(&position)) {
             return None;
         }
@@ -207,21 +209,14 @@ fn histories(state: &Element) -> impl Iterator<Item = &Element> {
 
 /// Returns whether a history has more than probes that found the resource stopped, or awaits a probe.
 fn has_activity(history: &Element) -> bool {
-    let found_nothing = |operation: &Element| {
-        [("operation", "monitor"), ("interval", "0"), ("rc-code", "7"), ("op-status", "0")]
-            .iter()
-            .all(|(name, value)| operation.attr(name) == Some(value))
-    };
-    history.attr(UNPROBED).is_some() || history.elements().any(|operation| !found_nothing(operation))
+    let found_nothing =
+        |it: OpRecord<'_>| it.is_probe() && it.is_done() && it.rc() == Some(OcfCode::NOT_RUNNING);
+    history.attr(UNPROBED).is_some() || !OpRecord::all(history).all(found_nothing)
 }
 
 fn has_failed(history: &Element) -> bool {
-    let is_failure = |operation: &Element| {
-        let is_pending = operation.attr("op-status") == Some("-1");
-        let is_done = operation.attr("op-status") == Some("0");
-        !(is_pending || is_done && matches!(operation.attr("rc-code"), Some("0" | "7" | "8")))
-    };
-    history.elements().any(is_failure)
+    let is_normal = |rc| matches!(rc, OcfCode::OK | OcfCode::NOT_RUNNING | OcfCode::RUNNING_PROMOTED);
+    !OpRecord::all(history).all(|it| it.is_pending() || it.is_done() && it.rc().is_some_and(is_normal))
 }
 
 /// Returns whether a resource defines a remote or guest node, or uses `id-ref`.

@@ -3,6 +3,7 @@
 //! transition are of this kind.
 
 use model::ExecStatus;
+use node_state::OpRecord;
 use xml::Element;
 
 /// The stage of the operation that a request records.
@@ -23,8 +24,7 @@ impl HistoryUpdate {
         let resource = path.into_iter().try_fold(request.child("cib_calldata")?, |parent, name| {
             parent.child(name).filter(|_| parent.children().len() == 1)
         })?;
-        let status = resource.child("lrm_rsc_op")?.attr("op-status")?.parse().ok()?;
-        Some(match ExecStatus::from_value(status) {
+        Some(match OpRecord::all(resource).next()?.status()? {
             ExecStatus::Pending => HistoryUpdate::Pending,
             _ => HistoryUpdate::Result,
         })

@@ -3,9 +3,9 @@
 
 use crate::plan::walked;
 use model::status::base_name;
+use node_state::OpRecord;
 use scheduler::{Action, Cluster, Schedule, Task};
 use std::collections::BTreeMap;
-use xml::Element;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Estimate {
@@ -41,14 +41,9 @@ impl Durations {
     pub fn of(cluster: &Cluster) -> Durations {
         let mut all: BTreeMap<String, BTreeMap<String, u64>> = BTreeMap::new();
         // A simulated operation has taken no time, and one that timed out says nothing of the usual duration.
-        let took = |op: &Element| {
-            op.attr("exec-time")?
-                .parse::<u64>()
-                .ok()
-                .filter(|&ms| ms > 0 && op.attr("op-status") == Some("0"))
-        };
+        let took = |op: OpRecord<'_>| op.exec_ms().filter(|&ms| ms > 0 && op.is_done());
         for history in cluster.nodes.iter().flat_map(|node| cluster.node_history(&node.name)) {
-            for (task, ms) in history.elements().filter_map(|op| op.attr("operation").zip(took(op))) {
+            for (task, ms) in OpRecord::all(history).filter_map(|op| op.action().zip(took(op))) {
                 let of_primitive =
                     all.entry(base_name(history.id().unwrap_or_default()).to_owned()).or_default();
                 let known = of_primitive.entry(task.to_owned()).or_insert(ms);

@@ -4,6 +4,7 @@
 use super::Finding;
 use model::status::base_name;
 use model::{OcfCode, Score};
+use node_state::OpRecord;
 use scheduler::{Cluster, NodeId, ResourceId};
 use xml::Element;
 
@@ -47,15 +48,14 @@ pub(super) fn crash(
 }
 
 fn fail_monitor(history: &mut Element, cluster: &Cluster) -> Option<u64> {
-    let number = |op: &Element, name| op.attr(name)?.parse::<u64>().ok();
     let id = format!("{}_last_failure_0", history.id()?);
     let monitors = scheduler::operations_of(history, true)
         .into_iter()
-        .filter(|op| op.attr("operation") == Some("monitor") && op.id() != Some(&id));
-    let recurring = monitors.filter_map(|op| Some((number(&op, "interval").filter(|&ms| ms > 0)?, op)));
+        .filter(|op| OpRecord(op).is("monitor") && op.id() != Some(&id));
+    let recurring = monitors.map(|op| (OpRecord(&op).interval().as_ms(), op)).filter(|(ms, _)| *ms > 0);
     let (interval_ms, monitor) = recurring.min_by_key(|(ms, _)| *ms)?;
     let (call_id, rc) =
-        (history.elements().filter_map(|op| number(op, "call-id")).max()?, OcfCode::NOT_RUNNING.value());
+        (OpRecord::all(history).filter_map(OpRecord::call_id).max()?, OcfCode::NOT_RUNNING.value());
     let magic = format!("0:{rc};{}", monitor.attr("transition-key")?);
     history.remove_elements(|op| op.id() == Some(&id));
     let failure = monitor

@@ -125,9 +125,8 @@ impl View<'_> {
 
     /// Describes the failure that blocked the resource.
     fn describe_block(&self, id: ResourceId) -> String {
-        let task = |failed: &scheduler::FailedOperation| {
-            failed.operation.attr("operation").unwrap_or_default().to_owned()
-        };
+        let task =
+            |failed: &scheduler::FailedOperation| failed.record().action().unwrap_or_default().to_owned();
         let failed = self.cluster.failures_of([&*self.cluster.resource(id).id]);
         let worst = failed.iter().find(|failed| task(failed) == "stop").or(failed.first());
         let active = &self.cluster.resource(id).state.active_on;

@@ -5,6 +5,7 @@
 //! found by omitting each in turn; a changed value can only be narrowed down to a set of candidates.
 
 use super::View;
+use node_state::OpRecord;
 use scheduler::{Digests, NodeId, Parameters, ResourceId};
 use xml::{Element, Escaping, digest_v1_sorted};
 
@@ -27,8 +28,8 @@ impl View<'_> {
         let history = history.child_with_id("lrm_resource", history_id)?;
         history.elements_named("lrm_rsc_op").find_map(|operation| {
             let recorded = operation.attr("op-digest")?;
-            let task = operation.attr("operation").filter(|task| matches!(*task, "start" | "monitor"))?;
-            let interval_ms = operation.attr("interval").and_then(|text| text.parse().ok()).unwrap_or(0);
+            let task = OpRecord(operation).action().filter(|task| matches!(*task, "start" | "monitor"))?;
+            let interval_ms = OpRecord(operation).interval().as_ms();
             let key = (task, interval_ms);
             let now = self.cluster.digests(id, node, key, Some(operation), &Parameters::new());
             (now.all.hash != recorded).then(|| describe_change(&now, recorded, operation))?

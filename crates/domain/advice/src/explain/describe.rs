@@ -116,7 +116,7 @@ impl View<'_> {
                     FailureKind::Probe => "it cannot run here",
                     FailureKind::OnFailStop => "on-fail=stop keeps it stopped",
                 };
-                let is_it = |known: &&FailedOperation| known.operation.attr("operation") == Some(&**task);
+                let is_it = |known: &&FailedOperation| known.record().is(task);
                 let recorded = self.failures_on(*failed, node).find(is_it);
                 let rc = recorded.and_then(failure::exit_code).unwrap_or(*rc);
                 let code = OcfCode::new(rc);

@@ -5,6 +5,7 @@ use super::{Emit, Partition, changed_children, nodes};
 use crate::secrets::Secrets;
 use crate::{Active, Fact, Operation};
 use model::{ExecStatus, OcfCode, TransitionKey};
+use node_state::OpRecord;
 use xml::Element;
 
 /// The `crm-debug-origin` of entries that a controller writes again when it joins a DC, also in Pacemaker
@@ -50,7 +51,7 @@ pub(super) fn changes(
                 continue;
             }
             let is_fresh = previous(entry).and_then(|it| it.attr(TRIGGERED)) != entry.attr(TRIGGERED);
-            let triggered_ms = number(entry, TRIGGERED).filter(|_| is_fresh);
+            let triggered_ms = entry.attr(TRIGGERED).filter(|_| is_fresh).and_then(|ms| ms.parse().ok());
             let exit_reason = &secrets.mask_text(entry.attr("exit-reason").unwrap_or_default());
             emit(Fact::Operation(Operation { triggered_ms, exit_reason, ..op }));
         }
@@ -70,10 +71,7 @@ pub(super) fn all_active(state: &Element, emit: Emit<'_>) {
 fn active(node: &str, resource: &Element, emit: Emit<'_>) {
     let entries = in_order(resource);
     // A pending action has replaced the entry of the last one, but not those of the monitors before it.
-    let is_pending = |entry: &Element| number(entry, "op-status") == Some(ExecStatus::Pending.value().into());
-    if entries
-        .iter()
-        .any(|entry| is_pending(entry) && !matches!(entry.attr("operation"), Some("monitor" | "notify")))
+    if OpRecord::all(resource).any(|it| it.is_pending() && !matches!(it.action(), Some("monitor" | "notify")))
     {
         return;
     }
@@ -88,7 +86,7 @@ fn active(node: &str, resource: &Element, emit: Emit<'_>) {
 /// Returns a resource's entries, oldest first.
 fn in_order(resource: &Element) -> Vec<&Element> {
     let mut entries: Vec<&Element> = resource.elements_named("lrm_rsc_op").collect();
-    entries.sort_by_key(|entry| (number(entry, "call-id"), number(entry, "last-rc-change")));
+    entries.sort_by_key(|entry| (OpRecord(entry).call_id(), OpRecord(entry).changed_at()));
     entries
 }
 
@@ -99,35 +97,31 @@ fn identity(entry: &Element) -> [Option<&str>; 3] {
 
 /// Whether a recurring operation has failed before. All its results have one call ID.
 fn follows_failure(resource: &Element, entry: &Element) -> bool {
-    let is_failure = |other: &&Element| other.id().is_some_and(|id| id.ends_with("_last_failure_0"));
-    resource.elements().filter(is_failure).any(|failure| failure.attr("call-id") == entry.attr("call-id"))
-}
-
-fn number(entry: &Element, name: &str) -> Option<i64> {
-    entry.attr(name)?.parse().ok()
+    OpRecord::all(resource).any(|it| it.is_last_failure() && it.call_id() == OpRecord(entry).call_id())
 }
 
 /// Reads an entry, without its texts; `None` if it is no result, or cannot change the resource's state.
 fn read<'a>(node: &'a str, resource: &'a Element, entry: &'a Element) -> Option<Operation<'a>> {
-    let status = ExecStatus::from_value(entry.attr("op-status")?.parse().ok()?);
-    let action = entry.attr("operation").filter(|action| *action != "notify")?;
+    let record = OpRecord(entry);
+    let status = record.status()?;
+    let action = record.action().filter(|action| *action != "notify")?;
     if matches!(status, ExecStatus::Pending | ExecStatus::Cancelled) {
         return None;
     }
-    let span = |name| number(entry, name).unwrap_or(0).max(0);
+    let span = |ms: u64| i64::try_from(ms).unwrap_or(i64::MAX);
     Some(Operation {
         node,
         resource: resource.id()?,
         action,
-        interval_ms: span("interval"),
-        rc: OcfCode::new(entry.attr("rc-code")?.parse().ok()?),
+        interval_ms: span(record.interval().as_ms()),
+        rc: record.rc()?,
         expected_rc: entry
             .attr("transition-key")
             .and_then(TransitionKey::target_rc_of)
             .unwrap_or(OcfCode::OK),
         status,
-        began_s: span("last-rc-change"),
-        exec_ms: span("exec-time"),
+        began_s: record.changed_at().unwrap_or(0).max(0),
+        exec_ms: record.exec_ms().map_or(0, span),
         triggered_ms: None,
         container: resource.attr("container").unwrap_or_default(),
         exit_reason: "",

@@ -79,7 +79,7 @@ tasks! {
 impl Task {
     /// Returns the task of an `lrm_rsc_op`.
     pub(crate) fn of_history(operation: &xml::Element) -> Task {
-        Task::from(operation.attr("operation").unwrap_or_default())
+        Task::from(node_state::OpRecord(operation).action().unwrap_or_default())
     }
 }
 

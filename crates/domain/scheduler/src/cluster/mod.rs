@@ -171,6 +171,12 @@ pub struct FailedOperation {
     pub operation: Element,
 }
 
+impl FailedOperation {
+    pub fn record(&self) -> node_state::OpRecord<'_> {
+        node_state::OpRecord(&self.operation)
+    }
+}
+
 impl Cluster {
     /// Completes the snapshot with the state that unpacking determined.
     pub(crate) fn seal(mut self, initial: Plan) -> Cluster {

@@ -2,10 +2,11 @@
 //! Fail counts, their expiry, and the migration threshold (Pacemaker Explained, "Failure Counts").
 
 use super::{Report, Status};
-use crate::parse::{integer, interval_ms, number, op_key, parse_score, whole_seconds};
+use crate::parse::{integer, interval_ms, op_key, parse_score, whole_seconds};
 use crate::{Cluster, ConfigIssue, NodeId, ResourceId};
 use model::status::base_name;
 use model::{Interval, Score, TransitionKey};
+use node_state::OpRecord;
 use xml::Element;
 
 /// The failures to include in a count.
@@ -124,9 +125,7 @@ impl Status {
         cluster
             .node_history(&cluster.node(node).name)
             .flat_map(|resource| resource.elements_named("lrm_rsc_op"))
-            .filter(|op| {
-                op.attr("operation") == task && number(op, "interval") == i64::try_from(interval).ok()
-            })
+            .filter(|op| OpRecord(op).action() == task && OpRecord(op).interval().as_ms() == interval)
             .any(|op| is_matched_failure(name, config, op))
     }
 
@@ -185,8 +184,8 @@ impl Status {
 fn is_matched_failure(name: &str, config: &Element, operation: &Element) -> bool {
     let task = config.attr("name").unwrap_or_default();
     let interval = interval_ms(config.attr("interval"));
-    let actual = number(operation, "interval").and_then(|i| u64::try_from(i).ok()).unwrap_or(0);
-    let same_task = operation.attr("operation").is_some_and(|op| op.eq_ignore_ascii_case(task));
+    let actual = OpRecord(operation).interval().as_ms();
+    let same_task = OpRecord(operation).action().is_some_and(|op| op.eq_ignore_ascii_case(task));
     if interval != actual || !same_task {
         return false;
     }
@@ -194,8 +193,8 @@ fn is_matched_failure(name: &str, config: &Element, operation: &Element) -> bool
     if id == op_key(name, "last_failure", 0) {
         return true;
     }
-    let rc = number(operation, "rc-code").unwrap_or(0);
-    id == op_key(name, task, interval) && rc != i64::from(expected_rc(operation).unwrap_or(-1))
+    let rc = OpRecord(operation).rc().map_or(0, model::OcfCode::value);
+    id == op_key(name, task, interval) && rc != expected_rc(operation).unwrap_or(-1)
 }
 
 #[cfg(test)]

@@ -3,13 +3,13 @@
 
 use crate::action::relation;
 use crate::handler::handler;
-use crate::parse::number;
 use crate::plan::actions::orderings::Side;
 use crate::plan::actions::{CheckKind, DeferredCheck};
 use crate::plan::failcount::FailCountScope;
 use crate::resolve::digest::DigestVerdict;
 use crate::unpack::status::history::{active_range, sorted_operations};
 use crate::{FenceReason, MetaKey, NodeId, Reason, ResourceId, ScoreLine, Task, Variant};
+use node_state::OpRecord;
 use xml::Element;
 
 handler! {
@@ -90,8 +90,8 @@ impl ChangeDetector<'_> {
     }
 
     fn check_operation(&mut self, id: ResourceId, node: NodeId, operation: &Element) {
-        let Some(task) = &operation.attr("operation").map(Task::from) else { return };
-        let interval = number(operation, "interval").and_then(|i| u64::try_from(i).ok()).unwrap_or(0);
+        let Some(task) = &OpRecord(operation).action().map(Task::from) else { return };
+        let interval = OpRecord(operation).interval().as_ms();
         let maintenance = self.status.resource(id).maintenance || self.status.node(node).maintenance;
         if interval > 0 && maintenance {
             self.schedule_cancel(id, operation, task, interval, node);
@@ -121,8 +121,8 @@ impl ChangeDetector<'_> {
                 }
                 CheckKind::Active => {
                     let task = &Task::of_history(operation);
-                    let interval = number(operation, "interval").and_then(|i| u64::try_from(i).ok());
-                    self.check_definition(resource, node, operation, task, interval.unwrap_or(0))
+                    let interval = OpRecord(operation).interval().as_ms();
+                    self.check_definition(resource, node, operation, task, interval)
                         && self
                             .status
                             .fail_count(

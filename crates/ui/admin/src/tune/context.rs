@@ -5,6 +5,7 @@ use compat::{Host, RunningSbd};
 use messages::fencer::SbdState;
 use model::lenient;
 use model::options::cluster::FENCING_WATCHDOG_TIMEOUT;
+use node_state::OpRecord;
 use std::collections::BTreeMap;
 use xml::Element;
 
@@ -64,10 +65,9 @@ fn slowest_start(cib: &Element) -> Option<(String, u64)> {
     let mut starts_ms: BTreeMap<&str, u64> = BTreeMap::new();
     let histories = cib.child("status")?.descendants().filter(|element| element.name() == "lrm_resource");
     for history in histories.filter(|history| history.attr("class") != Some("stonith")) {
-        let is_start =
-            |op: &&Element| op.attr("operation") == Some("start") && op.attr("rc-code") == Some("0");
-        let times_ms =
-            history.elements().filter(is_start).filter_map(|op| op.attr("exec-time")?.parse::<u64>().ok());
+        let starts =
+            OpRecord::all(history).filter(|op| op.is("start") && op.rc() == Some(model::OcfCode::OK));
+        let times_ms = starts.filter_map(OpRecord::exec_ms);
         if let Some((id, ms)) = history.id().zip(times_ms.max()) {
             starts_ms.entry(id).and_modify(|known| *known = ms.max(*known)).or_insert(ms);
         }

@@ -2,6 +2,7 @@
 //! Tells from two snapshots whether a node has left the cluster. A restart can take less time than one poll.
 
 use super::snapshot::Snapshot;
+use node_state::OpRecord;
 use node_state::{Since, history};
 use std::collections::BTreeMap;
 use xml::Element;
@@ -47,22 +48,20 @@ fn has_new_executor(before: &Snapshot, now: &Snapshot, name: &str) -> bool {
     let earlier = last_operations(before, name);
     last_operations(now, name).into_iter().any(|(resource, new)| {
         earlier.get(resource).is_some_and(|old| {
-            new.attr("transition-key") != old.attr("transition-key")
-                && history::number(new, "last-rc-change") >= history::number(old, "last-rc-change")
-                && history::is_probe(new)
+            new.0.attr("transition-key") != old.0.attr("transition-key")
+                && new.changed_at() >= old.changed_at()
+                && new.is_probe()
                 // A result that no agent has returned may have a number from the controller.
-                && new.attr("op-status") == Some("0")
-                && (1..=history::number(old, "call-id")).contains(&history::number(new, "call-id"))
+                && new.is_done()
+                && (Some(1)..=old.call_id()).contains(&new.call_id())
         })
     })
 }
 
 /// Returns each resource's last operation on a node. Connections are left out, because the controller numbers theirs.
-fn last_operations<'s>(snapshot: &'s Snapshot, name: &str) -> BTreeMap<&'s str, &'s Element> {
+fn last_operations<'s>(snapshot: &'s Snapshot, name: &str) -> BTreeMap<&'s str, OpRecord<'s>> {
     let entries = node_state::named(&snapshot.raw, name).into_iter().flat_map(history::entries);
-    let last = |entry: &'s Element| {
-        Some((entry.id()?, entry.elements().max_by_key(|operation| history::number(operation, "call-id"))?))
-    };
+    let last = |entry: &'s Element| Some((entry.id()?, OpRecord::all(entry).max_by_key(|it| it.call_id())?));
     entries.filter(|entry| entry.attr("type") != Some("remote")).filter_map(last).collect()
 }
 

@@ -11,6 +11,7 @@
 
 use super::snapshot::{Place, Places};
 use model::options::meta;
+use node_state::OpRecord;
 use xml::Element;
 
 const DIGESTS: [&str; 2] = ["op-digest", "op-restart-digest"];
@@ -56,8 +57,7 @@ pub(crate) fn erased(before: &Element, cib: &Element, places: &Places) -> Option
         let [old, new] =
             [&mut before, &mut cib].map(|cib| last_operation(cib, &place.primitive, &place.node));
         old.zip(new).is_none_or(|(old, new)| {
-            new.attr("operation") == Some("monitor")
-                || old.attr("transition-key") == new.attr("transition-key")
+            OpRecord(new).is("monitor") || old.attr("transition-key") == new.attr("transition-key")
         })
     })
 }

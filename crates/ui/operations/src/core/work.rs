@@ -2,9 +2,9 @@
 //! The actions that are in progress or due, by top-level resource.
 
 use super::snapshot::Snapshot;
+use node_state::OpRecord;
 use scheduler::Action;
 use std::collections::BTreeSet;
-use xml::Element;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Work {
@@ -43,9 +43,9 @@ impl Work {
         // A resource's state does not show a pending probe.
         for node in cluster.nodes.iter().filter(|node| node.state.online) {
             for history in cluster.node_history(&node.name) {
-                for monitor in history.elements().filter(|entry| is_pending_monitor(entry)) {
+                for monitor in OpRecord::all(history).filter(|it| it.is("monitor") && it.is_pending()) {
                     if let Some(root) = history.id().and_then(|id| snapshot.root_named(id)) {
-                        work.add(root, monitor.attr("interval") == Some("0"));
+                        work.add(root, monitor.is_probe());
                     }
                 }
             }
@@ -61,10 +61,6 @@ impl Work {
     pub fn is_idle(&self) -> bool {
         self.busy.is_empty() && !self.has_node_actions
     }
-}
-
-fn is_pending_monitor(entry: &Element) -> bool {
-    entry.attr("operation") == Some("monitor") && entry.attr("op-status") == Some("-1")
 }
 
 pub(crate) fn is_due(action: &Action) -> bool {

@@ -6,6 +6,7 @@ use messages::activity::{self, Action, Attempt, Fencing, Wait};
 use messages::fencer::{HistoryEntry, OpState};
 use model::options::cluster::FENCING_MAX_ATTEMPTS;
 use model::{ExecStatus, WallTime};
+use node_state::OpRecord;
 use scheduler::{Cluster, NodeId, NodeKind, QuorumPolicy, Schedule};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -163,12 +164,10 @@ impl Evidence {
 
 /// Lists the pending operations in a node's status entry. Those of recurring monitors hold nothing up.
 fn pending(node: &str, entry: &Element) -> Vec<(Action, Option<i64>)> {
-    let is_pending =
-        |one: &&Element| one.attr("op-status") == Some("-1") && one.attr("interval") == Some("0");
     let mut all = Vec::new();
     for history in entry.descend(&["lrm", "lrm_resources"]).into_iter().flat_map(Element::elements) {
-        for operation in history.elements().filter(is_pending) {
-            let (Some(id), Some(task)) = (history.id(), operation.attr("operation")) else { continue };
+        for operation in OpRecord::all(history).filter(|it| it.is_pending() && it.interval().is_zero()) {
+            let (Some(id), Some(task)) = (history.id(), operation.action()) else { continue };
             let action = Action {
                 resource: Some(id.to_owned()),
                 task: if task == "monitor" { "probe" } else { task }.to_owned(),
@@ -176,8 +175,7 @@ fn pending(node: &str, entry: &Element) -> Vec<(Action, Option<i64>)> {
                 age: None,
                 timeout: None,
             };
-            let began =
-                operation.attr("last-rc-change").and_then(|secs| secs.parse().ok()).filter(|&secs| secs > 0);
+            let began = operation.changed_at().filter(|&secs| secs > 0);
             all.push((action, began));
         }
     }

@@ -8,6 +8,7 @@ use model::{
     ExecStatus, ExitCode, FeatureSet, Interval, NodeName, OcfCode, OpKey, TransitionKey, TransitionMagic,
     WallTime,
 };
+use node_state::OpRecord;
 use node_state::{Entry, Since};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -335,7 +336,7 @@ impl OperationResult<'_> {
 
 /// Adds a result to a resource's history, with the next call ID.
 fn record(history: &mut Element, result: &OperationResult<'_>) {
-    let call_ids = history.elements().filter_map(|op| op.attr("call-id")?.parse::<i32>().ok());
+    let call_ids = OpRecord::all(history).filter_map(|op| i32::try_from(op.call_id()?).ok());
     let call_id = call_ids.max().unwrap_or(0).max(0).saturating_add(1);
     let reload = matches!(result.task, "reload" | "reload-agent");
     // The history records a reload as a start.

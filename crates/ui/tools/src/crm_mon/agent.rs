@@ -3,6 +3,7 @@
 
 use messages::fencer::FenceNotice;
 use model::{ExecStatus, OcfCode, OpKey, TransitionKey};
+use node_state::OpRecord;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use xml::Element;
@@ -115,7 +116,7 @@ fn of_operation(operation: &Element, node: Option<&str>) -> Option<AgentEvent> {
     let (status, rc) = result.split_once(':')?;
     let (status, rc): (i32, i32) = (status.parse().ok()?, rc.parse().ok()?);
     let target_rc = key.parse::<TransitionKey>().ok()?.target_rc.value();
-    let id = operation.attr("operation_key").or(operation.id())?;
+    let id = OpRecord(operation).key()?;
     let op: OpKey = id.parse().ok()?;
     let status = ExecStatus::from_value(status);
     let expected = status == ExecStatus::Done && rc == target_rc;

@@ -6,6 +6,7 @@ use super::site::Site;
 use diagnostics::Failure;
 use model::ExitCode;
 use model::lenient::integer;
+use node_state::OpRecord;
 use output::{Entry, Output};
 use scheduler::{Digest, Parameters, Variant, order_of_operations};
 use std::cmp::Ordering;
@@ -25,13 +26,13 @@ struct Candidate<'c> {
 impl<'c> Candidate<'c> {
     fn new(operation: &'c Element) -> Candidate<'c> {
         let interval = interval_of(operation);
-        let task = operation.attr("operation").unwrap_or_default().to_ascii_lowercase();
+        let task = OpRecord(operation).action().unwrap_or_default().to_ascii_lowercase();
         let brings_up = matches!(task.as_str(), "monitor" | "start" | "promote" | "migrate_from");
         Candidate {
             operation,
             effective: interval == 0 && brings_up,
             interval,
-            failure: operation.id().is_some_and(|id| id.ends_with("_last_failure_0")),
+            failure: OpRecord(operation).is_last_failure(),
             digest: operation.attr("op-restart-digest"),
         }
     }
@@ -50,8 +51,7 @@ impl<'c> Candidate<'c> {
 }
 
 fn interval_of(operation: &Element) -> u64 {
-    let interval = operation.attr("interval").and_then(integer).unwrap_or(0);
-    u64::try_from(interval).unwrap_or(0)
+    OpRecord(operation).interval().as_ms()
 }
 
 fn best(site: &Site<'_>, resource: &str, node: &str) -> Option<Element> {
@@ -80,7 +80,7 @@ pub(super) fn show(
     }
     let (name, host) = (&*resource.id, site.node_name(node));
     let operation = best(site, name, host);
-    let task = operation.as_ref().and_then(|operation| operation.attr("operation"));
+    let task = operation.as_ref().and_then(|operation| OpRecord(operation).action());
     let interval = operation.as_ref().filter(|_| task.is_some()).map_or(0, interval_of);
     let task = task.unwrap_or("start");
     let overrides: Parameters =

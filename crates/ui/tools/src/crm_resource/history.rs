@@ -190,12 +190,10 @@ fn forget_failed(
 ) -> Result<(), Failure> {
     let cluster = &site.cluster;
     let interval = site.options.interval.as_deref().and_then(|text| text.parse::<Interval>().ok());
-    let interval_ms = interval.unwrap_or_default().as_ms().to_string();
     let mut failed: Vec<(&str, Vec<&Element>)> = Vec::new();
     for failure in &cluster.failed {
         let operation = site.options.operation.as_deref().is_none_or(|wanted| {
-            failure.operation.attr("operation") == Some(wanted)
-                && failure.operation.attr("interval") == Some(&interval_ms)
+            failure.record().is(wanted) && failure.record().interval() == interval.unwrap_or_default()
         });
         let here = NodeName::same(&failure.node, site.node_name(node));
         let wanted = || match only {

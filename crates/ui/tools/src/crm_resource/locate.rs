@@ -6,6 +6,7 @@ use super::site::Site;
 use diagnostics::Failure;
 use model::status::base_name;
 use model::{ExitCode, Role};
+use node_state::OpRecord;
 use output::{Entry, Output, release};
 use scheduler::{Cluster, NodeId, Resource, ResourceId, Variant};
 use xml::Element;
@@ -56,11 +57,9 @@ fn being_probed(cluster: &Cluster, id: ResourceId) -> Vec<&str> {
     let id = &*cluster.resource(id).id;
     let is_it = |entry: &&Element| base_name(entry.id().unwrap_or_default()) == base_name(id);
     let is_pending_probe = |operation: &Element| {
-        let is_probe =
-            operation.attr("operation") == Some("monitor") && operation.attr("interval") == Some("0");
-        let is_pending = operation.attr("op-status").is_some_and(|status| status == "-1")
+        let is_pending = OpRecord(operation).is_pending()
             || operation.attr("transition-magic").is_some_and(|magic| magic.starts_with("-1:"));
-        is_probe && is_pending
+        OpRecord(operation).is_probe() && is_pending
     };
     let states = node_state::all(&cluster.cib);
     let probes = |state: &&Element| {

@@ -10,6 +10,7 @@ use crate::controller::{Controller, REPLY_TIMEOUT};
 use diagnostics::Failure;
 use messages::attrd::{Body, ClearFailure};
 use model::{CompatLevel, ExecStatus, ExitCode, OcfCode};
+use node_state::OpRecord;
 use output::Output;
 use scheduler::{NodeId, NodeKind, ResourceId, Variant};
 use std::time::Instant;
@@ -151,11 +152,10 @@ pub(super) fn resource_request(
 /// The error in a controller's reply, which has the form of an operation's result.
 fn refusal(payload: &Element) -> Option<Failure> {
     let result = payload.descendants().find(|element| element.name() == "lrm_rsc_op")?;
-    let number = |name| result.attr(name)?.parse::<i32>().ok();
-    if ExecStatus::from_value(number("op-status")?) != ExecStatus::Error {
+    if OpRecord(result).status()? != ExecStatus::Error {
         return None;
     }
-    let is_denied = number("rc-code").map(OcfCode::new) == Some(OcfCode::INSUFFICIENT_PRIV);
+    let is_denied = OpRecord(result).rc() == Some(OcfCode::INSUFFICIENT_PRIV);
     let code = if is_denied { ExitCode::INSUFFICIENT_PRIV } else { ExitCode::ERROR };
     let reason = result.attr("exit-reason").filter(|reason| !reason.is_empty());
     let reason = reason.map_or_else(|| code.to_string(), str::to_owned);

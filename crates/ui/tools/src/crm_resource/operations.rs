@@ -5,6 +5,7 @@ use super::TextMessage;
 use super::site::Site;
 use diagnostics::Failure;
 use model::{ExecStatus, ExitCode, NodeName};
+use node_state::OpRecord;
 use output::date;
 use output::{Entry, Output, release};
 use scheduler::operations_of;
@@ -57,17 +58,15 @@ fn find<'s>(site: &'s Site<'_>, only_active: bool) -> Vec<Done<'s>> {
 }
 
 fn status_of(operation: &Element) -> ExecStatus {
-    let status = operation.attr("op-status").and_then(|text| text.parse().ok());
-    status.map_or(ExecStatus::Unknown, ExecStatus::from_value)
+    OpRecord(operation).status().unwrap_or(ExecStatus::Unknown)
 }
 
 fn changed(operation: &Element) -> Option<String> {
-    let secs = operation.attr("last-rc-change")?.parse().ok()?;
-    Some(date::local(secs))
+    OpRecord(operation).changed_at().map(date::local)
 }
 
 fn key(operation: &Element) -> &str {
-    operation.attr("operation_key").or(operation.id()).unwrap_or("(null)")
+    OpRecord(operation).key().unwrap_or("(null)")
 }
 
 fn line(site: &Site<'_>, done: &Done<'_>) -> String {

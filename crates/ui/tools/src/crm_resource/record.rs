@@ -12,6 +12,7 @@ use diagnostics::Failure;
 use messages::attrd::ClearFailure;
 use messages::cib::option;
 use messages::failures::is_failure;
+use node_state::OpRecord;
 use scheduler::Node;
 use xml::Element;
 
@@ -86,7 +87,7 @@ fn histories(state: &mut Element) -> Option<&mut Element> {
 
 /// Returns an operation's call ID, or -1 if it has none.
 fn call(entry: &Element) -> i64 {
-    entry.attr("call-id").and_then(|number| number.parse().ok()).unwrap_or(-1)
+    OpRecord(entry).call_id().unwrap_or(-1)
 }
 
 /// Returns whether two entries record the same operation. A failure is also stored as the last operation of its kind.

@@ -7,6 +7,7 @@ use cib_client::CibSession;
 use diagnostics::Failure;
 use model::options::cluster as option;
 use model::{CompatLevel, ExitCode};
+use node_state::OpRecord;
 use output::Output;
 use scheduler::{Action, Cluster, Schedule};
 use std::collections::BTreeSet;
@@ -18,9 +19,6 @@ const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60 * 60);
 
 /// Polling interval.
 const PAUSE: Duration = Duration::from_secs(2);
-
-/// The "unknown" result code of a pending operation.
-const PENDING: &str = "193";
 
 /// Rounds a timeout to seconds. A nonzero timeout never becomes zero.
 pub(super) fn whole_seconds(ms: u32) -> u64 {
@@ -89,13 +87,9 @@ fn tell_pending(last: Option<&(Cluster, Schedule)>, out: &mut Output<'_>) -> Res
 fn is_anything_under_way(cib: &Element) -> bool {
     let lists = node_state::all(cib).filter_map(|state| state.descend(&["lrm", "lrm_resources"]));
     let histories = lists.flat_map(|list| list.elements_named("lrm_resource"));
-    let all: Vec<&Element> = histories.flat_map(|history| history.elements_named("lrm_rsc_op")).collect();
-    let is_failure = |operation: &&&Element| operation.id().is_some_and(|id| id.ends_with("_last_failure_0"));
-    let failed: BTreeSet<&str> =
-        all.iter().filter(is_failure).filter_map(|operation| operation.attr("operation_key")).collect();
-    all.iter().filter(|operation| operation.attr("rc-code") == Some(PENDING)).any(|operation| {
-        let recurs = operation.attr("operation") == Some("monitor")
-            && operation.attr("interval").is_some_and(|interval| interval != "0");
-        !(recurs && operation.attr("operation_key").is_some_and(|key| failed.contains(key)))
-    })
+    let all = Vec::from_iter(histories.flat_map(OpRecord::all));
+    let failed = BTreeSet::from_iter(all.iter().filter(|it| it.is_last_failure()).filter_map(|it| it.key()));
+    all.iter()
+        .filter(|it| it.rc() == Some(model::OcfCode::UNKNOWN))
+        .any(|it| !(it.is("monitor") && !it.is_probe() && it.key().is_some_and(|key| failed.contains(key))))
 }

@@ -8,6 +8,7 @@
 
 use super::unmanaged::Unmanaged;
 use messages::cib::CibMetadata;
+use node_state::OpRecord;
 use node_state::history::may_run;
 use node_state::{Entry, Fields, Replacement};
 use std::collections::{BTreeMap, BTreeSet};
@@ -114,7 +115,7 @@ fn left_by(state: &Element, unmanaged: &Unmanaged) -> Option<Element> {
         is_gone || state.id().zip(resource.id()).is_some_and(|(node, resource)| unmanaged.has(node, resource))
     };
     let running =
-        resources.elements().filter(stays).filter(|resource| may_run(resource.elements()) == Some(true));
+        resources.elements().filter(stays).filter(|resource| may_run(OpRecord::all(resource)) == Some(true));
     let running: Vec<_> = running.cloned().collect();
     if running.is_empty() {
         return None;

@@ -8,6 +8,7 @@ use super::scheduler_input::entries;
 use crate::core::executor::PossiblyActive;
 use model::status::UNPROBED;
 use model::{OcfCode, WallTime};
+use node_state::OpRecord;
 use xml::Element;
 
 /// Replaces the history of each such guest in `cib` by unprobed entries (rule L9). Returns the guests with those entries.
@@ -39,14 +40,11 @@ pub(super) fn mark_unconnected(cib: &mut Element, now: WallTime) -> Vec<(String,
 
 /// Whether any node has recorded more of a connection than a probe that is pending or has found it stopped.
 fn has_connection_history(status: &Element, name: &str) -> bool {
-    let is_empty_probe = |operation: &Element| {
-        let rc = operation.attr("rc-code").and_then(|rc| rc.parse().ok()).map(OcfCode::new);
-        (operation.attr("operation"), operation.attr("interval")) == (Some("monitor"), Some("0"))
-            && (rc == Some(OcfCode::NOT_RUNNING) || operation.attr("op-status") == Some("-1"))
-    };
+    let is_empty_probe =
+        |it: OpRecord<'_>| it.is_probe() && (it.rc() == Some(OcfCode::NOT_RUNNING) || it.is_pending());
     let resources = status.elements().filter_map(|state| state.descend(&["lrm", "lrm_resources"]));
     let histories = resources.filter_map(|resources| resources.child_with_id("lrm_resource", name));
-    !histories.flat_map(Element::elements).all(is_empty_probe)
+    !histories.flat_map(OpRecord::all).all(is_empty_probe)
 }
 
 fn mark(cib: &mut Element, guest: &str, active: &[Element], now: WallTime) {

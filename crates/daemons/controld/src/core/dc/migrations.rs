@@ -4,13 +4,14 @@
 //! Until then, only the source's history shows that the resource may run on the target, and a fencing, a clean-up or a restart of the
 //! source erases that. So the DC records each migration in the target's `<node_state>` before it initiates it.
 
-use super::scheduler_input::{history_mut, number};
+use super::scheduler_input::history_mut;
 use crate::core::context::CibClient;
 use crate::core::daemons::Purpose;
 use crate::core::executor::may_be_active;
 use graph::{Action, UnfinishedAction};
 use model::status::UNPROBED;
 use model::{Flaw, TransitionKey, WallTime, flaw};
+use node_state::OpRecord;
 use scheduler::Cluster;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
@@ -174,7 +175,7 @@ fn instances<'a>(cluster: &'a Cluster, id: &'a str) -> impl Iterator<Item = &'a 
 fn hide_earlier_arrival(input: &mut Element, target: &str, resource: &str) {
     let entry = node_state::find_mut(input, target).and_then(|state| history_mut(state, resource));
     if let Some(entry) = entry.filter(|entry| !may_be_active(entry)) {
-        entry.remove_elements(|op| op.attr("operation") == Some("migrate_from"));
+        entry.remove_elements(|op| OpRecord(op).is("migrate_from"));
     }
 }
 
@@ -182,10 +183,10 @@ fn hide_earlier_arrival(input: &mut Element, target: &str, resource: &str) {
 fn may_be_migrating(cluster: &Cluster, resource: &str, source: &str) -> bool {
     let Some(state) = cluster.node_named(source).map(|node| &cluster.node(node).state) else { return false };
     let entries = cluster.node_history(source).filter(|entry| entry.id() == Some(resource));
-    let mut operations = entries.flat_map(Element::elements).peekable();
+    let mut operations = entries.flat_map(OpRecord::all).peekable();
     let is_unprobed = operations.peek().is_none() && state.online && state.parked.is_none();
     // A recurring monitor whose first run fails leaves its pending entry behind.
-    let is_busy = operations.any(|op| number(op, "op-status") == -1 && number(op, "interval") <= 0);
+    let is_busy = operations.any(|op| op.is_pending() && op.interval().is_zero());
     (state.unclean || is_unprobed || is_busy) && instances(cluster, resource).next().is_some()
 }
 

@@ -15,6 +15,7 @@ use messages::controller::Envelope;
 use messages::core::Level;
 use model::status::UNPROBED_META;
 use model::{ExecStatus, Flaw, OcfCode, TransitionKey, flaw};
+use node_state::OpRecord;
 use xml::Element;
 
 const ATTRIBUTE_CHANGE: &str = "Transient attribute change";
@@ -226,9 +227,8 @@ impl Dc {
 
     /// Handles a new or changed `lrm_rsc_op`.
     fn event(&mut self, cx: &mut ResultRecorder<'_>, event: &Element, node: &str, is_direct: bool) {
-        let number = |name| event.attr(name).and_then(|text| text.parse::<i32>().ok());
         let Some(key) = event.attr("transition-key") else { return };
-        let status = ExecStatus::from_value(number("op-status").unwrap_or(-1));
+        let status = OpRecord(event).status().unwrap_or(ExecStatus::Pending);
         if status == ExecStatus::Pending {
             return;
         }
@@ -240,7 +240,7 @@ impl Dc {
             self.restart(cx.io, "Bad event", Some(&by));
             return;
         };
-        let rc = effective(OcfCode::new(number("rc-code").unwrap_or(-1)));
+        let rc = effective(OpRecord(event).rc().unwrap_or(OcfCode::new(-1)));
         let seen = Record { element: event, node, operation: &operation, key: &key, rc, status, is_direct };
         if key.transition == -1 {
             if self.external_events.insert(key.action) {

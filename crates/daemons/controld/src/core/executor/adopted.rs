@@ -3,6 +3,7 @@
 
 use crate::core::context::Operations;
 use messages::digest_change::{DigestChange, OPERATION_DIGESTS};
+use node_state::OpRecord;
 use std::collections::BTreeMap;
 use xml::Element;
 
@@ -15,7 +16,8 @@ impl Adopted {
     pub fn apply(&self, resource: &mut Element) {
         for entry in resource.elements_mut() {
             let adopted = entry.id().and_then(|id| self.0.get(id));
-            if let Some(adopted) = adopted.filter(|adopted| adopted.attr("call-id") == entry.attr("call-id"))
+            if let Some(adopted) =
+                adopted.filter(|adopted| OpRecord(adopted).call_id() == OpRecord(entry).call_id())
             {
                 OPERATION_DIGESTS.iter().for_each(|name| entry.set_attr_opt(*name, adopted.attr(name)));
             }

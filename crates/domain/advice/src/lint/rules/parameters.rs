@@ -7,6 +7,8 @@ use crate::lint::facts::{Facts, agent, at, name};
 use crate::lint::settings::{Scope, Setting};
 use crate::lint::spelling::{misspelt, suggestion};
 use crate::lint::{Agent, AgentName, Found, Rule, Severity, agent_label};
+use model::OcfCode;
+use node_state::OpRecord;
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use xml::Element;
@@ -52,10 +54,6 @@ const OCF_PARAMETERS: [&str; 4] = ["trace_ra", "trace_file", "trace_dir", "OCF_C
 const FENCER_PARAMETERS: [&str; 7] =
     ["action", "nodename", "plug", "port", "priority", "provides", "stonith-timeout"];
 
-const OK: &str = "0";
-/// The exit code with which an agent's absence is recorded.
-const NOT_INSTALLED: &str = "5";
-
 /// Returns the primitives and templates that name an agent or inherit one.
 fn definitions<'a>(facts: &Facts<'a>) -> impl Iterator<Item = &'a Element> {
     let all = facts.section("resources").into_iter().flat_map(Element::descendants);
@@ -71,14 +69,15 @@ fn agents_in_history(facts: &Facts<'_>) -> (BTreeSet<AgentName>, BTreeSet<AgentN
     {
         let part = |name| history.attr(name).map(str::to_owned);
         let (Some(class), Some(kind)) = (part("class"), part("type")) else { continue };
-        let results: Vec<_> = history.elements().filter(|op| op.attr("op-status") != Some("-1")).collect();
-        let has_code = |code| results.iter().any(|op| op.attr("rc-code") == Some(code));
+        let results: Vec<_> = OpRecord::all(history).filter(|op| !op.is_pending()).collect();
+        let has_code = |code| results.iter().any(|op| op.rc() == Some(code));
         // The probe of a unit that does not exist returns "not running".
-        let has_run = has_code(OK) || (class != "systemd" && !results.is_empty() && !has_code(NOT_INSTALLED));
+        let has_run = has_code(OcfCode::OK)
+            || (class != "systemd" && !results.is_empty() && !has_code(OcfCode::NOT_INSTALLED));
         let name = (class, part("provider"), kind);
         if has_run {
             present.insert(name);
-        } else if has_code(NOT_INSTALLED) {
+        } else if has_code(OcfCode::NOT_INSTALLED) {
             absent.insert(name);
         }
     }

@@ -129,7 +129,7 @@ fn failed_stop(facts: &Facts<'_>, found: &mut Vec<Found>) {
     let mut reported = std::collections::BTreeSet::new();
     for failed in &facts.cluster.failed {
         let base = base_name(&failed.resource);
-        if failed.operation.attr("operation") != Some("stop") || !reported.insert((base, &failed.node)) {
+        if !failed.record().is("stop") || !reported.insert((base, &failed.node)) {
             continue;
         }
         let text = format!("stop of {base} failed on {}, and the node cannot be fenced", failed.node);

@@ -7,7 +7,8 @@ use crate::cluster::MultiplyActive;
 use crate::parse::{merge_sort, number, whole_seconds};
 use crate::resolve::operation::OnFail;
 use crate::{Cause, FenceReason, NodeId, NodeKind, ResourceId, Task, Variant};
-use model::{Role, Score, TransitionMagic};
+use model::{OcfCode, Role, Score, TransitionMagic};
+use node_state::OpRecord;
 use std::cmp::Ordering;
 use xml::Element;
 
@@ -20,7 +21,7 @@ pub(crate) fn compare_operations(a: &Element, b: &Element) -> Ordering {
     if same_node && a.id() == b.id() {
         return Ordering::Equal;
     }
-    let call = |op: &Element| number(op, "call-id").unwrap_or(-1);
+    let call = |op: &Element| OpRecord(op).call_id().unwrap_or(-1);
     let (call_a, call_b) = (call(a), call(b));
     if call_a == -1 && call_b == -1 {
         return Ordering::Equal;
@@ -32,7 +33,7 @@ pub(crate) fn compare_operations(a: &Element, b: &Element) -> Ordering {
         return Ordering::Greater;
     }
     if call_a >= 0 && call_b >= 0 && (!same_node || call_a == call_b) {
-        let when = |op: &Element| number(op, "last-rc-change").unwrap_or(-1);
+        let when = |op: &Element| OpRecord(op).changed_at().unwrap_or(-1);
         let (when_a, when_b) = (when(a), when(b));
         return match () {
             () if when_a >= 0 && when_a < when_b => Ordering::Less,
@@ -79,12 +80,12 @@ pub(crate) fn active_range(operations: &[Element]) -> (Option<usize>, Option<usi
     let (mut start, mut stop) = (None, None);
     let (mut by_monitor, mut by_role) = (None, None);
     for (index, op) in operations.iter().enumerate() {
-        let task = op.attr("operation").unwrap_or_default();
-        match task {
-            "stop" if op.attr("op-status") == Some("0") => stop = Some(index),
+        let op = OpRecord(op);
+        match op.action().unwrap_or_default() {
+            "stop" if op.is_done() => stop = Some(index),
             "start" | "migrate_from" => start = Some(index),
             "monitor" if by_monitor <= stop => {
-                if matches!(op.attr("rc-code"), Some("0" | "8")) {
+                if matches!(op.rc(), Some(OcfCode::OK | OcfCode::RUNNING_PROMOTED)) {
                     by_monitor = Some(index);
                 }
             }
@@ -146,7 +147,7 @@ impl StatusReader<'_> {
 
     /// Creates optional actions for the recurring operations that are already active.
     fn add_active_recurring(&mut self, resource: ResourceId, node: NodeId, operations: &[Element]) {
-        let interval = |op: &Element| number(op, "interval").and_then(|i| u64::try_from(i).ok()).unwrap_or(0);
+        let interval = |op: &Element| OpRecord(op).interval().as_ms();
         // Fast path: most nodes have only a probe.
         if !self.status.node(node).online || operations.iter().all(|op| interval(op) == 0) {
             return;
@@ -157,7 +158,7 @@ impl StatusReader<'_> {
                 continue;
             }
             let interval = interval(op);
-            if interval == 0 || op.attr("op-status") == Some("-1") {
+            if interval == 0 || OpRecord(op).is_pending() {
                 continue;
             }
             let task = &Task::of_history(op);

@@ -4,18 +4,10 @@
 use super::StatusReader;
 use super::history::compare_operations;
 use super::outcome::Outcome;
-use crate::parse::number;
 use crate::{NodeId, ResourceId};
 use model::{ExecStatus, NodeName, OcfCode, Role};
+use node_state::OpRecord;
 use xml::Element;
-
-fn rc(operation: &Element) -> Option<OcfCode> {
-    number(operation, "rc-code").and_then(|rc| i32::try_from(rc).ok()).map(OcfCode::new)
-}
-
-fn status(operation: &Element) -> Option<ExecStatus> {
-    number(operation, "op-status").and_then(|status| i32::try_from(status).ok()).map(ExecStatus::from_value)
-}
 
 impl StatusReader<'_> {
     fn history_of(&self, resource: &str, node: &str) -> Option<&Element> {
@@ -37,17 +29,16 @@ impl StatusReader<'_> {
             _ => "",
         };
         let matches = |op: &&Element| {
-            op.attr("operation") == Some(task)
-                && (other.is_none() || other_end.is_empty() || op.attr(other_end) == other)
+            OpRecord(op).is(task) && (other.is_none() || other_end.is_empty() || op.attr(other_end) == other)
         };
         let mut all = self.history_of(resource, node)?.elements_named("lrm_rsc_op").filter(matches);
         let found = all.next().filter(|_| all.next().is_none())?;
-        let fits = wanted.is_none() || rc(found) == wanted && status(found) == Some(ExecStatus::Done);
+        let fits = wanted.is_none() || OpRecord(found).rc() == wanted && OpRecord(found).is_done();
         fits.then_some(found)
     }
 
     fn is_unknown_on(&self, resource: &str, node: &str) -> bool {
-        let known = |op: &Element| rc(op).is_some_and(|rc| rc != OcfCode::UNKNOWN);
+        let known = |op: &Element| OpRecord(op).rc().is_some_and(|rc| rc != OcfCode::UNKNOWN);
         !self.history_of(resource, node).is_some_and(|entry| entry.elements_named("lrm_rsc_op").any(known))
     }
 
@@ -56,7 +47,7 @@ impl StatusReader<'_> {
         let Some(entry) = self.history_of(resource, node) else { return false };
         entry.elements_named("lrm_rsc_op").any(|op| {
             !op.ptr_eq(operation)
-                && matches!(op.attr("operation"), Some("start" | "stop" | "migrate_to" | "migrate_from"))
+                && matches!(OpRecord(op).action(), Some("start" | "stop" | "migrate_to" | "migrate_from"))
                 && compare_operations(op, operation).is_gt()
         })
     }
@@ -117,8 +108,8 @@ impl StatusReader<'_> {
         if from.is_some() && source_newer {
             return;
         }
-        let from_rc = from.as_ref().map_or(Some(OcfCode::OK), rc);
-        let from_status = from.as_ref().map_or(Some(ExecStatus::Pending), status);
+        let from_rc = from.as_ref().map_or(Some(OcfCode::OK), |op| OpRecord(op).rc());
+        let from_status = from.as_ref().map_or(Some(ExecStatus::Pending), |op| OpRecord(op).status());
         let target_newer = self.newer_state_after(&id, &target, Some(outcome.xml), from.as_ref());
         if source_newer && target_newer {
             return;

@@ -18,6 +18,7 @@ use crate::{ConfigIssue, FenceReason, NodeId, NodeKind, QuorumPolicy, ResourceId
 use model::Score;
 use model::options::meta;
 use model::status::UNPROBED;
+use node_state::OpRecord;
 use node_state::{Entry, Since};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -49,11 +50,10 @@ impl<'a> Membership<'a> {
 
 /// Returns the IDs of the history entries that are marked as unprobed, and have no result yet.
 fn unprobed_resources(state: &Element) -> BTreeSet<Arc<str>> {
-    let is_pending_probe =
-        |op: &Element| op.attr("operation") == Some("monitor") && number(op, "op-status") == Some(-1);
+    let is_pending_probe = |op: OpRecord<'_>| op.is("monitor") && op.is_pending();
     let entries = state.descend(&["lrm", "lrm_resources"]).into_iter().flat_map(Element::elements);
     let unprobed =
-        entries.filter(|entry| entry.attr(UNPROBED).is_some() && entry.elements().all(is_pending_probe));
+        entries.filter(|entry| entry.attr(UNPROBED).is_some() && OpRecord::all(entry).all(is_pending_probe));
     unprobed.filter_map(Element::id).map(Arc::from).collect()
 }
 

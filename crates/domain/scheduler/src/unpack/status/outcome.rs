@@ -3,13 +3,14 @@
 
 use super::StatusReader;
 use crate::action::relation;
-use crate::parse::{history_key, number, whole_seconds};
+use crate::parse::{history_key, whole_seconds};
 use crate::plan::actions::CheckKind;
 use crate::plan::failcount::{FailCountScope, expected_rc};
 use crate::resolve::digest::DigestVerdict;
 use crate::resolve::operation::OnFail;
 use crate::{Cause, ConfigIssue, FailedOperation, FailureKind, MetaKey, NodeId, ResourceId, Task, Variant};
 use model::{ExecStatus, NodeName, OcfCode, Role, Score};
+use node_state::OpRecord;
 use std::sync::Arc;
 use xml::Element;
 
@@ -58,7 +59,7 @@ impl<'a> Outcome<'a> {
 
     /// Formats `last-rc-change` in UTC.
     fn changed_at(&self) -> String {
-        let changed = number(self.xml, "last-rc-change");
+        let changed = OpRecord(self.xml).changed_at();
         changed.map_or_else(|| "unknown_time".to_owned(), |at| rules::DateTime::from_epoch(at, 0).to_string())
     }
 
@@ -194,12 +195,12 @@ impl StatusReader<'_> {
         xml: &'a Element,
     ) -> Option<Outcome<'a>> {
         let id = xml.id()?;
-        let name = xml.attr("operation")?;
+        let record = OpRecord(xml);
+        let name = record.action()?;
         let task = STATE_TASKS.iter().find(|task| task.as_str() == name)?;
-        let status = number(xml, "op-status").and_then(|status| i32::try_from(status).ok());
-        let status = status.filter(|status| (-1..=11).contains(status) && *status != 1);
-        let rc = number(xml, "rc-code").filter(|rc| (0..=255).contains(rc));
-        let (Some(status), Some(rc)) = (status, rc.and_then(|rc| i32::try_from(rc).ok())) else {
+        let status = record.status().filter(|it| !matches!(it, ExecStatus::Unknown | ExecStatus::Cancelled));
+        let rc = record.rc().filter(|rc| (0..=255).contains(&rc.value()));
+        let (Some(status), Some(rc)) = (status, rc) else {
             let (resource, node) = (&self.cluster.resource(resource).id, &self.cluster.node(node).name);
             let wrong = if status.is_none() { "op-status" } else { "rc-code" };
             let value = xml.attr(wrong).unwrap_or_default();
@@ -209,8 +210,7 @@ impl StatusReader<'_> {
             self.report.add_issue(ConfigIssue::error(issue).logged_by("unpack_action_result"));
             return None;
         };
-        let (status, rc) = (ExecStatus::from_value(status), OcfCode::new(rc));
-        let interval_ms = number(xml, "interval").and_then(|i| u64::try_from(i).ok()).unwrap_or(0);
+        let interval_ms = record.interval().as_ms();
         let is_probe = interval_ms == 0 && *task == Task::Monitor;
         // Use the recorded results here, before remapping.
         let impossible = matches!(rc, OcfCode::NOT_INSTALLED | OcfCode::INVALID_PARAM)
@@ -236,11 +236,11 @@ impl StatusReader<'_> {
             return false;
         }
         let (resource, node) = (outcome.resource, outcome.node);
-        let is_last_failure = outcome.xml.id().is_some_and(|id| id.ends_with("_last_failure_0"));
+        let is_last_failure = OpRecord(outcome.xml).is_last_failure();
         let timeout_s = whole_seconds(self.status.resource(resource).failure_timeout_ms);
         let (mut expired, mut unexpired_count, mut clear) = (false, 0, false);
         if timeout_s > 0
-            && let Some(when) = number(outcome.xml, "last-rc-change")
+            && let Some(when) = OpRecord(outcome.xml).changed_at()
         {
             // Without a fail count, nothing would clear the entry, and the failed resource would never be rechecked.
             let is_misdated = || {
@@ -672,9 +672,9 @@ impl StatusReader<'_> {
 /// Whether a failure of the same operation came after it was recorded as pending.
 fn is_newer_failure(failure: &Element, outcome: &Outcome<'_>) -> bool {
     // An entry without a timestamp counts as the oldest.
-    let when = |op: &Element| op.attr("last-rc-change").map_or(Some(0), |_| number(op, "last-rc-change"));
-    failure.attr("operation") == Some(outcome.task)
-        && number(failure, "interval") == i64::try_from(outcome.interval_ms).ok()
+    let when = |op: &Element| op.attr("last-rc-change").map_or(Some(0), |_| OpRecord(op).changed_at());
+    OpRecord(failure).is(outcome.task)
+        && OpRecord(failure).interval().as_ms() == outcome.interval_ms
         && match (when(failure), when(outcome.xml)) {
             (Some(failed), Some(this)) => failed >= this,
             _ => false,

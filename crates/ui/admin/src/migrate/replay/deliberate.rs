@@ -3,6 +3,7 @@
 
 use super::transition::{Difference, Step};
 use model::{Role, WallTime};
+use node_state::OpRecord;
 use scheduler::{Cluster, Node, NodeId, QuorumPolicy, Resource, Variant};
 use xml::Element;
 
@@ -138,8 +139,7 @@ fn promotes_too_early(cluster: &Cluster, resource: &Resource) -> bool {
 }
 
 fn is_dated_ahead(cluster: &Cluster, operation: &Element) -> bool {
-    let begun = operation.attr("last-rc-change").and_then(|text| text.parse::<i64>().ok());
-    begun.is_some_and(|begun| begun > cluster.now.secs)
+    OpRecord(operation).changed_at().is_some_and(|begun| begun > cluster.now.secs)
 }
 
 /// Whether a node is offline with a pending probe.
@@ -147,9 +147,7 @@ fn left_during_probe(node: &Node, cib: &Element) -> bool {
     let state = cib
         .descendants()
         .find(|element| element.name() == node_state::TAG && element.id() == Some(&*node.id));
-    let is_open = |operation: &Element| {
-        operation.attr("op-status") == Some("-1") && operation.attr("operation") == Some("monitor")
-    };
+    let is_open = |operation: &Element| OpRecord(operation).is_pending() && OpRecord(operation).is("monitor");
     !node.state.online && state.is_some_and(|state| state.descendants().any(is_open))
 }
 
@@ -162,8 +160,8 @@ fn histories(cib: &Element) -> impl Iterator<Item = &Element> {
 fn has_expired_pending_action(cluster: &Cluster, resource: &Resource, cib: &Element) -> bool {
     let timeout_s = i64::try_from(resource.state.failure_timeout_ms / 1000).unwrap_or(i64::MAX);
     let is_old = |operation: &Element| {
-        let begun = operation.attr("last-rc-change").and_then(|text| text.parse::<i64>().ok()).unwrap_or(0);
-        operation.attr("op-status") == Some("-1") && (begun - cluster.now.secs).abs() >= timeout_s
+        let begun = OpRecord(operation).changed_at().unwrap_or(0);
+        OpRecord(operation).is_pending() && (begun - cluster.now.secs).abs() >= timeout_s
     };
     // Instances of a clone are recorded with a number or without.
     let base = |id: &str| id.split(':').next().map(str::to_owned);

@@ -135,8 +135,3 @@ fn has_failure_timeout(cib: &Element) -> bool {
 
 #[cfg(test)]
 mod tests;
-
-/// Reads a numeric attribute of a history entry; -1 if it is missing.
-pub(super) fn number(operation: &Element, name: &str) -> i64 {
-    operation.attr(name).and_then(|text| text.parse().ok()).unwrap_or(-1)
-}

@@ -5,21 +5,21 @@
 //! Without a count it only ignores the failure, as Pacemaker's does, and a monitor reports nothing but changes. The resource
 //! would stay failed. So the failure keeps the current time for as long as it is the latest result.
 
-use super::{has_failure_timeout, history_mut, is_reachable, number};
+use super::{has_failure_timeout, history_mut, is_reachable};
 use crate::core::liveness::Entry;
 use model::WallTime;
+use node_state::OpRecord;
 use xml::Element;
 
 /// Returns the entry of a failed monitor, unless a later operation or result supersedes it.
 fn current_failure(resource: &Element) -> Option<&Element> {
-    let failure = resource
-        .elements()
-        .find(|operation| operation.id().is_some_and(|id| id.ends_with("_last_failure_0")))?;
-    let place = |operation: &Element| (number(operation, "call-id"), number(operation, "last-rc-change"));
-    let interval = number(failure, "interval");
-    let outdates =
-        |other: &Element| [0, interval].contains(&number(other, "interval")) && place(other) > place(failure);
-    (interval > 0 && !resource.elements().any(outdates)).then_some(failure)
+    let failure = OpRecord::all(resource).find(|it| it.is_last_failure())?;
+    let place = |it: OpRecord<'_>| (it.call_id(), it.changed_at());
+    let interval = failure.interval();
+    let outdates = |other: OpRecord<'_>| {
+        (other.interval().is_zero() || other.interval() == interval) && place(other) > place(failure)
+    };
+    (!interval.is_zero() && !OpRecord::all(resource).any(outdates)).then_some(failure.0)
 }
 
 fn is_counted(state: &Element, resource: &str) -> bool {
@@ -52,7 +52,7 @@ pub(super) fn keep_failures_current(cib: &mut Element, now: WallTime) {
     let found: Vec<[String; 3]> = found.collect();
     for ids in &found {
         if let Some(failure) = record(cib, ids) {
-            failure.set_attr("last-rc-change", now.secs.max(number(failure, "last-rc-change")));
+            failure.set_attr("last-rc-change", now.secs.max(OpRecord(failure).changed_at().unwrap_or(0)));
         }
     }
 }

@@ -6,21 +6,20 @@
 //! unreachable node cannot be probed, so its failures must not expire. They are redated only if the option is set somewhere,
 //! because the scheduler logs that time.
 
-use super::{entries, has_failure_timeout, history_mut, is_reachable, number};
+use super::{entries, has_failure_timeout, history_mut, is_reachable};
 use graph::UnfinishedAction;
 use model::{NodeName, OcfCode, TransitionKey, WallTime};
-use node_state::history::is_probe;
+use node_state::OpRecord;
 use std::collections::BTreeSet;
 use xml::Element;
 
 /// Whether the resource may be partly active after this operation.
-fn leaves_unknown_state(operation: &Element) -> bool {
+fn leaves_unknown_state(operation: OpRecord<'_>) -> bool {
     const CLEAR: [OcfCode; 4] =
         [OcfCode::OK, OcfCode::NOT_INSTALLED, OcfCode::NOT_CONFIGURED, OcfCode::UNIMPLEMENT_FEATURE];
-    let is_pending = number(operation, "op-status") == -1;
-    let rc = rc_of(operation);
-    !is_pending
-        && (changes(operation) && !CLEAR.contains(&rc) || is_probe(operation) && !CONCLUSIVE.contains(&rc))
+    operation.rc().filter(|_| !operation.is_pending()).is_some_and(|rc| {
+        changes(operation) && !CLEAR.contains(&rc) || operation.is_probe() && !CONCLUSIVE.contains(&rc)
+    })
 }
 
 /// The exit codes with which a probe determines the resource's state.
@@ -34,24 +33,20 @@ const CONCLUSIVE: [OcfCode; 7] = [
     OcfCode::UNIMPLEMENT_FEATURE,
 ];
 
-fn rc_of(operation: &Element) -> OcfCode {
-    OcfCode::new(i32::try_from(number(operation, "rc-code")).unwrap_or(-1))
-}
-
-fn changes(operation: &Element) -> bool {
-    matches!(operation.attr("operation"), Some("start" | "stop"))
+fn changes(operation: OpRecord<'_>) -> bool {
+    matches!(operation.action(), Some("start" | "stop"))
 }
 
 fn is_unresolved(resource: &Element) -> bool {
-    let call = |operation: &Element| number(operation, "call-id");
-    let operations = || resource.elements_named("lrm_rsc_op");
-    let failed = operations().filter(|operation| leaves_unknown_state(operation)).map(call).max();
-    // These leave the resource in a known state.
-    let is_settled = |operation: &&Element| {
-        changes(operation) && rc_of(operation) == OcfCode::OK
-            || is_probe(operation) && CONCLUSIVE.contains(&rc_of(operation))
+    let last = |is_it: fn(OpRecord<'_>) -> bool| {
+        OpRecord::all(resource).filter(|&it| is_it(it)).map(OpRecord::call_id).max()
     };
-    let settled = operations().filter(is_settled).map(call).max();
+    let failed = last(leaves_unknown_state);
+    // These leave the resource in a known state.
+    let settled = last(|it| {
+        it.rc()
+            .is_some_and(|rc| changes(it) && rc == OcfCode::OK || it.is_probe() && CONCLUSIVE.contains(&rc))
+    });
     failed > settled
 }
 
@@ -75,7 +70,7 @@ pub(super) fn keep_failures_current(cib: &mut Element, now: WallTime) {
         let Some(state) = node_state::find_mut(cib, &node) else { continue };
         renew_last_failures(state, &resource, now);
         let Some(resource) = history_mut(state, &resource) else { continue };
-        for operation in resource.elements_mut().filter(|operation| leaves_unknown_state(operation)) {
+        for operation in resource.elements_mut().filter(|it| leaves_unknown_state(OpRecord(it))) {
             operation.set_attr("last-rc-change", now.secs);
         }
     }
@@ -83,14 +78,14 @@ pub(super) fn keep_failures_current(cib: &mut Element, now: WallTime) {
 
 /// Returns the operation that shows the resource's state before a pending one, if the pending entry hides that it is active.
 fn hidden_by(operation: &Element) -> Option<&'static str> {
-    if operation.attr("op-status")? != "-1" {
+    if !OpRecord(operation).is_pending() {
         return None;
     }
-    match operation.attr("operation")? {
+    match OpRecord(operation).action()? {
         "stop" => Some("start"),
         "demote" => Some("promote"),
         // A reload is recorded as a probe that expects success.
-        _ if is_probe(operation) => {
+        _ if OpRecord(operation).is_probe() => {
             let key: TransitionKey = operation.attr("transition-key")?.parse().ok()?;
             (key.target_rc == OcfCode::OK).then_some("start")
         }

@@ -10,7 +10,8 @@ use super::history;
 use messages::execd::{Agent, OpResult};
 use model::status::UNPROBED;
 use model::{ExecStatus, Flaw, Instant, Now, flaw};
-use node_state::history::{entries, is_probe, may_run, number};
+use node_state::OpRecord;
+use node_state::history::{entries, may_run};
 use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::time::Duration;
@@ -103,9 +104,9 @@ fn selection(only: Option<&str>) -> (Bound<&str>, Bound<&str>) {
 
 /// Whether a history entry shows a resource that may be active, or is still waiting for its probe.
 pub(in crate::core) fn may_be_active(entry: &Element) -> bool {
-    let is_pending = |op: &&Element| number(op, "op-status") == -1;
-    entry.elements().filter(is_pending).any(|op| number(op, "interval") == 0 && !is_probe(op))
-        || may_run(entry.elements().filter(|op| !is_pending(op))).unwrap_or(entry.attr(UNPROBED).is_some())
+    OpRecord::all(entry).any(|op| op.is_pending() && op.interval().is_zero() && !op.is_probe())
+        || may_run(OpRecord::all(entry).filter(|op| !op.is_pending()))
+            .unwrap_or(entry.attr(UNPROBED).is_some())
 }
 
 #[cfg(test)]

@@ -5,7 +5,8 @@
 mod records;
 
 use model::NodeName;
-use node_state::history::{entries, number};
+use node_state::OpRecord;
+use node_state::history::entries;
 use node_state::{Entry, Since};
 use std::collections::BTreeMap;
 use xml::Element;
@@ -67,9 +68,8 @@ impl Registration {
     /// requests with one counter, as Pacemaker's does (`lrmd_call_id`).
     pub fn shows_restart(&self, state: &Element) -> bool {
         // Other results can have a call ID that a controller has made up.
-        let has_run = |operation: &&Element| number(operation, "op-status") == 0;
-        let mut operations = entries(state).flat_map(Element::elements).filter(has_run);
-        operations.any(|operation| number(operation, "call-id") > self.call_id.into())
+        let mut operations = entries(state).flat_map(OpRecord::all).filter(|it| it.is_done());
+        operations.any(|it| it.call_id() > Some(self.call_id.into()))
     }
 }
 
