@@ -4,7 +4,7 @@
 //! Until then, only the source's history shows that the resource may run on the target, and a fencing, a clean-up or a restart of the
 //! source erases that. So the DC records each migration in the target's `<node_state>` before it initiates it.
 
-use super::scheduler_input::history_mut;
+use super::scheduler_input::{entries, history_mut};
 use crate::core::context::CibClient;
 use crate::core::daemons::Purpose;
 use crate::core::executor::may_be_active;
@@ -193,9 +193,23 @@ fn may_be_migrating(cluster: &Cluster, resource: &str, source: &str) -> bool {
 /// Marks the target's entry as unprobed, if the scheduler would take the resource for stopped there. Returns false if the target's
 /// own history rules that mistake out.
 fn mark_target(cluster: &Cluster, resource: &str, target: &str, now: WallTime, input: &mut Element) -> bool {
+    // A target that was fenced meanwhile has no entry, and the scheduler takes the resource for active on the source.
+    let any = node_state::all(input)
+        .flat_map(entries)
+        .find(|entry| entry.id() == Some(resource))
+        .map(Element::without_children);
+    let is_online = cluster.nodes.iter().any(|node| *node.id == *target && node.state.online);
+    if let Some((state, any)) = node_state::find_mut(input, target).zip(any).filter(|_| is_online)
+        && history_mut(state, resource).is_none()
+    {
+        state.child_or_insert("lrm").child_or_insert("lrm_resources").push(any);
+    }
     let entry = node_state::find_mut(input, target).and_then(|state| history_mut(state, resource));
     let is_configured = instances(cluster, resource).next().is_some();
-    let Some(entry) = entry.filter(|entry| is_configured && !may_be_active(entry)) else { return false };
+    // The scheduler does not count a pending `migrate_from` if it reads the source's history before a remote target is online.
+    let is_arriving = |op: OpRecord<'_>| op.is("migrate_from") && op.is_pending();
+    let is_open = |entry: &&mut Element| !may_be_active(entry) || OpRecord::all(entry).any(is_arriving);
+    let Some(entry) = entry.filter(|entry| is_configured && is_open(entry)) else { return false };
     let mut active_on = instances(cluster, resource).flat_map(|it| &it.state.active_on);
     if !active_on.any(|&node| *cluster.node(node).id == *target) {
         entry.remove_elements(|_| true);

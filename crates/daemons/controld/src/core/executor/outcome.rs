@@ -133,9 +133,9 @@ impl Operations<'_> {
         }
     }
 
-    /// Processes a result from a remote executor, whose monitors outlive the connection that requested them.
+    /// Processes a result from a remote executor, whose operations outlive the connection that requested them.
     pub fn remote_operation_ended(&mut self, result: OpResult) {
-        let is_inherited = !result.interval.is_zero()
+        let is_inherited = super::is_recordable(&result.action)
             && result.status != ExecStatus::Cancelled
             && !result.resource_deleted
             && !self.executor.registered.contains_key(&result.resource);
@@ -147,7 +147,8 @@ impl Operations<'_> {
         }
     }
 
-    /// Records the result of an inherited monitor; without the agent it could only be acknowledged, and a failure would be lost.
+    /// Records the result of an inherited operation. Without the agent it could only be acknowledged, and the next plan would not know
+    /// of a failure, or of a resource that has arrived (rule T2).
     fn adopt(&mut self, result: OpResult, reply: &Element) {
         if let Ok(execd::Reply { body: ReplyBody::Resource { agent, .. }, .. }) =
             execd::Reply::from_xml(reply)
