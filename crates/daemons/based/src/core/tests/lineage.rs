@@ -17,10 +17,10 @@ impl Cluster {
         let best = best_cib(&side.iter().map(tuple).collect::<Vec<_>>(), "").unwrap();
         let index = self.nodes.iter().position(|node| node.name == best.node).unwrap();
         let mut sync = Command::new("cib_sync", 3, option::SYNC).host(&best.node).to_xml();
-        sync.set_attr_opt(CONFIGURATION_ONLY, best.has_outdated_status.then_some(true));
+        sync.set_attr_opt(CONFIGURATION_ONLY, best.is_configuration_only.then_some(true));
         self.send(index, sync, true);
         self.settle(side);
-        if best.has_outdated_status {
+        if best.is_configuration_only {
             self.join_in(side);
         }
     }

@@ -263,8 +263,9 @@ pub struct BestCib {
     pub node: String,
     /// The node's `generation_tuple`.
     pub version: Element,
-    /// Whether another node has a newer status section. Only the configuration is then taken (rule C9).
-    pub has_outdated_status: bool,
+    /// Whether only its configuration is taken, and the join begins again: another node has a newer status section (rule C9), or
+    /// lacks the term by which a Pacemaker node's CIB wins (rule C3).
+    pub is_configuration_only: bool,
 }
 
 /// Picks the winner from the node names and `generation_tuple` elements of join requests; `None` if there are none.
@@ -274,10 +275,21 @@ pub fn best_cib(requests: &[(String, Element)], dc: &str) -> Option<BestCib> {
     let summarize = |(_, tuple): &(String, Element)| CibSummary::new(tuple, &CibMetadata::of(tuple));
     let candidates: Vec<CibSummary> = requests.iter().map(summarize).collect();
     let (ranking, is_dc) = (Ranking::new(&candidates), |name: &str| NodeName::same(name, dc));
-    let all = requests.iter().zip(&candidates).enumerate();
-    let (_, ((node, version), best)) = all.max_by(|(ours, ((one, _), _)), (theirs, ((other, _), _))| {
-        ranking.compare(*ours, *theirs).then(is_dc(one).cmp(&is_dc(other))).then_with(|| other.cmp(one))
-    })?;
-    let has_outdated_status = candidates.iter().any(|other| other.has_newer_status_than(best));
-    Some(BestCib { node: node.clone(), version: version.clone(), has_outdated_status })
+    let best_of = |is_wanted: fn(&CibSummary) -> bool| {
+        let all = requests.iter().zip(&candidates).enumerate().filter(|(_, (_, cib))| is_wanted(cib));
+        let best = all.max_by(|(ours, ((one, _), _)), (theirs, ((other, _), _))| {
+            ranking.compare(*ours, *theirs).then(is_dc(one).cmp(&is_dc(other))).then_with(|| other.cmp(one))
+        });
+        best.map(|(_, best)| best)
+    };
+    let first = best_of(|_| true)?;
+    // A manager compares a sync with its own CIB alone, so it cannot see a term that a third CIB has lent. If the DC's rejects it,
+    // the join would repeat without end.
+    let mut own = requests.iter().zip(&candidates).filter(|((name, _), _)| is_dc(name));
+    let is_rejected = first.1.config_term.is_none() && own.any(|(_, own)| own.compare(first.1).is_gt());
+    let lender = best_of(|cib| cib.config_term.is_some()).filter(|_| is_rejected);
+    let ((node, version), best) = lender.unwrap_or(first);
+    let is_configuration_only =
+        lender.is_some() || candidates.iter().any(|other| other.has_newer_status_than(best));
+    Some(BestCib { node: node.clone(), version: version.clone(), is_configuration_only })
 }

@@ -233,7 +233,7 @@ impl Cluster {
             |&it: &usize| (name(it), self.managers().views[state.nodes[it].process.unwrap()].tuple.clone());
         let requests: Vec<_> = partition.iter().map(request).collect();
         let best = best_cib(&requests, &name(dc)).unwrap();
-        (partition.into_iter().find(|&it| name(it) == best.node).unwrap(), best.has_outdated_status)
+        (partition.into_iter().find(|&it| name(it) == best.node).unwrap(), best.is_configuration_only)
     }
 
     fn join(&self, state: &mut State, dc: usize) {

@@ -176,10 +176,10 @@ impl Dc {
             return;
         }
         // Without a best CIB the join is about to restart.
-        let Some(BestCib { node: best, version, has_outdated_status }) = self.join.best.clone() else {
+        let Some(BestCib { node: best, version, is_configuration_only }) = self.join.best.clone() else {
             return;
         };
-        let scope = if has_outdated_status { SyncScope::Configuration } else { SyncScope::Whole };
+        let scope = if is_configuration_only { SyncScope::Configuration } else { SyncScope::Whole };
         let is_own = cx.view.is_local(&best);
         let from = if is_own { cx.view.local_name() } else { NodeName::from(best) };
         if !is_own && peers.count(JoinPhase::Confirmed) > 0 {
