@@ -76,8 +76,3 @@ fn a_lost_record_of_running_services_lasts_until_the_maintenance_ends() {
 fn a_short_wait_lasts_until_the_reset() {
     runs_twice_for_a_while(include_str!("broken_premises/short-wait.scenario"), "option");
 }
-
-#[test]
-fn a_failure_that_expires_before_its_fencing_breaks_an_ordering() {
-    harm(include_str!("broken_premises/short-failure-timeout.scenario"), "long-start", "ordering");
-}

@@ -67,7 +67,7 @@ pub(super) fn prepare(
             Entry { member: Some(peer.member_since()), ..Entry::default() }.write(state, true);
         }
     }
-    unresolved::keep_failures_current(cib, now);
+    unresolved::keep_failures_current(cib, view.options.fencing_enabled, now);
     unresolved::show_abandoned_as_active(cib, unfinished);
     uncounted::keep_failures_current(cib, now);
     migrated::hide_completed(cib);

@@ -50,15 +50,33 @@ fn is_unresolved(resource: &Element) -> bool {
     failed > settled
 }
 
-/// Sets the time of unresolved failures to now.
-pub(super) fn keep_failures_current(cib: &mut Element, now: WallTime) {
-    let states = node_state::all(cib);
-    let resources = |state: &Element| state.descend(&["lrm", "lrm_resources"]).cloned();
+/// Whether a failed stop of a resource gets its node fenced. With any other `on-fail`, `failure-timeout` has the stop tried again.
+fn fences_after_failed_stop(cib: &Element, resource: &str) -> bool {
+    let section = |name| cib.descend(&["configuration", name]).into_iter().flat_map(Element::descendants);
+    let named = |id: &str| section("resources").find(|it| it.id() == Some(id));
+    let primitive = named(model::status::base_name(resource));
+    let definitions = primitive.into_iter().chain(primitive.and_then(|it| named(it.attr("template")?)));
+    let stops = definitions
+        .flat_map(Element::descendants)
+        .filter(|it| it.name() == "op" && it.attr("name") == Some("stop"));
+    let mut settings = stops.flat_map(|op| op.descendants().chain([op])).chain(section("op_defaults"));
+    settings.all(|it| {
+        let value = if it.attr("name") == Some("on-fail") { it.attr("value") } else { it.attr("on-fail") };
+        value.is_none_or(|value| value == "fence")
+    })
+}
+
+/// Sets the time of unresolved failures to now. On a reachable node, those are the failed stops for which it has to be fenced.
+pub(super) fn keep_failures_current(cib: &mut Element, is_fencing_enabled: bool, now: WallTime) {
     let mut found = Vec::new();
-    for state in states.filter(|state| !is_reachable(state)) {
-        let resources = resources(state);
-        let resources = resources.iter().flat_map(|resources| resources.elements_named("lrm_resource"));
-        let unresolved = resources.filter(|resource| is_unresolved(resource));
+    for state in node_state::all(cib).filter(|state| is_fencing_enabled || !is_reachable(state)) {
+        let is_reachable = is_reachable(state);
+        let awaits_fencing = |resource: &Element| {
+            OpRecord::all(resource).any(|it| it.is("stop") && leaves_unknown_state(it))
+                && fences_after_failed_stop(cib, resource.id().unwrap_or_default())
+        };
+        let unresolved =
+            entries(state).filter(|it| (!is_reachable || awaits_fencing(it)) && is_unresolved(it));
         found.extend(
             unresolved.filter_map(|resource| Some((state.id()?.to_owned(), resource.id()?.to_owned()))),
         );
@@ -149,18 +167,18 @@ mod tests {
         let mut other = cib.clone();
         other.child_mut("configuration").unwrap().pop();
         let unchanged = other.clone();
-        keep_failures_current(&mut other, WallTime::from_secs(900));
+        keep_failures_current(&mut other, true, WallTime::from_secs(900));
         assert_eq!(other, unchanged);
-        // Nor does it on a reachable node.
+        // Nor does it on a reachable node without fencing.
         let mut there = cib.clone();
         let state = there.child_mut("status").and_then(|status| status.child_with_id_mut("node_state", "1"));
         let state = state.unwrap();
         state.set_attr("join", "member");
         state.set_attr("crmd", "online");
         let unchanged = there.clone();
-        keep_failures_current(&mut there, WallTime::from_secs(900));
+        keep_failures_current(&mut there, false, WallTime::from_secs(900));
         assert_eq!(there, unchanged);
-        keep_failures_current(&mut cib, WallTime::from_secs(900));
+        keep_failures_current(&mut cib, true, WallTime::from_secs(900));
         let operations = cib.descendants().filter(|element| element.name() == "lrm_rsc_op");
         operations.map(|operation| operation.attr("last-rc-change").unwrap().to_owned()).collect()
     }
@@ -173,6 +191,27 @@ mod tests {
     }
 
     #[test]
+    fn on_a_reachable_node_only_a_failed_stop_that_needs_fencing_stays() {
+        for (action, on_fail, date) in
+            [("stop", "", "900"), ("stop", "on-fail='block'", "100"), ("start", "", "100")]
+        {
+            let text = format!(
+                "<cib><configuration><resources><primitive id='db'><nvpair name='failure-timeout'/><op name='stop' {on_fail}/>\
+                 </primitive></resources></configuration><status><node_state id='1' join='member' crmd='online'><lrm>\
+                 <lrm_resources><lrm_resource id='db'>{}</lrm_resource></lrm_resources></lrm></node_state></status></cib>",
+                operation(action, 5, 1)
+            );
+            let mut cib = xml::parse(&text).unwrap();
+            keep_failures_current(&mut cib, true, WallTime::from_secs(900));
+            assert_eq!(
+                cib.descendants().find_map(|it| it.attr("last-rc-change")),
+                Some(date),
+                "{action} {on_fail}"
+            );
+        }
+    }
+
+    #[test]
     fn its_fail_count_is_not_over_either() {
         let text = format!(
             "<cib><configuration><nvpair name='failure-timeout'/></configuration><status><node_state id='1'><transient_attributes id='1'><instance_attributes id='s'>\
@@ -182,7 +221,7 @@ mod tests {
             operation("start", 5, 1)
         );
         let mut cib = xml::parse(&text).unwrap();
-        keep_failures_current(&mut cib, WallTime::from_secs(900));
+        keep_failures_current(&mut cib, true, WallTime::from_secs(900));
         let pairs = cib.descendants().filter(|element| element.name() == "nvpair");
         assert_eq!(pairs.filter_map(|pair| pair.attr("value")).collect::<Vec<_>>(), ["900", "100"]);
     }
