@@ -9,6 +9,10 @@ pub const FENCE_REASON: &str = "systole-fence-reason";
 /// The attribute of an `<lrm_resource>` whose operations were erased while the resource may have been active.
 pub const UNPROBED: &str = "systole-unprobed";
 
+/// The attribute of a history entry that a stop or demotion was following when its node joined: that action, and the entry's call ID.
+/// An update removes no attribute, so the mark ends when another result takes the entry (rule J2).
+pub const ENDING: &str = "systole-ending";
+
 /// The meta-attribute of such an entry's probe, whose result makes the DC run the scheduler again.
 pub const UNPROBED_META: &str = "systole_unprobed";
 

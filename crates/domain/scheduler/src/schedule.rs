@@ -22,8 +22,8 @@ pub struct Options {
     pub record_allocation: bool,
     /// Adds capacity and utilization lines to [`Schedule::scores`].
     pub record_utilization: bool,
-    /// Adds the target's [`crate::FenceSeries`] to fencing actions, and marks the monitors of resources that have failed.
-    /// Pacemaker's graphs have neither.
+    /// Adds what Pacemaker's graphs lack: the orderings of rules J2 and T11, the target's [`crate::FenceSeries`] in fencing actions,
+    /// and a mark on the monitors of resources that have failed.
     pub is_for_dc: bool,
 }
 
@@ -45,6 +45,11 @@ impl Default for Options {
 const FENCING_TIMEOUT_SINCE: FeatureSet = FeatureSet::new(3, 20, 2);
 
 impl Options {
+    /// Returns the options that predict what the DC will do.
+    pub fn for_dc() -> Options {
+        Options { is_for_dc: true, ..Options::default() }
+    }
+
     /// Returns options whose feature set is the compatibility level's or, if known and lower, the controller's.
     pub fn for_controller(compat: CompatLevel, controller: Option<FeatureSet>) -> Options {
         let own = compat.feature_set();

@@ -46,7 +46,15 @@ const DEPTH: usize = 3;
 pub(crate) fn strip(message: &Element) -> Element {
     let mut message = message.clone();
     strip_from(&mut message, DEPTH);
+    if message.attr("crm_task") == Some("join_confirm") {
+        strip_marks(&mut message);
+    }
     message
+}
+
+fn strip_marks(element: &mut Element) {
+    element.remove_attr(model::status::ENDING);
+    element.elements_mut().for_each(strip_marks);
 }
 
 fn strip_from(element: &mut Element, depth: usize) {

@@ -195,7 +195,7 @@ fn simulation(
 
 fn scheduled(cib: &Element, now: WallTime) -> (Cluster, Schedule) {
     let (cluster, _) = scheduler::unpack(cib, now);
-    let schedule = scheduler::schedule(&cluster, &Options::default());
+    let schedule = scheduler::schedule(&cluster, &Options::for_dc());
     (cluster, schedule)
 }
 

@@ -204,6 +204,10 @@ pub struct ResourceState {
     /// No actions are allowed, because of `on-fail=block` or `multiple-active=block`, for example.
     pub blocked: bool,
     pub start_pending: bool,
+    /// Restarted unless it moves or stops: its stop is in progress, or an ordering implies one (rules J2 and T11).
+    pub(crate) must_restart: bool,
+    /// Its demotion is in progress.
+    pub(crate) must_demote: bool,
     /// Must be stopped.
     pub stop: bool,
     /// Recovery from the failure includes a stop.

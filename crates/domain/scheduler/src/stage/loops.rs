@@ -7,6 +7,7 @@
 
 use crate::action::relation;
 use crate::handler::handler;
+use crate::plan::ActionGraph;
 use crate::{ActionId, ConfigIssue, ResourceId, Task};
 use graph::{Synapse, TransitionGraph};
 
@@ -31,7 +32,7 @@ handler! {
 impl LoopBreaker<'_> {
     /// Removes orderings and actions until the graph can run to completion.
     pub(super) fn repair(&mut self, graph: &mut TransitionGraph) {
-        let stuck = stuck(graph, &self.places(graph));
+        let stuck = stuck(graph, &places(self.actions, graph));
         if stuck.iter().any(|&stuck| stuck) {
             self.drop_unsatisfiable(graph);
             self.break_loops(graph);
@@ -40,22 +41,9 @@ impl LoopBreaker<'_> {
         }
     }
 
-    /// Returns each action's synapse index.
-    fn places(&self, graph: &TransitionGraph) -> Vec<Option<usize>> {
-        let mut places = vec![None; self.actions.len()];
-        for (at, synapse) in graph.synapses.iter().enumerate() {
-            for action in &synapse.actions {
-                if let Some(place) = places.get_mut(index_of(action.identity.id)) {
-                    *place = Some(at);
-                }
-            }
-        }
-        places
-    }
-
     /// Drops actions with inputs that are not in the graph, and their dependents.
     fn drop_unsatisfiable(&mut self, graph: &mut TransitionGraph) {
-        let places = self.places(graph);
+        let places = places(self.actions, graph);
         let missing = |id: i32| places.get(index_of(id)).copied().flatten().is_none();
         let waits = |synapse: &Synapse| {
             synapse.inputs.iter().any(|input| missing(input.id) && !self.is_serialized(input.id, synapse))
@@ -71,7 +59,7 @@ impl LoopBreaker<'_> {
             self.drop_synapses(graph, &places, gone, "it depends on an action that cannot run");
         }
         // The inputs that are still missing only serialize.
-        let places = self.places(graph);
+        let places = self::places(self.actions, graph);
         for synapse in &mut graph.synapses {
             let inputs = synapse.inputs.iter().map(|input| index_of(input.id));
             let missing: Vec<usize> =
@@ -138,7 +126,7 @@ impl LoopBreaker<'_> {
 
     /// Drops the weakest orderings of every cycle.
     fn break_loops(&mut self, graph: &mut TransitionGraph) {
-        let places = self.places(graph);
+        let places = places(self.actions, graph);
         let stuck = stuck(graph, &places);
         let mut edges = self.edges(graph, &places, &stuck);
         // Add the strongest edges first.
@@ -190,6 +178,15 @@ impl LoopBreaker<'_> {
         let connects = |id: ResourceId| {
             self.cluster.resource(id).remote_connection || self.cluster.resource(id).launcher.is_some()
         };
+        // A resource that moves to a remote node is stopped after that is connected, but only to shorten its outage.
+        let is_elsewhere = then.node.is_some_and(|node| self.cluster.node(node).connection != Some(one));
+        if self.cluster.resource(one).remote_connection
+            && one != other
+            && is_elsewhere
+            && (&first.task, &then.task) == (&Task::Start, &Task::Stop)
+        {
+            return 5;
+        }
         if one == other {
             return if self.cluster.resource(one).children.is_empty() { SAFETY } else { 1 };
         }
@@ -234,6 +231,52 @@ impl LoopBreaker<'_> {
             None => action.key.to_string(),
         }
     }
+}
+
+/// Adds orderings to a graph that can run to completion, except those that would keep it from that.
+pub(super) fn add_unless_cyclic(
+    actions: &mut ActionGraph,
+    graph: &mut TransitionGraph,
+    mut edges: Vec<(ActionId, ActionId)>,
+) {
+    edges.sort_unstable();
+    edges.dedup();
+    edges.retain(|&(first, then)| !actions[then].before.iter().any(|it| it.action == first && it.graphed));
+    if edges.is_empty() {
+        return;
+    }
+    let (places, mut acyclic) = (places(actions, graph), Acyclic::new(graph.synapses.len()));
+    for (then, synapse) in graph.synapses.iter().enumerate() {
+        for first in synapse.inputs.iter().filter_map(|input| places[index_of(input.id)]) {
+            acyclic.add(first, then, true);
+        }
+    }
+    for (first, then) in edges {
+        let Some((from, to)) = places[first.index()]
+            .zip(places[then.index()])
+            .filter(|&(from, to)| acyclic.add(from, to, false))
+        else {
+            continue;
+        };
+        let input =
+            graph.synapses[from].actions.first().map(|action| std::sync::Arc::clone(&action.identity));
+        graph.synapses[to].inputs.extend(input);
+        actions.order_actions(first, then, relation::ORDERED);
+        actions[then].before.iter_mut().filter(|it| it.action == first).for_each(|it| it.graphed = true);
+    }
+}
+
+/// Returns each action's synapse index.
+fn places(actions: &ActionGraph, graph: &TransitionGraph) -> Vec<Option<usize>> {
+    let mut places = vec![None; actions.len()];
+    for (at, synapse) in graph.synapses.iter().enumerate() {
+        for action in &synapse.actions {
+            if let Some(place) = places.get_mut(index_of(action.identity.id)) {
+                *place = Some(at);
+            }
+        }
+    }
+    places
 }
 
 fn action_of(synapse: &Synapse) -> Option<ActionId> {

@@ -7,6 +7,7 @@ mod assign;
 mod balancing;
 mod changes;
 mod conflicts;
+mod dependents;
 mod failed;
 mod fencing;
 mod graph;
@@ -24,7 +25,7 @@ pub(crate) mod scores;
 use crate::plan::Plan;
 use crate::resolve::Resolver;
 use crate::unpack::validate::Validator;
-use crate::{Cluster, NodeId, Options, Schedule};
+use crate::{Cluster, NodeId, Options, ResourceId, Schedule};
 use actions::ActionPlanner;
 use assign::Assigner;
 use changes::ChangeDetector;
@@ -54,11 +55,46 @@ pub enum Stage {
     Graph,
 }
 
+/// Limits the plans that are made again for restarts that imply others (rule T11).
+const REPLANS_MAX: usize = 8;
+
 /// Runs all stages in order, calling `begins` at the start of each [`Stage`].
 pub(crate) fn run(cluster: &Cluster, options: &Options, begins: &mut dyn FnMut(Stage)) -> Schedule {
+    let (mut plan, mut restarts) = (order(cluster, options, &[], begins), Vec::new());
+    for _ in (0..REPLANS_MAX).take_while(|_| options.is_for_dc) {
+        let unseen = dependents::unseen_restarts(cluster, &plan.status, &plan.actions);
+        if unseen.is_empty() {
+            break;
+        }
+        restarts.extend(unseen);
+        plan = order(cluster, options, &restarts, &mut |_| ());
+    }
+    let Plan { mut status, placement, mut actions, mut cache, mut report } = plan;
+
+    begins(Stage::Graph);
+    let mut graph =
+        GraphBuilder::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report)
+            .create_graph(options);
+    LoopBreaker::new(cluster, &mut actions, &mut report).repair(&mut graph);
+    if options.is_for_dc {
+        dependents::order_ends_first(cluster, &status, &mut actions, &mut graph);
+    }
+    graph.options.held = conflicts::held_actions(cluster, &status, &placement, &actions, &graph);
+    Plan { status, placement, actions, cache, report }.into_schedule(cluster, graph)
+}
+
+/// Runs the stages up to the orderings, with some primitives due to restart.
+fn order(
+    cluster: &Cluster,
+    options: &Options,
+    restarts: &[ResourceId],
+    begins: &mut dyn FnMut(Stage),
+) -> Plan {
     let plan = place(cluster, options, &[], begins);
     let Plan { mut status, mut placement, mut actions, mut cache, mut report } =
         parking::release_if_needed(cluster, plan, |released| place(cluster, options, released, &mut |_| ()));
+
+    restarts.iter().for_each(|&id| status.resource_mut(id).must_restart = true);
 
     begins(Stage::Probes);
     Prober::new(cluster, &mut status, &mut placement, &mut actions, &mut cache, &mut report)
@@ -75,6 +111,7 @@ pub(crate) fn run(cluster: &Cluster, options: &Options, begins: &mut dyn FnMut(S
         failed::mark_monitors(cluster, &status, &mut actions);
         repromotion::order_after_starts(cluster, &status, &mut actions);
         pending::keep_in_graph(cluster, &mut actions);
+        pending::serialize_first(cluster, &mut actions);
         pending::mark_queued(
             cluster,
             Resolver::new(cluster, &status, &placement, &mut cache, &mut report),
@@ -87,14 +124,7 @@ pub(crate) fn run(cluster: &Cluster, options: &Options, begins: &mut dyn FnMut(S
         Orderer::new(cluster, &mut status, &mut placement, &mut actions, &mut cache, &mut report);
     orderer.apply_orderings();
     orderer.place_actions();
-
-    begins(Stage::Graph);
-    let mut graph =
-        GraphBuilder::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report)
-            .create_graph(options);
-    LoopBreaker::new(cluster, &mut actions, &mut report).repair(&mut graph);
-    graph.options.held = conflicts::held_actions(cluster, &status, &placement, &actions, &graph);
-    Plan { status, placement, actions, cache, report }.into_schedule(cluster, graph)
+    Plan { status, placement, actions, cache, report }
 }
 
 /// Runs the stages up to the assignment, with the `released` nodes no longer parked.

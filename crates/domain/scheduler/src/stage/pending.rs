@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Makes the DC wait for the operations that an earlier DC has initiated (rule J2).
 
+use super::dependents::primitives;
+use crate::action::relation;
 use crate::plan::ActionGraph;
+use crate::plan::actions::orderings::Side;
 use crate::resolve::Resolver;
 use crate::{Cluster, MetaKey, ResourceId, Task};
 use graph::QUEUED_META;
@@ -25,6 +28,19 @@ pub(super) fn keep_in_graph(cluster: &Cluster, actions: &mut ActionGraph) {
             );
         }
         kept.into_iter().for_each(|action| actions[action].always_in_graph = true);
+    }
+}
+
+/// Lets a start that is in progress go first among those that are serialized with it.
+pub(super) fn serialize_first(cluster: &Cluster, actions: &mut ActionGraph) {
+    let is_starting = |side: &Side| {
+        let mut all = side.resource.into_iter().flat_map(|id| primitives(cluster, id));
+        all.any(|id| cluster.resource(id).state.start_pending)
+    };
+    for ordering in actions.orderings.iter_mut().filter(|it| it.flags == relation::SERIALIZE) {
+        if is_starting(&ordering.then) && !is_starting(&ordering.first) {
+            std::mem::swap(&mut ordering.first, &mut ordering.then);
+        }
     }
 }
 

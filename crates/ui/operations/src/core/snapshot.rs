@@ -65,7 +65,7 @@ impl Snapshot {
     pub fn settled(mut cib: Element, now: WallTime) -> Snapshot {
         let mut cluster = scheduler::unpack(&cib, now).0;
         for _ in 0..TRANSITIONS_MAX {
-            let schedule = scheduler::schedule(&cluster, &scheduler::Options::default());
+            let schedule = scheduler::schedule(&cluster, &scheduler::Options::for_dc());
             // The simulation clears no failure, so that action would be due in every transition.
             if !schedule.actions.iter().any(|it| is_due(it) && it.task != Task::ClearFailcount) {
                 break;

@@ -8,8 +8,9 @@ use super::adopted::Adopted;
 use super::digests;
 use crate::core::NodeId;
 use messages::execd::{Agent, OpResult, ParameterLists, Parameters};
-use model::status::may_run_after;
+use model::status::{ENDING, may_run_after};
 use model::{ExecStatus, FeatureSet, OcfCode, OpKey, TransitionKey};
+use node_state::OpRecord;
 use std::collections::BTreeMap;
 use xml::Element;
 
@@ -123,10 +124,18 @@ pub(in crate::core) fn would_hide(result: &OpResult, next: &OpResult) -> bool {
     shares_its_place && result.action != next.action && matches!(next.action.as_str(), "start" | "promote")
 }
 
+/// Notes in a resource's last entry that this action follows it (rule J2).
+fn mark_ending(resource: &mut Element, action: &str) {
+    let once = resource.elements_mut().filter(|entry| OpRecord(entry).interval().is_zero());
+    if let Some(last) = once.max_by_key(|entry| OpRecord(entry).call_id()) {
+        last.set_attr(ENDING, format!("{action} {}", last.attr("call-id").unwrap_or_default()));
+    }
+}
+
 /// Returns a node's `<lrm>`, including pending operations.
 ///
-/// A pending start or promotion must show, or the resource is started elsewhere as well. A pending stop or demotion does not:
-/// until it ends, the resource counts as active.
+/// A pending start or promotion must show, or the resource is started elsewhere as well. A pending stop or demotion must not
+/// replace the last entry, since the resource counts as active until it ends. It only marks that entry.
 pub(in crate::core) fn to_lrm(
     history: &NodeHistory,
     under_way: &[(&Agent, OpResult)],
@@ -154,6 +163,11 @@ pub(in crate::core) fn to_lrm(
         let begins = model::status::brings_up(&pending.action);
         let known = resources.child_with_id("lrm_resource", id);
         if !begins && known.is_some_and(|known| known.elements().next().is_some()) {
+            if matches!(pending.action.as_str(), "stop" | "demote")
+                && let Some(known) = resources.child_with_id_mut("lrm_resource", id)
+            {
+                mark_ending(known, &pending.action);
+            }
             continue;
         }
         if known.is_none() {

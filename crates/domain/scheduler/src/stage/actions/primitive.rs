@@ -62,9 +62,11 @@ impl ActionPlanner<'_> {
             && assigned.is_some()
             && current != assigned
             && self.status.resource(id).next_role >= Role::Started;
-        let mut migrate = moving && self.can_migrate(id, current);
-        let mut need_stop = moving;
-        let mut need_promote = false;
+        let state = self.status.resource(id);
+        let must_restart = state.must_restart && current.is_some();
+        let mut need_promote = state.must_demote && state.next_role == Role::Promoted;
+        let mut migrate = moving && !must_restart && self.can_migrate(id, current);
+        let mut need_stop = moving || must_restart;
         let (source, target) =
             (self.status.resource(id).migration_source, self.status.resource(id).migration_target);
         let continuing = source.is_some()

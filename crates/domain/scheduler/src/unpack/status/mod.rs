@@ -87,8 +87,13 @@ impl StatusReader<'_> {
 
     /// Unpacks the histories that are ready. Returns whether there were any.
     fn unpack_histories(&mut self, status: &Element, include_lost: bool) -> bool {
-        let mut any = false;
-        for state in node_state::in_status(status) {
+        let (mut any, mut states) = (false, Vec::from_iter(node_state::in_status(status)));
+        // With `shutdown-lock`, a remote node does not wait for its connection's history. Pacemaker then takes it for offline
+        // if its entry precedes that of the connection's host.
+        if self.cluster.options.shutdown_lock {
+            states.sort_by_key(|state| node_state::is_remote(state));
+        }
+        for state in states {
             any |= self.unpack_node_history(state, include_lost);
         }
         any
