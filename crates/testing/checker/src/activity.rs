@@ -114,9 +114,9 @@ impl Activity {
         self.running.get(call).copied()
     }
 
-    /// Returns the running agents that the present DC has initiated. A new DC does not wait for those of the last.
-    pub fn initiated(&self) -> impl Iterator<Item = &Call> {
-        self.running.iter().filter(|(_, began)| self.is_of_present_dc(**began)).map(|(call, _)| call)
+    /// Returns the agents that are running on sound nodes.
+    pub fn running(&self) -> impl Iterator<Item = &Call> {
+        self.running.keys().filter(|call| self.is_sound(&call.node))
     }
 
     fn is_of_present_dc(&self, began: Duration) -> bool {

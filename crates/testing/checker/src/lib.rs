@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Judges a cluster by its configuration and by what its agents did, in the simulator and in the lab.
 //!
-//! The checker shares no code with the scheduler, the graph or the controller, so a wrong plan does not pass. It demands only what
-//! Pacemaker achieves too; `docs/checker.md` has the rules. [`sample`] generates configurations for it.
+//! The checker shares no code with the scheduler, the graph or the controller, so a wrong plan does not pass.
+//! `docs/checker.md` has the rules. [`sample`] generates configurations for it.
 
 mod activity;
 mod configuration;

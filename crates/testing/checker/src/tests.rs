@@ -65,6 +65,7 @@ fn orderings_hold_in_both_directions_and_after_fencing() {
         );
         let lost = "n1 does a start, n2 does b start, wait 9, n1 power off crash, n2 fenced n1 off done";
         assert_needs(Rule::Ordering, order, &format!("{lost}, [n2 does b stop, ]n2 does a start"));
+        assert_needs(Rule::Ordering, order, &format!("{lost}, n2 change, [n2 does b stop, ]n2 does a start"));
     }
 }
 
@@ -72,6 +73,8 @@ fn orderings_hold_in_both_directions_and_after_fencing() {
 fn serialized_starts_do_not_overlap() {
     let order = "<rsc_order first='a' then='b' kind='Serialize'/>";
     assert_needs(Rule::Serialization, order, "n1 agent b start, [n1 agent b start 0, ]n2 does a start");
+    let new_dc = "n1 agent b start, n3 power off crash, [n1 agent b start 0, ]n2 does a start";
+    assert_needs(Rule::Serialization, order, new_dc);
 }
 
 #[test]

@@ -15,9 +15,7 @@ pub(super) fn mandatory(evidence: &Evidence<'_>, event: &Event) -> Vec<String> {
     let orderings = evidence.configuration.orderings.iter();
     let lacking = |placed: &Placed| -> Vec<String> {
         let own = orderings.clone().filter(|it| it.then.is(&placed.resource, placed.role));
-        let unmet = own.filter(|it| {
-            providers(evidence, it, &placed.node).next().is_none() && !is_being_demoted(evidence, it)
-        });
+        let unmet = own.filter(|it| providers(evidence, it, &placed.node).next().is_none());
         unmet.map(|it| format!("{placed} lacks {}, which is ordered before it", it.first)).collect()
     };
     match event {
@@ -33,13 +31,6 @@ pub(super) fn mandatory(evidence: &Evidence<'_>, event: &Event) -> Vec<String> {
         }
         _ => Vec::new(),
     }
-}
-
-/// When an ordering restarts a promoted instance in place, Pacemaker plans no promotion yet, so nothing waits for one.
-fn is_being_demoted(evidence: &Evidence<'_>, Ordering { first, .. }: &Ordering) -> bool {
-    first.role == Role::Promoted
-        && evidence.configuration.orderings.iter().any(|it| it.then.resource == first.resource)
-        && evidence.instances.of(&first.resource, first.role).any(|(_, it)| it.state == State::Ending)
 }
 
 /// Returns the nodes on which the cluster may take `first` to be active, as far as they matter on `node`.
@@ -78,20 +69,19 @@ fn dependents(evidence: &Evidence<'_>, ordering: &Ordering, node: &str) -> Vec<P
 /// After `first` was lost with its node, `then` ends before `first` begins again.
 #[derive(Debug, Default)]
 pub(super) struct Restarts {
-    /// The roles that were lost in the last unplanned event.
+    /// The roles that were lost, and have not begun again.
     lost: Vec<Placed>,
 }
 
 impl Restarts {
     pub fn judge(&mut self, evidence: &Evidence<'_>, event: &Event) -> Vec<String> {
-        if evidence.is_unplanned {
-            self.lost = evidence.lost_roles(event);
+        self.lost.extend(evidence.lost_roles(event));
+        let Some(new) = evidence.new_role(event) else { return Vec::new() };
+        let is_same = |lost: &mut Placed| (&lost.resource, lost.role) == (&new.resource, new.role);
+        let was_lost = self.lost.extract_if(.., is_same).count() > 0;
+        if !was_lost || !evidence.instances.possible(&new.resource, new.role).is_empty() {
+            return Vec::new();
         }
-        let is_recovery = |new: &Placed| {
-            self.lost.iter().any(|lost| (&lost.resource, lost.role) == (&new.resource, new.role))
-                && evidence.instances.possible(&new.resource, new.role).is_empty()
-        };
-        let Some(new) = evidence.new_role(event).filter(is_recovery) else { return Vec::new() };
         let own = evidence.configuration.orderings.iter().filter(|it| it.first.is(&new.resource, new.role));
         let late = own.flat_map(|it| dependents(evidence, it, &new.node));
         late.map(|then| format!("{new} is recovered before {then} has ended")).collect()
@@ -109,6 +99,6 @@ pub(super) fn serialized(evidence: &Evidence<'_>, event: &Event) -> Vec<String> 
             && other.resource != resource
             && pairs.any(|pair| pair.contains(&resource) && pair.contains(&other.resource))
     };
-    let others = evidence.activity.initiated().filter(is_serialized);
+    let others = evidence.activity.running().filter(is_serialized);
     others.map(|other| format!("{resource} starts during {other}")).collect()
 }
