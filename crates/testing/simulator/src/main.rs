@@ -187,6 +187,12 @@ fn broken(scenario: &Scenario) -> Vec<&'static str> {
     }
 }
 
+/// Whether a scenario that has failed passes once all nodes run Systole.
+fn needs_pacemaker_peers(scenario: &Scenario) -> bool {
+    let topology = scenario.topology.without(simulator::Feature::PacemakerPeers);
+    topology.is_some_and(|topology| broken(&Scenario { topology, ..scenario.clone() }).is_empty())
+}
+
 fn write_all(folder: &Path, files: &BTreeMap<String, String>) -> std::io::Result<()> {
     std::fs::create_dir_all(folder)?;
     files.iter().try_for_each(|(name, text)| std::fs::write(folder.join(name), text))

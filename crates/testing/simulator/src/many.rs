@@ -2,7 +2,7 @@
 //! Runs seeds in parallel and reports progress.
 
 use crate::output::print;
-use crate::{Options, Verdict, report};
+use crate::{Options, Verdict, needs_pacemaker_peers, report};
 use simulator::Coverage;
 use std::ops::Range;
 use std::sync::{Mutex, PoisonError};
@@ -18,6 +18,8 @@ struct Tally {
     seeds: Range<u64>,
     runs: u64,
     wrong: u64,
+    /// Those of `wrong` that pass without Pacemaker nodes.
+    mixed: u64,
     worst: Verdict,
     lasted: Duration,
     coverage: Coverage,
@@ -30,8 +32,8 @@ impl Tally {
         let hours = self.lasted.as_secs_f64() / 3600.0;
         let each = if jobs > 1 { " on each processor" } else { "" };
         eprintln!(
-            "{} runs, {} failed, {hours:.1} virtual hours, {speed:.0} times real time{each}",
-            self.runs, self.wrong
+            "{} runs, {} failed ({} only beside Pacemaker nodes), {hours:.1} virtual hours, {speed:.0} times real time{each}",
+            self.runs, self.wrong, self.mixed
         );
     }
 }
@@ -46,7 +48,7 @@ pub(crate) fn new_seeds() -> Range<u64> {
 pub(crate) fn many(seeds: Range<u64>, options: &Options) -> Verdict {
     let now = Instant::now();
     let (worst, coverage, lasted) = (Verdict::Well, Coverage::default(), Duration::ZERO);
-    let tally = Tally { began: now, told: now, seeds, runs: 0, wrong: 0, worst, lasted, coverage };
+    let tally = Tally { began: now, told: now, seeds, runs: 0, wrong: 0, mixed: 0, worst, lasted, coverage };
     let (tally, jobs) = (Mutex::new(tally), options.jobs.max(1));
     // Poisoning is harmless: the lock only guards counters.
     let lock = || tally.lock().unwrap_or_else(PoisonError::into_inner);
@@ -56,10 +58,13 @@ pub(crate) fn many(seeds: Range<u64>, options: &Options) -> Verdict {
                 lock().seeds.next().filter(|_| options.hours.is_none_or(|limit| now.elapsed() < limit));
             let Some(seed) = next else { return };
             let mut coverage = Coverage::default();
-            let (verdict, span) = report(&options.scenario_of(seed), options, &mut coverage);
+            let scenario = options.scenario_of(seed);
+            let (verdict, span) = report(&scenario, options, &mut coverage);
+            let is_mixed = verdict != Verdict::Well && needs_pacemaker_peers(&scenario);
             let mut tally = lock();
             tally.runs += 1;
             tally.wrong += u64::from(verdict != Verdict::Well);
+            tally.mixed += u64::from(is_mixed);
             tally.worst = tally.worst.max(verdict);
             tally.lasted += span;
             tally.coverage.merge(&coverage);

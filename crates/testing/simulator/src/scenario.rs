@@ -51,6 +51,8 @@ pub struct Scenario {
     pub agents_take: Option<Duration>,
     /// Whether the outcome is compared with that of a cluster without Systole's ways to recover faster.
     pub is_differential: bool,
+    /// The checks that fail because of a known problem.
+    pub expected: Vec<String>,
     /// The faults, in order.
     pub faults: Vec<Moment>,
 }
@@ -80,6 +82,7 @@ impl fmt::Display for Scenario {
         if self.is_differential {
             writeln!(f, "differential")?;
         }
+        self.expected.iter().try_for_each(|check| writeln!(f, "expect {check}"))?;
         for Moment { at, fault } in &self.faults {
             writeln!(f, "{:>10} {fault}", Seconds(*at))?;
         }
@@ -103,6 +106,7 @@ impl FromStr for Scenario {
             absent: Vec::new(),
             agents_take: None,
             is_differential: false,
+            expected: Vec::new(),
             faults: Vec::new(),
         };
         for (number, line) in (1..).zip(text.lines()) {
@@ -136,6 +140,7 @@ impl Scenario {
             "absent" => self.absent = rest.split_whitespace().map(str::to_owned).collect(),
             "agents-take" => self.agents_take = Some(span(rest.trim())?),
             "differential" => self.is_differential = true,
+            "expect" => self.expected.push(rest.trim().to_owned()),
             at => self.faults.push(Moment { at: span(at)?, fault: rest.parse()? }),
         }
         Ok(())
@@ -153,6 +158,7 @@ seed 17
 topology levels,remote
 absent n3 n4
 agents-take 2.500
+expect true status
      0.250 kill pacemaker-controld n1 1.000
     12.000 split n1 n2
     12.345 slow db stop 61.500

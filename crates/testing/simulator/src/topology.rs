@@ -138,6 +138,12 @@ impl Topology {
         self.0.insert(Feature::Services);
     }
 
+    /// Returns the topology without a feature, if it has that.
+    pub fn without(&self, feature: Feature) -> Option<Topology> {
+        let mut rest = self.clone();
+        rest.0.remove(&feature).then_some(rest)
+    }
+
     fn conflict_with(&self, new: Feature) -> Option<Feature> {
         let conflicts = |old: &Feature| {
             CONFLICTS.contains(&(*old, new))

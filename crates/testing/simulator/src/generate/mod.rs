@@ -190,6 +190,7 @@ fn plan(topology: Topology, seed: u64, nodes: usize, faults: Option<usize>) -> S
         absent: Vec::new(),
         agents_take: None,
         is_differential: faults.is_none(),
+        expected: Vec::new(),
         faults: Vec::new(),
     };
     let mut planner = Planner::new(&scenario, Rng::new(seed));

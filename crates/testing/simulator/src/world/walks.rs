@@ -40,6 +40,8 @@ pub(super) struct Walks {
 struct Graph {
     actions: BTreeMap<i32, Action>,
     ended: BTreeSet<i32>,
+    /// The nodes that have lost their power since it was planned.
+    off: BTreeSet<String>,
     /// The unfinished operations that the input listed.
     beside: BTreeSet<String>,
     /// [`Walks::troubles`] when it was planned.
@@ -64,9 +66,13 @@ impl Graph {
     /// Returns an incomplete action that this one must wait for.
     fn in_the_way_of(&self, id: i32) -> Option<&str> {
         let (mut open, mut seen) = (self.actions.get(&id)?.after.clone(), BTreeSet::new());
+        // An action ends with its node. A notification follows an action that has failed, too.
+        let is_notification = self.actions[&id].key.as_ref().is_some_and(|key| key.contains("_post_notify_"));
+        let is_cut_off =
+            |it: &Action| is_notification && it.node.as_ref().is_some_and(|node| self.off.contains(node));
         while let Some(earlier) = open.pop() {
             let Some(known) = self.actions.get(&earlier).filter(|_| seen.insert(earlier)) else { continue };
-            if !known.is_work {
+            if !known.is_work || is_cut_off(known) {
                 open.extend(&known.after);
             } else if !self.ended.contains(&earlier) {
                 return known.key.as_deref();
@@ -196,6 +202,13 @@ impl Walks {
         }
         if action.is_work {
             self.in_flight.insert((id, transition));
+        }
+    }
+
+    /// Records that a node has lost its power.
+    pub fn powered_off(&mut self, node: &str) {
+        for graph in self.graphs.values_mut().chain(self.planned.values_mut()) {
+            graph.off.insert(node.to_owned());
         }
     }
 

@@ -6,6 +6,9 @@ fn every_scenario_names_a_rule() {
     let protocol = include_str!("../../../../../docs/protocol.md");
     for entry in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/scenarios")).unwrap() {
         let path = entry.unwrap().path();
+        if path.is_dir() {
+            continue;
+        }
         let text = std::fs::read_to_string(&path).unwrap();
         let rule = text.lines().nth(1).and_then(|line| line.strip_prefix("# Rule "));
         let exists = rule.is_some_and(|rule| protocol.contains(&format!("\n**{rule} ")));

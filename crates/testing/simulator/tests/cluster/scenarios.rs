@@ -1,18 +1,37 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Every scenario in `scenarios/`: each was once a fault of the product, or stands for one that must never be.
+//! The scenarios in `scenarios/` have to pass, and those in `scenarios/open/` show known problems.
 
 use simulator::{Scenario, run, watch};
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+fn read_all(folder: &str) -> impl Iterator<Item = (PathBuf, Scenario)> {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join(folder);
+    let mut paths: Vec<_> = folder.read_dir().unwrap().map(|entry| entry.unwrap().path()).collect();
+    paths.retain(|path| path.is_file());
+    paths.sort();
+    assert!(!paths.is_empty(), "there are no scenarios in {}", folder.display());
+    paths.into_iter().step_by(if crate::IS_SAMPLE { 25 } else { 1 }).map(|path| {
+        let scenario = std::fs::read_to_string(&path).unwrap().parse().unwrap();
+        (path, scenario)
+    })
+}
 
 #[test]
 fn what_was_mended_stays_mended() {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/scenarios");
-    let mut paths: Vec<_> = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
-    paths.sort();
-    assert!(!paths.is_empty(), "there are no scenarios in {folder}");
-    for path in paths.into_iter().step_by(if crate::IS_SAMPLE { 25 } else { 1 }) {
-        let scenario: Scenario = std::fs::read_to_string(&path).unwrap().parse().unwrap();
+    for (path, scenario) in read_all("scenarios") {
         let found: Vec<String> = run(&scenario).violations.iter().map(ToString::to_string).collect();
         assert!(found.is_empty(), "{}: {}\n{}", path.display(), scenario.guards, found.join("\n"));
+    }
+}
+
+#[test]
+fn known_problems_fail_as_recorded() {
+    for (path, scenario) in read_all("scenarios/open") {
+        let failed = BTreeSet::from_iter(run(&scenario).violations.iter().map(|found| found.check));
+        let advice = "if this is fixed, move it to scenarios/ and delete its entry in docs/status.md";
+        assert!(!failed.is_empty(), "{}: {advice}", path.display());
+        assert_eq!(failed, scenario.expected.iter().map(String::as_str).collect(), "{}", path.display());
     }
 }
 
