@@ -51,8 +51,9 @@ impl<'a> OpRecord<'a> {
         self.number("last-rc-change")
     }
 
+    /// A step of the clock can make the recorded time negative, which counts as 0.
     pub fn exec_ms(self) -> Option<u64> {
-        self.number("exec-time")
+        self.number("exec-time").map(|ms: i64| ms.max(0).unsigned_abs())
     }
 
     #[inline]

@@ -233,7 +233,7 @@ impl LoopBreaker<'_> {
     }
 }
 
-/// Adds orderings to a graph that can run to completion, except those that would keep it from that.
+/// Adds orderings to a graph that can run to completion, except those that it implies, or that would close a cycle.
 pub(super) fn add_unless_cyclic(
     actions: &mut ActionGraph,
     graph: &mut TransitionGraph,
@@ -254,7 +254,7 @@ pub(super) fn add_unless_cyclic(
     for (first, then) in edges {
         let Some((from, to)) = places[first.index()]
             .zip(places[then.index()])
-            .filter(|&(from, to)| acyclic.add(from, to, false))
+            .filter(|&(from, to)| !acyclic.is_implied(from, to) && acyclic.add(from, to, false))
         else {
             continue;
         };
@@ -364,6 +364,13 @@ impl Acyclic {
         self.edges[first].push(then);
         self.back[then].push(first);
         true
+    }
+
+    /// Whether a path is known to order two vertices already. This spends at most half of the budget, which needed edges share.
+    fn is_implied(&mut self, first: usize, then: usize) -> bool {
+        let last = self.rank[then];
+        self.visits_left > EDGE_VISITS_MAX / 2
+            && self.reached(first, true, |rank| rank <= last).contains(&then)
     }
 
     /// Returns the vertices reachable from `from` within a range of ranks, including itself, sorted by rank.
