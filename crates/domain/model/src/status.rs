@@ -10,7 +10,7 @@ pub const FENCE_REASON: &str = "systole-fence-reason";
 pub const UNPROBED: &str = "systole-unprobed";
 
 /// The attribute of a history entry that a stop or demotion was following when its node joined: that action, and the entry's call ID.
-/// An update removes no attribute, so the mark ends when another result takes the entry (rule J2).
+/// An update removes no attribute, so the mark counts only until a later call has a result (rule J2).
 pub const ENDING: &str = "systole-ending";
 
 /// The meta-attribute of such an entry's probe, whose result makes the DC run the scheduler again.

@@ -348,3 +348,17 @@ fn a_move_that_only_spreads_the_load_waits_for_the_probe_after_a_clean_up() {
         assert!(free.contains("new") && free.contains("web") == is_free, "{}: {free}", case.constraints);
     }
 }
+
+#[test]
+fn a_stop_in_progress_is_repeated_until_a_later_call_has_a_result() {
+    let marked = started("a", 0).replace("call-id=", "systole-ending='stop 1' call-id=");
+    let later = "<lrm_rsc_op id='a_later' operation='start' call-id='3' interval='0' rc-code='0' op-status='0' \
+                 transition-key='1:2:0:x' op-digest='f2317cad3d54cec5d7d7aa7d0bf35cf8'/></lrm_resource>";
+    for (history, stops) in [(marked.replace("</lrm_resource>", later), false), (marked, true)] {
+        let case = Case { resources: primitives("a"), history, options: NO_PROBES, ..Case::default() };
+        let (cluster, _) = scheduler::unpack(&case.cib(), model::WallTime::from_secs(1_700_000_000));
+        let graph = scheduler::schedule(&cluster, &scheduler::Options::for_dc()).graph;
+        let mut actions = graph.synapses.iter().flat_map(|it| &it.actions);
+        assert_eq!(actions.any(|it| *it.identity.operation_key == *"a_stop_0"), stops);
+    }
+}

@@ -68,7 +68,7 @@ pub enum Basis {
     Planned,
     /// The node was compared with one on which it works.
     Compared,
-    /// It has succeeded there at this time, in seconds since the epoch, and nothing that was compared has changed since.
+    /// The start has succeeded there at this time, in seconds since the epoch, and nothing that was compared has changed since.
     Ran(i64),
 }
 

@@ -206,7 +206,7 @@ pub struct ResourceState {
     pub start_pending: bool,
     /// Restarted unless it moves or stops: its stop is in progress, or an ordering implies one (rules J2 and T11).
     pub(crate) must_restart: bool,
-    /// Its demotion is in progress.
+    /// A demotion is in progress (rule J2).
     pub(crate) must_demote: bool,
     /// Must be stopped.
     pub stop: bool,

@@ -40,14 +40,14 @@ pub struct Inspection {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Checked {
     pub is_active: bool,
-    /// Its own unit is enabled. Only the drill of release 0.2.0 reads this.
+    /// The resource's own unit is enabled. Only the drill of release 0.2.0 reads this.
     pub starts_at_boot: bool,
     /// The text is a clause that names neither the resource nor the node.
     pub obstacle: Option<Finding>,
     pub validation: Validation,
     pub needs: BTreeSet<Need>,
     pub follows: Follows,
-    /// It runs here, and may be a daemon, but none was found.
+    /// The resource runs here, and may be a daemon, but none was found.
     pub lacks_processes: bool,
 }
 

@@ -120,7 +120,7 @@ pub struct Fact {
     pub digest: Option<String>,
     /// Not every user may read the file, and so its digest.
     pub is_private: bool,
-    /// It is a folder without entries.
+    /// A folder without entries.
     pub is_empty: bool,
     /// The path with the links followed, if that is another one.
     pub real_path: Option<String>,

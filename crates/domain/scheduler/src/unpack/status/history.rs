@@ -96,6 +96,14 @@ pub(crate) fn active_range(operations: &[Element]) -> (Option<usize>, Option<usi
     (start.or(by_role).or(by_monitor), stop)
 }
 
+/// Returns the stop or demotion that was in progress when the node joined, unless a later call has a result (rule J2).
+fn ending(operations: &[Element]) -> Option<Task> {
+    let mut marks = operations.iter().filter_map(|op| op.attr(model::status::ENDING)?.split_once(' '));
+    let once = operations.iter().map(OpRecord).filter(|op| op.interval().is_zero());
+    let is_last = |call: &str| call.parse().ok() == once.clone().filter_map(OpRecord::call_id).max();
+    marks.find(|(_, call)| is_last(call)).map(|(action, _)| Task::from(action))
+}
+
 impl StatusReader<'_> {
     pub(super) fn unpack_resource_history(&mut self, node: NodeId, entry: &Element) {
         let Some(history_id) = entry.id() else { return };
@@ -118,6 +126,13 @@ impl StatusReader<'_> {
         let mut failure = Failure::default();
         for operation in &operations {
             self.unpack_operation(resource, node, operation, &mut failure);
+        }
+        let state = self.status.resource_mut(resource);
+        if state.role > Role::Stopped
+            && let Some(task) = ending(&operations)
+        {
+            state.must_demote |= task == Task::Demote;
+            state.must_restart |= task == Task::Stop;
         }
         self.add_active_recurring(resource, node, &operations);
         self.apply_history(resource, node, &failure);

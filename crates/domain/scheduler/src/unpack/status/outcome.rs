@@ -99,14 +99,6 @@ impl StatusReader<'_> {
             self.mask_probe_failure(&outcome, failure);
             return;
         }
-        let ending = xml.attr(model::status::ENDING).and_then(|mark| mark.split_once(' '));
-        if let Some((task, _)) = ending.filter(|(_, call)| xml.attr("call-id") == Some(call))
-            && model::status::may_run_after(outcome.task.as_str(), model::Interval::ZERO, outcome.rc)
-        {
-            let state = self.status.resource_mut(resource);
-            state.must_demote |= task == "demote";
-            state.must_restart |= task == "stop";
-        }
         let banned =
             if self.status.resource(resource).unique { resource } else { self.cluster.top_of(resource) };
         match outcome.status {
