@@ -3,8 +3,8 @@
 
 use super::{Checked, Fact, Inspection, Inspections, Kind, Need, Source, Thing, Validation};
 use crate::drill::{Finding, Readiness};
+use core::net::SocketAddr;
 use std::collections::BTreeSet;
-use std::net::SocketAddr;
 use std::path::Path;
 
 /// A start or a promotion in a plan.
