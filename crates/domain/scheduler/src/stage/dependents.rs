@@ -37,11 +37,16 @@ fn has(actions: &ActionGraph, id: ResourceId, task: &Task) -> bool {
     required(actions, id, task).next().is_some()
 }
 
+/// A migration that an abort has interrupted has only its second half left.
+fn migrates(actions: &ActionGraph, id: ResourceId) -> bool {
+    has(actions, id, &Task::MigrateTo) || has(actions, id, &Task::MigrateFrom)
+}
+
 /// Whether an instance has the role that `end` ends, and keeps it throughout.
 fn stays(status: &Status, actions: &ActionGraph, id: ResourceId, end: &Task) -> bool {
     let state = status.resource(id);
     let has_role = !state.active_on.is_empty() && (*end == Task::Stop || state.role == Role::Promoted);
-    has_role && (!has(actions, id, end) || has(actions, id, &Task::MigrateTo))
+    has_role && (!has(actions, id, end) || migrates(actions, id))
 }
 
 /// A mandatory, symmetrical ordering.
@@ -91,8 +96,7 @@ pub(super) fn unseen_restarts(cluster: &Cluster, status: &Status, actions: &Acti
     {
         let staying =
             primitives(cluster, dependent).into_iter().filter(|&id| stays(status, actions, id, &end));
-        let (migrating, running): (Vec<_>, Vec<_>) =
-            staying.partition(|&id| has(actions, id, &Task::MigrateTo));
+        let (migrating, running): (Vec<_>, Vec<_>) = staying.partition(|&id| migrates(actions, id));
         let is_lost = |all: Vec<ResourceId>| all.iter().all(|&id| status.resource(id).active_on.is_empty());
         if !migrating.is_empty() && members(cluster, provider).any(is_lost) {
             found.extend(migrating.into_iter().filter(is_unmarked));
@@ -121,9 +125,7 @@ pub(super) fn order_ends_first(
     let mut by_dependent: BTreeMap<ResourceId, Vec<&Dependency>> = BTreeMap::new();
     all.iter().for_each(|it| by_dependent.entry(it.dependent).or_default().push(it));
     for direct in &all {
-        let ending = primitives(cluster, direct.dependent)
-            .into_iter()
-            .filter(|&id| !has(actions, id, &Task::MigrateTo));
+        let ending = primitives(cluster, direct.dependent).into_iter().filter(|&id| !migrates(actions, id));
         let ends = Vec::from_iter(ending.flat_map(|id| in_graph(id, &direct.end)));
         let (mut open, mut seen) = (Vec::from_iter((!ends.is_empty()).then_some(direct)), BTreeSet::new());
         while let Some(Dependency { provider, changes, is_interleaved, .. }) = open.pop() {

@@ -48,23 +48,21 @@ fn place(id: &str, on_dc: bool) -> String {
 
 #[test]
 fn clients_stop_before_their_lost_server_starts_again() {
-    assert_catches(Flaw::FencesBeforeHeldRecovery, || {
-        let client =
-            |id: &str| place(id, true) + &format!("<rsc_order id='db-{id}' first='db' then='{id}'/>");
-        let resources = watched("db") + &watched("app") + &slow("batch");
-        let mut world = cluster(&resources, &(place("db", false) + &client("app") + &client("batch")));
-        world.physics.slow.insert(("batch".into(), "start".into()), MINUTE);
-        world.run_for(MINUTE / 2);
-        let server = world.physics.runs_on("db")[0].to_owned();
-        let known = world.physics.facts().len();
-        world.crash(&server);
-        world.run_for(2 * MINUTE);
-        let position = |what: What| world.physics.facts()[known..].iter().position(|fact| fact.what == what);
-        let start = position(What::Starting("db".into())).unwrap();
-        let is_right =
-            ["app", "batch"].map(|id| position(What::Stopped(id.into())).is_some_and(|stop| stop < start));
-        (world, is_right == [true; 2])
-    });
+    let client = |id: &str| place(id, true) + &format!("<rsc_order id='db-{id}' first='db' then='{id}'/>");
+    let resources = watched("db") + &watched("app") + &slow("batch");
+    let mut world = cluster(&resources, &(place("db", false) + &client("app") + &client("batch")));
+    world.physics.slow.insert(("batch".into(), "start".into()), MINUTE);
+    world.run_for(MINUTE / 2);
+    let server = world.physics.runs_on("db")[0].to_owned();
+    let known = world.physics.facts().len();
+    world.crash(&server);
+    world.run_for(2 * MINUTE);
+    let position = |what: What| world.physics.facts()[known..].iter().position(|fact| fact.what == what);
+    let start = position(What::Starting("db".into())).unwrap();
+    let is_right =
+        ["app", "batch"].map(|id| position(What::Stopped(id.into())).is_some_and(|stop| stop < start));
+    assert_eq!(is_right, [true; 2], "{}", tail(&world));
+    assert_lawful(&world);
 }
 
 #[test]
