@@ -6,7 +6,7 @@ use demo::layout::write_executable;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Its `validate-all` fails if it reaches anything but its own copy of the files.
+/// An agent whose `validate-all` fails if it reaches anything but its own copy of the files.
 const AGENT: &str = r#"#!/bin/sh
 case $1 in
 meta-data) echo '<resource-agent name="Fussy"><actions><action name="validate-all"/></actions></resource-agent>' ;;

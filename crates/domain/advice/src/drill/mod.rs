@@ -82,7 +82,7 @@ pub struct Evidence {
     pub past: Result<Past, String>,
 }
 
-/// What the history shows. Times are in seconds since the epoch.
+/// The evidence from the history journal. Times are in seconds since the epoch.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Past {
     /// The last start, or with `true` promotion, by primitive and node, if it has succeeded with today's definition.

@@ -50,7 +50,7 @@ fn stays(status: &Status, actions: &ActionGraph, id: ResourceId, end: &Task) -> 
 }
 
 /// A mandatory, symmetrical ordering.
-struct Dependency {
+pub(super) struct Dependency {
     dependent: ResourceId,
     /// The action that ends the dependent's role.
     end: Task,
@@ -60,7 +60,7 @@ struct Dependency {
     is_interleaved: bool,
 }
 
-fn dependencies(cluster: &Cluster) -> Vec<Dependency> {
+pub(super) fn dependencies(cluster: &Cluster) -> Vec<Dependency> {
     let initial = &cluster.initial.actions;
     let variant = |id| cluster.resource(id).variant;
     let side = |side: &Side| {
@@ -85,17 +85,22 @@ fn dependencies(cluster: &Cluster) -> Vec<Dependency> {
 ///
 /// - a provider that restarts with all its instances while a dependent would run on, as a group does with its guest;
 /// - a dependent that would migrate, although its provider was lost.
-pub(super) fn unseen_restarts(cluster: &Cluster, status: &Status, actions: &ActionGraph) -> Vec<ResourceId> {
+pub(super) fn unseen_restarts(
+    cluster: &Cluster,
+    all: &[Dependency],
+    status: &Status,
+    actions: &ActionGraph,
+) -> Vec<ResourceId> {
     let is_unmarked = |id: &ResourceId| !status.resource(*id).must_restart;
     let restarts = |&id: &ResourceId| {
         is_unmarked(&id) && has(actions, id, &Task::Stop) && has(actions, id, &Task::Start)
     };
     let mut found = Vec::new();
-    for Dependency { dependent, end, provider, .. } in
-        dependencies(cluster).into_iter().filter(|it| it.changes[0] == Task::Stop)
+    for &Dependency { dependent, ref end, provider, .. } in
+        all.iter().filter(|it| it.changes[0] == Task::Stop)
     {
         let staying =
-            primitives(cluster, dependent).into_iter().filter(|&id| stays(status, actions, id, &end));
+            primitives(cluster, dependent).into_iter().filter(|&id| stays(status, actions, id, end));
         let (migrating, running): (Vec<_>, Vec<_>) = staying.partition(|&id| migrates(actions, id));
         let is_lost = |all: Vec<ResourceId>| all.iter().all(|&id| status.resource(id).active_on.is_empty());
         if !migrating.is_empty() && members(cluster, provider).any(is_lost) {
@@ -114,6 +119,7 @@ pub(super) fn unseen_restarts(cluster: &Cluster, status: &Status, actions: &Acti
 /// stays. After a fencing, the history no longer shows the stop to which Pacemaker attaches this.
 pub(super) fn order_ends_first(
     cluster: &Cluster,
+    all: &[Dependency],
     status: &Status,
     actions: &mut ActionGraph,
     graph: &mut TransitionGraph,
@@ -121,10 +127,10 @@ pub(super) fn order_ends_first(
     let in_graph = |id: ResourceId, task: &Task| {
         Vec::from_iter(required(actions, id, task).filter(|&it| actions[it].in_graph && !actions[it].pseudo))
     };
-    let (all, mut edges) = (dependencies(cluster), Vec::new());
+    let mut edges = Vec::new();
     let mut by_dependent: BTreeMap<ResourceId, Vec<&Dependency>> = BTreeMap::new();
     all.iter().for_each(|it| by_dependent.entry(it.dependent).or_default().push(it));
-    for direct in &all {
+    for direct in all {
         let ending = primitives(cluster, direct.dependent).into_iter().filter(|&id| !migrates(actions, id));
         let ends = Vec::from_iter(ending.flat_map(|id| in_graph(id, &direct.end)));
         let (mut open, mut seen) = (Vec::from_iter((!ends.is_empty()).then_some(direct)), BTreeSet::new());

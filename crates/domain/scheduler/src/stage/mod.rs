@@ -60,9 +60,10 @@ const REPLANS_MAX: usize = 8;
 
 /// Runs all stages in order, calling `begins` at the start of each [`Stage`].
 pub(crate) fn run(cluster: &Cluster, options: &Options, begins: &mut dyn FnMut(Stage)) -> Schedule {
+    let dependencies = if options.is_for_dc { dependents::dependencies(cluster) } else { Vec::new() };
     let (mut plan, mut restarts) = (order(cluster, options, &[], begins), Vec::new());
-    for _ in (0..REPLANS_MAX).take_while(|_| options.is_for_dc) {
-        let unseen = dependents::unseen_restarts(cluster, &plan.status, &plan.actions);
+    for _ in 0..REPLANS_MAX {
+        let unseen = dependents::unseen_restarts(cluster, &dependencies, &plan.status, &plan.actions);
         if unseen.is_empty() {
             break;
         }
@@ -76,9 +77,7 @@ pub(crate) fn run(cluster: &Cluster, options: &Options, begins: &mut dyn FnMut(S
         GraphBuilder::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report)
             .create_graph(options);
     LoopBreaker::new(cluster, &mut actions, &mut report).repair(&mut graph);
-    if options.is_for_dc {
-        dependents::order_ends_first(cluster, &status, &mut actions, &mut graph);
-    }
+    dependents::order_ends_first(cluster, &dependencies, &status, &mut actions, &mut graph);
     graph.options.held = conflicts::held_actions(cluster, &status, &placement, &actions, &graph);
     Plan { status, placement, actions, cache, report }.into_schedule(cluster, graph)
 }

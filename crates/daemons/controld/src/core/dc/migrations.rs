@@ -190,19 +190,24 @@ fn may_be_migrating(cluster: &Cluster, resource: &str, source: &str) -> bool {
     (state.unclean || is_unprobed || is_busy) && instances(cluster, resource).next().is_some()
 }
 
+/// A target that was fenced meanwhile has no entry, and the scheduler takes the resource for active on the source.
+fn add_missing_entry(input: &mut Element, target: &str, resource: &str) {
+    if node_state::find_mut(input, target).is_none_or(|state| history_mut(state, resource).is_some()) {
+        return;
+    }
+    let elsewhere = node_state::all(input).flat_map(entries).find(|entry| entry.id() == Some(resource));
+    if let Some((entry, state)) =
+        elsewhere.map(Element::without_children).zip(node_state::find_mut(input, target))
+    {
+        state.child_or_insert("lrm").child_or_insert("lrm_resources").push(entry);
+    }
+}
+
 /// Marks the target's entry as unprobed, if the scheduler would take the resource for stopped there. Returns false if the target's
 /// own history rules that mistake out.
 fn mark_target(cluster: &Cluster, resource: &str, target: &str, now: WallTime, input: &mut Element) -> bool {
-    // A target that was fenced meanwhile has no entry, and the scheduler takes the resource for active on the source.
-    let any = node_state::all(input)
-        .flat_map(entries)
-        .find(|entry| entry.id() == Some(resource))
-        .map(Element::without_children);
-    let is_online = cluster.nodes.iter().any(|node| *node.id == *target && node.state.online);
-    if let Some((state, any)) = node_state::find_mut(input, target).zip(any).filter(|_| is_online)
-        && history_mut(state, resource).is_none()
-    {
-        state.child_or_insert("lrm").child_or_insert("lrm_resources").push(any);
+    if cluster.nodes.iter().any(|node| *node.id == *target && node.state.online) {
+        add_missing_entry(input, target, resource);
     }
     let entry = node_state::find_mut(input, target).and_then(|state| history_mut(state, resource));
     let is_configured = instances(cluster, resource).next().is_some();

@@ -107,7 +107,7 @@ pub struct Need {
     pub source: Source,
 }
 
-/// What a node has found of a thing.
+/// The result of one node's search for something that a resource needs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Fact {
     /// A predicate, such as "is missing".

@@ -2,7 +2,7 @@
 //! `ocf:systole:inspect`, which an executor runs for a drill. It lists what the resources need that its node may have to start
 //! (`resource`), or looks for the things that any node has listed (`facts`).
 //!
-//! It only reads. An agent's `validate-all` does more: that of `nginx` creates the server's cache folders, even where another
+//! The inspection only reads. An agent's `validate-all` does more: that of `nginx` creates the server's cache folders, even where another
 //! resource is to put a link, and that of `pgsql` edits `postgresql.conf` (resource-agents 4.12). So agents run in a `sandbox`.
 
 mod boot;

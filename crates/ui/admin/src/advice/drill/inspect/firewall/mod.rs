@@ -20,7 +20,7 @@ const DEPTH_MAX: usize = 16;
 #[derive(Clone, Debug)]
 enum Condition {
     Never,
-    /// It depends on the client.
+    /// The match depends on the client.
     Sometimes,
     Protocols(Vec<String>),
     Ports(Vec<RangeInclusive<u16>>),
