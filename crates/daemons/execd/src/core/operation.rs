@@ -228,7 +228,8 @@ impl Op {
             exit_reason: ended.reason.clone(),
             output: ended.output.clone(),
             resource_deleted,
-            run_time: self.run_time,
+            // An operation that has never begun needs a time too: without one, its failure expires at once.
+            run_time: if self.run_time == WallTime::default() { now.wall } else { self.run_time },
             rc_change_time: self.rc_change_time,
             exec_time_ms,
             queue_time_ms,
