@@ -173,7 +173,8 @@ fn a_partition_without_quorum_cannot_count_on_the_others_watchdogs() {
 fn evidence_that_is_withdrawn_during_the_wait_does_not_count() {
     let mut world = world("r1");
     report(&mut world, RemoteReport::State(ARMED));
-    let client = world.connect("n1", 1, true);
+    assert_refused(&fence_as(&mut world, "stonith_admin", "r1"), "only when it is cut off");
+    let client = world.connect_as("n1", 1, "root", "pacemaker-controld");
     let call = world.fence("n1", client, "r1", "reboot");
     world.pass(5_000);
     report(&mut world, RemoteReport::State(SbdState::Stopped));

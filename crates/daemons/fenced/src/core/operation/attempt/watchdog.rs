@@ -5,6 +5,7 @@
 use super::{Attempt, Driver, Flow, Step, Surroundings, with_margin};
 use crate::core::nodes::Sighting;
 use crate::core::timers::Deadline;
+use crate::core::watchdog::Requester;
 use messages::core::Level;
 use messages::fencer::{ActionResult, WATCHDOG_ID};
 use model::{ExecStatus, NodeName};
@@ -54,6 +55,13 @@ impl Driver<'_> {
     fn evidence(&self, was_target_asked: bool) -> Result<u32, &'static str> {
         let (nodes, watchdog, target) = (self.around.nodes, self.around.watchdog, &self.order.target);
         let wait_s = watchdog.wait_s(target, self.order.requester())?;
+        let is_remote = !nodes.listed().any(|node| node == target);
+        if is_remote && watchdog.is_armed(target) && self.order.requester() == Requester::Other {
+            return Err(
+                "a remote node resets itself only when it is cut off, or the CIB shows it as unclean \
+                        (set its transient attribute 'terminate')",
+            );
+        }
         let may_have_quorum = !(nodes.is_quorate() || nodes.is_active(target) || was_target_asked);
         if may_have_quorum && watchdog.is_armed(target) {
             return Err("its partition may be the one with quorum");
