@@ -26,9 +26,11 @@
 //! ```
 
 mod dot;
+mod list;
 mod shutdown;
 mod transition;
 mod unfinished;
+mod unreported;
 pub mod walk;
 mod xml_form;
 
@@ -37,4 +39,5 @@ pub use transition::{
     Action, ActionKind, GraphOptions, GraphResource, Input, NodeRef, Synapse, TransitionGraph,
 };
 pub use unfinished::{QUEUED_META, UnfinishedAction};
+pub use unreported::{InstanceChange, REPORTS_META, Report};
 pub use xml_form::GraphError;

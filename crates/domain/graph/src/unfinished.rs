@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The unfinished actions of earlier transitions, as the DC lists them in the scheduler's input (rule T7).
 
-use crate::Action;
+use crate::{Action, list};
 use std::collections::BTreeSet;
 use xml::Element;
 
@@ -39,18 +39,12 @@ impl UnfinishedAction {
             resource: action.attr("resource").map(str::to_owned),
             node: action.attr("node").map(str::to_owned),
         };
-        cib.descend(&["status", LIST]).into_iter().flat_map(Element::elements).map(read).collect()
+        list::read(cib, LIST).map(read).collect()
     }
 
-    /// Writes the list of a scheduler input. A CIB that was restored from a saved input may have an old one, which is removed.
+    /// Writes the list of a scheduler input.
     pub fn write_all(cib: &mut Element, actions: &BTreeSet<UnfinishedAction>) {
-        if cib.descend(&["status", LIST]).is_some() {
-            cib.child_or_insert("status").remove_elements(|element| element.name() == LIST);
-        }
-        if !actions.is_empty() {
-            let list = Element::new(LIST).with_children(actions.iter().map(UnfinishedAction::to_xml));
-            cib.child_or_insert("status").push(list);
-        }
+        list::write(cib, LIST, actions.iter().map(UnfinishedAction::to_xml).collect());
     }
 
     fn to_xml(&self) -> Element {

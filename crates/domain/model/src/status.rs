@@ -13,11 +13,25 @@ pub const UNPROBED: &str = "systole-unprobed";
 /// An update removes no attribute, so the mark counts only until a later call has a result (rule J2).
 pub const ENDING: &str = "systole-ending";
 
-/// The meta-attribute of such an entry's probe, whose result makes the DC run the scheduler again.
+/// The meta-attribute of an unprobed entry's probe, whose result makes the DC run the scheduler again.
 pub const UNPROBED_META: &str = "systole_unprobed";
 
 /// The meta-attribute of a recurring monitor whose resource, or another in its group, clone or bundle, has failed.
 pub const HAS_FAILED_META: &str = "systole_has_failed";
+
+/// The attribute of an `<lrm_resource>` with the call ID of the last cancelled operation that has failed at some time. An entry
+/// `..._last_failure_0` up to that call no longer shows that the operation runs (rule T14).
+pub const CANCELLED: &str = "systole-cancelled";
+
+/// The attribute of a remote node's `<node_state>` in a scheduler input if the DC has not seen that node go down, or has lost
+/// quorum since (rule T15).
+pub const UNWITNESSED: &str = "systole-unwitnessed";
+
+/// The meta-attribute of a stop that only balances the load. Its value is the ID of the top-level resource.
+pub const BALANCES_META: &str = "systole_balances";
+
+/// The element of the status section that has a `<resource>` for each resource that is no longer moved for balance (rule T13).
+pub const SETTLED: &str = "systole_settled";
 
 /// The attribute of a `<node_state>` that counts the node's fencings for the failure of one resource.
 pub const FENCE_SERIES: &str = "systole-fence-series";

@@ -136,6 +136,7 @@ impl Controld {
             cx.throttle.measure(&mut cx.io);
             cx.attrd().clear_stale_shutdown();
             cx.attrd().restore_witness();
+            cx.operations().query_inheritance();
             self.step(Signal::Pending);
         }
     }

@@ -57,7 +57,8 @@ pub struct Walk {
     /// The position of the current pass, and whether it has fired a synapse.
     pass: Pass,
     pending: usize,
-    failed: BTreeSet<ActionId>,
+    /// The actions that are confirmed, but not as done.
+    failed: BTreeMap<ActionId, Outcome>,
     /// The number of confirmed actions.
     confirmed: usize,
     last_initiated: Instant,
@@ -113,7 +114,7 @@ impl Walk {
             pending: 0,
             confirmed: 0,
             last_initiated: Instant::default(),
-            failed: BTreeSet::new(),
+            failed: BTreeMap::new(),
             deadlines: BTreeSet::new(),
             abort_priority: 0,
             abort_reason: None,
@@ -155,7 +156,12 @@ impl Walk {
 
     /// Whether an action has been confirmed as failed.
     pub fn has_failed(&self, id: ActionId) -> bool {
-        self.failed.contains(&id)
+        self.failed.contains_key(&id)
+    }
+
+    /// Whether an action has taken place, with any result.
+    pub fn has_run(&self, id: ActionId) -> bool {
+        self.is_confirmed(id) && self.failed.get(&id) != Some(&Outcome::Incomplete)
     }
 
     /// Whether an action has been initiated and has no result yet.
@@ -229,7 +235,7 @@ impl Walk {
     pub fn refuse(&mut self, id: ActionId) {
         let Some(&(at, nth)) = self.places.get(&id) else { return };
         self.settle(at, nth);
-        self.failed.insert(id);
+        self.failed.insert(id, Outcome::Incomplete);
         self.raise_abort_priority(Score::INFINITY.value());
     }
 
@@ -276,7 +282,7 @@ impl Walk {
                 }
                 self.abandon(at);
                 self.settle(at, nth);
-                self.release(id, Outcome::Failed);
+                self.release(id, Outcome::Incomplete);
             }
         }
         if any {
@@ -310,7 +316,7 @@ impl Walk {
                 return None;
             }
             if let Some(id) = self.overdue(now) {
-                self.confirm(id, Outcome::Failed);
+                self.confirm(id, Outcome::Incomplete);
                 self.abort(Score::INFINITY.value(), Next::Restart, "Action lost");
                 return Some(Output::Lost(id));
             }
@@ -476,15 +482,18 @@ impl Walk {
 
     /// Unblocks the synapses that wait for an action.
     fn release(&mut self, id: ActionId, outcome: Outcome) {
-        if outcome == Outcome::Failed {
-            self.failed.insert(id);
+        if outcome != Outcome::Done {
+            self.failed.insert(id, outcome);
         }
+        // A round of notifications ends without a recipient that is lost.
+        let has_ended = outcome != Outcome::Incomplete
+            || self.action(id).is_some_and(|it| it.identity.operation == "notify");
         let Some(waiting) = self.dependents.get(&id) else { return };
         for &at in waiting {
             let (Some(step), Some(synapse)) = (self.steps.get_mut(at), self.graph.synapses.get(at)) else {
                 continue;
             };
-            let passes = outcome == Outcome::Done || synapse.priority == Score::INFINITY.value();
+            let passes = outcome == Outcome::Done || has_ended && synapse.priority == Score::INFINITY.value();
             if passes && step.state == StepState::Waiting {
                 step.inputs_left.remove(&id);
                 if flaw::has(Flaw::FirstInputIsEnough) {

@@ -20,6 +20,8 @@ pub enum Outcome {
     Done,
     /// Any other result. Dependent synapses stay blocked unless their priority is infinite.
     Failed,
+    /// The action has not run, or may still be running. Nothing follows it, not even a `post` notification (rule T12).
+    Incomplete,
 }
 
 /// An event for the caller to handle.

@@ -99,6 +99,8 @@ pub struct NodeState {
     pub(crate) remote_reset: bool,
     /// Fenced since the connection was lost.
     pub(crate) remote_fenced: bool,
+    /// It gets no resources until it is connected, although its connection is tried.
+    pub(crate) is_unreachable: bool,
     /// The maintenance mode recorded in the `node_state`.
     pub(crate) remote_maintenance: bool,
     /// Probes run only where explicitly requested, as on bundle nodes.

@@ -204,6 +204,8 @@ pub struct ResourceState {
     /// No actions are allowed, because of `on-fail=block` or `multiple-active=block`, for example.
     pub blocked: bool,
     pub start_pending: bool,
+    /// That start is pending on a node which can still report its result.
+    pub is_start_awaited: bool,
     /// Restarted unless it moves or stops: its stop is in progress, or an ordering implies one (rules J2 and T11).
     pub(crate) must_restart: bool,
     /// A demotion is in progress (rule J2).

@@ -57,6 +57,11 @@ impl Cluster {
         if members.is_empty() { vec![instance] } else { members.clone() }
     }
 
+    /// Returns all primitives of a primitive, group or clone.
+    pub(crate) fn primitives_of(&self, id: ResourceId) -> Vec<ResourceId> {
+        self.primitives_in(id).into_iter().flat_map(|instance| self.primitives_in(instance)).collect()
+    }
+
     pub(crate) fn containers(&self, bundle: ResourceId) -> Vec<ResourceId> {
         self.resource(bundle).replicas.iter().map(|replica| replica.container).collect()
     }

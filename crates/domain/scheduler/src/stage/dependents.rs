@@ -3,7 +3,7 @@
 
 use super::loops;
 use crate::action::relation;
-use crate::plan::actions::orderings::Side;
+use crate::plan::actions::orderings::{Ordering, Side};
 use crate::plan::{ActionGraph, Status};
 use crate::{ActionId, Cluster, ResourceId, Task, Variant};
 use graph::TransitionGraph;
@@ -11,14 +11,10 @@ use model::Role;
 use model::status::base_name;
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(super) fn primitives(cluster: &Cluster, id: ResourceId) -> Vec<ResourceId> {
-    cluster.primitives_in(id).into_iter().flat_map(|instance| cluster.primitives_in(instance)).collect()
-}
-
 /// Returns the primitives of a resource, with the instances of each member together.
 fn members(cluster: &Cluster, id: ResourceId) -> impl Iterator<Item = Vec<ResourceId>> {
     let mut by_name: BTreeMap<&str, Vec<ResourceId>> = BTreeMap::new();
-    for primitive in primitives(cluster, id) {
+    for primitive in cluster.primitives_of(id) {
         by_name.entry(base_name(&cluster.resource(primitive).id)).or_default().push(primitive);
     }
     by_name.into_values()
@@ -42,11 +38,15 @@ fn migrates(actions: &ActionGraph, id: ResourceId) -> bool {
     has(actions, id, &Task::MigrateTo) || has(actions, id, &Task::MigrateFrom)
 }
 
-/// Whether an instance has the role that `end` ends, and keeps it throughout.
-fn stays(status: &Status, actions: &ActionGraph, id: ResourceId, end: &Task) -> bool {
+/// Whether an instance has the role that `end` ends.
+fn has_role(status: &Status, id: ResourceId, end: &Task) -> bool {
     let state = status.resource(id);
-    let has_role = !state.active_on.is_empty() && (*end == Task::Stop || state.role == Role::Promoted);
-    has_role && (!has(actions, id, end) || migrates(actions, id))
+    !state.active_on.is_empty() && (*end == Task::Stop || state.role == Role::Promoted)
+}
+
+/// Whether it keeps that role throughout.
+fn stays(status: &Status, actions: &ActionGraph, id: ResourceId, end: &Task) -> bool {
+    has_role(status, id, end) && (!has(actions, id, end) || migrates(actions, id))
 }
 
 /// A mandatory, symmetrical ordering.
@@ -58,6 +58,24 @@ pub(super) struct Dependency {
     /// The actions that end and begin the provider's role.
     changes: [Task; 2],
     is_interleaved: bool,
+    /// The providers that may stand in for this one (`require-all=false`).
+    alternatives: Vec<ResourceId>,
+}
+
+/// Returns the other members of each set of which the dependent needs any one.
+fn alternatives(cluster: &Cluster, dependent: ResourceId, provider: ResourceId) -> Vec<ResourceId> {
+    let all = &cluster.initial.actions.orderings;
+    let is_gate = |side: &&Side| {
+        side.resource.is_none() && side.key.as_ref().is_some_and(|key| key.starts_with("one-or-more:"))
+    };
+    let gates =
+        all.iter().filter(|it| it.then.resource == Some(dependent)).map(|it| &it.first).filter(is_gate);
+    let sets = gates.map(|gate| {
+        Vec::from_iter(
+            all.iter().filter(|it| it.then.action == gate.action).filter_map(|it| it.first.resource),
+        )
+    });
+    sets.filter(|set| set.contains(&provider)).flatten().filter(|&id| id != provider).collect()
 }
 
 pub(super) fn dependencies(cluster: &Cluster) -> Vec<Dependency> {
@@ -73,46 +91,93 @@ pub(super) fn dependencies(cluster: &Cluster) -> Vec<Dependency> {
     };
     // The inverse of such an ordering has the dependent first.
     let inverses = initial.orderings.iter().filter(|it| it.flags.intersects(relation::THEN_IMPLIES_FIRST));
+    let gated = initial.orderings.iter().filter(|it| it.first.resource.is_none());
+    let gated = BTreeSet::from_iter(gated.filter_map(|it| it.then.resource));
     let dependency = |((dependent, [end, _]), (provider, changes)): ((_, [Task; 2]), _)| {
         let is_interleaved = [dependent, provider].map(variant) == [Variant::Clone; 2]
             && cluster.resource(dependent).interleave;
-        Dependency { dependent, end, provider, changes, is_interleaved }
+        Dependency {
+            dependent,
+            end,
+            provider,
+            changes,
+            is_interleaved,
+            alternatives: if gated.contains(&dependent) {
+                alternatives(cluster, dependent, provider)
+            } else {
+                Vec::new()
+            },
+        }
     };
     inverses.filter_map(|it| side(&it.first).zip(side(&it.then))).map(dependency).collect()
 }
 
-/// Lists the primitives whose restart Pacemaker's propagation misses, or does not pass on:
+/// Lists the primitives whose restart Pacemaker's propagation misses or does not pass on, each with the action that begins it:
 ///
-/// - a provider that restarts with all its instances while a dependent would run on, as a group does with its guest;
+/// - a dependent that would run on, although no instance of its provider does;
+/// - that provider if it restarts, as a group does with its guest;
 /// - a dependent that would migrate, although its provider was lost.
 pub(super) fn unseen_restarts(
     cluster: &Cluster,
     all: &[Dependency],
     status: &Status,
     actions: &ActionGraph,
-) -> Vec<ResourceId> {
-    let is_unmarked = |id: &ResourceId| !status.resource(*id).must_restart;
-    let restarts = |&id: &ResourceId| {
-        is_unmarked(&id) && has(actions, id, &Task::Stop) && has(actions, id, &Task::Start)
-    };
+) -> Vec<(ResourceId, Task)> {
+    let restarts = |&id: &ResourceId| has(actions, id, &Task::Stop) && has(actions, id, &Task::Start);
     let mut found = Vec::new();
-    for &Dependency { dependent, ref end, provider, .. } in
-        all.iter().filter(|it| it.changes[0] == Task::Stop)
-    {
+    for Dependency { dependent, end, provider, changes, is_interleaved, alternatives } in all {
+        let any_stays = |all: Vec<ResourceId>| all.iter().any(|&id| stays(status, actions, id, &changes[0]));
+        if alternatives.iter().any(|&other| members(cluster, other).all(any_stays)) {
+            continue;
+        }
+        let changes_role = |&id: &ResourceId| changes.iter().any(|task| has(actions, id, task));
         let staying =
-            primitives(cluster, dependent).into_iter().filter(|&id| stays(status, actions, id, end));
+            cluster.primitives_of(*dependent).into_iter().filter(|&id| stays(status, actions, id, end));
         let (migrating, running): (Vec<_>, Vec<_>) = staying.partition(|&id| migrates(actions, id));
         let is_lost = |all: Vec<ResourceId>| all.iter().all(|&id| status.resource(id).active_on.is_empty());
-        if !migrating.is_empty() && members(cluster, provider).any(is_lost) {
-            found.extend(migrating.into_iter().filter(is_unmarked));
+        if !migrating.is_empty() && changes[0] == Task::Stop && members(cluster, *provider).any(is_lost) {
+            found.extend(migrating.iter().map(|&id| (id, Task::Stop)));
         }
-        if !running.is_empty() && primitives(cluster, provider).iter().any(restarts) {
-            let gone = members(cluster, provider)
-                .filter(|all| !all.iter().any(|&id| stays(status, actions, id, &Task::Stop)));
-            found.extend(gone.flatten().filter(restarts));
+        if running.is_empty() && migrating.is_empty()
+            || !cluster.primitives_of(*provider).iter().any(changes_role)
+        {
+            continue;
+        }
+        let is_gone = |all: &Vec<ResourceId>| {
+            all.iter().any(changes_role) && !all.iter().any(|&id| stays(status, actions, id, &changes[0]))
+        };
+        let gone = Vec::from_iter(members(cluster, *provider).filter(is_gone).flatten());
+        if changes[0] == Task::Stop && !running.is_empty() {
+            found.extend(gone.iter().copied().filter(restarts).map(|id| (id, Task::Stop)));
+        }
+        if !gone.is_empty() && !is_interleaved {
+            found.extend(running.into_iter().chain(migrating).map(|id| (id, end.clone())));
         }
     }
+    found.retain(|(id, end)| {
+        let state = status.resource(*id);
+        state.managed && !if *end == Task::Stop { state.must_restart } else { state.must_demote }
+    });
     found
+}
+
+/// Lets what is ordered after a stop or a demotion go ahead if no instance has that role. Pacemaker's graph has an unrunnable
+/// action there, which blocks it in an asymmetrical ordering.
+pub(super) fn release_fulfilled(cluster: &Cluster, status: &Status, actions: &mut ActionGraph) {
+    for index in 0..actions.orderings.len() {
+        let Ordering { first, flags, .. } = &actions.orderings[index];
+        let Some(first_id) = first.resource.filter(|_| flags.intersects(relation::ASYMMETRIC)) else {
+            continue;
+        };
+        let end = match first.task(actions) {
+            Some(Task::Stop | Task::Stopped) => Task::Stop,
+            Some(Task::Demote | Task::Demoted) => Task::Demote,
+            _ => continue,
+        };
+        if !cluster.primitives_of(first_id).into_iter().any(|id| has_role(status, id, &end)) {
+            actions.orderings[index].flags = relation::ORDERED;
+        }
+    }
 }
 
 /// Orders the planned end of each dependent before the end and the next beginning of what it depends on, if no instance of that
@@ -131,7 +196,7 @@ pub(super) fn order_ends_first(
     let mut by_dependent: BTreeMap<ResourceId, Vec<&Dependency>> = BTreeMap::new();
     all.iter().for_each(|it| by_dependent.entry(it.dependent).or_default().push(it));
     for direct in all {
-        let ending = primitives(cluster, direct.dependent).into_iter().filter(|&id| !migrates(actions, id));
+        let ending = cluster.primitives_of(direct.dependent).into_iter().filter(|&id| !migrates(actions, id));
         let ends = Vec::from_iter(ending.flat_map(|id| in_graph(id, &direct.end)));
         let (mut open, mut seen) = (Vec::from_iter((!ends.is_empty()).then_some(direct)), BTreeSet::new());
         while let Some(Dependency { provider, changes, is_interleaved, .. }) = open.pop() {
@@ -154,7 +219,7 @@ pub(super) fn order_ends_first(
             }
             // A provider that is stopped already has no action to pass the ordering on.
             let is_stopped =
-                primitives(cluster, *provider).iter().all(|&id| status.resource(id).active_on.is_empty());
+                cluster.primitives_of(*provider).iter().all(|&id| status.resource(id).active_on.is_empty());
             if is_stopped && seen.insert(provider) {
                 open.extend(by_dependent.get(provider).into_iter().flatten());
             }

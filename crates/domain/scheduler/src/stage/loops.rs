@@ -8,7 +8,7 @@
 use crate::action::relation;
 use crate::handler::handler;
 use crate::plan::ActionGraph;
-use crate::{ActionId, ConfigIssue, ResourceId, Task};
+use crate::{ActionId, ConfigIssue, MetaKey, ResourceId, Task};
 use graph::{Synapse, TransitionGraph};
 
 /// An ordering's strength; lower is stronger.
@@ -34,15 +34,17 @@ impl LoopBreaker<'_> {
     pub(super) fn repair(&mut self, graph: &mut TransitionGraph) {
         let stuck = stuck(graph, &places(self.actions, graph));
         if stuck.iter().any(|&stuck| stuck) {
-            self.drop_unsatisfiable(graph);
+            let mut replacements = self.drop_unsatisfiable(graph);
             self.break_loops(graph);
             // Other actions may depend on those dropped to break a cycle.
-            self.drop_unsatisfiable(graph);
+            replacements.extend(self.drop_unsatisfiable(graph));
+            add_unless_cyclic(self.actions, graph, replacements);
         }
     }
 
-    /// Drops actions with inputs that are not in the graph, and their dependents.
-    fn drop_unsatisfiable(&mut self, graph: &mut TransitionGraph) {
+    /// Drops actions with inputs that are not in the graph, and their dependents. Returns the orderings that have to
+    /// replace a dropped serialization.
+    fn drop_unsatisfiable(&mut self, graph: &mut TransitionGraph) -> Vec<(ActionId, ActionId)> {
         let places = places(self.actions, graph);
         let missing = |id: i32| places.get(index_of(id)).copied().flatten().is_none();
         let waits = |synapse: &Synapse| {
@@ -59,26 +61,35 @@ impl LoopBreaker<'_> {
             self.drop_synapses(graph, &places, gone, "it depends on an action that cannot run");
         }
         // The inputs that are still missing only serialize.
-        let places = self::places(self.actions, graph);
+        let (places, mut replacements) = (self::places(self.actions, graph), Vec::new());
         for synapse in &mut graph.synapses {
             let inputs = synapse.inputs.iter().map(|input| index_of(input.id));
             let missing: Vec<usize> =
                 inputs.filter(|&at| places.get(at).copied().flatten().is_none()).collect();
             for first in missing {
                 self.drop_ordering(ActionId::new(first), synapse, "the former cannot run");
+                let members = self.member_actions(ActionId::new(first)).into_iter();
+                replacements.extend(members.filter_map(|member| Some((member, action_of(synapse)?))));
             }
         }
+        replacements
+    }
+
+    /// Returns the actions of a group's or clone's members that run although this pseudo-action does not.
+    fn member_actions(&self, id: ActionId) -> Vec<ActionId> {
+        let collective =
+            self.actions[id].resource.filter(|&id| !self.cluster.resource(id).children.is_empty());
+        let members = collective.into_iter().flat_map(|id| self.cluster.primitives_of(id));
+        let tasks = [self.actions.instance_task(self.cluster, id)];
+        let all = members.flat_map(|member| self.actions.required_actions(member, &tasks));
+        all.filter(|&it| self.actions[it].in_graph).collect()
     }
 
     /// Whether a `Serialize` constraint is all that makes a synapse wait for this input. It only keeps the two from running at once.
-    /// A collective's pseudo-action does not count, because actions of its members may run without it.
     fn is_serialized(&self, input: i32, synapse: &Synapse) -> bool {
         let Some(then) = action_of(synapse) else { return false };
         let relations = self.actions[then].before.iter().filter(|it| it.action.index() == index_of(input));
-        let flags = relations.fold(relation::NONE, |flags, it| flags | it.flags);
-        let first = || self.actions[ActionId::new(index_of(input))].resource;
-        flags == relation::SERIALIZE
-            && first().is_some_and(|id| self.cluster.resource(id).children.is_empty())
+        relations.fold(relation::NONE, |flags, it| flags | it.flags) == relation::SERIALIZE
     }
 
     /// Drops synapses and everything that depends on them.
@@ -171,6 +182,10 @@ impl LoopBreaker<'_> {
     fn ordering_rank(&self, first: i32, then: i32) -> Rank {
         let (first_id, then_id) = (ActionId::new(index_of(first)), ActionId::new(index_of(then)));
         let (first, then) = (&self.actions[first_id], &self.actions[then_id]);
+        // Only the stops of active resources put an unfencing into a loop, so its node has access already.
+        if first.meta(MetaKey::StonithAction) == Some("on") && then.task == Task::Monitor {
+            return 6;
+        }
         if first.task == Task::Fence || then.task == Task::Fence {
             return SAFETY;
         }

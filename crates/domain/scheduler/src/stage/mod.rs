@@ -21,11 +21,12 @@ mod probes;
 mod remote;
 mod repromotion;
 pub(crate) mod scores;
+mod unreachable;
 
 use crate::plan::Plan;
 use crate::resolve::Resolver;
 use crate::unpack::validate::Validator;
-use crate::{Cluster, NodeId, Options, ResourceId, Schedule};
+use crate::{Cluster, NodeId, Options, ResourceId, Schedule, Task};
 use actions::ActionPlanner;
 use assign::Assigner;
 use changes::ChangeDetector;
@@ -82,18 +83,22 @@ pub(crate) fn run(cluster: &Cluster, options: &Options, begins: &mut dyn FnMut(S
     Plan { status, placement, actions, cache, report }.into_schedule(cluster, graph)
 }
 
-/// Runs the stages up to the orderings, with some primitives due to restart.
+/// Runs the stages up to the orderings, with some primitives due to stop or be demoted first.
 fn order(
     cluster: &Cluster,
     options: &Options,
-    restarts: &[ResourceId],
+    restarts: &[(ResourceId, Task)],
     begins: &mut dyn FnMut(Stage),
 ) -> Plan {
     let plan = place(cluster, options, &[], begins);
     let Plan { mut status, mut placement, mut actions, mut cache, mut report } =
         parking::release_if_needed(cluster, plan, |released| place(cluster, options, released, &mut |_| ()));
 
-    restarts.iter().for_each(|&id| status.resource_mut(id).must_restart = true);
+    for (id, end) in restarts {
+        let state = status.resource_mut(*id);
+        state.must_restart |= *end == Task::Stop;
+        state.must_demote |= *end == Task::Demote;
+    }
 
     begins(Stage::Probes);
     Prober::new(cluster, &mut status, &mut placement, &mut actions, &mut cache, &mut report)
@@ -109,8 +114,11 @@ fn order(
     if options.is_for_dc {
         failed::mark_monitors(cluster, &status, &mut actions);
         repromotion::order_after_starts(cluster, &status, &mut actions);
+        dependents::release_fulfilled(cluster, &status, &mut actions);
         pending::keep_in_graph(cluster, &mut actions);
         pending::serialize_first(cluster, &mut actions);
+        pending::serialize_after_timeouts(cluster, &status, &mut actions);
+        balancing::mark_moves(cluster, &status, &placement, &mut actions);
         pending::mark_queued(
             cluster,
             Resolver::new(cluster, &status, &placement, &mut cache, &mut report),
@@ -131,6 +139,9 @@ fn place(cluster: &Cluster, options: &Options, released: &[NodeId], begins: &mut
     begins(Stage::Constraints);
     let Plan { mut status, mut placement, mut actions, mut cache, mut report } = Plan::new(cluster);
     parking::apply(cluster, &mut status, released);
+    if options.is_for_dc {
+        unreachable::mark(cluster, &mut status);
+    }
     cache.sanitized = options.sanitized;
     report.record_allocation = options.record_allocation;
     report.record_utilization = options.record_utilization;

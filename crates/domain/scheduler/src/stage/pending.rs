@@ -1,19 +1,26 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Makes the DC wait for the operations that an earlier DC has initiated (rule J2).
 
-use super::dependents::primitives;
 use crate::action::relation;
-use crate::plan::ActionGraph;
 use crate::plan::actions::orderings::Side;
+use crate::plan::{ActionGraph, Status};
 use crate::resolve::Resolver;
 use crate::{Cluster, MetaKey, ResourceId, Task};
 use graph::QUEUED_META;
+use model::ExecStatus;
 
 /// Keeps each pending start or promotion in the graph, with the pseudo-actions that complete it. The history reads as if it had
 /// succeeded, so whatever is ordered after it would begin at once. The repeated order joins the operation in progress (rule T4).
 pub(super) fn keep_in_graph(cluster: &Cluster, actions: &mut ActionGraph) {
     for id in (0..cluster.resources.len()).map(ResourceId::new) {
         let resource = cluster.resource(id);
+        // A lost node's start stays pending until the fencing. Pacemaker repeats it elsewhere in every transition.
+        if resource.state.start_pending && !resource.state.is_start_awaited {
+            for start in actions.find_actions(id, &cluster.key(id, &Task::Start), None) {
+                actions[start].always_in_graph = false;
+            }
+            continue;
+        }
         let (task, completion) = match resource.state.pending_action.as_deref().map(Task::from) {
             Some(Task::Start) => (Task::Start, Task::Running),
             Some(Task::Promote) => (Task::Promote, Task::Promoted),
@@ -34,13 +41,36 @@ pub(super) fn keep_in_graph(cluster: &Cluster, actions: &mut ActionGraph) {
 /// Lets a start that is in progress go first among those that are serialized with it.
 pub(super) fn serialize_first(cluster: &Cluster, actions: &mut ActionGraph) {
     let is_starting = |side: &Side| {
-        let mut all = side.resource.into_iter().flat_map(|id| primitives(cluster, id));
+        let mut all = side.resource.into_iter().flat_map(|id| cluster.primitives_of(id));
         all.any(|id| cluster.resource(id).state.start_pending)
     };
     for ordering in actions.orderings.iter_mut().filter(|it| it.flags == relation::SERIALIZE) {
         if is_starting(&ordering.then) && !is_starting(&ordering.first) {
             std::mem::swap(&mut ordering.first, &mut ordering.then);
         }
+    }
+}
+
+/// Orders the stop of a resource whose agent has timed out before whatever is serialized with it. That agent may still be running,
+/// and the stop waits for it (rule T4).
+pub(super) fn serialize_after_timeouts(cluster: &Cluster, status: &Status, actions: &mut ActionGraph) {
+    let has_timed_out = |&id: &ResourceId| {
+        let resource = cluster.resource(id);
+        resource.state.failed
+            && cluster.failures_of([&*resource.id]).iter().any(|it| {
+                it.record().status() == Some(ExecStatus::Timeout) && it.record().interval().is_zero()
+            })
+    };
+    let serialized = actions.orderings.iter().filter(|it| it.flags == relation::SERIALIZE);
+    let mut waits = Vec::new();
+    for (busy, other) in serialized.flat_map(|it| [(&it.first, &it.then), (&it.then, &it.first)]) {
+        let all = busy.resource.into_iter().flat_map(|id| cluster.primitives_of(id));
+        waits.extend(
+            all.filter(has_timed_out).map(|id| (Side::operation(cluster, id, &Task::Stop), other.clone())),
+        );
+    }
+    for (stop, other) in waits {
+        actions.add_ordering(cluster, status, stop, other, relation::ORDERED);
     }
 }
 

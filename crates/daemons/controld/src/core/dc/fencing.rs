@@ -9,7 +9,7 @@ use crate::core::liveness::{JoinPhase, NodeId, Peer};
 use crate::core::timer::FENCER_TIMEOUT_MARGIN;
 use crate::core::{Io, View};
 use graph::Action;
-use graph::walk::Next;
+use graph::walk::{Next, Outcome};
 use messages::core::Level;
 use messages::fencer::{ActionResult, Command, Fence, Request, options};
 use model::options::cluster::FENCING_TIMEOUT;
@@ -112,7 +112,7 @@ impl Dc {
             next
         };
         self.abort_for_fencing_failure(cx.io, next);
-        self.confirm(key, false);
+        self.confirm(key, Outcome::Incomplete);
     }
 
     /// Whether a failed call was a reboot, and its target is not known to be up.
@@ -129,7 +129,7 @@ impl Dc {
         for FenceCall { key, target, .. } in &calls {
             let text = format!("Failing action {} (fencing of {target}): fencer terminated", key.action);
             io.log(Level::Notice, text);
-            self.confirm(key, false);
+            self.confirm(key, Outcome::Incomplete);
         }
         if !calls.is_empty() {
             let next = self.next_after_failure(io, view, fencer, None, io.now.instant);
@@ -140,7 +140,7 @@ impl Dc {
     fn fencing_succeeded(&mut self, cx: &mut NodeRecorder<'_>, call: &FenceCall) {
         let action = self.transitions.walk(&call.key).and_then(|walk| walk.action(call.key.action));
         let Some(action) = action.cloned() else { return };
-        if !self.confirm(&call.key, true) {
+        if !self.confirm(&call.key, Outcome::Done) {
             return;
         }
         if self.replans_after_fencing {

@@ -34,6 +34,14 @@ struct Migration {
     /// The name of the source.
     source: String,
     stage: Stage,
+    /// The target has been down, or due for fencing, since the source's agent ended.
+    is_void: bool,
+}
+
+impl Migration {
+    fn new(source: &str, stage: Stage) -> Migration {
+        Migration { source: source.to_owned(), stage, is_void: false }
+    }
 }
 
 /// By the target's node ID and the resource's history ID.
@@ -54,7 +62,7 @@ impl Migrations {
             return false;
         }
         let target = node_id(cib, target);
-        let migration = Migration { source: source.to_owned(), stage: Stage::Initiated };
+        let migration = Migration::new(source, Stage::Initiated);
         self.0.insert((target.clone(), resource.id.clone()), migration);
         self.write(cib, &target, Purpose::Migration(key.clone()));
         true
@@ -125,7 +133,7 @@ impl Migrations {
         let recorded: Vec<(String, String)> = states.filter_map(listed).collect();
         for (target, list) in &recorded {
             for (resource, source) in list.split(' ').filter_map(|word| word.split_once('@')) {
-                let migration = Migration { source: source.to_owned(), stage: Stage::Interrupted };
+                let migration = Migration::new(source, Stage::Interrupted);
                 self.0.entry((target.clone(), resource.to_owned())).or_insert(migration);
             }
         }
@@ -141,7 +149,11 @@ impl Migrations {
                 return true;
             }
             migration.stage = Stage::Ended;
-            mark_target(cluster, resource, target, now, input)
+            let state = cluster.nodes.iter().find(|node| *node.id == **target).map(|node| &node.state);
+            migration.is_void |= state.is_some_and(|state| !state.online || state.unclean);
+            // A probe would release a parked node (rule P4).
+            migration.is_void && state.is_some_and(|state| state.parked.is_some())
+                || mark_target(cluster, resource, target, now, input)
         });
         for (target, _) in recorded.iter().filter(|(target, list)| self.list(target) != *list) {
             self.write(cib, target, Purpose::MigrationClosed);

@@ -3,6 +3,7 @@
 
 mod abort;
 mod backoff;
+mod balancing;
 mod device_checks;
 mod fail_counts;
 mod fencing;
@@ -26,6 +27,7 @@ mod starvation;
 mod transition;
 mod transition_uuid;
 mod transitions;
+mod unreported;
 
 use super::context::{CibClient, NodeRecorder, Roster};
 use super::daemons::Purpose;
@@ -115,6 +117,7 @@ pub(super) struct Dc {
     /// `None` unless the scheduler owes an answer.
     unanswered: Option<scheduling::Unanswered>,
     pub backoff: Backoff,
+    balancing: balancing::Balancing,
     pub holds: holds::Holds,
     pub fail_counts: PendingFailCounts,
     pub fencing_retry: FencingRetry,
@@ -143,6 +146,7 @@ impl Dc {
             replans_after_fencing: false,
             unanswered: None,
             backoff: Backoff::default(),
+            balancing: balancing::Balancing::default(),
             holds: holds::Holds::default(),
             fail_counts: PendingFailCounts::default(),
             fencing_retry: FencingRetry::None,

@@ -10,7 +10,7 @@ use crate::core::context::ResultRecorder;
 use crate::core::daemons::{Attribute, failcount_name, lastfailure_name};
 use crate::core::executor::is_lock_cleared;
 use crate::core::{Io, View};
-use graph::walk::Next;
+use graph::walk::{Next, Outcome};
 use messages::controller::Envelope;
 use messages::core::Level;
 use model::status::UNPROBED_META;
@@ -202,7 +202,7 @@ impl Dc {
             return false;
         };
         io.log(Level::Info, format!("Cancellation of {key} on {on} confirmed (action {})", action.action));
-        self.confirm(&action, true);
+        self.confirm(&action, Outcome::Done);
         true
     }
 
@@ -295,7 +295,7 @@ impl Dc {
         let priority = walk.priority(id).unwrap_or(0);
         if seen.status == ExecStatus::Cancelled && !seen.recurs() {
             // A clean-up cancelled it while it was queued, so it never ran, whatever its exit code.
-            self.confirm(seen.key, false);
+            self.confirm(seen.key, Outcome::Incomplete);
             self.abort(cx.io, priority.saturating_add(1), Next::Restart, "Operation cancelled", Some(by));
             return;
         }
@@ -309,7 +309,13 @@ impl Dc {
                 self.migrations.succeeded(&cx.cib(), action);
             }
         }
-        self.confirm(seen.key, !failed);
+        let outcome = match seen.status {
+            _ if !failed => Outcome::Done,
+            // The node has refused it, or has lost its executor.
+            ExecStatus::Invalid | ExecStatus::NotConnected => Outcome::Incomplete,
+            _ => Outcome::Failed,
+        };
+        self.confirm(seen.key, outcome);
         if failed || was_unprobed {
             let reason = if failed { "Event failed" } else { "Resource probed again" };
             self.abort(cx.io, priority.saturating_add(1), Next::Restart, reason, Some(by));

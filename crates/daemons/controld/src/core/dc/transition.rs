@@ -10,7 +10,7 @@ use crate::core::liveness::Event;
 use crate::core::node::Throttle;
 use crate::core::signal::Signal;
 use crate::core::{Io, View};
-use graph::walk::{Ending, Limits, Next, Output, Walk};
+use graph::walk::{Ending, Limits, Next, Outcome, Output, Walk};
 use graph::{Action, ActionKind, TransitionGraph};
 use messages::controller::Envelope;
 use messages::core::Level;
@@ -46,6 +46,7 @@ impl Dc {
                     hold_conflicts(cx.io, &mut graph);
                 }
                 self.parking.follow_plan(&mut cx.cib(), &graph);
+                self.balancing.follow_plan(&mut cx.cib(), &graph);
                 let walk = Walk::new(graph, Limits::default()).without_held();
                 self.fencing_retry = FencingRetry::None;
                 self.device_checks.transition_began();
@@ -135,7 +136,7 @@ impl Dc {
             ActionKind::Cluster if operation == "stonith" => {
                 let is_asked = self.run_fencing(cx, key, action);
                 if is_asked && flaw::has(Flaw::FencingNotAwaited) {
-                    self.confirm(key, true);
+                    self.confirm(key, Outcome::Done);
                 }
                 is_asked
             }
@@ -166,7 +167,7 @@ impl Dc {
     /// Leaves an action that has not been sent to the next transition.
     fn withdraw(&mut self, io: &mut Io, key: &TransitionKey, reason: &str) {
         self.restart(io, reason, None);
-        self.confirm(key, false);
+        self.confirm(key, Outcome::Incomplete);
     }
 
     fn run_resource_action(&mut self, cx: &mut Dispatcher<'_>, key: &TransitionKey, action: &Action) -> bool {
@@ -179,7 +180,7 @@ impl Dc {
             let (name, node) = (&action.identity.operation_key, &node.name);
             let text = format!("Not cancelling {name} on {node}: no active controller hosts its connection");
             cx.io.log(Level::Info, text);
-            self.confirm(key, true);
+            self.confirm(key, Outcome::Done);
             return true;
         }
         let mut payload = action.to_xml();
@@ -230,7 +231,7 @@ impl Dc {
                 if let Some(walk) = self.transitions.walk_mut(key) {
                     walk.abort(0, Next::Shutdown, "local shutdown");
                 }
-                self.confirm(key, true);
+                self.confirm(key, Outcome::Done);
                 return true;
             }
             view.observe(io, &router, Event::ShutdownRequested);
@@ -245,8 +246,7 @@ impl Dc {
     }
 
     /// Completes an action. Returns false if it was not pending.
-    pub fn confirm(&mut self, key: &TransitionKey, succeeded: bool) -> bool {
-        let outcome = if succeeded { graph::walk::Outcome::Done } else { graph::walk::Outcome::Failed };
+    pub fn confirm(&mut self, key: &TransitionKey, outcome: Outcome) -> bool {
         self.transitions.walk_mut(key).is_some_and(|walk| walk.confirm(key.action, outcome))
     }
 

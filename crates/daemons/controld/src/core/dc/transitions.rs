@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The transitions in progress, and the conditions for planning or joining beside them (rule T7).
 
+use super::unreported::{Reports, Unreported};
 use crate::core::options::Options;
 use crate::core::timer::TRANSITION_DRAIN_TIMEOUT;
 use graph::walk::{ActionId, Next, Usage, Walk};
-use graph::{Action, ActionKind, UnfinishedAction};
+use graph::{Action, ActionKind, InstanceChange, UnfinishedAction};
 use model::{Instant, OcfCode, TransitionKey};
 use std::collections::BTreeSet;
 
@@ -17,6 +18,7 @@ pub(in crate::core) struct Transition {
     listed_at: Option<usize>,
     /// The actions that were initiated, and when.
     initiated: Vec<(ActionId, Instant)>,
+    reports: Reports,
 }
 
 impl Transition {
@@ -70,18 +72,34 @@ pub(in crate::core) struct Transitions {
     all: Vec<Transition>,
     /// The next time at which a transition becomes slow.
     slow_at: Option<Instant>,
+    unreported: Unreported,
 }
 
 impl Transitions {
     pub fn begin(&mut self, walk: Walk, uuid: &str, source: String) {
+        self.unreported.hand_over();
+        self.collect_unreported();
         self.all.retain(Transition::is_in_progress);
         self.all.push(Transition {
+            reports: Reports::of(&walk),
             walk,
             uuid: uuid.to_owned(),
             source,
             listed_at: None,
             initiated: Vec::new(),
         });
+    }
+
+    /// Returns the changes whose `post` notifications the next transition has to deliver.
+    pub fn list_unreported(&mut self) -> &BTreeSet<InstanceChange> {
+        self.collect_unreported();
+        self.unreported.list()
+    }
+
+    fn collect_unreported(&mut self) {
+        for Transition { reports, walk, .. } in &mut self.all {
+            self.unreported.collect(reports, walk);
+        }
     }
 
     pub fn latest(&self) -> Option<&Transition> {

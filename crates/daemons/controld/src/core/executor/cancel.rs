@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The cancellation of recurring and queued operations.
 
-use super::{ActiveOp, Call, Requested, Requester, quotable};
+use super::{ActiveOp, Call, Requested, Requester, Site, history, quotable};
 use crate::core::context::Operations;
+use crate::core::daemons::Purpose;
 use messages::core::Level;
-use messages::execd::{Command, Request};
-use model::status::brings_up;
+use messages::execd::{Agent, Command, OpResult, Request};
+use model::status::{CANCELLED, brings_up};
 use model::{ExecStatus, Interval, OcfCode, OpKey};
 use std::collections::BTreeSet;
 use xml::Element;
@@ -83,6 +84,16 @@ impl Operations<'_> {
             }
             None => self.nothing_to_cancel(id, &task, &key, call_id, requester, action),
         }
+    }
+
+    /// Records that the entry of a recurring operation's failure no longer shows it as running (rule T14).
+    pub(super) fn mark_cancelled(&mut self, agent: &Agent, result: &OpResult) {
+        let Site { id, name } = &self.executor.site;
+        let entry = history::resource_entry(&result.resource, agent).with_attr(CANCELLED, result.call_id);
+        let status =
+            Element::new("status").with_child(history::with_entries(&id.to_string(), name, vec![entry]));
+        let operation = OpKey::new(&result.resource, &result.action, result.interval).to_string();
+        self.cib().modify("status", status, Purpose::History { operation });
     }
 
     pub(super) fn nothing_to_cancel(

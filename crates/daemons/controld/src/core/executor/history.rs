@@ -8,7 +8,7 @@ use super::adopted::Adopted;
 use super::digests;
 use crate::core::NodeId;
 use messages::execd::{Agent, OpResult, ParameterLists, Parameters};
-use model::status::{ENDING, may_run_after};
+use model::status::{CANCELLED, ENDING, may_run_after};
 use model::{ExecStatus, FeatureSet, OcfCode, OpKey, TransitionKey};
 use node_state::OpRecord;
 use std::collections::BTreeMap;
@@ -148,6 +148,10 @@ pub(in crate::core) fn to_lrm(
     for (id, known) in history {
         let mut resource = resource_entry(id, &known.agent);
         resource.set_attr_opt("container", known.latest.as_ref().and_then(container_of));
+        let cancelled =
+            known.failed.as_ref().filter(|it| !it.interval.is_zero() && known.recurring_failure().is_none());
+        resource
+            .set_attr_opt(CANCELLED, cancelled.filter(|_| known.is_active()).map(|failed| failed.call_id));
         // Migrations have entries of their own. The last failure may hide an earlier failed start that left the resource partly
         // active.
         let migration = known.last.iter().filter(|last| is_migration(last));

@@ -8,6 +8,7 @@ mod digests;
 mod disconnect;
 mod forget;
 mod history;
+mod inherited;
 mod inspection;
 mod locks;
 mod outcome;

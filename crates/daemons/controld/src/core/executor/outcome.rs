@@ -281,7 +281,11 @@ impl Operations<'_> {
             Some(op) if op.remove => {
                 self.erase_operation(result);
                 let known = self.executor.history.get(&result.resource);
-                known.is_some_and(|known| known.failed_as(&result.action, result.interval))
+                let has_failed = known.is_some_and(|known| known.failed_as(&result.action, result.interval));
+                if has_failed {
+                    self.mark_cancelled(&op.agent, result);
+                }
+                has_failed
             }
             Some(_) => result.resource_deleted,
             None => false,

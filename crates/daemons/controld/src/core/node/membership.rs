@@ -99,6 +99,7 @@ impl Controld {
             }
             _ => return,
         }
+        cx.view.remote_nodes.doubt_all();
         if let Some(dc) = self.state.dc() {
             dc.write_quorum(&mut cx.roster(), had_quorum);
         }

@@ -56,6 +56,20 @@ impl ActionFactory<'_> {
         id
     }
 
+    /// Creates a required action, even if there is one with its key.
+    pub(crate) fn separate_action(
+        &mut self,
+        resource: ResourceId,
+        key: &str,
+        task: &Task,
+        node: Option<NodeId>,
+    ) -> ActionId {
+        let id = self.new_resource_action(resource, key, task, 0, node, false);
+        self.read_extra(id);
+        self.update_runnable(id, resource);
+        id
+    }
+
     fn new_resource_action(
         &mut self,
         resource: ResourceId,

@@ -238,7 +238,7 @@ impl Assigner<'_> {
             state.shutdown = true;
             return;
         }
-        state.online = true;
+        state.online |= !state.is_unreachable;
         if state.unseen {
             // No need to fence it yet: the connection will be tried.
             state.unclean = false;

@@ -11,7 +11,9 @@ use crate::{
     Task, Variant,
 };
 use attributes::SharedStrings;
-use graph::{ActionKind, GraphOptions, GraphResource, Input, NodeRef, Synapse, TransitionGraph};
+use graph::{
+    ActionKind, GraphOptions, GraphResource, Input, InstanceChange, NodeRef, Synapse, TransitionGraph,
+};
 use model::options::cluster as option;
 use std::sync::Arc;
 
@@ -25,6 +27,8 @@ struct PartialGraph {
     strings: SharedStrings,
     /// No resource is managed, so no node is fenced.
     all_unmanaged: bool,
+    /// The changes whose `post` notifications are due; `None` unless the graph is for the DC.
+    unreported: Option<Vec<InstanceChange>>,
 }
 
 handler! {
@@ -40,6 +44,7 @@ impl GraphBuilder<'_> {
             resources: vec![None; self.cluster.resources.len()],
             strings: SharedStrings::new(options.feature_set),
             all_unmanaged: !self.status.has_managed_resources(self.cluster),
+            unreported: options.is_for_dc.then(|| InstanceChange::read_all(&self.cluster.cib)),
         };
         for &resource in &self.placement.top {
             self.add_resource_actions(resource, &mut partial);
@@ -111,6 +116,9 @@ impl GraphBuilder<'_> {
                 self.actions.action_flags(self.cluster, self.placement, action, None);
             }
             self.notifier().create_notifications(id);
+            if let Some(unreported) = &partial.unreported {
+                self.notifier().complete_notifications(id, unreported);
+            }
             for &child in &self.placement.resource(id).children {
                 self.add_resource_actions(child, partial);
             }

@@ -134,7 +134,7 @@ impl StatusReader<'_> {
             state.must_demote |= task == Task::Demote;
             state.must_restart |= task == Task::Stop;
         }
-        self.add_active_recurring(resource, node, &operations);
+        self.add_active_recurring(resource, node, &operations, number(entry, model::status::CANCELLED));
         self.apply_history(resource, node, &failure);
         if let Some(role) = self.status.target_role(self.cluster, self.report, resource, false) {
             let state = self.status.resource_mut(resource);
@@ -160,8 +160,15 @@ impl StatusReader<'_> {
         }
     }
 
-    /// Creates optional actions for the recurring operations that are already active.
-    fn add_active_recurring(&mut self, resource: ResourceId, node: NodeId, operations: &[Element]) {
+    /// Creates optional actions for the recurring operations that are already active. A failure up to the call ID `cancelled`
+    /// shows none.
+    fn add_active_recurring(
+        &mut self,
+        resource: ResourceId,
+        node: NodeId,
+        operations: &[Element],
+        cancelled: Option<i64>,
+    ) {
         let interval = |op: &Element| OpRecord(op).interval().as_ms();
         // Fast path: most nodes have only a probe.
         if !self.status.node(node).online || operations.iter().all(|op| interval(op) == 0) {
@@ -173,7 +180,9 @@ impl StatusReader<'_> {
                 continue;
             }
             let interval = interval(op);
-            if interval == 0 || OpRecord(op).is_pending() {
+            let is_cancelled =
+                OpRecord(op).is_last_failure() && cancelled.is_some() && OpRecord(op).call_id() <= cancelled;
+            if interval == 0 || OpRecord(op).is_pending() || is_cancelled {
                 continue;
             }
             let task = &Task::of_history(op);

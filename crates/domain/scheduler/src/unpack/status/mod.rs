@@ -17,7 +17,7 @@ use crate::parse::{integer, is_true, number, parse_bool, whole_seconds};
 use crate::{ConfigIssue, FenceReason, NodeId, NodeKind, QuorumPolicy, ResourceId, Ticket, Variant};
 use model::Score;
 use model::options::meta;
-use model::status::UNPROBED;
+use model::status::{SETTLED, UNPROBED};
 use node_state::OpRecord;
 use node_state::{Entry, Since};
 use std::collections::BTreeSet;
@@ -70,6 +70,7 @@ impl StatusReader<'_> {
     pub(super) fn unpack_status(&mut self) {
         let Some(status) = self.cluster.cib.child("status").cloned() else { return };
         self.unpack_tickets(&status);
+        self.unpack_settled(&status);
         for state in node_state::in_status(&status) {
             self.unpack_node_state(state);
         }
@@ -83,6 +84,19 @@ impl StatusReader<'_> {
             }
         }
         self.finish_remote_nodes();
+    }
+
+    /// Gives the least stickiness to the resources that the DC has seen moving without end (rule T13).
+    fn unpack_settled(&mut self, status: &Element) {
+        let ids = status.child(SETTLED).into_iter().flat_map(Element::elements).filter_map(Element::id);
+        for root in ids.filter_map(|id| self.cluster.resource_named(id)) {
+            for id in self.cluster.primitives_of(root) {
+                let stickiness = &mut self.status.resource_mut(id).stickiness;
+                if *stickiness == Score::ZERO {
+                    *stickiness = Score::new(1);
+                }
+            }
+        }
     }
 
     /// Unpacks the histories that are ready. Returns whether there were any.

@@ -648,7 +648,10 @@ impl StatusReader<'_> {
         let resource = outcome.resource;
         match outcome.task {
             Task::Start => {
-                self.status.resource_mut(resource).start_pending = true;
+                let is_awaited = !self.status.node(outcome.node).unclean;
+                let state = self.status.resource_mut(resource);
+                state.start_pending = true;
+                state.is_start_awaited |= is_awaited;
                 self.set_active_role(resource);
             }
             Task::Promote => self.status.resource_mut(resource).role = Role::Promoted,

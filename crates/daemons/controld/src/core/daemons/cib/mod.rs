@@ -61,6 +61,8 @@ pub(in crate::core) enum Purpose {
     WatchConfig,
     /// A query of the status section, to check the nodes that this controller's predecessor knew as stopped.
     Stopped { nodes: Vec<NodeId> },
+    /// A query of the whole CIB, for the history that this controller's predecessor has left.
+    Inheritance,
     /// Nothing depends on the reply.
     Unimportant,
 }
@@ -78,6 +80,7 @@ impl Purpose {
                 | Purpose::RemoteState { .. }
                 | Purpose::WatchConfig
                 | Purpose::Stopped { .. }
+                | Purpose::Inheritance
                 | Purpose::Unimportant
         )
     }

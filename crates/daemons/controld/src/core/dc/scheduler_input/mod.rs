@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The scheduler's input: a copy of the CIB, adjusted for what the DC knows beyond it.
 //!
-//! Every adjustment but the list of unfinished actions (rule T7) uses only attributes that Pacemaker's scheduler reads in the same
-//! way, so both compute the same transition from a saved input.
+//! Except for the lists and marks of rules T7, T12 and T15, the adjustments use only attributes that Pacemaker's scheduler reads in the
+//! same way, so both compute the same transition from a saved input.
 
 mod migrated;
 mod uncounted;
@@ -71,6 +71,7 @@ pub(super) fn prepare(
     unresolved::show_abandoned_as_active(cib, unfinished);
     uncounted::keep_failures_current(cib, now);
     migrated::hide_completed(cib);
+    view.remote_nodes.mark_unwitnessed(cib);
     UnfinishedAction::write_all(cib, unfinished);
     cib.set_attr("dc-uuid", view.local_id());
     cib.set_attr("have-quorum", peers.is_quorate());

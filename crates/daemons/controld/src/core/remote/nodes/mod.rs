@@ -5,6 +5,7 @@
 mod records;
 
 use model::NodeName;
+use model::status::UNWITNESSED;
 use node_state::OpRecord;
 use node_state::history::entries;
 use node_state::{Entry, Since};
@@ -15,6 +16,14 @@ use xml::Element;
 struct Node {
     name: NodeName,
     membership: Membership,
+    /// This controller has seen the node go down, and has had quorum since. So no other partition has used it.
+    is_witnessed: bool,
+}
+
+impl Node {
+    fn new(name: &str, membership: Membership) -> Node {
+        Node { name: NodeName::from(name), membership, is_witnessed: false }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -102,8 +111,30 @@ impl RemoteTable {
         let is_remote = |state: &&Element| node_state::is_remote(state);
         for state in node_state::in_status(status).filter(is_remote) {
             let Some(name) = state.attr("uname").or(state.id()) else { continue };
-            let node = Node { name: NodeName::from(name), membership: Membership::of(state) };
-            self.0.entry(name.into()).or_insert(node);
+            self.0.entry(name.into()).or_insert(Node::new(name, Membership::of(state)));
+        }
+    }
+
+    /// Handles a loss or gain of quorum: another partition may connect to the nodes, or may have done so.
+    pub fn doubt_all(&mut self) {
+        self.0.values_mut().for_each(|node| node.is_witnessed = false);
+    }
+
+    /// Marks the nodes of a scheduler input that are down only by a status section which may be outdated (rule T15).
+    pub fn mark_unwitnessed(&self, cib: &mut Element) {
+        let is_doubted = |state: &&Element| {
+            let node = state.id().and_then(|id| self.0.get(&id.into()));
+            node_state::is_remote(state)
+                && !Membership::of(state).is_member()
+                && !node.is_some_and(|it| it.is_witnessed)
+        };
+        let ids = Vec::from_iter(
+            node_state::all(cib).filter(is_doubted).filter_map(Element::id).map(str::to_owned),
+        );
+        for id in ids {
+            if let Some(state) = node_state::find_mut(cib, &id) {
+                state.set_attr(UNWITNESSED, true);
+            }
         }
     }
 
@@ -137,8 +168,8 @@ impl RemoteTable {
 
     /// Sets a node's membership, and returns whether it has joined or left by that.
     fn update(&mut self, name: &str, membership: Membership) -> bool {
-        let node = self.0.entry(name.into());
-        let node = node.or_insert_with(|| Node { name: NodeName::from(name), membership: Membership::Lost });
+        let node = self.0.entry(name.into()).or_insert_with(|| Node::new(name, Membership::Lost));
+        node.is_witnessed = !membership.is_member();
         std::mem::replace(&mut node.membership, membership).is_member() != membership.is_member()
     }
 

@@ -2,6 +2,8 @@
 //! Clone notifications before and after instances start, stop, promote or demote (Pacemaker Administration, "Clone
 //! Notifications").
 
+mod late;
+
 use super::relation;
 use crate::handler::handler;
 use crate::{ActionId, MetaKey, NodeId, ResourceId, Task};
@@ -18,6 +20,9 @@ enum Event {
 }
 
 impl Event {
+    /// In the order in which a transition has them.
+    const ALL: [Event; 4] = [Event::Demote, Event::Stop, Event::Start, Event::Promote];
+
     const fn task(self) -> Task {
         match self {
             Event::Start => Task::Start,
@@ -41,6 +46,8 @@ pub(crate) struct Notification {
 struct Round {
     notify: ActionId,
     confirm: ActionId,
+    /// It reports the actions of an earlier transition.
+    is_late: bool,
 }
 
 /// A clone's notifications.
@@ -50,6 +57,12 @@ pub(crate) struct Notifications {
     stop: Option<Notification>,
     promote: Option<Notification>,
     demote: Option<Notification>,
+}
+
+impl Notifications {
+    fn all(self) -> impl Iterator<Item = Notification> {
+        [self.start, self.stop, self.promote, self.demote].into_iter().flatten()
+    }
 }
 
 /// Resources, each with a node where one is known.
@@ -168,7 +181,7 @@ impl Notifier<'_> {
         self.actions[confirm].runnable = true;
         self.actions.order_actions(notify, confirm, relation::ORDERED);
         self.actions.order_actions(confirm, action, relation::ORDERED);
-        Round { notify, confirm }
+        Round { notify, confirm, is_late: false }
     }
 
     fn notice_after(&mut self, resource: ResourceId, event: Event, complete: ActionId) -> Round {
@@ -183,7 +196,7 @@ impl Notifier<'_> {
         }
         self.actions.order_actions(complete, notify, relation::FIRST_IMPLIES_THEN);
         self.actions.order_actions(notify, confirm, relation::FIRST_IMPLIES_THEN);
-        Round { notify, confirm }
+        Round { notify, confirm, is_late: false }
     }
 
     fn notice_action(
@@ -209,8 +222,7 @@ impl Notifier<'_> {
 
     /// Creates the notifications of all instances. Their other actions must be final.
     pub(crate) fn create_notifications(&mut self, clone: ResourceId) {
-        let Notifications { start, stop, promote, demote } = self.actions.resource(clone).notifications;
-        for notice in [start, stop, promote, demote].into_iter().flatten() {
+        for notice in self.actions.resource(clone).notifications.all() {
             let mut data = NotifyData::default();
             self.collect_data(clone, true, &mut data);
             self.format_data(clone, &notice, &mut data);
@@ -439,7 +451,7 @@ impl Notifier<'_> {
         round: Option<Round>,
         data: &NotifyData,
     ) -> Option<ActionId> {
-        let Round { notify, confirm } = round?;
+        let Round { notify, confirm, is_late } = round?;
         if !self.status.node(node).online || !self.actions[notify].runnable {
             return None;
         }
@@ -453,7 +465,10 @@ impl Notifier<'_> {
             return None;
         }
         let key = format!("{}_{when}_notify_{operation}_0", resource.id);
-        let notification = self.factory().keyed_action(id, &key, &task, 0, Some(node), optional);
+        let notification = match is_late {
+            true => self.factory().separate_action(id, &key, &task, Some(node)),
+            false => self.factory().keyed_action(id, &key, &task, 0, Some(node), optional),
+        };
         // The notification's own attributes, such as its timeout, take precedence.
         let action = &mut self.actions[notification];
         action.meta.add_missing(&meta);

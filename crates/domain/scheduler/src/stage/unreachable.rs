@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Keeps resources from waiting for a remote node that is probably down (rule T15).
+//!
+//! Pacemaker assumes that the start of a connection succeeds. What it places on that node, and all that waits for a probe there,
+//! stays down until the start has timed out on every cluster node.
+
+use crate::plan::Status;
+use crate::{Cluster, NodeKind, ResourceId};
+use model::status::UNWITNESSED;
+
+/// Marks the remote nodes that are known to run nothing, and have been fenced or have refused a connection since they were last up.
+pub(super) fn mark(cluster: &Cluster, status: &mut Status) {
+    for id in cluster.node_ids().filter(|_| cluster.options.fencing_enabled) {
+        let node = cluster.node(id);
+        let Some(connection) = node.connection.filter(|_| node.kind == NodeKind::Remote) else { continue };
+        let state = status.node_mut(id);
+        let is_clean =
+            !state.online && !state.unclean && state.running.is_empty() && state.unprobed.is_empty();
+        state.is_unreachable = is_clean
+            && (state.remote_fenced || has_failed_to_start(cluster, connection))
+            && node_state::find(&cluster.cib, &node.id).is_none_or(|entry| entry.attr(UNWITNESSED).is_none());
+    }
+}
+
+fn has_failed_to_start(cluster: &Cluster, connection: ResourceId) -> bool {
+    let prefix = format!("fail-count-{}#start_", cluster.resource(connection).id);
+    let mut hosts = cluster.node_ids().filter(|&host| cluster.has_failures(host));
+    hosts.any(|host| cluster.attributes_starting_with(host, prefix.clone()).any(|(_, count)| count != "0"))
+}
