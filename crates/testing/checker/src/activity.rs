@@ -1,12 +1,26 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Infers from a trace whether the cluster is busy, and whether its transition may have been aborted.
 //!
-//! An aborted transition drops its remaining actions, and the next one does not always make up for them. So some rules hold
-//! only from one unplanned event to the next.
+//! An unplanned event aborts the transition, and the next one may have other actions. So what a rule says of one plan holds only
+//! from one such event to the next.
 
-use crate::{Action, Call, Event};
-use std::collections::BTreeMap;
+use crate::{Action, Call, Configuration, Event};
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
+
+/// The loss of a remote or guest node is found by its connection's monitor: by default, within an interval and a timeout of 30 s each.
+const CONNECTION_MONITOR: Duration = Duration::from_secs(60);
+
+/// An agent that begins this soon after another of its resource has ended may have been queued behind that.
+const QUEUE_GAP: Duration = Duration::from_millis(200);
+
+/// A node's last loss of power.
+#[derive(Clone, Copy, Debug)]
+struct Loss {
+    at: Duration,
+    /// `None` while the DC may not know of it.
+    noticed_at: Option<Duration>,
+}
 
 /// The state of a node that is not a sound member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,11 +46,47 @@ pub(crate) struct Activity {
     is_race: bool,
     /// The last event after which another node may have become the DC.
     takeover_at: Duration,
+    /// The beginning and the end of the last agent, by node and resource.
+    last_runs: BTreeMap<(String, String), (Duration, Duration)>,
+    losses: BTreeMap<String, Loss>,
+    /// The nodes that are shutting down. No transition overlaps another meanwhile.
+    leaving: BTreeSet<String>,
+    /// The cluster may be in maintenance mode.
+    pub is_unmanaged: bool,
 }
 
 impl Activity {
     pub fn new(latency: Duration) -> Activity {
         Activity { latency, ..Activity::default() }
+    }
+
+    /// Notes the losses that the DC must have noticed by now, even if it was out of contact itself.
+    pub fn pass_to(&mut self, at: Duration, configuration: &Configuration) {
+        let is_any_late = self.troubles.values().any(|trouble| *trouble == Trouble::OutOfContact);
+        for (node, loss) in
+            self.losses.iter_mut().filter(|(_, loss)| loss.noticed_at.is_none() && !is_any_late)
+        {
+            // Corosync's timeouts are shorter than the latency.
+            let detection =
+                if configuration.is_cluster_node(node) { self.latency } else { CONNECTION_MONITOR };
+            loss.noticed_at =
+                Some((loss.at + detection).max(self.takeover_at) + self.latency).filter(|it| *it <= at);
+        }
+    }
+
+    /// Whether the DC may not have known at a time that a role is gone, which it has been since `gone_at`.
+    pub fn may_be_unnoticed(&self, node: &str, gone_at: Duration, at: Duration) -> bool {
+        let is_last = |loss: &&Loss| loss.at <= gone_at;
+        self.losses
+            .get(node)
+            .filter(is_last)
+            .is_some_and(|loss| loss.noticed_at.is_none_or(|noticed| at < noticed))
+    }
+
+    /// Returns the earliest time at which the DC may have ordered an action that begins now.
+    pub fn ordered_at(&self, node: &str, resource: &str, at: Duration) -> Duration {
+        let last = self.last_runs.get(&(node.to_owned(), resource.to_owned()));
+        last.filter(|(_, ended)| at <= *ended + QUEUE_GAP).map_or(at, |(began, _)| *began)
     }
 
     pub fn apply(&mut self, at: Duration, event: &Event, is_unplanned: bool) {
@@ -45,13 +95,19 @@ impl Activity {
             self.is_race = at < self.busy_at + self.latency;
             (self.unplanned_at, self.busy_at) = (at, at);
         }
+        if let Event::On { node } | Event::Off { node, .. } | Event::Contact { node, .. } = event {
+            self.leaving.remove(node);
+        }
         match event {
+            Event::Shutdown { node } => _ = self.leaving.insert(node.clone()),
             Event::On { node } => _ = self.troubles.insert(node.clone(), Trouble::Joining),
             Event::Off { node, .. } => {
                 self.troubles.insert(node.clone(), Trouble::Lost);
                 self.running.retain(|call, _| call.node != *node);
                 self.takeover_at = at;
+                self.losses.insert(node.clone(), Loss { at, noticed_at: None });
             }
+            Event::Maintenance(is_on) => self.is_unmanaged = *is_on,
             Event::Confirmed { node } => {
                 if self.is_lost(node) {
                     self.troubles.insert(node.clone(), Trouble::Off);
@@ -75,6 +131,7 @@ impl Activity {
                 if let Some(began) = self.running.remove(call) {
                     self.is_race |= began <= self.unplanned_at;
                     self.busy_at = at;
+                    self.last_runs.insert((call.node.clone(), call.resource.clone()), (began, at));
                 }
             }
             Event::Notified(_) => self.busy_at = at,
@@ -92,7 +149,8 @@ impl Activity {
         !matches!(self.troubles.get(node), Some(Trouble::Lost | Trouble::Off))
     }
 
-    fn is_lost(&self, node: &str) -> bool {
+    /// Whether a node has lost its power, and may still have to be fenced.
+    pub fn is_lost(&self, node: &str) -> bool {
         self.troubles.get(node) == Some(&Trouble::Lost)
     }
 
@@ -126,7 +184,10 @@ impl Activity {
     /// Whether the transition that followed the last unplanned event has ended. Actions that it overlaps do not count.
     pub fn is_plan_done(&self, at: Duration, event: &Event) -> bool {
         let is_overlapped = |(call, &began): (&Call, &Duration)| {
-            call.action != Action::Monitor && began < self.unplanned_at && self.is_of_present_dc(began)
+            call.action != Action::Monitor
+                && began < self.unplanned_at
+                && self.is_of_present_dc(began)
+                && self.leaving.is_empty()
         };
         matches!(event, Event::Rest(_))
             || at > self.busy_at + self.latency && self.is_stable() && self.running.iter().all(is_overlapped)

@@ -99,8 +99,34 @@ pub enum Event {
         node: String,
         resource: String,
     },
-    /// An administrator's command, or a new value of a node attribute.
+    /// An administrator's command, or another cause for a new plan.
     Change,
+    /// A change that erases resource history, until the probes have restored it.
+    Refresh,
+    /// An agent sets or deletes a transient attribute.
+    Attribute {
+        node: String,
+        name: String,
+        value: Option<String>,
+    },
+    /// An administrator asks to grant or revoke a ticket.
+    Ticket {
+        name: String,
+        is_granted: bool,
+    },
+    /// Maintenance mode may begin, or is known to have ended.
+    Maintenance(bool),
+    /// A controller learns whether it has quorum.
+    Quorum {
+        node: String,
+        is_quorate: bool,
+    },
+    /// A node is asked to shut down its cluster software.
+    Shutdown {
+        node: String,
+    },
+    /// The controllers vote, so the DC may change.
+    Election,
     /// The cluster is healthy and idle, every monitor has run since the last fault, and the status shows this.
     Rest(BTreeSet<Placed>),
 }
@@ -129,6 +155,11 @@ impl Action {
             Action::Promote => Some(Role::Promoted),
             _ => None,
         }
+    }
+
+    pub(crate) fn inverse(self) -> Option<Action> {
+        let begun_by = |role| if role == Role::Started { Action::Start } else { Action::Promote };
+        self.begins().map(Role::ended_by).or(self.ends().map(begun_by))
     }
 
     pub(crate) fn ends(self) -> Option<Role> {
@@ -194,6 +225,17 @@ impl Event {
                 Event::HandedOver { node: node.into(), resource: resource.into(), target: target.into() }
             }
             [node, "died", resource] => Event::Died { node: node.into(), resource: resource.into() },
+            [node, "attribute", name, ref value @ ..] => Event::Attribute {
+                node: node.into(),
+                name: name.into(),
+                value: value.first().map(|value| (*value).into()),
+            },
+            [_, "ticket", name, state] => Event::Ticket { name: name.into(), is_granted: state == "granted" },
+            [_, "maintenance", state] => Event::Maintenance(state == "on"),
+            [node, "quorum", state] => Event::Quorum { node: node.into(), is_quorate: state == "acquired" },
+            [node, "shutdown"] => Event::Shutdown { node: node.into() },
+            [_, "election"] => Event::Election,
+            [_, "change", "crm_resource", "--refresh" | "--cleanup", ..] => Event::Refresh,
             [_, "change", ..] => Event::Change,
             ["status", ref shown @ ..] => {
                 let instances = shown.as_chunks().0.iter();

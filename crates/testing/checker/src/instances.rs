@@ -91,7 +91,12 @@ impl Instances {
                 *code != expected || !is_active(Role::Started)
             }
             Event::End(_, code) => *code != OCF_SUCCESS,
-            Event::On { .. } | Event::Off { .. } | Event::Contact { .. } | Event::Change => true,
+            Event::On { .. } | Event::Off { .. } | Event::Contact { .. } => true,
+            Event::Change
+            | Event::Refresh
+            | Event::Attribute { .. }
+            | Event::Ticket { .. }
+            | Event::Maintenance(true) => true,
             _ => false,
         }
     }

@@ -10,6 +10,7 @@ mod event;
 mod instances;
 mod rules;
 pub mod sample;
+mod settings;
 #[cfg(test)]
 mod tests;
 
@@ -19,8 +20,10 @@ pub use instances::Instances;
 pub use rules::Rule;
 
 use activity::Activity;
-use rules::{Evidence, Rules};
+use rules::{Evidence, Rules, placement};
+use settings::Settings;
 use std::time::Duration;
+use xml::Element;
 
 /// A breach of a rule.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,6 +39,7 @@ pub struct Checker {
     configuration: Configuration,
     instances: Instances,
     activity: Activity,
+    settings: Settings,
     rules: Rules,
     violations: Vec<Violation>,
 }
@@ -48,19 +52,36 @@ impl Checker {
 
     /// Judges the next event of the trace.
     pub fn observe(&mut self, at: Duration, event: &Event) {
-        let Checker { configuration, instances, activity, .. } = self;
+        let Checker { configuration, instances, activity, settings, .. } = self;
         // A service does not survive its migration to a machine without power.
         if let Event::HandedOver { node, resource, target } = event
             && !activity.has_power(target)
         {
             return self.observe(at, &Event::Died { node: node.clone(), resource: resource.clone() });
         }
+        activity.pass_to(at, configuration);
         let is_unplanned = instances.is_unplanned(event);
-        let evidence = Evidence { at, configuration, instances, activity, is_unplanned };
+        let evidence = Evidence { at, configuration, instances, activity, settings, is_unplanned };
         let found = self.rules.judge(&evidence, event);
         self.violations.extend(found.into_iter().map(|(rule, text)| Violation { at, rule, text }));
+        settings.apply(at, event, activity);
         activity.apply(at, event, is_unplanned);
         instances.apply(at, event, configuration);
+    }
+
+    /// Judges the roles of a cluster at rest by its whole CIB, which has the administrator's bans too.
+    pub fn observe_cib(&mut self, at: Duration, cib: &Element, roles: &[Placed]) -> Result<(), String> {
+        let section = |name| cib.child(name).ok_or_else(|| format!("the CIB lacks <{name}>"));
+        let configuration = Configuration::read(section("configuration")?)?;
+        let settings = Settings::read(section("status")?);
+        for placed in roles {
+            let banned = placement::banned(&configuration, &settings, placed, at);
+            let lacking = placement::without_ticket(&configuration, &settings, placed, at, false);
+            for (rule, texts) in [(Rule::Location, banned), (Rule::Tickets, lacking)] {
+                self.violations.extend(texts.into_iter().map(|text| Violation { at, rule, text }));
+            }
+        }
+        Ok(())
     }
 
     /// Judges the lines of a lab's trace.

@@ -9,10 +9,11 @@ mod faults;
 use crate::runner::{Cell, Results, Runner, Slot, verdict};
 use crate::stack::Stack;
 use anyhow::{Context, Result, anyhow};
-use checker::{Checker, Configuration, Violation};
+use checker::{Checker, Configuration, Rule, Violation};
 use rng::Rng;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+use xml::Element;
 
 /// The longest time from an event to the cluster's next action, on a busy host.
 const LATENCY: Duration = Duration::from_secs(6);
@@ -68,12 +69,20 @@ fn judge_kept(folder: &Path) -> Result<Vec<String>> {
 }
 
 fn judge(configuration: &str, trace: &str) -> Result<Vec<String>> {
-    let configuration =
-        Configuration::read(&xml::parse(configuration)?).map_err(|problem| anyhow!(problem))?;
+    violations(&xml::parse(configuration)?, trace, |_| true)
+}
+
+/// Judges a recipe's trace by all its constraints. The time of a recovery is left out, since real agents may put off a promotion.
+pub(crate) fn judge_recipe(configuration: &Element, trace: &str) -> Result<Vec<String>> {
+    violations(configuration, trace, |rule| rule != Rule::Recovery)
+}
+
+fn violations(configuration: &Element, trace: &str, applies: fn(Rule) -> bool) -> Result<Vec<String>> {
+    let configuration = Configuration::read(configuration).map_err(|problem| anyhow!(problem))?;
     let mut checker = Checker::new(configuration, LATENCY);
     checker.observe_lines(trace);
     let describe = |Violation { at, rule, text }: &Violation| {
         format!("at {:.2}, {}: {text}", at.as_secs_f64(), rule.name())
     };
-    Ok(checker.violations().iter().map(describe).collect())
+    Ok(checker.violations().iter().filter(|found| applies(found.rule)).map(describe).collect())
 }

@@ -18,7 +18,7 @@ struct Tally {
     seeds: Range<u64>,
     runs: u64,
     wrong: u64,
-    /// Those of `wrong` that pass without Pacemaker nodes.
+    /// The runs that fail, but pass without Pacemaker nodes. They are not among `wrong`.
     mixed: u64,
     worst: Verdict,
     lasted: Duration,
@@ -32,7 +32,7 @@ impl Tally {
         let hours = self.lasted.as_secs_f64() / 3600.0;
         let each = if jobs > 1 { " on each processor" } else { "" };
         eprintln!(
-            "{} runs, {} failed ({} only beside Pacemaker nodes), {hours:.1} virtual hours, {speed:.0} times real time{each}",
+            "{} runs, {} failed, {} more only beside Pacemaker nodes, {hours:.1} virtual hours, {speed:.0} times real time{each}",
             self.runs, self.wrong, self.mixed
         );
     }
@@ -60,7 +60,12 @@ pub(crate) fn many(seeds: Range<u64>, options: &Options) -> Verdict {
             let mut coverage = Coverage::default();
             let scenario = options.scenario_of(seed);
             let (verdict, span) = report(&scenario, options, &mut coverage);
-            let is_mixed = verdict != Verdict::Well && needs_pacemaker_peers(&scenario);
+            let is_mixed =
+                !matches!(verdict, Verdict::Well | Verdict::Crashed) && needs_pacemaker_peers(&scenario);
+            if is_mixed {
+                print(format_args!("Seed {seed} passes if all nodes run Systole.\n"));
+            }
+            let verdict = if is_mixed { Verdict::Well } else { verdict };
             let mut tally = lock();
             tally.runs += 1;
             tally.wrong += u64::from(verdict != Verdict::Well);

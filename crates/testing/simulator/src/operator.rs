@@ -5,7 +5,8 @@ use crate::World;
 use crate::checks::{Change, NodeReport};
 use crate::machines::{Disk, Machines};
 use crate::topology::REMOTE;
-use crate::workload::{REMOTE_ATTRIBUTE, TICKET};
+use crate::workload::REMOTE_ATTRIBUTE;
+use checker::sample::TICKET;
 use messages::attrd::{self, Body, ClearFailure, Update};
 use messages::cib::{Command, Reply, option, register, transaction};
 use messages::controller::Envelope;
@@ -128,6 +129,7 @@ impl Operator {
 
     /// Erases a resource's history on a node, as `crm_resource --refresh` does.
     pub fn clean_up(&mut self, world: &mut World, resource: &str, node: &str) {
+        world.physics.trace(world.now().instant, checker::Event::Refresh);
         let failures = ClearFailure {
             resource: Some(resource.to_owned()),
             host: Some(world.uname(node)),
@@ -207,6 +209,7 @@ impl Operator {
 
     /// Reprobes all resources on all nodes, as `crm_resource --refresh` does.
     pub fn refresh(&mut self, world: &mut World, by: &str) {
+        world.physics.trace(world.now().instant, checker::Event::Refresh);
         let message = attrd::Message::new("operator", Body::ClearFailure(ClearFailure::default()));
         send(world, by, Service::Attrd, message.to_xml("operator"));
         let request = self.request("probe_again", "crmd").with_payload(Element::new("data_for_probe_again"));
@@ -215,6 +218,7 @@ impl Operator {
 
     /// Reprobes all resources on one node, as `crm_resource --refresh --node` does. `host` has a remote node's connection.
     pub fn release(&mut self, world: &mut World, host: &str, node: &str) {
+        world.physics.trace(world.now().instant, checker::Event::Refresh);
         let target = Element::new("data_for_probe_again").with_attr("on_node", world.uname(node));
         let request = self.request("probe_again", "crmd").to_host(&world.uname(host)).with_payload(target);
         send(world, host, Service::Controld, request.to_xml("operator", CompatLevel::NEWEST.feature_set()));
@@ -271,6 +275,11 @@ impl Operator {
     pub fn set_ticket(&mut self, world: &mut World, by: &str, is_granted: bool) {
         let state = Element::new("ticket_state").with_attr("id", TICKET).with_attr("granted", is_granted);
         let request = modify(world, by, "status", Element::new("tickets").with_child(state));
+        if request.is_some() {
+            world
+                .physics
+                .trace(world.now().instant, checker::Event::Ticket { name: TICKET.to_owned(), is_granted });
+        }
         self.revocation = request.filter(|_| !is_granted).map(|request| (request, by.to_owned()));
         self.revoked_at = self.revoked_at.filter(|_| !is_granted);
     }

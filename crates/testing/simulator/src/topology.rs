@@ -56,9 +56,11 @@ pub enum Feature {
     Votes,
     /// Plans tell the life of the machines, instead of drawing random faults.
     Life,
+    /// With `Services`: the sample has the shipped recipes and the rarer kinds of constraints.
+    Constraints,
 }
 
-const NAMES: [(Feature, &str); 19] = [
+const NAMES: [(Feature, &str); 20] = [
     (Feature::TwoNode, "two-node"),
     (Feature::QuorumDevice, "qdevice"),
     (Feature::NodeList, "node-list"),
@@ -78,6 +80,7 @@ const NAMES: [(Feature, &str); 19] = [
     (Feature::LastManStanding, "last-man-standing"),
     (Feature::Votes, "votes"),
     (Feature::Life, "life"),
+    (Feature::Constraints, "constraints"),
 ];
 
 /// The port of a bundle's replicas. A remote node that hosts one uses the default port itself.
@@ -133,9 +136,9 @@ impl Topology {
         topology
     }
 
-    /// Adds the feature `services`, which conflicts with none.
-    pub(crate) fn add_services(&mut self) {
-        self.0.insert(Feature::Services);
+    /// Adds a feature that conflicts with none.
+    pub(crate) fn add(&mut self, feature: Feature) {
+        self.0.insert(feature);
     }
 
     /// Returns the topology without a feature, if it has that.

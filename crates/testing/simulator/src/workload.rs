@@ -5,7 +5,7 @@ use crate::machines::Allowed;
 use crate::scenario::Scenario;
 use crate::topology::{Feature, GUEST, REMOTE, RENAMED, REPLICA_PORT, REPLICAS, Topology};
 use crate::world::WATCHDOG_S;
-use checker::sample::{Kind, Sample};
+use checker::sample::{Sample, Site, TICKET};
 use rng::Rng;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
@@ -16,8 +16,7 @@ pub(crate) const STRIPS: [&str; 2] = ["strip-a", "strip-b"];
 pub(crate) const FABRIC_AGENT: &str = "fence_fabric";
 /// The resource that is added with that device, and needs it.
 pub(crate) const ON_FABRIC: &str = "data";
-/// The ticket, and the resource that depends on it.
-pub(crate) const TICKET: &str = "site";
+/// The resource that depends on the ticket.
 pub(crate) const WITH_TICKET: &str = "t1";
 /// The systemd unit of the feature `life`.
 pub(crate) const UNIT: &str = "unit";
@@ -34,8 +33,6 @@ pub struct Workload {
     pub cib: Element,
     /// Resources that must run when all nodes are up, with their instance counts.
     pub wanted: BTreeMap<String, Allowed>,
-    /// Nothing may be started without quorum.
-    pub needs_quorum: bool,
     /// Clones that are ordered after nothing: no event elsewhere is a reason to stop an instance.
     pub independent: BTreeSet<String>,
     /// The parts of `configuration` that add the fabric device; `None` in a topology without it.
@@ -46,6 +43,7 @@ pub struct Workload {
 struct Draft {
     resources: String,
     constraints: String,
+    tags: String,
     wanted: BTreeMap<String, Allowed>,
     /// Resources that constraints may refer to, and whether each has a single instance.
     parts: Vec<(String, bool)>,
@@ -69,7 +67,13 @@ impl Workload {
         let unames: Vec<String> = nodes.iter().cloned().chain(renamed).collect();
         let mut draft = Draft::default();
         let has_services = topology.has(Feature::Services);
-        if has_services {
+        if has_services && topology.has(Feature::Constraints) {
+            let site = Site {
+                has_ticket: topology.has(Feature::Tickets),
+                has_fixed_nodes: !topology.has(Feature::NodeList),
+            };
+            draft.services(Sample::constrained(seed, nodes, 10, site), nodes.len());
+        } else if has_services {
             draft.services(Sample::new(seed, nodes, 10), nodes.len());
         }
         for number in (1..=2 + rng.roll(4)).filter(|_| !has_services) {
@@ -100,7 +104,7 @@ impl Workload {
              <crm_config><cluster_property_set id='options'>{}{}{}{}</cluster_property_set></crm_config>\
              <nodes>{list}</nodes><resources>{}{}</resources>\
              <constraints>{}</constraints><rsc_defaults><meta_attributes id='defaults'>{}{}</meta_attributes></rsc_defaults>\
-             {}</configuration><status/></cib>",
+             {}{}</configuration><status/></cib>",
             pair("dc-deadtime", "2s"),
             pair("no-quorum-policy", policy),
             pair("cluster-recheck-interval", "2min"),
@@ -111,6 +115,7 @@ impl Workload {
             pair("resource-stickiness", &stickiness.to_string()),
             pair("failure-timeout", "60s"),
             if topology.has(Feature::Levels) { fencing.levels("") } else { String::new() },
+            draft.tags,
         );
         let fabric = topology.has(Feature::Unfencing).then(|| {
             draft.resources = device("san", FABRIC_AGENT, &fencing.targets);
@@ -126,13 +131,7 @@ impl Workload {
                 fencing.levels("san,")
             ))
         });
-        Workload {
-            cib: parse(&text),
-            wanted: draft.wanted,
-            needs_quorum: policy != "freeze",
-            independent: draft.independent,
-            fabric,
-        }
+        Workload { cib: parse(&text), wanted: draft.wanted, independent: draft.independent, fabric }
     }
 
     /// Sets a cluster option or a resource default, in the section with this name.
@@ -216,11 +215,11 @@ fn parse(text: &str) -> Element {
 
 impl Draft {
     fn services(&mut self, sample: Sample, nodes: usize) {
-        (self.options, self.resources, self.constraints) =
-            (sample.options, sample.resources, sample.constraints);
+        (self.options, self.resources, self.constraints, self.tags) =
+            (sample.options, sample.resources, sample.constraints, sample.tags);
         for (id, kind) in sample.primitives {
-            let copies = if kind == Kind::Single { 1 } else { nodes };
-            self.wanted.insert(id, Allowed { copies, promoted: usize::from(kind == Kind::Promotable) });
+            let (copies, promoted) = kind.instances(nodes);
+            self.wanted.insert(id, Allowed { copies, promoted });
         }
     }
 

@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Mandatory colocations and anti-colocations.
 //!
-//! A colocation implies no ordering, so it has to hold only at the end of the transition that starts the dependent resource.
+//! A colocation implies no ordering (Pacemaker Explained, "Placing Resources Relative to other Resources").
+//! So it has to hold only when the cluster has finished its work on both resources, however many transitions that takes.
 
 use super::Evidence;
-use crate::configuration::Side;
+use crate::configuration::{Colocation, Side, Value};
 use crate::instances::State;
 use crate::{Event, Placed};
 
 #[derive(Debug, Default)]
 pub(super) struct Colocations {
-    /// The roles that the current transition has begun.
+    /// The roles that have begun, and are not judged yet.
     begun: Vec<Placed>,
 }
 
@@ -18,48 +19,61 @@ impl Colocations {
     pub fn judge(&mut self, evidence: &Evidence<'_>, event: &Event) -> Vec<String> {
         let mut texts = Vec::new();
         if !self.begun.is_empty() && evidence.activity.is_plan_done(evidence.at, event) {
-            texts.extend(self.begun.drain(..).flat_map(|placed| missing(evidence, &placed)));
+            let finished = self.begun.extract_if(.., |placed| !has_busy_partner(evidence, placed));
+            texts.extend(finished.flat_map(|placed| broken(evidence, &placed)));
         }
-        if evidence.is_unplanned {
-            self.begun.clear();
-        }
-        if let Event::Rest(shown) = event {
-            texts
-                .extend(shown.iter().flat_map(|it| [missing(evidence, it), excluded(evidence, it)].concat()));
+        match event {
+            Event::Rest(shown) => texts.extend(shown.iter().flat_map(|placed| broken(evidence, placed))),
+            Event::Maintenance(true) => self.begun.clear(),
+            _ => {}
         }
         if let Some(placed) = evidence.new_role(event) {
-            texts.extend(excluded(evidence, &placed));
-            self.begun.extend(evidence.activity.is_plan_current(evidence.at).then_some(placed));
+            // On one node, the cluster does order the stop of the other first.
+            texts.extend(excluded(evidence, &placed, |it| it.attribute.is_none()));
+            self.begun.extend((!evidence.activity.is_unmanaged).then_some(placed));
         }
         texts
     }
 }
 
-fn missing(evidence: &Evidence<'_>, placed: &Placed) -> Vec<String> {
-    let is_there = |resource, role| {
-        evidence.instances.state(resource, role, &placed.node).is_some_and(|state| state != State::Fenced)
-    };
-    // After a start has timed out, its recovery leaves no trace while the executor waits for the killed agent.
-    let is_starting_elsewhere = |Side { resource, role }: &Side| {
-        !evidence.configuration.resource(resource).is_cloned
-            && evidence.instances.of(resource, *role).any(|(_, instance)| instance.state == State::Beginning)
-    };
-    let own =
-        evidence.configuration.together.iter().filter(|it| it.dependent.is(&placed.resource, placed.role));
-    let unmet = own.filter(|it| {
-        is_there(&placed.resource, placed.role)
-            && !is_there(&it.primary.resource, it.primary.role)
-            && !is_starting_elsewhere(&it.primary)
-    });
-    unmet.map(|it| format!("{placed} is left without {}", it.primary)).collect()
+/// Whether an agent is at work on a resource that is related to this one.
+fn has_busy_partner(evidence: &Evidence<'_>, placed: &Placed) -> bool {
+    let related = evidence.configuration.related(&placed.resource);
+    evidence.activity.running().any(|call| related.contains(call.resource.as_str()))
 }
 
-fn excluded(evidence: &Evidence<'_>, placed: &Placed) -> Vec<String> {
-    let pairs = evidence.configuration.apart.iter();
-    let both_ways = pairs.flat_map(|it| [(&it.dependent, &it.primary), (&it.primary, &it.dependent)]);
-    let is_broken = |(own, other): &(&Side, &Side)| {
+fn broken(evidence: &Evidence<'_>, placed: &Placed) -> Vec<String> {
+    // After a failed stop, only a fencing ends the role.
+    let state = evidence.instances.state(&placed.resource, placed.role, &placed.node);
+    if !state.is_some_and(|state| state.may_run() && state != State::Ending) {
+        return Vec::new();
+    }
+    let all = evidence.configuration.constraints.together.iter();
+    let unmet = all.filter(|it| it.dependent.is(&placed.resource, placed.role)).filter(|it| {
+        let mut primaries = evidence.instances.of(&it.primary.resource, it.primary.role);
+        !primaries.any(|(node, primary)| {
+            primary.state != State::Fenced && is_one_place(evidence, it, node, &placed.node)
+        })
+    });
+    let missing = unmet.map(|it| format!("{placed} is left without {}", it.primary));
+    missing.chain(excluded(evidence, placed, |_| true)).collect()
+}
+
+fn excluded(evidence: &Evidence<'_>, placed: &Placed, applies: fn(&&Colocation) -> bool) -> Vec<String> {
+    let pairs = evidence.configuration.constraints.apart.iter().filter(applies);
+    let both_ways = pairs.flat_map(|it| [(it, &it.dependent, &it.primary), (it, &it.primary, &it.dependent)]);
+    let is_broken = |(colocation, own, other): &(&Colocation, &Side, &Side)| {
+        let others = || evidence.instances.possible(&other.resource, other.role).into_iter();
         own.is(&placed.resource, placed.role)
-            && evidence.instances.may_run(&other.resource, other.role, &placed.node)
+            && others().any(|node| is_one_place(evidence, colocation, node, &placed.node))
     };
-    both_ways.filter(is_broken).map(|(_, other)| format!("{placed} shares its node with {other}")).collect()
+    both_ways.filter(is_broken).map(|(.., other)| format!("{placed} shares its place with {other}")).collect()
+}
+
+fn is_one_place(evidence: &Evidence<'_>, colocation: &Colocation, one: &str, other: &str) -> bool {
+    one == other
+        || colocation.attribute.as_ref().is_some_and(|name| {
+            let [one, other] = [one, other].map(|node| evidence.configuration.attribute(node, name));
+            one == other && one != Value::Unknown
+        })
 }

@@ -5,11 +5,14 @@ mod colocation;
 mod limits;
 mod notifications;
 mod ordering;
+pub(crate) mod placement;
 mod recovery;
+mod sequence;
 mod status;
 
 use crate::activity::Activity;
 use crate::instances::{Instance, State};
+use crate::settings::Settings;
 use crate::{Call, Configuration, Event, Instances, Placed};
 use std::time::Duration;
 
@@ -20,6 +23,9 @@ pub enum Rule {
     Ordering,
     Serialization,
     Colocation,
+    Location,
+    Tickets,
+    Quorum,
     Notifications,
     Status,
     Recovery,
@@ -33,6 +39,9 @@ impl Rule {
             Rule::Ordering => "ordering",
             Rule::Serialization => "serialization",
             Rule::Colocation => "colocation",
+            Rule::Location => "location",
+            Rule::Tickets => "tickets",
+            Rule::Quorum => "started without quorum",
             Rule::Notifications => "notifications",
             Rule::Status => "true status",
             Rule::Recovery => "bounded recovery",
@@ -45,6 +54,7 @@ pub(crate) struct Evidence<'a> {
     pub configuration: &'a Configuration,
     pub instances: &'a Instances,
     pub activity: &'a Activity,
+    pub settings: &'a Settings,
     /// The event aborts the transition in progress.
     pub is_unplanned: bool,
 }
@@ -53,6 +63,7 @@ pub(crate) struct Evidence<'a> {
 #[derive(Debug, Default)]
 pub(crate) struct Rules {
     restarts: ordering::Restarts,
+    sequences: sequence::Sequences,
     colocations: colocation::Colocations,
     notifications: notifications::Notifications,
     recovery: recovery::Recovery,
@@ -65,8 +76,12 @@ impl Rules {
             (Rule::Utilization, limits::utilization(evidence, event)),
             (Rule::Ordering, ordering::mandatory(evidence, event)),
             (Rule::Ordering, self.restarts.judge(evidence, event)),
+            (Rule::Ordering, self.sequences.judge(evidence, event)),
             (Rule::Serialization, ordering::serialized(evidence, event)),
             (Rule::Colocation, self.colocations.judge(evidence, event)),
+            (Rule::Location, placement::locations(evidence, event)),
+            (Rule::Tickets, placement::tickets(evidence, event)),
+            (Rule::Quorum, placement::quorum(evidence, event)),
             (Rule::Notifications, self.notifications.judge(evidence, event)),
             (Rule::Status, status::judge(evidence, event)),
             (Rule::Recovery, self.recovery.judge(evidence, event)),
@@ -85,6 +100,11 @@ impl Evidence<'_> {
         let role = action.begins()?;
         let is_new = self.activity.is_sound(node) && !self.instances.may_run(resource, role, node);
         is_new.then(|| Placed { resource: resource.clone(), role, node: node.clone() })
+    }
+
+    /// Returns the earliest time at which the DC may have ordered a role that begins now.
+    fn ordered_at(&self, placed: &Placed) -> Duration {
+        self.activity.ordered_at(&placed.node, &placed.resource, self.at)
     }
 
     /// Returns the roles that an event takes away, if it is the crash of one node of a stable cluster.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The notifications of a clone with `notify=true`. Its active instances are notified before and after each start, stop, promotion
-//! and demotion of another, and after the loss of one.
+//! and demotion of another, and after the loss of one. An abort excuses none. A notification lapses only if the DC that owes it may
+//! have changed, a node is in trouble, or maintenance begins.
 
 use super::Evidence;
 use crate::instances::State;
@@ -11,21 +12,39 @@ use std::collections::BTreeSet;
 pub(super) struct Notifications {
     /// Notifications of actions that have not begun yet.
     announced: BTreeSet<Notification>,
-    /// Notifications that the current transition has yet to deliver.
+    /// Notifications that the DC has yet to deliver.
     owed: BTreeSet<Notification>,
+    /// The DC may not know which instances a node had, so it cannot report their loss.
+    is_history_erased: bool,
 }
 
 impl Notifications {
     pub fn judge(&mut self, evidence: &Evidence<'_>, event: &Event) -> Vec<String> {
         let mut missed = BTreeSet::new();
-        if !self.owed.is_empty() && evidence.activity.is_plan_done(evidence.at, event) {
-            missed.append(&mut self.owed);
+        let Evidence { activity, configuration, .. } = evidence;
+        if !self.owed.is_empty() && activity.is_plan_done(evidence.at, event) {
+            let is_due = |it: &Notification| {
+                let related = configuration.related(&it.about.resource);
+                !activity.running().any(|call| related.contains(call.resource.as_str()))
+            };
+            (missed, self.owed) = std::mem::take(&mut self.owed).into_iter().partition(is_due);
         }
-        if evidence.is_unplanned {
-            let ends = evidence.lost_roles(event).into_iter();
-            let ends =
-                ends.map(|Placed { resource, role, node }| Call { node, resource, action: role.ended_by() });
-            self.owed = ends.flat_map(|call| posts(evidence, &call)).collect();
+        self.is_history_erased &= !activity.is_plan_done(evidence.at, event);
+        match event {
+            Event::Refresh => self.is_history_erased = true,
+            Event::On { .. } | Event::Off { .. } | Event::Contact { .. } | Event::Maintenance(true) => {
+                let is_known = !activity.is_unmanaged && !self.is_history_erased;
+                let lost = evidence.lost_roles(event).into_iter().filter(|_| is_known);
+                let ends = lost.map(|Placed { resource, role, node }| Call {
+                    node,
+                    resource,
+                    action: role.ended_by(),
+                });
+                self.owed = ends.flat_map(|call| posts(evidence, &call)).collect();
+            }
+            // The history of a node that is not fenced yet tells the next DC what it owes.
+            Event::Election => self.owed.retain(|it| activity.is_lost(&it.about.node)),
+            _ => {}
         }
         match event {
             Event::Notified(notification) if notification.is_post => _ = self.owed.remove(notification),
@@ -35,7 +54,7 @@ impl Notifications {
                     self.owed
                         .retain(|it| (&it.recipient, &it.about.resource) != (&call.node, &call.resource));
                 }
-                if evidence.activity.is_plan_current(evidence.at) {
+                if activity.is_plan_current(evidence.at) && !activity.is_unmanaged {
                     let posts = posts(evidence, call);
                     let pres = posts.iter().map(|post| Notification { is_post: false, ..post.clone() });
                     missed.extend(pres.filter(|pre| !self.announced.contains(pre)));

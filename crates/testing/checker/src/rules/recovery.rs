@@ -5,8 +5,8 @@
 //! has been since the last event that can affect it.
 
 use super::Evidence;
-use crate::{Action, Configuration, Event};
-use std::collections::{BTreeMap, BTreeSet};
+use crate::{Action, Event};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The waits that leave no trace: a `failure-timeout` of a minute, or `cluster-delay` and an action's timeout.
@@ -41,7 +41,7 @@ impl Recovery {
             self.actions.clear();
         }
         let Some(placed) = evidence.new_role(event) else { return Vec::new() };
-        let needs = prerequisites(evidence.configuration, &placed.resource);
+        let needs = evidence.configuration.prerequisites(&placed.resource);
         let since =
             needs.iter().filter_map(|id| self.touched_at.get(*id)).fold(self.changed_at, |a, b| a.max(*b));
         let longest = self.actions.iter().filter(|(end, _)| *end >= since).map(|(_, took)| *took).max();
@@ -51,24 +51,4 @@ impl Recovery {
             || format!("{placed} has waited for {} s; the limit was {} s", waited.as_secs(), limit.as_secs());
         (waited > limit).then(text).into_iter().collect()
     }
-}
-
-/// Returns a resource, and all whose state can keep it from running.
-fn prerequisites<'a>(configuration: &'a Configuration, resource: &'a str) -> BTreeSet<&'a str> {
-    let mut needs: Vec<(&String, &String)> =
-        configuration.orderings.iter().map(|it| (&it.then.resource, &it.first.resource)).collect();
-    let sized: Vec<&String> =
-        configuration.resources().filter(|(_, it)| !it.utilization.is_empty()).map(|(id, _)| id).collect();
-    let colocations = configuration.together.iter().chain(&configuration.apart);
-    let mutual = colocations.map(|it| (&it.dependent.resource, &it.primary.resource));
-    let mutual = mutual.chain(configuration.serialized.iter().map(|[one, other]| (one, other)));
-    let mutual = mutual.chain(sized.windows(2).map(|pair| (pair[0], pair[1])));
-    needs.extend(mutual.flat_map(|(one, other)| [(one, other), (other, one)]));
-    let (mut found, mut open) = (BTreeSet::new(), vec![resource]);
-    while let Some(id) = open.pop() {
-        if found.insert(id) {
-            open.extend(needs.iter().filter(|(needy, _)| *needy == id).map(|(_, needed)| needed.as_str()));
-        }
-    }
-    found
 }

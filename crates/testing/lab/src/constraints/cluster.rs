@@ -6,7 +6,7 @@ use crate::setup::Setup;
 use crate::tour::testbed::Testbed;
 use crate::tour::workload::UNTRACED;
 use anyhow::{Context, Result, ensure};
-use checker::sample::{Kind, Sample, pairs};
+use checker::sample::{Sample, Site, TICKET, pairs};
 use std::time::Duration;
 use xml::Element;
 
@@ -22,11 +22,19 @@ pub(super) fn boot(paths: &LabPaths, image: &str) -> Result<Testbed> {
 }
 
 pub(super) fn sample(testbed: &Testbed, seed: u64) -> Sample {
-    Sample::new(seed, testbed.members(), MONITOR_INTERVAL_S)
+    if seed.is_multiple_of(2) {
+        return Sample::new(seed, testbed.members(), MONITOR_INTERVAL_S);
+    }
+    Sample::constrained(
+        seed,
+        testbed.members(),
+        MONITOR_INTERVAL_S,
+        Site { has_ticket: true, has_fixed_nodes: true },
+    )
 }
 
 pub(super) fn configuration(testbed: &Testbed, sample: &Sample, seed: u64) -> String {
-    let Sample { options, resources, constraints, .. } = sample;
+    let Sample { options, resources, constraints, tags, .. } = sample;
     let members = testbed.members();
     let nodes: String = (1..).zip(members).map(|(id, name)| Sample::node(id, name)).collect();
     // A fenced node stays off, since its return would abort the recovery. The host's load must not throttle the machines.
@@ -34,7 +42,7 @@ pub(super) fn configuration(testbed: &Testbed, sample: &Sample, seed: u64) -> St
     format!(
         "<configuration><crm_config>{}<cluster_property_set id='sample'>{options}</cluster_property_set></crm_config>\
              <nodes>{nodes}</nodes><resources><primitive id='power' class='stonith' type='fence_lab'>{}</primitive>\
-             {resources}</resources><constraints>{constraints}</constraints><rsc_defaults>{}</rsc_defaults></configuration>",
+             {resources}</resources><constraints>{constraints}</constraints><rsc_defaults>{}</rsc_defaults>{tags}</configuration>",
         pairs("cluster_property_set", "lab", &fixed),
         pairs("instance_attributes", "power", &[("pcmk_host_list", &members.join(" "))]),
         pairs("meta_attributes", "defaults", &[("resource-stickiness", &(seed % 3 * 50).to_string())]),
@@ -48,6 +56,7 @@ pub(super) fn configure(testbed: &mut Testbed, sample: &Sample, configuration: &
         testbed.run(node, &format!("install -D {INSIDE}/Service /usr/lib/ocf/resource.d/lab/Service"))?;
     }
     testbed.until_online()?;
+    set_ticket(testbed, "node1", true)?;
     command(
         testbed,
         "node1",
@@ -64,6 +73,17 @@ pub(super) fn command(testbed: &Testbed, node: &str, script: &str) -> Result<()>
     Ok(())
 }
 
+/// A grant may take effect from the beginning of its command, and a revocation is certain at its end.
+pub(super) fn set_ticket(testbed: &Testbed, node: &str, is_granted: bool) -> Result<()> {
+    if is_granted {
+        testbed.note(&[node, "ticket", TICKET, "granted"]);
+        return command(testbed, node, &format!("crm_ticket --ticket {TICKET} --grant --force"));
+    }
+    command(testbed, node, &format!("crm_ticket --ticket {TICKET} --revoke --force"))?;
+    testbed.note(&[node, "ticket", TICKET, "revoked"]);
+    Ok(())
+}
+
 /// Waits until the cluster is at rest, and writes the status that a node shows into the trace.
 pub(super) fn rest(testbed: &mut Testbed, node: &str) -> Result<()> {
     // A node that cannot show the status of a settled cluster gets no second chance.
@@ -77,7 +97,7 @@ pub(super) fn rest_complete(testbed: &mut Testbed, sample: &Sample) -> Result<()
     rest(testbed, "node1")?;
     let checker = testbed.read_trace()?;
     for (id, kind) in &sample.primitives {
-        let wanted = (if *kind == Kind::Single { 1 } else { NODES }, usize::from(*kind == Kind::Promotable));
+        let wanted = kind.instances(NODES);
         let (active, promoted) = (checker.runs(id), checker.promoted(id));
         ensure!(
             (active.len(), promoted.len()) == wanted,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A round of overlapping faults, and their repair.
 
-use super::cluster::{command, rest, rest_complete};
+use super::cluster::{command, rest, rest_complete, set_ticket};
 use crate::request::Request;
 use crate::tour::FENCING_TIMEOUT;
 use crate::tour::testbed::Testbed;
@@ -23,6 +23,10 @@ pub(super) fn round(testbed: &mut Testbed, sample: &Sample, rng: &mut Rng) -> Re
     }
     let loses_node = !rng.one_in(3);
     let mut repairs = vec!["crm_resource --cleanup".to_owned()];
+    let loses_ticket = sample.constraints.contains("<rsc_ticket") && rng.one_in(2);
+    if loses_ticket {
+        set_ticket(testbed, &desk, false)?;
+    }
     for _ in 0..rng.roll(2) + u64::from(!loses_node) {
         repairs.extend(disturb(testbed, sample, rng, &victim, &desk)?);
         std::thread::sleep(rng.span(OVERLAP));
@@ -36,6 +40,9 @@ pub(super) fn round(testbed: &mut Testbed, sample: &Sample, rng: &mut Rng) -> Re
     if loses_node {
         testbed.ask(&Request::Heal)?;
         testbed.ask(&Request::Boot(victim))?;
+    }
+    if loses_ticket {
+        set_ticket(testbed, &desk, true)?;
     }
     repairs.iter().rev().try_for_each(|repair| command(testbed, &desk, repair))?;
     testbed.until_online()?;

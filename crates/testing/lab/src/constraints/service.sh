@@ -55,7 +55,7 @@ set_attribute() {
     last=--delete
     [ ! -e "$pid_file.attribute" ] || read -r last < "$pid_file.attribute"
     [ -n "${OCF_RESKEY_sets:-}" ] && [ "$1" != "$last" ] || return 0
-    trace change "$OCF_RESKEY_sets" "$1"
+    trace attribute "$OCF_RESKEY_sets" "$(echo "$1" | sed -n 's/^--update=//p')"
     attrd_updater --name "$OCF_RESKEY_sets" "$1" && echo "$1" > "$pid_file.attribute"
 }
 

@@ -10,13 +10,10 @@ use crate::runner::Cell;
 use crate::setup::Setup;
 use crate::stack::Stack;
 use crate::tour::testbed::Testbed;
-use crate::tour::workload::{Copies, UNTRACED, Workload};
+use crate::tour::workload::UNTRACED;
 use crate::vm_pair::{self, Quorum, TOKEN_MS, WITNESS};
 use anyhow::{Result, ensure};
 use std::time::Duration;
-
-static WORKLOAD: Workload =
-    Workload { copies: &[Copies { name: "files", number: None, has_promoted: false }], ..UNTRACED };
 
 pub(super) struct Recipe {
     name: &'static str,
@@ -114,17 +111,19 @@ impl Recipe {
     fn boot(&self, paths: &LabPaths, stack: &Stack) -> Result<Testbed> {
         let page = self.page()?;
         let items = [vec!["crmsh"], page.packages()].concat();
-        let script = format!("{}{}\n", include_str!("../tour/agents.sh"), recipes::adapt_installed());
+        let script =
+            [include_str!("../tour/agents.sh"), include_str!("recipe.sh"), &recipes::adapt_installed(), "\n"]
+                .concat();
         if self.needs_kernel {
             return vm_pair::boot(
                 paths,
                 &vm_pair::image(stack, self.name, &items, &script)?,
                 Quorum::Device,
-                &WORKLOAD,
+                &UNTRACED,
             );
         }
         let image = stack.image(self.name, &items, &script)?;
-        Testbed::boot(paths, &Setup { token: TOKEN_MS, ..Setup::new(&image, 3) }, &WORKLOAD)
+        Testbed::boot(paths, &Setup { token: TOKEN_MS, ..Setup::new(&image, 3) }, &UNTRACED)
     }
 
     fn test(&self, testbed: &mut Testbed) -> Result<String> {
@@ -139,6 +138,7 @@ impl Recipe {
         let mut written = 0;
         let mut here = self.write_to_all(testbed, &mut written)?;
         for operation in self.operations {
+            testbed.note(&[&here, "change", operation]);
             // A rolling restart waits for three rounds of monitors.
             testbed.run_within(2 * STEP_TIMEOUT, &here, &format!("exec >&2; here={here}; {operation}"))?;
             here = self.write_to_all(testbed, &mut written)?;
@@ -149,7 +149,8 @@ impl Recipe {
         until_all_stay_up(testbed)?;
         page.repair.iter().try_for_each(|block| block.run_on(testbed, &here))?;
         self.write_to_all(testbed, &mut written)?;
-        let violations = testbed.read_trace()?.take_violations();
+        let configuration = xml::parse(&testbed.run("node1", "cibadmin --query --scope configuration")?)?;
+        let violations = crate::constraints::judge_recipe(&configuration, &testbed.history()?)?;
         ensure!(violations.is_empty(), "{violations:?}");
         Ok(format!(
             "all {written} writes are there after {} operations and a power cut; {here} has returned",

@@ -131,7 +131,10 @@ impl Cluster {
                 self.testbed.run(&primary, &format!("pkill -KILL -x {} || :", self.database.server()))
             }
             Fault::PowerCut => self.testbed.ask(&Request::Crash(primary)),
-            Fault::CableCut => self.testbed.ask(&Request::Cut(primary)),
+            Fault::CableCut => {
+                self.testbed.note(&[&primary, "contact", "lost"]);
+                self.testbed.ask(&Request::Cut(primary))
+            }
             Fault::BrokenReplication => return self.break_replication(&roles.successor),
         }
         .map(drop)

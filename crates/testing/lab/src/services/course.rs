@@ -41,6 +41,8 @@ pub(super) struct Course {
     pub forecast: Option<Forecast>,
     pub fault_at: Option<Duration>,
     pub trace: Vec<Entry>,
+    /// The breaches of a recipe's constraints.
+    pub breaches: Vec<String>,
     /// The times of the acknowledgements in the period.
     pub writes: Vec<Duration>,
     /// The configuration before and after the period.
@@ -84,6 +86,7 @@ pub(super) fn run(cluster: &mut Cluster, cell: Cell, method: Method) -> Result<(
     let forecast = forecast(cluster, cell, &roles).filter(|_| method == Method::Systole).transpose()?;
     let began_at = trace::now();
     cluster.testbed.note(&["step", &cell.to_string()]);
+    cluster.testbed.note(&[&roles.successor, "change"]);
     let (invocation, fault_at) = std::thread::scope(|scope| -> Result<_> {
         let (cluster, roles) = (&*cluster, &roles);
         let command = cell.command.map(|command| {
@@ -111,7 +114,10 @@ pub(super) fn run(cluster: &mut Cluster, cell: Cell, method: Method) -> Result<(
     }
     let is_serving = cluster.is_serving();
     let period = began_at..trace::now();
+    let history = cluster.testbed.history()?;
+    let is_judged = cell.database.is_recipe() && method == Method::Systole;
     let course = Course {
+        breaches: if is_judged { crate::constraints::judge_recipe(&before, &history)? } else { Vec::new() },
         writes: cluster
             .client
             .acknowledged()
@@ -119,7 +125,7 @@ pub(super) fn run(cluster: &mut Cluster, cell: Cell, method: Method) -> Result<(
             .map(|it| it.at)
             .filter(|at| period.contains(at))
             .collect(),
-        trace: cluster.testbed.history()?.lines().filter_map(event::parse).collect(),
+        trace: history.lines().filter_map(event::parse).collect(),
         configurations: [before, configuration(cluster)?],
         is_replicating: is_serving && cluster.is_replicating(),
         lost: 0,

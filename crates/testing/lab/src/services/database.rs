@@ -31,6 +31,10 @@ impl Database {
         }
     }
 
+    pub fn is_recipe(self) -> bool {
+        matches!(self, Database::Paf | Database::Galera)
+    }
+
     /// Returns input for `crm configure`, with the resources `db`, `db-clone` and `vip`. The paths are those of `image.sh`.
     pub fn configuration(self) -> String {
         let resources = match self {

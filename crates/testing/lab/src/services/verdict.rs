@@ -89,6 +89,7 @@ fn safety(course: &Course) -> Vec<String> {
     let violations = replay(course, Duration::MAX).take_violations().into_iter();
     let mut problems: Vec<String> =
         violations.filter(|it| it.rule == Rule::Instances).map(|it| it.text).collect();
+    problems.extend(course.breaches.iter().cloned());
     let victim =
         course.cell.fault.filter(|fault| *fault != Fault::BrokenReplication).map(|_| &course.roles.primary);
     problems.extend(course.trace.iter().filter_map(|entry| match &entry.event {
@@ -279,6 +280,7 @@ mod tests {
             forecast: None,
             fault_at: None,
             trace: lines.iter().map(|line| parse(line).unwrap()).collect(),
+            breaches: Vec::new(),
             writes: (5..=10).chain(20..40).map(Duration::from_secs).collect(),
             configurations: ["configuration"; 2].map(Element::new),
             is_serving: true,

@@ -8,11 +8,21 @@ asked=$1
 real=/usr/lib/ocf/told/${0#/usr/lib/ocf/resource.d/}
 case $asked in
 start | stop | promote | demote | monitor | reload | reload-agent) ;;
+notify) ;;
 *) exec "$real" "$@" ;;
 esac
 read -r node < /proc/sys/kernel/hostname
 # A container is its host's.
 [ ! -e /srv/host/name ] || read -r node < /srv/host/name
+if [ "$asked" = notify ]; then
+    read -r now _ < /proc/uptime
+    about=$OCF_RESKEY_CRM_meta_notify_operation
+    eval "subjects=\$OCF_RESKEY_CRM_meta_notify_${about}_uname"
+    for subject in $subjects; do
+        echo "$now $node notified ${OCF_RESOURCE_INSTANCE%%:*} $OCF_RESKEY_CRM_meta_notify_type $about $subject" >> /lab/trace
+    done
+    exec "$real" "$@"
+fi
 tell() {
     read -r now _ < /proc/uptime
     echo "$now $node agent ${OCF_RESOURCE_INSTANCE%%:*} $asked $*" >> /lab/trace

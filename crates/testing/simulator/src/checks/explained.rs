@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Checks that a fault or command explains every fencing, resource stop and loss of quorum.
 //!
-//! A cause is active from its fault until the cluster has been healthy and quiet for [`QUIET`]. A single failure
-//! explains the fencing of its own node only. Failures of several nodes explain anything: the protocol may then fence
-//! nodes whose state it cannot verify. A loss of quorum does not explain the fencing of a node that a running peer saw stop.
+//! A cause is active from its fault until the cluster has been healthy and quiet for [`QUIET`]. A failure
+//! explains the fencing of its own node, and of those that have stopped meanwhile, whose state the DC may be unable to verify
+//! (rule L6). A loss of quorum does not explain the fencing of a node that a running peer saw stop.
 
 use super::{Kind, Violation};
 use crate::fault::Fault;
@@ -72,6 +72,7 @@ impl Sightings {
 #[derive(Debug)]
 pub(crate) struct Causes {
     topology: Topology,
+    nodes: Vec<String>,
     independent: BTreeSet<String>,
     open: Open,
     /// The number of active faults and commands.
@@ -84,23 +85,25 @@ pub(crate) struct Causes {
     quorate: BTreeSet<String>,
     /// Nodes that have not been probed since their boot. A parked node returns to service long after its fault.
     unprobed: BTreeSet<String>,
+    /// Nodes that have ever been probed.
+    probed: BTreeSet<String>,
     sightings: Sightings,
     /// The number of facts already checked.
     judged: usize,
     pub violations: Vec<Violation>,
 }
 
-impl Open {
-    fn explains_anything(&self) -> bool {
-        self.anything || (!self.failed.is_empty() && self.failed.union(&self.departed).count() > 1)
-    }
-}
-
 impl Causes {
     /// Creates the state for a cluster that starts without the `absent` nodes.
-    pub fn new(topology: &Topology, independent: &BTreeSet<String>, absent: &[String]) -> Causes {
+    pub fn new(
+        topology: &Topology,
+        independent: &BTreeSet<String>,
+        nodes: &[String],
+        absent: &[String],
+    ) -> Causes {
         Causes {
             topology: topology.clone(),
+            nodes: nodes.to_vec(),
             independent: independent.clone(),
             open: Open { moves: true, failed: absent.iter().cloned().collect(), ..Open::default() },
             count: 0,
@@ -109,6 +112,7 @@ impl Causes {
             is_revoked: false,
             quorate: BTreeSet::new(),
             unprobed: BTreeSet::new(),
+            probed: BTreeSet::new(),
             sightings: Sightings::default(),
             judged: 0,
             violations: Vec::new(),
@@ -172,6 +176,8 @@ impl Causes {
             | Fault::Clear(_)
             | Fault::AddNode(_) => open.moves = true,
             Fault::Standby(node) => _ = open.departed.insert(node.clone()),
+            // A node that has never been probed is in an unknown state, and `startup-fencing` fences it (rule L1).
+            Fault::Stop(node) if !self.probed.contains(node) => _ = open.failed.insert(node.clone()),
             Fault::Stop(node) | Fault::RemoveNode(node) | Fault::RenameNode(node) if node != REMOTE => {
                 open.departed.insert(node.clone());
             }
@@ -199,6 +205,8 @@ impl Causes {
             {
                 open.anything = true;
             }
+            // Votes and quorum devices can let either side lose, unless one node is cut off from several.
+            Fault::Split(nodes) if nodes.len() > 1 => open.failed.extend(self.nodes.iter().cloned()),
             Fault::Split(nodes) => open.failed.extend(nodes.iter().cloned()),
             Fault::Crash(node)
             | Fault::Stop(node)
@@ -310,11 +318,13 @@ impl Causes {
         // A remote or guest node depends on the host of its connection, and a guest on its container.
         let is_remote = self.topology.remote_nodes().contains(&node.as_str());
         let is_vouched_for = open.failed.is_empty() && self.sightings.is_vouched_for(node, &self.quorate);
-        let may_be_fenced = open.explains_anything()
+        let may_be_fenced = open.anything
+            || open.departed.contains(node) && !open.failed.is_empty()
             || open.failed.contains(node)
             || open.outvoted.contains(node)
             || (is_remote && !(open.failed.is_empty() && open.outvoted.is_empty()));
         match what {
+            What::Absent(_) => _ = self.probed.insert(node.clone()),
             What::Quorate => _ = self.quorate.insert(node.clone()),
             What::Booted => _ = self.sightings.stopped.remove(node),
             What::Dead => {
@@ -364,8 +374,9 @@ mod tests {
 
     /// Counts the violations for a fact that occurs `after_s` seconds after these faults in a settled cluster.
     fn unexplained(faults: &[&str], after_s: u64, node: &str, what: What) -> usize {
-        let mut causes = Causes::new(&Topology::default(), &["c".to_owned()].into(), &[]);
+        let mut causes = Causes::new(&Topology::default(), &["c".to_owned()].into(), &[], &[]);
         causes.observe(QUIET, &[], Vec::new(), true);
+        causes.probed = ["n1", "n2"].map(str::to_owned).into();
         faults.iter().for_each(|fault| causes.add(QUIET, &fault.parse().unwrap()));
         let at = QUIET + Duration::from_secs(after_s);
         causes.observe(at, &[], Vec::new(), true);
@@ -380,7 +391,8 @@ mod tests {
         assert_eq!(unexplained(&["crash n1"], 1, "n2", What::Fenced), 1);
         assert_eq!(unexplained(&["crash n1"], 200, "n1", What::Fenced), 1);
         assert_eq!(unexplained(&["stop n1"], 1, "n1", What::Fenced), 1);
-        assert_eq!(unexplained(&["crash n1", "crash n3"], 1, "n2", What::Fenced), 0);
+        assert_eq!(unexplained(&["crash n1", "crash n3"], 1, "n2", What::Fenced), 1);
+        assert_eq!(unexplained(&["crash n1", "stop n2"], 1, "n2", What::Fenced), 0);
     }
 
     #[test]
@@ -395,7 +407,8 @@ mod tests {
         for (faults, expected) in
             [(&["stop n2"][..], 1), (&["stop n2", "start n2"], 0), (&["stop n2", "stop n1"], 0), (&[], 0)]
         {
-            let mut causes = Causes::new(&Topology::default(), &BTreeSet::new(), &[]);
+            let mut causes = Causes::new(&Topology::default(), &BTreeSet::new(), &[], &[]);
+            causes.probed = ["n1", "n2"].map(str::to_owned).into();
             causes.observe(Duration::ZERO, &facts[..2], Vec::new(), true);
             causes.observe(QUIET, &facts[..2], Vec::new(), true);
             faults.iter().for_each(|fault| causes.add(QUIET, &fault.parse().unwrap()));
@@ -410,7 +423,7 @@ mod tests {
         let facts =
             [fact(What::Started(WITH_TICKET.to_owned())), fact(What::Stopped(WITH_TICKET.to_owned()))];
         for (facts, expected) in [(&facts[..1], 1), (&facts[..], 0)] {
-            let mut causes = Causes::new(&Topology::default(), &BTreeSet::new(), &[]);
+            let mut causes = Causes::new(&Topology::default(), &BTreeSet::new(), &[], &[]);
             causes.observe(QUIET, &[], Vec::new(), true);
             causes.add(QUIET, &Fault::Ticket(false));
             for round in [2, 3] {

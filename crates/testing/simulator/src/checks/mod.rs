@@ -7,7 +7,6 @@ mod dc;
 mod explained;
 mod fencing;
 mod kept;
-mod quorum;
 mod serving;
 mod twice;
 mod unfencing;
@@ -105,8 +104,6 @@ pub struct Evidence<'a> {
     pub facts: &'a [Fact],
     /// Resources that may run on more nodes than one.
     pub allowed: &'a BTreeMap<String, Allowed>,
-    /// Whether the quorum policy forbids running resources without quorum.
-    pub needs_quorum: bool,
     /// Resources that must run: ID, limits, active nodes, promoted nodes.
     pub wanted: &'a [(String, Allowed, Vec<String>, Vec<String>)],
     /// Reports of the connected nodes.
@@ -129,7 +126,7 @@ pub trait Check {
 }
 
 /// Checks that must hold at all times.
-const ALWAYS: [&dyn Check; 4] = [&twice::Twice, &fencing::Fencing, &quorum::Quorum, &unfencing::Unfencing];
+const ALWAYS: [&dyn Check; 3] = [&twice::Twice, &fencing::Fencing, &unfencing::Unfencing];
 /// Checks that must hold once the cluster has settled.
 const SETTLED: [&dyn Check; 4] = [&serving::Serving, &dc::OneDc, &agreement::Agreement, &kept::Kept];
 
@@ -142,18 +139,9 @@ fn judge(checks: &[&dyn Check], evidence: &Evidence<'_>) -> Vec<Violation> {
 }
 
 /// Runs the checks that must hold at all times.
-pub fn always(facts: &[Fact], allowed: &BTreeMap<String, Allowed>, needs_quorum: bool) -> Vec<Violation> {
+pub fn always(facts: &[Fact], allowed: &BTreeMap<String, Allowed>) -> Vec<Violation> {
     let disks = &Disks::default();
-    let evidence = Evidence {
-        facts,
-        allowed,
-        needs_quorum,
-        wanted: &[],
-        node_reports: &[],
-        changes: &[],
-        disks,
-        nodes: 0,
-    };
+    let evidence = Evidence { facts, allowed, wanted: &[], node_reports: &[], changes: &[], disks, nodes: 0 };
     judge(&ALWAYS, &evidence)
 }
 
@@ -183,7 +171,7 @@ mod tests {
         };
         let facts: Vec<Fact> = (0..).zip(facts).map(fact).collect();
         let allowed = allowed.iter().map(|(name, allowed)| ((*name).to_owned(), *allowed)).collect();
-        always(&facts, &allowed, true).iter().map(|found| found.check).collect()
+        always(&facts, &allowed).iter().map(|found| found.check).collect()
     }
 
     fn start(node: &'static str) -> [(&'static str, What); 2] {
@@ -206,17 +194,6 @@ mod tests {
         assert_eq!(wrong(&facts, &[]), ["recovered before fencing"]);
         facts.insert(3, ("n1", What::Confirmed));
         assert!(wrong(&facts, &[]).is_empty());
-    }
-
-    #[test]
-    fn nothing_is_started_long_after_quorum_was_lost() {
-        let late = vec![("n2", What::Confirmed); 61];
-        let lost = [vec![("n1", What::Outvoted)], late, start("n1").to_vec()].concat();
-        assert_eq!(wrong(&lost, &[]), ["started without quorum"]);
-        let mut found = lost.clone();
-        found.insert(61, ("n1", What::Quorate));
-        assert!(wrong(&found, &[]).is_empty());
-        assert!(wrong(&lost[30..], &[]).is_empty());
     }
 
     #[test]

@@ -141,7 +141,7 @@ pub fn scenario_in(choice: &Choice, seed: u64, nodes: usize, faults: usize) -> S
 /// differ by chance.
 pub fn differential(choice: &Choice, seed: u64, nodes: usize) -> Scenario {
     let mut topology = topology_of(choice, seed);
-    topology.add_services();
+    topology.add(Feature::Services);
     plan(topology, seed, nodes, None)
 }
 
@@ -156,7 +156,10 @@ fn topology_of(choice: &Choice, seed: u64) -> Topology {
                 Feature::all().filter(|feature| *feature < Feature::Services).collect();
             let mut topology = Topology::draw(&others, &mut rng);
             if rng.one_in(2) {
-                topology.add_services();
+                topology.add(Feature::Services);
+                if rng.one_in(2) {
+                    topology.add(Feature::Constraints);
+                }
             }
             topology
         }

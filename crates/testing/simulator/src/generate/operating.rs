@@ -27,7 +27,7 @@ struct Dice {
 pub fn operations(seed: u64, nodes: usize) -> Scenario {
     let mut topology = Topology::default();
     if seed % 2 == 1 {
-        topology.add_services();
+        topology.add(crate::topology::Feature::Services);
     }
     let guards = format!("Seed {seed}: operations on {nodes} nodes.");
     let mut scenario = Scenario {

@@ -22,14 +22,14 @@ impl Machines {
         !self.is_guest(node) || self.guest_hosts.contains_key(node)
     }
 
-    /// Returns the machine that listens at an address. A replica is reached at its host's address.
-    pub(crate) fn machine_at(&self, address: &str, port: Option<u16>) -> String {
-        let host = address.trim_end_matches(RENAMED);
-        let mut replicas = REPLICAS.iter().map(|(_, node)| *node).filter(|_| port == Some(REPLICA_PORT));
-        replicas
-            .find(|replica| self.guest_hosts.get(*replica).is_some_and(|on| on == host))
-            .unwrap_or(host)
-            .to_owned()
+    /// Returns the machine at an address, and whether it has that port. A replica is reached at its host's address.
+    pub(crate) fn machine_at(&self, address: &str, port: Option<u16>) -> (String, bool) {
+        let (host, is_for_replica) = (address.trim_end_matches(RENAMED), port == Some(REPLICA_PORT));
+        let mut replicas = REPLICAS.iter().map(|(_, node)| *node).filter(|_| is_for_replica);
+        match replicas.find(|replica| self.guest_hosts.get(*replica).is_some_and(|on| on == host)) {
+            Some(replica) => (replica.to_owned(), true),
+            None => (host.to_owned(), !is_for_replica),
+        }
     }
 
     pub(super) fn container_started(&mut self, host: &str, container: &str) {

@@ -272,8 +272,6 @@ pub struct Machines {
     pub probe_fails: BTreeSet<(String, String)>,
     /// Resources that may run on more nodes than one.
     pub allowed: BTreeMap<String, Allowed>,
-    /// Whether the quorum policy forbids starts without quorum.
-    pub needs_quorum: bool,
     /// Whether executors watch their resources for events.
     pub has_watches: bool,
     /// Durations of slow boots, by node.
@@ -295,10 +293,7 @@ impl Machines {
 
     /// Returns the safety violations so far.
     pub fn broken_laws(&self) -> Vec<String> {
-        checks::always(&self.facts, &self.allowed, self.needs_quorum)
-            .iter()
-            .map(ToString::to_string)
-            .collect()
+        checks::always(&self.facts, &self.allowed).iter().map(ToString::to_string).collect()
     }
 
     /// The nodes on which a resource runs.

@@ -92,7 +92,8 @@ impl Machines {
             _ => 5,
         });
         if self.attributes.insert((node.clone(), name.clone()), value).flatten() != value {
-            self.trace(at, Event::Change);
+            let (node, name, value) = (node.clone(), name.clone(), value.map(|value| value.to_string()));
+            self.trace(at, Event::Attribute { node, name, value });
         }
         self.signals.push(Signal::Attribute { node, name, value });
     }

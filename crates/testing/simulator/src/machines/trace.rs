@@ -42,6 +42,9 @@ impl Machines {
                 self.trace(at, Event::On { node: node() });
                 self.trace(at, Event::Contact { node: node(), is_sound: false });
             }
+            What::Quorate | What::Outvoted => {
+                self.trace(at, Event::Quorum { node: node(), is_quorate: *what == What::Quorate })
+            }
             What::Failed(resource) => {
                 self.trace(at, Event::Died { node: node(), resource: resource.clone() })
             }

@@ -64,7 +64,7 @@ struct Run {
     names: Vec<String>,
     workload: Workload,
     operator: Operator,
-    /// Nodes with a daemon that pacemakerd has stopped respawning, or soon will.
+    /// Nodes with a daemon that may never be started again.
     doomed: BTreeSet<String>,
     /// The last time at which a member was unresponsive.
     silent_at: Option<Duration>,
@@ -81,6 +81,8 @@ struct Run {
     last_cib: Option<xml::Element>,
     /// The nodes that the checker knows to be out of contact, and when they last were.
     troubled_at: BTreeMap<String, Duration>,
+    /// The last command for maintenance mode, while the checker takes that to be on.
+    maintenance_at: Option<Duration>,
     /// The last snapshot of each node, with Corosync's ring number.
     snapshots: BTreeMap<String, (Image, Option<u64>)>,
     /// Whether the plan changes the configuration by nothing but `change`.
@@ -146,8 +148,11 @@ fn are_together(world: &World, nodes: &[String]) -> bool {
 
 /// Whether a listed node's stored CIB has maintenance mode on. A command to end it is lost if issued without quorum.
 fn is_in_maintenance(world: &World) -> bool {
-    let disks = world.physics.disks.iter().filter(|(node, _)| world.is_listed(node));
-    let options = disks.filter_map(|(_, disk)| disk.cib.descend(&["configuration", "crm_config"]));
+    world.physics.disks.iter().any(|(node, disk)| world.is_listed(node) && has_maintenance(&disk.cib))
+}
+
+fn has_maintenance(cib: &xml::Element) -> bool {
+    let options = cib.descend(&["configuration", "crm_config"]).into_iter();
     options
         .flat_map(xml::Element::descendants)
         .any(|pair| pair.attr("name") == Some("maintenance-mode") && pair.attr("value") == Some("true"))
@@ -193,7 +198,6 @@ impl Run {
         machines.reboot_takes = Some(REBOOT);
         machines.agents_take = scenario.agents_take;
         machines.allowed = workload.wanted.clone();
-        machines.needs_quorum = workload.needs_quorum;
         let mut world = World::new(&names, WallTime::from_secs(1_800_000_000), machines);
         world.keeps_record = journal.is_some();
         world.journal = journal;
@@ -204,7 +208,7 @@ impl Run {
             world.power_on(REMOTE);
         }
         Run {
-            causes: Causes::new(&scenario.topology, &workload.independent, &scenario.absent),
+            causes: Causes::new(&scenario.topology, &workload.independent, &names, &scenario.absent),
             procedures: BTreeMap::new(),
             world,
             names,
@@ -217,6 +221,7 @@ impl Run {
             stalled: Vec::new(),
             last_cib: None,
             troubled_at: BTreeMap::new(),
+            maintenance_at: None,
             snapshots: BTreeMap::new(),
             are_all_changes_known: !scenario.faults.iter().any(|moment| moment.fault.is_unmarked_change()),
         }
@@ -245,6 +250,7 @@ impl Run {
     fn observe(&mut self) {
         let (at, outvoted) = (self.clock(), self.world.take_outvoted());
         self.trace_contact();
+        self.trace_maintenance();
         let is_healthy = self.causes.is_any_open() && self.is_healthy();
         self.causes.observe(at, self.world.physics.facts(), outvoted, is_healthy);
     }
@@ -342,7 +348,10 @@ impl Run {
                 self.procedures.remove(&node);
                 boot(world, &node, &self.workload.cib);
             }
-            Fault::Stop(node) => world.shut_down(&node),
+            Fault::Stop(node) => {
+                world.physics.trace(world.now().instant, checker::Event::Shutdown { node: node.clone() });
+                world.shut_down(&node);
+            }
             Fault::Split(apart) => {
                 let sides = self.names.iter().map(|node| (node.as_str(), u32::from(apart.contains(node))));
                 world.split(&sides.collect::<Vec<_>>());
@@ -464,6 +473,10 @@ impl Run {
             Fault::CleanUp(resource, node) => self.operator.clean_up(world, &resource, &node),
             Fault::Maintenance(on) => {
                 desk.for_each(|node| self.operator.maintain(world, node, on));
+                if on {
+                    world.physics.trace(world.now().instant, checker::Event::Maintenance(true));
+                    self.maintenance_at = Some(self.clock());
+                }
             }
             Fault::ShutdownLock => {
                 desk.for_each(|node| self.operator.lock_on_shutdown(world, node));
@@ -493,9 +506,9 @@ impl Run {
             Fault::RenameNode(node) => self.begin(node, Procedure::Rename),
             Fault::Unplug(node) => {
                 world.unplug(&node);
-                world.physics.without_sbd_disk.insert(node);
+                self.lose_sbd_disk(node);
             }
-            Fault::LoseSbdDisk(node) => _ = world.physics.without_sbd_disk.insert(node),
+            Fault::LoseSbdDisk(node) => self.lose_sbd_disk(node),
             Fault::KillServants(node) => world.kill_servants(&node),
             Fault::AddFabric => {
                 desk.zip(self.workload.fabric.clone())
@@ -525,6 +538,14 @@ impl Run {
             Fault::BestReplica(node) => world.physics.surroundings.best_replica = Some(node),
         }
         self.trace_contact();
+    }
+
+    /// SBD exits if it has no disk at its start, and its node then needs a reboot.
+    fn lose_sbd_disk(&mut self, node: String) {
+        if self.names.contains(&node) {
+            self.doomed.insert(node.clone());
+        }
+        self.world.physics.without_sbd_disk.insert(node);
     }
 
     /// Repairs everything, starts all machines, and checks that the cluster settles and stays settled.
@@ -618,8 +639,8 @@ impl Run {
         if whole == self.names.len() || whole * 2 <= self.names.len() {
             return None;
         }
-        self.boot_all();
         for _ in 0..LOOKS_AT_THE_OTHERS {
+            self.boot_all();
             self.pass_to(self.clock() + LOOK_EVERY);
             let node_reports = self.operator.question(&mut self.world, &self.names);
             if node_reports.iter().any(|node| node.state.as_deref() == Some("S_IDLE")) {
@@ -641,7 +662,7 @@ impl Run {
     /// Returns the permanent violations so far.
     fn broken(&self) -> Vec<Violation> {
         let machines = &self.world.physics;
-        let mut found = checks::always(machines.facts(), &machines.allowed, machines.needs_quorum);
+        let mut found = checks::always(machines.facts(), &machines.allowed);
         for (kind, check, texts) in [
             (Kind::Safety, "invariants", self.world.broken_invariants()),
             // The cause first: an action whose key is ambiguous is looked for in the wrong graph.
@@ -679,15 +700,20 @@ impl Run {
             are_all_changes_known: self.are_all_changes_known,
             has_pacemaker_nodes: machines.topology.has(Feature::PacemakerPeers),
         };
-        checks::settled(&Evidence {
+        let mut open = checks::settled(&Evidence {
             disks: &disks,
             facts: machines.facts(),
             allowed: &machines.allowed,
-            needs_quorum: machines.needs_quorum,
             wanted: &wanted,
             node_reports: &node_reports,
             changes: self.operator.changes(),
             nodes: self.names.len(),
-        })
+        });
+        // Nothing is monitored or placed in maintenance, so the status can be judged only after it.
+        if node_reports.iter().filter_map(|report| report.cib.as_ref()).any(has_maintenance) {
+            let text = "maintenance mode does not end".to_owned();
+            open.push(Violation { kind: Kind::Liveness, check: "everything runs", text });
+        }
+        open
     }
 }

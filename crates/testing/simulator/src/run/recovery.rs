@@ -6,7 +6,7 @@ use super::{Run, are_together};
 use crate::checks::{Kind, Violation};
 use crate::fault::Fault;
 use crate::machines::{Allowed, What};
-use crate::topology::{Feature, REMOTE};
+use crate::topology::{Feature, REMOTE, REPLICAS};
 use std::time::Duration;
 use xml::Element;
 
@@ -88,7 +88,10 @@ impl Run {
             !machines.runs_on(resource).is_empty()
                 && (wanted.promoted == 0 || !machines.promoted_on(resource).is_empty())
         };
-        if !self.workload.wanted.iter().all(is_served) {
+        // A bundle serves with any of its containers.
+        let is_service =
+            |(resource, _): &(&String, &Allowed)| REPLICAS.iter().all(|(container, _)| container != resource);
+        if !self.workload.wanted.iter().filter(is_service).all(is_served) {
             return;
         }
         let is_marked = |state: &&Element| {

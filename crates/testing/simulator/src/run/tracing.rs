@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Tells the crate `checker` what only the simulator knows: which nodes are in contact, and when the cluster is at rest.
 
-use super::{Run, is_whole};
+use super::{Run, is_in_maintenance, is_whole};
 use crate::checks::{Kind, Violation};
 use crate::machines::What;
 use crate::topology::{Feature, RENAMED};
@@ -30,7 +30,6 @@ impl Run {
             let is_up = is_whole(&self.world, node, &[Service::Execd]) && !self.world.is_any_unplugged();
             self.set_contact(node, is_up && is_stable);
         }
-        self.world.note_troubles();
     }
 
     /// Returns whether the node counts as in contact.
@@ -48,6 +47,18 @@ impl Run {
                 .trace(self.world.now().instant, Event::Contact { node: node.to_owned(), is_sound });
         }
         is_sound
+    }
+
+    /// Reports the end of maintenance mode once no disk has it. A command to end it may be lost.
+    pub(super) fn trace_maintenance(&mut self) {
+        let has_ended = self.maintenance_at.is_some_and(|at| at + LATENCY <= self.clock())
+            && self.world.physics.checker.is_stable()
+            && self.world.physics.slow_disks.is_empty()
+            && !is_in_maintenance(&self.world);
+        if has_ended {
+            self.maintenance_at = None;
+            self.world.physics.trace(self.world.now().instant, Event::Maintenance(false));
+        }
     }
 
     /// Has the status judged between two faults, if the cluster has been healthy and quiet since `since`.
@@ -70,17 +81,21 @@ impl Run {
         let dc = reports.into_iter().find(|report| report.state.as_deref() == Some("S_IDLE"));
         let Some(cib) = dc.and_then(|report| report.cib) else { return };
         let (cluster, _) = scheduler::unpack(&cib, self.world.now().wall);
-        let mut shown = std::collections::BTreeSet::new();
+        let mut shown = Vec::new();
         for resource in &cluster.resources {
             let Some(id) = resource.xml.id().filter(|id| self.workload.wanted.contains_key(*id)) else {
                 continue;
             };
             for &node in &resource.state.active_on {
-                let name = cluster.node(node).name.trim_end_matches(RENAMED);
-                shown.extend(Placed::roles(id, name, resource.state.role == model::Role::Promoted));
+                let is_promoted = resource.state.role == model::Role::Promoted;
+                shown.extend(Placed::roles(id, &cluster.node(node).name, is_promoted));
             }
         }
-        self.world.physics.trace(self.world.now().instant, Event::Rest(shown));
+        let now = self.world.now().instant;
+        let judged = self.world.physics.checker.observe_cib(now.elapsed(), &cib, &shown);
+        judged.unwrap_or_else(|problem| unreachable!("the workload: {problem}"));
+        let by_machine = |it: Placed| Placed { node: it.node.trim_end_matches(RENAMED).to_owned(), ..it };
+        self.world.physics.trace(now, Event::Rest(shown.into_iter().map(by_machine).collect()));
     }
 
     pub(super) fn traced_violations(&self) -> impl Iterator<Item = Violation> {

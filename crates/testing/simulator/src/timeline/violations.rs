@@ -41,7 +41,7 @@ fn cause<'a>(
     facts: &'a [Fact],
     allowed: &BTreeMap<String, Allowed>,
 ) -> Option<&'a Fact> {
-    let is_found = |count: usize| checks::always(&facts[..count], allowed, true).contains(violation);
+    let is_found = |count: usize| checks::always(&facts[..count], allowed).contains(violation);
     if !is_found(facts.len()) {
         return None;
     }

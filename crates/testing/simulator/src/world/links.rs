@@ -221,7 +221,7 @@ impl World {
     }
 
     fn dial(&mut self, place: Place, effect: EffectId, address: &str, port: Option<u16>) {
-        let name = self.physics.machine_at(address, port);
+        let (name, has_port) = self.physics.machine_at(address, port);
         let node = self.node(&name).map(|node| node.id);
         let answers = |node: &u32| {
             !self.links.unplugged.contains(node)
@@ -237,7 +237,7 @@ impl World {
             effect,
             is_open: true,
         });
-        let Some(remote) = listener.filter(|end| self.is_running(end)) else {
+        let Some(remote) = listener.filter(|end| has_port && self.is_running(end)) else {
             return self.tell_controller(CLUSTER_DELAY, place.0, effect, closed("connection refused"));
         };
         let incarnation = self.processes.get(&place).map_or(0, |process| process.incarnation);

@@ -40,7 +40,6 @@ impl World {
 
     /// Cuts a node's power. Its daemons die at once, and its peers detect the loss after a delay.
     pub fn crash(&mut self, node: &str) {
-        self.walks.powered_off(node);
         let Some(id) = self.node(node).map(|node| node.id) else { return };
         self.note(node, "power lost");
         self.witness(id, || Event::PowerLost);

@@ -62,6 +62,11 @@ impl World {
                 Some(&(Caller::Daemon(to), (_, service))) => {
                     if service == Service::Schedulerd {
                         self.walks.planned(place.0, &message);
+                        // The expiry of a failure causes a new plan, like a command.
+                        let mut actions = message.descendants();
+                        if actions.any(|action| action.attr("operation") == Some("clear_failcount")) {
+                            self.physics.trace(self.now().instant, checker::Event::Change);
+                        }
                     }
                     self.overhear(place.0, &message, service);
                     self.deliver(IPC_DELAY, to, Input::ServiceEvent { service, message });
@@ -103,6 +108,9 @@ impl World {
                 let action = message.descend(&["crm_xml", "rsc_op"]);
                 if let Some(key) = action.and_then(|action| action.attr("transition-key")) {
                     self.walks.asks(place.0, key);
+                }
+                if place.1 == Service::Controld && message.attr("crm_task") == Some("vote") {
+                    self.physics.trace(self.now().instant, checker::Event::Election);
                 }
                 self.send(place, to.as_deref(), &message);
             }
@@ -161,11 +169,6 @@ impl World {
         }
     }
 
-    /// Tells the check of graphs if some node is out of contact.
-    pub(crate) fn note_troubles(&mut self) {
-        self.walks.troubles += u64::from(!self.physics.checker.is_stable());
-    }
-
     /// Records an executor's requests and results.
     pub(super) fn overhear(&mut self, node: u32, message: &Element, service: Service) {
         if service != Service::Execd {
@@ -179,7 +182,6 @@ impl World {
         let action = format!("{}_{}_{interval}", text("lrmd_rsc_id"), text("lrmd_rsc_action"));
         if begins {
             self.walks.asks(node, key);
-            self.note_troubles();
             self.walks.begins(key, &action, self.clock);
         } else {
             self.walks.ended(key);

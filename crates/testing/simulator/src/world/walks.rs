@@ -16,8 +16,8 @@ type Transition = (i32, String);
 /// The tracked transition graphs.
 #[derive(Debug, Default)]
 pub(super) struct Walks {
-    /// Graphs with no action requested yet, by scheduler node and transition number.
-    planned: BTreeMap<(u32, i32), Graph>,
+    /// Graphs with no action requested yet, by scheduler node and transition number; the newest is last.
+    planned: BTreeMap<(u32, i32), Vec<Graph>>,
     /// Started graphs, by transition. Never pruned: a suspended node may begin an old graph's action at any time.
     graphs: BTreeMap<Transition, Graph>,
     /// The action that each transition key was first given to.
@@ -28,8 +28,6 @@ pub(super) struct Walks {
     pub wrong: Vec<String>,
     /// The unfinished operations that each node's latest scheduler input lists, by operation key.
     listed: BTreeMap<u32, BTreeSet<String>>,
-    /// Increases while some node is out of contact.
-    pub troubles: u64,
     /// Actions in flight at an executor.
     in_flight: BTreeSet<(i32, Transition)>,
     /// Actions that began beside one of an earlier transition which they conflict with.
@@ -40,12 +38,10 @@ pub(super) struct Walks {
 struct Graph {
     actions: BTreeMap<i32, Action>,
     ended: BTreeSet<i32>,
-    /// The nodes that have lost their power since it was planned.
-    off: BTreeSet<String>,
+    /// The actions that the DC must not initiate.
+    held: BTreeSet<i32>,
     /// The unfinished operations that the input listed.
     beside: BTreeSet<String>,
-    /// [`Walks::troubles`] when it was planned.
-    troubles: u64,
 }
 
 #[derive(Debug, Default)]
@@ -66,13 +62,11 @@ impl Graph {
     /// Returns an incomplete action that this one must wait for.
     fn in_the_way_of(&self, id: i32) -> Option<&str> {
         let (mut open, mut seen) = (self.actions.get(&id)?.after.clone(), BTreeSet::new());
-        // An action ends with its node. A notification follows an action that has failed, too.
-        let is_notification = self.actions[&id].key.as_ref().is_some_and(|key| key.contains("_post_notify_"));
-        let is_cut_off =
-            |it: &Action| is_notification && it.node.as_ref().is_some_and(|node| self.off.contains(node));
+        // The next round of notifications does not wait for a recipient that was lost.
+        let is_notification = |it: &Action| it.key.as_ref().is_some_and(|key| key.contains("_notify_"));
         while let Some(earlier) = open.pop() {
             let Some(known) = self.actions.get(&earlier).filter(|_| seen.insert(earlier)) else { continue };
-            if !known.is_work || is_cut_off(known) {
+            if !known.is_work || is_notification(known) && is_notification(&self.actions[&id]) {
                 open.extend(&known.after);
             } else if !self.ended.contains(&earlier) {
                 return known.key.as_deref();
@@ -147,10 +141,9 @@ impl Walks {
             })
         });
         let beside = self.listed.remove(&node).unwrap_or_default();
-        self.planned.insert(
-            (node, id),
-            Graph { actions: actions.collect(), beside, troubles: self.troubles, ..Graph::default() },
-        );
+        let held = graph.attr("systole-held").unwrap_or_default().split(' ').filter_map(|id| id.parse().ok());
+        let graph = Graph { actions: actions.collect(), beside, held: held.collect(), ..Graph::default() };
+        self.planned.entry((node, id)).or_default().push(graph);
     }
 
     /// Records the unfinished actions in a request to the scheduler. The DC has given up on all others, for example
@@ -164,11 +157,14 @@ impl Walks {
 
     /// Records a controller's request for an action. The first controller to name a transition is its DC.
     pub fn asks(&mut self, node: u32, key: &str) {
-        let Some((_, transition)) = place(key) else { return };
+        let Some((id, transition)) = place(key) else { return };
+        // A scheduler that restarts repeats its numbers, also while an earlier transition is in progress.
+        let may_ask = |graph: &Graph| graph.actions.contains_key(&id) && !graph.held.contains(&id);
         if let Entry::Vacant(unknown) = self.graphs.entry(transition)
-            && let Some(graph) = self.planned.remove(&(node, unknown.key().0))
+            && let Some(graphs) = self.planned.get_mut(&(node, unknown.key().0))
+            && let Some(index) = graphs.iter().rposition(may_ask)
         {
-            unknown.insert(graph);
+            unknown.insert(graphs.remove(index));
         }
     }
 
@@ -185,10 +181,7 @@ impl Walks {
                 .wrong
                 .push(format!("{action_key} begins as {key}, which is in no graph, after {when:.3?}"));
         };
-        // The DC gives up on actions that a node has lost or refused, and an abort does not cancel notifications.
-        // Pacemaker 2.1.5 also sends `post-start` while the start is still running on a node that was cut off.
-        let may_overtake = graph.troubles != self.troubles && action_key.ends_with("_notify_0");
-        if let Some(earlier) = graph.in_the_way_of(id).filter(|_| !may_overtake) {
+        if let Some(earlier) = graph.in_the_way_of(id) {
             self.wrong.push(format!("{action_key} begins before {earlier} has ended, after {when:.3?}"));
         }
         let action = &graph.actions[&id];
@@ -202,13 +195,6 @@ impl Walks {
         }
         if action.is_work {
             self.in_flight.insert((id, transition));
-        }
-    }
-
-    /// Records that a node has lost its power.
-    pub fn powered_off(&mut self, node: &str) {
-        for graph in self.graphs.values_mut().chain(self.planned.values_mut()) {
-            graph.off.insert(node.to_owned());
         }
     }
 

@@ -6,6 +6,7 @@ mod changes;
 mod clean_stops;
 mod failover;
 mod faults;
+mod leftovers;
 mod operations;
 mod overlap;
 mod page;

@@ -4,6 +4,9 @@
 //! Every primitive has the agent `ocf:lab:Service`, which the lab installs and the simulator models. It keeps a pid file, and with
 //! the parameter `sets` a node attribute: its promotion score, or [`PING_ATTRIBUTE`].
 
+mod constrained;
+mod services;
+
 use rng::Rng;
 
 /// The attribute that is 1 where the gateway can be reached, and otherwise 0.
@@ -17,6 +20,11 @@ pub const ADDRESS: &str = "ip";
 /// The folder of the pid files, which are named after their resources.
 pub const PID_FOLDER: &str = "/run/service/";
 
+/// The ticket that some resources need.
+pub const TICKET: &str = "site";
+
+/// The permanent attribute that divides the nodes into two halves.
+const RACK_ATTRIBUTE: &str = "rack";
 /// The capacity of each node.
 const CPUS: u64 = 3;
 
@@ -27,6 +35,36 @@ pub enum Kind {
     Cloned,
     /// The same, and one is promoted.
     Promotable,
+    /// The same, and two are promoted.
+    TwoPromoted,
+    /// Two instances, of which one is promoted.
+    Pair,
+}
+
+impl Kind {
+    /// Returns the numbers of active and of promoted instances in a healthy cluster.
+    pub fn instances(self, nodes: usize) -> (usize, usize) {
+        match self {
+            Kind::Single => (1, 0),
+            Kind::Cloned => (nodes, 0),
+            Kind::Promotable => (nodes, 1),
+            Kind::TwoPromoted => (nodes, 2),
+            Kind::Pair => (2, 1),
+        }
+    }
+
+    fn is_promotable(self) -> bool {
+        self.instances(2).1 > 0
+    }
+}
+
+/// What a cluster offers to the constraints of [`Sample::constrained`].
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Site {
+    /// An administrator grants [`TICKET`].
+    pub has_ticket: bool,
+    /// No node is removed or renamed.
+    pub has_fixed_nodes: bool,
 }
 
 /// The parts of a configuration, as XML text.
@@ -36,6 +74,8 @@ pub struct Sample {
     pub options: String,
     pub resources: String,
     pub constraints: String,
+    /// The whole section; empty without a tag.
+    pub tags: String,
     pub primitives: Vec<(String, Kind)>,
 }
 
@@ -46,23 +86,32 @@ struct Draft<'a> {
     interval_s: u64,
     /// The number of constraints.
     count: usize,
+    site: Site,
 }
+
+/// Adds a service, and returns the resource after which another may be ordered.
+type Service<'a> = fn(&mut Draft<'a>) -> &'static str;
 
 impl Sample {
     /// Generates two or three services. Monitors run every `interval_s` seconds, and a few at three times that interval.
     pub fn new(seed: u64, nodes: &[String], interval_s: u64) -> Sample {
+        Sample::draw(seed, nodes, interval_s, Site::default(), services::all())
+    }
+
+    /// Like [`Sample::new`], with the shipped recipes and the rarer kinds of constraints.
+    pub fn constrained(seed: u64, nodes: &[String], interval_s: u64, site: Site) -> Sample {
+        Sample::draw(seed, nodes, interval_s, site, constrained::all(site))
+    }
+
+    fn draw<'a>(
+        seed: u64,
+        nodes: &'a [String],
+        interval_s: u64,
+        site: Site,
+        mut services: Vec<Service<'a>>,
+    ) -> Sample {
         let rng = Rng::new(seed ^ 0x05E4_71CE);
-        let mut draft = Draft { sample: Sample::default(), rng, nodes, interval_s, count: 0 };
-        // Each returns the resource after which another service may be ordered.
-        let mut services = vec![
-            Draft::database,
-            Draft::proxy,
-            Draft::machine,
-            Draft::site,
-            Draft::tiers,
-            Draft::pinged,
-            Draft::jobs,
-        ];
+        let mut draft = Draft { sample: Sample::default(), rng, nodes, interval_s, count: 0, site };
         let mut previous = None;
         for _ in 0..2 + draft.rng.roll(2) {
             let service = services.remove(draft.rng.below(services.len()))(&mut draft);
@@ -76,115 +125,13 @@ impl Sample {
     /// Returns the entry of a cluster node.
     pub fn node(id: usize, name: &str) -> String {
         let capacity = pairs("utilization", &format!("node-{id}"), &[("cpu", &CPUS.to_string())]);
-        format!("<node id='{id}' uname='{name}'>{capacity}</node>")
+        let rack =
+            pairs("instance_attributes", &format!("node-{id}"), &[(RACK_ATTRIBUTE, &(id % 2).to_string())]);
+        format!("<node id='{id}' uname='{name}'>{rack}{capacity}</node>")
     }
 }
 
 impl Draft<'_> {
-    /// A replicated database with an address and clients.
-    fn database(&mut self) -> &'static str {
-        self.clone("pg", Kind::Promotable, Some("master-pg-r"));
-        self.single("ip-pg", &[], "");
-        self.constraint(
-            "rsc_colocation",
-            "rsc='ip-pg' with-rsc='pg' with-rsc-role='Promoted' score='INFINITY'",
-            "",
-        );
-        self.order("pg", "promote", "ip-pg");
-        for client in ["client-a", "client-b"] {
-            self.single(client, &[], "");
-            let action = *self.rng.one_of(&["start", "start", "promote"]);
-            self.order("pg", action, client);
-        }
-        if self.rng.one_in(3) {
-            self.single("backup", &[], "");
-            let attributes = "rsc='backup' with-rsc='pg' with-rsc-role='Promoted' score='-INFINITY'";
-            self.constraint("rsc_colocation", attributes, "");
-        }
-        "pg"
-    }
-
-    /// A cloned proxy, an address that needs it on its node, and perhaps a clone on top.
-    fn proxy(&mut self) -> &'static str {
-        self.clone("lb", Kind::Cloned, None);
-        self.single("ip-lb", &[], "");
-        self.colocate("ip-lb", "lb", "INFINITY");
-        self.single("client-c", &[], "");
-        self.order("lb", "start", "client-c");
-        if self.rng.one_in(2) {
-            self.clone("cache", Kind::Cloned, None);
-            self.order("lb", "start", "cache");
-            self.colocate("cache", "lb", "INFINITY");
-        }
-        "lb"
-    }
-
-    fn machine(&mut self) -> &'static str {
-        self.single(MACHINE, &[("allow-migrate", "true")], "");
-        if self.rng.one_in(2) {
-            self.single("client-d", &[], "");
-            self.order(MACHINE, "start", "client-d");
-        }
-        MACHINE
-    }
-
-    /// A group with a failure budget and rare monitors.
-    fn site(&mut self) -> &'static str {
-        let threshold = (1 + self.rng.roll(3)).to_string();
-        let meta = pairs("meta_attributes", "site", &[("migration-threshold", &threshold)]);
-        let members = ["ip-site", "client-e"].map(|id| self.primitive(id, Kind::Single, 3, &[], "")).concat();
-        self.sample.resources += &format!("<group id='site'>{meta}{members}</group>");
-        "site"
-    }
-
-    /// Resources in ordered and colocated sets.
-    fn tiers(&mut self) -> &'static str {
-        let tiers = ["tier1", "tier2", "tier3"];
-        tiers.into_iter().for_each(|id| self.single(id, &[], ""));
-        let (front, back) = tiers.split_at(1 + self.rng.below(2));
-        let is_sequential = self.rng.one_in(2);
-        let sets = self.set(front, is_sequential) + &self.set(back, is_sequential);
-        self.constraint("rsc_order", "", &sets);
-        match self.rng.roll(3) {
-            0 => {
-                let set = self.set(&tiers, true);
-                self.constraint("rsc_colocation", "score='INFINITY'", &set);
-            }
-            1 => self.colocate("tier3", "tier1", "-INFINITY"),
-            _ => {}
-        }
-        "tier1"
-    }
-
-    /// A service that needs the gateway.
-    fn pinged(&mut self) -> &'static str {
-        self.clone("gateway", Kind::Cloned, Some(PING_ATTRIBUTE));
-        self.single("web", &[], "");
-        let rule = format!(
-            "<rule id='web-rule' score='-INFINITY' boolean-op='or'>\
-             <expression id='web-unknown' attribute='{PING_ATTRIBUTE}' operation='not_defined'/>\
-             <expression id='web-cut' attribute='{PING_ATTRIBUTE}' operation='lt' value='1'/></rule>"
-        );
-        self.constraint("rsc_location", "rsc='web'", &rule);
-        "web"
-    }
-
-    /// Resources that compete for capacity, or start one at a time.
-    fn jobs(&mut self) -> &'static str {
-        let jobs = ["job1", "job2", "job3"];
-        for (id, cpus) in jobs.into_iter().zip(["2", "2", "1"]) {
-            self.single(id, &[], &pairs("utilization", id, &[("cpu", cpus)]));
-        }
-        let strategy = *self.rng.one_of(&["default", "utilization", "balanced"]);
-        self.sample.options +=
-            &format!("<nvpair id='strategy' name='placement-strategy' value='{strategy}'/>");
-        if strategy == "default" || self.rng.one_in(2) {
-            let set = self.set(&jobs, true);
-            self.constraint("rsc_order", "kind='Serialize'", &set);
-        }
-        "job1"
-    }
-
     fn single(&mut self, id: &str, meta: &[(&str, &str)], content: &str) {
         let primitive = self.primitive(id, Kind::Single, 1, meta, content);
         self.sample.resources += &primitive;
@@ -195,14 +142,22 @@ impl Draft<'_> {
     }
 
     fn clone(&mut self, id: &str, kind: Kind, sets: Option<&str>) {
-        let flags =
-            [kind == Kind::Promotable, !self.rng.one_in(3), !self.rng.one_in(3)].map(|it| it.to_string());
-        let meta = [("promotable", &*flags[0]), ("notify", &flags[1]), ("interleave", &flags[2])];
+        let [notify, interleave] = [!self.rng.one_in(3), !self.rng.one_in(3)].map(|it| it.to_string());
+        self.clone_with(id, kind, sets, &[("notify", &notify), ("interleave", &interleave)]);
+    }
+
+    fn clone_with(&mut self, id: &str, kind: Kind, sets: Option<&str>, meta: &[(&str, &str)]) {
         let parameters =
             sets.map(|name| pairs("instance_attributes", id, &[("sets", name)])).unwrap_or_default();
         let primitive = self.primitive(&format!("{id}-r"), kind, 1, &[], &parameters);
+        let promotable = kind.is_promotable().to_string();
+        self.clone_of(id, &primitive, &[&[("promotable", &*promotable)], meta].concat());
+    }
+
+    /// Adds a clone that runs on cluster nodes only.
+    fn clone_of(&mut self, id: &str, child: &str, meta: &[(&str, &str)]) {
         self.sample.resources +=
-            &format!("<clone id='{id}'>{}{primitive}</clone>", pairs("meta_attributes", id, &meta));
+            &format!("<clone id='{id}'>{}{child}</clone>", pairs("meta_attributes", id, meta));
         let rule = format!(
             "<rule id='{id}-rule' score='-INFINITY'>\
              <expression id='{id}-kind' attribute='#kind' operation='ne' value='cluster'/></rule>"
@@ -221,7 +176,7 @@ impl Draft<'_> {
         self.sample.primitives.push((id.to_owned(), kind));
         let interval_s = self.interval_s * intervals;
         let monitors = match kind {
-            Kind::Promotable => format!(
+            _ if kind.is_promotable() => format!(
                 "<op id='{id}-m' name='monitor' interval='{}s' role='Promoted'/>\
                  <op id='{id}-u' name='monitor' interval='{interval_s}s' role='Unpromoted'/>",
                 interval_s + 1
@@ -250,9 +205,13 @@ impl Draft<'_> {
     }
 
     fn set(&mut self, members: &[&str], is_sequential: bool) -> String {
+        self.set_with(members, &format!("sequential='{is_sequential}'"))
+    }
+
+    fn set_with(&mut self, members: &[&str], attributes: &str) -> String {
         self.count += 1;
         let members: String = members.iter().map(|id| format!("<resource_ref id='{id}'/>")).collect();
-        format!("<resource_set id='set-{}' sequential='{is_sequential}'>{members}</resource_set>", self.count)
+        format!("<resource_set id='set-{}' {attributes}>{members}</resource_set>", self.count)
     }
 
     fn constraint(&mut self, kind: &str, attributes: &str, content: &str) {
