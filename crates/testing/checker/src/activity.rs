@@ -4,8 +4,8 @@
 //! An unplanned event aborts the transition, and the next one may have other actions. So what a rule says of one plan holds only
 //! from one such event to the next.
 
-use crate::{Action, Call, Configuration, Event};
-use std::collections::{BTreeMap, BTreeSet};
+use crate::{Call, Configuration, Event};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The loss of a remote or guest node is found by its connection's monitor: by default, within an interval and a timeout of 30 s each.
@@ -49,8 +49,6 @@ pub(crate) struct Activity {
     /// The beginning and the end of the last agent, by node and resource.
     last_runs: BTreeMap<(String, String), (Duration, Duration)>,
     losses: BTreeMap<String, Loss>,
-    /// The nodes that are shutting down. No transition overlaps another meanwhile.
-    leaving: BTreeSet<String>,
     /// The cluster may be in maintenance mode.
     pub is_unmanaged: bool,
 }
@@ -95,11 +93,7 @@ impl Activity {
             self.is_race = at < self.busy_at + self.latency;
             (self.unplanned_at, self.busy_at) = (at, at);
         }
-        if let Event::On { node } | Event::Off { node, .. } | Event::Contact { node, .. } = event {
-            self.leaving.remove(node);
-        }
         match event {
-            Event::Shutdown { node } => _ = self.leaving.insert(node.clone()),
             Event::On { node } => _ = self.troubles.insert(node.clone(), Trouble::Joining),
             Event::Off { node, .. } => {
                 self.troubles.insert(node.clone(), Trouble::Lost);
@@ -177,19 +171,9 @@ impl Activity {
         self.running.keys().filter(|call| self.is_sound(&call.node))
     }
 
-    fn is_of_present_dc(&self, began: Duration) -> bool {
-        began > self.takeover_at + self.latency && self.is_stable()
-    }
-
-    /// Whether the transition that followed the last unplanned event has ended. Actions that it overlaps do not count.
+    /// Whether the cluster has finished its work. A later transition can be held for any action of an earlier one.
     pub fn is_plan_done(&self, at: Duration, event: &Event) -> bool {
-        let is_overlapped = |(call, &began): (&Call, &Duration)| {
-            call.action != Action::Monitor
-                && began < self.unplanned_at
-                && self.is_of_present_dc(began)
-                && self.leaving.is_empty()
-        };
         matches!(event, Event::Rest(_))
-            || at > self.busy_at + self.latency && self.is_stable() && self.running.iter().all(is_overlapped)
+            || at > self.busy_at + self.latency && self.is_stable() && self.running.is_empty()
     }
 }

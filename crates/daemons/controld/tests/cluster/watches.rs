@@ -3,7 +3,6 @@
 
 use crate::plan::Plan;
 use crate::world::World;
-use messages::cib::Command;
 use messages::execd::WatchOverride;
 use std::time::Duration;
 
@@ -51,9 +50,8 @@ impl World {
         self.sent()
     }
 
-    fn delete(&mut self, section: &str, element: &str) -> Vec<String> {
-        let command = Command::new("cib_delete", 1, 0).section(section).data(xml::parse(element).unwrap());
-        assert!(self.change(&command.to_xml(), "crmd").is_ok());
+    fn remove(&mut self, section: &str, element: &str) -> Vec<String> {
+        self.delete(section, element);
         self.run_for(Duration::from_secs(1));
         self.sent()
     }
@@ -67,7 +65,7 @@ fn meta_attributes_are_inherited_and_followed() {
     assert_eq!(world.set_meta("clone", "cl", "is-managed", "true")[0], "n1 on");
     assert_eq!(world.set_meta("primitive", "c", "monitor-pid-file", "/p")[0], "n1 on c=/p");
     assert_eq!(world.set_meta("group", "g", "maintenance", "true")[0], "n1 on -a -b c=/p");
-    assert_eq!(world.delete("resources", "<meta_attributes id='g-set'/>")[0], "n1 on c=/p");
+    assert_eq!(world.remove("resources", "<meta_attributes id='g-set'/>")[0], "n1 on c=/p");
     let defaults = set("meta_attributes", "defaults", "monitor-events", "false");
     world.modify(
         "configuration",
@@ -87,12 +85,12 @@ fn maintenance_of_a_node_or_the_cluster_turns_watching_off() {
     let attributes = |id| set("instance_attributes", id, "maintenance", "on");
     world.modify("nodes", &format!("<node id='2'>{}</node>", attributes("permanent")));
     assert_eq!(world.sent(), ["n2 off"]);
-    assert_eq!(world.delete("nodes", "<nvpair id='permanent-maintenance'/>"), ["n2 on"]);
+    assert_eq!(world.remove("nodes", "<nvpair id='permanent-maintenance'/>"), ["n2 on"]);
     let transient =
         format!("<transient_attributes id='1'>{}</transient_attributes>", attributes("transient"));
     world.modify("status", &format!("<node_state id='1'>{transient}</node_state>"));
     assert_eq!(world.sent(), ["n1 off"]);
-    assert_eq!(world.delete("status", "<transient_attributes id='1'/>"), ["n1 on"]);
+    assert_eq!(world.remove("status", "<transient_attributes id='1'/>"), ["n1 on"]);
     let options = set("cluster_property_set", "options", "maintenance-mode", "true");
     world.modify("crm_config", &format!("<crm_config>{options}</crm_config>"));
     assert_eq!(world.sent(), ["n1 off", "n2 off"]);

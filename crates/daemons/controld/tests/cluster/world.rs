@@ -564,6 +564,12 @@ impl World {
         self.settle();
     }
 
+    pub fn delete(&mut self, section: &str, data: &str) {
+        let command = CibCommand::new("cib_delete", 1, 0).section(section).data(xml::parse(data).unwrap());
+        assert!(self.change(&command.to_xml(), "crmd").is_ok(), "{:?}", self.tail());
+        self.settle();
+    }
+
     fn execd(&mut self, index: usize, message: &Element) -> Option<Element> {
         let command = execd::Command::from_xml(message).unwrap();
         let name = self.nodes[index].node.name.to_string();

@@ -38,7 +38,7 @@ pub(super) fn held_actions(
             return BTreeSet::new();
         }
         let planned = planned();
-        let held = held_with_busy_parts(cluster, unfinished, &planned, graph);
+        let held = held_with_busy_parts(cluster, status, unfinished, &planned, graph);
         held.unwrap_or_else(|| planned.iter().map(|action| action.id).collect())
     };
     let mut held = held_for(&unfinished);
@@ -87,11 +87,12 @@ pub(super) fn is_unfinished(cluster: &Cluster, id: ResourceId) -> bool {
 /// plan does, since whatever began now could prolong that wait.
 fn held_with_busy_parts(
     cluster: &Cluster,
+    status: &Status,
     unfinished: &[UnfinishedAction],
     planned: &[&Action],
     graph: &TransitionGraph,
 ) -> Option<BTreeSet<i32>> {
-    let busy = busy_resources(cluster, unfinished)?;
+    let busy = busy_resources(cluster, status, unfinished)?;
     let mut open: Vec<i32> =
         planned.iter().filter(|action| waits_for_all(cluster, action)).map(|action| action.id).collect();
     if !open.is_empty() && !flaw::has(Flaw::OverlapStarvesShutdown) {
@@ -131,7 +132,7 @@ fn neighbours(cluster: &Cluster, busy: &[Busy], planned: &[&Action]) -> Vec<i32>
 }
 
 /// Returns the resources of the unfinished actions; `None` if one of those may affect any resource.
-fn busy_resources(cluster: &Cluster, unfinished: &[UnfinishedAction]) -> Option<Vec<Busy>> {
+fn busy_resources(cluster: &Cluster, status: &Status, unfinished: &[UnfinishedAction]) -> Option<Vec<Busy>> {
     let mut by_name: BTreeMap<&str, Vec<ResourceId>> = BTreeMap::new();
     for (index, resource) in cluster.resources.iter().enumerate() {
         by_name.entry(base_name(&resource.id)).or_default().push(ResourceId::new(index));
@@ -145,8 +146,9 @@ fn busy_resources(cluster: &Cluster, unfinished: &[UnfinishedAction]) -> Option<
         let node = action.node.as_deref().and_then(|name| cluster.node_named(name));
         for &id in instances {
             // The input may misstate whether such a node is up, and so where any resource is active. But nothing runs in a guest
-            // that is starting, and only a bundle's own primitive in its nodes.
-            let carries_node = cluster.resource(id).remote_connection
+            // that is starting or on a node that is known to be down (rule T15), and only a bundle's own primitive in its nodes.
+            let is_down = cluster.remote_node_of(id).is_some_and(|node| status.node(node).is_unreachable);
+            let carries_node = cluster.resource(id).remote_connection && !is_down
                 || cluster.guest_connection_of(id).is_some() && !is_recorded_start;
             if is_removed(cluster, id) || carries_node && !cluster.is_bundled(id) {
                 return None;

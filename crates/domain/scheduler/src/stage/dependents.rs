@@ -150,9 +150,17 @@ pub(super) fn unseen_restarts(
         if changes[0] == Task::Stop && !running.is_empty() {
             found.extend(gone.iter().copied().filter(restarts).map(|id| (id, Task::Stop)));
         }
-        if !gone.is_empty() && !is_interleaved {
-            found.extend(running.into_iter().chain(migrating).map(|id| (id, end.clone())));
-        }
+        // Pacemaker pairs interleaved instances, but not through the pseudo-action of `clone-min`.
+        let loses_partner = |&id: &ResourceId| {
+            let shares_node =
+                |&other: &ResourceId| status.resource(other).active_on == status.resource(id).active_on;
+            let mut partners = cluster.primitives_of(*provider).into_iter().filter(shares_node);
+            partners.any(|other| {
+                has_role(status, other, &changes[0]) && !stays(status, actions, other, &changes[0])
+            })
+        };
+        let is_left = |id: &ResourceId| if *is_interleaved { loses_partner(id) } else { !gone.is_empty() };
+        found.extend(running.into_iter().chain(migrating).filter(is_left).map(|id| (id, end.clone())));
     }
     found.retain(|(id, end)| {
         let state = status.resource(*id);

@@ -34,6 +34,10 @@ pub(super) fn keep_in_graph(cluster: &Cluster, actions: &mut ActionGraph) {
                 actions.resource(parent).actions.iter().filter(|&&it| actions[it].key.ends_with(&suffix)),
             );
         }
+        // With `require-all=false` or `clone-min`, they follow a pseudo-action without a resource.
+        let gates = actions.orderings.iter().filter(|it| it.flags.intersects(relation::MIN_RUNNABLE));
+        let is_own = |first: ResourceId| first == id || cluster.is_inside(id, first);
+        kept.extend(gates.filter(|it| it.first.resource.is_some_and(is_own)).filter_map(|it| it.then.action));
         kept.into_iter().for_each(|action| actions[action].always_in_graph = true);
     }
 }

@@ -7,18 +7,26 @@
 use crate::plan::Status;
 use crate::{Cluster, NodeKind, ResourceId};
 use model::status::UNWITNESSED;
+use node_state::Entry;
 
 /// Marks the remote nodes that are known to run nothing, and have been fenced or have refused a connection since they were last up.
 pub(super) fn mark(cluster: &Cluster, status: &mut Status) {
     for id in cluster.node_ids().filter(|_| cluster.options.fencing_enabled) {
         let node = cluster.node(id);
         let Some(connection) = node.connection.filter(|_| node.kind == NodeKind::Remote) else { continue };
+        let entry = node_state::find(&cluster.cib, &node.id);
+        let is_down = entry.is_some_and(|it| !Entry::read(it).is_member() && it.attr(UNWITNESSED).is_none());
         let state = status.node_mut(id);
-        let is_clean =
-            !state.online && !state.unclean && state.running.is_empty() && state.unprobed.is_empty();
-        state.is_unreachable = is_clean
+        // A pending start of the connection reads as successful.
+        let is_offline = !state.online || cluster.resource(connection).state.start_pending;
+        let is_clean = !state.unclean && state.running.is_empty() && state.unprobed.is_empty();
+        if is_down
+            && is_offline
+            && is_clean
             && (state.remote_fenced || has_failed_to_start(cluster, connection))
-            && node_state::find(&cluster.cib, &node.id).is_none_or(|entry| entry.attr(UNWITNESSED).is_none());
+        {
+            (state.is_unreachable, state.online) = (true, false);
+        }
     }
 }
 

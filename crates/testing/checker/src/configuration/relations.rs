@@ -12,11 +12,6 @@ impl Configuration {
         reached(resource, &Vec::from_iter(self.needs().chain(both_ways(self.partners()))))
     }
 
-    /// Returns a resource, and all that constraints connect with it in any direction.
-    pub(crate) fn related<'a>(&'a self, resource: &'a str) -> BTreeSet<&'a str> {
-        reached(resource, &Vec::from_iter(both_ways(self.needs().chain(self.partners()))))
-    }
-
     fn needs(&self) -> impl Iterator<Item = Pair<'_>> {
         let all = self.constraints.orderings.iter();
         all.flat_map(|it| it.first.iter().map(|first| (&it.then.resource, &first.resource)))

@@ -2,7 +2,7 @@
 //! Mandatory colocations and anti-colocations.
 //!
 //! A colocation implies no ordering (Pacemaker Explained, "Placing Resources Relative to other Resources").
-//! So it has to hold only when the cluster has finished its work on both resources, however many transitions that takes.
+//! So it has to hold only when the cluster has finished its work, however many transitions that takes.
 
 use super::Evidence;
 use crate::configuration::{Colocation, Side, Value};
@@ -19,8 +19,7 @@ impl Colocations {
     pub fn judge(&mut self, evidence: &Evidence<'_>, event: &Event) -> Vec<String> {
         let mut texts = Vec::new();
         if !self.begun.is_empty() && evidence.activity.is_plan_done(evidence.at, event) {
-            let finished = self.begun.extract_if(.., |placed| !has_busy_partner(evidence, placed));
-            texts.extend(finished.flat_map(|placed| broken(evidence, &placed)));
+            texts.extend(self.begun.drain(..).flat_map(|placed| broken(evidence, &placed)));
         }
         match event {
             Event::Rest(shown) => texts.extend(shown.iter().flat_map(|placed| broken(evidence, placed))),
@@ -34,12 +33,6 @@ impl Colocations {
         }
         texts
     }
-}
-
-/// Whether an agent is at work on a resource that is related to this one.
-fn has_busy_partner(evidence: &Evidence<'_>, placed: &Placed) -> bool {
-    let related = evidence.configuration.related(&placed.resource);
-    evidence.activity.running().any(|call| related.contains(call.resource.as_str()))
 }
 
 fn broken(evidence: &Evidence<'_>, placed: &Placed) -> Vec<String> {

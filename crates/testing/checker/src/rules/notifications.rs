@@ -21,13 +21,9 @@ pub(super) struct Notifications {
 impl Notifications {
     pub fn judge(&mut self, evidence: &Evidence<'_>, event: &Event) -> Vec<String> {
         let mut missed = BTreeSet::new();
-        let Evidence { activity, configuration, .. } = evidence;
+        let Evidence { activity, .. } = evidence;
         if !self.owed.is_empty() && activity.is_plan_done(evidence.at, event) {
-            let is_due = |it: &Notification| {
-                let related = configuration.related(&it.about.resource);
-                !activity.running().any(|call| related.contains(call.resource.as_str()))
-            };
-            (missed, self.owed) = std::mem::take(&mut self.owed).into_iter().partition(is_due);
+            missed = std::mem::take(&mut self.owed);
         }
         self.is_history_erased &= !activity.is_plan_done(evidence.at, event);
         match event {

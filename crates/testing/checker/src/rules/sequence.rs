@@ -25,7 +25,14 @@ impl Sequences {
             let applies = |other: &&Call| !sequence.is_interleaved || other.node == call.node;
             if sequence.then.is(call) {
                 let unfinished = activity.running().filter(|it| sequence.first.is(it)).filter(applies);
-                texts.extend(unfinished.map(|first| format!("{call} begins during {first}")));
+                // Two DCs in a row can each order a stop, and the second has nothing left to end.
+                let has_work = |it: &&Call| {
+                    it.action
+                        .ends()
+                        .is_none_or(|role| evidence.instances.may_run(&it.resource, role, &it.node))
+                };
+                texts
+                    .extend(unfinished.filter(has_work).map(|first| format!("{call} begins during {first}")));
             }
             if sequence.first.is(call) {
                 let early = self.begun.iter().filter(|it| sequence.then.is(it)).filter(applies);

@@ -451,6 +451,13 @@ impl Machines {
         }
     }
 
+    /// Whether a switch has yet to carry out an order against a node.
+    pub(crate) fn is_being_fenced(&self, target: &str) -> bool {
+        self.due
+            .values()
+            .any(|due| matches!(due, Due::PowerCut { node, .. } | Due::Outlet { node, .. } | Due::Confirm { node } if node == target))
+    }
+
     fn later(&mut self, at: Instant, due: Due) {
         self.sequence += 1;
         self.due.insert((at, self.sequence), due);

@@ -329,6 +329,10 @@ impl Run {
         }
         match fault {
             Fault::Crash(node) if self.has_stopped_cleanly(node) => self.causes.power_off(self.clock(), node),
+            // A probe finds a resource stopped whose monitor is ignored, and its start restarts what depends on it.
+            Fault::Refresh | Fault::CleanUp(..) if self.operator.ignores_monitors() => {
+                self.causes.add(self.clock(), &Fault::Moody(String::new()));
+            }
             _ => self.causes.add(self.clock(), fault),
         }
         let witnesses = self.witnesses();
@@ -348,10 +352,7 @@ impl Run {
                 self.procedures.remove(&node);
                 boot(world, &node, &self.workload.cib);
             }
-            Fault::Stop(node) => {
-                world.physics.trace(world.now().instant, checker::Event::Shutdown { node: node.clone() });
-                world.shut_down(&node);
-            }
+            Fault::Stop(node) => world.shut_down(&node),
             Fault::Split(apart) => {
                 let sides = self.names.iter().map(|node| (node.as_str(), u32::from(apart.contains(node))));
                 world.split(&sides.collect::<Vec<_>>());

@@ -34,6 +34,7 @@ impl Run {
 
     /// Returns whether the node counts as in contact.
     fn set_contact(&mut self, node: &str, is_sound: bool) -> bool {
+        let is_sound = is_sound && !self.world.physics.is_being_fenced(node);
         let (now, was_sound) = (self.clock(), !self.troubled_at.contains_key(node));
         if !is_sound {
             self.troubled_at.insert(node.to_owned(), now);

@@ -33,6 +33,19 @@ fn a_deleted_resource_ends_although_its_executor_dies_first() {
 }
 
 #[test]
+fn a_clone_with_fewer_instances_than_nodes_is_not_taken_for_deleted() {
+    let limit = "<meta_attributes id='m'><nvpair id='max' name='clone-max' value='1'/></meta_attributes>";
+    let clone = format!("<clone id='all'>{limit}{}</clone>", watched("web"));
+    for node in NODES {
+        let mut world = started(&NODES, &stage::cib(&NODES, &[], &clone));
+        world.run_for(MINUTE / 2);
+        world.kill(node, Service::Controld, Duration::from_secs(1));
+        world.run_for(MINUTE);
+        assert_eq!(logged(&world, "Deleted while active"), 0, "{}", tail(&world));
+    }
+}
+
+#[test]
 fn resources_start_elsewhere_while_a_remote_node_refuses_its_connection() {
     let scenario = "# Refused.\nnodes 5\nseed 1\ntopology remote\n30 stop far1\n400 mend\n";
     let record = watch(&scenario.parse().unwrap()).record.join("\n");

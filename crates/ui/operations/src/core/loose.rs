@@ -32,7 +32,11 @@ fn ruled_by_agents(snapshot: &Snapshot) -> BTreeSet<&str> {
 /// Returns the primitives that the plan leaves running, but that such a value can move or stop: by a rule or a score, for lack of
 /// stickiness, or because they depend on one of these.
 pub(crate) fn beyond(plan: &Plan, snapshot: &Snapshot) -> BTreeSet<String> {
-    if plan.uncertain.is_empty() {
+    // The agent of an instance that stops withdraws its promotion score, which causes a new plan too.
+    let roots =
+        plan.outcomes.iter().filter(|it| is_caused(it)).filter_map(|it| snapshot.root_named(&it.resource));
+    if plan.uncertain.is_empty() && roots.map(|root| snapshot.hosts(root, true)).all(|hosts| hosts.is_empty())
+    {
         return BTreeSet::new();
     }
     let (cluster, ruled) = (&snapshot.cluster, ruled_by_agents(snapshot));

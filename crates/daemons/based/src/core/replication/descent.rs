@@ -230,7 +230,15 @@ impl Descent {
 
     /// Whether any node has reported this change of the local CIB, or a later one, as written.
     pub fn is_written_anywhere(&self, change: ChangeId) -> bool {
-        self.own_written().chain(self.lineage.confirmed()).any(|written| written.revision >= change.revision)
+        // Before a sync, a change can get another revision on each node. So a revision counts only if it is the local one too.
+        let covers = |written: ChangeId| {
+            if written.series == change.series {
+                written.number >= change.number
+            } else {
+                written.revision >= change.revision && self.lineage.changes().contains(&written)
+            }
+        };
+        self.own_written().chain(self.lineage.confirmed()).any(covers)
     }
 
     /// The reports that are about the local CIB.

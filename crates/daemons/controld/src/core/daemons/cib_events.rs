@@ -88,7 +88,13 @@ impl Controld {
             (Purpose::RemoteState { node }, _) => cx.connections().node_state_read(&node, &reply),
             (Purpose::Generation { join_id }, _) => cx.follower().send_request(&join_id, &reply),
             (Purpose::Stopped { nodes }, _) => witness::restore_stopped(&mut cx.view.peers, nodes, &reply),
-            (Purpose::Inheritance, _) => cx.operations().inherit_deleted_resources(&reply),
+            (Purpose::Inheritance, _) => cx.operations().inherit_local_resources(&reply),
+            (Purpose::RemoteInheritance { node, entries }, _) => {
+                cx.operations().at_remote(&node, |remote| remote.inherit_deleted_resources(&entries, &reply));
+            }
+            (Purpose::RemoteCleanUp { resource, node, request }, _) => {
+                cx.operations().clean_up_unconnected(&resource, &node, &request, &reply);
+            }
             (Purpose::History { operation }, _) => self.history_recorded(&operation, &reply),
             (Purpose::Schedule, Some(dc)) => dc.invoke_scheduler(&mut cx.planner(), reply),
             (Purpose::Migration(key), Some(dc)) => {

@@ -2,13 +2,14 @@
 //! Clean-up, refresh and `crm_resource --fail`.
 
 use super::history::{self, ResourceHistory};
+use super::possibly_active::PossiblyActive;
 use super::{ActiveOp, Call, Deletion, Requested, Requester, is_recordable};
 use crate::core::context::Operations;
-use crate::core::daemons::{Locks, ParkMark, Purpose};
+use crate::core::daemons::{CibReply, Locks, ParkMark, Purpose};
 use messages::controller::Envelope;
 use messages::core::Level;
 use messages::execd::{Agent, Command, OpResult, Request};
-use model::{ExecStatus, Flaw, Interval, LegacyRc, OcfCode, WallTime, flaw};
+use model::{ExecStatus, Flaw, Interval, LegacyRc, NodeName, OcfCode, WallTime, flaw};
 use xml::Element;
 
 /// The call id of a failure on a remote node without a connection, as in Pacemaker. The CIB may hold any call id of that node. The
@@ -88,6 +89,20 @@ impl Operations<'_> {
         if requester.system != "tengine" {
             self.trigger_refresh();
         }
+    }
+
+    /// Erases a resource's history on a remote node without a connection. What may be active there stays on record (rule L9).
+    pub fn clean_up_unconnected(&mut self, resource: &str, node: &str, request: &Envelope, reply: &CibReply) {
+        let Some(status) = reply.data.as_ref().filter(|_| reply.rc.is_ok()) else {
+            return self.refuse(request, OcfCode::UNKNOWN_ERROR, "Could not read the node's history");
+        };
+        let state =
+            node_state::in_status(status).find(|state| state.id().is_some_and(|id| NodeName::same(id, node)));
+        match PossiblyActive::read(state).entries(Some(resource)).pop() {
+            Some(entry) => self.cib().erase_resource_operations(entry, node),
+            None => self.cib().erase_resource_history(resource, node),
+        }
+        self.confirm_deletion(request, resource);
     }
 
     /// Acknowledges a deletion that affected only the CIB.

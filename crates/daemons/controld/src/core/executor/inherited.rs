@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The deleted resources that a respawned controller takes over from its predecessor (rule L13).
+//! The deleted resources that a controller takes over when it is respawned, or connects to a remote node (rule L13).
 //!
 //! Nothing probes a resource that is no longer configured, so the empty history of a new controller would leave it running.
 
@@ -8,8 +8,18 @@ use crate::core::context::Operations;
 use crate::core::daemons::{CibReply, Purpose};
 use crate::core::remote::is_connection;
 use messages::core::Level;
+use model::status::base_name;
 use model::{ExecStatus, OcfCode};
 use xml::Element;
+
+/// Returns the entries whose operations show a resource as possibly active. A clean-up of a deleted one says to leave it alone.
+pub(in crate::core) fn active_entries(state: Option<&Element>) -> Vec<Element> {
+    let entries = state.into_iter().flat_map(node_state::history::entries);
+    entries
+        .filter(|entry| entry.first_element().is_some() && may_be_active(entry))
+        .map(Element::without_children)
+        .collect()
+}
 
 impl Operations<'_> {
     /// Reads what the predecessor has left. The reply precedes that to any query of the first join.
@@ -20,22 +30,27 @@ impl Operations<'_> {
     }
 
     /// Handles that reply.
-    pub fn inherit_deleted_resources(&mut self, reply: &CibReply) {
-        let Some(cib) = reply.data.as_ref().filter(|_| reply.rc.is_ok()) else { return };
-        let Some(state) = node_state::find(cib, &self.view.local_id()) else { return };
-        let (cluster, _) = scheduler::unpack(cib, self.io.now.wall);
-        let is_to_stop = |id: &str| {
-            let mut resources =
-                cluster.resources.iter().filter(|it| *it.id == *id || it.history_id.as_deref() == Some(id));
-            resources.any(|it| it.state.removed && !it.state.fence_device)
+    pub fn inherit_local_resources(&mut self, reply: &CibReply) {
+        let state = reply.data.as_ref().and_then(|cib| node_state::find(cib, &self.view.local_id()));
+        self.inherit_deleted_resources(&active_entries(state), reply);
+    }
+
+    /// Records those of the entries as active whose resources the CIB in the reply does not have.
+    pub fn inherit_deleted_resources(&mut self, entries: &[Element], reply: &CibReply) {
+        let Some(cib) = reply.data.as_ref().filter(|_| reply.rc.is_ok() && !entries.is_empty()) else {
+            return;
         };
-        let entries = node_state::history::entries(state).filter(|_| cluster.options.stop_removed);
-        for entry in entries.filter(|entry| may_be_active(entry)) {
-            let Some((id, agent)) = entry.id().filter(|id| is_to_stop(id)).zip(super::agent_of(entry)) else {
+        let (cluster, _) = scheduler::unpack(cib, self.io.now.wall);
+        let is_deleted = |id: &str| {
+            let mut configured = cluster.resources.iter().filter(|it| !it.state.removed);
+            !configured.any(|it| *it.id == *id || it.xml.id() == Some(base_name(id)))
+        };
+        for entry in entries.iter().filter(|_| cluster.options.stop_removed) {
+            let Some((id, agent)) = entry.id().filter(|id| is_deleted(id)).zip(super::agent_of(entry)) else {
                 continue;
             };
-            // A connection has ended with the predecessor.
-            if is_connection(&agent) {
+            // A connection has ended with the predecessor, and the fencer drops a device by itself.
+            if is_connection(&agent) || agent.class == "stonith" {
                 continue;
             }
             // Only the predecessor knew the parameters, and an OCF agent would stop something else without them.
@@ -45,10 +60,16 @@ impl Operations<'_> {
                 }
                 _ => ("start", OcfCode::OK, "Deleted while active"),
             };
-            self.io.log(Level::Warning, format!("{id} may still be active here: {text}"));
+            let node = &self.executor.site.name;
+            self.io.log(Level::Warning, format!("{id} may still be active on {node}: {text}"));
             let mut result = self.new_operation(&Element::new("rsc_op"), id, action);
             self.synthesize(&mut result, ExecStatus::Done, rc, text);
-            self.remember(&agent, &result);
+            // The local node's history is written by its join.
+            if self.executor.site.is_remote() {
+                self.report(&agent, result);
+            } else {
+                self.remember(&agent, &result);
+            }
         }
     }
 }

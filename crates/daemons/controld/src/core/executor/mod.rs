@@ -24,6 +24,7 @@ use crate::core::liveness::Fields;
 use crate::core::{Io, View};
 use history::NodeHistory;
 pub(super) use history::{status_update, target_rc, with_entries};
+pub(in crate::core) use inherited::active_entries;
 pub(super) use locks::is_cleared as is_lock_cleared;
 use messages::controller::Envelope;
 use messages::core::{EffectId, Service};

@@ -44,7 +44,7 @@ pub enum FenceReason {
 impl FenceReason {
     /// Whether the node's entry reads as harmless, so that the scheduler has to be shown another one.
     pub fn overrules_entry(self) -> bool {
-        matches!(self, FenceReason::Unobserved | FenceReason::EarlierController)
+        matches!(self, FenceReason::Unobserved | FenceReason::EarlierController | FenceReason::Unresponsive)
     }
 }
 

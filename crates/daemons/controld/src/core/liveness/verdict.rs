@@ -27,7 +27,7 @@ pub struct Situation {
 
 /// Decides about a node, given its entry in the status section (`None` if it has none).
 ///
-/// Apart from the grace periods and the two cases of `overrules`, this is Pacemaker's table of node states ("Pacemaker
+/// Apart from the grace periods and the cases of `overrules`, this is Pacemaker's table of node states ("Pacemaker
 /// Explained", "Node State"). A test of `dc::scheduler_input` holds it equal to the scheduler's for every entry.
 pub fn verdict(peer: &Peer, recorded: Option<&Recorded>, situation: Situation) -> Verdict {
     if let Some(reason) = situation.grace {
@@ -62,6 +62,9 @@ fn overrules(peer: &Peer, recorded: &Recorded, quorate: bool) -> Option<FenceRea
         peer.is_controller_down() && !peer.is_leaving() && recorded.entry.expected.is_none();
     if quorate && peer.is_unobserved() && recorded.entry.is_down() {
         Some(FenceReason::Unobserved)
+    } else if quorate && peer.is_unresponsive() && recorded.requests_shutdown {
+        // It reads as shut down, but has not finished (rule L4).
+        Some(FenceReason::Unresponsive)
     } else {
         (reads_as_booting && recorded.had_controller).then_some(FenceReason::EarlierController)
     }

@@ -105,12 +105,14 @@ impl Context {
         }
     }
 
-    /// Whether the target has had a controller since the fencing was requested, and may have been given resources. A stalled node
-    /// can learn all of that before its fencer delivers the old notification.
+    /// Whether the target has had a controller or a connection since the fencing was requested, and may have been given resources.
+    /// A stalled node can learn all of that before its fencer delivers the old notification.
     fn has_come_and_gone(&mut self, notice: &FenceNotice) -> bool {
         let (target, requested_at) = (&notice.target, self.requested_at(notice));
         let was_back = |peer: &Peer| !peer.has_controller() && peer.has_started_since(requested_at);
-        let was_back = self.view.peers.by_name(target).is_some_and(was_back);
+        // If a remote node was hit after its new connection, that connection's monitor fails.
+        let was_back = self.view.peers.by_name(target).is_some_and(was_back)
+            || self.view.remote_nodes.has_connected_since(target, requested_at);
         if was_back {
             self.io.log(Level::Notice, format!("Node {target} was fenced, but may have rejoined since"));
         }

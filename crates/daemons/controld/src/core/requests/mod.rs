@@ -6,6 +6,7 @@ mod authorization;
 mod clients;
 mod routing;
 
+use super::daemons::Purpose;
 use super::executor::quotable;
 use super::liveness::{Event, Expected, JoinPhase, Peer};
 use super::node::{Shutdown, witness};
@@ -226,8 +227,13 @@ impl Controld {
                 .log(Level::Warning, "Ignoring request to delete history: it needs a resource and a node");
             return;
         };
-        self.cx.cib().erase_resource_history(&resource, &node);
-        self.cx.operations().confirm_deletion(message, &resource);
+        if self.cx.view.remote_nodes.is_known(&node) {
+            let request = Box::new(message.clone());
+            self.cx.cib().query_status(Purpose::RemoteCleanUp { resource, node, request });
+        } else {
+            self.cx.cib().erase_resource_history(&resource, &node);
+            self.cx.operations().confirm_deletion(message, &resource);
+        }
     }
 
     // --- asking -------------------------------------------------------------------------------------------------

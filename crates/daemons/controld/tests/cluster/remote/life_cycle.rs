@@ -402,3 +402,32 @@ fn an_armed_sbd_gets_time_to_see_that_the_resources_have_stopped() {
     site.run_for(2);
     assert!(site.remote.links.is_empty());
 }
+
+#[test]
+fn a_clean_up_without_a_connection_keeps_what_may_be_active() {
+    let mut site = Site::new();
+    let [_, (section, on), ..] = maintenance(true);
+    site.configure(section, &on);
+    site.remote.feed(&mut site.world, Input::Shutdown);
+    site.remote.is_off = true;
+    site.run_for(5);
+    let request = about("web", "r1").replace("<rsc_op ", "<rsc_op mode='cib' ");
+    assert_eq!(site.ask("lrm_delete", None, &request).as_deref(), Some("0"));
+    let state = state(&site.world);
+    let entry = state.descendants().find(|it| it.name() == "lrm_resource" && it.id() == Some("web")).unwrap();
+    assert!(entry.attr("systole-unprobed").is_some(), "{entry:?}");
+}
+
+#[test]
+fn a_resource_that_is_deleted_while_its_host_is_lost_is_stopped() {
+    let unit = RESOURCES.replace("class='ocf' provider='pacemaker' type='Dummy'", "class='lsb' type='web'");
+    let mut site = Site::with(&unit).cleared();
+    let [_, (section, on), ..] = maintenance(true);
+    site.configure(section, &on);
+    site.world.delete("constraints", "<rsc_location id='there'/>");
+    site.world.delete("resources", "<primitive id='web'/>");
+    site.kill_host();
+    site.configure(section, &maintenance(false)[1].1);
+    site.run_for(60);
+    assert_eq!(site.changes(), ["web_stop"], "{:#?}", site.world.tail());
+}

@@ -245,7 +245,10 @@ impl Prober<'_> {
     fn probe_action(&mut self, id: ResourceId, node: NodeId) -> ActionId {
         let probe = self.factory().resource_action(id, &Task::Monitor, 0, Some(node), false);
         self.actions[probe].optional = false;
-        self.factory().order_vs_unfencing(id, node, probe, relation::ORDERED);
+        // Its part waits for the probe of a marked entry only while that is ready (rule L9).
+        if !self.status.is_unprobed_on(self.cluster, id, node) {
+            self.factory().order_vs_unfencing(id, node, probe, relation::ORDERED);
+        }
         let state = self.status.resource(id);
         let expected = if !state.active_on.contains(&node) {
             Some("7")

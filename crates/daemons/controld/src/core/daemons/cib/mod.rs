@@ -63,6 +63,10 @@ pub(in crate::core) enum Purpose {
     Stopped { nodes: Vec<NodeId> },
     /// A query of the whole CIB, for the history that this controller's predecessor has left.
     Inheritance,
+    /// The same for a remote node, with the entries that its last connection has left as active.
+    RemoteInheritance { node: String, entries: Vec<Element> },
+    /// A query of the status section, before a resource's history is erased on a remote node without a connection.
+    RemoteCleanUp { resource: String, node: String, request: Box<messages::controller::Envelope> },
     /// Nothing depends on the reply.
     Unimportant,
 }
@@ -81,6 +85,8 @@ impl Purpose {
                 | Purpose::WatchConfig
                 | Purpose::Stopped { .. }
                 | Purpose::Inheritance
+                | Purpose::RemoteInheritance { .. }
+                | Purpose::RemoteCleanUp { .. }
                 | Purpose::Unimportant
         )
     }

@@ -4,8 +4,8 @@
 
 mod records;
 
-use model::NodeName;
 use model::status::UNWITNESSED;
+use model::{Instant, NodeName};
 use node_state::OpRecord;
 use node_state::history::entries;
 use node_state::{Entry, Since};
@@ -18,11 +18,13 @@ struct Node {
     membership: Membership,
     /// This controller has seen the node go down, and has had quorum since. So no other partition has used it.
     is_witnessed: bool,
+    /// When this controller last learned of a new connection.
+    connected_at: Option<Instant>,
 }
 
 impl Node {
     fn new(name: &str, membership: Membership) -> Node {
-        Node { name: NodeName::from(name), membership, is_witnessed: false }
+        Node { name: NodeName::from(name), membership, is_witnessed: false, connected_at: None }
     }
 }
 
@@ -102,6 +104,10 @@ impl RemoteTable {
         self.0.get(&name.into()).map(|node| (node.name.clone(), node.membership.is_member()))
     }
 
+    pub fn has_connected_since(&self, name: &str, time: Instant) -> bool {
+        self.0.get(&name.into()).is_some_and(|node| node.connected_at > Some(time))
+    }
+
     pub fn is_known(&self, name: &str) -> bool {
         self.0.contains_key(&name.into())
     }
@@ -169,8 +175,13 @@ impl RemoteTable {
     /// Sets a node's membership, and returns whether it has joined or left by that.
     fn update(&mut self, name: &str, membership: Membership) -> bool {
         let node = self.0.entry(name.into()).or_insert_with(|| Node::new(name, Membership::Lost));
-        node.is_witnessed = !membership.is_member();
+        // A failed start of the connection reports a node as lost too, which says nothing about what runs there.
+        node.is_witnessed = !membership.is_member() && (node.is_witnessed || node.membership.is_member());
         std::mem::replace(&mut node.membership, membership).is_member() != membership.is_member()
+    }
+
+    fn witness_fencing(&mut self, name: &str) {
+        self.0.get_mut(&name.into()).into_iter().for_each(|node| node.is_witnessed = true);
     }
 
     /// When a node's connection was last started. The CIB's `state` serves a controller that has started since.

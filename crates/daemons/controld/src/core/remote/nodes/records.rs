@@ -5,6 +5,7 @@ use super::{Membership, Registration};
 use crate::core::NodeId;
 use crate::core::context::RemoteNodes;
 use crate::core::daemons::{Attribute, Locks, ParkMark, Purpose};
+use crate::core::executor::active_entries;
 use crate::core::executor::{PossiblyActive, quotable};
 use crate::core::liveness::Fields;
 use messages::core::Level;
@@ -22,6 +23,9 @@ impl RemoteNodes<'_> {
         let since = Some(self.io.now.wall.secs);
         let membership = if is_member { Membership::Member { since } } else { Membership::Lost };
         let has_changed = self.view.remote_nodes.update(name, membership);
+        if let Some(node) = self.view.remote_nodes.0.get_mut(&name.into()).filter(|_| is_member) {
+            node.connected_at = Some(self.io.now.instant);
+        }
         if has_changed {
             let state = if is_member { "member" } else { "lost" };
             self.io.log(Level::Notice, format!("Remote node {name} is now {state}"));
@@ -59,6 +63,10 @@ impl RemoteNodes<'_> {
             Locks::Keep,
             ParkMark::Keep,
         );
+        let entries = active_entries(state);
+        if is_same_daemon && !entries.is_empty() {
+            self.cib().query(Purpose::RemoteInheritance { node: name.to_owned(), entries });
+        }
         self.put_into_start_state(name, registration.start_state.as_deref());
         self.broadcast(name, true);
         if let Some(state) = self.view.node_state(name, Fields::PRESENCE, "remote_node_up") {
@@ -74,10 +82,15 @@ impl RemoteNodes<'_> {
         if erase {
             self.cib().erase_node_history(name);
         }
+        let was_member = self.view.remote_nodes.find(name).is_some_and(|(_, is_member)| is_member);
         self.set_membership(name, false);
         self.broadcast(name, false);
-        if let Some(state) = self.view.node_state(name, Fields::PRESENCE, "remote_node_down") {
+        let Some(state) = self.view.node_state(name, Fields::PRESENCE, "remote_node_down") else { return };
+        if was_member {
             self.cib().create("status", state, Purpose::NodeUpdate);
+        } else {
+            // A node that was never connected gets no entry, which would read as clean although its fencing may fail (rule L1).
+            self.cib().modify("status", state, Purpose::Unimportant);
         }
     }
 
@@ -142,6 +155,7 @@ impl RemoteNodes<'_> {
     /// Records a fenced remote node as down, and erases its history and transient attributes.
     pub fn record_fenced(&mut self, name: &str) {
         self.set_membership(name, false);
+        self.view.remote_nodes.witness_fencing(name);
         let Some(mut state) = self.view.node_state(name, Fields::PRESENCE, "update_node_state_after_fencing")
         else {
             return;

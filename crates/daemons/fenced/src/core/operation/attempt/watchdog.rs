@@ -58,8 +58,7 @@ impl Driver<'_> {
         let is_remote = !nodes.listed().any(|node| node == target);
         if is_remote && watchdog.is_armed(target) && self.order.requester() == Requester::Other {
             return Err(
-                "a remote node resets itself only when it is cut off, or the CIB shows it as unclean \
-                        (set its transient attribute 'terminate')",
+                "a remote node resets itself only when it is cut off, or the DC has found it unclean",
             );
         }
         let may_have_quorum = !(nodes.is_quorate() || nodes.is_active(target) || was_target_asked);
