@@ -14,6 +14,9 @@ const CONNECTION_MONITOR: Duration = Duration::from_secs(60);
 /// An agent that begins this soon after another of its resource has ended may have been queued behind that.
 const QUEUE_GAP: Duration = Duration::from_millis(200);
 
+/// The longest time for which a healthy cluster waits for a peer's daemon before it plans again.
+const HANDOVER: Duration = Duration::from_secs(12);
+
 /// A node's last loss of power.
 #[derive(Clone, Copy, Debug)]
 struct Loss {
@@ -171,9 +174,18 @@ impl Activity {
         self.running.keys().filter(|call| self.is_sound(&call.node))
     }
 
-    /// Whether the cluster has finished its work. A later transition can be held for any action of an earlier one.
+    /// Whether the transitions have ended. A later one can be held for any action of an earlier one.
     pub fn is_plan_done(&self, at: Duration, event: &Event) -> bool {
+        self.is_idle_for(self.latency, at, event)
+    }
+
+    /// Whether the cluster has finished its work, including a join or a shutdown in which no agent runs.
+    pub fn is_finished(&self, at: Duration, event: &Event) -> bool {
+        self.is_idle_for(self.latency + HANDOVER, at, event)
+    }
+
+    fn is_idle_for(&self, span: Duration, at: Duration, event: &Event) -> bool {
         matches!(event, Event::Rest(_))
-            || at > self.busy_at + self.latency && self.is_stable() && self.running.is_empty()
+            || at > self.busy_at + span && self.is_stable() && self.running.is_empty()
     }
 }

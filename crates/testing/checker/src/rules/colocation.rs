@@ -18,7 +18,7 @@ pub(super) struct Colocations {
 impl Colocations {
     pub fn judge(&mut self, evidence: &Evidence<'_>, event: &Event) -> Vec<String> {
         let mut texts = Vec::new();
-        if !self.begun.is_empty() && evidence.activity.is_plan_done(evidence.at, event) {
+        if !self.begun.is_empty() && evidence.activity.is_finished(evidence.at, event) {
             texts.extend(self.begun.drain(..).flat_map(|placed| broken(evidence, &placed)));
         }
         match event {
@@ -45,7 +45,9 @@ fn broken(evidence: &Evidence<'_>, placed: &Placed) -> Vec<String> {
     let unmet = all.filter(|it| it.dependent.is(&placed.resource, placed.role)).filter(|it| {
         let mut primaries = evidence.instances.of(&it.primary.resource, it.primary.role);
         !primaries.any(|(node, primary)| {
-            primary.state != State::Fenced && is_one_place(evidence, it, node, &placed.node)
+            // The recovery of a failed action can wait without any agent at work: for a process to die, or for a watchdog.
+            matches!(primary.state, State::Beginning | State::Ending)
+                || primary.state != State::Fenced && is_one_place(evidence, it, node, &placed.node)
         })
     });
     let missing = unmet.map(|it| format!("{placed} is left without {}", it.primary));

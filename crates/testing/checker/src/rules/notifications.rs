@@ -22,7 +22,7 @@ impl Notifications {
     pub fn judge(&mut self, evidence: &Evidence<'_>, event: &Event) -> Vec<String> {
         let mut missed = BTreeSet::new();
         let Evidence { activity, .. } = evidence;
-        if !self.owed.is_empty() && activity.is_plan_done(evidence.at, event) {
+        if !self.owed.is_empty() && activity.is_finished(evidence.at, event) {
             missed = std::mem::take(&mut self.owed);
         }
         self.is_history_erased &= !activity.is_plan_done(evidence.at, event);
@@ -50,7 +50,15 @@ impl Notifications {
                     self.owed
                         .retain(|it| (&it.recipient, &it.about.resource) != (&call.node, &call.resource));
                 }
-                if activity.is_plan_current(evidence.at) && !activity.is_unmanaged {
+                // A new DC repeats a start or promotion that is pending, which may have ended by then.
+                let state = call
+                    .action
+                    .begins()
+                    .and_then(|role| evidence.instances.state(&call.resource, role, &call.node));
+                if state != Some(State::Active)
+                    && activity.is_plan_current(evidence.at)
+                    && !activity.is_unmanaged
+                {
                     let posts = posts(evidence, call);
                     let pres = posts.iter().map(|post| Notification { is_post: false, ..post.clone() });
                     missed.extend(pres.filter(|pre| !self.announced.contains(pre)));

@@ -125,10 +125,12 @@ pub(in crate::core) fn would_hide(result: &OpResult, next: &OpResult) -> bool {
 }
 
 /// Notes in a resource's last entry that this action follows it (rule J2).
-fn mark_ending(resource: &mut Element, action: &str) {
+fn mark_ending(resource: &mut Element, action: &str, call_id: Option<i32>) {
     let once = resource.elements_mut().filter(|entry| OpRecord(entry).interval().is_zero());
     if let Some(last) = once.max_by_key(|entry| OpRecord(entry).call_id()) {
-        last.set_attr(ENDING, format!("{action} {}", last.attr("call-id").unwrap_or_default()));
+        // The result of a start that is ahead in the queue must not supersede the mark.
+        let call = OpRecord(last).call_id().max(call_id.map(|id| i64::from(id) - 1)).unwrap_or_default();
+        last.set_attr(ENDING, format!("{action} {call}"));
     }
 }
 
@@ -138,7 +140,7 @@ fn mark_ending(resource: &mut Element, action: &str) {
 /// replace the last entry, since the resource counts as active until it ends. It only marks that entry.
 pub(in crate::core) fn to_lrm(
     history: &NodeHistory,
-    under_way: &[(&Agent, OpResult)],
+    under_way: &[(&Agent, OpResult, Option<i32>)],
     node_id: &str,
     node: &str,
     version: FeatureSet,
@@ -162,7 +164,7 @@ pub(in crate::core) fn to_lrm(
         known.adopted.apply(&mut resource);
         resources.push(resource);
     }
-    for (agent, pending) in under_way {
+    for (agent, pending, call_id) in under_way {
         let id = &pending.resource;
         let begins = model::status::brings_up(&pending.action);
         let known = resources.child_with_id("lrm_resource", id);
@@ -170,7 +172,7 @@ pub(in crate::core) fn to_lrm(
             if matches!(pending.action.as_str(), "stop" | "demote")
                 && let Some(known) = resources.child_with_id_mut("lrm_resource", id)
             {
-                mark_ending(known, &pending.action);
+                mark_ending(known, &pending.action, *call_id);
             }
             continue;
         }

@@ -166,7 +166,7 @@ impl Executor {
         let state = view.node_state(name, Fields::PRESENCE, "controld_query_executor_state")?;
         let pending = self.ops.iter().filter(|op| !op.recurs() && is_recordable(&op.result.action));
         let pending = pending.filter(|_| !flaw::has(Flaw::PendingForgotten));
-        let pending: Vec<_> = pending.map(|op| (&op.agent, op.pending())).collect();
+        let pending: Vec<_> = pending.map(|op| (&op.agent, op.pending(), op.call_id)).collect();
         let mut lrm = history::to_lrm(&self.history, &pending, &id.to_string(), name, view.feature_set());
         self.possibly_active.mark(&mut lrm);
         Some(state.with_child(lrm))

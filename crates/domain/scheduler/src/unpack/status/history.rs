@@ -100,7 +100,7 @@ pub(crate) fn active_range(operations: &[Element]) -> (Option<usize>, Option<usi
 fn ending(operations: &[Element]) -> Option<Task> {
     let mut marks = operations.iter().filter_map(|op| op.attr(model::status::ENDING)?.split_once(' '));
     let once = operations.iter().map(OpRecord).filter(|op| op.interval().is_zero());
-    let is_last = |call: &str| call.parse().ok() == once.clone().filter_map(OpRecord::call_id).max();
+    let is_last = |call: &str| call.parse().ok() >= once.clone().filter_map(OpRecord::call_id).max();
     marks.find(|(_, call)| is_last(call)).map(|(action, _)| Task::from(action))
 }
 
