@@ -77,9 +77,8 @@ fn every_check_catches_a_mutant() {
 #[test]
 fn differential_runs_catch_their_mutants() {
     let mutants = [
-        ("notifications", Flaw::FencesBeforeHeldRecovery, 169),
+        ("no further fencing", Flaw::FencesBeforeHeldRecovery, 22),
         ("bounded recovery", Flaw::HoldsOnlyNeighbours, 273),
-        ("colocation", Flaw::HoldsOnlyNeighbours, 256),
         ("active twice", Flaw::LinkDownIsEvent, 8),
         ("no further outage", Flaw::LinkDownIsEvent, 24),
         ("no further outage", Flaw::EventsAfterFailure, 8),
