@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a trace shows of the transient attributes, the tickets and the quorum.
+//! The transient attributes, tickets and quorum, as a trace shows them.
 //!
 //! A change is known to have reached the DC only if the cluster was stable around it. Otherwise its subject is unknown.
 

@@ -4,7 +4,7 @@
 use std::cmp::Ordering;
 use xml::Element;
 
-/// What the checker knows of a node attribute.
+/// A node attribute's value, as far as the trace shows it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Value<'a> {
     Unknown,
@@ -27,7 +27,7 @@ pub(crate) enum Condition {
         is_numeric: bool,
         accepted: &'static [Ordering],
     },
-    /// It depends on something that a trace does not show, such as the date.
+    /// The value depends on something that a trace does not show, such as the date.
     Undecidable,
 }
 

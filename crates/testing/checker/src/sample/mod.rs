@@ -58,7 +58,7 @@ impl Kind {
     }
 }
 
-/// What a cluster offers to the constraints of [`Sample::constrained`].
+/// The features of a cluster that the constraints of [`Sample::constrained`] may use.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Site {
     /// An administrator grants [`TICKET`].

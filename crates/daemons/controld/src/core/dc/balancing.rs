@@ -20,7 +20,7 @@ const MOVES_MAX: usize = 5;
 /// Moves that are further apart do not belong to one series.
 const PAUSE_MAX: Duration = Duration::from_secs(600);
 
-/// What gives the cluster a reason to balance its load anew.
+/// The inputs whose change restarts the count of moves.
 #[derive(Debug, PartialEq)]
 struct Conditions {
     membership: u64,

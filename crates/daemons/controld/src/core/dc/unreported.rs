@@ -5,7 +5,7 @@ use graph::walk::{ActionId, Walk};
 use graph::{ActionKind, InstanceChange, Report};
 use std::collections::BTreeSet;
 
-/// What the notifications of one transition have to report, each with the action that ends its round.
+/// The changes that the notifications of one transition have to report, each with the action that ends its round.
 #[derive(Debug)]
 pub(super) struct Reports(Vec<(ActionId, Report)>);
 

@@ -46,7 +46,7 @@ pub(crate) struct Notification {
 struct Round {
     notify: ActionId,
     confirm: ActionId,
-    /// It reports the actions of an earlier transition.
+    /// The round reports the actions of an earlier transition.
     is_late: bool,
 }
 
