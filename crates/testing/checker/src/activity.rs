@@ -181,7 +181,10 @@ impl Activity {
 
     /// Whether the cluster has finished its work, including a join or a shutdown in which no agent runs.
     pub fn is_finished(&self, at: Duration, event: &Event) -> bool {
+        // Actions that were sent over a dead connection hold the plan until its monitor has failed.
+        let is_noticed = |loss: &Loss| loss.noticed_at.is_some_and(|noticed| noticed + HANDOVER < at);
         self.is_idle_for(self.latency + HANDOVER, at, event)
+            && (matches!(event, Event::Rest(_)) || self.losses.values().all(is_noticed))
     }
 
     fn is_idle_for(&self, span: Duration, at: Duration, event: &Event) -> bool {

@@ -93,7 +93,7 @@ fn serialized_starts_do_not_overlap() {
 fn colocations_hold_with_roles() {
     let with =
         |score| format!("<rsc_colocation rsc='a' with-rsc='dbs' with-rsc-role='Promoted' score='{score}'/>");
-    let together = "n1 does db start, n1 does a start, [n1 does db promote, ]wait 9, n1 agent a monitor 0";
+    let together = "n1 does db start, n1 does a start, [n1 does db promote, ]wait 20, n1 agent a monitor 0";
     assert_needs(Rule::Colocation, &with("INFINITY"), together);
     let apart = "n1 does db start, n1 does db promote, [n1 does db demote, ]n1 does a start";
     assert_needs(Rule::Colocation, &with("-INFINITY"), apart);
@@ -201,10 +201,10 @@ fn an_abort_excuses_neither_a_colocation_nor_a_notification() {
     assert_needs(
         Rule::Colocation,
         together,
-        "n1 does a start, n1 change, [n1 does b start, ]wait 9, n1 change",
+        "n1 does a start, n1 change, [n1 does b start, ]wait 20, n1 change",
     );
     let stop =
-        "n1 does db start, n2 does db start, wait 9, n1 change, n2 notified db pre stop n1, n1 does db stop";
+        "n1 does db start, n2 does db start, wait 20, n1 change, n2 notified db pre stop n1, n1 does db stop";
     for remedy in ["n2 notified db post stop n1", "n2 election", "n2 maintenance on"] {
         assert_needs(
             Rule::Notifications,
