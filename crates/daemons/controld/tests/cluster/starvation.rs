@@ -2,6 +2,7 @@
 //! Rule T6: changes that overtake every scheduler run.
 
 use crate::idle_cluster;
+use crate::plan::Plan;
 use crate::world::World;
 use messages::core::{Input, Service};
 use std::time::Duration;
@@ -60,4 +61,37 @@ fn a_ticket_change_always_discards_the_run() {
     overtake(&mut world, PROPERTY, 20);
     overtake(&mut world, TICKET, 50);
     assert!(world.fenced.is_empty());
+}
+
+/// Returns a cluster whose every plan announces the start of `db`, with `variable` as a part of the notification.
+fn announcing(variable: fn(u64) -> u64) -> World {
+    let mut plans = 0;
+    let planner = move |_: &xml::Element| {
+        plans += 1;
+        let mut plan = Plan::new();
+        let notify = plan.operation("db", "notify", 0, ("1", "n1"), &[]);
+        plan.last().child_mut("attributes").unwrap().set_attr("CRM_meta_notify_type", "pre");
+        plan.set_meta("notify_start_uname", variable(plans));
+        plan.operation("db", "start", 0, ("2", "n2"), &[notify]);
+        plan.graph()
+    };
+    let mut world = World::new(&["n1", "n2"], Box::new(planner));
+    world.held_answers = Some(Vec::new());
+    world.boot_all();
+    world.run_for(Duration::from_secs(30));
+    world
+}
+
+#[test]
+fn pre_notifications_do_not_starve_their_action() {
+    let mut world = announcing(|_| 1);
+    overtake(&mut world, ATTRIBUTE, 23);
+    assert_eq!(world.executed, ["n1 db_notify_0", "n1 db_notify_0", "n2 db_start_0"], "{:#?}", world.tail());
+}
+
+#[test]
+fn a_pre_notification_with_other_variables_is_sent() {
+    let mut world = announcing(|plan| plan);
+    overtake(&mut world, ATTRIBUTE, 25);
+    assert_eq!(world.executed, ["n1 db_notify_0"; 5], "{:#?}", world.tail());
 }

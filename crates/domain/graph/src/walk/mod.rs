@@ -166,7 +166,7 @@ impl Walk {
 
     /// Whether an action has been initiated and has no result yet.
     pub fn is_in_flight(&self, id: ActionId) -> bool {
-        matches!(self.progress(id), Some(Progress::Running { .. }))
+        self.progress(id).is_some_and(Progress::is_in_flight)
     }
 
     /// All actions with whether they are confirmed, in the order of the graph.
@@ -315,7 +315,7 @@ impl Walk {
             if self.ending.is_some() {
                 return None;
             }
-            if let Some(id) = self.overdue(now) {
+            if let Some(id) = self.expire(now) {
                 self.confirm(id, Outcome::Incomplete);
                 self.abort(Score::INFINITY.value(), Next::Restart, "Action lost");
                 return Some(Output::Lost(id));
@@ -349,8 +349,21 @@ impl Walk {
         self.steps.get(at)?.actions.get(nth).copied()
     }
 
-    fn overdue(&self, now: Instant) -> Option<ActionId> {
-        self.deadlines.first().filter(|(deadline, _)| *deadline <= now).map(|&(_, id)| id)
+    /// Returns an action that is lost. The second half of `cluster-delay` counts from when the first is seen to have ended: a
+    /// caller that was stalled has yet to read the results that arrived meanwhile.
+    fn expire(&mut self, now: Instant) -> Option<ActionId> {
+        while let Some(&(deadline, id)) = self.deadlines.first().filter(|(deadline, _)| *deadline <= now) {
+            let &(at, nth) = self.places.get(&id)?;
+            let progress = self.steps.get_mut(at)?.actions.get_mut(nth)?;
+            if matches!(progress, Progress::Overdue { .. }) {
+                return Some(id);
+            }
+            self.deadlines.remove(&(deadline, id));
+            let deadline = now + self.cluster_delay / 2;
+            *progress = Progress::Overdue { deadline };
+            self.deadlines.insert((deadline, id));
+        }
+        None
     }
 
     /// Returns the next synapse that can fire in this pass.
@@ -426,7 +439,7 @@ impl Walk {
         }
         let deadline = handling.timeout.map(|timeout| {
             let timeout = if timeout.is_zero() { self.cluster_delay } else { timeout };
-            now + timeout + self.cluster_delay
+            now + timeout + self.cluster_delay / 2
         });
         if let Some(deadline) = deadline {
             self.deadlines.insert((deadline, id));
@@ -448,8 +461,8 @@ impl Walk {
         let was = std::mem::replace(progress, Progress::Confirmed);
         self.confirmed += usize::from(was != Progress::Confirmed);
         let action = self.graph.synapses.get(at).and_then(|synapse| synapse.actions.get(nth));
-        if let (Progress::Running { deadline }, Some(action)) = (was, action) {
-            if let Some(deadline) = deadline {
+        if let Some(action) = action.filter(|_| was.is_in_flight()) {
+            if let Some(deadline) = was.deadline() {
                 self.deadlines.remove(&(deadline, action.identity.id));
             }
             if step::handling(action).counts {

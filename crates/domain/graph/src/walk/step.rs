@@ -12,10 +12,26 @@ use std::time::Duration;
 pub(super) enum Progress {
     /// Not initiated.
     Waiting,
-    /// In flight. The action is lost if no result arrives by the deadline.
+    /// In flight. The action is overdue if no result arrives by the deadline.
     Running { deadline: Option<Instant> },
+    /// Still in flight, and lost if no result arrives by this deadline (rule T2).
+    Overdue { deadline: Instant },
     /// The result is known.
     Confirmed,
+}
+
+impl Progress {
+    pub(super) fn is_in_flight(self) -> bool {
+        matches!(self, Progress::Running { .. } | Progress::Overdue { .. })
+    }
+
+    pub(super) fn deadline(self) -> Option<Instant> {
+        match self {
+            Progress::Running { deadline } => deadline,
+            Progress::Overdue { deadline } => Some(deadline),
+            Progress::Waiting | Progress::Confirmed => None,
+        }
+    }
 }
 
 /// A synapse's execution phase.

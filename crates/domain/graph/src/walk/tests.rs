@@ -270,12 +270,23 @@ fn an_action_of_which_nothing_is_heard_is_lost() {
          3 stonith n2",
     );
     assert_eq!(drain(&mut walk, 0), [Run(1), Run(3)]);
+    assert_eq!(drain(&mut walk, 6500), []);
     assert_eq!(walk.next_timeout(), Some(at(7000)), "timeout, start delay and cluster delay");
     assert_eq!(drain(&mut walk, 6999), []);
     assert_eq!(drain(&mut walk, 7000), [Lost(1)]);
     assert_eq!((walk.next_timeout(), walk.next()), (None, Next::Restart));
     walk.confirm(3, Outcome::Done);
     assert_eq!(drain(&mut walk, 7001), [Finished(Ending::Complete)]);
+}
+
+#[test]
+fn a_stalled_caller_gets_time_to_read_a_result() {
+    let mut walk = walk("1 a_stop_0 n1 timeout=5000");
+    assert_eq!(drain(&mut walk, 0), [Run(1)]);
+    assert_eq!(drain(&mut walk, 90_000), []);
+    assert_eq!(walk.next_timeout(), Some(at(90_500)));
+    walk.confirm(1, Outcome::Done);
+    assert_eq!(drain(&mut walk, 90_001), [Finished(Ending::Complete)]);
 }
 
 #[test]

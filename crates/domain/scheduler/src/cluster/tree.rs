@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Navigation between resources: parents, bundle replicas, launchers and connections.
 
-use crate::{Cluster, NodeId, NodeKind, Replica, ResourceId, Variant};
+use crate::{Cluster, NodeId, NodeKind, Replica, Resource, ResourceId, Variant};
 
 impl Cluster {
     /// Returns the outermost enclosing group or clone, or the resource itself. Does not ascend into a bundle.
@@ -20,6 +20,13 @@ impl Cluster {
             id = parent;
         }
         id
+    }
+
+    /// Returns the configured resources with this ID, or the instances of that primitive in a clone.
+    pub fn instances_of<'a>(&'a self, id: &'a str) -> impl Iterator<Item = &'a Resource> {
+        self.resources
+            .iter()
+            .filter(move |it| !it.state.removed && (*it.id == *id || it.xml.id() == Some(id)))
     }
 
     /// Whether `ancestor` is the group, clone or bundle that holds `id`, at any depth.

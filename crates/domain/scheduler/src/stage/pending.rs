@@ -12,6 +12,7 @@ use model::ExecStatus;
 /// Keeps each pending start or promotion in the graph, with the pseudo-actions that complete it. The history reads as if it had
 /// succeeded, so whatever is ordered after it would begin at once. The repeated order joins the operation in progress (rule T4).
 pub(super) fn keep_in_graph(cluster: &Cluster, actions: &mut ActionGraph) {
+    let mut gates: Option<Vec<_>> = None;
     for id in (0..cluster.resources.len()).map(ResourceId::new) {
         let resource = cluster.resource(id);
         // A lost node's start stays pending until the fencing. Pacemaker repeats it elsewhere in every transition.
@@ -35,9 +36,12 @@ pub(super) fn keep_in_graph(cluster: &Cluster, actions: &mut ActionGraph) {
             );
         }
         // With `require-all=false` or `clone-min`, they follow a pseudo-action without a resource.
-        let gates = actions.orderings.iter().filter(|it| it.flags.intersects(relation::MIN_RUNNABLE));
-        let is_own = |first: ResourceId| first == id || cluster.is_inside(id, first);
-        kept.extend(gates.filter(|it| it.first.resource.is_some_and(is_own)).filter_map(|it| it.then.action));
+        let gates = gates.get_or_insert_with(|| {
+            let all = actions.orderings.iter().filter(|it| it.flags.intersects(relation::MIN_RUNNABLE));
+            all.filter_map(|it| it.first.resource.zip(it.then.action)).collect()
+        });
+        let own = gates.iter().filter(|&&(first, _)| first == id || cluster.is_inside(id, first));
+        kept.extend(own.map(|&(_, gate)| gate));
         kept.into_iter().for_each(|action| actions[action].always_in_graph = true);
     }
 }

@@ -93,8 +93,9 @@ impl CibClient<'_> {
         self.delete_first(&xpath, format!("resource history for {id} on {node}"));
     }
 
-    /// Erases the operations of a resource. Its `entry` stays, marked as unprobed (rule L9).
-    pub fn erase_resource_operations(&mut self, entry: Element, node: &str) {
+    /// Erases the history of a resource. If it may be active, its entry stays, marked as unprobed (rule L9).
+    pub fn clean_up_resource(&mut self, id: &str, node: &str, active_entry: Option<Element>) {
+        let Some(entry) = active_entry else { return self.erase_resource_history(id, node) };
         let (Some(id), Some(entries)) = (entry.id().and_then(quotable), history_entries(node)) else {
             return;
         };

@@ -179,10 +179,6 @@ fn node_id(cib: &CibClient<'_>, name: &str) -> String {
     cib.view.peers.id_of(name).map_or(name.to_owned(), |id| id.to_string())
 }
 
-fn instances<'a>(cluster: &'a Cluster, id: &'a str) -> impl Iterator<Item = &'a scheduler::Resource> {
-    cluster.resources.iter().filter(move |it| !it.state.removed && (*it.id == *id || it.xml.id() == Some(id)))
-}
-
 /// The `migrate_from` of an earlier visit would make the open migration look complete. Without it, the scheduler continues that.
 fn hide_earlier_arrival(input: &mut Element, target: &str, resource: &str) {
     let entry = node_state::find_mut(input, target).and_then(|state| history_mut(state, resource));
@@ -199,7 +195,7 @@ fn may_be_migrating(cluster: &Cluster, resource: &str, source: &str) -> bool {
     let is_unprobed = operations.peek().is_none() && state.online && state.parked.is_none();
     // A recurring monitor whose first run fails leaves its pending entry behind.
     let is_busy = operations.any(|op| op.is_pending() && op.interval().is_zero());
-    (state.unclean || is_unprobed || is_busy) && instances(cluster, resource).next().is_some()
+    (state.unclean || is_unprobed || is_busy) && cluster.instances_of(resource).next().is_some()
 }
 
 /// A target that was fenced meanwhile has no entry, and the scheduler takes the resource for active on the source.
@@ -222,12 +218,12 @@ fn mark_target(cluster: &Cluster, resource: &str, target: &str, now: WallTime, i
         add_missing_entry(input, target, resource);
     }
     let entry = node_state::find_mut(input, target).and_then(|state| history_mut(state, resource));
-    let is_configured = instances(cluster, resource).next().is_some();
+    let is_configured = cluster.instances_of(resource).next().is_some();
     // The scheduler does not count a pending `migrate_from` if it reads the source's history before a remote target is online.
     let is_arriving = |op: OpRecord<'_>| op.is("migrate_from") && op.is_pending();
     let is_open = |entry: &&mut Element| !may_be_active(entry) || OpRecord::all(entry).any(is_arriving);
     let Some(entry) = entry.filter(|entry| is_configured && is_open(entry)) else { return false };
-    let mut active_on = instances(cluster, resource).flat_map(|it| &it.state.active_on);
+    let mut active_on = cluster.instances_of(resource).flat_map(|it| &it.state.active_on);
     if !active_on.any(|&node| *cluster.node(node).id == *target) {
         entry.remove_elements(|_| true);
         entry.set_attr(UNPROBED, now.secs);

@@ -2,6 +2,7 @@
 //! The DC's state, and its takeover.
 
 mod abort;
+mod announced;
 mod backoff;
 mod balancing;
 mod device_checks;
@@ -127,6 +128,7 @@ pub(super) struct Dc {
     migrations: Migrations,
     parking: Parking,
     starvation: Starvation,
+    announced: announced::Announced,
     /// When to run the scheduler for newly gained quorum, unless a transition is aborted before.
     pub quorum_recheck: Option<Instant>,
     /// Action IDs of the external failures in the current CIB diff, which reports each twice.
@@ -155,6 +157,7 @@ impl Dc {
             migrations: Migrations::default(),
             parking: Parking::default(),
             starvation: Starvation::default(),
+            announced: announced::Announced::default(),
             quorum_recheck: None,
             external_events: BTreeSet::new(),
         }

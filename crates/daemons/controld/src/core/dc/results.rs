@@ -303,6 +303,9 @@ impl Dc {
         let is_expected = seen.rc == seen.key.target_rc;
         let failed = !is_expected && !ignored;
         let was_unprobed = action.meta(UNPROBED_META).is_some();
+        if is_expected {
+            self.announced.confirm(action);
+        }
         if !seen.is_direct {
             self.migrations.supersede(&mut cx.cib(), action);
             if is_expected {

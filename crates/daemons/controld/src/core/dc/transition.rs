@@ -47,6 +47,7 @@ impl Dc {
                 }
                 self.parking.follow_plan(&mut cx.cib(), &graph);
                 self.balancing.follow_plan(&mut cx.cib(), &graph);
+                self.announced.follow_plan(&graph);
                 let walk = Walk::new(graph, Limits::default()).without_held();
                 self.fencing_retry = FencingRetry::None;
                 self.device_checks.transition_began();
@@ -128,6 +129,11 @@ impl Dc {
         let operation = action.identity.operation.as_str();
         let sent = match action.identity.kind {
             ActionKind::Pseudo => true,
+            ActionKind::Resource if self.announced.has_delivered(action) => {
+                cx.io.log(Level::Info, format!("Not repeating {}", action.identity.operation_key));
+                self.confirm(key, Outcome::Done);
+                true
+            }
             ActionKind::Resource if self.migrations.defers(action) => {
                 return self.withdraw(cx.io, key, "Interrupted migration");
             }

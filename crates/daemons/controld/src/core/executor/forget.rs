@@ -45,10 +45,8 @@ impl Operations<'_> {
 
     pub(super) fn forget_history(&mut self, id: &str) {
         let node = self.executor.site.name.clone();
-        match self.erase_cached(Some(id)).pop() {
-            Some(entry) => self.cib().erase_resource_operations(entry, &node),
-            None => self.cib().erase_resource_history(id, &node),
-        }
+        let entry = self.erase_cached(Some(id)).pop();
+        self.cib().clean_up_resource(id, &node, entry);
         self.restore_unprobed();
     }
 
@@ -98,10 +96,8 @@ impl Operations<'_> {
         };
         let state =
             node_state::in_status(status).find(|state| state.id().is_some_and(|id| NodeName::same(id, node)));
-        match PossiblyActive::read(state).entries(Some(resource)).pop() {
-            Some(entry) => self.cib().erase_resource_operations(entry, node),
-            None => self.cib().erase_resource_history(resource, node),
-        }
+        let entry = PossiblyActive::read(state).entries(Some(resource)).pop();
+        self.cib().clean_up_resource(resource, node, entry);
         self.confirm_deletion(request, resource);
     }
 

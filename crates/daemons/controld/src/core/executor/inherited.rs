@@ -41,10 +41,8 @@ impl Operations<'_> {
             return;
         };
         let (cluster, _) = scheduler::unpack(cib, self.io.now.wall);
-        let is_deleted = |id: &str| {
-            let mut configured = cluster.resources.iter().filter(|it| !it.state.removed);
-            !configured.any(|it| *it.id == *id || it.xml.id() == Some(base_name(id)))
-        };
+        let is_deleted =
+            |id: &str| [id, base_name(id)].iter().all(|id| cluster.instances_of(id).next().is_none());
         for entry in entries.iter().filter(|_| cluster.options.stop_removed) {
             let Some((id, agent)) = entry.id().filter(|id| is_deleted(id)).zip(super::agent_of(entry)) else {
                 continue;
