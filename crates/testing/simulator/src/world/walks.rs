@@ -32,7 +32,11 @@ pub(super) struct Walks {
     in_flight: BTreeSet<(i32, Transition)>,
     /// Actions that began beside one of an earlier transition which they conflict with.
     pub overtaken: Vec<String>,
+    notified: Notified,
 }
+
+/// The key of each instance's last notification, and how often in a row it has ended; by node and resource.
+type Notified = BTreeMap<(Option<String>, Option<String>), (String, u32)>;
 
 #[derive(Debug, Default)]
 struct Graph {
@@ -142,7 +146,15 @@ impl Walks {
         });
         let beside = self.listed.remove(&node).unwrap_or_default();
         let held = graph.attr("systole-held").unwrap_or_default().split(' ').filter_map(|id| id.parse().ok());
-        let graph = Graph { actions: actions.collect(), beside, held: held.collect(), ..Graph::default() };
+        let mut graph =
+            Graph { actions: actions.collect(), beside, held: held.collect(), ..Graph::default() };
+        // A `pre` notification that was its recipient's last, twice in a row, need not be repeated (rule T6).
+        for action in graph.actions.values_mut() {
+            let last = self.notified.get(&(action.node.clone(), action.resource.clone()));
+            action.is_work &= !last.is_some_and(|(key, count)| {
+                action.key.as_ref() == Some(key) && key.contains("_pre_notify_") && *count >= 2
+            });
+        }
         self.planned.entry((node, id)).or_default().push(graph);
     }
 
@@ -203,6 +215,12 @@ impl Walks {
         let Some((id, transition)) = place(key) else { return };
         if let Some(graph) = self.graphs.get_mut(&transition) {
             graph.ended.insert(id);
+            if let Some(Action { key: Some(key), node, resource, .. }) = graph.actions.get(&id)
+                && key.contains("_notify_")
+            {
+                let last = self.notified.entry((node.clone(), resource.clone())).or_default();
+                *last = (key.clone(), if last.0 == *key { last.1 + 1 } else { 1 });
+            }
         }
         self.in_flight.remove(&(id, transition));
     }

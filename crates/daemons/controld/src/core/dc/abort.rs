@@ -2,6 +2,7 @@
 //! Aborts. Each applies to all transitions in progress, since all were planned without its cause.
 
 use super::Dc;
+use super::announced::Announced;
 use crate::core::Io;
 use crate::core::signal::Signal;
 use crate::core::timer::{CONNECTION_BATCH_TIME, CONNECTION_BATCH_TIME_MAX};
@@ -43,6 +44,13 @@ impl Dc {
         self.log_abort(io, level_of(is_new), reason, Some(by));
     }
 
+    /// Handles a change of the configuration or of node attributes. Only after that do `pre` notifications still hold (rule T6).
+    pub(super) fn for_changed_settings(&mut self, handle: impl FnOnce(&mut Dc)) {
+        let announced = std::mem::take(&mut self.announced);
+        handle(self);
+        self.announced = announced;
+    }
+
     fn abort_walks(&mut self, io: &mut Io, priority: i32, next: Next, reason: &str) -> bool {
         let is_new = self.abort_each(|walk| walk.abort(priority, next, reason));
         // With priority 0 the transitions finish first, and their end triggers the run.
@@ -56,6 +64,7 @@ impl Dc {
     fn abort_each(&mut self, abort: impl Fn(&mut Walk) -> bool) -> bool {
         self.quorum_recheck = None;
         self.fencing_retry.abort();
+        self.announced = Announced::default();
         let mut is_new = false;
         for walk in self.transitions.walks_mut() {
             is_new |= abort(walk);

@@ -6,6 +6,7 @@
 use super::Dc;
 use super::record::{Record, effective, in_path};
 use super::remote_attributes::first_remote_attributes;
+use super::starvation::is_deferrable;
 use crate::core::context::ResultRecorder;
 use crate::core::daemons::{Attribute, failcount_name, lastfailure_name};
 use crate::core::executor::is_lock_cleared;
@@ -42,6 +43,14 @@ impl Dc {
             }
             return;
         }
+        if is_deferrable(diff) {
+            self.for_changed_settings(|dc| dc.changes(cx, diff));
+        } else {
+            self.changes(cx, diff);
+        }
+    }
+
+    fn changes(&mut self, cx: &mut ResultRecorder<'_>, diff: &Element) {
         for change in diff.elements_named("change") {
             // No result follows a configuration change in the same diff.
             if self.change(cx, change) == Seen::Enough {

@@ -72,7 +72,7 @@ impl Dc {
             self.advance_transition(cx, index);
         }
         if !matches!(self.phase, Phase::PolicyEngine(_)) && self.starvation.take_deferred() {
-            self.restart(cx.io, "CIB changed during the scheduler run", None);
+            self.for_changed_settings(|dc| dc.restart(cx.io, "CIB changed during the scheduler run", None));
         }
         if matches!(self.phase, Phase::TransitionEngine) && self.transitions.take_outdated(now) {
             cx.io.raise(Signal::PeCalc);
