@@ -5,7 +5,7 @@
 //! from one such event to the next.
 
 use crate::{Call, Configuration, Event};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// The loss of a remote or guest node is found by its connection's monitor: by default, within an interval and a timeout of 30 s each.
@@ -52,6 +52,8 @@ pub(crate) struct Activity {
     /// The beginning and the end of the last agent, by node and resource.
     last_runs: BTreeMap<(String, String), (Duration, Duration)>,
     losses: BTreeMap<String, Loss>,
+    /// The nodes that have run no agent since their boot. A join waits for as long as the fencing of one lasts.
+    unprobed: BTreeSet<String>,
     /// The cluster may be in maintenance mode.
     pub is_unmanaged: bool,
 }
@@ -97,8 +99,12 @@ impl Activity {
             (self.unplanned_at, self.busy_at) = (at, at);
         }
         match event {
-            Event::On { node } => _ = self.troubles.insert(node.clone(), Trouble::Joining),
+            Event::On { node } => {
+                self.troubles.insert(node.clone(), Trouble::Joining);
+                self.unprobed.insert(node.clone());
+            }
             Event::Off { node, .. } => {
+                self.unprobed.remove(node);
                 self.troubles.insert(node.clone(), Trouble::Lost);
                 self.running.retain(|call, _| call.node != *node);
                 self.takeover_at = at;
@@ -121,6 +127,7 @@ impl Activity {
             }
             Event::Begin(call) => {
                 self.troubles.retain(|node, trouble| *trouble != Trouble::Joining || *node != call.node);
+                self.unprobed.remove(&call.node);
                 self.running.insert(call.clone(), at);
                 self.busy_at = at;
             }
@@ -184,7 +191,8 @@ impl Activity {
         // Actions that were sent over a dead connection hold the plan until its monitor has failed.
         let is_noticed = |loss: &Loss| loss.noticed_at.is_some_and(|noticed| noticed + HANDOVER < at);
         self.is_idle_for(self.latency + HANDOVER, at, event)
-            && (matches!(event, Event::Rest(_)) || self.losses.values().all(is_noticed))
+            && (matches!(event, Event::Rest(_))
+                || self.losses.values().all(is_noticed) && self.unprobed.is_empty())
     }
 
     fn is_idle_for(&self, span: Duration, at: Duration, event: &Event) -> bool {

@@ -5,7 +5,7 @@ use super::loops;
 use crate::action::relation;
 use crate::plan::actions::orderings::{Ordering, Side};
 use crate::plan::{ActionGraph, Status};
-use crate::{ActionId, Cluster, ResourceId, Task, Variant};
+use crate::{ActionId, Cluster, NodeId, ResourceId, Task, Variant};
 use graph::TransitionGraph;
 use model::Role;
 use model::status::base_name;
@@ -230,6 +230,39 @@ pub(super) fn order_ends_first(
                 cluster.primitives_of(*provider).iter().all(|&id| status.resource(id).active_on.is_empty());
             if is_stopped && seen.insert(provider) {
                 open.extend(by_dependent.get(provider).into_iter().flatten());
+            }
+        }
+    }
+    loops::add_unless_cyclic(actions, graph, edges);
+}
+
+/// Orders the beginning of each dependent after the starts of the connections through which alone its provider can be seen. The
+/// history of a remote node without a connection may be outdated, and is replaced when that starts.
+pub(super) fn order_after_connections(
+    cluster: &Cluster,
+    all: &[Dependency],
+    status: &Status,
+    actions: &mut ActionGraph,
+    graph: &mut TransitionGraph,
+) {
+    let in_graph =
+        |id, task| required(actions, id, task).filter(|&it| actions[it].in_graph && !actions[it].pseudo);
+    let connecting = |&node: &NodeId| {
+        let connection =
+            cluster.node(node).connection.filter(|&id| status.resource(id).active_on.is_empty())?;
+        in_graph(connection, &Task::Start).next()
+    };
+    if !(0..cluster.nodes.len()).any(|node| connecting(&NodeId::new(node)).is_some()) {
+        return;
+    }
+    let mut edges = Vec::new();
+    for Dependency { dependent, end, provider, .. } in all {
+        let begin = if *end == Task::Stop { &Task::Start } else { &Task::Promote };
+        for instances in members(cluster, *provider) {
+            let nodes = instances.iter().flat_map(|&id| &status.resource(id).active_on);
+            for first in nodes.map(connecting).collect::<Option<Vec<_>>>().into_iter().flatten() {
+                let begins = cluster.primitives_of(*dependent).into_iter().flat_map(|id| in_graph(id, begin));
+                edges.extend(begins.map(|then| (first, then)));
             }
         }
     }

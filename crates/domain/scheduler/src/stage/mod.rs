@@ -79,6 +79,7 @@ pub(crate) fn run(cluster: &Cluster, options: &Options, begins: &mut dyn FnMut(S
             .create_graph(options);
     LoopBreaker::new(cluster, &mut actions, &mut report).repair(&mut graph);
     dependents::order_ends_first(cluster, &dependencies, &status, &mut actions, &mut graph);
+    dependents::order_after_connections(cluster, &dependencies, &status, &mut actions, &mut graph);
     graph.options.held = conflicts::held_actions(cluster, &status, &placement, &actions, &graph);
     Plan { status, placement, actions, cache, report }.into_schedule(cluster, graph)
 }

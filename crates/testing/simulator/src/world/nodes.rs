@@ -280,6 +280,7 @@ impl World {
     pub fn shut_down(&mut self, node: &str) {
         let Some(id) = self.node(node).map(|node| node.id) else { return };
         self.note(node, "is shut down");
+        self.physics.trace(self.now().instant, checker::Event::Change);
         if self.is_remote(id) {
             return self.stop_remoted(id);
         }
