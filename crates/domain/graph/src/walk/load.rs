@@ -29,7 +29,7 @@ pub struct Usage {
 impl Usage {
     /// Adds the in-flight work of a transition.
     pub fn add(&mut self, walk: &super::Walk) {
-        self.synapses += walk.pending;
+        self.synapses += walk.batch();
         for (node, load) in &walk.loads.of {
             let sum = self.of.entry(node.clone()).or_default();
             *sum = sum.plus(*load);
@@ -41,6 +41,8 @@ impl Usage {
 pub(super) struct Loads {
     pub(super) others: Usage,
     of: BTreeMap<String, Load>,
+    /// The actions of fence devices in flight. They take no slot: that of a dead device would hold up the recovery (rule F11).
+    pub(super) of_devices: usize,
     limits: BTreeMap<String, Option<u32>>,
     default_limit: Option<u32>,
     migration_limit: Option<u32>,
@@ -51,6 +53,7 @@ impl Loads {
         Loads {
             others: Usage::default(),
             of: BTreeMap::new(),
+            of_devices: 0,
             limits: BTreeMap::new(),
             default_limit,
             migration_limit,
@@ -89,11 +92,19 @@ impl Loads {
     }
 
     pub(super) fn add(&mut self, action: &Action) {
-        self.change(action, |count| count.saturating_add(1));
+        if is_of_device(action) {
+            self.of_devices += 1;
+        } else {
+            self.change(action, |count| count.saturating_add(1));
+        }
     }
 
     pub(super) fn remove(&mut self, action: &Action) {
-        self.change(action, |count| count.saturating_sub(1));
+        if is_of_device(action) {
+            self.of_devices = self.of_devices.saturating_sub(1);
+        } else {
+            self.change(action, |count| count.saturating_sub(1));
+        }
     }
 
     fn change(&mut self, action: &Action, change: fn(u32) -> u32) {
@@ -106,6 +117,10 @@ impl Loads {
             }
         }
     }
+}
+
+fn is_of_device(action: &Action) -> bool {
+    action.resource.as_ref().is_some_and(|resource| resource.class.as_deref() == Some("stonith"))
 }
 
 pub(super) fn is_migration(action: &Action) -> bool {

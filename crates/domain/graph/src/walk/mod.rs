@@ -366,12 +366,17 @@ impl Walk {
         None
     }
 
+    /// Returns the number of in-flight synapses that count against `batch-limit`.
+    fn batch(&self) -> usize {
+        self.pending.saturating_sub(self.loads.of_devices)
+    }
+
     /// Returns the next synapse that can fire in this pass.
     fn fireable(&self) -> Option<usize> {
         let reaches = |count: usize, limit: Option<u32>| limit.is_some_and(|limit| count >= limit as usize);
         let others = self.loads.others.synapses;
-        let full = reaches(self.pending, self.batch_limit)
-            || others > 0 && reaches(self.pending + others, self.shared_batch_limit);
+        let full = reaches(self.batch(), self.batch_limit)
+            || others > 0 && reaches(self.batch() + others, self.shared_batch_limit);
         let fits = |at: usize| !full || self.steps.get(at).is_some_and(|step| step.unlimited);
         let ready = |at: &usize| fits(*at) && self.may_fire(*at);
         let next = self.due.find(self.pass.from, ready)?;

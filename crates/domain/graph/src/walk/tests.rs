@@ -6,7 +6,7 @@ use crate::TransitionGraph;
 use model::Instant;
 
 /// A graph from lines such as `2 web_start_0 node1 timeout=20000 after 1 3 priority 10`. Operations named `do_...`,
-/// `stonith` or `lrm_delete` are cluster actions, those in brackets pseudo actions.
+/// `stonith` or `lrm_delete` are cluster actions, those in brackets pseudo actions. `bmc` is a fence device.
 fn graph(options: &str, lines: &str) -> TransitionGraph {
     let mut root =
         xml::parse(&format!("<transition_graph transition_id='1' cluster-delay='1s' {options}/>")).unwrap();
@@ -44,6 +44,9 @@ fn synapse(number: usize, line: &str) -> xml::Element {
                 action.set_attr("on_node_uuid", format!("id-of-{word}"));
             }
         }
+    }
+    if name.starts_with("bmc") {
+        action.push(xml::parse("<primitive id='bmc' class='stonith' type='fence_x'/>").unwrap());
     }
     action.push(attributes);
     let triggers = inputs.split_whitespace().map(|input| {
@@ -287,6 +290,20 @@ fn a_stalled_caller_gets_time_to_read_a_result() {
     assert_eq!(walk.next_timeout(), Some(at(90_500)));
     walk.confirm(1, Outcome::Done);
     assert_eq!(drain(&mut walk, 90_001), [Finished(Ending::Complete)]);
+}
+
+#[test]
+fn a_fence_device_takes_no_slot() {
+    let lines = "1 bmc_start_0 n1\n2 a_start_0 n1\n3 b_start_0 n1";
+    for limits in [
+        Limits { batch: Some(1), ..Limits::default() },
+        Limits { jobs_per_node: Some(1), ..Limits::default() },
+    ] {
+        let mut walk = Walk::new(graph("batch-limit='0'", lines), limits);
+        assert_eq!(drain(&mut walk, 0), [Run(1), Run(2)]);
+        walk.confirm(1, Outcome::Done);
+        assert_eq!(drain(&mut walk, 0), []);
+    }
 }
 
 #[test]
