@@ -16,6 +16,7 @@ pub struct Examiner {
     paths: Paths,
     cluster: Option<String>,
     has_sbd: bool,
+    has_virtual_watchdog: bool,
     pauses: Pauses,
     /// A write that has timed out. No other begins until it has ended.
     hung_write: Option<JoinHandle<io::Result<()>>>,
@@ -27,6 +28,7 @@ impl Examiner {
             paths: environment.paths.clone(),
             cluster: environment.cluster.clone(),
             has_sbd,
+            has_virtual_watchdog: has_sbd && runtime::watchdog::is_virtual_configured(),
             pauses: Pauses::default(),
             hung_write: None,
         }
@@ -39,6 +41,8 @@ impl Examiner {
             last_pause: self.pauses.last(self.cluster.as_deref()).await,
             sbd: if self.has_sbd { self.sbd_timeouts().await } else { None },
             has_softdog: self.has_sbd && runtime::watchdog::is_softdog_configured(),
+            has_virtual_watchdog: self.has_virtual_watchdog,
+            lease: runtime::sbd::leases(&runtime::sbd::files(&self.paths)).map(|report| report.own),
         }
     }
 

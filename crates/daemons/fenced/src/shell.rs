@@ -12,10 +12,11 @@ use messages::fencer::{ActionResult, SbdState};
 use model::options::Reader;
 use model::{ExecStatus, ExitCode};
 use runtime::{Burst, Daemon, Effects, Environment, Outcomes, Paths, command_line, flag};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
+use tokio::sync::oneshot;
 
 /// The saves of the watchdog states after a quiet time that follow each other at once.
 const UNPACED_SAVES: usize = 8;
@@ -47,6 +48,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
         core = core.with_sbd(runtime::sbd::watchdog_timeout(), sbd);
     }
     core = core.with_saved_watchdogs(WatchdogFile::of(&environment.paths).read());
+    core = core.with_boot(boot_id());
     let finder = Finder {
         ocf_root: environment.ocf_root.clone(),
         fence_path: environment.fence_path.clone(),
@@ -59,8 +61,14 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
         daemon,
         &environment,
         core,
-        Machine { agents, paths: environment.paths.clone(), saves: Burst::default() },
+        Machine { agents, paths: environment.paths.clone(), saves: Burst::default(), kills: BTreeMap::new() },
     )
+}
+
+/// Returns the first half of the random UUID that the kernel draws at each boot, see random(4).
+fn boot_id() -> Option<u64> {
+    let uuid = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?.replace('-', "");
+    u64::from_str_radix(uuid.get(..16)?, 16).ok()
 }
 
 /// Carries out the core's effects.
@@ -68,6 +76,8 @@ struct Machine {
     agents: Agents,
     paths: Paths,
     saves: Burst,
+    /// Kills the agent of an effect.
+    kills: BTreeMap<EffectId, oneshot::Sender<()>>,
 }
 
 /// Runs agents.
@@ -82,13 +92,25 @@ struct Agents {
 
 impl Effects<Fencer> for Machine {
     fn start(&mut self, id: EffectId, effect: Effect, outcomes: &Outcomes<Event>) {
+        self.kills.retain(|_, kill| !kill.is_closed());
+        let (kill, killed) = oneshot::channel();
+        self.kills.insert(id, kill);
+        if let Effect::Kill(run) = effect {
+            // The agent may have exited meanwhile.
+            _ = self.kills.remove(&run).map(|kill| kill.send(()));
+            return;
+        }
         let (agents, paths, outcomes) = (self.agents.clone(), self.paths.clone(), outcomes.clone());
         let is_paced = is_paced(&effect, &mut self.saves, Instant::now());
         tokio::spawn(runtime::off_loop(async move {
             let event = match effect {
-                Effect::Run(wanted) => agents.perform(&wanted).await,
+                Effect::Run(wanted) => agents.perform(&wanted, when_sent(killed)).await,
+                Effect::Kill(_) => return,
                 Effect::Describe { agent } => Event::Described(describe(agents, &agent).await),
                 Effect::InspectSbd => Event::SbdInspected(runtime::sbd::state(&paths)),
+                Effect::InspectLeases => {
+                    Event::LeasesInspected(runtime::sbd::leases(&runtime::sbd::files(&paths)))
+                }
                 Effect::SaveWatchdogs(list) => Event::WatchdogsSaved(WatchdogFile::of(&paths).write(&list)),
             };
             if is_paced {
@@ -99,13 +121,20 @@ impl Effects<Fencer> for Machine {
     }
 }
 
+/// Completes at a message, but not when the sender is dropped: an agent outlives the fencer's exit (rule F7).
+async fn when_sent(receiver: oneshot::Receiver<()>) {
+    if receiver.await.is_err() {
+        std::future::pending().await
+    }
+}
+
 /// Whether an effect's outcome waits for [`SAVE_PAUSE`].
 fn is_paced(effect: &Effect, saves: &mut Burst, now: Instant) -> bool {
     matches!(effect, Effect::SaveWatchdogs(_)) && saves.count(now, QUIET_TIME) > UNPACED_SAVES
 }
 
 impl Agents {
-    async fn perform(&self, wanted: &Run) -> Event {
+    async fn perform(&self, wanted: &Run, kill: impl Future<Output = ()> + Send) -> Event {
         let not_done =
             |status, reason| Event::Exited { pid: None, result: ActionResult::not_done(status, reason) };
         let began = Instant::now();
@@ -124,7 +153,7 @@ impl Agents {
                 "Fence agent or its secrets could not be read within timeout".to_owned(),
             );
         }
-        let mut outcome = run::run(&invocation, std::future::pending()).await;
+        let mut outcome = run::run(&invocation, kill).await;
         let private = self.private.lock().unwrap_or_else(PoisonError::into_inner);
         outcome.stderr = masked(&outcome.stderr, &wanted.parameters, &parameters, &private);
         Event::exited(&invocation, outcome)
@@ -196,13 +225,19 @@ mod tests {
             host_argument: None,
             timeout_s: 20,
         };
-        let Event::Exited { result, .. } = agents.perform(&wanted).await else { panic!("it was run") };
+        let Event::Exited { result, .. } = agents.perform(&wanted, std::future::pending()).await else {
+            panic!("it was run")
+        };
         assert_eq!(result.status, ExecStatus::NoSecrets);
         agents.secrets.store("ipmi", "passwd", "sesame").unwrap();
-        let Event::Exited { result, .. } = agents.perform(&wanted).await else { panic!("it was run") };
+        let Event::Exited { result, .. } = agents.perform(&wanted, std::future::pending()).await else {
+            panic!("it was run")
+        };
         assert_eq!(result.output.as_deref(), Some("action=monitor\npasswd=sesame\n"));
         std::fs::write(&agent, "#!/bin/sh\necho 'sesame is wrong' >&2; exit 1\n").unwrap();
-        let Event::Exited { result, .. } = agents.perform(&wanted).await else { panic!("it was run") };
+        let Event::Exited { result, .. } = agents.perform(&wanted, std::future::pending()).await else {
+            panic!("it was run")
+        };
         assert_eq!(result.reason.as_deref(), Some("***** is wrong"));
     }
 }

@@ -42,6 +42,11 @@ impl Watchdog {
         self.file.write_all(&[0])
     }
 
+    /// Returns the timeout in effect, which a driver may have rounded; `None` if the device does not report it.
+    pub fn timeout_s(&self) -> Option<u32> {
+        sys::device::watchdog_timeout(&self.file).ok()
+    }
+
     /// Changes the timeout. On failure the old one stays.
     pub fn set_timeout(&self, seconds: u32) {
         let _ = sys::device::set_watchdog_timeout(&self.file, seconds);

@@ -29,6 +29,8 @@ pub struct FenceDevices {
     pub attributes: Vec<(Arc<str>, Parameters)>,
     /// `fencing-watchdog-timeout`, if nodes are to be fenced by their watchdogs.
     pub watchdog_timeout: Option<String>,
+    /// See [`crate::Cluster::uses_leases`].
+    pub uses_leases: bool,
     /// `enable-acl`.
     pub acls_are_enabled: bool,
     /// The next time at which a rule may change this result, in seconds since the epoch.
@@ -66,6 +68,7 @@ pub fn fence_devices(cib: &Element, now: WallTime, node: &str) -> FenceDevices {
         collector.collect_devices(resource, local, &mut found);
     }
     found.watchdog_timeout = cluster.watchdog_timeout().map(str::to_owned);
+    found.uses_leases = cluster.uses_leases();
     found.acls_are_enabled = option::ENABLE_ACL.get(&cluster.options);
     found.attributes = cluster.nodes.iter().map(|n| (n.name.clone().into(), n.attributes.clone())).collect();
     let has_date_spec = |section: &str| {

@@ -21,6 +21,7 @@
 //! assert!(std::fs::read_to_string(&path).unwrap().contains("rack 4"));
 //! ```
 
+pub mod attributes;
 mod author;
 pub mod crmsh;
 mod document;

@@ -87,7 +87,8 @@ impl SbdFiles {
         pids.find(|pid| self.is_sbd(*pid) && !self.parent(*pid).is_some_and(|parent| self.is_sbd(parent)))
     }
 
-    fn is_sbd(&self, pid: u32) -> bool {
+    /// Whether a process with this ID runs, and is one of SBD's.
+    pub fn is_sbd(&self, pid: u32) -> bool {
         pid > 1 && self.of_process(pid, "comm").is_some_and(|name| name.trim() == NAME)
     }
 

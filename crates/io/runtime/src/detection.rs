@@ -28,15 +28,19 @@ pub async fn quorum_uncertainty(cluster: Option<&str>) -> Option<Duration> {
     }
     let read = async {
         let mut map = Map::open().await.ok()?;
-        let mut total_ms =
-            ring_timeouts_ms(&mut map).await?.saturating_add(totem_ms(&mut map, "join").await?);
+        let mut total = ring_change_time(&mut map).await?;
         if map.get("quorum.device.model").await.ok()?.is_some_and(|model| !model.is_empty()) {
             let configured = map.get("quorum.device.sync_timeout").await.ok()?.and_then(|ms| ms.parse().ok());
-            total_ms = total_ms.saturating_add(configured.unwrap_or(DEFAULT_SYNC_TIMEOUT_MS));
+            total += Duration::from_millis(configured.unwrap_or(DEFAULT_SYNC_TIMEOUT_MS));
         }
-        Some(Duration::from_millis(total_ms))
+        Some(total)
     };
     tokio::time::timeout(TIMEOUT, read).await.ok()?
+}
+
+/// Returns the longest time from a node's failure until the others have agreed on a ring without it.
+pub async fn ring_change_time(map: &mut Map) -> Option<Duration> {
+    Some(Duration::from_millis(ring_timeouts_ms(map).await?.saturating_add(totem_ms(map, "join").await?)))
 }
 
 /// Reads Corosync's record of its pauses.

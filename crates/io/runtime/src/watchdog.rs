@@ -30,12 +30,29 @@ fn identity_below(sysfs: &Path, (major, minor): (u64, u64)) -> Option<String> {
     Some(identity.trim().to_owned()).filter(|identity| !identity.is_empty())
 }
 
-/// Whether `SBD_WATCHDOG_DEV`, or its default in sbd(8), is the kernel's `softdog`.
-pub fn is_softdog_configured() -> bool {
+/// Returns the number of `SBD_WATCHDOG_DEV`, or of its default in sbd(8).
+fn configured() -> Option<(u64, u64)> {
     let setting = std::env::var("SBD_WATCHDOG_DEV").unwrap_or_default();
     let path = Some(setting.trim()).filter(|path| !path.is_empty()).unwrap_or("/dev/watchdog");
-    let number = std::fs::metadata(path).ok().and_then(|device| number(&device));
-    number.and_then(identity).is_some_and(|identity| identity == SOFTDOG_IDENTITY)
+    number(&std::fs::metadata(path).ok().filter(|_| path != "/dev/null")?)
+}
+
+/// Whether SBD's watchdog is the kernel's `softdog`.
+pub fn is_softdog_configured() -> bool {
+    configured().and_then(identity).is_some_and(|identity| identity == SOFTDOG_IDENTITY)
+}
+
+/// Whether SBD's watchdog belongs to a virtual machine. x86 has a processor flag for that (`X86_FEATURE_HYPERVISOR`), and the others
+/// show it in the device tree or the firmware's vendor.
+pub fn is_virtual_configured() -> bool {
+    let has_flag = |text: String| {
+        let flags = text.lines().find(|line| line.starts_with("flags"));
+        flags.is_some_and(|line| line.split_whitespace().any(|flag| flag == "hypervisor"))
+    };
+    configured().is_some()
+        && (std::fs::read_to_string("/proc/cpuinfo").is_ok_and(has_flag)
+            || Path::new("/proc/device-tree/hypervisor").exists()
+            || std::fs::read_to_string("/sys/class/dmi/id/sys_vendor").is_ok_and(|it| it.trim() == "QEMU"))
 }
 
 #[cfg(test)]

@@ -27,11 +27,13 @@ mod request {
     // The header declares this `_IOR`, although the kernel reads the value.
     pub const OPTIONS: Number = nix::request_code_read!(b'W', 4, size_of::<c_int>());
     pub const TIMEOUT: Number = nix::request_code_readwrite!(b'W', 6, size_of::<c_int>());
+    pub const GET_TIMEOUT: Number = nix::request_code_read!(b'W', 7, size_of::<c_int>());
 
     nix::ioctl_read_bad!(sector_size, nix::libc::BLKSSZGET, c_int);
     nix::ioctl_read_bad!(support, SUPPORT, Info);
     nix::ioctl_read_bad!(options, OPTIONS, c_int);
     nix::ioctl_readwrite_bad!(timeout, TIMEOUT, c_int);
+    nix::ioctl_read_bad!(get_timeout, GET_TIMEOUT, c_int);
 }
 
 /// Returns a block device's sector size in bytes. Fails for other files.
@@ -47,6 +49,14 @@ pub fn set_watchdog_timeout(watchdog: &File, seconds: u32) -> io::Result<u32> {
     let mut value = c_int::try_from(seconds).unwrap_or(c_int::MAX);
     // SAFETY: the descriptor is open while `watchdog` is borrowed; the kernel reads and writes one valid int.
     unsafe { request::timeout(watchdog.as_raw_fd(), &raw mut value) }?;
+    Ok(u32::try_from(value).unwrap_or(0))
+}
+
+/// Returns a watchdog's timeout in seconds.
+pub fn watchdog_timeout(watchdog: &File) -> io::Result<u32> {
+    let mut value: c_int = 0;
+    // SAFETY: the descriptor is open while `watchdog` is borrowed; the kernel writes one int through a valid pointer.
+    unsafe { request::get_timeout(watchdog.as_raw_fd(), &raw mut value) }?;
     Ok(u32::try_from(value).unwrap_or(0))
 }
 

@@ -58,9 +58,11 @@ pub enum Feature {
     Life,
     /// With `Services`: the sample has the shipped recipes and the rarer kinds of constraints.
     Constraints,
+    /// With `Watchdog`: `fencing-watchdog-lease` is on.
+    Lease,
 }
 
-const NAMES: [(Feature, &str); 20] = [
+const NAMES: [(Feature, &str); 21] = [
     (Feature::TwoNode, "two-node"),
     (Feature::QuorumDevice, "qdevice"),
     (Feature::NodeList, "node-list"),
@@ -81,6 +83,7 @@ const NAMES: [(Feature, &str); 20] = [
     (Feature::Votes, "votes"),
     (Feature::Life, "life"),
     (Feature::Constraints, "constraints"),
+    (Feature::Lease, "lease"),
 ];
 
 /// The port of a bundle's replicas. A remote node that hosts one uses the default port itself.
@@ -136,8 +139,11 @@ impl Topology {
         topology
     }
 
-    /// Adds a feature that conflicts with none.
+    /// Adds a feature, and removes those that conflict with it.
     pub(crate) fn add(&mut self, feature: Feature) {
+        while let Some(other) = self.conflict_with(feature) {
+            self.0.remove(&other);
+        }
         self.0.insert(feature);
     }
 

@@ -159,7 +159,8 @@ impl Fencing<'_> {
     fn options(&self) -> String {
         // The name that every compatibility level reads.
         let timeout = || pair("stonith-watchdog-timeout", &format!("{}s", 2 * WATCHDOG_S));
-        self.topology.has(Feature::Watchdog).then(timeout).unwrap_or_default()
+        let lease = self.topology.has(Feature::Lease).then(|| pair("fencing-watchdog-lease", "true"));
+        self.topology.has(Feature::Watchdog).then(timeout).into_iter().chain(lease).collect()
     }
 
     fn devices(&self) -> String {

@@ -84,6 +84,8 @@ struct Counts {
     active: usize,
     /// Those that run, and all.
     services: (usize, usize),
+    /// See [`advice::leases::longest_wait_ms`].
+    lease_wait_ms: Option<u64>,
 }
 
 /// The report of `systole status`.
@@ -125,6 +127,7 @@ impl Status {
             resources: resources().count(),
             active: resources().filter(|&&id| runs(id)).count(),
             services: advice::drill::count_services(&cluster),
+            lease_wait_ms: advice::leases::longest_wait_ms(&cluster),
         });
         let cluster_name = cluster.options.cluster_name.as_deref().map(str::to_owned);
         Status { cluster_name, ignored: all - verdict.concerns().len(), verdict, counts, style }
@@ -167,6 +170,10 @@ impl Message for Status {
                     "{online} of {nodes} nodes online, {running} of {services} services running"
                 );
             }
+            if let Some(ms) = self.counts.as_ref().and_then(|counts| counts.lease_wait_ms) {
+                let wait = advice::rehearse::seconds(ms);
+                let _ = writeln!(text, "a node that loses power counts as fenced within {wait}");
+            }
             write_concerns(&mut text, self.style, self.verdict.concerns().iter());
         }
         // To a monitoring system, performance data follows a bar.
@@ -180,6 +187,8 @@ impl Message for Status {
         let Some(counts) = &self.counts else { return Some(entry) };
         let entry = entry.attr("nodes", counts.nodes).attr("online", counts.online);
         let entry = entry.attr("services", counts.services.1).attr("running", counts.services.0);
+        let entry =
+            entry.attr_opt("lease_wait_ms", counts.lease_wait_ms.and_then(|ms| usize::try_from(ms).ok()));
         Some(entry.attr("resources", counts.resources).attr("active", counts.active))
     }
 }

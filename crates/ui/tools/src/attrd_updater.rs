@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `attrd_updater`: queries and updates node attributes through the attribute manager.
 
-use crate::attributes;
+use cib_client::attributes;
 use clap::Parser;
 use diagnostics::Failure;
 use messages::attrd::{Body, INSTANCE_ATTRIBUTES, QueryReply, SyncPoint, UTILIZATION, Update, UpdateKind};

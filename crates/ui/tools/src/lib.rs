@@ -5,7 +5,6 @@
 //! (`output`). The daemons check privileges and make all cluster decisions.
 
 pub mod attrd_updater;
-mod attributes;
 pub mod cibadmin;
 pub mod cibsecret;
 mod controller;

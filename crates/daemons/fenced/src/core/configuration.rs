@@ -29,6 +29,8 @@ pub(super) struct Configuration {
     pub names: BTreeMap<u32, String>,
     /// `fencing-watchdog-timeout`, if nodes are to be fenced by their watchdogs.
     pub watchdog_timeout: Option<String>,
+    /// `fencing-watchdog-lease`, if they are.
+    pub uses_leases: bool,
     /// `enable-acl`.
     pub acls_are_enabled: bool,
     /// Warnings about invalid fencing levels.
@@ -63,6 +65,7 @@ impl Configuration {
                 .map(|(node, own)| (node.to_string(), texts(&own)))
                 .collect(),
             watchdog_timeout: found.watchdog_timeout,
+            uses_leases: found.uses_leases,
             acls_are_enabled: found.acls_are_enabled,
             issues,
             recheck_by: found.recheck_by,
@@ -82,7 +85,8 @@ impl Fencer {
         self.devices.mark_stale();
         self.nodes.configure(configuration.names);
         self.admission.configure(configuration.acls_are_enabled);
-        self.announcer().configure_watchdog(configuration.watchdog_timeout.as_deref());
+        self.announcer()
+            .configure_watchdog(configuration.watchdog_timeout.as_deref(), configuration.uses_leases);
         for device in configuration.devices {
             // A rejection has been logged already.
             let _ = self.register_device(device, Origin::Cib);

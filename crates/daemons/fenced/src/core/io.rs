@@ -94,6 +94,15 @@ impl Io {
         self.push(Output::Effect { id, effect });
     }
 
+    /// Kills a job's agent.
+    pub fn kill(&mut self, job: u64) {
+        let run = self.effects.iter().find(|(_, purpose)| **purpose == Purpose::Job(job));
+        if let Some((&run, _)) = run {
+            let id = EffectId(self.next_number());
+            self.push(Output::Effect { id, effect: Effect::Kill(run) });
+        }
+    }
+
     pub fn end_effect(&mut self, id: EffectId) -> Option<Purpose> {
         self.effects.remove(&id)
     }
@@ -110,5 +119,11 @@ impl Io {
     pub fn broadcast_result(&mut self, notice: &FenceNotice, merged: bool) {
         self.broadcasts += 1;
         self.send(None, notice.to_broadcast(self.broadcasts, merged));
+    }
+
+    /// Broadcasts the result of an operation whose devices are still at work (rule F11).
+    pub fn broadcast_overtaken(&mut self, notice: &FenceNotice) {
+        self.broadcasts += 1;
+        self.send(None, notice.to_broadcast(self.broadcasts, false).with_attr(FenceNotice::OVERTAKEN, true));
     }
 }

@@ -37,7 +37,7 @@ use fencing_topology::Topology;
 use io::{Io, Purpose};
 use messages::core::{Core, EffectId, Input, Level, Output, Service};
 use messages::execd::Parameters;
-use messages::fencer::{ActionResult, Announcement, SbdState};
+use messages::fencer::{ActionResult, Announcement, LeaseReport, SbdState};
 use model::{ExecStatus, ExitCode, Instant, MachineState, Now};
 use nodes::Nodes;
 use rehearsal::Rehearsals;
@@ -59,10 +59,14 @@ pub enum Effect {
     /// Run a fence agent. Exactly one [`Event::Exited`] follows, at the latest when the agent and its children are
     /// killed at the timeout.
     Run(Run),
+    /// Kill the agent of this [`Effect::Run`], if it still runs. Only that effect has an event.
+    Kill(EffectId),
     /// Fetch an agent's metadata. One [`Event::Described`] follows.
     Describe { agent: String },
     /// Read the state of the local SBD. One [`Event::SbdInspected`] follows.
     InspectSbd,
+    /// Read what the local SBD knows of the leases. One [`Event::LeasesInspected`] follows.
+    InspectLeases,
     /// Replace the saved watchdog announcements, durably. One [`Event::WatchdogsSaved`] follows.
     SaveWatchdogs(Element),
 }
@@ -96,6 +100,8 @@ pub enum Event {
     Described(Result<Capabilities, String>),
     /// The state of the local SBD.
     SbdInspected(SbdState),
+    /// `None` if the local SBD takes no part in leases.
+    LeasesInspected(Option<LeaseReport>),
     /// The announcements are on disk, or could not be written.
     WatchdogsSaved(Result<(), String>),
 }
@@ -145,6 +151,13 @@ impl Fencer {
     /// Starts on a node where SBD runs in this state, with this `SBD_WATCHDOG_TIMEOUT`.
     pub fn with_sbd(mut self, watchdog: Duration, state: SbdState) -> Fencer {
         self.watchdog.set_sbd(watchdog, state);
+        self
+    }
+
+    /// Starts on a machine whose boot has this ID.
+    #[must_use]
+    pub fn with_boot(mut self, id: Option<u64>) -> Fencer {
+        self.watchdog.set_boot(id);
         self
     }
 
@@ -209,6 +222,9 @@ impl Fencer {
                 self.runner().agent_described(&agent, described);
             }
             (Some(Purpose::Watchdog), Event::SbdInspected(state)) => self.announcer().sbd_inspected(state),
+            (Some(Purpose::Watchdog), Event::LeasesInspected(report)) => {
+                self.coordinator().leases_inspected(report)
+            }
             (Some(Purpose::Watchdog), Event::WatchdogsSaved(result)) => {
                 self.announcer().evidence_saved(result)
             }
@@ -230,6 +246,7 @@ impl Fencer {
                 self.proceed(admitted);
             }
             Timer::InspectSbd => self.announcer().inspect_sbd(),
+            Timer::InspectLeases => self.io.start_effect(Purpose::Watchdog, Effect::InspectLeases),
             Timer::Bulletin(peer) => self.announcer().bulletin_timed_out(&peer),
             Timer::Withdrawal => self.announcer().withdrawal_timed_out(),
         }

@@ -5,7 +5,7 @@ use super::Fencer;
 use super::admission::Incoming;
 use super::io::ReplyTo;
 use messages::core::{ClusterNode, Level, Membership};
-use messages::fencer::{Command, FenceReply, QueryReply, Request};
+use messages::fencer::{Command, FenceReply, QueryReply, Request, is_fencing_action};
 use std::time::Duration;
 use xml::Element;
 
@@ -37,6 +37,8 @@ impl Fencer {
                 self.coordinator().record_query(&command, &from.name);
                 self.admit_from_peer(reply_to, command);
             }
+            // The owner sees the same membership, and expects no reply.
+            Request::Fence(fence) if is_fencing_action(&fence.action) && self.is_aborted(&command) => {}
             Request::Fence(fence) => {
                 command.origin.get_or_insert_with(|| from.name.to_string());
                 self.runner().fence_here(reply_to, command, fence);
@@ -57,6 +59,15 @@ impl Fencer {
         }
     }
 
+    fn is_aborted(&self, command: &Command) -> bool {
+        command.remote_op.as_deref().is_some_and(|id| self.operations.is_aborted(id, &self.nodes))
+    }
+
+    fn abort_overtaken_jobs(&mut self) {
+        let Fencer { devices, io, cib, nodes, topology, watchdog, operations, .. } = self;
+        devices.runner(io, cib, nodes, topology, watchdog).abort(|id| operations.is_aborted(id, nodes));
+    }
+
     fn admit_from_peer(&mut self, reply_to: ReplyTo, command: Command) {
         let admitted = self.gate().admit(Incoming { reply_to, command, user: None });
         self.proceed(admitted);
@@ -65,8 +76,12 @@ impl Fencer {
     /// Handles the broadcast result of an operation, or a peer's result for a rehearsal or for one step.
     fn fence_answered(&mut self, from: &str, reply: &FenceReply, message: &Element) {
         if reply.is_broadcast {
-            self.runner().operation_ended(&reply.remote_op);
             self.coordinator().result_received(from, reply, message);
+            if self.operations.is_overtaken(&reply.remote_op) {
+                self.abort_overtaken_jobs();
+            } else {
+                self.runner().operation_ended(&reply.remote_op);
+            }
         } else if !self.rehearsals.answered(&mut self.io, &reply.remote_op, &reply.result) {
             self.coordinator().step_answered(from, reply);
         }
@@ -78,6 +93,7 @@ impl Fencer {
             return;
         }
         self.runner().owners_left(&change.left);
+        self.abort_overtaken_jobs();
         self.coordinator().membership_changed(&change.left);
         if !change.joined.is_empty() {
             self.runner().targets_returned(&change.joined);

@@ -8,6 +8,7 @@ mod clocks;
 mod devices;
 mod evidence;
 mod fencing;
+mod overtaking;
 mod steps;
 mod unfencing;
 mod watchdog;

@@ -6,8 +6,8 @@ use fenced::core::{Capabilities, Config, Effect, Event, Fencer, Run};
 use messages::cib;
 use messages::core::{ClientId, ClusterNode, Core, Credentials, Input, Member, Membership, Output, Service};
 use messages::fencer::{
-    ActionResult, Announcement, Command, Event as News, Fence, FenceNotice, HistoryEntry, Reply, Request,
-    SbdState, SupportFlags, Topic, history_from_xml, options,
+    ActionResult, Announcement, Command, Event as News, Fence, FenceNotice, HistoryEntry, LeaseReport, Reply,
+    Request, SbdState, SupportFlags, Topic, history_from_xml, options,
 };
 use model::{ExitCode, Instant, LegacyRc, Now, WallTime};
 use std::collections::BTreeMap;
@@ -30,6 +30,10 @@ pub struct Node {
 pub struct Machine {
     /// The state of its SBD, if that runs. `SBD_WATCHDOG_TIMEOUT` is five seconds.
     pub sbd: Option<SbdState>,
+    pub leases: Option<LeaseReport>,
+    pub boot: u64,
+    /// Whether its Corosync runs without a fencer.
+    pub is_member: bool,
     saved_watchdogs: Vec<Announcement>,
     /// The configuration and epoch at which its CIB manager is stuck.
     pub stale_cib: Option<(Element, u32)>,
@@ -54,6 +58,8 @@ pub struct World {
     pub agents: AgentsPlay,
     /// Time, node and invocation of each agent run, in order.
     pub runs: Vec<(u64, String, Run)>,
+    /// The node of each agent that was killed.
+    pub killed: Vec<String>,
     pub capabilities: Result<Capabilities, String>,
     /// The duration of a metadata request.
     pub describe_ms: u64,
@@ -115,6 +121,7 @@ impl World {
             writers: Vec::new(),
             agents: Box::new(|_, _| (1_000, ActionResult::ok())),
             runs: Vec::new(),
+            killed: Vec::new(),
             capabilities: Ok(all_but(&[])),
             describe_ms: 0,
             log: Vec::new(),
@@ -148,7 +155,8 @@ impl World {
     fn new_fencer(&mut self, name: &str) -> Fencer {
         let core = Fencer::new(Config { pid: 77 }, self.now);
         let machine = self.machine(name);
-        let core = core.with_saved_watchdogs(Ok(machine.saved_watchdogs.clone()));
+        let core =
+            core.with_saved_watchdogs(Ok(machine.saved_watchdogs.clone())).with_boot(Some(machine.boot));
         match machine.sbd {
             Some(state) => core.with_sbd(Duration::from_secs(5), state),
             None => core,
@@ -211,7 +219,11 @@ impl World {
         self.generation += 1;
         let member = |(name, state): (&String, &Node)| {
             let is_seen = state.up && missed != Some(name);
-            Member::new(node(name), is_seen, is_seen)
+            Member::new(
+                node(name),
+                is_seen || self.machines.get(name).is_some_and(|it| it.is_member),
+                is_seen,
+            )
         };
         let nodes = self.nodes.iter().map(member).collect();
         Membership { generation: self.generation, ring: 0, quorate: true, nodes }
@@ -300,6 +312,24 @@ impl World {
             Output::Effect { id: effect, effect: Effect::InspectSbd } => {
                 let event = Event::SbdInspected(self.machine(name).sbd.unwrap_or(SbdState::Absent));
                 self.soon(0, name, Input::Done { effect, event });
+            }
+            Output::Effect { id: effect, effect: Effect::InspectLeases } => {
+                let event = Event::LeasesInspected(self.machine(name).leases.clone());
+                self.soon(0, name, Input::Done { effect, event });
+            }
+            Output::Effect { effect: Effect::Kill(run), .. } => {
+                self.later.retain(|(.., on, input)| {
+                    on != name || !matches!(input, Input::Done { effect, .. } if *effect == run)
+                });
+                self.killed.push(name.to_owned());
+                self.soon(
+                    0,
+                    name,
+                    Input::Done {
+                        effect: run,
+                        event: Event::Exited { pid: Some(9), result: failed("killed") },
+                    },
+                );
             }
             Output::Effect { id: effect, effect: Effect::SaveWatchdogs(list) } => {
                 self.machine(name).saved_watchdogs = Announcement::list_from_xml(&list);

@@ -52,6 +52,10 @@ pub struct Findings {
     pub is_remote_node: bool,
     /// Resources are active on the node.
     pub has_resources: bool,
+    /// See [`scheduler::Cluster::uses_leases`].
+    pub uses_leases: bool,
+    /// A test of the watchdog is newly asked for.
+    pub begins_test: bool,
     /// The node's health and its reason, if changed.
     pub new_opinion: Option<HealthReport>,
 }
@@ -64,6 +68,9 @@ pub struct PacemakerServant {
     good_until: Option<Instant>,
     past: Past,
     stopped_cleanly: bool,
+    uses_leases: bool,
+    /// `None` unless the node is online. A request that it finds at its join is from before its reset.
+    is_test_asked: Option<bool>,
     opinion: HealthReport,
 }
 
@@ -75,6 +82,8 @@ impl PacemakerServant {
             good_until: None,
             past: Past { had_quorum, stops: false },
             stopped_cleanly: false,
+            uses_leases: false,
+            is_test_asked: None,
             opinion: (Health::Undecided, "not connected yet"),
         }
     }
@@ -83,8 +92,9 @@ impl PacemakerServant {
     pub fn pinged(&mut self, now: Now, reply: &PingResponse) -> bool {
         if matches!(reply.state, State::Running | State::ShuttingDown) && reply.last_good.secs > 0 {
             let age_s = u64::try_from(now.wall.secs.saturating_sub(reply.last_good.secs)).unwrap_or(0);
-            self.good_until =
-                Some(now.instant + self.terms.watchdog.saturating_sub(Duration::from_secs(age_s)));
+            let watchdog_s = u32::try_from(self.terms.watchdog.as_secs()).unwrap_or(u32::MAX);
+            let patience_s = u64::from(model::sbd::patience_s(watchdog_s, self.uses_leases));
+            self.good_until = Some(now.instant + Duration::from_secs(patience_s.saturating_sub(age_s)));
         }
         reply.state == State::ShutdownComplete
     }
@@ -95,11 +105,19 @@ impl PacemakerServant {
         let node = &self.terms.node;
         let opinion = health::of_node(&cluster, node, self.terms.has_disks, &mut self.past);
         self.stopped_cleanly = health::has_stopped_cleanly(&cluster, node, self.past);
+        self.uses_leases = cluster.uses_leases();
+        let attributes = cluster.node_named(node).map(|id| &cluster.node(id).attributes);
+        let is_online = opinion.0 == Health::Healthy;
+        let is_test_asked = attributes.is_some_and(|all| all.contains_key(model::sbd::TEST_ATTRIBUTE));
         Findings {
             is_formed: self.past.had_quorum,
             is_unknown_node: opinion == health::UNKNOWN_NODE,
             is_remote_node: cluster.node_named(node).is_some_and(|id| cluster.node(id).connection.is_some()),
             has_resources: health::active_resources(&cluster, node) != ActiveResources::None,
+            uses_leases: self.uses_leases,
+            begins_test: std::mem::replace(&mut self.is_test_asked, is_online.then_some(is_test_asked))
+                == Some(false)
+                && is_test_asked,
             new_opinion: (std::mem::replace(&mut self.opinion, opinion) != opinion).then_some(opinion),
         }
     }

@@ -161,6 +161,10 @@ impl Servant<'_> {
             reporter.remote_node();
         }
         reporter.active(findings.has_resources);
+        reporter.uses_leases(findings.uses_leases);
+        if findings.begins_test {
+            reporter.test_watchdog();
+        }
         if let Some(opinion) = findings.new_opinion {
             let level = if opinion.0 == Health::Unhealthy { Level::Warning } else { Level::Notice };
             self.context.log.write("sbd", level, &format!("Node state: {}", opinion.1));

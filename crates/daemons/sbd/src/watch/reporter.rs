@@ -17,6 +17,9 @@ const UNKNOWN_NODE: u8 = b'n';
 const REMOTE_NODE: u8 = b'r';
 const ACTIVE: u8 = b'a';
 const IDLE: u8 = b'i';
+const LEASES_ON: u8 = b'e';
+const LEASES_OFF: u8 = b'o';
+const TEST: u8 = b't';
 
 /// Exit codes, as in the servants of ClusterLabs' sbd.
 const CODES: [(i32, ServantExit); 4] = [
@@ -40,6 +43,9 @@ pub fn decode_report(servant: usize, letter: u8) -> Option<Event> {
         REMOTE_NODE => Some(Event::RemoteNode),
         ACTIVE => Some(Event::Active(true)),
         IDLE => Some(Event::Active(false)),
+        LEASES_ON => Some(Event::UsesLeases(true)),
+        LEASES_OFF => Some(Event::UsesLeases(false)),
+        TEST => Some(Event::TestWatchdog),
         _ => None,
     }
 }
@@ -106,6 +112,16 @@ impl<'c> Reporter<'c> {
     /// Reports whether resources are active on this node.
     pub fn active(&self, has_resources: bool) {
         self.send(if has_resources { ACTIVE } else { IDLE });
+    }
+
+    /// Reports whether the CIB turns leases on.
+    pub fn uses_leases(&self, uses_leases: bool) {
+        self.send(if uses_leases { LEASES_ON } else { LEASES_OFF });
+    }
+
+    /// Requests a test of the watchdog.
+    pub fn test_watchdog(&self) {
+        self.send(TEST);
     }
 
     /// Requests the daemon's exit.

@@ -2,9 +2,9 @@
 //! Whether the remaining nodes could fence one, by the tests of a rehearsal.
 
 use super::{Drill, Finding, Readiness, day};
-use crate::lint::Severity;
-use crate::plugs;
+use crate::lint::{self, Severity};
 use crate::rehearse::{self, Device, Outcome, Step, TargetPlan, Trial, WATCHDOG};
+use crate::{leases, plugs};
 use model::lenient::parse_interval;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,6 +35,10 @@ pub(super) fn judge(drill: &Drill<'_>, target: &str, lost: &[&str]) -> Result<u6
         ));
     };
     let is_dead = |device: &Device| lost.contains(&target) && plugs::is_on_board(&device.agent);
+    let watchdog_ms = watchdog_beside_ms(drill, &plan);
+    // Each level before the one that works has to time out first.
+    let dead = plan.steps.iter().map_while(|step| step.devices.iter().find(|it| is_dead(it)));
+    let in_vain_ms: u64 = dead.map(|it| lint::fencing_timeout_ms(&cluster.cib, cluster.now, &it.id)).sum();
     plan.steps.retain(|step| !step.devices.iter().any(is_dead));
     if plan.steps.is_empty() {
         let text =
@@ -53,7 +57,10 @@ pub(super) fn judge(drill: &Drill<'_>, target: &str, lost: &[&str]) -> Result<u6
         let alone = [TargetPlan { target: target.to_owned(), steps: vec![step.clone()] }];
         let problems = rehearse::evaluate(&cluster.cib, cluster.now, &alone, &trials, &tests.addresses);
         match problems.into_iter().find(|problem| problem.severity == Severity::Danger) {
-            None => return Ok(duration_ms(drill, &step, &trials)),
+            None => {
+                let in_turn_ms = in_vain_ms.saturating_add(duration_ms(drill, &step, &trials));
+                return Ok(watchdog_ms.map_or(in_turn_ms, |ms| ms.min(in_turn_ms)));
+            }
             Some(problem) if tests.silent.is_empty() && obstacle.readiness != Readiness::NotReady => {
                 obstacle = Finding::not_ready(
                     format!("{target} cannot be fenced: {}", problem.text),
@@ -64,6 +71,17 @@ pub(super) fn judge(drill: &Drill<'_>, target: &str, lost: &[&str]) -> Result<u6
         }
     }
     Err(obstacle)
+}
+
+/// Returns the time from the detection of a node's loss after which its watchdog overtakes its devices, if it does.
+fn watchdog_beside_ms(drill: &Drill<'_>, plan: &TargetPlan) -> Option<u64> {
+    let cluster = drill.cluster;
+    let counts =
+        cluster.uses_leases() && plan.has_watchdog() && leases::is_cluster_node(cluster, &plan.target);
+    let node = cluster.node(cluster.node_named(&plan.target).filter(|_| counts)?);
+    let detection_ms = drill.evidence.ring.as_ref().map_or(0, |ring| ring.detection_ms);
+    let by_lease = leases::wait_ms(cluster, node).map(|ms| ms.saturating_sub(detection_ms));
+    by_lease.into_iter().chain(cluster.watchdog_timeout().and_then(parse_interval).map(|it| it.as_ms())).min()
 }
 
 /// Notes what the history shows of each device's real use for a node. A device can answer queries and yet switch nothing.

@@ -17,6 +17,9 @@ use xml::Element;
 pub const WATCHDOG: &str = "watchdog";
 /// The node attribute with the time of the last real fencing test, in seconds since the epoch.
 pub const LAST_TEST_ATTRIBUTE: &str = "fencing-proof";
+/// The same for the node's watchdog, and the attribute with the time that it took to fire.
+pub const LAST_WATCHDOG_TEST_ATTRIBUTE: &str = "watchdog-proof";
+pub const WATCHDOG_FIRED_ATTRIBUTE: &str = "watchdog-fired-ms";
 
 /// All ways to fence one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,6 +35,19 @@ pub struct Step {
     /// The topology level; `None` without a topology.
     pub level: Option<u32>,
     pub devices: Vec<Device>,
+}
+
+impl TargetPlan {
+    /// Whether the node's watchdog alone can fence it.
+    pub fn has_watchdog(&self) -> bool {
+        self.steps.iter().any(Step::is_watchdog)
+    }
+}
+
+impl Step {
+    pub fn is_watchdog(&self) -> bool {
+        matches!(&self.devices[..], [device] if device.id == WATCHDOG)
+    }
 }
 
 /// A fence device to test.

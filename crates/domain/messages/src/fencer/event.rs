@@ -91,6 +91,9 @@ pub struct FenceNotice {
 }
 
 impl FenceNotice {
+    /// The attribute of a broadcast result whose operation still uses its devices (rule F11).
+    pub const OVERTAKEN: &str = "systole_overtaken";
+
     fn data(&self) -> Element {
         let mut data = Element::new(Topic::Fence.as_str())
             .with_attr("state", self.state.value())

@@ -141,14 +141,20 @@ pub struct Bulletin {
     pub wants_receipt: bool,
     /// The sender has stored the receiver's announcements.
     pub is_receipt: bool,
+    /// The sender ends the device actions of an overtaken operation when their target returns (rule F11).
+    pub can_abort: bool,
+    /// Identifies the boot of the sender's machine.
+    pub boot: Option<u64>,
 }
 
 impl Bulletin {
     pub(super) fn to_xml(&self) -> Element {
-        Announcement::list_to_xml(&self.announcements)
-            .with_attr("uptime-ms", self.uptime_ms)
+        let mut list = Announcement::list_to_xml(&self.announcements);
+        list.set_attr_opt("boot", self.boot);
+        list.with_attr("uptime-ms", self.uptime_ms)
             .with_attr("wants-receipt", self.wants_receipt)
             .with_attr("receipt", self.is_receipt)
+            .with_attr("aborts", self.can_abort)
     }
 
     pub(super) fn from_xml(list: &Element) -> Bulletin {
@@ -157,6 +163,8 @@ impl Bulletin {
             uptime_ms: list.attr("uptime-ms").and_then(|ms| ms.parse().ok()).unwrap_or(0),
             wants_receipt: list.attr("wants-receipt") == Some("true"),
             is_receipt: list.attr("receipt") == Some("true"),
+            boot: list.attr("boot").and_then(|id| id.parse().ok()),
+            can_abort: list.attr("aborts") == Some("true"),
         }
     }
 }
@@ -202,7 +210,14 @@ mod tests {
         for state in states {
             let announcement = Announcement { node: "n1".into(), sequence: 3, state, is_idle: true };
             let announcements = vec![announcement];
-            let bulletin = Bulletin { announcements, uptime_ms: 9, wants_receipt: true, is_receipt: false };
+            let bulletin = Bulletin {
+                announcements,
+                uptime_ms: 9,
+                wants_receipt: true,
+                is_receipt: false,
+                can_abort: true,
+                boot: Some(7),
+            };
             let remote = Request::RemoteWatchdog { node: "r1".into(), report: RemoteReport::State(state) };
             for request in [Request::Watchdogs(bulletin), remote] {
                 let command = Command::new(request, 0, 0, 0);

@@ -60,6 +60,7 @@ pub const CLUSTER_OPTIONS: &[OptionInfo] = &[
 pub const SYSTOLE_CLUSTER_OPTIONS: &[OptionInfo] = &[
     CONCURRENT_TRANSITIONS.info,
     FENCING_RETRY_INTERVAL.info,
+    FENCING_WATCHDOG_LEASE.info,
     NODE_PARK_THRESHOLD.info,
     NODE_PARK_WINDOW.info,
 ];
@@ -590,6 +591,15 @@ pub const FENCING_RETRY_INTERVAL: Key<Interval> = Key::new(
      next scheduler run)",
 )
 .default("60s");
+
+pub const FENCING_WATCHDOG_LEASE: Key<bool> = Key::new(
+    Reader::Controller,
+    "fencing-watchdog-lease",
+    Kind::Boolean,
+    "Whether a lost node counts as fenced when its watchdog must have fired, without a wait for its fence \
+     devices (needs fencing-watchdog-timeout)",
+)
+.default("false");
 
 pub const NODE_PARK_THRESHOLD: Key<i64> = Key::new(
     Reader::Scheduler,

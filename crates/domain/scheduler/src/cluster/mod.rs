@@ -245,6 +245,11 @@ impl Cluster {
         (value.trim_start().starts_with('-') || interval_ms(Some(value)) > 0).then_some(value)
     }
 
+    /// Whether `fencing-watchdog-lease` is on, and nodes are fenced by their watchdogs.
+    pub fn uses_leases(&self) -> bool {
+        self.watchdog_timeout().is_some() && option::FENCING_WATCHDOG_LEASE.get(&self.options)
+    }
+
     /// Finds a node by ID, or else by name.
     pub(crate) fn find_node(&self, id: &str, name: Option<&str>) -> Option<NodeId> {
         let fits = |node: &Node| !node.reserved && node.id.eq_ignore_ascii_case(id);

@@ -62,6 +62,7 @@ const VALIDATED: &[OptionInfo] = &[
     option::PE_INPUT_SERIES_MAX.info,
     option::CONCURRENT_TRANSITIONS.info,
     option::FENCING_RETRY_INTERVAL.info,
+    option::FENCING_WATCHDOG_LEASE.info,
     option::NODE_PARK_THRESHOLD.info,
     option::NODE_PARK_WINDOW.info,
 ];

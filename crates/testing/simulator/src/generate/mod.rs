@@ -37,6 +37,8 @@ pub enum Choice {
     All,
     /// The feature `life`, with any kind of quorum.
     Life,
+    /// Those of `All`, with leases.
+    Leases,
     /// The same topology for all seeds.
     Fixed(Topology),
 }
@@ -49,6 +51,7 @@ impl FromStr for Choice {
             "default" => Ok(Choice::Default),
             "all" => Ok(Choice::All),
             "life" => Ok(Choice::Life),
+            "leases" => Ok(Choice::Leases),
             other => other.parse().map(Choice::Fixed),
         }
     }
@@ -161,6 +164,12 @@ fn topology_of(choice: &Choice, seed: u64) -> Topology {
                     topology.add(Feature::Constraints);
                 }
             }
+            topology
+        }
+        Choice::Leases => {
+            let mut topology = topology_of(&Choice::All, seed);
+            let levels = (!Rng::new(seed ^ 0x1EA5E).one_in(3)).then_some(Feature::Levels);
+            [Feature::Watchdog, Feature::Lease].into_iter().chain(levels).for_each(|it| topology.add(it));
             topology
         }
         Choice::Life => life::topology(&mut rng),

@@ -199,6 +199,10 @@ pub struct Machines {
     detached: BTreeSet<String>,
     /// The content of each node's `sbd.state`.
     sbd_states: BTreeMap<String, SbdState>,
+    /// How often each machine has lost its power.
+    resets: BTreeMap<String, u64>,
+    /// What each node's SBD has published of the leases.
+    pub(crate) lease_reports: BTreeMap<String, messages::fencer::LeaseReport>,
     /// The content of each node's `watchdogs.xml`.
     saved_watchdogs: BTreeMap<String, Vec<Announcement>>,
     /// Nodes whose slot on the SBD disk tells them to reset.
@@ -458,6 +462,16 @@ impl Machines {
             .any(|due| matches!(due, Due::PowerCut { node, .. } | Due::Outlet { node, .. } | Due::Confirm { node } if node == target))
     }
 
+    /// Returns the number of the last event that was scheduled.
+    pub(crate) fn last_scheduled(&self) -> u64 {
+        self.sequence
+    }
+
+    /// Drops the scheduled events with these numbers.
+    pub(crate) fn call_off(&mut self, numbers: &std::ops::RangeInclusive<u64>) {
+        self.due.retain(|(_, number), _| !numbers.contains(number));
+    }
+
     fn later(&mut self, at: Instant, due: Due) {
         self.sequence += 1;
         self.due.insert((at, self.sequence), due);
@@ -477,6 +491,8 @@ impl Machines {
         self.fact(at, node, What::Dead);
         self.dead.insert(node.to_owned());
         self.sbd_states.remove(node);
+        self.lease_reports.remove(node);
+        *self.resets.entry(node.to_owned()).or_default() += 1;
         if self.detached.contains(node) {
             self.fact(at, node, What::Detached);
         }

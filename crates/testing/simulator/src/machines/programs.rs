@@ -49,7 +49,8 @@ impl Machines {
                     core = core.with_sbd(Duration::from_secs(WATCHDOG_S.into()), self.sbd_state(node));
                 }
                 let saved = self.saved_watchdogs.get(node).filter(|_| self.keeps_additions(node));
-                erase(core.with_saved_watchdogs(Ok(saved.cloned().unwrap_or_default())))
+                let boot = self.resets.get(node).copied().unwrap_or(0);
+                erase(core.with_saved_watchdogs(Ok(saved.cloned().unwrap_or_default())).with_boot(Some(boot)))
             }
             Service::Execd => {
                 let orphans = self.orphans(at, node);

@@ -13,16 +13,15 @@ use std::time::Duration;
 use xml::Element;
 
 impl World {
+    /// Whether the node's ring has its token, and is not waiting for a quorum device.
+    pub(super) fn can_send(&self, node: u32) -> bool {
+        !self.corosync.as_ref().is_some_and(|corosync| corosync.is_synchronizing(node, self.clock))
+            && !self.network.partition_of(node).is_some_and(|it| self.without_token.contains(&it))
+    }
+
     pub(super) fn send(&mut self, from: Place, to: Option<&str>, message: &Element) {
         let (Some(source), Some(group)) = (self.cluster_node(from.0), from.1.group()) else { return };
-        let is_synchronizing =
-            self.corosync.as_ref().is_some_and(|corosync| corosync.is_synchronizing(from.0, self.clock));
-        if is_synchronizing
-            || self
-                .network
-                .partition_of(from.0)
-                .is_some_and(|partition| self.without_token.contains(&partition))
-        {
+        if !self.can_send(from.0) {
             let incarnation = self.processes.get(&from).map_or(0, |process| process.incarnation);
             self.unsent.push((from, incarnation, to.map(Arc::from), message.clone()));
             return;
@@ -68,6 +67,7 @@ impl World {
                 self.deliver_in_order(place, input);
             }
         }
+        self.announce_to_leases();
         for (from, incarnation, to, message) in std::mem::take(&mut self.unsent) {
             let sender = self.processes.get(&from);
             // A wait for a quorum device is long enough for the sender to be replaced.

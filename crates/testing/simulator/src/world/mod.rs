@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Virtual time and event delivery. Submodules handle daemon `outputs`, IPC `connections`, whole `nodes`, pacemakerd
-//! (`supervisor`), Corosync (`membership`), remote `links` and `sbd`.
+//! (`supervisor`), Corosync (`membership`), remote `links`, `sbd` and its `leases`.
 
 mod clock;
 mod connections;
+mod leases;
 mod links;
 mod membership;
 mod nodes;
@@ -153,6 +154,8 @@ pub struct World {
     corosync: Option<Corosync>,
     links: links::Links,
     sbds: BTreeMap<u32, sbd::Sbd>,
+    /// The numbers of the events that each fence agent has scheduled, by node and effect.
+    fence_agents: BTreeMap<(u32, EffectId), std::ops::RangeInclusive<u64>>,
     /// Nodes whose partition has quorum, whatever their daemons know.
     quorate: BTreeSet<u32>,
     /// Nodes that lost quorum since the last `take_outvoted`.
@@ -225,6 +228,7 @@ impl World {
             network: Network::new(members),
             links: links::Links::default(),
             sbds: BTreeMap::new(),
+            fence_agents: BTreeMap::new(),
             quorate: BTreeSet::new(),
             outvoted: BTreeSet::new(),
             epoch,
@@ -456,11 +460,16 @@ impl World {
 
     /// Delivers through the cluster layer: in the same order on all nodes, but possibly at different times.
     fn deliver_in_order(&mut self, to: Place, input: Input<AnyEvent>) {
-        let delay = CLUSTER_DELAY + self.lag.get(&to.0).copied().unwrap_or(Duration::ZERO);
-        let last = self.line.get(&to.0).copied().unwrap_or(Duration::ZERO);
-        let at = last.max(self.clock + delay);
-        self.line.insert(to.0, at);
-        self.deliver(at.saturating_sub(self.clock), to, input);
+        let delay = self.next_in_line(to.0);
+        self.deliver(delay, to, input);
+    }
+
+    /// Returns the delay of a node's next delivery from the cluster layer.
+    fn next_in_line(&mut self, node: u32) -> Duration {
+        let delay = CLUSTER_DELAY + self.lag.get(&node).copied().unwrap_or(Duration::ZERO);
+        let last = self.line.entry(node).or_default();
+        *last = (self.clock + delay).max(*last);
+        last.saturating_sub(self.clock)
     }
 
     fn schedule(&mut self, delay: Duration, delivery: Delivery) {

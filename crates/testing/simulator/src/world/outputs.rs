@@ -160,13 +160,32 @@ impl World {
         if let Some(effect) = effect.downcast_ref() {
             self.watch(place, id, effect, wrap);
         }
+        let (is_fence_agent, first) = match effect.downcast_ref() {
+            Some(&fenced::core::Effect::Kill(run)) => return self.kill_fence_agent(place, run),
+            other => (matches!(other, Some(fenced::core::Effect::Run(_))), self.physics.last_scheduled() + 1),
+        };
         let outcomes = self.physics.effect(now, &node, place.1, effect);
+        if is_fence_agent {
+            self.fence_agents.insert((place.0, id), first..=self.physics.last_scheduled());
+        }
         if let Some(event) = order.and_then(|order| order.fulfilled(&outcomes)) {
             self.witness(place.0, || event);
         }
         for (delay, event) in outcomes {
             self.deliver(delay, place, Input::Done { effect: id, event: wrap(event) });
         }
+    }
+
+    /// What the agent has not yet had its device do stays undone.
+    fn kill_fence_agent(&mut self, place: Place, run: EffectId) {
+        let Some(scheduled) = self.fence_agents.remove(&(place.0, run)) else { return };
+        self.physics.call_off(&scheduled);
+        self.queue.retain(|delivery| {
+            !matches!(delivery, Delivery::Input { to, input: Input::Done { effect, .. }, .. } if (*to, *effect) == (place, run))
+        });
+        let result = messages::fencer::ActionResult::not_done(model::ExecStatus::Cancelled, "killed");
+        let event = Box::new(fenced::core::Event::Exited { pid: None, result });
+        self.deliver(IPC_DELAY, place, Input::Done { effect: run, event });
     }
 
     /// Records an executor's requests and results.

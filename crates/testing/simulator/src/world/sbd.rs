@@ -4,6 +4,7 @@
 //! The Pacemaker servant is an IPC client of the node's daemons. It queries the CIB instead of applying patches, which gives it
 //! the same CIB for less work.
 
+use super::leases::{self, LeaseLink};
 use super::{Caller, Delivery, IPC_DELAY, Place, World};
 use crate::topology::Feature;
 use ::sbd::core::health::{Health, QuorumSettings};
@@ -27,7 +28,6 @@ use xml::Element;
 pub(crate) const WATCHDOG_S: u32 = 15;
 /// `quorum.device.sync_timeout` beside SBD, which has to be below the watchdog's timeout.
 pub(crate) const SYNC_TIMEOUT_S: u32 = 8;
-const WATCHDOG: Duration = Duration::from_secs(WATCHDOG_S as u64);
 const LOOP: Duration = Duration::from_secs(1);
 
 /// The numbers of the Pacemaker servant's requests.
@@ -37,17 +37,23 @@ const CHANGE_QUERY: i32 = 3;
 
 pub(super) enum SbdInput {
     Loop,
+    /// A beacon is due, or the watchdog.
+    Wake,
+    Lease(::sbd::core::lease::Input),
     Response(Service, i32, Element),
     Event(Service, Element),
     Disconnected(Service),
 }
 
 pub(super) struct Sbd {
-    life: u64,
-    inquisitor: Inquisitor,
+    pub life: u64,
+    pub inquisitor: Inquisitor,
+    /// `None` until the lease's group is joined.
+    pub link: Option<LeaseLink>,
+    watchdog: Duration,
     subjects: Vec<Subject>,
     /// When the watchdog fires; `None` until it is armed.
-    fires_at: Option<Duration>,
+    pub fires_at: Option<Duration>,
     /// Whether the watchdog stands still with the machine.
     is_paused: bool,
     watches_disk: bool,
@@ -63,6 +69,8 @@ struct PacemakerProcess {
     is_judged: bool,
     /// When this loop's query was sent; `None` once it has a reply.
     asked_at: Option<Duration>,
+    /// Whether the connection has ever replied.
+    has_replied: bool,
 }
 
 impl World {
@@ -78,16 +86,19 @@ impl World {
         }
         let has_disk = self.physics.topology.has(Feature::SbdDisk);
         let devices = has_disk.then(|| "/dev/shared".to_owned()).into_iter().collect();
-        let line = CommandLine { devices, watchdog_s: Some(WATCHDOG_S), ..CommandLine::default() };
+        let line = CommandLine { devices, watchdog_s: Some(self.watchdog_s(node)), ..CommandLine::default() };
         let settings =
             Settings::new(&line, |_| None).ok().filter(|_| !has_disk || self.physics.reaches_sbd_disk(&name));
         let Some(terms) = settings.as_ref().map(InquisitorConfig::of) else { return false };
         let (life, subjects) = (self.next_incarnation, terms.subjects.clone());
         self.next_incarnation += 1;
-        let inquisitor = Inquisitor::new(terms, self.now_on(node).instant);
+        let watchdog = terms.watchdog;
+        let inquisitor = Inquisitor::new(terms, self.now_on(node).instant, life << 32);
         let sbd = Sbd {
             life,
             inquisitor,
+            link: None,
+            watchdog,
             subjects,
             fires_at: None,
             is_paused: false,
@@ -100,6 +111,11 @@ impl World {
         self.inquire(node, Event::Tick);
         self.deliver_to_sbd(node, SbdInput::Loop);
         true
+    }
+
+    fn watchdog_s(&self, node: u32) -> u32 {
+        let is_short = self.knows_leases(node) && !self.physics.topology.has(Feature::QuorumDevice);
+        if is_short { leases::WATCHDOG_S } else { WATCHDOG_S }
     }
 
     pub(super) fn stop_sbd(&mut self, node: u32) {
@@ -129,7 +145,7 @@ impl World {
         self.node(node).is_some_and(|node| self.sbds.contains_key(&node.id))
     }
 
-    fn stands_still(&self, node: u32) -> bool {
+    pub(super) fn stands_still(&self, node: u32) -> bool {
         self.frozen.contains_key(&node) && !self.starved.contains(&node)
     }
 
@@ -154,8 +170,14 @@ impl World {
         if matches!(input, SbdInput::Loop) {
             self.schedule(LOOP, Delivery::Sbd { node, life, input: SbdInput::Loop });
         }
+        if matches!(input, SbdInput::Loop | SbdInput::Wake | SbdInput::Lease(_)) {
+            let lease_input = if let SbdInput::Lease(input) = &input { Some(input.clone()) } else { None };
+            self.tend_lease(node, lease_input);
+        }
         match input {
             _ if stands_still => {}
+            SbdInput::Lease(_) => {}
+            SbdInput::Wake => self.inquire(node, Event::Tick),
             SbdInput::Loop => {
                 self.inquire(node, Event::Tick);
                 self.watch_disk(node);
@@ -168,13 +190,13 @@ impl World {
             | SbdInput::Response(_, OTHER_CALL, _)
             | SbdInput::Disconnected(Service::Pacemakerd) => {}
             SbdInput::Response(_, call, message) => self.query_answered(node, call, &message),
-            SbdInput::Disconnected(_) => self.cib_lost(node),
+            SbdInput::Disconnected(_) => self.cib_disconnected(node),
         }
     }
 
     // --- the inquisitor -----------------------------------------------------------------------------------------
 
-    fn inquire(&mut self, node: u32, event: Event) {
+    pub(super) fn inquire(&mut self, node: u32, event: Event) {
         let (now, name) = (self.now_on(node).instant, self.name(node));
         let Some(sbd) = self.sbds.get_mut(&node) else { return };
         let orders = sbd.inquisitor.handle(now, event);
@@ -186,8 +208,10 @@ impl World {
             let Some(sbd) = self.sbds.get_mut(&node) else { return };
             match order {
                 Action::Log(level, text) => self.note(&name, format_args!("sbd {level:?}: {text}")),
-                Action::Feed => sbd.fires_at = sbd.fires_at.map(|_| self.clock + WATCHDOG),
-                Action::Arm => sbd.fires_at = Some(self.clock + WATCHDOG),
+                Action::Feed => sbd.fires_at = sbd.fires_at.map(|_| self.clock + sbd.watchdog),
+                Action::Arm => sbd.fires_at = Some(self.clock + sbd.watchdog),
+                Action::JoinLeases => self.join_leases(node),
+                Action::Send(beacon) => self.send_beacon(node, beacon),
                 Action::Start { servant, is_first, was_formed } => match sbd.subjects.get(servant) {
                     Some(Subject::Disk(_)) => {
                         sbd.watches_disk = true;
@@ -202,11 +226,16 @@ impl World {
                             node: self.physics.uname(&name),
                             has_disks,
                             syncs_startup: true,
-                            watchdog: WATCHDOG,
+                            watchdog: sbd.watchdog,
                         };
                         let core = PacemakerServant::new(terms, was_formed);
-                        sbd.pacemaker =
-                            Some(PacemakerProcess { core, cib: None, is_judged: true, asked_at: None });
+                        sbd.pacemaker = Some(PacemakerProcess {
+                            core,
+                            cib: None,
+                            is_judged: true,
+                            asked_at: None,
+                            has_replied: false,
+                        });
                     }
                     None => {}
                 },
@@ -217,6 +246,7 @@ impl World {
                 Action::End { .. } => {
                     let restarts = sbd.is_start_queued;
                     self.hang_up_servant(node);
+                    self.leave_leases(node);
                     self.sbds.remove(&node);
                     self.physics.publish_sbd_state(&name, SbdState::Absent);
                     if restarts && self.is_remote(node) {
@@ -225,6 +255,7 @@ impl World {
                 }
             }
         }
+        self.publish_leases(node);
     }
 
     fn report(&mut self, node: u32, subject: &Subject, event: impl FnOnce(usize) -> Event) {
@@ -400,11 +431,24 @@ impl World {
         let Some(servant) = self.servant(node) else { return };
         let cib = Reply::from_xml(message).ok().and_then(|reply| reply.data.filter(|_| reply.rc.is_ok()));
         let has_replied = cib.is_some();
+        servant.has_replied |= has_replied;
         if has_replied && cib != servant.cib {
             (servant.cib, servant.is_judged) = (cib, false);
         }
         if call == LOOP_QUERY {
             self.conclude_loop(node, has_replied);
+        }
+    }
+
+    /// The servant connects again at once, since a remote node's connection may only have migrated.
+    fn cib_disconnected(&mut self, node: u32) {
+        let is_remote = self.is_remote(node);
+        let Some(servant) = self.servant(node) else { return };
+        if std::mem::take(&mut servant.has_replied) && is_remote {
+            servant.asked_at = None;
+            self.watch_pacemaker(node);
+        } else {
+            self.cib_lost(node);
         }
     }
 
@@ -434,6 +478,9 @@ impl World {
                 self.inquire(node, Event::RemoteNode);
             }
             self.inquire(node, Event::Active(findings.has_resources));
+            if self.knows_leases(node) {
+                self.inquire(node, Event::UsesLeases(findings.uses_leases));
+            }
             if let Some((_, why)) = findings.new_opinion {
                 self.note(&self.name(node), format_args!("sbd Notice: Node state: {why}"));
             }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Purges a removed node from the daemons' caches and the CIB.
 
-use crate::attributes;
 use crate::controller::Controller;
 use ::cib::Operation;
 use cib_client::CibSession;
+use cib_client::attributes;
 use diagnostics::Failure;
 use ipc::ClientOptions;
 use ipc::blocking::Client;

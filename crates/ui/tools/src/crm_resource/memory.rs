@@ -5,8 +5,8 @@
 use super::PROGRAM;
 use super::record::Record;
 use super::site::{Site, router};
-use crate::attributes;
 use crate::controller::{Controller, REPLY_TIMEOUT};
+use cib_client::attributes;
 use diagnostics::Failure;
 use messages::attrd::{Body, ClearFailure};
 use model::{CompatLevel, ExecStatus, ExitCode, OcfCode};

@@ -195,7 +195,9 @@ impl Coordinator<'_> {
         }
         let keep: BTreeSet<String> =
             self.history(None).into_iter().take(LIMIT / 2).filter_map(|entry| entry.remote_op).collect();
-        self.operations.by_id.retain(|id, operation| operation.is_pending() || keep.contains(id));
+        self.operations
+            .by_id
+            .retain(|id, operation| operation.is_pending() || operation.is_driven() || keep.contains(id));
     }
 
     /// Keeps a DC's retries from displacing the rest of the history.

@@ -15,10 +15,13 @@ use super::timers::{Deadline, Timer};
 use super::watchdog::Watchdog;
 use fencing_topology::Topology;
 use messages::core::Level;
-use messages::fencer::{FenceReply, QueryReply};
+use messages::fencer::{FenceReply, LeaseReport, QueryReply};
 use model::{MachineState, Now};
 use std::collections::BTreeMap;
 use std::time::Duration;
+
+/// How often the leases are read while an operation may end with one. It adds to the recovery time.
+const LEASE_INSPECTION_INTERVAL: Duration = Duration::from_millis(50);
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Operations {
@@ -29,9 +32,20 @@ pub(super) struct Operations {
 
 impl Operations {
     fn pending_ids(&self, is_wanted: impl Fn(&Operation) -> bool) -> Vec<String> {
-        let wanted =
-            self.by_id.iter().filter(|(_, operation)| operation.is_pending() && is_wanted(operation));
-        wanted.map(|(id, _)| id.clone()).collect()
+        self.ids(|operation| operation.is_pending() && is_wanted(operation))
+    }
+
+    fn ids(&self, is_wanted: impl Fn(&Operation) -> bool) -> Vec<String> {
+        self.by_id.iter().filter(|(_, operation)| is_wanted(operation)).map(|(id, _)| id.clone()).collect()
+    }
+
+    pub fn is_overtaken(&self, id: &str) -> bool {
+        self.by_id.get(id).is_some_and(Operation::is_overtaken)
+    }
+
+    /// Whether an operation's devices must not take its target down any more (rule F11).
+    pub fn is_aborted(&self, id: &str, nodes: &Nodes) -> bool {
+        self.by_id.get(id).is_some_and(|it| it.is_overtaken() && nodes.may_have_returned(&it.order().target))
     }
 
     fn is_driven(&self, id: &str) -> bool {
@@ -109,8 +123,29 @@ impl Coordinator<'_> {
         self.apply(id, Event::Expired(deadline));
     }
 
+    /// Passes the local SBD's evidence to the operations that wait for a lost node.
+    pub fn leases_inspected(&mut self, report: Option<LeaseReport>) {
+        let expired = self.nodes.expired_in(&report.unwrap_or_default());
+        let waits = |it: &Operation| it.is_driven() && !self.nodes.is_active(&it.order().target);
+        if !self.watchdog.uses_leases() || self.operations.pending_ids(waits).is_empty() {
+            return;
+        }
+        self.io.set_timer(Timer::InspectLeases, LEASE_INSPECTION_INTERVAL);
+        for id in self.operations.pending_ids(|operation| expired.contains(&operation.order().target)) {
+            self.offer_evidence(&id, Event::LeaseExpired);
+        }
+    }
+
+    /// If that overtakes the attempt while its target is a member, the devices must end at once.
+    fn offer_evidence(&mut self, id: &str, event: Event<'_>) {
+        self.apply(id, event);
+        if self.operations.is_aborted(id, self.nodes) {
+            self.apply(id, Event::MembershipChanged { left: &Names::default() });
+        }
+    }
+
     pub fn membership_changed(&mut self, left: &Names) {
-        for id in self.operations.pending_ids(|_| true) {
+        for id in self.operations.ids(|operation| operation.is_pending() || operation.is_driven()) {
             if self.operations.is_driven(&id) {
                 self.apply(&id, Event::MembershipChanged { left });
             } else {
@@ -134,8 +169,11 @@ impl Coordinator<'_> {
         }
     }
 
-    /// Handles the age of a peer's fencer, which shows whether a target that has returned was reset.
+    /// Handles a peer's bulletin. Its boot and the age of its fencer show whether a target that has returned was reset.
     pub fn uptime_reported(&mut self, peer: &str, uptime: Duration) {
+        for id in self.operations.pending_ids(|operation| operation.order().targets(peer)) {
+            self.offer_evidence(&id, Event::TargetAnnounced);
+        }
         let has_survived = |operation: &Operation| {
             let order = operation.order();
             order.targets(peer)

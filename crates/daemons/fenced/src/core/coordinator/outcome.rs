@@ -31,15 +31,22 @@ impl Coordinator<'_> {
         decides: impl FnOnce(&mut Operation, Surroundings<'_>) -> bool,
     ) {
         let now = self.io.now;
-        let decided =
-            self.with(id, |operation, around| decides(operation, around).then(|| operation.notice(now)));
-        let Some(notice) = decided.flatten() else { return };
+        let outcome = self.with(id, |operation, around| {
+            (decides(operation, around).then(|| operation.notice(now)), operation.is_overtaken())
+        });
+        self.clear_timers(id);
+        let Some((Some(notice), is_overtaken)) = outcome else { return };
         let Coordinator { watchdog, cib, io, nodes, .. } = self;
-        io.timers.clear_operation(id);
         if notice.result.is_ok() && is_fencing_action(&notice.action) {
             Announcer { watchdog, cib, io, nodes }.record_fenced(&notice.target);
         }
-        io.broadcast_result(&notice, false);
+        if is_overtaken { io.broadcast_overtaken(&notice) } else { io.broadcast_result(&notice, false) }
+    }
+
+    fn clear_timers(&mut self, id: &str) {
+        if !self.operations.is_driven(id) {
+            self.io.timers.clear_operation(id);
+        }
     }
 
     /// Handles a broadcast result, from the owner or from the peer that has fenced the owner.
@@ -60,6 +67,9 @@ impl Coordinator<'_> {
             }
             (Entry::Vacant(_), None) => return,
         };
+        if message.attr(FenceNotice::OVERTAKEN).is_some() {
+            operation.mark_overtaken();
+        }
         let named =
             notice.as_ref().and_then(|notice| notice.delegate.as_deref()).or(message.attr("st_delegate"));
         // Pacemaker's fencer omits the delegate if that is its own node.
@@ -79,7 +89,9 @@ impl Coordinator<'_> {
             let text = format!("Result for operation {} arrived too late", operation.order().short_id());
             return self.io.log(Level::Notice, text);
         }
-        self.io.timers.clear_operation(id);
+        if !operation.is_driven() {
+            self.io.timers.clear_operation(id);
+        }
         self.operations.relays.remove(id);
         self.io.timers.clear(&Timer::Relay(id.to_owned()));
         let is_error =

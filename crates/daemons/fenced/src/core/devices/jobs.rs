@@ -104,6 +104,19 @@ impl Runner<'_> {
         });
     }
 
+    /// Ends the jobs of these operations that would take their target down, and kills their agents (rule F11).
+    pub fn abort(&mut self, is_aborted: impl Fn(&str) -> bool) {
+        let is_obsolete = |job: &Job| {
+            is_fencing_action(&job.action) && job.operation().is_some_and(|(_, id)| is_aborted(id))
+        };
+        self.cancel(is_obsolete);
+        for (number, job) in self.jobs.iter().filter(|(_, job)| is_obsolete(job)) {
+            let action = format!("'{}' action{} using {}", job.action, job.targeting(), job.device);
+            self.io.log(Level::Warning, format!("Killing {action} because its target may have returned"));
+            self.io.kill(*number);
+        }
+    }
+
     /// Keeps jobs from starting another agent (rule F7). One that runs is left to finish: it may be halfway through a reboot.
     fn cancel(&mut self, is_obsolete: impl Fn(&Job) -> bool) {
         self.searches.retain(|number, search| {

@@ -8,7 +8,7 @@
 //!   +---------> Abandoned ---------------------+
 //! ```
 //!
-//! Only a driven operation has an `attempt`, so no other can ask a peer for anything. Every fencer, including the owner, tells its
+//! Only a driven operation has an `attempt`, so no other can ask a peer for anything, unless a watchdog has overtaken that attempt. Every fencer, including the owner, tells its
 //! clients of the result only when the broadcast arrives.
 
 mod attempt;
@@ -67,10 +67,21 @@ enum Progress {
     Copied(Record),
 }
 
+/// The work of the devices after the target's watchdog has decided the operation (rule F11).
+#[derive(Clone, Debug)]
+enum Remainder {
+    None,
+    /// This fencer drives it.
+    Driven(Box<Attempt>),
+    /// Another one does, or it is over. A local agent may still run for it.
+    Observed,
+}
+
 #[derive(Clone, Debug)]
 pub(super) struct Operation {
     order: Order,
     progress: Progress,
+    remainder: Remainder,
     /// IDs of the operations merged into this one.
     merged: Vec<String>,
     /// Whether the target has rejoined during the operation.
@@ -84,6 +95,7 @@ impl Operation {
         Operation {
             order,
             progress: Progress::Observed,
+            remainder: Remainder::None,
             merged: Vec::new(),
             has_target_returned: false,
             total_timeout_s: None,
@@ -105,8 +117,20 @@ impl Operation {
         &self.order
     }
 
+    /// Whether this fencer asks its peers for the operation's steps.
     pub fn is_driven(&self) -> bool {
-        matches!(self.progress, Progress::Driven(_))
+        matches!(self.progress, Progress::Driven(_)) || matches!(self.remainder, Remainder::Driven(_))
+    }
+
+    pub fn is_overtaken(&self) -> bool {
+        !matches!(self.remainder, Remainder::None)
+    }
+
+    /// Records that the broadcast result leaves the devices at work.
+    pub fn mark_overtaken(&mut self) {
+        if !self.is_overtaken() {
+            self.remainder = Remainder::Observed;
+        }
     }
 
     pub fn has_target_returned(&self) -> bool {
@@ -182,11 +206,19 @@ impl Operation {
     /// Advances an operation that this fencer drives. Returns whether it has ended, so that its result must be broadcast.
     #[must_use]
     pub fn apply(&mut self, event: Event<'_>, around: Surroundings<'_>) -> bool {
-        let Operation { progress: Progress::Driven(attempt), order, total_timeout_s, .. } = self else {
+        let Operation { progress, remainder, order, total_timeout_s, .. } = self;
+        if let Remainder::Driven(attempt) = remainder {
+            if (Driver { attempt, total_timeout_s, order, around }).apply(event).is_break() {
+                *remainder = Remainder::Observed;
+            }
             return false;
-        };
+        }
+        let Progress::Driven(attempt) = progress else { return false };
         let now = around.io.now;
         let flow = Driver { attempt, total_timeout_s, order, around }.apply(event);
+        if attempt.is_overtaken() {
+            *remainder = Remainder::Driven(attempt.clone());
+        }
         // The reply to the client repeats them.
         order.options = attempt.options();
         let delegate = attempt.delegate().map(str::to_owned);
@@ -230,6 +262,9 @@ impl Operation {
 
     pub fn validate(&self, io: &Io, nodes: &Nodes) -> Result<(), String> {
         let Order { id, origin, .. } = &self.order;
+        if let Remainder::Driven(attempt) = &self.remainder {
+            return attempt.validate(id, io);
+        }
         match &self.progress {
             Progress::Driven(_) | Progress::Merged { is_own: true } if !nodes.is_local(origin) => {
                 Err(format!("operation {id} is owned here, but its origin is {origin}"))

@@ -131,7 +131,7 @@ impl Plan {
     /// Marks the current device as done, and returns whether another remains.
     pub fn next_device(&mut self) -> bool {
         self.drop_delay();
-        let Some(Level { devices, remaining, .. }) = &mut self.level else { return false };
+        let Some(Level { remaining, .. }) = &mut self.level else { return false };
         if let Some(done) = remaining.pop_front()
             && self.requested == FenceAction::On
         {
@@ -140,12 +140,16 @@ impl Plan {
                 remaining.extend(self.automatic.iter().cloned());
             }
         }
-        if remaining.is_empty() && self.phase == Phase::Off {
-            // Devices that unfence when the node joins do so then, not now.
-            self.phase = Phase::On;
-            remaining.extend(devices.iter().filter(|id| !self.automatic.contains(id)).cloned());
-        }
-        !remaining.is_empty()
+        !remaining.is_empty() || self.skip_offs()
+    }
+
+    /// Goes on to the `on` steps of a remapped reboot, and returns whether there is one.
+    pub fn skip_offs(&mut self) -> bool {
+        let Some(level) = self.level.as_mut().filter(|_| self.phase == Phase::Off) else { return false };
+        self.phase = Phase::On;
+        // Devices that unfence when the node joins do so then, not now.
+        level.remaining = level.devices.iter().filter(|id| !self.automatic.contains(id)).cloned().collect();
+        !level.remaining.is_empty()
     }
 
     /// Finds a remaining device that has no place in the level.

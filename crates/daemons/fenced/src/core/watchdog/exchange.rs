@@ -13,7 +13,7 @@ use crate::core::timers::Timer;
 use messages::core::Level;
 use messages::fencer::{Announcement, Bulletin, Command, RemoteReport, Request, SbdState, options};
 use model::{Instant, NodeName};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// How often the local SBD's state is read. Equal to SBD's loop timeout, so that arming is announced about as soon as it happens.
@@ -36,9 +36,14 @@ enum Saving {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Exchange {
     pub evidence: Evidence,
+    /// The ID of this machine's boot, and (below) that in each peer's last bulletin.
+    pub boot: Option<u64>,
+    pub boots: BTreeMap<NodeName, u64>,
     started_at: Instant,
     /// Active peers that have sent a bulletin.
     announcers: BTreeSet<NodeName>,
+    /// Those of them that follow rule F11.
+    aborters: BTreeSet<NodeName>,
     /// Peers that get a receipt when the evidence is on disk.
     owed_receipts: BTreeSet<String>,
     saving: Saving,
@@ -53,6 +58,10 @@ impl Exchange {
 
     pub fn announcers(&self) -> &BTreeSet<NodeName> {
         &self.announcers
+    }
+
+    pub fn can_abort(&self, peer: &NodeName) -> bool {
+        self.aborters.contains(peer)
     }
 
     pub fn is_saved(&self) -> bool {
@@ -107,6 +116,7 @@ impl Announcer<'_> {
 
     pub(super) fn send_bulletin(&mut self, to: Option<&str>, mut bulletin: Bulletin) {
         let uptime = self.io.now.instant.since(self.watchdog.exchange.started_at);
+        (bulletin.can_abort, bulletin.boot) = (true, self.watchdog.exchange.boot);
         bulletin.uptime_ms = u64::try_from(uptime.as_millis()).unwrap_or(u64::MAX);
         self.io.send(to, Command::new(Request::Watchdogs(bulletin), 0, options::DISCARD_REPLY, 0).to_xml());
     }
@@ -123,6 +133,7 @@ impl Announcer<'_> {
         }
         new.iter().for_each(|peer| self.watchdog.witnesses.joined(peer));
         self.watchdog.exchange.announcers.retain(|peer| self.nodes.peers().contains(peer));
+        self.watchdog.exchange.aborters.retain(|peer| self.nodes.peers().contains(peer));
         if !new.is_empty() && (self.announces_itself() || !self.watchdog.exchange.evidence.is_empty()) {
             self.announce_local();
             self.broadcast_evidence(false);
@@ -135,9 +146,11 @@ impl Announcer<'_> {
 
     pub fn bulletin_received(&mut self, from: &str, bulletin: Bulletin) {
         self.watchdog.exchange.announcers.insert(from.into());
+        self.watchdog.exchange.aborters.extend(bulletin.can_abort.then(|| from.into()));
         if self.nodes.is_local(from) {
             return;
         }
+        self.watchdog.exchange.boots.extend(bulletin.boot.map(|id| (from.into(), id)));
         let mut is_changed = false;
         for announcement in bulletin.announcements {
             let is_warning = matches!(announcement.state, SbdState::Unobserved | SbdState::Stopped)

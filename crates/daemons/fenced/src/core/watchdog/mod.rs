@@ -36,6 +36,8 @@ pub(super) struct Watchdog {
     /// The current state of the local SBD.
     sbd: SbdState,
     timeout: Timeout,
+    /// `fencing-watchdog-lease`.
+    uses_leases: bool,
     /// The nodes that are fenced by their watchdogs; `None` for all.
     targets: Option<Vec<String>>,
     exchange: Exchange,
@@ -57,6 +59,7 @@ impl Watchdog {
             own: None,
             sbd: SbdState::Absent,
             timeout: Timeout::default(),
+            uses_leases: false,
             targets: None,
             exchange: Exchange::new(now),
             withdrawal: Withdrawal::default(),
@@ -92,6 +95,24 @@ impl Watchdog {
         self.exchange.evidence.wait_s(node, self.timeout, requester)
     }
 
+    pub fn set_boot(&mut self, id: Option<u64>) {
+        self.exchange.boot = id;
+    }
+
+    /// Returns the ID of the boot in which a node has sent its last bulletin.
+    pub fn boot_of(&self, node: &NodeName) -> Option<u64> {
+        self.exchange.boots.get(node).copied()
+    }
+
+    pub fn uses_leases(&self) -> bool {
+        self.uses_leases
+    }
+
+    /// Whether every active fencer would end an overtaken operation's device actions when the target returns (rule F11).
+    pub fn can_overtake(&self, nodes: &Nodes) -> bool {
+        nodes.peers().iter().all(|peer| nodes.is_local(peer) || self.exchange.can_abort(peer))
+    }
+
     pub fn is_for(&self, node: &str) -> bool {
         let is_listed = |targets: &Vec<String>| targets.iter().any(|target| NodeName::same(target, node));
         self.timeout.seconds > 0 && self.targets.as_ref().is_none_or(is_listed)
@@ -105,7 +126,8 @@ pub(super) fn is_watchdog(device: &Device) -> bool {
 
 impl Announcer<'_> {
     /// Reads `fencing-watchdog-timeout`. A negative value means twice the local watchdog timeout.
-    pub fn configure_watchdog(&mut self, option: Option<&str>) {
+    pub fn configure_watchdog(&mut self, option: Option<&str>, uses_leases: bool) {
+        self.watchdog.uses_leases = uses_leases;
         let ms = option.and_then(lenient::timeout_ms).unwrap_or(0);
         let own = self.watchdog.own.unwrap_or_default();
         let timeout = match u64::try_from(ms) {

@@ -1,23 +1,100 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The lint rule for SBD's timeouts. Only a running node knows their values, so its controller does the check.
+//! The lint rules for fencing by watchdog. Only a running node knows its watchdog and its timeouts, so its controller does those checks.
 
 use crate::failure::one_line;
+use crate::leases::is_cluster_node;
 use crate::lint::facts::Facts;
 use crate::lint::{Found, Rule, Severity};
-use model::sickness::SBD_PROBLEM;
+use crate::rehearse::{self, TargetPlan};
+use model::options::cluster::FENCING_WATCHDOG_LEASE;
+use model::sickness::{HYPERVISOR_PROBLEM, LEASE_PROBLEM, SBD_PROBLEM, SOFTDOG_PROBLEM};
 
-pub(super) const RULES: &[Rule] = &[Rule {
-    id: "SL190",
-    name: "sbd-wait-too-short",
-    severity: Severity::Danger,
-    consequence: "a node that is cut off may still run its resources when they are recovered elsewhere",
-    remedy: "raise the wait to the time that a reset can take, or shorten Corosync's timeouts with systole tune",
-    check: short_wait,
-}];
+pub(super) const RULES: &[Rule] = &[
+    Rule {
+        id: "SL190",
+        name: "sbd-wait-too-short",
+        severity: Severity::Danger,
+        consequence: "a node that is cut off may still run its resources when they are recovered elsewhere",
+        remedy: "raise the wait to the time that a reset can take, or shorten Corosync's timeouts with systole tune",
+        check: |facts, found| reported(facts, SBD_PROBLEM, found),
+    },
+    Rule {
+        id: "SL191",
+        name: "watchdog-is-softdog",
+        severity: Severity::Warning,
+        consequence: "a node whose kernel hangs counts as fenced, and may go on afterwards",
+        remedy: "load the driver of the machine's own watchdog, and name that device in SBD_WATCHDOG_DEV",
+        check: |facts, found| reported(facts, SOFTDOG_PROBLEM, found),
+    },
+    Rule {
+        id: "SL192",
+        name: "watchdog-pauses",
+        severity: Severity::Warning,
+        consequence: "a machine that is paused counts as fenced, and runs its resources a second time when it resumes",
+        remedy: "fence virtual machines through their hypervisor alone, or never pause one that is in the cluster",
+        check: |facts, found| reported(facts, HYPERVISOR_PROBLEM, found),
+    },
+    Rule {
+        id: "SL193",
+        name: "kdump-cut-short",
+        severity: Severity::Warning,
+        consequence: "the watchdog resets a crashed node during its dump, and the lease does not wait for fence_kdump",
+        remedy: "have the crash kernel feed the watchdog (dracut's module watchdog), or remove the level with fence_kdump",
+        check: kdump,
+    },
+    Rule {
+        id: "SL194",
+        name: "lease-without-effect",
+        severity: Severity::Warning,
+        consequence: "recovery from a node's loss of power takes longer than with a lease",
+        remedy: "use SBD without a disk on three or more nodes, set stonith-watchdog-timeout, and make watchdog a level of its own",
+        check: unused_lease,
+    },
+];
 
-fn short_wait(facts: &Facts<'_>, found: &mut Vec<Found>) {
-    found.extend(facts.cluster.nodes.iter().filter_map(|node| {
-        let text = one_line(node.attributes.get(SBD_PROBLEM)?);
-        Some(Found { element: "node".to_owned(), id: Some(node.name.to_string()), text })
-    }));
+fn of_node(name: &str, text: String) -> Found {
+    Found { element: "node".to_owned(), id: Some(name.to_owned()), text }
+}
+
+fn reported(facts: &Facts<'_>, attribute: &str, found: &mut Vec<Found>) {
+    let nodes = facts.cluster.nodes.iter();
+    found.extend(
+        nodes.filter_map(|node| Some(of_node(&node.name, one_line(node.attributes.get(attribute)?)))),
+    );
+}
+
+/// Returns the plans of the nodes that are to hold leases.
+fn leased(facts: &Facts<'_>) -> impl Iterator<Item = TargetPlan> {
+    let cluster = &facts.cluster;
+    let plans = cluster.uses_leases().then(|| rehearse::target_plans(&cluster.cib, facts.now, None));
+    plans.into_iter().flatten().filter(|plan| is_cluster_node(cluster, &plan.target))
+}
+
+fn kdump(facts: &Facts<'_>, found: &mut Vec<Found>) {
+    for plan in leased(facts).filter(TargetPlan::has_watchdog) {
+        let mut devices = plan.steps.iter().flat_map(|step| &step.devices);
+        if let Some(device) = devices.find(|device| device.agent == "fence_kdump") {
+            found.push(of_node(
+                &plan.target,
+                format!("{} has a lease, and the device {}", plan.target, device.id),
+            ));
+        }
+    }
+}
+
+fn unused_lease(facts: &Facts<'_>, found: &mut Vec<Found>) {
+    if FENCING_WATCHDOG_LEASE.get(&facts.cluster.options) && !facts.cluster.uses_leases() {
+        let (name, text) =
+            (FENCING_WATCHDOG_LEASE.name(), "is on, but nodes are not fenced by their watchdogs");
+        let id = facts.property(name).and_then(|pair| pair.id()).map(str::to_owned);
+        found.push(Found { element: "nvpair".to_owned(), id, text: format!("{name} {text}") });
+    }
+    let has_levels = |plan: &TargetPlan| plan.steps.iter().any(|step| step.level.is_some());
+    for plan in leased(facts).filter(|plan| has_levels(plan) && !plan.has_watchdog()) {
+        found.push(of_node(
+            &plan.target,
+            format!("no fencing level of {} is its watchdog alone", plan.target),
+        ));
+    }
+    reported(facts, LEASE_PROBLEM, found);
 }

@@ -5,6 +5,7 @@
 mod real;
 mod report;
 mod stage;
+mod watchdog;
 
 use ::advice::drill::FenceTests;
 use ::advice::lint::{self, Agents, Severity};
@@ -40,6 +41,9 @@ const RULES: [&str; 6] = ["SL001", "SL002", "SL005", "SL007", "SL008", "SL009"];
 /// is off, and it is then powered on again. The date is recorded in the node's CIB entry, and 'systole lint' reports
 /// when the last test is too old.
 ///
+/// With --for-real --watchdog, the node's SBD stops feeding the watchdog instead, and the time until the reset is checked
+/// and recorded. That needs fencing-watchdog-lease, and is the default if the node has a lease and no fence device.
+///
 /// Exit codes: 0 if there are no problems; 1 if fencing would work, with warnings; 2 if a node could not be fenced; 64
 /// for a usage error; 102 if the cluster is not running on this node.
 #[derive(Clone, Debug, Parser)]
@@ -60,6 +64,9 @@ struct Options {
     /// Fence the node, which must be in standby, and verify that it is off
     #[arg(long)]
     for_real: bool,
+    /// With --for-real, let the node's watchdog fire
+    #[arg(long, requires = "for_real")]
+    watchdog: bool,
     /// Timeout for each device test, in seconds
     #[arg(short = 't', long, value_name = "S", default_value_t = 20)]
     timeout: u32,
@@ -91,6 +98,11 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     if options.for_real {
         let node = options.node.as_deref();
         let node = node.ok_or_else(|| Failure::usage("--for-real requires NODE"))?;
+        real::check_target(&cib, now, node)?;
+        let has_only_watchdog = parts.iter().flat_map(|part| &part.steps).all(rehearse::Step::is_watchdog);
+        if options.watchdog || has_only_watchdog && watchdog::holds_lease(&cib, now, node) {
+            return watchdog::test(&cib, now, node, out);
+        }
         return real::fence(&mut stage, &cib, now, node, &parts, out);
     }
     let trials = try_all(&mut stage, &parts, &rehearse::hosts(&cib, now))?;

@@ -28,14 +28,8 @@ struct Proof {
     stays_off: Option<String>,
 }
 
-pub(super) fn fence(
-    stage: &mut Stage,
-    cib: &Element,
-    now: WallTime,
-    node: &str,
-    parts: &[TargetPlan],
-    out: &mut Output<'_>,
-) -> Result<ExitCode, Failure> {
+/// Fails unless the node may be taken down.
+pub(super) fn check_target(cib: &Element, now: WallTime, node: &str) -> Result<(), Failure> {
     if let Some(why) = rehearse::real_test_blocker(cib, now, node) {
         return Err(Failure::new(ExitCode::UNSAFE, format_args!("not fencing {node}: {why}")));
     }
@@ -46,6 +40,17 @@ pub(super) fn fence(
             format_args!("{node} is the local node; run this command on another node"),
         ));
     }
+    Ok(())
+}
+
+pub(super) fn fence(
+    stage: &mut Stage,
+    cib: &Element,
+    now: WallTime,
+    node: &str,
+    parts: &[TargetPlan],
+    out: &mut Output<'_>,
+) -> Result<ExitCode, Failure> {
     let (reboots, begin) = (stage.reboots(node)?, Instant::now());
     let (result, was_lost) = watch_for_loss(node, || stage.fence(node, "off"));
     let result = result?;
@@ -61,7 +66,7 @@ pub(super) fn fence(
     };
     let on = stage.fence(node, "on")?;
     let stays_off = (!on.is_ok()).then(|| on.reason.unwrap_or_else(|| on.status.as_str().to_owned()));
-    keep(cib, now, node)?;
+    keep(cib, node, &[(LAST_TEST_ATTRIBUTE, now.secs)])?;
     out.emit(&Proof { node: node.to_owned(), took_ms, witness, stays_off })?;
     Ok(ExitCode::OK)
 }
@@ -131,21 +136,25 @@ fn is_member(node: &str) -> Result<bool, Failure> {
     Ok(node_state::named(&cib, node).is_some_and(|state| node_state::Entry::read(state).is_member()))
 }
 
-/// Records the time of the test in a permanent node attribute.
-fn keep(cib: &Element, now: WallTime, node: &str) -> Result<(), Failure> {
+/// Records the results of a test in permanent node attributes.
+pub(super) fn keep(cib: &Element, node: &str, values: &[(&str, i64)]) -> Result<(), Failure> {
     let nodes = cib.descend(&["configuration", "nodes"]);
     let is_it = |known: &&Element| node_state::is_named(known, node);
     let Some(known) = nodes.and_then(|nodes| nodes.elements_named("node").find(is_it)) else { return Ok(()) };
     let id = known.id().unwrap_or(node);
     let set = known.child("instance_attributes").and_then(Element::id);
     let set = set.map_or_else(|| format!("nodes-{id}"), str::to_owned);
-    let pairs = known.child("instance_attributes").into_iter().flat_map(|set| set.elements_named("nvpair"));
-    let old = pairs.filter(|pair| pair.attr("name") == Some(LAST_TEST_ATTRIBUTE)).find_map(Element::id);
-    let pair = Element::new("nvpair")
-        .with_attr("id", old.map_or_else(|| format!("{set}-{LAST_TEST_ATTRIBUTE}"), str::to_owned))
-        .with_attr("name", LAST_TEST_ATTRIBUTE)
-        .with_attr("value", now.secs);
-    let set = Element::new("instance_attributes").with_attr("id", set).with_child(pair);
+    let pair = |&(name, value): &(&str, i64)| {
+        let pairs =
+            known.child("instance_attributes").into_iter().flat_map(|set| set.elements_named("nvpair"));
+        let old = pairs.filter(|pair| pair.attr("name") == Some(name)).find_map(Element::id);
+        Element::new("nvpair")
+            .with_attr("id", old.map_or_else(|| format!("{set}-{name}"), str::to_owned))
+            .with_attr("name", name)
+            .with_attr("value", value)
+    };
+    let set =
+        Element::new("instance_attributes").with_attr("id", &set).with_children(values.iter().map(pair));
     let node = Element::new("node").with_attr("id", id).with_child(set);
     CibSession::open("systole-rehearse")?.modify("nodes", Element::new("nodes").with_child(node))
 }

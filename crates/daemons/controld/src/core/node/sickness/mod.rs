@@ -7,6 +7,7 @@ mod node_list;
 mod reporter;
 
 pub(in crate::core) use clocks::{add_time, with_time};
+use messages::fencer::OwnLease;
 use model::sbd::reset_within_s;
 use model::{Instant, lenient};
 use std::collections::BTreeMap;
@@ -26,6 +27,10 @@ pub struct Checkup {
     pub sbd: Option<SbdTimeouts>,
     /// Whether SBD's watchdog is the kernel's `softdog`.
     pub has_softdog: bool,
+    /// Whether SBD's watchdog belongs to a virtual machine.
+    pub has_virtual_watchdog: bool,
+    /// `None` if the local SBD takes no part in leases.
+    pub lease: Option<OwnLease>,
 }
 
 /// The values in effect for [`reset_within_s`].

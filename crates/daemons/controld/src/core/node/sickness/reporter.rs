@@ -5,7 +5,12 @@ use super::{Checkup, REPORT_MINUTES};
 use crate::core::context::SicknessReporter;
 use crate::core::daemons::Attribute;
 use messages::core::Level;
-use model::sickness::{DISK_PROBLEM, MEMORY_PROBLEM, SBD_PROBLEM, SOFTDOG_PROBLEM, TOKEN_PROBLEM};
+use messages::fencer::OwnLease;
+use model::sbd::LEASE_ATTRIBUTE;
+use model::sickness::{
+    DISK_PROBLEM, HYPERVISOR_PROBLEM, LEASE_PROBLEM, MEMORY_PROBLEM, SBD_PROBLEM, SOFTDOG_PROBLEM,
+    TOKEN_PROBLEM,
+};
 
 impl SicknessReporter<'_> {
     pub fn examined(&mut self, checkup: Checkup) {
@@ -31,18 +36,34 @@ impl SicknessReporter<'_> {
         let problem = "SBD uses softdog, which may not fire if the kernel hangs; set SBD_WATCHDOG_DEV to the watchdog \
                        of the board or the hypervisor";
         self.publish(SOFTDOG_PROBLEM, checkup.has_softdog.then(|| problem.to_owned()));
+        let is_relied_on = checkup.has_virtual_watchdog && self.view.options.watchdog_timeout.is_some();
+        let problem = "it is a virtual machine, whose watchdog stands still while it is paused";
+        self.publish(HYPERVISOR_PROBLEM, is_relied_on.then(|| problem.to_owned()));
+        self.report_lease(checkup.lease.filter(|_| self.view.options.uses_leases));
         self.report_node_list();
         self.compare_clocks();
     }
 
-    /// A problem is sent each time, because the node's attributes may have been erased.
+    fn report_lease(&mut self, lease: Option<OwnLease>) {
+        let problem = "Corosync can give quorum to a partition without a majority of the nodes' votes";
+        self.publish(LEASE_PROBLEM, (lease == Some(OwnLease::SmallQuorum)).then(|| problem.to_owned()));
+        let wait_ms =
+            if let Some(OwnLease::Held { wait_ms }) = lease { Some(wait_ms.to_string()) } else { None };
+        self.set(LEASE_ATTRIBUTE, wait_ms);
+    }
+
     pub(super) fn publish(&mut self, name: &'static str, problem: Option<String>) {
-        let (local, before) = (self.view.local_name(), self.sickness.published.insert(name, problem.clone()));
-        if let Some(problem) = problem {
-            if before.flatten().as_ref() != Some(&problem) {
-                self.io.log(Level::Warning, format!("Node {local} has a problem: {problem}"));
-            }
-            self.attrd().set(&[Attribute::set(&local, name, &problem)]);
+        if let Some(new) = problem.as_ref().filter(|_| self.sickness.published.get(name) != Some(&problem)) {
+            self.io.log(Level::Warning, format!("Node {} has a problem: {new}", self.view.local_name()));
+        }
+        self.set(name, problem);
+    }
+
+    /// A value is sent each time, because the node's attributes may have been erased.
+    fn set(&mut self, name: &'static str, value: Option<String>) {
+        let (local, before) = (self.view.local_name(), self.sickness.published.insert(name, value.clone()));
+        if let Some(value) = value {
+            self.attrd().set(&[Attribute::set(&local, name, &value)]);
         } else if before.map_or(self.view.config.respawned, |before| before.is_some()) {
             self.attrd().set(&[Attribute::unset(&local, name)]);
         }

@@ -136,7 +136,9 @@ impl Driver<'_> {
     pub(super) fn set_total(&mut self, total_s: u32, left_s: u32) {
         *self.total_timeout_s = Some(total_s);
         self.set_deadline(Deadline::Total, left_s);
-        self.order.notify_timeout(self.around.io, self.around.nodes, total_s);
+        if !self.attempt.is_overtaken {
+            self.order.notify_timeout(self.around.io, self.around.nodes, total_s);
+        }
     }
 
     pub(super) fn send_request(&mut self, peer: &str, device: Option<String>, timeout_s: u32, wait_s: u32) {

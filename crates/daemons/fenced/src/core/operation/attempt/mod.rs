@@ -2,6 +2,7 @@
 //! The owner's side of an operation: it queries all fencers, and then tries peers, devices and levels in turn.
 
 mod delegation;
+mod overtaking;
 mod watchdog;
 
 use super::plan::{Phase, Plan};
@@ -38,6 +39,10 @@ pub(in crate::core) enum Event<'a> {
     },
     /// The target has rejoined under this name, with a fencer that is older than the operation.
     TargetSurvived(&'a str),
+    /// The local SBD knows that the target was reset (rule F10).
+    LeaseExpired,
+    /// The target has sent a bulletin, which names its boot.
+    TargetAnnounced,
 }
 
 /// An attempt's inputs, and its I/O.
@@ -80,6 +85,12 @@ pub(super) struct Attempt {
     /// The result of the last step, and (below) the last node that has used a device.
     result: ActionResult,
     delegate: Option<String>,
+    /// The target's watchdog has decided the operation, and the devices only finish their work (rule F11).
+    is_overtaken: bool,
+    /// The target has been absent during the attempt, and has had no fencer since.
+    is_target_gone: bool,
+    /// The ID of the target's boot when the attempt began.
+    target_boot: Option<u64>,
 }
 
 impl Attempt {
@@ -94,6 +105,9 @@ impl Attempt {
             overdue: Vec::new(),
             result: ActionResult::ok(),
             delegate: None,
+            is_overtaken: false,
+            is_target_gone: false,
+            target_boot: None,
         }
     }
 
@@ -104,6 +118,10 @@ impl Attempt {
 
     fn awaits_replies(&self) -> bool {
         matches!(self.step, Step::Querying | Step::Choosing)
+    }
+
+    pub fn is_overtaken(&self) -> bool {
+        self.is_overtaken
     }
 
     pub fn action(&self) -> &FenceAction {
@@ -181,10 +199,20 @@ impl Driver<'_> {
         if self.around.nodes.is_active(target) {
             self.set_deadline(Deadline::TargetReply, TARGET_REPLY_S);
         }
+        self.attempt.target_boot = self.around.watchdog.boot_of(target);
+        self.watch_beside();
     }
 
     pub fn apply(&mut self, event: Event<'_>) -> Flow {
+        let was_overtaken = self.attempt.is_overtaken;
+        if matches!(event, Event::MembershipChanged { .. }) {
+            self.watch_beside();
+        }
         let flow = match (event, &self.attempt.step) {
+            (Event::MembershipChanged { .. }, _) if self.must_abort() => self.abort(),
+            (Event::TargetAnnounced, _) => self.target_announced(),
+            (Event::LeaseExpired, _) => self.lease_expired(),
+            (Event::Expired(Deadline::WatchdogBeside), _) => self.wait_beside_ended(),
             (Event::QueryAnswered { from, devices }, _) => self.query_answered(from, devices),
             (Event::StepAnswered { from, reply }, _) => self.step_answered(from, reply),
             (Event::Expired(Deadline::Query), Step::Querying | Step::Choosing) => self.query_timed_out(),
@@ -202,10 +230,13 @@ impl Driver<'_> {
                 Continue(())
             }
         };
-        if flow.is_break() {
+        let goes_on = self.attempt.is_overtaken && !was_overtaken;
+        if flow.is_break() && !goes_on {
             self.log_end_of_remapping();
         }
-        let caveat = (self.attempt.open_ons > 0).then(|| ON_UNCONFIRMED.to_owned());
+        let may_turn_on =
+            self.attempt.open_ons > 0 || goes_on && self.attempt.plan.phase() != Phase::Requested;
+        let caveat = may_turn_on.then(|| ON_UNCONFIRMED.to_owned());
         flow.map_break(|result| ActionResult { reason: caveat.or(result.reason), ..result })
     }
 
@@ -312,6 +343,10 @@ impl Driver<'_> {
 
     /// Returns false if there is no further level.
     fn next_level(&mut self) -> bool {
+        // The watchdog has done what a reboot asks for.
+        if self.attempt.is_overtaken && self.order.action != FenceAction::Off {
+            return false;
+        }
         self.log_end_of_remapping();
         self.attempt.overdue.clear();
         let target = &self.order.target;

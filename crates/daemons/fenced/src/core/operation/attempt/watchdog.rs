@@ -52,7 +52,7 @@ impl Driver<'_> {
     }
 
     /// Returns how many seconds to wait for the target's watchdog, or why it may not fire.
-    fn evidence(&self, was_target_asked: bool) -> Result<u32, &'static str> {
+    pub(super) fn evidence(&self, was_target_asked: bool) -> Result<u32, &'static str> {
         let (nodes, watchdog, target) = (self.around.nodes, self.around.watchdog, &self.order.target);
         let wait_s = watchdog.wait_s(target, self.order.requester())?;
         let is_remote = !nodes.listed().any(|node| node == target);
@@ -84,6 +84,9 @@ impl Driver<'_> {
 
     /// Starts the wait. `reachable_as` is the name of the target's fencer, if that is to reset its node at once.
     pub(super) fn await_watchdog(&mut self, reachable_as: Option<&str>) -> Flow {
+        if self.attempt.is_overtaken {
+            return Break(ActionResult::ok());
+        }
         if let Some(peer) = reachable_as {
             self.attempt.survey.mark_tried(peer, &self.attempt.plan);
         }
@@ -130,26 +133,31 @@ impl Driver<'_> {
         self.await_watchdog(Some(peer))
     }
 
-    /// Ends the wait, unless the target is visibly still up: it may have been stopped cleanly while this node was cut off.
-    pub(super) fn wait_ended(&mut self, wait: Wait) -> Flow {
-        if let Err(problem) = self.evidence(wait.was_target_asked) {
-            return self.fail_without_evidence(problem);
+    /// Returns why a wait that has ended proves nothing.
+    pub(super) fn doubt(&self, was_target_asked: bool) -> Option<&'static str> {
+        if let Err(problem) = self.evidence(was_target_asked) {
+            return Some(problem);
         }
-        let Surroundings { nodes, watchdog, .. } = self.around;
+        let (Surroundings { nodes, watchdog, .. }, target) = (&self.around, &self.order.target);
         // A node that has never had a fencer, and only votes, is nobody's witness.
         let is_silent_witness = |node: &NodeName| {
             nodes.sighting(node).is_some() && !nodes.is_active(node) && watchdog.is_announced(node)
         };
-        let target = &self.order.target;
-        if nodes.is_quorate() && nodes.is_unobserved(target) && watchdog.is_announced(target) {
-            if nodes.listed().any(is_silent_witness) {
-                return self.fail_without_evidence("the nodes that would know of its stop run only Corosync");
-            }
-            if nodes.is_minority() {
-                return self.fail_without_evidence(
-                    "this partition has less than half of the votes, and may have missed its stop",
-                );
-            }
+        if !(nodes.is_quorate() && nodes.is_unobserved(target) && watchdog.is_announced(target)) {
+            None
+        } else if nodes.listed().any(is_silent_witness) {
+            Some("the nodes that would know of its stop run only Corosync")
+        } else {
+            nodes
+                .is_minority()
+                .then_some("this partition has less than half of the votes, and may have missed its stop")
+        }
+    }
+
+    /// Ends the wait, unless the target is visibly still up: it may have been stopped cleanly while this node was cut off.
+    pub(super) fn wait_ended(&mut self, wait: Wait) -> Flow {
+        if let Some(problem) = self.doubt(wait.was_target_asked) {
+            return self.fail_without_evidence(problem);
         }
         let (action, target, client) = (self.attempt.action(), &self.order.target, self.order.client_name());
         if wait.lingering.is_some() && self.around.watchdog.is_armed(target) {

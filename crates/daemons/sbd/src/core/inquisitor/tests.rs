@@ -22,7 +22,7 @@ fn inquisitor(disks: usize, with_cluster: bool, disks_decide: bool) -> Inquisito
         restart_interval: Duration::from_secs(5),
         restarts_max: 1,
     };
-    Inquisitor::new(terms, seconds(0))
+    Inquisitor::new(terms, seconds(0), 1)
 }
 
 /// Advances time while these servants are healthy. Returns all actions except logging.
@@ -202,7 +202,7 @@ fn quorum_loss_is_harmless_if_brief_or_after_a_clean_stop() {
         sbd.handle(seconds(9), Event::Formed(0));
         sbd.handle(seconds(9), Event::Quorum(false));
         let mut orders = pass(&mut sbd, 10, 16, &[0, 1]);
-        sbd.handle(seconds(16), then);
+        sbd.handle(seconds(16), then.clone());
         orders.extend(pass(&mut sbd, 16, 60, &[0, 1]));
         assert_eq!(end(&orders), None, "{then:?}");
     }

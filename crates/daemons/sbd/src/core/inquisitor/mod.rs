@@ -4,161 +4,22 @@
 //! Each servant monitors one disk, Pacemaker or the cluster layer. The rules are those of `sbd-inquisitor.c` of
 //! ClusterLabs' sbd. With disks, a majority (or one of two) must be readable, or else Pacemaker and the cluster layer
 //! must be healthy. Without disks, those two must stay healthy once they have been. The watchdog is armed when the node
-//! is first healthy. Rule F5 of `docs/protocol.md` is stricter about quorum and about disarming.
+//! is first healthy. Rule F5 of `docs/protocol.md` is stricter about quorum and about disarming, and with rule F10 the
+//! watchdog is fed only as far as the lease reaches.
 
-use super::settings::Settings;
-use messages::fencer::SbdState;
+#[cfg(test)]
+mod tests;
+mod types;
+
+pub use types::{Action, Event, InquisitorConfig, PanicAction, ServantExit, Subject};
+
+use super::lease::Lease;
+use messages::fencer::{LeaseReport, SbdState};
 use model::{Instant, Level};
 use std::time::Duration;
 
 /// The number of healthy reports that show contact with the cluster after a stop request. The first may rest on an earlier reply.
 const REPORTS_AFTER_STOP: u32 = 2;
-
-/// The component that a servant monitors.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Subject {
-    /// A disk, by its path.
-    Disk(String),
-    /// Pacemaker's daemons, and this node's state in the CIB.
-    Pacemaker,
-    /// Corosync.
-    Cluster,
-}
-
-impl Subject {
-    /// Returns the name used in the log and in a servant's role.
-    pub fn name(&self) -> &str {
-        match self {
-            Subject::Disk(path) => path,
-            Subject::Pacemaker => "pcmk",
-            Subject::Cluster => "cluster",
-        }
-    }
-
-    const fn is_disk(&self) -> bool {
-        matches!(self, Subject::Disk(_))
-    }
-}
-
-/// The inquisitor's configuration.
-#[derive(Clone, Debug)]
-pub struct InquisitorConfig {
-    /// The monitored components, with one servant each.
-    pub subjects: Vec<Subject>,
-    /// Whether Pacemaker's health matters only while the disks are unreadable. Otherwise both must be healthy.
-    pub disks_decide: bool,
-    /// There is a watchdog device.
-    pub has_watchdog: bool,
-    /// The watchdog timeout.
-    pub watchdog: Duration,
-    /// Time without feeding after which a warning is logged; zero for never.
-    pub warn: Duration,
-    /// Age at which a servant's healthy report expires.
-    pub report_timeout: Duration,
-    /// Time since a servant's last start after which its restart count is reset.
-    pub restart_interval: Duration,
-    /// Limit on the restart count; zero for no limit.
-    pub restarts_max: u32,
-}
-
-impl InquisitorConfig {
-    /// Derives the configuration from the settings.
-    pub fn of(settings: &Settings) -> InquisitorConfig {
-        let span = |seconds: u32| Duration::from_secs(seconds.into());
-        let mut subjects: Vec<Subject> = settings.disks.iter().cloned().map(Subject::Disk).collect();
-        subjects.extend(settings.checks_pacemaker.then_some(Subject::Pacemaker));
-        subjects.extend(settings.checks_cluster.then_some(Subject::Cluster));
-        InquisitorConfig {
-            subjects,
-            disks_decide: settings.disks_decide,
-            has_watchdog: settings.watchdog.is_some(),
-            watchdog: span(settings.timeouts.watchdog),
-            warn: settings.warn_after(),
-            report_timeout: span(settings.timeouts.every) + span(settings.io_s),
-            restart_interval: span(settings.restart_s),
-            restarts_max: settings.restarts,
-        }
-    }
-}
-
-/// A self-fencing action.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum PanicAction {
-    /// Restart.
-    Reset,
-    /// Power off.
-    Off,
-    /// Crash the kernel, so that it dumps its memory and restarts.
-    Crashdump,
-    /// The action in `SBD_TIMEOUT_ACTION`.
-    Timeout,
-}
-
-/// The reason for a servant's exit.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ServantExit {
-    /// The servant read a fencing message from its disk.
-    FenceRequested(PanicAction),
-    /// Pacemaker has shut down cleanly.
-    CleanStop,
-    /// Any other exit. The servant is restarted.
-    Failed,
-}
-
-/// An input to the inquisitor. Servants are identified by the index of their subject.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Event {
-    /// Time has passed.
-    Tick,
-    /// A servant's health check passed.
-    Healthy(usize),
-    /// A servant's health check failed.
-    Unhealthy(usize),
-    /// A servant has seen the cluster formed: with quorum (Pacemaker), or with more than one member (cluster layer).
-    Formed(usize),
-    /// The cluster layer reports whether this node's partition has quorum.
-    Quorum(bool),
-    /// The CIB has no node with the name that SBD uses.
-    UnknownNode,
-    /// The CIB shows this node as a remote node.
-    RemoteNode,
-    /// Whether the CIB shows active resources on this node.
-    Active(bool),
-    /// A servant has exited.
-    Ended(usize, ServantExit),
-    /// The watchdog cannot be armed.
-    NotArmed,
-    /// A signal or a servant requests the daemon's exit.
-    Stop,
-    /// `SIGUSR1`: restart all exited servants at once.
-    StartAll,
-}
-
-/// An action for the inquisitor's process to perform.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Action {
-    /// Start a servant.
-    Start {
-        /// The index of its subject.
-        servant: usize,
-        /// No predecessor has sent a healthy report.
-        is_first: bool,
-        /// One of its predecessors has reported [`Event::Formed`].
-        was_formed: bool,
-    },
-    /// Feed the watchdog.
-    Feed,
-    /// Arm the watchdog, and report readiness to the parent process.
-    Arm,
-    /// Kill the servants, disarm the watchdog, and exit.
-    End {
-        /// Whether to exit with success.
-        is_good: bool,
-    },
-    /// Self-fence.
-    Panic(PanicAction),
-    Log(Level, String),
-}
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Servant {
@@ -190,6 +51,14 @@ pub struct Inquisitor {
     /// The number of the Pacemaker servant's healthy reports since a stop request; `None` without such a request.
     reports_since_stop: Option<u32>,
     survives_on_cluster: bool,
+    uses_leases: bool,
+    /// Whether the lease's group was joined.
+    has_joined: bool,
+    lease: Lease,
+    /// The lease alone keeps the watchdog from being fed.
+    is_unconfirmed: bool,
+    /// The last time at which the node was healthy.
+    healthy_at: Instant,
     fed_at: Instant,
     has_warned: bool,
     is_over: bool,
@@ -202,10 +71,11 @@ struct Verdict {
 }
 
 impl Inquisitor {
-    /// Creates an inquisitor. The first [`Event::Tick`] starts the servants.
-    pub fn new(terms: InquisitorConfig, now: Instant) -> Inquisitor {
+    /// Creates an inquisitor. The first [`Event::Tick`] starts the servants. See [`Lease::new`] for `first_beacon`.
+    pub fn new(terms: InquisitorConfig, now: Instant, first_beacon: u64) -> Inquisitor {
         let servants = vec![Servant::default(); terms.subjects.len()];
         Inquisitor {
+            lease: Lease::new(first_beacon, terms.watchdog),
             terms,
             servants,
             is_armed: false,
@@ -216,6 +86,10 @@ impl Inquisitor {
             is_remote_node: false,
             reports_since_stop: None,
             survives_on_cluster: false,
+            uses_leases: false,
+            has_joined: false,
+            is_unconfirmed: false,
+            healthy_at: now,
             fed_at: now,
             has_warned: false,
             is_over: false,
@@ -228,17 +102,27 @@ impl Inquisitor {
         if self.is_over {
             return orders;
         }
-        if let Some(order) = self.take(now, event, &mut orders) {
+        // Each peer's beacon is an event, and some watchdogs are slow to feed.
+        let may_feed =
+            !matches!(event, Event::Lease(_)) || now.since(self.fed_at) >= self.lease.times().interval;
+        // No confirmation revives an expired lease: the others may have acted on it.
+        let expired = self.check_lease(now, &mut orders);
+        if let Some(order) = expired.or_else(|| self.take(now, event, &mut orders)) {
             self.is_over = true;
             orders.push(order);
             return orders;
         }
         self.note_freshness(now, &mut orders);
         let verdict = self.evaluate(&mut orders);
+        self.advance_lease(now, &mut orders);
         if verdict.feed {
+            self.healthy_at = now;
+        }
+        let is_borne = now.since(self.healthy_at) + self.terms.watchdog < self.patience();
+        if (verdict.feed || is_borne) && self.is_confirmed(now, &mut orders) && may_feed {
             self.fed_at = now;
             self.has_warned = false;
-            orders.push(Action::Feed);
+            orders.extend((!self.lease.is_testing()).then_some(Action::Feed));
         }
         if verdict.arm && !self.is_armed {
             self.is_armed = true;
@@ -253,6 +137,58 @@ impl Inquisitor {
         orders
     }
 
+    /// Returns the time for which the node may be unhealthy.
+    fn patience(&self) -> Duration {
+        let watchdog_s = u32::try_from(self.terms.watchdog.as_secs()).unwrap_or(u32::MAX);
+        Duration::from_secs(model::sbd::patience_s(watchdog_s, self.uses_leases).into())
+    }
+
+    /// Returns the time at which the next beacon is due, and [`Event::Tick`] with it.
+    pub fn next_timeout(&self) -> Option<Instant> {
+        self.lease.next_timeout()
+    }
+
+    /// `None` while this node takes no part in leases.
+    pub fn leases(&self) -> Option<LeaseReport> {
+        self.has_joined.then(|| self.lease.report())
+    }
+
+    fn check_lease(&self, now: Instant, orders: &mut Vec<Action>) -> Option<Action> {
+        self.lease.deadline().filter(|deadline| *deadline <= now)?;
+        let text = "The lease has expired: no majority of the nodes has confirmed this one";
+        orders.push(Action::Log(Level::Critical, text.to_owned()));
+        Some(Action::Panic(PanicAction::Timeout))
+    }
+
+    fn advance_lease(&mut self, now: Instant, orders: &mut Vec<Action>) {
+        let is_diskless = !self.terms.subjects.iter().any(Subject::is_disk);
+        let is_armed = matches!(self.state(), SbdState::Armed { .. });
+        let is_wanted = self.uses_leases && is_armed && is_diskless && !self.is_remote_node;
+        if is_wanted && !std::mem::replace(&mut self.has_joined, true) {
+            orders.push(Action::JoinLeases);
+        }
+        self.lease.set_wanted(is_wanted && self.reports_since_stop.is_none());
+        if self.lease.end_failed_test(now) {
+            orders.push(Action::Log(
+                Level::Critical,
+                "The watchdog has not fired: do not rely on it".to_owned(),
+            ));
+        }
+        orders.extend(self.lease.poll(now).map(Action::Send));
+    }
+
+    /// Returns whether the lease lets the watchdog be fed, and logs a change of that.
+    fn is_confirmed(&mut self, now: Instant, orders: &mut Vec<Action>) -> bool {
+        let is_confirmed = self.lease.allows_feeding(now);
+        if std::mem::replace(&mut self.is_unconfirmed, !is_confirmed) == is_confirmed {
+            let left_ms = self.terms.watchdog.saturating_sub(now.since(self.fed_at)).as_millis();
+            let news =
+                if is_confirmed { "The lease is confirmed again" } else { "The lease awaits a majority" };
+            orders.push(Action::Log(Level::Notice, format!("{news}, {left_ms} ms before a reset")));
+        }
+        is_confirmed
+    }
+
     /// Returns whether the watchdog must fire if this node loses contact with the cluster.
     pub fn state(&self) -> SbdState {
         let has_disks = self.terms.subjects.iter().any(Subject::is_disk);
@@ -261,9 +197,7 @@ impl Inquisitor {
             _ if has_disks && self.terms.disks_decide => SbdState::UsesDisks,
             None => SbdState::IgnoresPacemaker,
             Some(servant) if self.is_armed && servant.was_healthy && (self.has_cluster || !has_disks) => {
-                SbdState::Armed {
-                    timeout_s: u32::try_from(self.terms.watchdog.as_secs()).unwrap_or(u32::MAX),
-                }
+                SbdState::Armed { timeout_s: u32::try_from(self.patience().as_secs()).unwrap_or(u32::MAX) }
             }
             Some(_) if self.is_unknown_node => SbdState::UnknownNode,
             Some(_) => SbdState::Starting,
@@ -318,7 +252,7 @@ impl Inquisitor {
                 self.is_remote_node && self.pacemaker_servant().is_some_and(|servant| servant.was_healthy)
             }
             // The node may have lost the cluster or its daemons since the last report, so that its withdrawal reaches no one.
-            SbdState::Armed { .. } => reports < REPORTS_AFTER_STOP,
+            SbdState::Armed { .. } => reports < REPORTS_AFTER_STOP || self.lease.deadline().is_some(),
             _ => false,
         }
     }
@@ -334,6 +268,20 @@ impl Inquisitor {
                 return Some(Action::Panic(PanicAction::Timeout));
             }
             Event::Active(has_resources) => self.has_resources = has_resources,
+            Event::UsesLeases(uses_leases) => self.uses_leases = uses_leases,
+            Event::TestWatchdog
+                if self.has_resources || self.lease.deadline().is_none() || self.lease.is_testing() =>
+            {
+                let text = "Not testing the watchdog: that needs a lease, and no active resource";
+                orders.push(Action::Log(Level::Warning, text.to_owned()));
+            }
+            Event::TestWatchdog => {
+                orders.push(Action::Log(Level::Warning, "Letting the watchdog fire, as a test".to_owned()));
+                orders.extend(self.lease.allows_feeding(now).then_some(Action::Feed));
+                self.lease.begin_test(now);
+            }
+            Event::Lease(input) => self.lease.handle(now, input),
+            Event::WatchdogTimeout(timeout) => self.lease.set_watchdog(timeout.max(self.terms.watchdog)),
             Event::RemoteNode => self.is_remote_node = true,
             Event::Stop => {
                 if self.is_relied_on(0) {
@@ -375,6 +323,7 @@ impl Inquisitor {
                         // Forget that the cluster was ever up.
                         *servant = Servant { started_at: servant.started_at, ..Servant::default() };
                         (self.has_cluster, self.is_unknown_node) = (false, false);
+                        self.lease.release();
                         let text = "Pacemaker has shut down cleanly";
                         orders.push(Action::Log(Level::Notice, text.to_owned()));
                     }
@@ -491,7 +440,3 @@ impl Inquisitor {
         }
     }
 }
-
-#[cfg(test)]
-#[path = "inquisitor_tests.rs"]
-mod tests;

@@ -15,7 +15,7 @@ const MANAGER: &str = "the attribute manager";
 const SYNC_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Sends a request to the attribute manager and returns the reply. Fails if the request is rejected.
-pub(crate) fn ask(program: &str, body: Body) -> Result<Element, Failure> {
+pub fn ask(program: &str, body: Body) -> Result<Element, Failure> {
     let timeout = body.sync_point().map(|_| SYNC_TIMEOUT);
     let mut client = Client::connect("attrd", &ClientOptions::from_environment())
         .map_err(|error| Failure::connection_failed(MANAGER, &error))?;
