@@ -32,6 +32,7 @@ const CHECKS: &[(&str, &str)] = &[
     ("procedures", "cargo xtask lab procedures --jobs JOBS"),
     ("tour", "cargo xtask lab tour --jobs JOBS"),
     ("tour-services", "cargo xtask lab tour --services --jobs JOBS"),
+    ("power", "cargo xtask lab power"),
     ("late-starts", "cargo xtask lab late-starts --jobs JOBS"),
     ("constraints", "cargo xtask lab constraints --jobs JOBS"),
     ("services", "cargo xtask lab services --jobs JOBS"),

@@ -9,7 +9,7 @@ use crate::paths::LabPaths;
 use crate::runner::{Cell, Results, Runner, Slot};
 use crate::stack::Stack;
 use crate::tour::{testbed::Testbed, workload::UNTRACED};
-use crate::{manual, vm_pair};
+use crate::{manual, power, vm_pair};
 use anyhow::Result;
 use fencing::Fencing;
 use sickness::Role;
@@ -27,6 +27,7 @@ pub fn run(runner: &Runner) -> Result<Results> {
     if !stack.is_debian() {
         let methods = [Fencing::Scsi, Fencing::SbdDisk, Fencing::SbdDiskless];
         cells.extend(methods.map(|it| Cell::new(it.name(), move |slot| it.test(pair(slot, stack, it)?))));
+        cells.push(power::kernel_cell(stack));
         cells.extend(manual::kernel_cells(stack));
     }
     runner.run(cells)

@@ -22,6 +22,7 @@ mod manual;
 mod names;
 pub mod paths;
 mod plan;
+mod power;
 mod procedures;
 mod race;
 mod recipes;
@@ -157,6 +158,8 @@ enum Action {
     Drill(Suite),
     /// Interrupt starts that systemd or podman may still complete; no service may run twice
     LateStarts(Suite),
+    /// Take the serving node away together with its BMC, in clusters with leases; no healthy node may be reset
+    Power(Suite),
     /// Run two clusters with booth and an arbitrator; the service must never be active at both
     Sites(Suite),
     /// Have Puppet and Ansible manage a running cluster; nothing may be removed or interrupted
@@ -212,6 +215,7 @@ pub fn run(options: &Options) -> Result<ExitCode> {
         Action::LateStarts(suite) => {
             return suite.run("late-starts", paths, |runner, ()| late_starts::run(runner));
         }
+        Action::Power(suite) => return suite.run("power", paths, |runner, ()| power::run(runner)),
         Action::Sites(suite) => return suite.run("sites", paths, |runner, ()| sites::run(runner)),
         Action::Automation(suite) => {
             return suite.run("automation", paths, |runner, ()| automation::run(runner));
