@@ -8,6 +8,7 @@ use crate::plan::{ActionGraph, Status};
 use crate::{ActionId, Cluster, NodeId, ResourceId, Task, Variant};
 use graph::TransitionGraph;
 use model::Role;
+use model::options::meta;
 use model::status::base_name;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,6 +30,15 @@ fn required<'a>(
     all.filter(move |&it| actions[it].task == *task && !actions[it].optional && actions[it].runnable)
 }
 
+/// Returns the required actions that an agent will run.
+fn executed<'a>(
+    actions: &'a ActionGraph,
+    id: ResourceId,
+    task: &'a Task,
+) -> impl Iterator<Item = ActionId> + 'a {
+    required(actions, id, task).filter(|&it| actions[it].in_graph && !actions[it].pseudo)
+}
+
 fn has(actions: &ActionGraph, id: ResourceId, task: &Task) -> bool {
     required(actions, id, task).next().is_some()
 }
@@ -36,6 +46,11 @@ fn has(actions: &ActionGraph, id: ResourceId, task: &Task) -> bool {
 /// A migration that an abort has interrupted has only its second half left.
 fn migrates(actions: &ActionGraph, id: ResourceId) -> bool {
     has(actions, id, &Task::MigrateTo) || has(actions, id, &Task::MigrateFrom)
+}
+
+/// Returns the action that begins the role that `end` ends.
+fn beginning(end: &Task) -> &'static Task {
+    if *end == Task::Stop { &Task::Start } else { &Task::Promote }
 }
 
 /// Whether an instance has the role that `end` ends.
@@ -112,11 +127,28 @@ pub(super) fn dependencies(cluster: &Cluster) -> Vec<Dependency> {
     inverses.filter_map(|it| side(&it.first).zip(side(&it.then))).map(dependency).collect()
 }
 
+fn migrating_to_stopping_guests<'a>(
+    cluster: &'a Cluster,
+    status: &'a Status,
+    actions: &'a ActionGraph,
+) -> impl Iterator<Item = ResourceId> + 'a {
+    let stops = move |node: NodeId| {
+        let ends = |id| has_role(status, id, &Task::Stop) && !stays(status, actions, id, &Task::Stop);
+        cluster.launcher_of(node).is_some_and(ends)
+    };
+    let count = if cluster.node_ids().any(stops) { cluster.resources.len() } else { 0 };
+    (0..count).map(ResourceId::new).filter(move |&id| {
+        has(actions, id, &Task::MigrateTo)
+            && required(actions, id, &Task::MigrateFrom).filter_map(|it| actions[it].node).any(stops)
+    })
+}
+
 /// Lists the primitives whose restart Pacemaker's propagation misses or does not pass on, each with the action that begins it:
 ///
 /// - a dependent that would run on, although no instance of its provider does;
 /// - that provider if it restarts, as a group does with its guest;
-/// - a dependent that would migrate, although its provider was lost.
+/// - a dependent that would migrate, although its provider was lost;
+/// - a resource that would migrate to a guest before that restarts.
 pub(super) fn unseen_restarts(
     cluster: &Cluster,
     all: &[Dependency],
@@ -124,7 +156,8 @@ pub(super) fn unseen_restarts(
     actions: &ActionGraph,
 ) -> Vec<(ResourceId, Task)> {
     let restarts = |&id: &ResourceId| has(actions, id, &Task::Stop) && has(actions, id, &Task::Start);
-    let mut found = Vec::new();
+    let mut found =
+        Vec::from_iter(migrating_to_stopping_guests(cluster, status, actions).map(|id| (id, Task::Stop)));
     for Dependency { dependent, end, provider, changes, is_interleaved, alternatives } in all {
         let any_stays = |all: Vec<ResourceId>| all.iter().any(|&id| stays(status, actions, id, &changes[0]));
         if alternatives.iter().any(|&other| members(cluster, other).all(any_stays)) {
@@ -169,6 +202,21 @@ pub(super) fn unseen_restarts(
     found
 }
 
+/// Pairs the instances of an interleaved clone with those of a provider that has `clone-min`. Pacemaker only counts the latter.
+pub(super) fn pair_counted_instances(
+    cluster: &Cluster,
+    all: &[Dependency],
+    status: &Status,
+    actions: &mut ActionGraph,
+) {
+    for Dependency { dependent, end, provider, changes: [_, first], is_interleaved, .. } in all {
+        if *is_interleaved && meta::CLONE_MIN.get(&cluster.resource(*provider).meta) > 0 {
+            let flags = relation::ORDERED | relation::FIRST_IMPLIES_THEN | relation::UNRUNNABLE_FIRST_BLOCKS;
+            actions.order(cluster, status, (*provider, first), (*dependent, beginning(end)), flags);
+        }
+    }
+}
+
 /// Lets what is ordered after a stop or a demotion go ahead if no instance has that role. Pacemaker's graph has an unrunnable
 /// action there, which blocks it in an asymmetrical ordering.
 pub(super) fn release_fulfilled(cluster: &Cluster, status: &Status, actions: &mut ActionGraph) {
@@ -197,9 +245,7 @@ pub(super) fn order_ends_first(
     actions: &mut ActionGraph,
     graph: &mut TransitionGraph,
 ) {
-    let in_graph = |id: ResourceId, task: &Task| {
-        Vec::from_iter(required(actions, id, task).filter(|&it| actions[it].in_graph && !actions[it].pseudo))
-    };
+    let in_graph = |id: ResourceId, task: &Task| Vec::from_iter(executed(actions, id, task));
     let mut edges = Vec::new();
     let mut by_dependent: BTreeMap<ResourceId, Vec<&Dependency>> = BTreeMap::new();
     all.iter().for_each(|it| by_dependent.entry(it.dependent).or_default().push(it));
@@ -236,8 +282,32 @@ pub(super) fn order_ends_first(
     loops::add_unless_cyclic(actions, graph, edges);
 }
 
+/// Orders the end of a provider after the stop of each guest on which a dependent may be active (rule L9). Such a guest is not probed.
+pub(super) fn order_after_unprobed_guests(
+    cluster: &Cluster,
+    all: &[Dependency],
+    status: &Status,
+    actions: &mut ActionGraph,
+    graph: &mut TransitionGraph,
+) {
+    let mut edges = Vec::new();
+    for node in cluster.node_ids().filter(|&node| !status.node(node).unprobed.is_empty()) {
+        let stop = cluster.launcher_of(node).and_then(|id| executed(actions, id, &Task::Stop).next());
+        let Some(stop) = stop else { continue };
+        for Dependency { dependent, provider, changes: [end, _], .. } in all {
+            if cluster.primitives_of(*dependent).iter().any(|&id| status.is_unprobed_on(cluster, id, node)) {
+                let ends =
+                    cluster.primitives_of(*provider).into_iter().flat_map(|id| executed(actions, id, end));
+                edges.extend(ends.map(|then| (stop, then)));
+            }
+        }
+    }
+    loops::add_unless_cyclic(actions, graph, edges);
+}
+
 /// Orders the beginning of each dependent after the starts of the connections through which alone its provider can be seen. The
-/// history of a remote node without a connection may be outdated, and is replaced when that starts.
+/// history of a remote node without a connection may be outdated, and is replaced when that starts. A live migration to such a node
+/// waits too: until it is connected, its SBD is not armed.
 pub(super) fn order_after_connections(
     cluster: &Cluster,
     all: &[Dependency],
@@ -245,8 +315,7 @@ pub(super) fn order_after_connections(
     actions: &mut ActionGraph,
     graph: &mut TransitionGraph,
 ) {
-    let in_graph =
-        |id, task| required(actions, id, task).filter(|&it| actions[it].in_graph && !actions[it].pseudo);
+    let in_graph = |id, task| executed(actions, id, task);
     let connecting = |&node: &NodeId| {
         let connection =
             cluster.node(node).connection.filter(|&id| status.resource(id).active_on.is_empty())?;
@@ -256,8 +325,14 @@ pub(super) fn order_after_connections(
         return;
     }
     let mut edges = Vec::new();
+    for id in (0..cluster.resources.len()).map(ResourceId::new) {
+        let targets = required(actions, id, &Task::MigrateFrom).filter_map(|it| actions[it].node);
+        for first in targets.filter_map(|node| connecting(&node)) {
+            edges.extend(in_graph(id, &Task::MigrateTo).map(|then| (first, then)));
+        }
+    }
     for Dependency { dependent, end, provider, .. } in all {
-        let begin = if *end == Task::Stop { &Task::Start } else { &Task::Promote };
+        let begin = beginning(end);
         for instances in members(cluster, *provider) {
             let nodes = instances.iter().flat_map(|&id| &status.resource(id).active_on);
             for first in nodes.map(connecting).collect::<Option<Vec<_>>>().into_iter().flatten() {

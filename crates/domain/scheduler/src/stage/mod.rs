@@ -62,14 +62,14 @@ const REPLANS_MAX: usize = 8;
 /// Runs all stages in order, calling `begins` at the start of each [`Stage`].
 pub(crate) fn run(cluster: &Cluster, options: &Options, begins: &mut dyn FnMut(Stage)) -> Schedule {
     let dependencies = if options.is_for_dc { dependents::dependencies(cluster) } else { Vec::new() };
-    let (mut plan, mut restarts) = (order(cluster, options, &[], begins), Vec::new());
-    for _ in 0..REPLANS_MAX {
+    let (mut plan, mut restarts) = (order(cluster, options, &dependencies, &[], begins), Vec::new());
+    for _ in 0..if options.is_for_dc { REPLANS_MAX } else { 0 } {
         let unseen = dependents::unseen_restarts(cluster, &dependencies, &plan.status, &plan.actions);
         if unseen.is_empty() {
             break;
         }
         restarts.extend(unseen);
-        plan = order(cluster, options, &restarts, &mut |_| ());
+        plan = order(cluster, options, &dependencies, &restarts, &mut |_| ());
     }
     let Plan { mut status, placement, mut actions, mut cache, mut report } = plan;
 
@@ -78,8 +78,11 @@ pub(crate) fn run(cluster: &Cluster, options: &Options, begins: &mut dyn FnMut(S
         GraphBuilder::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report)
             .create_graph(options);
     LoopBreaker::new(cluster, &mut actions, &mut report).repair(&mut graph);
-    dependents::order_ends_first(cluster, &dependencies, &status, &mut actions, &mut graph);
-    dependents::order_after_connections(cluster, &dependencies, &status, &mut actions, &mut graph);
+    if options.is_for_dc {
+        dependents::order_ends_first(cluster, &dependencies, &status, &mut actions, &mut graph);
+        dependents::order_after_unprobed_guests(cluster, &dependencies, &status, &mut actions, &mut graph);
+        dependents::order_after_connections(cluster, &dependencies, &status, &mut actions, &mut graph);
+    }
     graph.options.held = conflicts::held_actions(cluster, &status, &placement, &actions, &graph);
     Plan { status, placement, actions, cache, report }.into_schedule(cluster, graph)
 }
@@ -88,6 +91,7 @@ pub(crate) fn run(cluster: &Cluster, options: &Options, begins: &mut dyn FnMut(S
 fn order(
     cluster: &Cluster,
     options: &Options,
+    dependencies: &[dependents::Dependency],
     restarts: &[(ResourceId, Task)],
     begins: &mut dyn FnMut(Stage),
 ) -> Plan {
@@ -115,6 +119,7 @@ fn order(
     if options.is_for_dc {
         failed::mark_monitors(cluster, &status, &mut actions);
         repromotion::order_after_starts(cluster, &status, &mut actions);
+        dependents::pair_counted_instances(cluster, dependencies, &status, &mut actions);
         dependents::release_fulfilled(cluster, &status, &mut actions);
         pending::keep_in_graph(cluster, &mut actions);
         pending::serialize_first(cluster, &mut actions);
