@@ -131,7 +131,7 @@ impl Link {
         &self.answer.event
     }
 
-    /// Blocks sending at flow control level 2 as well as 1, as Corosync expects of CPG senders.
+    /// Blocks sending at flow control level 2 as well as 1, which Corosync sets during a membership change.
     pub fn use_strict_flow_control(&mut self) {
         self.flow_control_max = 2;
     }

@@ -128,7 +128,6 @@ impl Engine {
         } else {
             tracker.quorum(u64::MAX, false);
         }
-        group.use_strict_flow_control();
         let answer = call(&mut group, &packet::join(group_name, std::process::id())).await?;
         let error = Packet::new(&answer).error().unwrap_or_default();
         if error != packet::OK {

@@ -48,11 +48,14 @@ const SMALL_MESSAGE_SIZE: u32 = 128 << 10;
 /// Connects to a service. Fails unless it runs as root.
 async fn connect(service: &str, timeout: Duration) -> Result<Link, JoinError> {
     let size = if service == "cpg" { MESSAGE_SIZE } else { SMALL_MESSAGE_SIZE };
-    let link = Link::connect(service, size, timeout).await.map_err(|error| match error {
+    let mut link = Link::connect(service, size, timeout).await.map_err(|error| match error {
         ConnectError::NotRunning { .. } | ConnectError::Timeout { .. } => JoinError::CorosyncUnreachable,
         ConnectError::Untrusted { uid, .. } => JoinError::CorosyncUntrusted { uid },
         error => JoinError::Corosync { reason: error.to_string() },
     })?;
+    // During a membership change, Corosync's main thread spins at real-time priority on any request that it may not read
+    // (`qb_ipcs_dispatch_connection_request` in libqb's `lib/ipcs.c`). With few CPUs, that delays the token until it is lost.
+    link.use_strict_flow_control();
     match link.server().uid {
         0 => Ok(link),
         uid => Err(JoinError::CorosyncUntrusted { uid }),
