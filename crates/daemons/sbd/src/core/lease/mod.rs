@@ -25,6 +25,10 @@ use witness::Witness;
 /// The process group of the beacons.
 pub const GROUP: &str = "sbd:lease";
 
+/// For how long a term outlasts the timeouts that it was derived from. When a reload shortens `token`, knet judges the links by the
+/// new timeout and the old ping interval, so that all go down, and the ring stalls for longer than the new timeouts explain.
+const SETTLING: Duration = Duration::from_secs(30);
+
 /// The settings of Corosync that are in effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct RingSettings {
@@ -62,6 +66,8 @@ pub struct Lease {
     local: u32,
     watchdog: Duration,
     settings: Option<RingSettings>,
+    /// The longest detection time of recent settings, and when it ceases to count.
+    former: Option<(Duration, Instant)>,
     is_wanted: bool,
     /// The last feeding before the watchdog's test.
     unfed_since: Option<Instant>,
@@ -81,6 +87,7 @@ impl Lease {
             local: 0,
             watchdog,
             settings: None,
+            former: None,
             is_wanted: false,
             unfed_since: None,
             ring: Ring::default(),
@@ -135,7 +142,12 @@ impl Lease {
     }
 
     pub fn times(&self) -> LeaseTimes {
-        LeaseTimes::new(self.settings.map_or(Duration::ZERO, |it| it.detection), self.watchdog)
+        LeaseTimes::new(self.detection(), self.watchdog)
+    }
+
+    fn detection(&self) -> Duration {
+        let current = self.settings.map(|it| it.detection);
+        current.max(self.former.map(|(detection, _)| detection)).unwrap_or_default()
     }
 
     /// Whether every quorum is a majority of the listed votes; `None` before Corosync has answered.
@@ -163,7 +175,12 @@ impl Lease {
     pub fn handle(&mut self, now: Instant, input: Input) {
         match input {
             Input::Joined(local) => (self.local, self.sending) = (local, Sending::Due(now)),
-            Input::Settings(settings) => self.settings = Some(settings),
+            Input::Settings(settings) => {
+                if self.settings.is_some_and(|old| settings.detection < old.detection) {
+                    self.former = Some((self.detection(), now + SETTLING));
+                }
+                self.settings = Some(settings);
+            }
             Input::Membership(membership) => {
                 (self.ring, self.delivered) = (Ring::of(&membership), None);
                 self.witness.membership_changed(now, &self.ring);
@@ -209,6 +226,7 @@ impl Lease {
     /// Returns the beacon to broadcast, if one is due. Its promise binds this node from now on.
     pub fn poll(&mut self, now: Instant) -> Option<Beacon> {
         self.next_timeout().filter(|at| *at <= now)?;
+        self.former.take_if(|(_, until)| *until <= now);
         let LeaseTimes { interval, term } = self.times();
         // A node that could not feed its watchdog by its last confirmation does not begin a lease.
         let can_hold = self.deadline().is_some()

@@ -232,6 +232,19 @@ fn a_longer_term_counts_only_once_a_majority_knows_it() {
 }
 
 #[test]
+fn the_former_term_outlasts_the_stall_after_shortened_timeouts() {
+    let mut cluster = Cluster::new(3, 5, &[]);
+    let usual = cluster.own(0);
+    cluster.set(RingSettings { detection: Duration::from_secs(7), ..SETTINGS });
+    cluster.pass(2_000);
+    cluster.set(SETTINGS);
+    cluster.pass(1_000);
+    cluster.stalled_until_ms = cluster.now_ms + 10_000;
+    cluster.pass(30_000);
+    assert_eq!((cluster.reset(), cluster.own(0)), (vec![], usual));
+}
+
+#[test]
 fn a_lease_ends_where_a_minority_can_have_quorum_or_the_option_is_off() {
     let changes: [fn(&mut Cluster); 3] = [
         |cluster| cluster.set(RingSettings { has_small_quorums: true, ..SETTINGS }),
