@@ -45,7 +45,10 @@ fn files_of_the_first_cluster_are_taken() {
          {CRM} configure load update first.crm && systole lint",
         schemas.display(),
     ));
-    assert_eq!(said, "no problems found\n", "{RECIPE}");
+    // crmsh knows only the options that Pacemaker lists.
+    let (warning, rest) = said.split_once('\n').unwrap();
+    assert!(warning.ends_with("unknown attribute 'fencing-watchdog-lease'"), "{said}");
+    assert_eq!(rest, "no problems found\n", "{RECIPE}");
 
     // The service starts while one node is up, and stays there as the others join.
     let said = desk.run(

@@ -135,7 +135,7 @@ fn rehearse(cluster: &Cluster) -> Result<String> {
         let script = format!(
             "crm_standby --node {idle} --update on; crm_resource --wait
              systole rehearse --for-real --watchdog {idle} | head -1
-             crm_attribute -N {idle} -n watchdog-fired-ms -G > /dev/null; crm_standby --node {idle} --delete"
+             crm_attribute -N {idle} -n watchdog-fired-ms -G > /dev/null; crm_standby --node {idle} --delete > /dev/null"
         );
         let report = cluster.run(&server, &script)?;
         cluster.restore(&[idle]).map(|()| report.trim().to_owned())

@@ -16,7 +16,7 @@ use std::time::Instant;
 const CLIENT: &str = "node4";
 const BMC_IMAGE: &str = "bmc";
 /// The watchdog timeout that the page sets.
-const WATCHDOG_S: u32 = 10;
+const WATCHDOG_S: u32 = 5;
 
 pub(super) fn boot(paths: &LabPaths, stack: &Stack) -> Result<Testbed> {
     let name = &*stack.image_name(INSTALL);
@@ -73,14 +73,15 @@ pub(super) fn test(testbed: &mut Testbed) -> Result<String> {
     testbed.ask(&Request::Boot(victim.clone()))?;
     until_online(testbed)?;
 
+    let switched = testbed.read_trace()?.switched(CLIENT, &victim);
     testbed.run_within(
         STEP_TIMEOUT,
         &successor,
         &format!("crm_resource --cleanup; crm_resource --wait; stonith_admin --reboot {victim}"),
     )?;
     ensure!(
-        testbed.read_trace()?.switched(CLIENT, &victim) == 4,
-        "the BMC has not switched {victim} off and on, for the page and again now"
+        testbed.read_trace()?.switched(CLIENT, &victim) == switched + 2,
+        "the BMC has not switched {victim} off and on"
     );
     until_online(testbed)?;
     tune(testbed, &successor)?;

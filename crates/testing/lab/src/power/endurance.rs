@@ -16,9 +16,11 @@ const CHURN: &str = "systemctl is-active -q churn || systemd-run -q -u churn sh 
 const TRIALS: [fn(&Cluster, usize) -> Result<()>; 6] =
     [lose_one, lose_two, restart_daemons, reload, maintenance, overload];
 
-pub(super) fn test(cluster: &Cluster) -> Result<String> {
+pub(super) fn test(cluster: &mut Cluster) -> Result<String> {
     let (began, mut count) = (Instant::now(), 0);
     while began.elapsed() < DURATION {
+        // The search for the DC asks only nodes that the trace shows as powered.
+        cluster.testbed.read_trace()?;
         cluster.testbed.members().iter().try_for_each(|node| cluster.run(node, CHURN).map(drop))?;
         TRIALS[count % TRIALS.len()](cluster, count / TRIALS.len())?;
         count += 1;
@@ -72,12 +74,14 @@ fn restart_daemons(cluster: &Cluster, round: usize) -> Result<()> {
 
 fn reload(cluster: &Cluster, round: usize) -> Result<()> {
     harmless(cluster, || {
-        for token_ms in [2_000, 1_000] {
+        for token_ms in [3_000, 1_000] {
             let edit = format!("sed -i 's/token: .*/token: {token_ms}/' /etc/corosync/corosync.conf");
             cluster.testbed.members().iter().try_for_each(|node| cluster.run(node, &edit).map(drop))?;
             cluster.run(node(cluster, round), "corosync-cfgtool -R; sleep 5")?;
         }
-        Ok(())
+        // The next trials are to meet the shorter lease.
+        let is_short = |status: &str| status.contains("counts as fenced within 7.");
+        cluster.testbed.until_run(node(cluster, round), "systole status || true", is_short)
     })
 }
 
