@@ -146,7 +146,7 @@ fn migrating_to_stopping_guests<'a>(
 /// Lists the primitives whose restart Pacemaker's propagation misses or does not pass on, each with the action that begins it:
 ///
 /// - a dependent that would run on, although no instance of its provider does;
-/// - that provider if it restarts, as a group does with its guest;
+/// - that provider if it restarts, as a group does with its guest, or a promoted instance after what it is ordered after;
 /// - a dependent that would migrate, although its provider was lost;
 /// - a resource that would migrate to a guest before that restarts.
 pub(super) fn unseen_restarts(
@@ -180,7 +180,7 @@ pub(super) fn unseen_restarts(
             all.iter().any(changes_role) && !all.iter().any(|&id| stays(status, actions, id, &changes[0]))
         };
         let gone = Vec::from_iter(members(cluster, *provider).filter(is_gone).flatten());
-        if changes[0] == Task::Stop && !running.is_empty() {
+        if !running.is_empty() {
             found.extend(gone.iter().copied().filter(restarts).map(|id| (id, Task::Stop)));
         }
         // Pacemaker pairs interleaved instances, but not through the pseudo-action of `clone-min`.
