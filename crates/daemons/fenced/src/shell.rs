@@ -5,8 +5,9 @@ use crate::core::{Capabilities, Config, Effect, Event, Fencer, Run};
 use crate::redaction::masked;
 use crate::watchdog_file::WatchdogFile;
 use agents::option_list;
+use agents::run::{Ledger, Orphan};
 use agents::secrets::Secrets;
-use agents::{AgentEnvironment, Catalogue, Finder, Standard, fence, run};
+use agents::{AgentEnvironment, Call, Catalogue, Finder, Standard, fence, run};
 use messages::core::{EffectId, Service};
 use messages::fencer::{ActionResult, SbdState};
 use model::options::Reader;
@@ -56,13 +57,33 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     };
     let log = &environment.log;
     let surroundings = AgentEnvironment::of_daemon(Service::Fenced.program(), log.file.as_deref(), log.debug);
-    let agents = Agents { finder, surroundings, secrets: Secrets::of_this_node(), private: Arc::default() };
-    runtime::run(
+    let ledger = open_ledger(&environment.paths);
+    kill_recorded(ledger.as_ref());
+    let secrets = Secrets::of_this_node();
+    let agents = Agents { finder, surroundings, secrets, private: Arc::default(), ledger: ledger.clone() };
+    let code = runtime::run(
         daemon,
         &environment,
         core,
         Machine { agents, paths: environment.paths.clone(), saves: Burst::default(), kills: BTreeMap::new() },
-    )
+    );
+    kill_recorded(ledger.as_ref());
+    code
+}
+
+fn open_ledger(paths: &Paths) -> Option<Ledger> {
+    // Outside the daemons' runtime directory, which users other than root can write.
+    let folder = paths.run.with_file_name("systole-fence-agents");
+    let warn =
+        |error: &_| tracing::warn!("Cannot record running fence agents in {}: {error}", folder.display());
+    Ledger::open(folder.clone()).inspect_err(warn).ok()
+}
+
+/// Kills the agents that must not outlive this fencer, or should not have outlived its predecessor.
+fn kill_recorded(ledger: Option<&Ledger>) {
+    for Orphan { pid, action, resource, .. } in ledger.into_iter().flat_map(Ledger::kill_orphans) {
+        tracing::warn!("Killed the agent for '{action}' using {resource} (PID {pid}): its fencer has ended");
+    }
 }
 
 /// Returns the first half of the random UUID that the kernel draws at each boot, see random(4).
@@ -88,6 +109,8 @@ struct Agents {
     secrets: Secrets,
     /// The parameters that any described agent marks as private.
     private: Arc<Mutex<BTreeSet<String>>>,
+    /// Records the agents with [`Run::ends_with_fencer`].
+    ledger: Option<Ledger>,
 }
 
 impl Effects<Fencer> for Machine {
@@ -153,7 +176,16 @@ impl Agents {
                 "Fence agent or its secrets could not be read within timeout".to_owned(),
             );
         }
-        let mut outcome = run::run(&invocation, kill).await;
+        let record = Call {
+            provider: "",
+            agent: &wanted.agent,
+            resource: &wanted.device,
+            action: &wanted.action,
+            parameters: &BTreeMap::new(),
+            timeout_ms: invocation.timeout_ms,
+        };
+        let ledger = self.ledger.as_ref().filter(|_| wanted.ends_with_fencer);
+        let (mut outcome, _) = run::watch(&invocation, ledger.map(|ledger| (ledger, &record)), kill).await;
         let private = self.private.lock().unwrap_or_else(PoisonError::into_inner);
         outcome.stderr = masked(&outcome.stderr, &wanted.parameters, &parameters, &private);
         Event::exited(&invocation, outcome)
@@ -197,6 +229,40 @@ mod tests {
             surroundings: AgentEnvironment::of_daemon("pacemaker-fenced", Some(Path::new("/log")), false),
             secrets: Secrets::in_folder(&folder.join("secrets")),
             private: Arc::default(),
+            ledger: Ledger::open(folder.join("ledger")).ok(),
+        }
+    }
+
+    fn run_of(action: &str, parameters: &[(&str, &str)]) -> Run {
+        Run {
+            device: "ipmi".into(),
+            agent: "fence_echo".into(),
+            action: action.into(),
+            target: None,
+            alias: None,
+            parameters: parameters.iter().map(|&(name, value)| (name.to_owned(), value.to_owned())).collect(),
+            host_argument: None,
+            timeout_s: 20,
+            ends_with_fencer: false,
+        }
+    }
+
+    #[tokio::test]
+    async fn only_marked_agents_end_with_the_fencer() {
+        for ends_with_fencer in [false, true] {
+            let folder = tempfile::tempdir().unwrap();
+            let agents =
+                with_agent(folder.path(), r#"touch "$0.began"; until [ -e "$0.go" ]; do sleep 0.02; done"#);
+            let exit = async {
+                while !folder.path().join("fence_echo.began").exists() {
+                    tokio::time::sleep(Duration::from_millis(10)).await;
+                }
+                kill_recorded(agents.ledger.as_ref());
+                std::fs::write(folder.path().join("fence_echo.go"), "").unwrap();
+            };
+            let wanted = Run { ends_with_fencer, ..run_of("reboot", &[]) };
+            let (event, ()) = tokio::join!(agents.perform(&wanted, std::future::pending()), exit);
+            assert!(matches!(event, Event::Exited { result, .. } if result.is_ok() != ends_with_fencer));
         }
     }
 
@@ -215,16 +281,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let agent = folder.path().join("fence_echo");
         let agents = with_agent(folder.path(), "cat");
-        let wanted = Run {
-            device: "ipmi".into(),
-            agent: "fence_echo".into(),
-            action: "monitor".into(),
-            target: None,
-            alias: None,
-            parameters: [("passwd".to_owned(), agents::secrets::MAGIC.to_owned())].into(),
-            host_argument: None,
-            timeout_s: 20,
-        };
+        let wanted = run_of("monitor", &[("passwd", agents::secrets::MAGIC)]);
         let Event::Exited { result, .. } = agents.perform(&wanted, std::future::pending()).await else {
             panic!("it was run")
         };

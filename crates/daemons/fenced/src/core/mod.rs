@@ -89,6 +89,8 @@ pub struct Run {
     /// The parameter that passes the target to the agent.
     pub host_argument: Option<String>,
     pub timeout_s: u32,
+    /// The agent must not outlive the fencer, which alone could kill it when its target returns (rule F11).
+    pub ends_with_fencer: bool,
 }
 
 /// The result of an [`Effect`].

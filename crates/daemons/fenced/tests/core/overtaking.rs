@@ -165,14 +165,14 @@ fn a_fencer_that_loses_quorum_kills_its_overtaken_agent() {
 }
 
 #[test]
-fn a_target_that_is_back_with_another_boot_was_reset() {
-    for (action, boot, is_done) in [("reboot", 1, true), ("reboot", 0, false), ("off", 1, false)] {
+fn a_target_that_is_back_is_spared_and_counts_as_reset_only_with_another_boot() {
+    for (action, boot, is_done) in [("reboot", 1, Some(true)), ("reboot", 0, Some(false)), ("off", 1, None)] {
         let mut fencing = Fencing::new(cluster(true, &["a", "watchdog"]), action);
         fencing.world.machine("n3").boot = boot;
         fencing.world.join("n3");
         assert_eq!(
-            (fencing.answer_after(0) == OK, fencing.world.killed.len()),
-            (is_done, is_done.into()),
+            (fencing.answer_after(0).map(|result| result.is_ok()), fencing.world.killed.len()),
+            (is_done, is_done.is_some().into()),
             "{action}"
         );
     }

@@ -123,6 +123,9 @@ impl Runner<'_> {
             parameters: device.parameters.clone(),
             host_argument: device.host_argument.clone(),
             timeout_s: job.timeout_s.saturating_sub(spent_s).max(1),
+            ends_with_fencer: self.watchdog.uses_leases()
+                && is_fencing_action(&job.action)
+                && job.target.as_deref().is_some_and(|target| !self.nodes.is_local(target)),
         };
         let notice = (action != job.action).then(|| {
             format!(

@@ -85,10 +85,12 @@ pub(super) struct Attempt {
     /// The result of the last step, and (below) the last node that has used a device.
     result: ActionResult,
     delegate: Option<String>,
-    /// The target's watchdog has decided the operation, and the devices only finish their work (rule F11).
+    /// The target's watchdog or its return has decided the operation, and the devices only finish their work (rule F11).
     is_overtaken: bool,
     /// The target has been absent during the attempt, and has had no fencer since.
     is_target_gone: bool,
+    /// The target has been absent during the attempt.
+    has_target_left: bool,
     /// The ID of the target's boot when the attempt began.
     target_boot: Option<u64>,
 }
@@ -107,6 +109,7 @@ impl Attempt {
             delegate: None,
             is_overtaken: false,
             is_target_gone: false,
+            has_target_left: false,
             target_boot: None,
         }
     }

@@ -8,6 +8,7 @@ use super::{Driver, FenceAction, Flow, Phase, Step};
 use crate::core::timers::{Deadline, Timer};
 use messages::core::Level;
 use messages::fencer::{ActionResult, WATCHDOG_ID};
+use model::ExecStatus;
 use std::ops::ControlFlow::{Break, Continue};
 use std::time::Duration;
 
@@ -28,6 +29,7 @@ impl Driver<'_> {
         let (nodes, target) = (self.around.nodes, &self.order.target);
         let is_absent = nodes.sighting(target).is_none();
         self.attempt.is_target_gone = (self.attempt.is_target_gone || is_absent) && !nodes.is_active(target);
+        self.attempt.has_target_left |= is_absent;
         if self.is_watched() && self.attempt.is_target_gone {
             self.around.io.set_timer(Timer::InspectLeases, Duration::ZERO);
         }
@@ -64,8 +66,22 @@ impl Driver<'_> {
         if boots.is_some_and(|(before, now)| before != now) {
             self.was_reset("it has booted")
         } else {
-            Continue(())
+            self.spare_returned_target()
         }
+    }
+
+    /// Fails an attempt whose device would reset a target that is back. A new DC knows nothing of it, and may give that node resources.
+    fn spare_returned_target(&mut self) -> Flow {
+        let is_back = self.attempt.has_target_left && self.around.nodes.is_active(&self.order.target);
+        if !(is_back
+            && matches!(self.attempt.step, Step::Delegated { .. })
+            && self.is_watched()
+            && self.may_overtake())
+        {
+            return Continue(());
+        }
+        self.attempt.is_overtaken = true;
+        Break(ActionResult::not_done(ExecStatus::Cancelled, "Target returned before a device had acted"))
     }
 
     fn was_reset(&mut self, evidence: &str) -> Flow {
