@@ -9,14 +9,14 @@ use crate::request::Request;
 use crate::runner::{Cell, Results, Runner, Slot};
 use crate::stack::Stack;
 use crate::vm;
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use cluster::{Cluster, Tuning};
 use std::time::{Duration, SystemTime};
 
 const DEFAULTS: Tuning = Tuning { name: "defaults", token_ms: 3_000, totem: "", watchdog_s: 5 };
 /// That of the installation page.
 const LAN: Tuning = Tuning { name: "lan", token_ms: 1_000, totem: "token_coefficient: 0\n", watchdog_s: 5 };
-/// What `systole tune` recommends for a quiet network.
+/// The recommendation of `systole tune` for a quiet network.
 const LOWEST: Tuning = Tuning {
     name: "lowest",
     token_ms: 270,
@@ -28,7 +28,7 @@ const LOWEST: Tuning = Tuning {
 enum Fault {
     /// The node loses its power.
     Cord,
-    /// It is cut off, and runs on.
+    /// The node is cut off, and runs on.
     Cable,
     /// Corosync and SBD stop, so that only the watchdog ends the service.
     Hang,
@@ -52,6 +52,13 @@ pub fn run(runner: &Runner) -> Result<Results> {
     cells.push(
         Cell::new("lan/rehearsal", |slot| rehearse(containers(slot, stack, 3, LAN)?)).sharing(LAN.name),
     );
+    for (name, script) in [
+        ("lan/fencer-killed", "pkill -KILL -f 'pacemaker-fence[d]'"),
+        ("lan/fencer-stopped", "systemctl restart --no-block pacemaker"),
+    ] {
+        let test = move |slot: &mut Slot| end_fencer(containers(slot, stack, 3, LAN)?, script);
+        cells.push(Cell::new(name, test).sharing(LAN.name));
+    }
     cells.push(Cell::new("endurance", |slot| endurance::test(containers(slot, stack, 5, LAN)?)));
     runner.run(cells)
 }
@@ -121,6 +128,24 @@ impl Fault {
             Ok(at)
         })
     }
+}
+
+/// Ends the fencer whose agent still waits for a lost node's BMC. The agent must not stay behind, where it could reset that node later.
+fn end_fencer(cluster: &Cluster, script: &str) -> Result<String> {
+    let (victim, runs) = (cluster.server()?, cluster.runs()?.len());
+    cluster.sparing_all_but(&[&victim], || {
+        cluster.silence_bmc(&victim)?;
+        Fault::Cord.inject(cluster, &victim)?;
+        cluster.until_recovered(runs)?;
+        let mut others = cluster.testbed.members().iter().filter(|node| **node != victim);
+        let delegate = others.find(|node| cluster.run(node, "ls /run/systole-fence-agents | grep .").is_ok());
+        let delegate = delegate.context("no node runs a fence agent")?;
+        cluster.run(delegate, script)?;
+        cluster.testbed.until_run(delegate, "journalctl -b -t pacemaker-fenced", |log| {
+            log.contains("Killed the agent for 'reboot'")
+        })?;
+        cluster.restore(&[&victim]).map(|()| "the agent was killed".to_owned())
+    })
 }
 
 /// Has `systole rehearse` let the watchdog of an idle node fire.
