@@ -17,7 +17,7 @@ use xml::Element;
 pub const WATCHDOG: &str = "watchdog";
 /// The node attribute with the time of the last real fencing test, in seconds since the epoch.
 pub const LAST_TEST_ATTRIBUTE: &str = "fencing-proof";
-/// The same for the node's watchdog, and the attribute with the time that it took to fire.
+/// The same for the node's watchdog, which is 0 after a failed test, and the attribute with the time that it took to fire.
 pub const LAST_WATCHDOG_TEST_ATTRIBUTE: &str = "watchdog-proof";
 pub const WATCHDOG_FIRED_ATTRIBUTE: &str = "watchdog-fired-ms";
 
@@ -111,16 +111,19 @@ pub fn target_plans(cib: &Element, now: WallTime, only: Option<&str>) -> Vec<Tar
                 devices: ids.iter().map(|id| prop(id)).collect(),
             })
             .collect();
+        let name = node.name.to_lowercase();
+        let may = |targets: &Option<BTreeSet<String>>| targets.as_ref().is_none_or(|all| all.contains(&name));
         if steps.is_empty() {
-            let name = node.name.to_lowercase();
-            let may =
-                |targets: &Option<BTreeSet<String>>| targets.as_ref().is_none_or(|all| all.contains(&name));
             let able = devices.iter().filter(|device| device.id != WATCHDOG && may(&device.targets));
             steps.extend(able.map(|device| {
                 let must_list = device.targets.is_none();
                 Step { level: None, devices: vec![Device { must_list, ..prop(&device.id) }] }
             }));
             steps.extend(has_watchdog.then(|| Step { level: None, devices: vec![prop(WATCHDOG)] }));
+        }
+        // The host list of the watchdog device excludes nodes from fencing by watchdog.
+        if devices.iter().any(|device| device.id == WATCHDOG && !may(&device.targets)) {
+            steps.retain(|step| !step.is_watchdog());
         }
         TargetPlan { target: node.name.to_string(), steps }
     };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What the local SBD knows of the nodes' leases (rule F10). It publishes this in a file, for the fencer and the controller.
+//! The local SBD's report on the nodes' leases (rule F10). SBD publishes this in a file, for the fencer and the controller.
 
 use std::fmt;
 

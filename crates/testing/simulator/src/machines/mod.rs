@@ -201,7 +201,7 @@ pub struct Machines {
     sbd_states: BTreeMap<String, SbdState>,
     /// How often each machine has lost its power.
     resets: BTreeMap<String, u64>,
-    /// What each node's SBD has published of the leases.
+    /// The lease report that each node's SBD has published.
     pub(crate) lease_reports: BTreeMap<String, messages::fencer::LeaseReport>,
     /// The content of each node's `watchdogs.xml`.
     saved_watchdogs: BTreeMap<String, Vec<Announcement>>,

@@ -176,7 +176,7 @@ impl World {
         }
     }
 
-    /// What the agent has not yet had its device do stays undone.
+    /// A device action that the agent has not yet triggered does not take place.
     fn kill_fence_agent(&mut self, place: Place, run: EffectId) {
         let Some(scheduled) = self.fence_agents.remove(&(place.0, run)) else { return };
         self.physics.call_off(&scheduled);

@@ -17,7 +17,7 @@ pub struct Beacon {
     pub term: Option<Duration>,
     /// The digest of the node list by which the sender counts votes.
     pub list: u64,
-    /// What the sender has last heard of the other nodes, by their IDs.
+    /// The sender's records of the other nodes' last beacons, by node ID.
     pub heard: BTreeMap<u32, Heard>,
     /// Set while the sender waits for its watchdog to fire.
     pub test: Option<WatchdogTest>,

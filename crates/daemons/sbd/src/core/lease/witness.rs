@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a node knows of the others' leases, from their beacons and from the testimony of its peers.
+//! Concludes which leases have expired, from the other nodes' beacons and testimonies.
 
 use super::beacon::{Beacon, Heard};
 use super::ring::Ring;
@@ -9,12 +9,12 @@ use model::sbd::LeaseTimes;
 use model::{Flaw, Instant, flaw};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What has become of the sender of a beacon.
+/// The state of a beacon's sender since that beacon.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Presence {
     InGroup(Incarnation),
     Lost,
-    /// Its node is a member again, and may have booted.
+    /// The node is a member again, and may have booted.
     Replaced,
 }
 

@@ -2,7 +2,7 @@
 //! The lint rules for fencing by watchdog. Only a running node knows its watchdog and its timeouts, so its controller does those checks.
 
 use crate::failure::one_line;
-use crate::leases::is_cluster_node;
+use crate::leases::{has_failed_test, is_cluster_node};
 use crate::lint::facts::Facts;
 use crate::lint::{Found, Rule, Severity};
 use crate::rehearse::{self, TargetPlan};
@@ -50,6 +50,19 @@ pub(super) const RULES: &[Rule] = &[
         remedy: "use SBD without a disk on three or more nodes, set stonith-watchdog-timeout, and make watchdog a level of its own",
         check: unused_lease,
     },
+    Rule {
+        id: "SL195",
+        name: "watchdog-failed-test",
+        severity: Severity::Danger,
+        consequence: "a node that hangs counts as fenced while it may still run its resources",
+        remedy: "correct SBD_WATCHDOG_DEV or SBD_WATCHDOG_TIMEOUT there, and repeat systole rehearse --for-real --watchdog",
+        check: |facts, found| {
+            let failed = facts.cluster.nodes.iter().filter(|node| has_failed_test(node));
+            found.extend(failed.map(|node| {
+                of_node(&node.name, format!("the watchdog of {} has failed its last test", node.name))
+            }));
+        },
+    },
 ];
 
 fn of_node(name: &str, text: String) -> Found {
@@ -89,11 +102,13 @@ fn unused_lease(facts: &Facts<'_>, found: &mut Vec<Found>) {
         let id = facts.property(name).and_then(|pair| pair.id()).map(str::to_owned);
         found.push(Found { element: "nvpair".to_owned(), id, text: format!("{name} {text}") });
     }
-    let has_levels = |plan: &TargetPlan| plan.steps.iter().any(|step| step.level.is_some());
-    for plan in leased(facts).filter(|plan| has_levels(plan) && !plan.has_watchdog()) {
+    for plan in leased(facts).filter(|plan| !plan.has_watchdog()) {
         found.push(of_node(
             &plan.target,
-            format!("no fencing level of {} is its watchdog alone", plan.target),
+            format!(
+                "no fencing level of {} is its watchdog alone, or the watchdog device excludes it",
+                plan.target
+            ),
         ));
     }
     reported(facts, LEASE_PROBLEM, found);

@@ -15,7 +15,7 @@ use std::time::Duration;
 const EXPIRY_IS_TRUE: &str = "a lease that is reported as expired has reset its node";
 const EXPIRES: &str = "a lease is reported as expired";
 const HOLDER: usize = 0;
-/// It gives a term of 2.4 s, and an expiry of 3.37 s.
+/// This timeout gives a term of 2.4 s, and an expiry of 3.37 s.
 const WATCHDOG: Duration = Duration::from_secs(2);
 const ROUND: Duration = Duration::from_millis(1_150);
 /// The short rounds before the first fault, in which the lease begins, and all rounds.

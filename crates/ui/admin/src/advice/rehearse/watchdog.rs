@@ -45,8 +45,8 @@ pub(super) fn test(
     let files = compat::Host::from_environment().sbd_files();
     let (Some((id, wait)), Some(before)) = (lease_of(cib, now, node), runtime::sbd::leases(&files)) else {
         let text = format!(
-            "cannot time the watchdog of {node}: it and this node need leases. Set fencing-watchdog-lease=true, and wait \
-             until 'systole status' shows their time"
+            "cannot time the watchdog of {node}: it and this node need leases. With fencing-watchdog-lease=true, a node \
+             reports its lease within a minute of its start"
         );
         return Err(Failure::new(ExitCode::UNAVAILABLE, text));
     };
@@ -68,6 +68,9 @@ pub(super) fn test(
     }
     ask(Update::unset(TEST_ATTRIBUTE))?;
     let unreliable = |fact: String| {
+        if let Err(failure) = keep(cib, node, &[(LAST_WATCHDOG_TEST_ATTRIBUTE, 0)]) {
+            return failure;
+        }
         let text = format!(
             "the watchdog of {node} {fact}: do not rely on it. Check SBD_WATCHDOG_DEV, and SBD's log there"
         );

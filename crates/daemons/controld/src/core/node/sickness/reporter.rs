@@ -45,7 +45,8 @@ impl SicknessReporter<'_> {
     }
 
     fn report_lease(&mut self, lease: Option<OwnLease>) {
-        let problem = "Corosync can give quorum to a partition without a majority of the nodes' votes";
+        let problem = "Corosync can give quorum to a partition without a majority of the nodes' votes; \
+                       after corosync-quorumtool -e, corosync-cfgtool -R ends that";
         self.publish(LEASE_PROBLEM, (lease == Some(OwnLease::SmallQuorum)).then(|| problem.to_owned()));
         let wait_ms =
             if let Some(OwnLease::Held { wait_ms }) = lease { Some(wait_ms.to_string()) } else { None };
