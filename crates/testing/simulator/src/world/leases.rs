@@ -12,7 +12,7 @@ use std::time::Duration;
 
 /// `SBD_WATCHDOG_TIMEOUT` beside leases. With [`DETECTION`], a lease resets a node before SBD's other checks do.
 pub(super) const WATCHDOG_S: u32 = 5;
-/// The detection time that SBD reads. It leaves a lease room for the longest lag of a node.
+/// The detection time that SBD reads.
 const DETECTION: Duration = Duration::from_secs(3);
 
 #[derive(Default)]
