@@ -8,11 +8,11 @@ use agents::option_list;
 use agents::run::{Ledger, Orphan};
 use agents::secrets::Secrets;
 use agents::{AgentEnvironment, Call, Catalogue, Finder, Standard, fence, run};
-use messages::core::{EffectId, Service};
+use messages::core::{EffectId, Level, Service};
 use messages::fencer::{ActionResult, SbdState};
 use model::options::Reader;
 use model::{ExecStatus, ExitCode};
-use runtime::{Burst, Daemon, Effects, Environment, Outcomes, Paths, command_line, flag};
+use runtime::{Burst, Daemon, Effects, Environment, Log, Outcomes, Paths, command_line, flag};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -57,8 +57,8 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     };
     let log = &environment.log;
     let surroundings = AgentEnvironment::of_daemon(Service::Fenced.program(), log.file.as_deref(), log.debug);
-    let ledger = open_ledger(&environment.paths);
-    kill_recorded(ledger.as_ref());
+    let ledger = open_ledger(&environment);
+    kill_recorded(ledger.as_ref(), &environment);
     let secrets = Secrets::of_this_node();
     let agents = Agents { finder, surroundings, secrets, private: Arc::default(), ledger: ledger.clone() };
     let code = runtime::run(
@@ -67,23 +67,33 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
         core,
         Machine { agents, paths: environment.paths.clone(), saves: Burst::default(), kills: BTreeMap::new() },
     );
-    kill_recorded(ledger.as_ref());
+    kill_recorded(ledger.as_ref(), &environment);
     code
 }
 
-fn open_ledger(paths: &Paths) -> Option<Ledger> {
+fn open_ledger(environment: &Environment) -> Option<Ledger> {
     // Outside the daemons' runtime directory, which users other than root can write.
-    let folder = paths.run.with_file_name("systole-fence-agents");
-    let warn =
-        |error: &_| tracing::warn!("Cannot record running fence agents in {}: {error}", folder.display());
-    Ledger::open(folder.clone()).inspect_err(warn).ok()
+    let folder = environment.paths.run.with_file_name("systole-fence-agents");
+    let report = |error: &_| {
+        warn(environment, &format!("Cannot record running fence agents in {}: {error}", folder.display()))
+    };
+    Ledger::open(folder.clone()).inspect_err(report).ok()
 }
 
 /// Kills the agents that must not outlive this fencer, or should not have outlived its predecessor.
-fn kill_recorded(ledger: Option<&Ledger>) {
+fn kill_recorded(ledger: Option<&Ledger>, environment: &Environment) {
     for Orphan { pid, action, resource, .. } in ledger.into_iter().flat_map(Ledger::kill_orphans) {
-        tracing::warn!("Killed the agent for '{action}' using {resource} (PID {pid}): its fencer has ended");
+        warn(
+            environment,
+            &format!("Killed the agent for '{action}' using {resource} (PID {pid}): its fencer has ended"),
+        );
     }
+}
+
+/// Logs outside the daemon's loop, which has a log of its own.
+fn warn(environment: &Environment, text: &str) {
+    let log = Log::open(&environment.log, &environment.local_node_name(), Service::Fenced.program());
+    log.write("shell", Level::Warning, text);
 }
 
 /// Returns the first half of the random UUID that the kernel draws at each boot, see random(4).
@@ -257,7 +267,7 @@ mod tests {
                 while !folder.path().join("fence_echo.began").exists() {
                     tokio::time::sleep(Duration::from_millis(10)).await;
                 }
-                kill_recorded(agents.ledger.as_ref());
+                agents.ledger.as_ref().unwrap().kill_orphans();
                 std::fs::write(folder.path().join("fence_echo.go"), "").unwrap();
             };
             let wanted = Run { ends_with_fencer, ..run_of("reboot", &[]) };
