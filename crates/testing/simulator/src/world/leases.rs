@@ -8,6 +8,7 @@ use ::sbd::core::inquisitor::Event;
 use ::sbd::core::lease::{self, Beacon, GROUP, RingSettings};
 use messages::core::Input;
 use messages::fencer::OwnLease;
+use model::sbd::LeaseTimes;
 use std::time::Duration;
 
 /// `SBD_WATCHDOG_TIMEOUT` beside leases. With [`DETECTION`], a lease resets a node before SBD's other checks do.
@@ -17,6 +18,8 @@ const DETECTION: Duration = Duration::from_secs(3);
 
 #[derive(Default)]
 pub(super) struct LeaseLink {
+    /// The time of this life's first report.
+    began_at: Option<Duration>,
     /// A beacon that waits for the next ring.
     unsent: Option<Beacon>,
     /// The inputs of a suspended node.
@@ -125,13 +128,20 @@ impl World {
     pub(super) fn publish_leases(&mut self, node: u32) {
         let Some(report) = self.sbds.get(&node).and_then(|sbd| sbd.inquisitor.leases()) else { return };
         self.set_alarm(node);
+        let clock = self.clock;
+        if let Some(link) = self.link(node) {
+            link.began_at.get_or_insert(clock);
+        }
         let name = self.name(node);
         let known = self.physics.lease_reports.insert(name.clone(), report.clone()).unwrap_or_default();
         for &other in report.expired.iter().filter(|other| !known.expired.contains(other)) {
             let text = format!("knows that the lease of {} has expired", self.name(other));
             self.note(&name, &text);
             let own = self.sbds.get(&other).and_then(|sbd| sbd.inquisitor.leases()).map(|it| it.own);
-            if matches!(own, Some(OwnLease::Held { .. })) {
+            // A life that is shorter than a term has no expired promise: a node that lags behind reports on the one before (rule F2).
+            let term = LeaseTimes::new(DETECTION, Duration::from_secs(WATCHDOG_S.into())).term;
+            let is_new = self.link(other).and_then(|link| link.began_at).is_some_and(|at| clock - at < term);
+            if matches!(own, Some(OwnLease::Held { .. })) && !is_new {
                 let text =
                     format!("sbd on {name}, at {:.3?}, {text}, but that node still holds it", self.clock);
                 self.broken_invariant.get_or_insert(text);
