@@ -54,7 +54,7 @@ pub fn run(runner: &Runner) -> Result<Results> {
     );
     for (name, script) in [
         ("lan/fencer-killed", "pkill -KILL -f 'pacemaker-fence[d]'"),
-        ("lan/fencer-stopped", "systemctl restart --no-block pacemaker"),
+        ("lan/fencer-stopped", "pkill -TERM -f 'pacemaker-fence[d]'"),
     ] {
         let test = move |slot: &mut Slot| end_fencer(containers(slot, stack, 3, LAN)?, script);
         cells.push(Cell::new(name, test).sharing(LAN.name));
