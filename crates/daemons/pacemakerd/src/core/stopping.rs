@@ -9,6 +9,10 @@ use super::{
 use messages::core::{Level, Output, Service};
 use model::{ExitCode, Now};
 
+/// The time from a stop signal to the first check. At the usual interval, six adopted subdaemons would take longer to stop than SBD's
+/// default timeout allows.
+const EXIT_CHECK_DELAY: std::time::Duration = std::time::Duration::from_millis(100);
+
 impl Pacemakerd {
     pub(super) fn stop(&mut self, now: Now) {
         if !matches!(self.phase, Phase::Waiting | Phase::Looking | Phase::Held { .. } | Phase::Running) {
@@ -45,6 +49,7 @@ impl Pacemakerd {
         let is_forced_in_the_end = child.service != Service::Controld;
         let force_at = is_forced_in_the_end.then(|| now.instant + STOP_TIMEOUT);
         self.phase = Phase::Stopping { force_at, remind_at: now.instant + STOP_REMINDER };
+        self.next_check = Some(now.instant + EXIT_CHECK_DELAY);
         self.signal(index, pid, StopSignal::Term);
     }
 
