@@ -135,6 +135,7 @@ impl Machine {
             self.settle();
             assert!(self.core.next_timeout().is_none_or(|next| next > at), "it never sleeps");
         }
+        self.now.instant = until;
     }
 
     fn shut_down(&mut self) {
