@@ -19,6 +19,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("messages", "model xml node-state"),
     ("scheduler", "model xml rules graph shell-quoting node-state"),
     ("election", "model messages"),
+    ("replication", "model"),
     ("history", "model xml merge messages node-state"),
     ("alerts", "model xml rules messages"),
     ("fencing-topology", "model xml rules messages"),

@@ -20,6 +20,7 @@ const PURE: &[(&str, &[&str])] = &[
     ("crates/domain/advice/src", &["tests"]),
     ("crates/domain/messages/src", &[]),
     ("crates/domain/election/src", &[]),
+    ("crates/domain/replication/src", &[]),
     ("crates/domain/history/src", &[]),
     ("crates/domain/alerts/src", &[]),
     ("crates/domain/fencing-topology/src", &[]),

@@ -93,6 +93,15 @@ flaws! {
     MinorityStatusWins, "minority-status-wins", "the status section comes with the best configuration, also from a minority";
     LoserDiscarded, "loser-discarded", "a CIB that loses in a join is replaced without a copy";
     MutualLoss, "mutual-loss", "two nodes can each lose an election to the other";
+    PgMinorityElects, "pg-minority-elects", "PostgreSQL is promoted with one vote less than a majority";
+    PgIncompleteVotes, "pg-incomplete-votes", "a PostgreSQL member votes before it has caught up";
+    PgVotesAttached, "pg-votes-attached", "a PostgreSQL member votes while it still streams from the old primary";
+    PgRanksByLsn, "pg-ranks-by-lsn", "PostgreSQL members are ranked without their timelines";
+    PgReusesTimeline, "pg-reuses-timeline", "two PostgreSQL members can be elected for the same timeline";
+    PgSkipsAncestry, "pg-skips-ancestry", "a diverged PostgreSQL standby connects to the primary";
+    PgFollowsOlder, "pg-follows-older", "a PostgreSQL member follows an older primary after its vote";
+    PgRewindsEarly, "pg-rewinds-early", "PostgreSQL is rewound before a majority follows the new primary";
+    PgMembersChangeAtOnce, "pg-members-change-at-once", "PostgreSQL's members change again before a majority has the last change";
 }
 
 /// Whether the mutant is enabled.

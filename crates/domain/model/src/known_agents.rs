@@ -111,6 +111,7 @@ pub const ALL: &[Agent] = &[
     mysql("mariadb"),
     mysql("mysql"),
     postgres("pgsqlms"),
+    postgres("postgresql"),
     // `pgsql_demote()` stops the server, `pgsql_real_stop()` removes the file only if no standby is active, and
     // `pgsql_replication_start()` fails on it.
     Agent {

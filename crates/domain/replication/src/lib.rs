@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The core of `ocf:systole:postgresql`: rules D1 to D12 of `docs/protocol.md`.
+//!
+//! Each member keeps a [`Record`] on its disk, and publishes a [`Report`] as a node attribute. [`Member::decide`] turns those
+//! and the state of the local server into one [`Step`]. [`elect`] is the election, which `status`, `drill` and the operations
+//! also call, through [`forecast`].
+
+mod election;
+mod log;
+mod member;
+mod members;
+mod record;
+mod report;
+mod score;
+mod view;
+
+pub use election::{Outcome, Vote, elect, forecast};
+pub use log::{Log, Lsn, Position, Timeline};
+pub use member::{Decision, Member, Step};
+pub use members::{Era, MEMBERS_MAX, MEMBERS_MIN, Members, Names};
+pub use record::{Condition, Pledge, Record};
+pub use report::{Attribute, Follower, Obstacle, Primary, Report, Reports, Stage, State};
+pub use score::score;
+pub use view::{Data, Goal, Job, Quorum, Server, Settings, Source, Standby, View};
+
+/// The name under which the agent is installed, for the provider `systole`.
+pub const AGENT: &str = "postgresql";

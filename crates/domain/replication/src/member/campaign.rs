@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Voting, and asking for votes (rules D3, D5, D6 and D12).
+
+use super::{Course, Member, Step, configure, has_vote, once_started, standby_settings};
+use crate::{
+    Condition, Era, Goal, Log, Members, Names, Outcome, Pledge, Quorum, Record, Report, Server, Settings,
+    Source, Standby, State, Timeline, View, Vote, elect,
+};
+use model::{Flaw, NodeName, flaw};
+
+impl Member {
+    /// Decides for a member with usable data and no primary.
+    pub(super) fn elect(&mut self, view: &View, record: &Record) -> Course {
+        let waiting = once_started(view, State::Waiting);
+        if self.campaign.is_some_and(|timeline| !record.is_pledged(timeline, &view.node)) {
+            self.campaign = None;
+        }
+        // The start comes first because it makes the data a standby's: a voter must never resume as a primary.
+        if view.server == Server::Stopped {
+            return (waiting, configure(view, standby_settings(view, None)));
+        }
+        if let Some(Pledge { timeline, candidate }) = request(view, record).filter(|_| has_vote(view)) {
+            // The receiver ends while the vote is being stored.
+            let detach = configure(view, standby_settings(view, None)).filter(|_| has_source(view));
+            return (waiting, detach.or(Some(Step::Store(record.pledged(*timeline, candidate)))));
+        }
+        let newest = peers(view, record).filter_map(|(_, report)| report.members.as_ref()).max();
+        if let Some(members) = newest.filter(|members| **members > record.members) {
+            return (waiting, Some(Step::Store(record.with_members(members))));
+        }
+        match (&view.server, view.log(), view.goal) {
+            (Server::Standby(standby), Some(log), Goal::Primary) => self.campaign(view, record, standby, log),
+            _ if may_stay_attached(view, record) => (waiting, None),
+            _ => (waiting, configure(view, standby_settings(view, None))),
+        }
+    }
+
+    fn campaign(&mut self, view: &View, record: &Record, standby: &Standby, log: &Log) -> Course {
+        let tally = |is_counted: &dyn Fn(&Report) -> bool| {
+            let own = Vote { node: &view.node, members: &record.members, log };
+            let all = view
+                .peers
+                .iter()
+                .filter(|(_, report)| report.system == Some(record.system) && is_counted(report));
+            let votes =
+                all.filter_map(|(node, report)| report.vote(node)).chain(has_vote(view).then_some(own));
+            elect(&view.node, &votes.collect::<Vec<_>>())
+        };
+        let expected = tally(&|_| true);
+        let is_forced = view.accepts_loss && !expected.is_possible();
+        let timeline = self.campaign.filter(|&timeline| !is_outbid(view, record, timeline));
+        let Some(timeline) = timeline else {
+            // A campaign that cannot win would only use up a number.
+            self.campaign = (expected.is_possible() || is_forced).then(|| next_timeline(view, record, log));
+            let pledge = self.campaign.map(|timeline| Step::Store(record.pledged(timeline, &view.node)));
+            return (once_started(view, State::Waiting), pledge);
+        };
+        let won = match record.won(&view.node) {
+            Some(_) => record.members.clone(),
+            None if is_forced => forced(view, record, timeline),
+            None => Members { timeline, ..record.members.clone() },
+        };
+        let pledge = Some(Pledge { timeline, candidate: view.node.clone() });
+        let source = match tally(&|report| report.is_frozen && report.pledge == pledge) {
+            _ if is_forced || record.members == won => Ok(()),
+            Outcome::Elected => Ok(()),
+            Outcome::Behind(node) => Err(Some(Source { node, timeline: None })),
+            _ => Err(None),
+        };
+        let quorum = Quorum::of(&view.node, &won, timeline);
+        let step =
+            configure(view, Settings { source: source.clone().err().flatten(), quorum }).or_else(|| {
+                // A promotion replays only what recovery can reach, which may be less than the WAL's files have.
+                let has_replayed = standby.replayed.is_some_and(|lsn| lsn >= log.end.lsn);
+                if source.is_err() || !has_replayed {
+                    None
+                } else if standby.knows_later_timeline {
+                    Some(Step::Stop)
+                } else if record.members != won {
+                    let record = Record { members: won, held: log.end, ..record.clone() };
+                    Some(Step::Store(Record { condition: Condition::Complete, ..record }))
+                } else {
+                    Some(Step::Promote(timeline))
+                }
+            });
+        (State::Candidate, step)
+    }
+}
+
+/// Returns the members of the same database and era.
+fn peers<'a>(view: &'a View, record: &'a Record) -> impl Iterator<Item = (&'a NodeName, &'a Report)> {
+    view.peers.iter().filter(|(_, report)| {
+        report.system == Some(record.system)
+            && report.members.as_ref().is_some_and(|it| it.era == record.members.era)
+    })
+}
+
+/// Returns the highest campaign for which this member may still vote.
+fn request<'a>(view: &'a View, record: &'a Record) -> Option<&'a Pledge> {
+    let candidates = peers(view, record).filter(|(_, report)| report.state == State::Candidate);
+    let highest =
+        candidates.filter_map(|(_, report)| report.pledge.as_ref()).max_by_key(|pledge| pledge.timeline)?;
+    let is_reused = flaw::has(Flaw::PgReusesTimeline) && record.pledge.as_ref() != Some(highest);
+    (highest.timeline > record.reserved || is_reused).then_some(highest)
+}
+
+/// Whether a voter can no longer vote for this campaign.
+fn is_outbid(view: &View, record: &Record, timeline: Timeline) -> bool {
+    let is_taken = |report: &Report| report.reserved >= timeline && report.pledge != record.pledge;
+    let is_open = record.won(&view.node).is_none() && !flaw::has(Flaw::PgReusesTimeline);
+    is_open && peers(view, record).any(|(_, report)| report.has_vote && is_taken(report))
+}
+
+fn next_timeline(view: &View, record: &Record, log: &Log) -> Timeline {
+    if flaw::has(Flaw::PgReusesTimeline) {
+        return log.end.timeline + 1;
+    }
+    let same_database = view.peers.values().filter(|report| report.system == Some(record.system));
+    let used =
+        same_database.map(|report| report.reserved.max(report.log.as_ref().map_or(0, |it| it.end.timeline)));
+    used.fold(record.reserved.max(log.end.timeline), Timeline::max).saturating_add(1)
+}
+
+/// The others join again like new members, since any of them may have records that this one lacks.
+fn forced(view: &View, record: &Record, timeline: Timeline) -> Members {
+    let eras = view.peers.values().filter_map(|report| Some(report.members.as_ref()?.era.number));
+    let era = Era { number: eras.fold(record.members.era.number, u32::max).saturating_add(1), timeline };
+    Members { era, timeline, version: 1, names: Names::from([view.node.clone()]) }
+}
+
+fn has_source(view: &View) -> bool {
+    view.settings.as_ref().is_none_or(|settings| settings.source.is_some())
+        && !flaw::has(Flaw::PgVotesAttached)
+}
+
+/// A primary has no report while its node's cluster services are stopped for maintenance, and still needs its standbys.
+fn may_stay_attached(view: &View, record: &Record) -> bool {
+    let is_silent = |source: &Source| {
+        source.timeline.is_some_and(|timeline| timeline >= record.promised())
+            && !view.peers.contains_key(&source.node)
+    };
+    match &view.settings {
+        Some(settings) => {
+            settings.source.as_ref().is_some_and(|it| is_silent(it) || flaw::has(Flaw::PgVotesAttached))
+        }
+        None => false,
+    }
+}

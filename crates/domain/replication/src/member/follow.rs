@@ -1,0 +1,225 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Following a primary, after a rewind or a copy if need be (rules D7 and D9).
+
+use super::{Course, Member, Step, configure, has_vote, once_started, standby_settings};
+use crate::{
+    Condition, Job, Log, Members, Obstacle, Position, Primary, Record, Report, Server, Source, Stage, State,
+    View,
+};
+use model::{Flaw, NodeName, flaw};
+
+/// The parts of a primary's report.
+struct Leader<'a> {
+    node: &'a NodeName,
+    system: u64,
+    members: &'a Members,
+    log: &'a Log,
+    primary: &'a Primary,
+}
+
+impl<'a> Leader<'a> {
+    fn of(node: &'a NodeName, report: &'a Report) -> Option<Leader<'a>> {
+        let (members, log, primary) = (report.members.as_ref()?, report.log.as_ref()?, report.primary()?);
+        Some(Leader { node, system: report.system?, members, log, primary })
+    }
+
+    fn source(&self) -> Source {
+        Source { node: self.node.clone(), timeline: Some(self.members.timeline) }
+    }
+
+    /// Returns the record of a member that follows this primary.
+    fn record(&self, old: Option<&Record>, condition: Condition) -> Record {
+        let timeline = self.members.timeline;
+        let old = old.filter(|old| old.system == self.system && old.members.era == self.members.era);
+        Record {
+            system: self.system,
+            members: old.map_or(self.members, |old| self.members.max(&old.members)).clone(),
+            reserved: old.map_or(timeline, |old| old.reserved.max(timeline)),
+            floor: timeline,
+            pledge: None,
+            condition,
+            held: old
+                .filter(|_| condition == Condition::Complete)
+                .map_or(Position::default(), |old| old.held),
+        }
+    }
+
+    /// Whether timelines mean the same to this primary and to the owner of `record`, whose log ends at `end`.
+    fn shares_timelines(&self, record: &Record, end: Position) -> bool {
+        let (own, era) = (record.members.era, self.members.era);
+        own == era || own.number + 1 == era.number && end.timeline < era.timeline
+    }
+}
+
+impl Member {
+    pub(super) fn follow(&mut self, view: &View, node: &NodeName, report: &Report) -> Course {
+        self.campaign = None;
+        let Some(leader) = Leader::of(node, report) else { return (State::Waiting, None) };
+        let is_member = leader.members.names.contains(&view.node);
+        if !is_member && view.wanted.as_ref().is_none_or(|wanted| !wanted.contains(&view.node)) {
+            return blocked(view, Obstacle::NotListed);
+        }
+        let record = view.record.as_ref().filter(|record| record.system == leader.system);
+        let is_unusable = record.is_some_and(|record| record.condition == Condition::Unusable);
+        if view.data.as_ref().is_some_and(|data| data.system != leader.system) && !is_unusable {
+            return (State::Blocked(Obstacle::OtherDatabase), None);
+        }
+        // A former primary's data becomes a standby's before its record changes, or it would look promoted by hand.
+        if view.server == Server::Stopped
+            && !is_unusable
+            && view.log().is_some()
+            && view.data.as_ref().is_some_and(|data| !data.is_standby)
+        {
+            return (State::Starting, configure(view, standby_settings(view, None)));
+        }
+        if let Some(course) = record.and_then(|record| keep_promises(view, record, &leader)) {
+            return course;
+        }
+        let Some(log) = view.log().filter(|_| !is_unusable) else {
+            return self.without_usable_data(view, &leader);
+        };
+        if record.is_some_and(|record| !leader.shares_timelines(record, log.end)) {
+            return copy(view, &leader);
+        }
+        if !leader.log.descends_from(log.end) && !flaw::has(Flaw::PgSkipsAncestry) {
+            return self.diverged(view, record, log, &leader);
+        }
+        let is_streaming = matches!(&view.server, Server::Standby(standby) if standby.is_streaming);
+        if log.end.lsn < leader.primary.oldest && !is_streaming {
+            return copy(view, &leader);
+        }
+        if matches!(view.job, Some(Job::Copying(_) | Job::Copied(_))) {
+            return (State::Copying, Some(Step::CancelCopy));
+        }
+        stream(view, record, log, &leader, is_streaming)
+    }
+
+    fn without_usable_data(&mut self, view: &View, leader: &Leader<'_>) -> Course {
+        match view.log() {
+            Some(log) if std::mem::take(&mut self.may_rewind) && view.server == Server::Stopped => {
+                (State::Rewinding, Some(Step::Rewind(leader.node.clone(), log.common_end(leader.log))))
+            }
+            _ => copy(view, leader),
+        }
+    }
+
+    /// A rewind changes the data in place. It waits until a majority has everything that it could destroy.
+    fn diverged(&mut self, view: &View, record: Option<&Record>, log: &Log, leader: &Leader<'_>) -> Course {
+        let can_rewind = has_vote(view) && view.data.as_ref().is_some_and(|data| data.can_rewind);
+        // After a forced promotion, the records that a rewind removes may be acknowledged commits.
+        let record = record.filter(|record| can_rewind && record.members.era == leader.members.era);
+        let (Some(record), false) = (record, leader.primary.stage == Stage::Overdue) else {
+            return copy(view, leader);
+        };
+        if matches!(view.job, Some(Job::Copying(_) | Job::Copied(_))) {
+            return (State::Diverged, Some(Step::CancelCopy));
+        }
+        let is_safe = leader.primary.stage == Stage::Confirmed || flaw::has(Flaw::PgRewindsEarly);
+        let is_due = is_safe && leader.primary.is_checkpointed;
+        self.may_rewind &= is_due;
+        let step = match &view.server {
+            Server::Stopped if self.may_rewind => {
+                Some(Step::Store(leader.record(Some(record), Condition::Unusable)))
+            }
+            Server::Standby(standby)
+                if is_due && view.is_frozen() && standby.replayed >= Some(log.end.lsn) =>
+            {
+                // The question shows that the primary admits this member, before the data is put at risk.
+                ask(view, leader).or_else(|| {
+                    self.may_rewind = true;
+                    Some(Step::Stop)
+                })
+            }
+            _ => configure(view, standby_settings(view, None)),
+        };
+        (State::Diverged, step)
+    }
+}
+
+fn blocked(view: &View, obstacle: Obstacle) -> Course {
+    let is_running = view.record.is_some() && matches!(view.server, Server::Standby(_));
+    (State::Blocked(obstacle), configure(view, standby_settings(view, None)).filter(|_| is_running))
+}
+
+/// Returns `None` if the member has promised nothing that forbids it to follow `leader`.
+fn keep_promises(view: &View, record: &Record, leader: &Leader<'_>) -> Option<Course> {
+    if record.members.era > leader.members.era {
+        return Some(blocked(view, Obstacle::LaterEra));
+    }
+    let is_allowed = record.members.era < leader.members.era || leader.members.timeline >= record.promised();
+    if is_allowed || flaw::has(Flaw::PgFollowsOlder) {
+        return None;
+    }
+    // Only an outdated report shows a primary below the floor.
+    let Some(pledge) = &record.pledge else { return Some((once_started(view, State::Waiting), None)) };
+    // A candidate never returns to a campaign, and notes a win in its members before it is promoted.
+    let has_lost = |report: &Report| {
+        let is_running = report.state == State::Candidate && report.pledge.as_ref() == Some(pledge);
+        let has_not_won = report.members.as_ref().is_some_and(|members| members.timeline < pledge.timeline);
+        report.reserved >= pledge.timeline && !is_running && has_not_won
+    };
+    let is_void = match pledge.candidate == view.node {
+        true => record.members.timeline < pledge.timeline,
+        false => view.peers.get(&pledge.candidate).is_some_and(has_lost),
+    };
+    Some(match is_void {
+        true => (State::Connecting, Some(Step::Store(Record { pledge: None, ..record.clone() }))),
+        false => blocked(view, Obstacle::Pledged(pledge.candidate.clone())),
+    })
+}
+
+/// Returns the step that asks for the primary's position, unless that is known.
+fn ask(view: &View, leader: &Leader<'_>) -> Option<Step> {
+    let is_known = view.target.is_some_and(|target| target.timeline == leader.members.timeline);
+    (!is_known).then(|| Step::AskPosition(leader.node.clone()))
+}
+
+fn stream(
+    view: &View,
+    record: Option<&Record>,
+    log: &Log,
+    leader: &Leader<'_>,
+    is_streaming: bool,
+) -> Course {
+    let settings = standby_settings(view, Some(leader.source()));
+    let is_attached = view.settings.as_ref().is_some_and(|it| it.source == settings.source);
+    let state =
+        if is_streaming && is_attached { State::Streaming } else { once_started(view, State::Connecting) };
+    let condition = if has_vote(view) { Condition::Complete } else { Condition::CatchingUp };
+    let following = leader.record(record, condition);
+    let may_attach = record.is_some_and(|record| {
+        record.members.era == leader.members.era
+            && record.promised() == following.floor
+            && record.condition == condition
+    });
+    // A standby of another manager keeps its connection until ours is known to work.
+    let question = ask(view, leader).filter(|_| condition != Condition::Complete);
+    let step = question.or_else(|| configure(view, settings).filter(|_| may_attach)).or_else(|| {
+        if record != Some(&following) {
+            return Some(Step::Store(following));
+        }
+        let has_caught_up =
+            state == State::Streaming && view.target.is_some_and(|target| log.contains(target));
+        (condition != Condition::Complete && has_caught_up)
+            .then(|| Step::Store(Record { condition: Condition::Complete, held: log.end, ..following }))
+    });
+    (state, step)
+}
+
+/// The old data keeps its vote until the copy is complete.
+fn copy(view: &View, leader: &Leader<'_>) -> Course {
+    let unusable = leader.record(view.record.as_ref(), Condition::Unusable);
+    let is_attached = matches!(view.server, Server::Standby(_)) && !view.is_frozen();
+    let step = match &view.job {
+        _ if is_attached => configure(view, standby_settings(view, None)),
+        Some(Job::Copying(source) | Job::Copied(source)) if *source != leader.source() => {
+            Some(Step::CancelCopy)
+        }
+        Some(Job::Copying(_)) => None,
+        Some(Job::Copied(_)) if view.server != Server::Stopped => Some(Step::Stop),
+        Some(Job::Copied(_)) if view.record.as_ref() != Some(&unusable) => Some(Step::Store(unusable)),
+        Some(Job::Copied(_)) => Some(Step::Replace),
+        _ => Some(Step::Copy(leader.source())),
+    };
+    (State::Copying, step)
+}

@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The decisions of one member. Each looks at the present state and names one step, so a member can be interrupted after any.
+
+mod campaign;
+mod follow;
+mod found;
+mod lead;
+
+use crate::{
+    Condition, Goal, Job, Log, Lsn, Obstacle, Primary, Quorum, Record, Report, Server, Settings, Source,
+    Stage, State, Timeline, View,
+};
+use model::{Flaw, NodeName, flaw};
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Step {
+    /// Replaces the record, durably.
+    Store(Record),
+    /// Starts the server as a standby, with settings that have no source (rule D3).
+    Start(Settings),
+    /// Begins a fast shutdown.
+    Stop,
+    /// Changes the settings of the running server, and ends a WAL receiver that has others.
+    Configure(Settings),
+    Promote(Timeline),
+    Checkpoint,
+    /// Asks a primary, over a replication connection, how far it has flushed its WAL.
+    AskPosition(NodeName),
+    /// Saves the WAL from this LSN on, and begins a rewind.
+    Rewind(NodeName, Lsn),
+    /// Begins a copy beside the data folder.
+    Copy(Source),
+    CancelCopy,
+    /// Sets the data aside, and puts the copy in its place.
+    Replace,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Decision {
+    /// True of the view, before the step.
+    pub report: Report,
+    pub step: Option<Step>,
+}
+
+/// A state and the next step.
+type Course = (State, Option<Step>);
+
+/// What a member remembers between decisions. It may lose this at any time.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Member {
+    /// The timeline for which it asks for votes. No number is used twice.
+    campaign: Option<Timeline>,
+    leadership: Option<lead::Leadership>,
+    /// Whether the server was stopped for a rewind, after it had replayed all of its WAL.
+    may_rewind: bool,
+}
+
+impl Member {
+    pub fn decide(&mut self, view: &View) -> Decision {
+        if view.goal != Goal::Primary || view.server == Server::Crashed {
+            self.campaign = None;
+        }
+        if !matches!(view.server, Server::Primary(_) | Server::Busy) {
+            self.leadership = None;
+        }
+        let (state, step) = self.course(view);
+        let record = view.record.as_ref();
+        // Voters release their pledges once a report shows that the campaign is over.
+        let is_candidate =
+            self.campaign.is_some_and(|it| record.is_some_and(|record| record.is_pledged(it, &view.node)));
+        let state = if is_candidate { State::Candidate } else { state };
+        let mut log = view.log().cloned();
+        if let Some(log) = &mut log {
+            log.forks.drain(..log.forks.len().saturating_sub(Log::FORKS_MAX));
+        }
+        let report = Report {
+            state,
+            system: view.data.as_ref().map(|data| data.system),
+            log,
+            members: record.map(|record| record.members.clone()),
+            has_vote: has_vote(view),
+            was_primary: view.data.as_ref().is_some_and(|data| !data.is_standby),
+            reserved: record.map_or(0, |record| record.reserved),
+            pledge: record.and_then(|record| record.pledge.clone()),
+            is_frozen: view.is_frozen() || flaw::has(Flaw::PgVotesAttached),
+            ..Report::default()
+        };
+        Decision { report, step }
+    }
+
+    fn course(&mut self, view: &View) -> Course {
+        if view.job == Some(Job::Rewinding) {
+            return (State::Rewinding, None);
+        }
+        if let Some(record) = &view.record {
+            if view.job == Some(Job::Finished) && record.condition == Condition::Unusable {
+                let record =
+                    Record { condition: Condition::CatchingUp, held: Default::default(), ..record.clone() };
+                return (State::Starting, Some(Step::Store(record)));
+            }
+            if is_promoted_by_hand(view, record) && record.condition != Condition::Unusable {
+                return (
+                    State::Diverged,
+                    Some(Step::Store(Record { condition: Condition::Unusable, ..record.clone() })),
+                );
+            }
+        }
+        match (&view.server, view.goal) {
+            (Server::Primary(_) | Server::Busy, Goal::Handover) => {
+                (self.leading(view, Some(Stage::Leaving)), None)
+            }
+            (_, Goal::Handover) => (State::Starting, None),
+            (Server::Crashed, _) => (State::Crashed, None),
+            (Server::Busy, _) => (self.leading(view, None), None),
+            (Server::Primary(flushed), _) => self.as_primary(view, flushed),
+            (Server::Stopped | Server::Standby(_), _) => match primary(view) {
+                Some((node, report)) => self.follow(view, node, report),
+                None => self.without_primary(view),
+            },
+        }
+    }
+
+    /// Returns the state of a member whose server cannot be asked.
+    fn leading(&self, view: &View, stage: Option<Stage>) -> State {
+        self.leadership.as_ref().map_or(State::Starting, |leadership| {
+            State::Primary(Primary { stage: stage.unwrap_or(leadership.stage(view)), ..Primary::default() })
+        })
+    }
+
+    fn without_primary(&mut self, view: &View) -> Course {
+        self.may_rewind = false;
+        if matches!(view.job, Some(Job::Copying(_) | Job::Copied(_))) {
+            return (State::Copying, Some(Step::CancelCopy));
+        }
+        let Some(data) = &view.data else { return (State::Empty, None) };
+        let Some(record) = &view.record else { return found::without_record(view) };
+        if data.system != record.system {
+            return (State::Blocked(Obstacle::OtherDatabase), None);
+        }
+        if record.condition == Condition::Unusable || data.log.is_none() {
+            return (State::Empty, None);
+        }
+        self.elect(view, record)
+    }
+}
+
+/// Returns the primary that a member should follow. A report may be outdated, so there can be several.
+fn primary(view: &View) -> Option<(&NodeName, &Report)> {
+    let primaries = view.peers.iter().filter(|(_, report)| report.primary().is_some());
+    primaries.max_by_key(|(_, report)| &report.members)
+}
+
+/// Rule D2.
+fn has_vote(view: &View) -> bool {
+    let (Some(record), Some(data), Some(log)) = (&view.record, &view.data, view.log()) else { return false };
+    let is_complete = record.condition == Condition::Complete && log.end >= record.held;
+    data.system == record.system
+        && !is_promoted_by_hand(view, record)
+        && (is_complete || flaw::has(Flaw::PgIncompleteVotes))
+}
+
+/// Whether the recorded database has left recovery without an election. Its timeline would outrank others that have more commits.
+fn is_promoted_by_hand(view: &View, record: &Record) -> bool {
+    let (Some(data), Some(log)) = (&view.data, view.log()) else { return false };
+    let is_elected = record.won(&view.node).is_some_and(|timeline| log.end.timeline <= timeline);
+    data.system == record.system && !data.is_standby && !is_elected
+}
+
+/// Returns the settings of a standby. It names standbys that it does not have, so that no commit is acknowledged if it is
+/// promoted by hand.
+fn standby_settings(view: &View, source: Option<Source>) -> Settings {
+    let quorum = view.record.as_ref().and_then(|record| Quorum::of(&view.node, &record.members, 0));
+    Settings { source, quorum }
+}
+
+/// Returns the step that gives the server these settings, if it lacks them.
+fn configure(view: &View, settings: Settings) -> Option<Step> {
+    match &view.server {
+        Server::Stopped => Some(Step::Start(Settings { source: None, ..settings })),
+        Server::Standby(standby) if standby.is_receiving && settings.source.is_none() => {
+            Some(Step::Configure(settings))
+        }
+        _ => (view.settings.as_ref() != Some(&settings)).then_some(Step::Configure(settings)),
+    }
+}
+
+/// Returns `state`, unless the server does not accept connections yet.
+fn once_started(view: &View, state: State) -> State {
+    match &view.server {
+        Server::Standby(standby) if standby.replayed.is_some() => state,
+        _ => State::Starting,
+    }
+}

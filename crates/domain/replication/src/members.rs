@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The set of members whose majorities confirm commits and elect a primary (rules D1 and D11).
+
+use crate::Timeline;
+use model::NodeName;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+
+/// With fewer members, the loss of any one stops all commits.
+pub const MEMBERS_MIN: usize = 3;
+/// A primary needs a sender and a slot for each other member. PostgreSQL has ten of each by default, and a copy takes two.
+pub const MEMBERS_MAX: usize = 7;
+
+pub type Names = BTreeSet<NodeName>;
+
+/// The time since the last forced promotion (rule D12). Timeline numbers are unique only within an era.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Era {
+    /// The number of forced promotions so far.
+    pub number: u32,
+    /// The timeline that the last of them began.
+    pub timeline: Timeline,
+}
+
+/// The order of the fields makes the newer of two sets the greater.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Members {
+    pub era: Era,
+    /// The timeline of the last primary that has changed the set, or was elected with it.
+    pub timeline: Timeline,
+    /// The number of changes so far.
+    pub version: u32,
+    pub names: Names,
+}
+
+impl Members {
+    pub fn majority(&self) -> usize {
+        self.names.len() / 2 + 1
+    }
+
+    /// Whether `is_counted` holds for a majority.
+    pub fn has_majority(&self, is_counted: impl Fn(&NodeName) -> bool) -> bool {
+        self.names.iter().filter(|name| is_counted(name)).count() >= self.majority()
+    }
+
+    /// Returns the next version, with `node` added if it is no member, and otherwise removed.
+    pub(crate) fn toggled(&self, node: &NodeName) -> Members {
+        let names = &self.names ^ &Names::from([node.clone()]);
+        Members { version: self.version.saturating_add(1), names, ..*self }
+    }
+}

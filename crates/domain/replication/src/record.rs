@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! What a member keeps on its disk, outside the data folder (rule D2).
+
+use crate::{Members, Position, Timeline};
+use model::NodeName;
+use serde::{Deserialize, Serialize};
+
+/// A vote: the promise to follow no primary of an earlier timeline.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Pledge {
+    pub timeline: Timeline,
+    pub candidate: NodeName,
+}
+
+/// What is known of the data folder.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Condition {
+    /// It has every commit that this member has confirmed.
+    Complete,
+    /// It is sound, but may lack such commits.
+    CatchingUp,
+    /// It is being rewound or replaced, or was written without an election. Only a copy can follow an interruption.
+    Unusable,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Record {
+    /// The identifier that `initdb` gave the database.
+    pub system: u64,
+    pub members: Members,
+    /// The highest timeline that this member has voted for or followed. It votes only for higher ones.
+    pub reserved: Timeline,
+    /// The lowest timeline that it may follow once `pledge` is released.
+    pub floor: Timeline,
+    /// The last vote, unless its election is known to have failed.
+    pub pledge: Option<Pledge>,
+    pub condition: Condition,
+    /// A position that the WAL has reached. If it ends earlier, the data was restored or has lost writes.
+    pub held: Position,
+}
+
+impl Record {
+    /// Returns the lowest timeline that this member may follow.
+    pub(crate) fn promised(&self) -> Timeline {
+        self.pledge.as_ref().map_or(self.floor, |pledge| pledge.timeline.max(self.floor))
+    }
+
+    pub(crate) fn pledged(&self, timeline: Timeline, candidate: &NodeName) -> Record {
+        let pledge = Some(Pledge { timeline, candidate: candidate.clone() });
+        Record { reserved: timeline.max(self.reserved), floor: self.promised(), pledge, ..self.clone() }
+    }
+
+    pub(crate) fn is_pledged(&self, timeline: Timeline, candidate: &NodeName) -> bool {
+        self.pledge
+            .as_ref()
+            .is_some_and(|pledge| pledge.timeline == timeline && pledge.candidate == *candidate)
+    }
+
+    /// Takes over a newer set. Its timeline shows that an election was won, which ends all up to that one.
+    pub(crate) fn with_members(&self, members: &Members) -> Record {
+        Record {
+            members: members.clone(),
+            reserved: self.reserved.max(members.timeline),
+            floor: self.floor.max(members.timeline),
+            pledge: self.pledge.clone().filter(|pledge| pledge.timeline > members.timeline),
+            ..self.clone()
+        }
+    }
+
+    /// Returns the timeline for which `node`, the owner of this record, has won its last vote.
+    pub(crate) fn won(&self, node: &NodeName) -> Option<Timeline> {
+        let pledge = self.pledge.as_ref().filter(|pledge| pledge.candidate == *node)?;
+        (pledge.timeline == self.members.timeline).then_some(pledge.timeline)
+    }
+}

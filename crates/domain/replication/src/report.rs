@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! What a member tells the others, and the administrator, through node attributes.
+
+use crate::{Log, Lsn, Members, Pledge, Timeline, Vote};
+use model::NodeName;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// Limits an attribute's value.
+const BYTES_MAX: usize = 64 << 10;
+
+pub type Reports = BTreeMap<NodeName, Report>;
+
+/// The agent's transient node attributes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Attribute {
+    /// The whole report. It is private, so that its changes do not reach the CIB and abort transitions.
+    Report,
+    /// The report's [summary](Report::summary).
+    Summary,
+    Score,
+    /// Set by the administrator, to the position at which this member may be promoted without a majority.
+    AcceptLoss,
+}
+
+impl Attribute {
+    /// `resource` is the primitive's ID, without an instance number.
+    pub fn name(self, resource: &str) -> String {
+        match self {
+            Attribute::Report => format!("{resource}-report"),
+            Attribute::Summary => format!("{resource}-replication"),
+            Attribute::Score => format!("master-{resource}"),
+            Attribute::AcceptLoss => format!("{resource}-accept-loss"),
+        }
+    }
+}
+
+/// How far a primary has got since its promotion (rule D8).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Stage {
+    /// No majority has a record of its timeline yet.
+    #[default]
+    Unconfirmed,
+    /// That has lasted for some seconds.
+    Overdue,
+    Confirmed,
+    /// It is being demoted.
+    Leaving,
+}
+
+/// A standby, as its primary sees it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Follower {
+    /// The WAL that it has not replayed, rounded down.
+    pub lag_bytes: u64,
+    /// Whether it has confirmed nothing for some seconds, although there is more.
+    pub is_stalled: bool,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Primary {
+    pub stage: Stage,
+    /// Whether it has completed a checkpoint on its timeline. Until then `pg_rewind` takes it for one on the previous.
+    pub is_checkpointed: bool,
+    /// The start of the oldest WAL that it has.
+    pub oldest: Lsn,
+    /// The standbys that stream from it.
+    pub followers: BTreeMap<NodeName, Follower>,
+    /// The logical replication slots that a standby does not have.
+    pub logical_slots: Vec<String>,
+    /// Whether `synchronous_commit` lets commits return before a standby has stored them.
+    pub is_asynchronous: bool,
+}
+
+/// Something that only the administrator or another node can change.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Obstacle {
+    /// The data folder has another database than the primary's, or than the recorded one.
+    OtherDatabase,
+    /// This member was promoted by force, or has followed one that was, and the primary knows nothing of that.
+    LaterEra,
+    /// It has voted for this node, which has not said how that election ended.
+    Pledged(NodeName),
+    /// It is not among the wanted members.
+    NotListed,
+    /// Its server is a primary, but not by an election that still holds.
+    Unelected,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum State {
+    Primary(Primary),
+    /// It asks for votes, for the timeline of its pledge.
+    Candidate,
+    Streaming,
+    /// It has a primary, but does not stream from it.
+    Connecting,
+    /// It is a standby without a primary.
+    Waiting,
+    /// Its server does not accept connections yet.
+    #[default]
+    Starting,
+    Crashed,
+    /// It needs a copy, and has no primary.
+    Empty,
+    /// It has records that the primary lacks, and waits for its rewind.
+    Diverged,
+    Rewinding,
+    Copying,
+    Blocked(Obstacle),
+}
+
+/// Later releases may add fields, so a missing one has its default.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Report {
+    pub state: State,
+    /// The identifier of the database in the data folder; `None` if that is empty.
+    pub system: Option<u64>,
+    pub log: Option<Log>,
+    /// `None` if the member has no record.
+    pub members: Option<Members>,
+    pub has_vote: bool,
+    /// Whether the data lacks `standby.signal`.
+    pub was_primary: bool,
+    pub reserved: Timeline,
+    pub pledge: Option<Pledge>,
+    /// Whether `log` was read while no WAL could arrive.
+    pub is_frozen: bool,
+    /// The start of the WAL that the others should keep for this member.
+    pub redo: Lsn,
+    /// The progress of a rewind or copy.
+    pub percent: Option<u8>,
+    /// The reason why the last step has failed.
+    pub error: Option<String>,
+}
+
+impl Report {
+    /// Returns `None` unless `text` is a report.
+    pub fn parse(text: &str) -> Option<Report> {
+        serde_json::from_str(Some(text).filter(|text| text.len() <= BYTES_MAX)?).ok()
+    }
+
+    pub fn to_json(&self) -> String {
+        // All keys are strings, so this cannot fail.
+        serde_json::to_string(self).unwrap_or_default()
+    }
+
+    pub fn primary(&self) -> Option<&Primary> {
+        if let State::Primary(primary) = &self.state { Some(primary) } else { None }
+    }
+
+    /// Returns the vote that this member could give.
+    pub fn vote<'a>(&'a self, node: &'a NodeName) -> Option<Vote<'a>> {
+        Some(Vote { node, members: self.members.as_ref()?, log: self.log.as_ref()? })
+            .filter(|_| self.has_vote)
+    }
+
+    /// Returns the report without what changes while all is well. A log that is growing ends at the start of its timeline.
+    pub fn summary(&self) -> Report {
+        let mut summary =
+            Report { redo: Lsn(0), reserved: 0, pledge: None, is_frozen: false, ..self.clone() };
+        if let State::Primary(primary) = &mut summary.state {
+            (primary.oldest, primary.is_checkpointed) = (Lsn(0), false);
+        }
+        if let (Some(log), State::Primary(_) | State::Streaming) = (&mut summary.log, &summary.state) {
+            log.end.lsn = log.forks.last().map_or(Lsn(0), |fork| fork.lsn);
+        }
+        if let Some(log) = &mut summary.log {
+            log.forks.drain(..log.forks.len().saturating_sub(Report::SUMMARY_FORKS));
+        }
+        summary
+    }
+
+    /// The forks in a summary, which people read too.
+    const SUMMARY_FORKS: usize = 4;
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::log::tests::log;
+
+    #[test]
+    fn a_summary_stays_the_same_while_the_log_grows() {
+        let at = |lsn| Report {
+            state: State::Primary(Primary { oldest: Lsn(lsn), ..Primary::default() }),
+            log: Some(log(&[(1, 10), (2, lsn)])),
+            redo: Lsn(lsn),
+            ..Report::default()
+        };
+        assert_eq!(at(20).summary(), at(30).summary());
+        assert_eq!(Report::parse(&at(20).to_json()), Some(at(20)));
+    }
+
+    #[test]
+    fn only_reports_are_parsed() {
+        let later = Report::parse(r#"{"state":"waiting","new":1}"#);
+        assert_eq!(later, Some(Report { state: State::Waiting, ..Report::default() }));
+        let long = format!(r#"{{"error":"{}"}}"#, "x".repeat(BYTES_MAX));
+        assert!(["", "1000", r#"{"state":3}"#, &long].iter().all(|text| Report::parse(text).is_none()));
+    }
+}

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! What a member knows when it decides.
+
+use crate::{Log, Lsn, Members, Names, Position, Record, Reports, Timeline};
+use model::NodeName;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// The role that the cluster manager has asked for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Goal {
+    Standby,
+    Primary,
+    /// The action `demote` is stopping the server.
+    Handover,
+}
+
+/// A data folder that is not empty.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Data {
+    pub system: u64,
+    /// `None` if the WAL lacks the record from which a recovery would begin.
+    pub log: Option<Log>,
+    /// Whether it has `standby.signal`, which a promotion removes.
+    pub is_standby: bool,
+    /// The timeline of its last checkpoint.
+    pub checkpointed: Timeline,
+    /// Whether `pg_rewind` would read its timeline correctly.
+    pub can_rewind: bool,
+}
+
+/// The server that a standby streams from.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Source {
+    pub node: NodeName,
+    /// The timeline against which the standby has checked its ancestry. A primary of any other ignores the standby's
+    /// confirmations (rule D7). `None` if the source is a voter.
+    pub timeline: Option<Timeline>,
+}
+
+/// The value of `synchronous_standby_names`: `needed` of these, connected for this timeline.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Quorum {
+    pub needed: usize,
+    pub standbys: Names,
+    pub timeline: Timeline,
+}
+
+impl Quorum {
+    /// Returns `None` for a database that has never had a second member. It keeps the setting that it was found with.
+    pub(crate) fn of(node: &NodeName, members: &Members, timeline: Timeline) -> Option<Quorum> {
+        let standbys: Names = members.names.iter().filter(|name| *name != node).cloned().collect();
+        (members.version > 0).then(|| Quorum { needed: members.majority() - 1, standbys, timeline })
+    }
+}
+
+/// The server's settings that decide where commits are stored.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Settings {
+    pub source: Option<Source>,
+    pub quorum: Option<Quorum>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Standby {
+    /// The end of the last replayed record; `None` until the server accepts connections.
+    pub replayed: Option<Lsn>,
+    /// Whether it has a WAL receiver, or may have one.
+    pub is_receiving: bool,
+    pub is_streaming: bool,
+    /// Whether it has the history file of a timeline that its log has not reached. A promotion would make that the parent.
+    pub knows_later_timeline: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Server {
+    /// It has no process, and was not started or was stopped on request.
+    Stopped,
+    /// It has no process, and has ended by itself.
+    Crashed,
+    /// It is shutting down, is being promoted, or does not answer.
+    Busy,
+    Standby(Standby),
+    /// With the flushed position of each standby that streams for this timeline.
+    Primary(BTreeMap<NodeName, Lsn>),
+}
+
+/// The progress of a rewind or copy.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Job {
+    /// A copy is being made beside the data folder, which is still usable.
+    Copying(Source),
+    Copied(Source),
+    Rewinding,
+    /// The data folder has been rewound or replaced.
+    Finished,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct View {
+    pub node: NodeName,
+    pub goal: Goal,
+    /// The members that the configuration asks for; `None` if it is invalid.
+    pub wanted: Option<Names>,
+    /// Whether the administrator accepts the loss of the commits that this member lacks.
+    pub accepts_loss: bool,
+    /// As it is on the disk.
+    pub record: Option<Record>,
+    /// `None` if the folder is empty. Its log was read after `server` and `settings`.
+    pub data: Option<Data>,
+    pub server: Server,
+    /// The settings in effect; `None` if they are not all ours, or are not known.
+    pub settings: Option<Settings>,
+    pub job: Option<Job>,
+    /// The last answer to [`crate::Step::AskPosition`], unless the data has changed since.
+    pub target: Option<Position>,
+    /// Whether this server has been a primary for some seconds.
+    pub is_overdue: bool,
+    /// The last report of each other node, of any age.
+    pub peers: Reports,
+}
+
+impl View {
+    pub fn log(&self) -> Option<&Log> {
+        self.data.as_ref()?.log.as_ref()
+    }
+
+    /// Whether no WAL can arrive, and none can be confirmed (rule D3).
+    pub(crate) fn is_frozen(&self) -> bool {
+        match &self.server {
+            Server::Stopped | Server::Crashed => true,
+            Server::Standby(standby) => {
+                !standby.is_receiving && self.settings.as_ref().is_some_and(|it| it.source.is_none())
+            }
+            Server::Busy | Server::Primary(_) => false,
+        }
+    }
+}
