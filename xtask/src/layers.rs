@@ -30,7 +30,8 @@ const ALLOWED: &[(&str, &str)] = &[
     ("archive", ""),
     ("agents", "model xml sys"),
     ("triggers", "model messages agents sys"),
-    ("address", "model sys"),
+    ("address", "model sys agents"),
+    ("postgresql", "model sys agents messages ipc replication"),
     ("ipc", "model xml messages sys compat"),
     ("remote", "model xml messages sys"),
     ("cluster", "model xml messages ipc"),
@@ -86,7 +87,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("demo", "model xml shell-quoting ipc watch web node-state"),
     (
         "systole",
-        "model sys agents address cluster diagnostics attrd based controld execd fenced pacemakerd sbd \
+        "model sys agents address postgresql cluster diagnostics attrd based controld execd fenced pacemakerd sbd \
          schedulerd output tools admin web demo",
     ),
     ("agent-tools", "model operations pacemakerd tools"),

@@ -75,6 +75,11 @@ pub const ALL: &[Program] = &[
     tool("fence_lab", "fence agent for the demo's power switch", agents::fence_lab::main),
     agent(address::NAME, "a floating IP address, with the parameters of IPaddr2", address::main),
     agent(
+        postgresql::NAME,
+        "PostgreSQL with quorum commit, and an election that loses no commit",
+        postgresql::main,
+    ),
+    agent(
         admin::advice::drill::inspect::NAME,
         "checks a node for a drill",
         admin::advice::drill::inspect::main,

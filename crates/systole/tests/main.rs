@@ -17,6 +17,7 @@ mod manual;
 mod offline;
 mod page;
 mod page_views;
+mod postgresql;
 mod rehearse;
 mod sbd;
 mod sbd_cluster;

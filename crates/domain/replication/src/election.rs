@@ -110,7 +110,7 @@ mod tests {
         let (old, new, at) = (&members("a b c", 1), &members("a b c d", 2), &[(1, 10)][..]);
         assert!(matches!(outcome(&[("a", old, at), ("b", new, at)]), Outcome::Missing { needed: 1, .. }));
         assert!(matches!(outcome(&[("a", old, at), ("d", old, at)]), Outcome::Missing { needed: 1, .. }));
-        let forced = &Members { era: Era { number: 1, timeline: 2 }, ..members("c", 1) };
+        let forced = &Members { era: Era { number: 1, timeline: 2, origin: 0 }, ..members("c", 1) };
         assert_eq!(outcome(&[("a", old, at), ("b", old, at), ("c", forced, at)]), Outcome::Ineligible);
     }
 }

@@ -5,7 +5,9 @@
 //! and the state of the local server into one [`Step`]. [`elect`] is the election, which `status`, `drill` and the operations
 //! also call, through [`forecast`].
 
+mod describe;
 mod election;
+mod hosts;
 mod log;
 mod member;
 mod members;
@@ -14,10 +16,12 @@ mod report;
 mod score;
 mod view;
 
+pub use describe::{describe, without_primary};
 pub use election::{Outcome, Vote, elect, forecast};
+pub use hosts::Hosts;
 pub use log::{Log, Lsn, Position, Timeline};
 pub use member::{Decision, Member, Step};
-pub use members::{Era, MEMBERS_MAX, MEMBERS_MIN, Members, Names};
+pub use members::{Era, Members, Names};
 pub use record::{Condition, Pledge, Record};
 pub use report::{Attribute, Follower, Obstacle, Primary, Report, Reports, Stage, State};
 pub use score::score;

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 /// With fewer members, the loss of any one stops all commits.
 pub const MEMBERS_MIN: usize = 3;
-/// A primary needs a sender and a slot for each other member. PostgreSQL has ten of each by default, and a copy takes two.
+/// A primary needs a sender and a slot for each member. PostgreSQL has ten of each by default, and a copy takes two.
 pub const MEMBERS_MAX: usize = 7;
 
 pub type Names = BTreeSet<NodeName>;
@@ -20,6 +20,8 @@ pub struct Era {
     pub number: u32,
     /// The timeline that the last of them began.
     pub timeline: Timeline,
+    /// A hash of the promoted node's name. Two nodes can be forced without knowing of each other.
+    pub origin: u32,
 }
 
 /// The order of the fields makes the newer of two sets the greater.

@@ -31,16 +31,21 @@ pub struct Record {
     pub members: Members,
     /// The highest timeline that this member has voted for or followed. It votes only for higher ones.
     pub reserved: Timeline,
-    /// The lowest timeline that it may follow once `pledge` is released.
+    /// The lowest timeline that it may follow once all votes are released.
     pub floor: Timeline,
     /// The last vote, unless its election is known to have failed.
     pub pledge: Option<Pledge>,
+    /// The votes before `pledge` whose elections may have been won, oldest first.
+    pub earlier: Vec<Pledge>,
     pub condition: Condition,
     /// A position that the WAL has reached. If it ends earlier, the data was restored or has lost writes.
     pub held: Position,
 }
 
 impl Record {
+    /// An older vote is never released.
+    const EARLIER_MAX: usize = 16;
+
     /// Returns the lowest timeline that this member may follow.
     pub(crate) fn promised(&self) -> Timeline {
         self.pledge.as_ref().map_or(self.floor, |pledge| pledge.timeline.max(self.floor))
@@ -48,7 +53,20 @@ impl Record {
 
     pub(crate) fn pledged(&self, timeline: Timeline, candidate: &NodeName) -> Record {
         let pledge = Some(Pledge { timeline, candidate: candidate.clone() });
-        Record { reserved: timeline.max(self.reserved), floor: self.promised(), pledge, ..self.clone() }
+        let mut floor = self.floor.max(self.members.timeline);
+        let mut earlier: Vec<Pledge> =
+            self.earlier.iter().chain(&self.pledge).filter(|it| it.timeline > floor).cloned().collect();
+        if earlier.len() > Record::EARLIER_MAX {
+            floor = earlier.remove(0).timeline;
+        }
+        Record { reserved: timeline.max(self.reserved), floor, pledge, earlier, ..self.clone() }
+    }
+
+    /// Drops the last vote, whose election has failed.
+    pub(crate) fn released(&self) -> Record {
+        let mut record = self.clone();
+        record.pledge = record.earlier.pop();
+        record
     }
 
     pub(crate) fn is_pledged(&self, timeline: Timeline, candidate: &NodeName) -> bool {
@@ -64,6 +82,7 @@ impl Record {
             reserved: self.reserved.max(members.timeline),
             floor: self.floor.max(members.timeline),
             pledge: self.pledge.clone().filter(|pledge| pledge.timeline > members.timeline),
+            earlier: self.earlier.iter().filter(|it| it.timeline > members.timeline).cloned().collect(),
             ..self.clone()
         }
     }

@@ -134,6 +134,8 @@ pub struct Report {
     pub is_frozen: bool,
     /// The start of the WAL that the others should keep for this member.
     pub redo: Lsn,
+    /// The TCP port of its server.
+    pub port: u16,
     /// The progress of a rewind or copy.
     pub percent: Option<u8>,
     /// The reason why the last step has failed.

@@ -28,6 +28,8 @@ fn value(node: &NodeName, reports: &Reports, accepts_loss: bool) -> Option<i64> 
         (State::Connecting, Some(primary)) if primary.stage == Stage::Leaving => {
             own.has_vote.then_some(CURRENT)
         }
+        // A running primary that is about to be adopted.
+        (State::Waiting, None) if own.members.is_none() && own.was_primary && !own.is_frozen => Some(PRIMARY),
         (State::Waiting, None) => match forecast(node, reports) {
             Outcome::Elected => Some(CURRENT),
             Outcome::Behind(_) => Some(BEHIND),

@@ -22,7 +22,7 @@ pub struct Data {
     pub system: u64,
     /// `None` if the WAL lacks the record from which a recovery would begin.
     pub log: Option<Log>,
-    /// Whether it has `standby.signal`, which a promotion removes.
+    /// Whether it has `standby.signal`, which a promotion removes, or is a base backup.
     pub is_standby: bool,
     /// The timeline of its last checkpoint.
     pub checkpointed: Timeline,
@@ -69,8 +69,9 @@ pub struct Standby {
     /// Whether it has a WAL receiver, or may have one.
     pub is_receiving: bool,
     pub is_streaming: bool,
-    /// Whether it has the history file of a timeline that its log has not reached. A promotion would make that the parent.
-    pub knows_later_timeline: bool,
+    /// The newest timeline that its log has not reached, but of which it has the history file. Until its next start, it
+    /// follows only descendants of that timeline, and a promotion would make that the parent.
+    pub later_timeline: Option<Timeline>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -2,9 +2,9 @@
 //! Announcements, which make neighbours replace the previous node's MAC address in their caches.
 
 use crate::arp::Arp;
-use crate::error::{Error, Result};
 use crate::ndp::Advertiser;
 use crate::netlink::{Link, Medium, Netlink};
+use agents::native::{Error, Result};
 use std::net::{IpAddr, Ipv4Addr};
 use std::os::fd::OwnedFd;
 use std::time::Duration;

@@ -7,7 +7,6 @@
 mod actions;
 mod announce;
 mod arp;
-mod error;
 mod lvs;
 mod ndp;
 mod netlink;
@@ -16,11 +15,9 @@ mod placement;
 mod sender;
 mod state;
 
-use error::{Error, Result};
+use agents::native::{self, Parameters, Result, print};
 use model::{ExitCode, OcfCode};
-use parameters::Parameters;
 use std::ffi::OsString;
-use std::io::{self, Write as _};
 
 /// The name under which the agent is installed.
 pub const NAME: &str = "address";
@@ -31,45 +28,22 @@ const USAGE: &str = "Usage: address start|stop|monitor|status|reload-agent|valid
 
 /// Runs the agent; the first argument is its name, the second the action.
 pub fn main(arguments: Vec<OsString>) -> ExitCode {
-    let arguments: Vec<_> =
-        arguments.iter().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
-    let code = run(&arguments).unwrap_or_else(|error| {
-        let prefix = std::env::var("OCF_EXIT_REASON_PREFIX");
-        // If stderr is closed, the exit code still reports the error.
-        let _ = writeln!(io::stderr(), "{}{}", prefix.as_deref().unwrap_or("ocf-exit-reason:"), error.reason);
-        error.code
-    });
-    ExitCode::new(code.value())
+    native::main(NAME, arguments, run)
 }
 
-fn run(arguments: &[String]) -> Result<OcfCode> {
-    let text = |text: OsString| text.to_string_lossy().into_owned();
-    let parameters = Parameters::new(std::env::vars_os().map(|(name, value)| (text(name), text(value))));
-    let Some((action, rest)) = arguments.split_first() else {
-        return Err(Error::new(OcfCode::INVALID_PARAM, "No action given (see 'address help')"));
-    };
-    match action.as_str() {
+fn run(action: &str, rest: &[String]) -> Result<OcfCode> {
+    let parameters = Parameters::from_environment();
+    match action {
         "start" => actions::start(&parameters)?,
         "stop" => actions::stop(&parameters)?,
         "monitor" | "status" => return actions::monitor(&parameters),
-        "validate-all" => {
-            // OCF 1.1: level 0 checks only what does not depend on the node.
-            let checks_node = std::env::var_os("OCF_CHECK_LEVEL").is_none_or(|level| level != "0");
-            actions::validate(&parameters, checks_node)?;
-        }
+        "validate-all" => actions::validate(&parameters, native::validates_node())?,
         // The reloadable parameters are read by each action, so there is nothing to change.
         "reload-agent" => actions::validate(&parameters, false)?,
         "meta-data" => print(META_DATA)?,
         "help" | "usage" | "-h" | "--help" => print(USAGE)?,
         sender::ACTION => sender::run(rest)?,
-        other => {
-            let reason = format!("Action {other:?} is not supported (see 'address help')");
-            return Err(Error::new(OcfCode::UNIMPLEMENT_FEATURE, reason));
-        }
+        other => return Err(native::unsupported(NAME, other)),
     }
     Ok(OcfCode::OK)
-}
-
-fn print(text: &str) -> Result<()> {
-    io::stdout().write_all(text.as_bytes()).map_err(Error::during("write to standard output"))
 }

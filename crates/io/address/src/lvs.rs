@@ -3,9 +3,9 @@
 //!
 //! The saved line is that of `IPaddr2`: address, prefix length, broadcast address and interface.
 
-use crate::error::{Result, tolerate};
 use crate::netlink::{Netlink, NewAddress};
 use crate::state::StateFile;
+use agents::native::{Result, tolerate};
 use std::net::Ipv4Addr;
 
 const LOOPBACK: &str = "lo";

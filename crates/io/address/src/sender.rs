@@ -4,9 +4,9 @@
 //! The sender's PID is in the file that `IPaddr2` uses for `send_arp`, so a stop by either agent ends either sender.
 
 use crate::announce::Announcer;
-use crate::error::{Error, Result};
 use crate::netlink::{Link, Netlink};
 use crate::state::{StateFile, read_text};
+use agents::native::{Error, Result};
 use model::OcfCode;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The small files in which `IPaddr2` and this agent keep state between actions.
 
-use crate::error::{Error, Result};
+use agents::native::{Error, Result};
 use std::fs::{self, File};
 use std::io::Read as _;
 use std::path::{Path, PathBuf};

@@ -4,7 +4,7 @@
 //! [`Standard`], the agent class, is the entry point: it lists agents, fetches metadata and executes actions. The
 //! class modules [`ocf`], [`lsb`] and [`fence`] each build an [`Invocation`] and interpret the [`Outcome`] that
 //! [`run`] returns; [`systemd`] uses D-Bus instead. [`catalogue`] caches metadata, [`secrets`] resolves CIB
-//! secrets, and [`alert`] runs alert agents.
+//! secrets, and [`alert`] runs alert agents. [`native`] is the other side: what our own OCF agents share.
 //!
 //! ```
 //! use agents::Description;
@@ -31,6 +31,7 @@ pub mod fence_lab;
 pub mod find;
 pub mod lsb;
 mod nagios;
+pub mod native;
 pub mod ocf;
 pub mod option_list;
 pub mod run;

@@ -10,7 +10,7 @@ use nix::sys::stat::{FileStat, Mode, SFlag, fstat, mkdirat};
 use nix::sys::statfs::{PROC_SUPER_MAGIC, fstatfs};
 use std::ffi::{OsStr, OsString};
 use std::fs::File;
-use std::io;
+use std::io::{self, Write as _};
 use std::os::fd::OwnedFd;
 use std::path::Path;
 
@@ -36,6 +36,16 @@ pub fn create(path: &Path, mode: u32) -> io::Result<File> {
     let file = open(path, OFlag::O_WRONLY | OFlag::O_CREAT, mode)?;
     file.set_len(0)?;
     Ok(file)
+}
+
+/// Replaces a file of the caller's own folder, atomically and durably. Only its owner can read the new one.
+pub fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
+    let new = path.with_file_name(format!(".{}.new", path.file_name().unwrap_or_default().display()));
+    let mut file = create(&new, 0o600)?;
+    file.write_all(content)?;
+    file.sync_all()?;
+    std::fs::rename(new, path)?;
+    File::open(path.with_file_name("."))?.sync_all()
 }
 
 /// Opens a folder. Creates it and its parents if they are missing.

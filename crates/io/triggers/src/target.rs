@@ -86,6 +86,7 @@ impl Target {
                 let folder = value("datadir").or(value("pgdata")).unwrap_or("/var/lib/pgsql/data");
                 path(format!("{folder}/postmaster.pid"))
             }
+            ("systole", "postgresql") => path(format!("{}/postmaster.pid", value("pgdata")?)),
             ("heartbeat", "redis") => {
                 let folder = value("rundir").unwrap_or("/var/run/redis");
                 path(format!("{folder}/{}", value("pidfile_name").unwrap_or("redis-server.pid")))
@@ -129,6 +130,7 @@ mod tests {
         assert_eq!(target("ocf:heartbeat:anything", &[("pidfile", "")]), path("/var/run/anything_r:1.pid"));
         assert_eq!(target("ocf:heartbeat:galera", &[("pid", "/p")]), path("/p"));
         assert_eq!(target("ocf:heartbeat:pgsql", &[("pgdata", "/d")]), path("/d/postmaster.pid"));
+        assert_eq!(target("ocf:systole:postgresql", &[("pgdata", "/d")]), path("/d/postmaster.pid"));
         assert_eq!(target("ocf:heartbeat:redis", &[("rundir", "/r")]), path("/r/redis-server.pid"));
         assert_eq!(target("ocf:systole:address", &[("ip", "fd00:0::1")]), address("fd00::1"));
         let unique = [("ip", "192.0.2.10"), ("unique_clone_address", "true"), ("CRM_meta_clone", "2")];

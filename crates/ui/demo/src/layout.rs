@@ -74,7 +74,8 @@ impl Layout {
 
     /// Creates the tree, and installs `binary` under all its names.
     pub fn lay(&self, binary: &Path, nodes: &[String]) -> Result<()> {
-        for folder in [self.bin(), self.libexec(), self.root.join("shared")] {
+        let agents = self.ocf().join("resource.d/systole");
+        for folder in [self.bin(), self.libexec(), agents.clone(), self.root.join("shared")] {
             std::fs::create_dir_all(&folder)
                 .with_context(|| format!("cannot create {}", folder.display()))?;
         }
@@ -85,13 +86,16 @@ impl Layout {
         std::fs::copy(binary, &own).with_context(|| format!("cannot copy {}", binary.display()))?;
         for line in String::from_utf8(names.stdout)?.lines() {
             let (place, name) = line.split_once(' ').context("unexpected output of 'names'")?;
-            let folder = if place == "libexec" { self.libexec() } else { self.bin() };
+            let folder = match place {
+                "libexec" => self.libexec(),
+                "ocf" => agents.clone(),
+                _ => self.bin(),
+            };
             std::fs::hard_link(&own, folder.join(name)).with_context(|| format!("cannot link {name}"))?;
         }
         for (place, text) in AGENTS {
             write_executable(&self.ocf().join(place), text)?;
         }
-        std::fs::hard_link(&own, self.ocf().join("resource.d/systole/inspect"))?;
         for node in nodes {
             for folder in
                 ["var/lib/pacemaker/cib", "var/lib/pacemaker/pengine", "var/log/pacemaker", "run/crm"]

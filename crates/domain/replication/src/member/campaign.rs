@@ -48,7 +48,9 @@ impl Member {
         };
         let expected = tally(&|_| true);
         let is_forced = view.accepts_loss && !expected.is_possible();
-        let timeline = self.campaign.filter(|&timeline| !is_outbid(view, record, timeline));
+        // The worker may have missed a whole promotion and demotion.
+        let is_unused = |timeline| timeline > log.end.timeline;
+        let timeline = self.campaign.filter(|&it| is_unused(it) && !is_outbid(view, record, it));
         let Some(timeline) = timeline else {
             // A campaign that cannot win would only use up a number.
             self.campaign = (expected.is_possible() || is_forced).then(|| next_timeline(view, record, log));
@@ -74,7 +76,7 @@ impl Member {
                 let has_replayed = standby.replayed.is_some_and(|lsn| lsn >= log.end.lsn);
                 if source.is_err() || !has_replayed {
                     None
-                } else if standby.knows_later_timeline {
+                } else if standby.later_timeline.is_some() {
                     Some(Step::Stop)
                 } else if record.members != won {
                     let record = Record { members: won, held: log.end, ..record.clone() };
@@ -124,7 +126,9 @@ fn next_timeline(view: &View, record: &Record, log: &Log) -> Timeline {
 /// The others join again like new members, since any of them may have records that this one lacks.
 fn forced(view: &View, record: &Record, timeline: Timeline) -> Members {
     let eras = view.peers.values().filter_map(|report| Some(report.members.as_ref()?.era.number));
-    let era = Era { number: eras.fold(record.members.era.number, u32::max).saturating_add(1), timeline };
+    let number = eras.fold(record.members.era.number, u32::max).saturating_add(1);
+    let fnv = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
+    let era = Era { number, timeline, origin: view.node.bytes().fold(0x811C_9DC5, fnv) };
     Members { era, timeline, version: 1, names: Names::from([view.node.clone()]) }
 }
 

@@ -3,8 +3,8 @@
 
 use super::{Course, Member, Step, configure, has_vote, once_started, standby_settings};
 use crate::{
-    Condition, Job, Log, Members, Obstacle, Position, Primary, Record, Report, Server, Source, Stage, State,
-    View,
+    Condition, Job, Log, Lsn, Members, Obstacle, Position, Primary, Record, Report, Server, Source, Stage,
+    State, View,
 };
 use model::{Flaw, NodeName, flaw};
 
@@ -37,6 +37,7 @@ impl<'a> Leader<'a> {
             reserved: old.map_or(timeline, |old| old.reserved.max(timeline)),
             floor: timeline,
             pledge: None,
+            earlier: Vec::new(),
             condition,
             held: old
                 .filter(|_| condition == Condition::Complete)
@@ -47,7 +48,8 @@ impl<'a> Leader<'a> {
     /// Whether timelines mean the same to this primary and to the owner of `record`, whose log ends at `end`.
     fn shares_timelines(&self, record: &Record, end: Position) -> bool {
         let (own, era) = (record.members.era, self.members.era);
-        own == era || own.number + 1 == era.number && end.timeline < era.timeline
+        // Only the first era is certain to be the parent of the next.
+        own == era || (own.number, era.number) == (0, 1) && end.timeline < era.timeline
     }
 }
 
@@ -63,6 +65,10 @@ impl Member {
         let is_unusable = record.is_some_and(|record| record.condition == Condition::Unusable);
         if view.data.as_ref().is_some_and(|data| data.system != leader.system) && !is_unusable {
             return (State::Blocked(Obstacle::OtherDatabase), None);
+        }
+        // Without a record, nothing shows that its last timeline began with an election, and has a number of its own.
+        if record.is_none() && view.data.as_ref().is_some_and(|data| !data.is_standby) {
+            return copy(view, &leader);
         }
         // A former primary's data becomes a standby's before its record changes, or it would look promoted by hand.
         if view.server == Server::Stopped
@@ -81,6 +87,10 @@ impl Member {
         if record.is_some_and(|record| !leader.shares_timelines(record, log.end)) {
             return copy(view, &leader);
         }
+        // A later timeline in the log shows that the report is outdated. A rewind could remove that timeline's commits.
+        if record.is_some() && log.end.timeline > leader.members.timeline {
+            return (once_started(view, State::Waiting), configure(view, standby_settings(view, None)));
+        }
         if !leader.log.descends_from(log.end) && !flaw::has(Flaw::PgSkipsAncestry) {
             return self.diverged(view, record, log, &leader);
         }
@@ -90,6 +100,11 @@ impl Member {
         }
         if matches!(view.job, Some(Job::Copying(_) | Job::Copied(_))) {
             return (State::Copying, Some(Step::CancelCopy));
+        }
+        let is_abandoned = |timeline| !leader.log.descends_from(Position { timeline, lsn: Lsn(0) });
+        if matches!(&view.server, Server::Standby(standby) if standby.later_timeline.is_some_and(is_abandoned))
+        {
+            return (State::Connecting, Some(Step::Stop));
         }
         stream(view, record, log, &leader, is_streaming)
     }
@@ -163,7 +178,7 @@ fn keep_promises(view: &View, record: &Record, leader: &Leader<'_>) -> Option<Co
         false => view.peers.get(&pledge.candidate).is_some_and(has_lost),
     };
     Some(match is_void {
-        true => (State::Connecting, Some(Step::Store(Record { pledge: None, ..record.clone() }))),
+        true => (State::Connecting, Some(Step::Store(record.released()))),
         false => blocked(view, Obstacle::Pledged(pledge.candidate.clone())),
     })
 }
@@ -181,8 +196,10 @@ fn stream(
     leader: &Leader<'_>,
     is_streaming: bool,
 ) -> Course {
-    let settings = standby_settings(view, Some(leader.source()));
-    let is_attached = view.settings.as_ref().is_some_and(|it| it.source == settings.source);
+    let source = Some(leader.source());
+    let is_attached = view.settings.as_ref().is_some_and(|it| it.source == source);
+    // The ancestry is proved only for a log that another source cannot extend meanwhile.
+    let settings = standby_settings(view, source.filter(|_| is_attached || view.is_frozen()));
     let state =
         if is_streaming && is_attached { State::Streaming } else { once_started(view, State::Connecting) };
     let condition = if has_vote(view) { Condition::Complete } else { Condition::CatchingUp };
@@ -206,9 +223,13 @@ fn stream(
     (state, step)
 }
 
-/// The old data keeps its vote until the copy is complete.
+/// The old data keeps its vote until the copy is complete, and passes it on: a copy has the first record of the primary's
+/// timeline, and all that this member has confirmed on it. Otherwise a majority could be without a vote at once.
 fn copy(view: &View, leader: &Leader<'_>) -> Course {
-    let unusable = leader.record(view.record.as_ref(), Condition::Unusable);
+    let keeps_vote =
+        has_vote(view) && view.record.as_ref().is_some_and(|it| it.members.era == leader.members.era);
+    let condition = if keeps_vote { Condition::Complete } else { Condition::Unusable };
+    let replaced = leader.record(view.record.as_ref(), condition);
     let is_attached = matches!(view.server, Server::Standby(_)) && !view.is_frozen();
     let step = match &view.job {
         _ if is_attached => configure(view, standby_settings(view, None)),
@@ -217,8 +238,10 @@ fn copy(view: &View, leader: &Leader<'_>) -> Course {
         }
         Some(Job::Copying(_)) => None,
         Some(Job::Copied(_)) if view.server != Server::Stopped => Some(Step::Stop),
-        Some(Job::Copied(_)) if view.record.as_ref() != Some(&unusable) => Some(Step::Store(unusable)),
+        Some(Job::Copied(_)) if view.record.as_ref() != Some(&replaced) => Some(Step::Store(replaced)),
         Some(Job::Copied(_)) => Some(Step::Replace),
+        // A copy would slow the failover down, and a new database has no role for it yet.
+        _ if leader.primary.stage == Stage::Unconfirmed => None,
         _ => Some(Step::Copy(leader.source())),
     };
     (State::Copying, step)

@@ -2,7 +2,8 @@
 //! The first record of a new or adopted database (rule D10).
 
 use super::{Course, Step};
-use crate::{Condition, Members, Names, Pledge, Record, Report, State, View};
+use crate::{Condition, Members, Names, Pledge, Position, Record, Report, State, View};
+use model::NodeName;
 
 /// Leaves the server as it is: a start would make the data a standby's, and a running one may stream under another manager.
 pub(super) fn without_record(view: &View) -> Course {
@@ -10,22 +11,32 @@ pub(super) fn without_record(view: &View) -> Course {
 }
 
 /// Returns a record with this node as the only member, if all wanted members show that no other can have newer data.
-pub(super) fn founding_record(view: &View) -> Option<Record> {
+fn founding_record(view: &View) -> Option<Record> {
     let (data, log, wanted) = (view.data.as_ref()?, view.log()?, view.wanted.as_ref()?);
-    let is_copy = |report: &Report| {
-        let is_prefix = report.log.as_ref().is_some_and(|it| log.contains(it.end));
-        report.system == Some(data.system) && !report.was_primary && is_prefix
+    // Of standbys with equal logs, one must go first, and their logs must not grow meanwhile.
+    let is_copy = |node: &NodeName, report: &Report| {
+        let Some(end) = report.log.as_ref().map(|it| it.end) else { return false };
+        let is_second = report.is_frozen && view.is_frozen() && (end != log.end || *node > view.node);
+        report.system == Some(data.system)
+            && !report.was_primary
+            && log.contains(end)
+            && (!data.is_standby || is_second)
     };
-    let yields = |report: &Report| report.members.is_none() && (report.system.is_none() || is_copy(report));
-    let all_yield = wanted.iter().all(|node| *node == view.node || view.peers.get(node).is_some_and(yields));
+    let yields = |node: &NodeName| {
+        view.peers
+            .get(node)
+            .is_some_and(|it| it.members.is_none() && (it.state == State::Empty || is_copy(node, it)))
+    };
+    let all_yield = wanted.iter().all(|node| *node == view.node || yields(node));
     let timeline = log.end.timeline;
-    (!data.is_standby && wanted.contains(&view.node) && all_yield).then(|| Record {
+    (wanted.contains(&view.node) && all_yield).then(|| Record {
         system: data.system,
         members: Members { timeline, names: Names::from([view.node.clone()]), ..Members::default() },
         reserved: timeline,
         floor: timeline,
         pledge: Some(Pledge { timeline, candidate: view.node.clone() }),
+        earlier: Vec::new(),
         condition: Condition::Complete,
-        held: log.end,
+        held: Position::default(),
     })
 }

@@ -12,7 +12,7 @@ use crate::{
 };
 use model::{Flaw, NodeName, flaw};
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Step {
     /// Replaces the record, durably.
     Store(Record),
@@ -31,7 +31,7 @@ pub enum Step {
     /// Begins a copy beside the data folder.
     Copy(Source),
     CancelCopy,
-    /// Sets the data aside, and puts the copy in its place.
+    /// Sets the data aside, and puts the copy in its place. An interruption is made good before the next decision.
     Replace,
 }
 
@@ -162,7 +162,9 @@ fn has_vote(view: &View) -> bool {
 /// Whether the recorded database has left recovery without an election. Its timeline would outrank others that have more commits.
 fn is_promoted_by_hand(view: &View, record: &Record) -> bool {
     let (Some(data), Some(log)) = (&view.data, view.log()) else { return false };
-    let is_elected = record.won(&view.node).is_some_and(|timeline| log.end.timeline <= timeline);
+    // A promotion can be interrupted before its first record. The log then ends where the election has left it.
+    let is_elected =
+        record.won(&view.node).is_some_and(|timeline| log.end.timeline == timeline || log.end == record.held);
     data.system == record.system && !data.is_standby && !is_elected
 }
 

@@ -6,9 +6,9 @@ mod start;
 
 pub use start::start;
 
-use crate::error::{Error, Result, tolerate, warn};
 use crate::parameters::{Identity, Options, Parameters, refuse_shared_address};
 use crate::sender;
+use agents::native::{Error, Result, tolerate, warn};
 use model::OcfCode;
 use resource::Resource;
 

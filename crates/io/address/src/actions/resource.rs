@@ -2,11 +2,11 @@
 //! A configured address on this node: where it is, where it belongs, its announcement and its removal.
 
 use crate::announce::Announcer;
-use crate::error::{Error, Result, tolerate};
 use crate::netlink::{Assigned, Link, Medium, Netlink, NewAddress};
 use crate::parameters::{Identity, Options};
 use crate::placement::{self, Route, Wanted};
 use crate::{lvs, sender};
+use agents::native::{Error, Result, tolerate};
 use std::fs::File;
 use std::io::ErrorKind;
 use std::net::{IpAddr, Ipv4Addr};

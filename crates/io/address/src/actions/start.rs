@@ -3,10 +3,10 @@
 
 use super::resource::Resource;
 use crate::arp::Arp;
-use crate::error::{Error, Result, tolerate, warn};
 use crate::lvs;
 use crate::netlink::{Link, Medium};
 use crate::parameters::{Identity, Options, Parameters};
+use agents::native::{Error, Result, tolerate, warn};
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::{Duration, Instant};
 

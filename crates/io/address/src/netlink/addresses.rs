@@ -2,7 +2,7 @@
 //! Interface addresses, and the labels of IPv6 source address selection.
 
 use super::{Link, Netlink, family, unless_gone};
-use crate::error::{Error, Result};
+use agents::native::{Error, Result};
 use netlink_packet_core::{
     Emitable as _, NLM_F_CREATE, NLM_F_EXCL, NLM_F_REPLACE, NlasIterator, Parseable as _,
 };

@@ -2,7 +2,7 @@
 //! Network interfaces.
 
 use super::Netlink;
-use crate::error::{Error, Result};
+use agents::native::{Error, Result};
 use netlink_packet_core::{DefaultNla, Emitable as _, NLM_F_ACK, NlasIterator};
 use netlink_packet_route::RouteNetlinkMessage::{GetLink, SetLink};
 use netlink_packet_route::link::{LinkAttribute, LinkFlags, LinkHeader, LinkLayerType, LinkMessage};

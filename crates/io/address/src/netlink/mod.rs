@@ -11,7 +11,7 @@ mod routes;
 pub use addresses::{Assigned, NewAddress};
 pub use links::{Link, Medium};
 
-use crate::error::{Error, Result};
+use agents::native::{Error, Result};
 use netlink_packet_core::{
     DoneBuffer, ErrorBuffer, NLM_F_ACK, NLM_F_DUMP, NLM_F_DUMP_INTR, NLM_F_REQUEST, NLMSG_DONE, NLMSG_ERROR,
     NetlinkBuffer, NetlinkMessage,

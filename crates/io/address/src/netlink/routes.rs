@@ -2,8 +2,8 @@
 //! Routes to directly connected networks.
 
 use super::{Netlink, family, unless_gone};
-use crate::error::{Error, Result};
 use crate::placement::{Route, Wanted};
+use agents::native::{Error, Result};
 use netlink_packet_core::Parseable as _;
 use netlink_packet_route::RouteNetlinkMessage::{DelRoute, GetRoute};
 use netlink_packet_route::route::{

@@ -2,7 +2,7 @@
 //! The parameters that determine which address is the resource's.
 
 use super::Parameters;
-use crate::error::{Error, Result};
+use agents::native::{Error, Result};
 use std::net::{IpAddr, Ipv4Addr};
 
 /// `ALTIFNAMSIZ` of `linux/if.h`, less the NUL.

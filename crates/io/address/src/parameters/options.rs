@@ -2,7 +2,7 @@
 //! The parameters that determine how an address is added, announced and removed.
 
 use super::{Identity, Parameters};
-use crate::error::{Error, Result};
+use agents::native::{Error, Result};
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
 

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Reports in words, for the agent's log and exit reasons, and for `systole status`.
+
+use crate::{Names, Obstacle, Outcome, Report, Reports, Stage, State, forecast};
+use model::NodeName;
+
+/// Returns what a member does, as a clause about "it".
+pub fn describe(report: &Report) -> String {
+    let percent = report.percent.map(|percent| format!(" ({percent} %)")).unwrap_or_default();
+    let state = match &report.state {
+        State::Primary(primary) => match primary.stage {
+            Stage::Unconfirmed | Stage::Overdue => "it is the primary, and waits for its standbys".to_owned(),
+            Stage::Confirmed => "it is the primary".to_owned(),
+            Stage::Leaving => "it is being demoted".to_owned(),
+        },
+        State::Candidate => {
+            format!("it asks for votes for timeline {}", report.pledge.as_ref().map_or(0, |it| it.timeline))
+        }
+        State::Streaming if report.has_vote => "it streams from the primary".to_owned(),
+        State::Streaming => "it is catching up with the primary".to_owned(),
+        State::Connecting => "it does not stream from the primary".to_owned(),
+        State::Waiting => "it waits for a primary".to_owned(),
+        State::Starting => "its server is starting, stopping or does not answer".to_owned(),
+        State::Crashed => "its server has exited".to_owned(),
+        State::Empty if report.system.is_some() => {
+            "its data is unusable, and waits to be replaced by a copy".to_owned()
+        }
+        State::Empty => "its data folder is empty".to_owned(),
+        State::Diverged => "it has records that the primary lacks, and waits to be rewound".to_owned(),
+        State::Rewinding => format!("it is being rewound{percent}"),
+        State::Copying => format!("it is being copied from the primary{percent}"),
+        State::Blocked(Obstacle::OtherDatabase) => {
+            "its data folder has another database, which is never replaced".to_owned()
+        }
+        State::Blocked(Obstacle::LaterEra) => {
+            "it has data from a forced promotion that the primary lacks".to_owned()
+        }
+        State::Blocked(Obstacle::Pledged(node)) => {
+            format!("it has voted for {node}, and waits for that node to return")
+        }
+        State::Blocked(Obstacle::NotListed) => "it is not in the parameter members".to_owned(),
+        State::Blocked(Obstacle::Unelected) => "its server is a primary without an election".to_owned(),
+    };
+    report
+        .error
+        .as_ref()
+        .map_or(state.clone(), |error| format!("{state}; the last attempt has failed: {error}"))
+}
+
+/// Returns the reason why `candidate` cannot be promoted, as a clause; `None` if it can. `wanted` are the configured members.
+pub fn without_primary(candidate: &NodeName, reports: &Reports, wanted: &Names) -> Option<String> {
+    let state_of = |node: &NodeName| match reports.get(node) {
+        Some(report) => format!("{node} ({})", without_vote(report)),
+        None => format!("{node} (it does not run the resource)"),
+    };
+    if reports.values().all(|report| report.members.is_none()) {
+        return Some(unfounded(reports, wanted));
+    }
+    match forecast(candidate, reports) {
+        Outcome::Elected | Outcome::Behind(_) => None,
+        Outcome::Diverged(node) => {
+            Some(format!("{candidate} lacks records that {node} has, and has others in their place"))
+        }
+        Outcome::Missing { needed, absent } => {
+            let absent: Vec<String> = absent.iter().map(state_of).collect();
+            let (all, any) = (absent.join(" and "), absent.join(" or "));
+            let votes = match needed {
+                _ if needed == absent.len() => all,
+                1 => any,
+                _ => format!("{needed} of {all}"),
+            };
+            Some(format!("another member may have newer commits, so an election needs the vote of {votes}"))
+        }
+        Outcome::Ineligible => Some(format!("{} has no vote", state_of(candidate))),
+    }
+}
+
+fn without_vote(report: &Report) -> String {
+    match report.state {
+        State::Waiting | State::Starting | State::Connecting if !report.has_vote => {
+            "its data may be incomplete".to_owned()
+        }
+        _ if report.has_vote => "it is not among the newest members of this database".to_owned(),
+        _ => describe(report),
+    }
+}
+
+/// Rule D10.
+fn unfounded(reports: &Reports, wanted: &Names) -> String {
+    let list = |nodes: Vec<&NodeName>| nodes.iter().map(|node| node.as_str()).collect::<Vec<_>>().join(", ");
+    let absent: Vec<_> = wanted.iter().filter(|node| !reports.contains_key(*node)).collect();
+    let with_data: Vec<_> =
+        reports.iter().filter(|(_, it)| it.system.is_some()).map(|(node, _)| node).collect();
+    match (absent.is_empty(), with_data.len()) {
+        _ if wanted.is_empty() => "the parameter members is invalid".to_owned(),
+        (false, _) => format!(
+            "a new database begins only when all members run the resource, and {} does not",
+            list(absent)
+        ),
+        (true, 0) => "all data folders are empty; create a database on one member".to_owned(),
+        (true, 1) => format!("the database on {} has not been taken over yet", list(with_data)),
+        (true, _) => format!(
+            "there are databases on {}, and none contains the others; empty all but one",
+            list(with_data)
+        ),
+    }
+}

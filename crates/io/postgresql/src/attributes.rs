@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The agent's node attributes, through the attribute manager of Systole or Pacemaker.
+
+use crate::account::as_root;
+use crate::resource::Resource;
+use agents::native::{Error, Result};
+use ipc::ClientOptions;
+use ipc::blocking::Client;
+use messages::attrd::{Body, Message, QueryReply, Update};
+use model::NodeName;
+use replication::Attribute;
+use std::collections::BTreeMap;
+
+pub struct Attributes<'r> {
+    resource: &'r Resource,
+    client: Option<Client>,
+}
+
+impl<'r> Attributes<'r> {
+    pub fn new(resource: &'r Resource) -> Attributes<'r> {
+        Attributes { resource, client: None }
+    }
+
+    /// Returns the value on each node that has one.
+    pub fn query(&mut self, attribute: Attribute) -> Result<BTreeMap<NodeName, String>> {
+        let reply = self.ask(Body::Query { name: Some(attribute.name(&self.resource.id)), host: None })?;
+        let values = reply.map(|reply| reply.values).unwrap_or_default().into_iter();
+        Ok(values
+            .filter_map(|(node, value)| Some((node.into(), value.filter(|it| !it.is_empty())?)))
+            .collect())
+    }
+
+    /// Sets this node's value; `None` deletes it.
+    pub fn set(&mut self, attribute: Attribute, value: Option<&str>) -> Result<()> {
+        let name = attribute.name(&self.resource.id);
+        let update = value.map_or_else(|| Update::unset(&name), |value| Update::set(&name, value));
+        let update = Update { is_private: attribute == Attribute::Report, ..update.on(&self.resource.node) };
+        self.ask(Body::Update(vec![update])).map(drop)
+    }
+
+    /// Deletes all that the worker has set.
+    pub fn withdraw(&mut self) -> Result<()> {
+        [Attribute::Score, Attribute::Report, Attribute::Summary]
+            .into_iter()
+            .try_for_each(|it| self.set(it, None))
+    }
+
+    fn ask(&mut self, body: Body) -> Result<Option<QueryReply>> {
+        let failed = |error: &dyn std::fmt::Display| {
+            Error::failed(format!("The attribute manager does not answer: {error}"))
+        };
+        let connect = || {
+            as_root(|| Client::connect("attrd", &ClientOptions::from_environment())).map_err(|it| failed(&it))
+        };
+        let mut client = self.client.take().map_or_else(connect, Ok)?;
+        let request = Message::new(crate::NAME, body).to_xml("create_attrd_op");
+        let reply = client.request(&request, None).map_err(|it| failed(&it))?;
+        self.client = Some(client);
+        Ok(QueryReply::from_xml(&reply).ok())
+    }
+}

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The local PostgreSQL: its processes, files and SQL interface.
+
+pub mod control;
+mod postmaster;
+pub mod settings;
+pub mod sql;
+pub mod wal;
+
+pub use postmaster::{Postmaster, has_processes, kill_processes, stop};
+
+use crate::resource::Resource;
+use agents::native::{Error, Result};
+use sql::{Failure, Session};
+use std::io::{self, Read as _};
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+/// Earlier versions of `pg_rewind` cannot read a configuration outside the data folder.
+pub const VERSION_MIN: u32 = 15;
+
+/// Makes a server start as a standby. A promotion removes it.
+pub const STANDBY_SIGNAL: &str = "standby.signal";
+
+/// Limits the text files that the agent reads.
+const FILE_BYTES_MAX: u64 = 4 << 20;
+
+pub fn read_bytes(path: &Path) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    std::fs::File::open(path)?.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes)?;
+    if bytes.len() as u64 > FILE_BYTES_MAX { Err(io::ErrorKind::FileTooLarge.into()) } else { Ok(bytes) }
+}
+
+pub fn read_text(path: &Path) -> io::Result<String> {
+    Ok(String::from_utf8_lossy(&read_bytes(path)?).into_owned())
+}
+
+/// Checks that this node can run the database.
+pub fn check(resource: &Resource) -> Result<()> {
+    if let Some(version) = resource.version().filter(|&version| version < VERSION_MIN) {
+        return Err(Error::unsuitable_node(format!(
+            "The data is of PostgreSQL {version}, expected {VERSION_MIN} or later"
+        )));
+    }
+    resource.bindir().map(drop)
+}
+
+pub fn is_standby(resource: &Resource) -> bool {
+    resource.pgdata.join(STANDBY_SIGNAL).exists()
+}
+
+pub enum Answer {
+    Role { is_primary: bool },
+    Silent,
+    Absent,
+}
+
+/// Opens a new connection, as a client would. A server that refuses it is alive: a failover would not cure too many clients.
+pub fn ask_role(resource: &Resource, deadline: Instant) -> Answer {
+    loop {
+        let Some(postmaster) = Postmaster::find(resource) else { return Answer::Absent };
+        let session = Session::open(resource, &postmaster, deadline);
+        match session.and_then(|mut session| session.value("SELECT pg_is_in_recovery()", deadline)) {
+            Ok(answer) => return Answer::Role { is_primary: answer.as_deref() == Some("f") },
+            // A primary that is stopping or has crashed is awaited, to report its end.
+            Err(Failure::Refused(refusal)) if is_standby(resource) || !refusal.is_transient => {
+                return Answer::Role { is_primary: !is_standby(resource) };
+            }
+            Err(_) if Instant::now() >= deadline => return Answer::Silent,
+            Err(_) => std::thread::sleep(Duration::from_millis(10)),
+        }
+    }
+}
+
+/// Writes the dirty buffers while the server still serves, which shortens its shutdown. Uses up to half of the time left.
+pub fn checkpoint(resource: &Resource, deadline: Instant) {
+    let limit = Instant::now() + deadline.saturating_duration_since(Instant::now()) / 2;
+    let session = Postmaster::find(resource)
+        .map(|it| Session::open(resource, &it, limit.min(Instant::now() + sql::PATIENCE)));
+    if let Some(Ok(mut session)) = session {
+        // The shutdown has a checkpoint of its own.
+        let _ = session.value("CHECKPOINT", limit);
+    }
+}

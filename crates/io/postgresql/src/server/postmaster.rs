@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The server's processes. All of them have the data folder as their working directory.
+
+use super::control::Control;
+use super::read_text;
+use super::sql::{self, Failure, Session};
+use crate::resource::Resource;
+use agents::native::{Error, Result};
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(2);
+/// The time for the standbys and the archiver to get the shutdown's checkpoint. A stalled one would take a minute, or for ever.
+const HANDOVER_GRACE: Duration = Duration::from_millis(500);
+/// The time for an immediate shutdown.
+const QUIT_GRACE: Duration = Duration::from_secs(1);
+
+/// The content of `postmaster.pid` (`pidfile.h`), while its process runs.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Postmaster {
+    pub pid: Pid,
+    pub port: u16,
+    /// The first of `unix_socket_directories`.
+    socket_folder: PathBuf,
+    /// Empty until the server handles signals.
+    status: String,
+}
+
+impl Postmaster {
+    pub fn find(resource: &Resource) -> Option<Postmaster> {
+        let text = read_text(&resource.pgdata.join("postmaster.pid")).ok()?;
+        let line = |number: usize| text.lines().nth(number - 1).unwrap_or_default().trim();
+        let pid = line(1).parse().ok().filter(|&pid| pid > 1 && is_server(pid, &resource.pgdata))?;
+        Some(Postmaster {
+            pid: Pid::from_raw(pid),
+            port: line(4).parse().unwrap_or_default(),
+            socket_folder: resource.pgdata.join(line(5)),
+            status: line(8).to_owned(),
+        })
+    }
+
+    pub fn socket(&self) -> PathBuf {
+        self.socket_folder.join(format!(".s.PGSQL.{}", self.port))
+    }
+
+    /// Whether it neither has just been launched nor is shutting down.
+    pub fn takes_orders(&self) -> bool {
+        !matches!(self.status.as_str(), "" | "stopping")
+    }
+
+    pub fn signal(&self, signal: Signal) {
+        // It may have just exited, which the caller finds out by looking again.
+        let _ = kill(self.pid, signal);
+    }
+}
+
+/// A process that has exited has no working directory, even before it is reaped.
+fn is_server(pid: i32, pgdata: &Path) -> bool {
+    let Ok(folder) = std::fs::read_link(format!("/proc/{pid}/cwd")) else { return false };
+    let folder = folder.to_string_lossy();
+    Path::new(folder.trim_end_matches(" (deleted)")) == pgdata
+        && read_text(Path::new(&format!("/proc/{pid}/comm")))
+            .is_ok_and(|name| matches!(name.trim(), "postgres" | "postmaster"))
+}
+
+fn processes(resource: &Resource) -> Vec<Pid> {
+    let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();
+    let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+    pids.filter(|&pid| is_server(pid, &resource.pgdata)).map(Pid::from_raw).collect()
+}
+
+pub fn has_processes(resource: &Resource) -> bool {
+    !processes(resource).is_empty()
+}
+
+/// Kills all of the server's processes, and returns whether there were any. A backend can still commit after its postmaster's death.
+pub fn kill_processes(resource: &Resource) -> bool {
+    let found = processes(resource);
+    for &pid in &found {
+        // Each backend leads a process group, with its `archive_command` or the like. It may have just exited.
+        let _ = [Pid::from_raw(-pid.as_raw()), pid].map(|target| kill(target, Signal::SIGKILL));
+    }
+    !found.is_empty()
+}
+
+/// Tries a fast shutdown, an immediate one, and SIGKILL. Fails only if a process outlives that.
+pub fn stop(resource: &Resource, deadline: Instant) -> Result<()> {
+    let until = |limit: Instant, is_done: &dyn Fn() -> bool| {
+        while !is_done() && Instant::now() < limit {
+            std::thread::sleep(POLL_INTERVAL);
+        }
+    };
+    let has_exited = || Postmaster::find(resource).is_none();
+    if let Some(postmaster) = Postmaster::find(resource) {
+        let limit = Instant::now() + deadline.saturating_duration_since(Instant::now()).mul_f32(0.8);
+        let patience = limit.min(Instant::now() + sql::PATIENCE);
+        // A server that hangs would use up all the time.
+        if !matches!(Session::open(resource, &postmaster, patience), Err(Failure::Timeout)) {
+            postmaster.signal(Signal::SIGINT);
+            until(limit, &|| has_exited() || Control::read(&resource.pgdata).is_ok_and(|it| it.is_shut_down));
+            until(limit.min(Instant::now() + HANDOVER_GRACE), &has_exited);
+        }
+    }
+    if let Some(postmaster) = Postmaster::find(resource) {
+        postmaster.signal(Signal::SIGQUIT);
+        until(deadline.min(Instant::now() + QUIT_GRACE), &has_exited);
+    }
+    until(deadline, &|| !kill_processes(resource));
+    if has_processes(resource) {
+        Err(Error::failed("PostgreSQL does not exit after SIGKILL; its disk may hang"))
+    } else {
+        Ok(())
+    }
+}

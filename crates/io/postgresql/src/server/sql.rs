@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! A superuser's connection over the local socket. Other servers are only reached through libpq's programs, so that its TLS
+//! settings and password files apply.
+
+use super::Postmaster;
+use crate::resource::Resource;
+use agents::native::Error;
+use std::time::{Duration, Instant};
+use tokio::runtime::{Builder, Runtime};
+use tokio_postgres::error::SqlState;
+use tokio_postgres::{Client, Config, NoTls, SimpleQueryMessage, SimpleQueryRow};
+
+/// The time that a working server needs at most for a connection or a look at its state.
+pub const PATIENCE: Duration = Duration::from_secs(3);
+
+/// The agent's own commits must not wait for the standbys that they are to admit. A role's settings must not redirect its calls.
+const OPTIONS: &str = "-c synchronous_commit=local -c search_path=pg_catalog -c statement_timeout=0 -c idle_session_timeout=0 \
+                       -c default_transaction_read_only=off -c default_transaction_isolation=read\\ committed -c log_statement=none";
+
+#[derive(Debug)]
+pub enum Failure {
+    Timeout,
+    /// There is no socket, or the connection has ended.
+    Disconnected(String),
+    /// The server has answered with an error.
+    Refused(Refusal),
+}
+
+#[derive(Debug)]
+pub struct Refusal {
+    /// Whether the server is starting, stopping or has crashed.
+    pub is_transient: bool,
+    text: String,
+}
+
+impl From<tokio_postgres::Error> for Failure {
+    fn from(error: tokio_postgres::Error) -> Failure {
+        let is_io = error.is_closed()
+            || std::error::Error::source(&error).is_some_and(|it| it.is::<std::io::Error>());
+        let transient = [SqlState::CANNOT_CONNECT_NOW, SqlState::ADMIN_SHUTDOWN, SqlState::CRASH_SHUTDOWN];
+        match error.as_db_error() {
+            Some(error) => Failure::Refused(Refusal {
+                is_transient: transient.contains(error.code()),
+                text: error.message().into(),
+            }),
+            None if is_io => Failure::Disconnected(error.to_string()),
+            // The server asks for a password, which the agent does not have.
+            None => Failure::Refused(Refusal {
+                is_transient: false,
+                text: format!("{error}; admit the system user by peer in pg_hba.conf"),
+            }),
+        }
+    }
+}
+
+impl From<Failure> for Error {
+    fn from(failure: Failure) -> Error {
+        Error::failed(match failure {
+            Failure::Timeout => "PostgreSQL does not answer".to_owned(),
+            Failure::Disconnected(text) | Failure::Refused(Refusal { text, .. }) => {
+                format!("PostgreSQL says: {text}")
+            }
+        })
+    }
+}
+
+/// A result's row, as text.
+pub struct Row(SimpleQueryRow);
+
+impl Row {
+    /// Returns `None` for NULL, or if the value is no `T`.
+    pub fn get<T: std::str::FromStr>(&self, column: &str) -> Option<T> {
+        self.0.try_get(column).ok()??.parse().ok()
+    }
+
+    pub fn is(&self, column: &str) -> bool {
+        self.get(column) == Some('t')
+    }
+}
+
+pub struct Session {
+    client: Client,
+    runtime: Runtime,
+}
+
+impl Session {
+    pub fn open(resource: &Resource, postmaster: &Postmaster, deadline: Instant) -> Result<Session, Failure> {
+        let disconnected = |error: std::io::Error| Failure::Disconnected(error.to_string());
+        let runtime = Builder::new_current_thread().enable_all().build().map_err(disconnected)?;
+        let mut config = Config::new();
+        config.user(&resource.system_user).dbname("postgres").application_name("systole").options(OPTIONS);
+        let client = within(&runtime, deadline, async {
+            let stream = tokio::net::UnixStream::connect(postmaster.socket()).await.map_err(disconnected)?;
+            // The socket may be in /tmp, where anyone could take the name of a server that has just ended.
+            if stream.peer_cred().map_err(disconnected)?.uid() != nix::unistd::geteuid().as_raw() {
+                return Err(Failure::Disconnected("its socket belongs to another user".to_owned()));
+            }
+            let (client, connection) = config.connect_raw(stream, NoTls).await?;
+            tokio::spawn(connection);
+            Ok(client)
+        })?;
+        Ok(Session { client, runtime })
+    }
+
+    pub fn rows_by(&mut self, statements: &str, deadline: Instant) -> Result<Vec<Row>, Failure> {
+        let messages =
+            within(&self.runtime, deadline, async { Ok(self.client.simple_query(statements).await?) })?;
+        let row = |message| if let SimpleQueryMessage::Row(row) = message { Some(Row(row)) } else { None };
+        Ok(messages.into_iter().filter_map(row).collect())
+    }
+
+    pub fn rows(&mut self, statements: &str) -> Result<Vec<Row>, Failure> {
+        self.rows_by(statements, Instant::now() + PATIENCE)
+    }
+
+    /// Returns the first value of the result.
+    pub fn value(&mut self, statement: &str, deadline: Instant) -> Result<Option<String>, Failure> {
+        Ok(self
+            .rows_by(statement, deadline)?
+            .first()
+            .and_then(|row| Some(row.0.try_get(0).ok()??.to_owned())))
+    }
+}
+
+fn within<T>(
+    runtime: &Runtime,
+    deadline: Instant,
+    work: impl Future<Output = Result<T, Failure>>,
+) -> Result<T, Failure> {
+    runtime.block_on(async {
+        tokio::time::timeout_at(deadline.into(), work).await.unwrap_or(Err(Failure::Timeout))
+    })
+}

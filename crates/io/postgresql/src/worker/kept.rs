@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The folder `kept`, with what a rewind, a copy or a demotion would have destroyed (rule D9). The agent never deletes from it.
+
+use crate::journal::log;
+use crate::resource::Resource;
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::fs::DirBuilderExt as _;
+use std::path::{Path, PathBuf};
+
+/// The folder of a copy that is being made. It is inside the data folder if that is a mount point.
+pub const COPY: &str = "systole-copy";
+const COMMITTED: &str = "committed";
+
+/// Returns a new name for a folder, which sorts by time.
+pub fn dated(kind: &str) -> String {
+    format!("{}-{kind}", jiff::Timestamp::now().strftime("%Y-%m-%dT%H%M%S%.3fZ"))
+}
+
+fn create(resource: &Resource, name: &str) -> io::Result<PathBuf> {
+    let folder = resource.state_folder().join("kept").join(name);
+    fs::DirBuilder::new().recursive(true).mode(0o700).create(&folder)?;
+    folder.ancestors().skip(1).take(2).try_for_each(sync)?;
+    Ok(folder)
+}
+
+fn sync(path: &Path) -> io::Result<()> {
+    File::open(path)?.sync_all()
+}
+
+/// Lists what belongs to a database.
+fn content(folder: &Path) -> io::Result<Vec<PathBuf>> {
+    let paths = folder.read_dir()?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
+    Ok(paths
+        .into_iter()
+        .filter(|path| !path.ends_with("lost+found") && !path.with_extension("").ends_with(COPY))
+        .collect())
+}
+
+pub fn is_empty(folder: &Path) -> bool {
+    content(folder).map_or_else(|error| error.kind() == io::ErrorKind::NotFound, |paths| paths.is_empty())
+}
+
+/// Copies files, and skips those that an interrupted attempt has finished. A link would not do, since PostgreSQL reuses segments.
+pub fn save(resource: &Resource, name: &str, files: &[PathBuf]) -> io::Result<()> {
+    let files: Vec<&PathBuf> = files.iter().filter(|file| file.exists()).collect();
+    if files.is_empty() {
+        return Ok(());
+    }
+    let folder = create(resource, name)?;
+    for file in files {
+        let (copy, partial) = (folder.join(file.file_name().unwrap_or_default()), folder.join(".new"));
+        if !copy.exists() {
+            fs::copy(file, &partial)?;
+            sync(&partial)?;
+            fs::rename(partial, copy)?;
+        }
+    }
+    log(format_args!("Saved WAL in {}", folder.display()));
+    sync(&folder)
+}
+
+/// Decides that a complete copy replaces the data. Its name then tells how far [`replace_data`] has got.
+pub fn commit_copy(copy: &Path) -> io::Result<()> {
+    rename(copy, &copy.with_extension(COMMITTED))
+}
+
+/// Sets the data aside, and moves a committed copy into its place. The folder itself stays, since its parent may be root's.
+pub fn replace_data(resource: &Resource, copy: &Path) -> io::Result<()> {
+    let move_content = |from: &Path, to: &Path| {
+        content(from)?
+            .iter()
+            .try_for_each(|path| fs::rename(path, to.join(path.file_name().unwrap_or_default())))?;
+        [from, to].into_iter().try_for_each(sync)
+    };
+    let (pgdata, old) = (&resource.pgdata, resource.state_folder().join("kept/unfinished"));
+    let (committed, incoming) = (copy.with_extension(COMMITTED), copy.with_extension("incoming"));
+    if committed.exists() {
+        if !is_empty(pgdata) {
+            move_content(pgdata, &create(resource, "unfinished")?)?;
+        }
+        if old.exists() {
+            let folder = old.with_file_name(dated("data"));
+            rename(&old, &folder)?;
+            log(format_args!("Set the old data aside in {}", folder.display()));
+        }
+        rename(&committed, &incoming)?;
+    }
+    if incoming.exists() {
+        fs::set_permissions(pgdata, incoming.metadata()?.permissions())?;
+        move_content(&incoming, pgdata)?;
+        fs::remove_dir(&incoming)?;
+    }
+    Ok(())
+}
+
+fn rename(from: &Path, to: &Path) -> io::Result<()> {
+    fs::rename(from, to)?;
+    sync(&to.with_file_name("."))
+}
+
+/// Returns the size of the files in a folder. It does not follow links, and recursion is bounded by the length of a path.
+pub fn size(folder: &Path) -> u64 {
+    let size_of = |entry: fs::DirEntry| match entry.metadata() {
+        Ok(metadata) if metadata.is_dir() => size(&entry.path()),
+        metadata => metadata.map_or(0, |it| it.len()),
+    };
+    folder.read_dir().into_iter().flatten().flatten().map(size_of).sum()
+}
+
+pub fn free_bytes(path: &Path) -> u64 {
+    nix::sys::statvfs::statvfs(path)
+        .map_or(u64::MAX, |it| it.blocks_available().saturating_mul(it.fragment_size()))
+}

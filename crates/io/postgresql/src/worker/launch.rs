@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The server's command line.
+
+use super::remote::program;
+use crate::account::Account;
+use crate::journal;
+use crate::resource::Resource;
+use crate::server::settings;
+use agents::native::{Error, Result};
+use std::os::unix::process::CommandExt as _;
+use std::process::{Child, Command};
+
+/// A standby exits if one of these is lower than on its last primary ("Hot Standby" in PostgreSQL's manual). Each has its
+/// label in the output of `pg_controldata`.
+const LIMITS: [(&str, &str); 5] = [
+    ("max_connections", "max_connections"),
+    ("max_worker_processes", "max_worker_processes"),
+    ("max_wal_senders", "max_wal_senders"),
+    ("max_prepared_transactions", "max_prepared_xacts"),
+    ("max_locks_per_transaction", "max_locks_per_xact"),
+];
+
+fn postgres(resource: &Resource, account: &Account, first: &[&str]) -> Result<Command> {
+    let mut postgres = program(resource, account, "postgres")?;
+    postgres.args(first).arg("-D").arg(&resource.pgdata);
+    postgres.args(resource.config().map(|file| format!("--config-file={}", file.display())));
+    Ok(postgres)
+}
+
+/// `raised` are further settings, as `NAME=VALUE`.
+pub fn launch(resource: &Resource, account: &Account, raised: &[String]) -> Result<Child> {
+    let mut postgres = postgres(resource, account, &[])?;
+    postgres
+        .args(settings::FIXED.into_iter().chain(raised.iter().map(String::as_str)).flat_map(|it| ["-c", it]));
+    postgres.stdout(journal::stream(resource, "postgres")).stderr(journal::stream(resource, "postgres"));
+    // With its working directory, a stop finds it before it has written its pid file.
+    postgres.current_dir(&resource.pgdata).process_group(0).spawn().map_err(Error::during("run postgres"))
+}
+
+/// Returns the last primary's value of each limit that the configuration has lowered since, as `NAME=VALUE`.
+pub fn lowered_limits(resource: &Resource, account: &Account) -> Vec<String> {
+    let output =
+        |command: &mut Command| String::from_utf8(command.env("LC_ALL", "C").output().ok()?.stdout).ok();
+    let control =
+        program(resource, account, "pg_controldata").ok().and_then(|mut it| output(it.arg(&resource.pgdata)));
+    let lowered = |(name, label): (&str, &str)| {
+        let needed =
+            control.as_ref()?.lines().find_map(|line| line.strip_prefix(label)?.strip_prefix(" setting:"))?;
+        let needed: u32 = needed.trim().parse().ok()?;
+        let configured: u32 =
+            output(&mut postgres(resource, account, &["-C", name]).ok()?)?.trim().parse().ok()?;
+        (configured < needed).then(|| format!("{name}={needed}"))
+    };
+    LIMITS.into_iter().filter_map(lowered).collect()
+}

@@ -1,0 +1,298 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The background process of a member. It looks at the other members' reports and at its server, has [`Member`] decide,
+//! publishes its report, and carries out the step. All that it must remember is on the disk, so it can be killed at any time.
+
+mod data;
+mod followers;
+mod instance;
+mod jobs;
+mod kept;
+mod launch;
+mod publisher;
+mod record;
+mod remote;
+mod slots;
+mod upkeep;
+
+use crate::account::Account;
+use crate::attributes::Attributes;
+use crate::channel::{Channel, Listener, Orders, Status};
+use crate::journal::log;
+use crate::resource::Resource;
+use agents::native::{Error, Parameters, Result};
+use data::Folder;
+use instance::{Instance, Observation};
+use jobs::Jobs;
+use model::{NodeName, Score};
+use publisher::Publisher;
+use record::RecordFile;
+use remote::Remote;
+use replication::{
+    Attribute, Decision, Goal, Hosts, Member, Names, Outcome, Position, Report, Reports, Server, State, Step,
+    View, forecast,
+};
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+use upkeep::Upkeep;
+
+/// The internal action that runs the worker.
+pub const ACTION: &str = "work";
+
+/// The worker looks again after a tenth of the time since the last change, within these limits. So it follows a failover
+/// closely, and is idle otherwise.
+const PAUSE_MIN: Duration = Duration::from_millis(3);
+const PAUSE_MAX: Duration = Duration::from_secs(1);
+/// The longest pause between two looks at the attributes and at the server's process, which are cheap.
+const GLANCE_MAX: Duration = Duration::from_millis(100);
+/// The pause before a step that has failed is tried again.
+const RETRY_PAUSE: Duration = Duration::from_secs(2);
+/// The time for which a member leaves the promotion to others after its own has failed.
+const FAILURE_PAUSE: Duration = Duration::from_secs(10);
+
+pub fn run(parameters: &Parameters) -> Result<()> {
+    let resource = Resource::new(parameters)?;
+    let account = Account::assume(&resource)?;
+    let channel = Channel::of(&resource);
+    let Some(listener) = channel.listen().map_err(Error::during("create the worker's socket"))? else {
+        return Ok(());
+    };
+    let now = Instant::now();
+    Worker {
+        resource: &resource,
+        account: &account,
+        channel: &channel,
+        listener,
+        attributes: Attributes::new(&resource),
+        publisher: Publisher::default(),
+        member: Member::default(),
+        record: RecordFile::open(&resource),
+        instance: Instance::new(&resource, &account),
+        folder: Folder::new(&resource),
+        jobs: Jobs::new(&resource, &account),
+        upkeep: Upkeep::default(),
+        target: None,
+        failure: None,
+        status: Status::default(),
+        values: BTreeMap::new(),
+        changed_at: now,
+    }
+    .work();
+    Ok(())
+}
+
+struct Worker<'r> {
+    resource: &'r Resource,
+    account: &'r Account,
+    channel: &'r Channel,
+    listener: Listener,
+    attributes: Attributes<'r>,
+    publisher: Publisher,
+    member: Member,
+    record: RecordFile,
+    instance: Instance<'r>,
+    folder: Folder<'r>,
+    jobs: Jobs<'r>,
+    upkeep: Upkeep,
+    target: Option<Position>,
+    /// The last step, if it has failed, with the time and the reason.
+    failure: Option<(Step, Instant, String)>,
+    status: Status,
+    /// Each node's report as it was last read.
+    values: BTreeMap<NodeName, String>,
+    changed_at: Instant,
+}
+
+impl Worker<'_> {
+    /// Runs until the orders are removed.
+    fn work(&mut self) {
+        let (mut last_step, mut decided_at, mut pause) = (None, None::<Instant>, Duration::ZERO);
+        loop {
+            let is_asked = self.listener.wait(pause.min(GLANCE_MAX));
+            let Some(orders) = self.channel.orders() else { return };
+            let has_news = self.read_reports() | self.instance.has_exited();
+            if is_asked || has_news || decided_at.is_none_or(|at| at.elapsed() >= pause) {
+                let step = self.decide(&orders);
+                decided_at = Some(Instant::now());
+                if step.is_some() && step != last_step {
+                    (last_step, self.changed_at, pause) = (step, Instant::now(), Duration::ZERO);
+                    continue;
+                }
+                last_step = step;
+            }
+            pause = (self.changed_at.elapsed() / 10).clamp(PAUSE_MIN, PAUSE_MAX);
+        }
+    }
+
+    /// Returns whether any has changed. Without an attribute manager, the member sees no others, and so changes nothing.
+    fn read_reports(&mut self) -> bool {
+        let mut values = self.attributes.query(Attribute::Report).unwrap_or_default();
+        let is_lost = values.remove(&self.resource.node).is_none() && self.publisher.notice_loss();
+        if values == self.values {
+            return is_lost;
+        }
+        let phases = |values| {
+            parsed(values).iter().map(|(node, it)| (node.clone(), publisher::phase(it))).collect::<Vec<_>>()
+        };
+        if phases(&values) != phases(&self.values) {
+            self.changed_at = Instant::now();
+        }
+        self.values = values;
+        true
+    }
+
+    /// Returns the step that was carried out.
+    fn decide(&mut self, orders: &Orders) -> Option<Step> {
+        if let Err(error) = self.jobs.resume() {
+            let report = Report { state: State::Copying, error: Some(error.reason), ..Report::default() };
+            self.publisher.publish(&mut self.attributes, &report, Score::MINUS_INFINITY, true);
+            self.listener.tell(&Status { report, ..Status::default() });
+            return None;
+        }
+        let job = self.jobs.poll();
+        let members = self.record.get().into_iter().flat_map(|record| &record.members.names);
+        let nodes: Names = members.chain(self.values.keys()).cloned().collect();
+        let mut observation = self.instance.observe(orders.goal, &nodes);
+        let data = match self.folder.read(&mut observation, job.as_ref()) {
+            data::Reading::Done(data) => data,
+            data::Reading::Unfinished => {
+                self.changed_at = Instant::now();
+                self.listener.tell(&Status { is_working: true, ..self.status.clone() });
+                return None;
+            }
+        };
+        let mut view = View {
+            node: self.resource.node.clone(),
+            goal: orders.goal,
+            wanted: orders.hosts.as_ref().map(Hosts::names),
+            accepts_loss: false,
+            record: self.record.get().cloned(),
+            data,
+            server: observation.server.clone(),
+            settings: observation.settings.clone(),
+            job,
+            target: self.target,
+            is_overdue: observation.is_overdue,
+            peers: parsed(&self.values),
+        };
+        view.accepts_loss = self.has_consent(&view);
+        let Decision { mut report, step } = self.member.decide(&view);
+        let remote = Remote {
+            resource: self.resource,
+            account: self.account,
+            channel: self.channel,
+            orders,
+            peers: &view.peers,
+        };
+        if let Some(session) = self.instance.session() {
+            self.upkeep.run(session, &remote, &view, &report);
+        }
+        self.complete(&mut report, &observation, step.as_ref());
+        self.publish(&view, report, &observation);
+        let is_paused = |step: &Step| {
+            self.failure.as_ref().is_some_and(|(it, at, _)| it == step && at.elapsed() < RETRY_PAUSE)
+        };
+        let step = step
+            .or_else(|| self.record.checkpoint(&view, &self.status.report, &observation))
+            .filter(|it| !is_paused(it))?;
+        let result = self.carry_out(&step, &view, &remote);
+        self.failure = result.err().map(|error| (step.clone(), Instant::now(), error.reason));
+        self.failure.is_none().then_some(step)
+    }
+
+    /// Rule D12.
+    fn has_consent(&mut self, view: &View) -> bool {
+        let is_asking = matches!(self.status.report.state, State::Waiting | State::Candidate);
+        let Some(log) = view.log().filter(|_| is_asking) else { return false };
+        let values = self.attributes.query(Attribute::AcceptLoss).unwrap_or_default();
+        values.get(&view.node).is_some_and(|position| *position == log.end.to_string())
+    }
+
+    /// Adds what the core does not decide.
+    fn complete(&mut self, report: &mut Report, observation: &Observation, step: Option<&Step>) {
+        self.failure = self.failure.take().filter(|(failed, ..)| Some(failed) == step);
+        let is_replaced = matches!(report.state, State::Copying | State::Rewinding | State::Diverged);
+        let of_step = self.failure.as_ref().map(|(.., reason)| reason.clone());
+        let error = (self.record.error().or(observation.error.clone()).or(of_step))
+            .or(self.jobs.error().filter(|_| is_replaced))
+            .or(self.upkeep.error());
+        report.error = error.map(|text| publisher::shortened(&text));
+        (report.port, report.percent, report.redo) =
+            (observation.port, self.jobs.percent(), self.folder.redo());
+        if let State::Primary(primary) = &mut report.state {
+            (primary.oldest, primary.followers) = (self.folder.oldest(), self.instance.followers());
+            (primary.logical_slots, primary.is_asynchronous) =
+                (self.upkeep.logical_slots(), self.upkeep.is_asynchronous());
+        }
+    }
+
+    fn publish(&mut self, view: &View, report: Report, observation: &Observation) {
+        if publisher::phase(&report) != publisher::phase(&self.status.report) {
+            self.changed_at = Instant::now();
+        }
+        let mut reports = view.peers.clone();
+        reports.insert(view.node.clone(), report.clone());
+        let has_primary = view.peers.values().any(|it| it.primary().is_some());
+        let is_resting =
+            report.primary().is_none() && !has_primary && self.channel.has_failed_within(FAILURE_PAUSE);
+        let score = match is_resting && view.goal != Goal::Primary {
+            true => Score::MINUS_INFINITY,
+            false => replication::score(&view.node, &reports, view.accepts_loss),
+        };
+        // The scheduler needs the scores at once only while it has a primary to choose.
+        self.publisher.publish(&mut self.attributes, &report, score, !has_primary);
+        let is_source_starting = matches!(forecast(&view.node, &reports), Outcome::Behind(node)
+            if reports.get(&node).is_some_and(|it| it.state == State::Starting));
+        let is_replaying = match (&view.server, view.log()) {
+            (Server::Standby(standby), Some(log)) => standby.replayed < Some(log.end.lsn),
+            _ => observation.is_promoting,
+        };
+        let objection = match view.peers.iter().find(|(_, it)| it.primary().is_some()) {
+            Some((node, _)) => Some(format!("{node} is still the primary")),
+            None => {
+                replication::without_primary(&view.node, &reports, &view.wanted.clone().unwrap_or_default())
+            }
+        };
+        self.status = Status { report, is_working: is_replaying || is_source_starting, objection };
+        self.listener.tell(&self.status);
+    }
+
+    fn carry_out(&mut self, step: &Step, view: &View, remote: &Remote<'_>) -> Result<()> {
+        match step {
+            Step::Store(record) => return self.record.store(record),
+            Step::Start(settings) => {
+                self.jobs.forget();
+                self.folder.prepare_start(view.log())?;
+                self.instance.start(settings, remote)?;
+            }
+            Step::Stop => self.instance.stop(),
+            Step::Configure(settings) => self.instance.configure(settings, remote)?,
+            Step::Promote(timeline) => {
+                log(format_args!(
+                    "Elected for timeline {timeline}, at {}",
+                    view.log().map(|it| it.end).unwrap_or_default()
+                ));
+                self.folder.skip_to(*timeline, view.log())?;
+                self.instance.promote()?;
+            }
+            Step::Checkpoint => self.instance.checkpoint(),
+            Step::AskPosition(node) => self.target = Some(remote.position(node)?),
+            Step::Rewind(node, from) => {
+                self.target = None;
+                self.folder.forget();
+                self.jobs.rewind(remote, node, *from, view.log().map_or(*from, |it| it.end.lsn))?;
+            }
+            Step::Copy(source) => self.jobs.copy(remote, source)?,
+            Step::CancelCopy => self.jobs.forget(),
+            Step::Replace => {
+                self.target = None;
+                self.folder.forget();
+                self.jobs.replace()?;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn parsed(values: &BTreeMap<NodeName, String>) -> Reports {
+    values.iter().filter_map(|(node, text)| Some((node.clone(), Report::parse(text)?))).collect()
+}

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Decides when to update the attributes. Each change of the score or the summary aborts the running transition.
+
+use crate::attributes::Attributes;
+use crate::journal::log;
+use model::Score;
+use replication::{Attribute, Lsn, Pledge, Report, Stage, State, describe};
+use std::collections::BTreeMap;
+use std::mem::{Discriminant, discriminant};
+use std::time::{Duration, Instant};
+
+/// The age of a change at which it is published, unless it is urgent. A failover is over by then.
+const DELAY: Duration = Duration::from_millis(500);
+/// The pause before all is published again, if the attribute manager does not show the report.
+const REPEAT_PAUSE: Duration = Duration::from_secs(1);
+const ERROR_CHARS_MAX: usize = 300;
+
+/// The part of a report whose change other members act on.
+pub fn phase(report: &Report) -> (Discriminant<State>, Option<Stage>, Option<Pledge>, bool) {
+    (discriminant(&report.state), report.primary().map(|it| it.stage), report.pledge.clone(), report.has_vote)
+}
+
+pub fn shortened(error: &str) -> String {
+    let words: Vec<&str> =
+        error.split(|it: char| it.is_whitespace() || it.is_control()).filter(|it| !it.is_empty()).collect();
+    words.join(" ").chars().take(ERROR_CHARS_MAX).collect()
+}
+
+#[derive(Default)]
+pub struct Publisher {
+    /// What decides whether an attribute has changed, as it was last sent.
+    sent: BTreeMap<Attribute, String>,
+    /// The time since which an attribute differs from that.
+    pending: BTreeMap<Attribute, Instant>,
+    sent_at: Option<Instant>,
+    logged: String,
+}
+
+impl Publisher {
+    /// Takes note that the attribute manager lacks this node's report. Returns whether to publish again.
+    pub fn notice_loss(&mut self) -> bool {
+        let is_lost = self.sent_at.is_none_or(|at| at.elapsed() > REPEAT_PAUSE);
+        if is_lost {
+            (self.sent_at, self.sent) = (Some(Instant::now()), BTreeMap::new());
+        }
+        is_lost
+    }
+
+    pub fn publish(
+        &mut self,
+        attributes: &mut Attributes<'_>,
+        report: &Report,
+        score: Score,
+        is_urgent: bool,
+    ) {
+        let description = describe(&Report { percent: None, ..report.clone() });
+        if description != self.logged {
+            log(format_args!("State: {description}"));
+            self.logged = description;
+        }
+        // Nobody acts on the position of a log that is growing.
+        let mut steady = report.clone();
+        if let (Some(log), State::Primary(_) | State::Streaming) = (&mut steady.log, &report.state) {
+            log.end.lsn = Lsn(0);
+        }
+        let (score, summary) = (score.to_string(), report.summary().to_json());
+        let updates = [
+            (Attribute::Report, steady.to_json(), report.to_json(), true),
+            (Attribute::Score, score.clone(), score, is_urgent),
+            (Attribute::Summary, summary.clone(), summary, false),
+        ];
+        for (attribute, key, value, is_urgent) in updates {
+            if self.sent.get(&attribute) == Some(&key) {
+                self.pending.remove(&attribute);
+                continue;
+            }
+            let is_due =
+                is_urgent || self.pending.entry(attribute).or_insert_with(Instant::now).elapsed() >= DELAY;
+            // After a failure, the next decision tries again.
+            if is_due && attributes.set(attribute, Some(&value)).is_ok() {
+                self.pending.remove(&attribute);
+                self.sent.insert(attribute, key);
+                self.sent_at = Some(Instant::now());
+            }
+        }
+    }
+}

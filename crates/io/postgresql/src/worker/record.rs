@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The file `record` (rule D2).
+
+use super::instance::Observation;
+use crate::journal::log;
+use crate::resource::Resource;
+use crate::server::read_text;
+use agents::native::{Error, Result};
+use replication::{Record, Report, Step, View};
+use serde::{Deserialize, Serialize};
+use std::io::ErrorKind;
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+const VERSION: u32 = 1;
+/// The interval at which the record notes how far the WAL has got.
+const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(10);
+
+#[derive(Serialize, Deserialize)]
+struct Stored {
+    version: u32,
+    record: Record,
+}
+
+pub struct RecordFile {
+    path: PathBuf,
+    /// `Err` if the file cannot be read. The member then has no vote, and keeps the file for the administrator.
+    content: std::result::Result<Option<Record>, String>,
+    stored_at: Instant,
+}
+
+impl RecordFile {
+    pub fn open(resource: &Resource) -> RecordFile {
+        let path = resource.state_folder().join("record");
+        let content = match read_text(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+            text => text.map_err(|error| error.to_string()).and_then(|text| parse(&text)).map(Some),
+        };
+        let remedy = "remove it and restart the resource on this node, which then joins like a new member";
+        let content =
+            content.map_err(|error| format!("{} cannot be read ({error}); {remedy}", path.display()));
+        RecordFile { path, content, stored_at: Instant::now() }
+    }
+
+    pub fn get(&self) -> Option<&Record> {
+        self.content.as_ref().ok()?.as_ref()
+    }
+
+    pub fn error(&self) -> Option<String> {
+        self.content.clone().err()
+    }
+
+    pub fn store(&mut self, record: &Record) -> Result<()> {
+        let old = self.content.as_ref().map_err(Error::failed)?.as_ref();
+        self.stored_at = Instant::now();
+        let write = || {
+            let text =
+                serde_json::to_string_pretty(&Stored { version: VERSION, record: record.clone() })? + "\n";
+            sys::files::replace(&self.path, text.as_bytes())
+        };
+        write().map_err(Error::during(format_args!("write {}", self.path.display())))?;
+        if let Some(pledge) =
+            record.pledge.as_ref().filter(|it| old.is_none_or(|old| old.pledge.as_ref() != Some(it)))
+        {
+            log(format_args!("Voted for {} on timeline {}", pledge.candidate, pledge.timeline));
+        }
+        if old.is_none_or(|old| old.members.names != record.members.names) {
+            log(format_args!(
+                "The members are {}",
+                Vec::from_iter(record.members.names.iter().map(|it| it.as_str())).join(", ")
+            ));
+        }
+        self.content = Ok(Some(record.clone()));
+        Ok(())
+    }
+
+    /// Returns the step that raises `held`, if that is due. Only a record's end that is on the disk will do.
+    pub fn checkpoint(&self, view: &View, report: &Report, observation: &Observation) -> Option<Step> {
+        let record =
+            self.get().filter(|_| report.has_vote && self.stored_at.elapsed() >= CHECKPOINT_INTERVAL)?;
+        let held = if observation.flushed.is_some() { observation.checkpoint? } else { view.log()?.end };
+        (held > record.held).then(|| Step::Store(Record { held, ..record.clone() }))
+    }
+}
+
+fn parse(text: &str) -> std::result::Result<Record, String> {
+    match serde_json::from_str::<Stored>(text).map_err(|error| error.to_string())? {
+        Stored { version: VERSION, record } => Ok(record),
+        Stored { version, .. } => Err(format!("it has version {version}, expected {VERSION}")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn version_1_opens() {
+        let text = r#"{"version":1,"record":{"system":7593015287315116032,
+            "members":{"era":{"number":0,"timeline":0,"origin":0},"timeline":3,"version":2,"names":["node1","node2","node3"]},
+            "reserved":4,"floor":3,"pledge":{"timeline":4,"candidate":"node2"},"earlier":[],"condition":"catching-up",
+            "held":{"timeline":3,"lsn":83886240}}}"#;
+        let stored = Stored { version: VERSION, record: parse(text).unwrap() };
+        assert_eq!(serde_json::to_string(&stored).unwrap(), text.replace(char::is_whitespace, ""));
+        assert!(parse(&text.replace(r#""version":1"#, r#""version":2"#)).unwrap_err().contains("version 2"));
+        assert!(parse("").is_err());
+    }
+}

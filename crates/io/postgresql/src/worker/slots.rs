@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The physical replication slots. Every member has one for each other, so that whichever is promoted has the WAL that they
+//! need. Its own keeps the WAL that its rewind would read: all since the last checkpoint that its successor has.
+
+use super::kept;
+use crate::journal::log;
+use crate::resource::Resource;
+use crate::server::control::Control;
+use crate::server::settings::{SLOT_PREFIX, slot_name};
+use crate::server::sql::{Row, Session};
+use agents::native::Result;
+use postgres_protocol::escape::escape_literal;
+use replication::{Lsn, Names, Server, View};
+use std::collections::BTreeMap;
+
+/// An idle slot may keep this much WAL, and beyond that as much as is still free. Its member then needs a copy.
+const RETAINED_BYTES_MIN: u64 = 1 << 30;
+
+/// The column `failover` and the setting exist from version 17 on.
+const SLOTS: &str = "SELECT slot_name, active, restart_lsn, xmin IS NOT NULL AS has_xmin,
+    slot_type = 'logical' AND NOT temporary AND NOT coalesce((to_jsonb(slot) ->> 'failover')::boolean
+        AND current_setting('sync_replication_slots', true)::boolean, false) AS is_local
+    FROM pg_replication_slots AS slot";
+
+pub struct Slots(BTreeMap<String, Row>);
+
+impl Slots {
+    pub fn list(session: &mut Session) -> Result<Slots> {
+        Ok(Slots(
+            session.rows(SLOTS)?.into_iter().filter_map(|row| Some((row.get("slot_name")?, row))).collect(),
+        ))
+    }
+
+    /// Lists the logical slots that no standby gets.
+    pub fn local(&self) -> impl Iterator<Item = &String> {
+        self.0.iter().filter(|(_, row)| row.is("is_local")).map(|(name, _)| name)
+    }
+
+    pub fn keep(
+        &self,
+        session: &mut Session,
+        resource: &Resource,
+        view: &View,
+        others: &Names,
+    ) -> Result<()> {
+        let mut call = |function: &str, name: &str, rest: &str| {
+            session.rows(&format!("SELECT {function}({}{rest})", escape_literal(name))).map(drop)
+        };
+        let of_peers =
+            others.iter().map(|node| (slot_name(node), view.peers.get(node).map_or(Lsn(0), |it| it.redo)));
+        let needed: BTreeMap<String, Lsn> =
+            of_peers.chain([(slot_name(&view.node), own_need(resource, view))]).collect();
+        let end = match &view.server {
+            Server::Standby(standby) => standby.replayed.unwrap_or_default(),
+            _ => view.log().map_or(Lsn(0), |log| log.end.lsn),
+        };
+        let retained_max = kept::free_bytes(&resource.pgdata.join("pg_wal")).max(RETAINED_BYTES_MIN);
+        for (name, row) in
+            self.0.iter().filter(|(name, row)| name.starts_with(SLOT_PREFIX) && !row.is("active"))
+        {
+            let Some(&need) = needed.get(name) else {
+                call("pg_drop_replication_slot", name, "")?;
+                continue;
+            };
+            // The `xmin` of a former primary's slot would hold back the new primary's vacuum.
+            let has_old_xmin = row.is("has_xmin") && matches!(view.server, Server::Standby(_));
+            let is_sound =
+                |start: &Lsn| end.0.saturating_sub(need.max(*start).0) <= retained_max && !has_old_xmin;
+            match row.get("restart_lsn").filter(is_sound) {
+                Some(start) if start < need && need <= end => {
+                    call("pg_replication_slot_advance", name, &format!(", '{need}'"))?
+                }
+                Some(_) => {}
+                None => {
+                    log(format_args!("Renewing the slot {name}, which is invalid or holds too much back"));
+                    call("pg_drop_replication_slot", name, "")?;
+                    call("pg_create_physical_replication_slot", name, ", true")?;
+                }
+            }
+        }
+        let mut missing = needed.keys().filter(|name| !self.0.contains_key(*name));
+        Ok(missing.try_for_each(|name| call("pg_create_physical_replication_slot", name, ", true"))?)
+    }
+}
+
+/// Returns the start of the last checkpoint if all standbys have its record, and otherwise zero.
+fn own_need(resource: &Resource, view: &View) -> Lsn {
+    let is_shared = |control: &Control| match &view.server {
+        Server::Primary(flushed) if flushed.is_empty() => {
+            view.record.as_ref().is_some_and(|it| it.members.majority() == 1)
+        }
+        Server::Primary(flushed) => flushed.values().all(|lsn| *lsn > control.checkpoint.lsn),
+        _ => true,
+    };
+    Control::read(&resource.pgdata).ok().filter(is_shared).map_or(Lsn(0), |control| control.redo)
+}

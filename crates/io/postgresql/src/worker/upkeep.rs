@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! What a server needs before others can stream from it: their role and their slots.
+
+use super::remote::Remote;
+use super::slots::Slots;
+use crate::server::sql::Session;
+use agents::native::{Error, Result};
+use postgres_protocol::escape::{escape_identifier, escape_literal};
+use replication::{Names, Report, Server, Stage, State, View};
+use std::time::{Duration, Instant};
+
+const INTERVAL: Duration = Duration::from_secs(5);
+
+/// Limits the logical slots that a report names.
+const LOGICAL_SLOTS_MAX: usize = 20;
+
+/// From pg_rewind's manual.
+const REWIND_FUNCTIONS: &str =
+    "pg_ls_dir(text, boolean, boolean), pg_stat_file(text, boolean), pg_read_binary_file(text),
+    pg_read_binary_file(text, bigint, bigint, boolean)";
+
+/// The session's own value is `local`.
+const COMMIT: &str = "SELECT setting FROM pg_file_settings WHERE lower(name) = 'synchronous_commit' ORDER BY seqno DESC LIMIT 1";
+
+#[derive(Default)]
+pub struct Upkeep {
+    /// The time of the last round, and the members and the role that it was for.
+    done: Option<(Instant, Names, bool)>,
+    /// The password that the role was given.
+    role: Option<Option<String>>,
+    error: Option<String>,
+    logical_slots: Vec<String>,
+    is_asynchronous: bool,
+}
+
+impl Upkeep {
+    pub fn run(&mut self, session: &mut Session, remote: &Remote<'_>, view: &View, report: &Report) {
+        let members = view.record.iter().flat_map(|record| &record.members.names);
+        let others: Names =
+            members.chain(view.wanted.iter().flatten()).filter(|it| **it != view.node).cloned().collect();
+        // A new database has no role yet. Otherwise this can wait until the failover has ended.
+        let leads = report.primary().is_some_and(|it| matches!(it.stage, Stage::Confirmed | Stage::Overdue));
+        let is_settled = view.record.is_some() && (leads || report.state == State::Streaming);
+        let is_due = self.done.as_ref().is_none_or(|(at, names, led)| {
+            *names != others || *led != leads || is_settled && at.elapsed() >= INTERVAL
+        });
+        if is_due && view.record.is_some() {
+            self.done = Some((Instant::now(), others.clone(), leads));
+            self.error = self.round(session, remote, view, &others, leads).err().map(|error| error.reason);
+        }
+        // A candidate is promoted only once it has replayed its WAL.
+        if report.state == State::Candidate && matches!(view.server, Server::Standby(_)) {
+            self.error = session.rows("SELECT pg_wal_replay_resume()").err().map(|it| Error::from(it).reason);
+        }
+    }
+
+    pub fn error(&self) -> Option<String> {
+        self.error.clone()
+    }
+
+    pub fn logical_slots(&self) -> Vec<String> {
+        self.logical_slots.clone()
+    }
+
+    pub fn is_asynchronous(&self) -> bool {
+        self.is_asynchronous
+    }
+
+    fn round(
+        &mut self,
+        session: &mut Session,
+        remote: &Remote<'_>,
+        view: &View,
+        others: &Names,
+        leads: bool,
+    ) -> Result<()> {
+        remote.write_password()?;
+        if leads && self.role.as_ref() != Some(&remote.orders.password) {
+            create_role(session, &remote.resource.replication_user, remote.orders.password.as_deref())?;
+            self.role = Some(remote.orders.password.clone());
+        }
+        let commit = session
+            .rows(COMMIT)?
+            .first()
+            .and_then(|row| row.get::<String>("setting"))
+            .map(|it| it.to_lowercase());
+        self.is_asynchronous = commit.is_some_and(|it| {
+            ["local", "remote_write"].contains(&&*it) || model::parse_bool(&it) == Some(false)
+        });
+        let slots = Slots::list(session)?;
+        self.logical_slots = slots.local().take(LOGICAL_SLOTS_MAX).cloned().collect();
+        slots.keep(session, remote.resource, view, others)
+    }
+}
+
+fn create_role(session: &mut Session, name: &str, password: Option<&str>) -> Result<()> {
+    let exists =
+        !session.rows(&format!("SELECT FROM pg_roles WHERE rolname = {}", escape_literal(name)))?.is_empty();
+    // The server gets only the verifier, so no log can show the password.
+    let verifier = password.map(|it| postgres_protocol::password::scram_sha_256(it.as_bytes()));
+    let password = verifier.map(|it| format!("PASSWORD {}", escape_literal(&it))).unwrap_or_default();
+    let (verb, role) = (if exists { "ALTER" } else { "CREATE" }, escape_identifier(name));
+    session.rows(&format!("{verb} ROLE {role} LOGIN REPLICATION {password}; GRANT EXECUTE ON FUNCTION {REWIND_FUNCTIONS} TO {role}"))?;
+    Ok(())
+}

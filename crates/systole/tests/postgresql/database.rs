@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! A local cluster with a real PostgreSQL on each node.
+
+use crate::common::Town;
+use anyhow::{Context, Result, ensure};
+use demo::cluster::wait_for;
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::{Pid, User, geteuid};
+use std::os::unix::process::CommandExt as _;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+pub const NODES: [&str; 3] = ["n1", "n2", "n3"];
+const TIMEOUT: Duration = Duration::from_secs(60);
+
+pub struct Database {
+    pub town: Town,
+    bindir: PathBuf,
+    user: User,
+    ports: [u16; 3],
+    folder: tempfile::TempDir,
+}
+
+/// Returns `SYSTOLE_TEST_POSTGRESQL`, or the folder of Debian's newest version.
+fn bindir() -> PathBuf {
+    let versions = Path::new("/usr/lib/postgresql").read_dir().into_iter().flatten().flatten();
+    let newest = versions.map(|entry| entry.path()).max().unwrap_or_else(|| "/usr/lib/postgresql/15".into());
+    std::env::var_os("SYSTOLE_TEST_POSTGRESQL").map_or(newest.join("bin"), PathBuf::from)
+}
+
+impl Database {
+    /// Runs `test` on a whole cluster, unless PostgreSQL is missing.
+    pub fn test(test: impl FnOnce(&Database) -> Result<()>) {
+        if dev_support::installed(bindir().join("postgres"), "postgresql") {
+            let database = Database::new().unwrap();
+            let result = database.create().and_then(|()| database.whole()).and_then(|_| test(&database));
+            result.unwrap_or_else(|error| panic!("{error:#}\n{}", database.logs()));
+        }
+    }
+
+    fn new() -> Result<Database> {
+        let user =
+            if geteuid().is_root() { User::from_name("postgres")? } else { User::from_uid(geteuid())? };
+        let (user, folder) = (user.context("no user")?, tempfile::Builder::new().prefix("pg-").tempdir()?);
+        std::os::unix::fs::chown(folder.path(), Some(user.uid.as_raw()), None)?;
+        let listeners = NODES.map(|_| std::net::TcpListener::bind("127.0.0.1:0").unwrap());
+        let ports = listeners.map(|listener| listener.local_addr().unwrap().port());
+        Ok(Database { town: Town::new("")?, bindir: bindir(), user, ports, folder })
+    }
+
+    /// Lays it out like Debian, with the configuration outside the data. `max_connections` is lower than it was for `initdb`.
+    fn create(&self) -> Result<()> {
+        let folder = self.folder.path().display();
+        dev_support::output(
+            self.program("initdb")
+                .args(["--no-sync", "--wal-segsize=1", "-A", "peer"])
+                .arg(self.pgdata("n1")),
+        )?;
+        std::fs::write(
+            self.folder.path().join("hba"),
+            "local all all peer\nhost all,replication all 127.0.0.1/32 scram-sha-256\n",
+        )?;
+        let mut of_nodes = String::new();
+        for (node, port) in NODES.into_iter().zip(self.ports) {
+            let settings = format!(
+                "port = {port}\nlisten_addresses = '127.0.0.1'\nunix_socket_directories = '{folder}'\nhba_file = '{folder}/hba'\n\
+                 fsync = off\nshared_buffers = 1MB\nmax_connections = 20\n"
+            );
+            std::fs::write(format!("{folder}/{node}.conf"), settings)?;
+            of_nodes += &format!(
+                r##"<instance_attributes id="db-{node}"><rule id="db-{node}-rule" score="INFINITY">
+                    <expression id="db-{node}-is" attribute="#uname" operation="eq" value="{node}"/></rule>
+                    <nvpair id="db-{node}-data" name="pgdata" value="{folder}/{node}"/>
+                    <nvpair id="db-{node}-config" name="config" value="{folder}/{node}.conf"/></instance_attributes>"##
+            );
+        }
+        let clone = format!(
+            r#"<clone id="db-clone"><meta_attributes id="db-meta"><nvpair id="db-promotable" name="promotable" value="true"/></meta_attributes>
+            <primitive id="db" class="ocf" provider="systole" type="postgresql">{of_nodes}<instance_attributes id="db-all">
+              <nvpair id="db-members" name="members" value="n1=127.0.0.1 n2=127.0.0.1 n3=127.0.0.1"/>
+              <nvpair id="db-password" name="password" value="it's a:\ secret"/>
+              <nvpair id="db-user" name="system_user" value="{}"/><nvpair id="db-bindir" name="bindir" value="{}"/>
+            </instance_attributes><operations>
+              <op id="db-promote" name="promote" interval="0" timeout="120s"/>
+              <op id="db-primary" name="monitor" role="Promoted" interval="2s" timeout="60s"/>
+              <op id="db-standby" name="monitor" role="Unpromoted" interval="3s" timeout="60s"/>
+            </operations></primitive></clone>"#,
+            self.user.name,
+            self.bindir.display()
+        );
+        self.tool("cibadmin", &["--create", "--scope", "resources", "--xml-text", &clone])?;
+        self.whole().and_then(|primary| self.sql(primary, "CREATE TABLE t (n int)")).map(drop)
+    }
+
+    pub fn pgdata(&self, node: &str) -> PathBuf {
+        self.folder.path().join(node)
+    }
+
+    /// Lists the names of what the agent has set aside on a node.
+    pub fn kept(&self, node: &str) -> Vec<String> {
+        let entries = self
+            .folder
+            .path()
+            .join(format!("{node}.systole/kept"))
+            .read_dir()
+            .into_iter()
+            .flatten()
+            .flatten();
+        entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect()
+    }
+
+    fn program(&self, name: &str) -> Command {
+        let mut command = Command::new(self.bindir.join(name));
+        command.env_clear().current_dir("/").uid(self.user.uid.as_raw());
+        command
+    }
+
+    pub fn sql(&self, node: &str, statements: &str) -> Result<String> {
+        let port = self.ports[NODES.iter().position(|it| *it == node).context("no such node")?];
+        let mut psql = self.program("psql");
+        psql.args(["-XAtq", "-d", "postgres", "-p", &port.to_string(), "-c", statements, "-h"])
+            .arg(self.folder.path());
+        dev_support::output(&mut psql)
+    }
+
+    /// Returns the exit code and all output.
+    pub fn systole(&self, arguments: &str) -> Result<(i32, String)> {
+        let output = self.town.cluster.tool("n1", "systole", &Vec::from_iter(arguments.split(' ')))?;
+        let text = String::from_utf8([output.stdout, output.stderr].concat())?;
+        Ok((output.status.code().unwrap_or(-1), Vec::from_iter(text.split_whitespace()).join(" ")))
+    }
+
+    pub fn tool(&self, name: &str, arguments: &[&str]) -> Result<String> {
+        self.town.cluster.tool_stdout("n1", name, arguments)
+    }
+
+    pub fn until(&self, what: &str, mut holds: impl FnMut() -> bool) -> Result<()> {
+        wait_for(what, TIMEOUT, || Ok(holds().then_some(())))
+    }
+
+    pub fn primary(&self) -> Option<&'static str> {
+        NODES.into_iter().find(|node| self.sql(node, "SELECT pg_is_in_recovery()").is_ok_and(|it| it == "f"))
+    }
+
+    /// Waits until both standbys confirm commits and `status` sees no problem. Returns the primary.
+    pub fn whole(&self) -> Result<&'static str> {
+        const STANDBYS: &str = "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum'";
+        wait_for("a whole database", TIMEOUT, || {
+            let primary =
+                self.primary().filter(|node| self.sql(node, STANDBYS).is_ok_and(|count| count == "2"));
+            Ok(primary.filter(|_| self.systole("status").is_ok_and(|(code, _)| code == 0)))
+        })
+    }
+
+    /// Waits until each node has exactly these rows.
+    pub fn all_have(&self, rows: &str) -> Result<()> {
+        let has = |node| {
+            self.sql(node, "SELECT string_agg(n::text, ' ' ORDER BY n) FROM t").is_ok_and(|it| it == rows)
+        };
+        self.until(&format!("the rows {rows}"), || NODES.into_iter().all(has))
+    }
+
+    pub fn postmaster(&self, node: &str) -> Option<Pid> {
+        let text = std::fs::read_to_string(self.pgdata(node).join("postmaster.pid")).ok()?;
+        let pid = text.lines().next()?.parse().ok()?;
+        (std::fs::read_link(format!("/proc/{pid}/cwd")).ok()? == self.pgdata(node))
+            .then(|| Pid::from_raw(pid))
+    }
+
+    /// Freezes the primary's sender to a standby, which stalls the replication without closing its connection.
+    pub fn stall(&self, primary: &str, standby: &str) -> Result<()> {
+        let pid = self.sql(
+            primary,
+            &format!("SELECT pid FROM pg_stat_replication WHERE application_name LIKE '{standby}@%'"),
+        )?;
+        Ok(kill(Pid::from_raw(pid.parse()?), Signal::SIGSTOP)?)
+    }
+
+    /// Ends or allows a node's instance, as a drain would without its checks.
+    pub fn set_standby(&self, node: &str, is_on: bool) -> Result<()> {
+        self.tool("crm_standby", &["--node", node, "--update", if is_on { "on" } else { "off" }])?;
+        self.until("the change of standby", || self.postmaster(node).is_some() != is_on)
+    }
+
+    pub fn expect(&self, arguments: &str, code: i32, text: &str) -> Result<()> {
+        let (actual, output) = self.systole(arguments)?;
+        ensure!(actual == code && output.contains(text), "systole {arguments} ends with {actual}: {output}");
+        Ok(())
+    }
+
+    fn logs(&self) -> String {
+        let of_node = |node| {
+            let log = std::fs::read_to_string(self.folder.path().join(format!("{node}.systole/log")))
+                .unwrap_or_default();
+            let lines: Vec<&str> = log.lines().collect();
+            format!("--- {node}:\n{}\n", lines[lines.len().saturating_sub(60)..].join("\n"))
+        };
+        NODES.map(of_node).concat() + &self.systole("status").unwrap_or_default().1
+    }
+}
+
+impl Drop for Database {
+    /// A frozen process outlives its postmaster, and has overwritten the environment by which the cluster would find it.
+    fn drop(&mut self) {
+        NODES.into_iter().for_each(|node| drop(self.town.cluster.crash(node)));
+        for entry in Path::new("/proc").read_dir().into_iter().flatten().flatten() {
+            let is_ours = entry
+                .path()
+                .join("cwd")
+                .read_link()
+                .is_ok_and(|folder| folder.starts_with(self.folder.path()));
+            if let (true, Ok(pid)) = (is_ours, entry.file_name().to_string_lossy().parse()) {
+                let _ = kill(Pid::from_raw(pid), Signal::SIGKILL);
+            }
+        }
+    }
+}

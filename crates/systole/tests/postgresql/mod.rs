@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! `ocf:systole:postgresql` with real servers. The lab's suite `services` adds networks, fencing and a writing client.
+
+mod database;
+
+use anyhow::{Context, Result, ensure};
+use database::{Database, NODES};
+use nix::sys::signal::{Signal, kill};
+
+fn standbys(primary: &str) -> [&'static str; 2] {
+    Vec::from_iter(NODES.into_iter().filter(|node| *node != primary)).try_into().unwrap()
+}
+
+fn kill_server(database: &Database, node: &str) -> Result<()> {
+    Ok(kill(database.postmaster(node).context("no server")?, Signal::SIGKILL)?)
+}
+
+#[test]
+fn a_primary_with_unsent_records_is_rewound_and_an_emptied_standby_is_copied() {
+    Database::test(|database| {
+        let old = database.whole()?;
+        ensure!(database.sql(old, "SHOW max_connections")? == "20");
+        database.sql(old, "INSERT INTO t VALUES (1)")?;
+        database.all_have("1")?;
+        standbys(old).into_iter().try_for_each(|standby| database.stall(old, standby))?;
+        database.sql(old, "SET synchronous_commit = local; INSERT INTO t VALUES (2)")?;
+        // With this ban, the old primary cannot win although it has the most.
+        database.tool("crm_resource", &["--resource", "db-clone", "--ban", "--promoted", "--node", old])?;
+        database.until("a successor", || database.primary().is_some_and(|node| node != old))?;
+        database.tool("crm_resource", &["--resource", "db-clone", "--clear"])?;
+        let primary = database.whole()?;
+        database.sql(primary, "INSERT INTO t VALUES (3)")?;
+        database.all_have("1 3")?;
+        ensure!(
+            matches!(&database.kept(old)[..], [name] if name.ends_with("-wal")),
+            "{:?}",
+            database.kept(old)
+        );
+
+        database.set_standby(old, true)?;
+        std::fs::remove_dir_all(database.pgdata(old))?;
+        database.set_standby(old, false)?;
+        database.whole()?;
+        kill_server(database, primary)?;
+        database.until("a successor", || database.primary().is_some())?;
+        database.sql(database.whole()?, "INSERT INTO t VALUES (4)")?;
+        database.all_have("1 3 4")
+    });
+}
+
+#[test]
+fn a_stale_standby_is_promoted_only_with_a_vote_or_with_consent() {
+    Database::test(|database| {
+        // Leaves the stale standby alone, and returns it.
+        let isolate = |row: u32| -> Result<&str> {
+            let primary = database.whole()?;
+            let [current, stale] = standbys(primary);
+            database.stall(primary, stale)?;
+            database.sql(primary, &format!("INSERT INTO t VALUES ({row})"))?;
+            let says = |text: &str| database.systole("status").is_ok_and(|(_, output)| output.contains(text));
+            database.until("the report of the stall", || says("has stalled"))?;
+            database.expect(&format!("move db-clone {stale} --yes"), 113, "has stalled")?;
+            database.expect(&format!("node drain {current} --yes"), 113, "commits")?;
+            database.set_standby(current, true)?;
+            database.set_standby(primary, true)?;
+            database.until("the report of the missing vote", || says("needs the vote of"))?;
+            database.expect("status", 2, &format!("{current} (it does not run the resource)"))?;
+            ensure!(database.primary().is_none());
+            Ok(stale)
+        };
+        let [one, other] = standbys(isolate(1)?);
+        database.set_standby(one, false)?;
+        database.until("an election", || database.primary().is_some())?;
+        database.set_standby(other, false)?;
+        database.all_have("1")?;
+
+        let stale = isolate(2)?;
+        database.expect(&format!("promote db-clone {stale}"), 113, "--accept-loss")?;
+        database.expect(&format!("promote db-clone {stale} --accept-loss --yes"), 0, "is promoted")?;
+        database.sql(stale, "INSERT INTO t VALUES (3)")?;
+        standbys(stale).into_iter().try_for_each(|node| database.set_standby(node, false))?;
+        database.whole()?;
+        database.all_have("1 3")?;
+        let has_kept_data = |node| database.kept(node).iter().any(|name| name.ends_with("-data"));
+        ensure!(standbys(stale).into_iter().all(has_kept_data));
+        Ok(())
+    });
+}
