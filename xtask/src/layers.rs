@@ -23,7 +23,10 @@ const ALLOWED: &[(&str, &str)] = &[
     ("history", "model xml merge messages node-state"),
     ("alerts", "model xml rules messages"),
     ("fencing-topology", "model xml rules messages"),
-    ("advice", "model xml cib rules graph scheduler fencing-topology shell-quoting merge node-state"),
+    (
+        "advice",
+        "model xml cib rules graph scheduler fencing-topology shell-quoting merge node-state replication",
+    ),
     // io
     ("sys", ""),
     ("compat", "model"),
@@ -76,7 +79,7 @@ const ALLOWED: &[(&str, &str)] = &[
         "admin",
         "model xml cib merge messages advice diagnostics cib-client output reports operations agents \
          archive cluster compat graph history ipc rules runtime scheduler shell-quoting status sys triggers watch \
-         node-state",
+         node-state replication",
     ),
     (
         "watch",

@@ -111,6 +111,9 @@ pub const ALL: &[Program] = &[
     inner("move", "move a resource, and leave no constraint behind", admin::relocate::main)
         .documented(admin::relocate::command)
         .with_page("systole-move"),
+    inner("promote", "promote PostgreSQL without a majority, and accept the loss", admin::promote::main)
+        .documented(admin::promote::command)
+        .with_page("systole-promote"),
     inner("node", "drain a node, or restart nodes one at a time", admin::node::main)
         .documented(admin::node::command)
         .with_page("systole-node"),

@@ -46,6 +46,7 @@ pub mod lint;
 pub mod names;
 pub mod plan;
 mod plugs;
+pub mod postgresql;
 pub mod rehearse;
 pub mod replicas;
 mod risks;

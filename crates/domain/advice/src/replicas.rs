@@ -3,6 +3,7 @@
 
 use crate::failure::one_line;
 use crate::health::primitives;
+use crate::postgresql::Database;
 use model::status::base_name;
 use model::{Role, Score};
 use scheduler::{Cluster, NodeId, ResourceId};
@@ -48,10 +49,12 @@ pub fn replicas(cluster: &Cluster, id: ResourceId) -> Vec<Replica> {
             by_node.entry(node).or_default().push(part);
         }
     }
+    let database = Database::of(cluster, id);
+    let objection = |node| database.as_ref()?.objection(&cluster.node(node).name).map(|why| one_line(&why));
     let replica = |(node, members): (NodeId, Vec<ResourceId>)| Replica {
         node,
         is_promoted: members.iter().any(|&member| cluster.resource(member).state.role == Role::Promoted),
-        fitness: fitness(cluster, &members, node),
+        fitness: objection(node).map_or_else(|| fitness(cluster, &members, node), Fitness::Vetoed),
     };
     by_node.into_iter().map(replica).collect()
 }

@@ -98,7 +98,13 @@ fn unfounded(reports: &Reports, wanted: &Names) -> String {
             list(absent)
         ),
         (true, 0) => "all data folders are empty; create a database on one member".to_owned(),
-        (true, 1) => format!("the database on {} has not been taken over yet", list(with_data)),
+        (true, 1) if reports.values().any(|it| it.was_primary) => {
+            format!("the database on {} is being taken over", list(with_data))
+        }
+        (true, 1) => format!(
+            "the only database, on {}, is a standby or a backup; complete its recovery by hand",
+            list(with_data)
+        ),
         (true, _) => format!(
             "there are databases on {}, and none contains the others; empty all but one",
             list(with_data)

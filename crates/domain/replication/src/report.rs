@@ -115,6 +115,26 @@ pub enum State {
     Blocked(Obstacle),
 }
 
+impl State {
+    /// Returns one word, which is part of JSON reports and metrics.
+    pub const fn name(&self) -> &'static str {
+        match self {
+            State::Primary(_) => "primary",
+            State::Candidate => "candidate",
+            State::Streaming => "streaming",
+            State::Connecting => "connecting",
+            State::Waiting => "waiting",
+            State::Starting => "starting",
+            State::Crashed => "crashed",
+            State::Empty => "empty",
+            State::Diverged => "diverged",
+            State::Rewinding => "rewinding",
+            State::Copying => "copying",
+            State::Blocked(_) => "blocked",
+        }
+    }
+}
+
 /// Later releases may add fields, so a missing one has its default.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(default)]

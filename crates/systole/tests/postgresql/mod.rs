@@ -11,6 +11,7 @@ fn standbys(primary: &str) -> [&'static str; 2] {
     Vec::from_iter(NODES.into_iter().filter(|node| *node != primary)).try_into().unwrap()
 }
 
+/// A frozen sender holds a shutdown up, so the server is still there.
 fn kill_server(database: &Database, node: &str) -> Result<()> {
     Ok(kill(database.postmaster(node).context("no server")?, Signal::SIGKILL)?)
 }
@@ -26,6 +27,7 @@ fn a_primary_with_unsent_records_is_rewound_and_an_emptied_standby_is_copied() {
         database.sql(old, "SET synchronous_commit = local; INSERT INTO t VALUES (2)")?;
         // With this ban, the old primary cannot win although it has the most.
         database.tool("crm_resource", &["--resource", "db-clone", "--ban", "--promoted", "--node", old])?;
+        kill_server(database, old)?;
         database.until("a successor", || database.primary().is_some_and(|node| node != old))?;
         database.tool("crm_resource", &["--resource", "db-clone", "--clear"])?;
         let primary = database.whole()?;
@@ -62,8 +64,9 @@ fn a_stale_standby_is_promoted_only_with_a_vote_or_with_consent() {
             database.expect(&format!("move db-clone {stale} --yes"), 113, "has stalled")?;
             database.expect(&format!("node drain {current} --yes"), 113, "commits")?;
             database.set_standby(current, true)?;
-            database.set_standby(primary, true)?;
-            database.until("the report of the missing vote", || says("needs the vote of"))?;
+            database.tool("crm_standby", &["--node", primary, "--update", "on"])?;
+            kill_server(database, primary)?;
+            database.until("the report of the missing vote", || says(&format!("{stale} waiting")))?;
             database.expect("status", 2, &format!("{current} (it does not run the resource)"))?;
             ensure!(database.primary().is_none());
             Ok(stale)

@@ -11,6 +11,7 @@ mod confirm;
 pub mod migrate;
 pub mod node;
 mod operate;
+pub mod promote;
 pub mod relocate;
 pub mod restart;
 pub mod timeline;

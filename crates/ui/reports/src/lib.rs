@@ -16,6 +16,7 @@ pub mod plan;
 pub mod probe;
 pub mod progress;
 pub mod records;
+pub mod replication;
 mod sandbox;
 pub mod verdict;
 mod waiting;

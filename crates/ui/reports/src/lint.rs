@@ -49,7 +49,14 @@ pub fn report(
     let accepted = accepted.map_err(|refusal| Failure::new(ExitCode::CONFIG, refusal))?;
     let cib =
         Sight::filtered_if(document.is_filtered).completed(&cib_client::upgrade::in_rule_time(accepted.cib));
-    let agents = agents::look_up(&cib);
+    let mut agents = agents::look_up(&cib);
+    if agents.is_cluster_node {
+        let folders =
+            advice::verdict::paf_folders(&scheduler::unpack(&cib, effective_time(&cib)).0).into_iter();
+        agents.standby_names = folders
+            .filter_map(|(id, folder)| Some((id, crate::probe::postgres::standby_names(&folder)?)))
+            .collect();
+    }
     let mut findings = lint::lint(&cib, effective_time(&cib), &agents, &ignored);
     lint::add_schema_findings(&mut findings, &issues, &accepted.events, &ignored);
     // Units and init scripts take no parameters.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Asks the programs outside the cluster manager on which the verdict depends. Nothing is changed, and no password is sent.
 
-mod postgres;
+pub(crate) mod postgres;
 
 use advice::drill::{Ring, Votes};
 use advice::failure::one_line;

@@ -3,10 +3,11 @@
 
 use crate::effective_time;
 use crate::progress::{Answer, Line, Observation};
-use crate::records;
 use crate::waiting::{Knowledge, Waiting};
+use crate::{records, replication};
 use advice::explain::overview;
 use advice::health::bundle_of;
+use advice::postgresql::Database;
 use advice::verdict::{Concern, Kind, Level, Sight, Subject, Verdict};
 use output::{Entry, Message, Style, printable};
 use std::fmt::Write as _;
@@ -86,6 +87,7 @@ struct Counts {
     services: (usize, usize),
     /// See [`advice::leases::longest_wait_ms`].
     lease_wait_ms: Option<u64>,
+    databases: Vec<Database>,
 }
 
 /// The report of `systole status`.
@@ -128,6 +130,7 @@ impl Status {
             active: resources().filter(|&&id| runs(id)).count(),
             services: advice::drill::count_services(&cluster),
             lease_wait_ms: advice::leases::longest_wait_ms(&cluster),
+            databases: Database::all(&cluster).collect(),
         });
         let cluster_name = cluster.options.cluster_name.as_deref().map(str::to_owned);
         Status { cluster_name, ignored: all - verdict.concerns().len(), verdict, counts, style }
@@ -174,6 +177,9 @@ impl Message for Status {
                 let wait = advice::rehearse::seconds(ms);
                 let _ = writeln!(text, "a node that loses power counts as fenced within {wait}");
             }
+            for database in self.counts.iter().flat_map(|counts| &counts.databases) {
+                let _ = writeln!(text, "{}", printable(&replication::line(database)));
+            }
             write_concerns(&mut text, self.style, self.verdict.concerns().iter());
         }
         // To a monitoring system, performance data follows a bar.
@@ -189,6 +195,7 @@ impl Message for Status {
         let entry = entry.attr("services", counts.services.1).attr("running", counts.services.0);
         let entry =
             entry.attr_opt("lease_wait_ms", counts.lease_wait_ms.and_then(|ms| usize::try_from(ms).ok()));
+        let entry = entry.items(counts.databases.iter().flat_map(replication::entries));
         Some(entry.attr("resources", counts.resources).attr("active", counts.active))
     }
 }

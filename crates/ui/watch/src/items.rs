@@ -102,7 +102,8 @@ pub fn resource(cluster: &Cluster, id: ResourceId, health: Option<&Health>) -> O
     let entry = summarized(entry, &item.summary)
         .attr_opt("missing_agent", item.lacks_agent.then_some(true))
         .attr_opt("failure", item.failure.as_ref())
-        .items(unfit.map(|it| Entry::new("unpromotable").text(&*cluster.node(it.node).name)));
+        .items(unfit.map(|it| Entry::new("unpromotable").text(&*cluster.node(it.node).name)))
+        .items(advice::postgresql::Database::of(cluster, id).iter().flat_map(reports::replication::entries));
     Some((item, entry))
 }
 

@@ -44,6 +44,10 @@ pub(super) fn crash(
         return Err(finding.about(base_name(name)).with_risk("no-monitor", base_name(name)));
     };
     count_failure(cib, cluster, (id, node), &format!("monitor_{interval_ms}"), Score::new(1));
+    // This agent has withdrawn its score by then, and sets a new one only after the server's recovery.
+    if crate::postgresql::is_native(cluster, id) {
+        set_attribute(cib, cluster, node, &replication::Attribute::Score.name(base_name(name)), "1");
+    }
     Ok(interval_ms)
 }
 

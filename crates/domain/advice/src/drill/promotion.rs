@@ -2,7 +2,9 @@
 //! What the agents of replicated services decide, and the simulation therefore cannot know.
 
 use super::{Drill, Finding, Service};
+use crate::failure::one_line;
 use crate::health::primitives;
+use crate::postgresql::{Database, Placement};
 use crate::replicas::{Fitness, Replica, replicas};
 use crate::verdict::{Kind, Primary, Probes, Subject};
 use scheduler::{Cluster, NodeId, ResourceId};
@@ -56,10 +58,39 @@ pub(super) fn without_successor(after: &Cluster, root: &str) -> Option<Finding> 
     ))
 }
 
+/// `database` is the one before the fault.
+fn of_native_agent(database: &Database, after: &Placement) -> Option<Finding> {
+    let root = &database.root;
+    let Some((node, primary)) = database.primary() else {
+        return Some(Finding::unknown(format!("the agent of {root} reports no primary")));
+    };
+    if let Some(outage) = database.outage(after) {
+        let finding = Finding::not_ready(one_line(&outage), "bring the other members back");
+        return Some(finding.about(root).with_risk("commits-wait", root));
+    }
+    let (text, remedy, risk) = match (primary.is_asynchronous, primary.logical_slots.join(", ")) {
+        _ if after.promoted.as_ref().is_none_or(|successor| successor == node) => return None,
+        (true, _) => {
+            ("could lose its last commits".to_owned(), "set synchronous_commit to on", "asynchronous")
+        }
+        (false, slots) if slots.is_empty() => return None,
+        (false, slots) => {
+            let remedy =
+                "from PostgreSQL 17 on, use failover slots; otherwise create them again after each failover";
+            (format!("would lose the logical replication slots {}", one_line(&slots)), remedy, "logical-slot")
+        }
+    };
+    Some(Finding::not_ready(text, remedy).about(root).with_risk(risk, root))
+}
+
 /// Judges a service that the plan keeps running.
 pub(super) fn doubt(drill: &Drill<'_>, after: &Cluster, service: &Service) -> Option<Finding> {
     let root = &service.root;
     let id = after.resource_named(root)?;
+    if let Some(database) = drill.cluster.resource_named(root).and_then(|id| Database::of(drill.cluster, id))
+    {
+        return of_native_agent(&database, &Placement::of(after, root));
+    }
     let all = replicas(after, id);
     if !service.is_promoted {
         // Unlike pgsql, PAF leaves `synchronous_standby_names` to the administrator.

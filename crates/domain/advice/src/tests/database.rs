@@ -2,6 +2,7 @@
 //! A running cluster of n1 to n3 with the fence device `power`, and the clone `c` of `db`, which is promoted on n1.
 
 use model::WallTime;
+use replication::{Follower, Log, Members, Primary, Report, State};
 use xml::Element;
 
 pub const NOW: WallTime = WallTime::from_secs(1_700_000_000);
@@ -45,4 +46,35 @@ pub fn database(agent: &str, attributes: [&str; 3]) -> Element {
          <status>{status}</status></cib>"
     );
     xml::parse(&text).unwrap()
+}
+
+/// Like [`database`] for `ocf:systole:postgresql`, after a change to the reports of a whole one. `None` stops an instance.
+pub fn native(change: impl FnOnce(&mut [Option<Report>; 3])) -> Element {
+    let members = Members { names: ["n1", "n2", "n3"].map(Into::into).into(), ..Members::default() };
+    let followers = ["n2", "n3"].map(|node| (node.into(), Follower::default())).into();
+    let primary = State::Primary(Primary { followers, ..Primary::default() });
+    let sound = Report {
+        system: Some(1),
+        log: Some(Log::default()),
+        members: Some(members),
+        has_vote: true,
+        ..Report::default()
+    };
+    let mut reports =
+        [primary, State::Streaming, State::Streaming].map(|state| Some(Report { state, ..sound.clone() }));
+    change(&mut reports);
+    let attributes = reports.each_ref().map(|report| match report {
+        Some(report) => format!("master-db=900 db-replication={}", report.to_json()),
+        None => String::new(),
+    });
+    let text = database("postgresql members=n1,n2,n3", attributes.each_ref().map(String::as_str)).to_string();
+    let mut cib = xml::parse(&text.replace("heartbeat", "systole")).unwrap();
+    for (state, _) in
+        cib.child_or_insert("status").elements_mut().zip(reports).filter(|(_, report)| report.is_none())
+    {
+        let history =
+            state.child_or_insert("lrm").child_or_insert("lrm_resources").child_or_insert("lrm_resource");
+        history.child_or_insert("lrm_rsc_op").set_attr("operation", "stop");
+    }
+    cib
 }

@@ -78,6 +78,9 @@ kinds! {
     Maintenance, "maintenance", Warning;
     NoSuccessor, "no-successor", Warning;
     Replica, "replica", Warning;
+    Members, "members", Warning;
+    Asynchronous, "asynchronous", Warning;
+    LogicalSlot, "logical-slot", Warning;
     Banned, "banned", Warning;
     FailureIgnored, "failure-ignored", Warning;
     NodeHealth, "node-health", Warning;

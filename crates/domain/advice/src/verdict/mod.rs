@@ -5,6 +5,7 @@
 mod bans;
 mod kind;
 mod nodes;
+mod postgresql;
 mod probes;
 mod resources;
 mod sight;
@@ -15,7 +16,7 @@ mod tests;
 pub use crate::health::Subject;
 pub(crate) use bans::Bans;
 pub use kind::{Kind, Level};
-pub use probes::{DeadLink, Links, Primary, Probes, QuorumRule, RedisPrimary};
+pub use probes::{DeadLink, Links, Primary, Probes, QuorumRule, RedisPrimary, paf_folders};
 pub use sight::Sight;
 
 use crate::health::Health;

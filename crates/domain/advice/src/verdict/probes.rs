@@ -2,7 +2,8 @@
 //! Adds to a verdict what the CIB does not show: Corosync's links and votes, and the replication of Redis and PostgreSQL.
 
 use super::{Concern, Kind, Sight, Subject, Verdict};
-use crate::health::Health;
+use crate::health::{Health, primitives};
+use model::status::base_name;
 use scheduler::{Cluster, NodeId, ResourceId};
 use std::collections::BTreeMap;
 
@@ -28,13 +29,25 @@ pub enum Primary {
     Postgres { folder: String, standbys: usize },
 }
 
+fn paf_folder(cluster: &Cluster, id: ResourceId) -> Option<String> {
+    cluster.resource(id).agent.as_ref().filter(|agent| *agent.name == *"pgsqlms")?;
+    let parameters = cluster.parameters_on(id, cluster.resource(id).state.active_on.first().copied());
+    Some(parameters.get("pgdata").map_or("/var/lib/pgsql/data", |it| it).to_owned())
+}
+
+/// Returns the folder with the configuration of each primitive under PAF.
+pub fn paf_folders(cluster: &Cluster) -> BTreeMap<String, String> {
+    let all = cluster.top.iter().flat_map(|&root| primitives(cluster, root));
+    all.filter_map(|id| Some((base_name(&cluster.resource(id).id).to_owned(), paf_folder(cluster, id)?)))
+        .collect()
+}
+
 impl Primary {
     /// Unlike `pgsql`, PAF leaves `synchronous_standby_names` as it is when standbys have gone. With `max_lag`, a standby with a
     /// negative score may still confirm commits, so their number is unknown.
     pub(crate) fn postgres(cluster: &Cluster, id: ResourceId, standbys: usize) -> Option<Primary> {
-        cluster.resource(id).agent.as_ref().filter(|agent| *agent.name == *"pgsqlms")?;
+        let folder = paf_folder(cluster, id)?;
         let parameters = cluster.parameters_on(id, cluster.resource(id).state.active_on.first().copied());
-        let folder = parameters.get("pgdata").map_or("/var/lib/pgsql/data", |it| it).to_owned();
         parameters
             .get("max_lag")
             .is_none_or(|bytes| **bytes == *"0")

@@ -2,13 +2,14 @@
 //! Concerns about resources. The subject of each is a top-level resource.
 
 use super::bans::Bans;
-use super::{Concern, Kind, Primary, RedisPrimary, Subject};
+use super::{Concern, Kind, Primary, RedisPrimary, Subject, postgresql};
 use crate::agent_attributes::published;
 use crate::blocked;
 use crate::explain::is_drbd_constraint;
 use crate::failure::{self};
 use crate::health::tickets::{self, Step, Withheld};
 use crate::health::{Health, ProblemKind, is_disabled, is_stopped, primitives};
+use crate::postgresql::{Database, Placement};
 use crate::replicas::{Fitness, Replica, replicas};
 use model::Role;
 use model::status::base_name;
@@ -17,7 +18,9 @@ use scheduler::{Cluster, ResourceId};
 pub(super) fn concerns(cluster: &Cluster, health: &Health) -> Vec<Concern> {
     let (bans, withheld, mut found) = (Bans::of(cluster), Withheld::of(cluster), Vec::new());
     for &id in &cluster.top {
-        let resource = Judged { cluster, id, name: &cluster.resource(id).id, parts: primitives(cluster, id) };
+        let name = &cluster.resource(id).id;
+        let database = Database::of(cluster, id).map(|database| (database, Placement::of(cluster, name)));
+        let resource = Judged { cluster, id, name, parts: primitives(cluster, id), database };
         found.extend(resource.state(health));
         if !cluster.resource(id).state.removed {
             let subject = resource.subject();
@@ -26,6 +29,9 @@ pub(super) fn concerns(cluster: &Cluster, health: &Health) -> Vec<Concern> {
             found.extend(resource.parts.iter().flat_map(|&part| bans.by_failure(part, &subject)));
             found.extend(resource.parts.iter().filter_map(|&part| resource.connectivity(part)));
             found.extend(resource.replication(&bans));
+            found.extend(
+                resource.database.iter().flat_map(|(database, now)| postgresql::concerns(database, now)),
+            );
         }
     }
     found
@@ -37,6 +43,7 @@ struct Judged<'c> {
     id: ResourceId,
     name: &'c str,
     parts: Vec<ResourceId>,
+    database: Option<(Database, Placement)>,
 }
 
 impl Judged<'_> {
@@ -71,7 +78,11 @@ impl Judged<'_> {
         };
         let lock = self.parts.iter().find_map(|&part| blocked::shutdown_lock(self.cluster, part));
         let command = self.parts.iter().find_map(|&part| blocked::release_command(self.cluster, part));
-        Some(Concern { detail: lock.filter(|_| kind == Kind::Stopped).or(detail), command, ..concern })
+        let unpromoted = self.database.as_ref().filter(|_| kind == Kind::Unpromoted);
+        let election = unpromoted.and_then(|(database, now)| database.missing_for_election(&now.running));
+        let detail =
+            lock.filter(|_| kind == Kind::Stopped).or(election.map(|why| failure::one_line(&why))).or(detail);
+        Some(Concern { detail, command, ..concern })
     }
 
     /// Names the ticket that the resource waits for at this site.
@@ -129,6 +140,14 @@ impl Judged<'_> {
         let Some(&part) = self.parts.iter().find(|&&part| cluster.is_promotable(part)) else { return found };
         let (promoted, others): (Vec<Replica>, _) =
             replicas(cluster, self.id).into_iter().partition(|it| it.is_promoted);
+        let election = self.database.as_ref().map(|(database, now)| {
+            let standbys = now.running.iter().filter(|node| now.promoted.as_ref() != Some(node));
+            database.missing_for_election(&standbys.cloned().collect()).map(|why| failure::one_line(&why))
+        });
+        // The concern that nothing is promoted has the same reason.
+        if promoted.is_empty() && matches!(election, Some(Some(_))) {
+            return found;
+        }
         let (mut has_successor, mut obstacle) = (false, None);
         for replica in &others {
             let node = &cluster.node(replica.node).name;
@@ -158,9 +177,13 @@ impl Judged<'_> {
             found.extend(Primary::postgres(cluster, part, standbys).map(|it| it.lacking_standbys(self.name)));
         }
         if let Some(primary) = promoted.first().filter(|_| !others.is_empty()) {
-            if !has_successor && promoted.len() == 1 {
+            let election = election.flatten();
+            if (!has_successor || election.is_some()) && promoted.len() == 1 {
                 let title = format!("{} has no replica that could take over", self.name);
-                found.push(Concern { detail: obstacle, ..self.concern(Kind::NoSuccessor, title) });
+                found.push(Concern {
+                    detail: election.or(obstacle),
+                    ..self.concern(Kind::NoSuccessor, title)
+                });
             }
             let redis = self.parts.iter().find_map(|&part| {
                 RedisPrimary::of(cluster, part, primary.node, others.iter().map(|it| it.node))

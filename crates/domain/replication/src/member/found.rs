@@ -28,6 +28,11 @@ fn founding_record(view: &View) -> Option<Record> {
             .is_some_and(|it| it.members.is_none() && (it.state == State::Empty || is_copy(node, it)))
     };
     let all_yield = wanted.iter().all(|node| *node == view.node || yields(node));
+    // An empty member may have had commits that a standby lacks, and a node that is no longer wanted may be the primary.
+    let has_data = |node: &&NodeName| view.peers.get(*node).is_none_or(|it| it.state != State::Empty);
+    let is_recorded = view.peers.values().any(|it| it.system == Some(data.system) && it.members.is_some());
+    let is_proved = !data.is_standby || wanted.iter().filter(has_data).count() > wanted.len() / 2;
+    let all_yield = all_yield && is_proved && !is_recorded;
     let timeline = log.end.timeline;
     (wanted.contains(&view.node) && all_yield).then(|| Record {
         system: data.system,

@@ -58,8 +58,15 @@ impl Member {
     pub(super) fn as_primary(&mut self, view: &View, flushed: &BTreeMap<NodeName, Lsn>) -> Course {
         self.campaign = None;
         let Some(record) = &view.record else { return found::without_record(view) };
-        let is_elected =
-            |log: &&Log| super::has_vote(view) && record.won(&view.node) == Some(log.end.timeline);
+        // The voters of a later winner never follow this primary, even if that winner was not promoted.
+        let own = &record.members;
+        let same_database = view.peers.values().filter(|report| report.system == Some(record.system));
+        let is_superseded = same_database
+            .filter_map(|report| report.members.as_ref())
+            .any(|members| members.era == own.era && members.timeline > own.timeline);
+        let is_elected = |log: &&Log| {
+            !is_superseded && super::has_vote(view) && record.won(&view.node) == Some(log.end.timeline)
+        };
         let Some(log) = view.log().filter(is_elected).filter(|_| view.goal == Goal::Primary) else {
             // Nobody follows it. The monitor reports its role, and the cluster manager demotes it.
             return (State::Blocked(Obstacle::Unelected), None);

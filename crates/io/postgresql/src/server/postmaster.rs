@@ -8,12 +8,15 @@ use crate::resource::Resource;
 use agents::native::{Error, Result};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use replication::Lsn;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
 /// The time for the standbys and the archiver to get the shutdown's checkpoint. A stalled one would take a minute, or for ever.
 const HANDOVER_GRACE: Duration = Duration::from_millis(500);
+/// The time for a standby to get as far as the best, before a shutdown.
+const CATCH_UP_GRACE: Duration = Duration::from_millis(200);
 /// The time for an immediate shutdown.
 const QUIT_GRACE: Duration = Duration::from_secs(1);
 
@@ -85,6 +88,21 @@ pub fn kill_processes(resource: &Resource) -> bool {
     !found.is_empty()
 }
 
+/// The shutdown's checkpoint waits for each WAL sender, and one with a full socket does not react until `wal_sender_timeout`.
+/// So this ends those that do not catch up, except for the best.
+fn end_stalled_senders(session: &mut Session) -> std::result::Result<(), Failure> {
+    let rows = session.rows("SELECT pg_current_wal_flush_lsn() AS lsn WHERE NOT pg_is_in_recovery()")?;
+    let Some(lsn) = rows.first().and_then(|row| row.get::<Lsn>("lsn")) else { return Ok(()) };
+    let behind = format!(
+        "SELECT pid FROM pg_stat_replication WHERE flush_lsn < least('{lsn}', (SELECT max(flush_lsn) FROM pg_stat_replication))"
+    );
+    let limit = Instant::now() + CATCH_UP_GRACE;
+    while !session.rows(&behind)?.is_empty() && Instant::now() < limit {
+        std::thread::sleep(POLL_INTERVAL);
+    }
+    session.rows(&format!("SELECT pg_terminate_backend(pid) FROM ({behind}) AS behind")).map(drop)
+}
+
 /// Tries a fast shutdown, an immediate one, and SIGKILL. Fails only if a process outlives that.
 pub fn stop(resource: &Resource, deadline: Instant) -> Result<()> {
     let until = |limit: Instant, is_done: &dyn Fn() -> bool| {
@@ -96,8 +114,10 @@ pub fn stop(resource: &Resource, deadline: Instant) -> Result<()> {
     if let Some(postmaster) = Postmaster::find(resource) {
         let limit = Instant::now() + deadline.saturating_duration_since(Instant::now()).mul_f32(0.8);
         let patience = limit.min(Instant::now() + sql::PATIENCE);
+        let prepared =
+            Session::open(resource, &postmaster, patience).and_then(|mut it| end_stalled_senders(&mut it));
         // A server that hangs would use up all the time.
-        if !matches!(Session::open(resource, &postmaster, patience), Err(Failure::Timeout)) {
+        if !matches!(prepared, Err(Failure::Timeout)) {
             postmaster.signal(Signal::SIGINT);
             until(limit, &|| has_exited() || Control::read(&resource.pgdata).is_ok_and(|it| it.is_shut_down));
             until(limit.min(Instant::now() + HANDOVER_GRACE), &has_exited);

@@ -64,6 +64,12 @@ impl RecordFile {
         {
             log(format_args!("Voted for {} on timeline {}", pledge.candidate, pledge.timeline));
         }
+        if old.is_some_and(|old| old.members.era != record.members.era) {
+            let timeline = record.members.era.timeline;
+            log(format_args!(
+                "Timeline {timeline} begins with a forced promotion, for which the loss of commits was accepted"
+            ));
+        }
         if old.is_none_or(|old| old.members.names != record.members.names) {
             log(format_args!(
                 "The members are {}",

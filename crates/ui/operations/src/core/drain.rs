@@ -45,6 +45,8 @@ pub(crate) fn prepare_drain(snapshot: &Snapshot, node: &str, force: bool) -> (St
             "{} would stop or lose the promoted role, as no other node can take over",
             listed(stranded)
         ))
+    } else if let Some(outage) = roots.iter().find_map(|root| replicas::outage(snapshot, &held, root)) {
+        Some(outage)
     } else {
         // Commits that wait for a standby are an outage too, and the CIB does not tell whether they do.
         let mut left =

@@ -141,7 +141,10 @@ impl Preview {
             }
         }
         let useless = replicas::useless_standbys(before, held, root);
-        if !useless.is_empty() {
+        if let Some(outage) = replicas::outage(before, held, root) {
+            self.notes.push(outage.clone());
+            self.risks.push(outage);
+        } else if !useless.is_empty() {
             let risk = format!("{root} is left without a working replica");
             let unfit = listed(useless);
             self.notes.push(format!("{risk}, as its agent rules out {unfit}; synchronous writes would wait"));

@@ -91,6 +91,9 @@ pub(crate) fn prepare(
             "{root} cannot {verb} on {place}; 'systole explain {root}' shows why"
         )));
     }
+    if let Some(outage) = replicas::outage(snapshot, &held, &root) {
+        return Err(refusal(outage));
+    }
     let released = |cib| settled_with(cib, &[], cluster.now).hosts(&root, is_promoted);
     let rescored = replicas::rescored(snapshot, &held);
     let finally = released(&rescored);

@@ -3,6 +3,7 @@
 
 use super::agents::{self, Scoring};
 use super::snapshot::{Snapshot, primitive_name};
+use advice::postgresql::{Database, Placement};
 use advice::replicas::Fitness;
 use model::Role;
 use model::lenient::parse_interval;
@@ -95,6 +96,14 @@ pub(crate) fn useless_standbys(before: &Snapshot, after: &Snapshot, root: &str) 
     standbys.retain(|it| hosts.contains(&it.host) && !promoted.contains(&it.host));
     let is_alone = promoted.len() == 1 && standbys.iter().all(|it| it.is_fit() == Some(false));
     standbys.into_iter().filter(|_| is_alone).map(|it| it.host).collect()
+}
+
+/// Returns why a database under our own agent would not serve `after` a change, as a sentence about it.
+pub(crate) fn outage(before: &Snapshot, after: &Snapshot, root: &str) -> Option<String> {
+    let database = Database::of(&before.cluster, before.cluster.resource_named(root)?)?;
+    let [now, then] = [before, after].map(|it| database.outage(&Placement::of(&it.cluster, root)));
+    // A change that makes nothing worse may be part of the repair.
+    then.filter(|then| now.as_ref() != Some(then)).map(|outage| format!("{root} {outage}"))
 }
 
 /// Names the replicas that are not known to be fit, of the resources that have more of them than `before`. They are

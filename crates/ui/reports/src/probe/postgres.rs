@@ -15,13 +15,23 @@ struct Settings {
     files: usize,
 }
 
-/// Returns the number of standbys that must confirm a commit.
-pub(super) fn synchronous_standbys(folder: &str) -> Result<usize, String> {
+fn read(folder: &str) -> Result<Settings, String> {
     let mut settings = Settings::default();
     let unreadable = |error| format!("this node's configuration in {folder} cannot be read ({error})");
     settings.read(&Path::new(folder).join("postgresql.conf")).map_err(unreadable)?;
     let data = settings.values.get("data_directory").map_or(folder, String::as_str);
     settings.read(&Path::new(data).join("postgresql.auto.conf")).map_err(unreadable)?;
+    Ok(settings)
+}
+
+/// Returns the value of `synchronous_standby_names`; `None` if it is unset or cannot be read.
+pub(crate) fn standby_names(folder: &str) -> Option<String> {
+    read(folder).ok()?.values.remove("synchronous_standby_names")
+}
+
+/// Returns the number of standbys that must confirm a commit.
+pub(super) fn synchronous_standbys(folder: &str) -> Result<usize, String> {
+    let settings = read(folder)?;
     let value = |name: &str| settings.values.get(name).map_or("", String::as_str);
     let is_local = value("synchronous_commit") == "local"
         || model::parse_bool(value("synchronous_commit")) == Some(false);
@@ -76,6 +86,7 @@ mod tests {
         assert_eq!(needed(), Ok(0));
         write("ha.conf", "synchronous_standby_names='ANY 2 (*)' # any\n");
         assert_eq!(needed(), Ok(2));
+        assert_eq!(standby_names(folder.path().to_str().unwrap()).as_deref(), Some("ANY 2 (*)"));
         write("postgresql.auto.conf", "synchronous_standby_names = ''\n");
         assert_eq!(needed(), Ok(0));
         write("ha.conf", "include 'ha.conf'");

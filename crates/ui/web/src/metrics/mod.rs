@@ -7,6 +7,7 @@ mod corosync;
 mod drbd;
 pub mod drill;
 mod outside;
+mod postgresql;
 
 pub use outside::Outside;
 

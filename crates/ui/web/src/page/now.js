@@ -198,6 +198,7 @@ function drawThing({ kind, piece }) {
       dot(piece.tone), h("span.text", {}, h("b", {}, piece.id), h("small", {}, agent)), word(piece.tone, stateWords(piece))),
     piece.failure && h("p.members.small", {}, capital(piece.failure)),
     kind === "bundle" && piece.tone !== "off" && h("div.members", {}, replicasOf(piece).slice(0, 24).map((replica) => word(replica.tone, replica.words))),
+    piece.copy && piece.tone !== "off" && h("div.members", {}, piece.copy.map((copy) => word(copy.synchronous || copy.state === "primary" ? "good" : "warn", copy.words))),
     members.length > 1 && piece.tone !== "off" && h("div.members", {}, members.map((one, index) => [index ? h("span.arrow", { "aria-hidden": "true" }, "→") : null, word(one.tone, `${one.id} ${one.words}`)])));
 }
 

@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! A database under `ocf:systole:postgresql`, by the summaries that its members publish. The election is the agent's own.
+
+use crate::health::primitives;
+use model::status::base_name;
+use model::{NodeName, Role};
+use replication::{
+    Attribute, Follower, Hosts, Members, Names, Outcome, Primary, Report, Reports, State, describe, forecast,
+};
+use scheduler::{Cluster, ResourceId};
+
+#[derive(Clone, Debug)]
+pub struct Database {
+    /// The ID of the top-level resource.
+    pub root: String,
+    /// The ID of the primitive.
+    pub primitive: String,
+    /// Empty if the parameter `members` is invalid.
+    pub wanted: Names,
+    /// Those of the nodes on which the resource is active.
+    pub reports: Reports,
+}
+
+/// The nodes on which a database runs, now or after a change.
+#[derive(Clone, Debug, Default)]
+pub struct Placement {
+    pub running: Names,
+    pub promoted: Option<NodeName>,
+}
+
+/// One node's part in the replication.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Copy {
+    pub node: NodeName,
+    /// One word, which is part of JSON reports and metrics.
+    pub state: &'static str,
+    /// Whether a commit can complete by this standby's confirmation.
+    pub is_synchronous: bool,
+    /// Rounded down; `None` unless it streams.
+    pub lag_bytes: Option<u64>,
+    /// The progress of a rewind or copy.
+    pub percent: Option<u8>,
+}
+
+pub(crate) fn is_native(cluster: &Cluster, id: ResourceId) -> bool {
+    let agent = cluster.resource(id).agent.as_ref();
+    agent.is_some_and(|it| *it.name == *replication::AGENT && it.provider.as_deref() == Some("systole"))
+}
+
+fn instances(cluster: &Cluster, root: ResourceId) -> impl Iterator<Item = ResourceId> {
+    primitives(cluster, root).into_iter().filter(|&id| is_native(cluster, id))
+}
+
+impl Placement {
+    pub fn of(cluster: &Cluster, root: &str) -> Placement {
+        let mut placement = Placement::default();
+        for id in cluster.resource_named(root).into_iter().flat_map(|root| instances(cluster, root)) {
+            let state = &cluster.resource(id).state;
+            for node in state.active_on.iter().map(|&node| cluster.node(node)).filter(|it| !it.state.unclean)
+            {
+                placement.running.insert(node.name.clone());
+                placement.promoted =
+                    placement.promoted.or((state.role == Role::Promoted).then(|| node.name.clone()));
+            }
+        }
+        placement
+    }
+}
+
+impl Database {
+    /// Returns `None` unless the resource, or one of its members, has that agent.
+    pub fn of(cluster: &Cluster, id: ResourceId) -> Option<Database> {
+        let first = instances(cluster, id).next()?;
+        let (root, primitive) =
+            (cluster.resource(cluster.root_of(id)).id.to_string(), base_name(&cluster.resource(first).id));
+        let parameters =
+            cluster.parameters_on(first, cluster.resource(first).state.active_on.first().copied());
+        let wanted = parameters.get("members").and_then(|text| Hosts::parse(text)).map(|hosts| hosts.names());
+        let name = Attribute::Summary.name(primitive);
+        let report = |node: NodeName| {
+            let summary = cluster.node(cluster.node_named(&node)?).attributes.get(name.as_str())?;
+            Some((node, Report::parse(summary)?))
+        };
+        let reports = Placement::of(cluster, &root).running.into_iter().filter_map(report).collect();
+        Some(Database { root, primitive: primitive.to_owned(), wanted: wanted.unwrap_or_default(), reports })
+    }
+
+    pub fn all(cluster: &Cluster) -> impl Iterator<Item = Database> {
+        cluster.top.iter().filter_map(|&root| Database::of(cluster, root))
+    }
+
+    pub fn primary(&self) -> Option<(&NodeName, &Primary)> {
+        self.reports.iter().find_map(|(node, report)| Some((node, report.primary()?)))
+    }
+
+    /// Returns the newest set that a member has recorded.
+    pub fn members(&self) -> Option<&Members> {
+        self.reports.values().filter_map(|report| report.members.as_ref()).max()
+    }
+
+    fn follower(&self, node: &NodeName) -> Option<Follower> {
+        self.primary()?.1.followers.get(node).copied()
+    }
+
+    fn is_member(&self, node: &NodeName) -> bool {
+        self.members().is_some_and(|members| members.names.contains(node))
+    }
+
+    /// Whether a node stores each new commit.
+    fn is_current(&self, node: &NodeName) -> bool {
+        let is_primary = self.reports.get(node).is_some_and(|report| report.primary().is_some());
+        is_primary || self.reports.contains_key(node) && self.follower(node).is_some_and(|it| !it.is_stalled)
+    }
+
+    /// Returns the reason why a running member should not be promoted, as a clause.
+    pub fn objection(&self, node: &NodeName) -> Option<String> {
+        let Some(report) = self.reports.get(node) else {
+            return Some("its agent has not reported yet".to_owned());
+        };
+        match (&report.state, self.primary()) {
+            (State::Primary(_) | State::Candidate, _) => None,
+            (State::Waiting, None) => replication::without_primary(node, &self.reports, &self.wanted),
+            (State::Streaming, Some(_)) if report.has_vote && report.error.is_none() => {
+                match self.follower(node) {
+                    None => Some("the primary has no connection from it".to_owned()),
+                    Some(follower) if follower.is_stalled => Some("its replication has stalled".to_owned()),
+                    Some(_) => (!self.is_member(node)).then(|| "it is not a member yet".to_owned()),
+                }
+            }
+            _ => Some(describe(report)),
+        }
+    }
+
+    /// Returns what keeps all of these nodes from being elected without the others, as a clause; `None` if one can be.
+    pub fn missing_for_election(&self, running: &Names) -> Option<String> {
+        let reports = self.reports_of(running);
+        let outcomes = Vec::from_iter(reports.keys().map(|node| (node, forecast(node, &reports))));
+        if outcomes.iter().any(|(_, outcome)| outcome.is_possible()) {
+            return None;
+        }
+        let (nearest, _) = outcomes.iter().min_by_key(|(_, it)| !matches!(it, Outcome::Missing { .. }))?;
+        replication::without_primary(nearest, &reports, &self.wanted)
+    }
+
+    fn reports_of(&self, running: &Names) -> Reports {
+        self.reports
+            .iter()
+            .filter(|(node, _)| running.contains(*node))
+            .map(|(node, it)| (node.clone(), it.clone()))
+            .collect()
+    }
+
+    /// Returns the reason why no commit completes with only these nodes, as a clause.
+    pub fn missing_for_commits(&self, running: &Names) -> Option<String> {
+        let members = self.members().filter(|_| self.primary().is_some())?;
+        let is_counted = |node: &NodeName| running.contains(node) && self.is_current(node);
+        let current = members.names.iter().filter(|node| is_counted(node)).count();
+        (!members.has_majority(is_counted)).then(|| {
+            let (needed, all) = (members.majority(), members.names.len());
+            format!("each must be stored on {needed} of the {all} members, and only {current} can do so")
+        })
+    }
+
+    /// Returns the reason why the database would not serve after a change, as a clause about it.
+    pub fn outage(&self, after: &Placement) -> Option<String> {
+        let (successor, (primary, _)) = (after.promoted.as_ref()?, self.primary()?);
+        let election =
+            replication::without_primary(successor, &self.reports_of(&after.running), &self.wanted);
+        let election =
+            election.filter(|_| successor != primary).map(|why| format!("would get no primary: {why}"));
+        election.or_else(|| {
+            Some(format!("would complete no commits: {}", self.missing_for_commits(&after.running)?))
+        })
+    }
+
+    /// Lists the members, and the other nodes that run the resource.
+    pub fn copies(&self) -> Vec<Copy> {
+        let members = self.members().into_iter().flat_map(|members| &members.names);
+        let nodes: Names = members.chain(&self.wanted).chain(self.reports.keys()).cloned().collect();
+        let copy = |node: NodeName| {
+            let (report, follower) = (self.reports.get(&node), self.follower(&node));
+            let state = match report.map(|report| &report.state) {
+                None => "stopped",
+                Some(State::Streaming) if follower.is_some_and(|it| it.is_stalled) => "stalled",
+                Some(state) => state.name(),
+            };
+            let follower = follower.filter(|_| report.is_some());
+            Copy {
+                state,
+                is_synchronous: follower.is_some_and(|it| !it.is_stalled) && self.is_member(&node),
+                lag_bytes: follower.map(|it| it.lag_bytes),
+                percent: report.and_then(|report| report.percent),
+                node,
+            }
+        };
+        nodes.into_iter().map(copy).collect()
+    }
+}
+
+impl std::fmt::Display for Copy {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{} {}", self.node, if self.is_synchronous { "synchronous" } else { self.state })?;
+        self.percent.iter().try_for_each(|percent| write!(f, " ({percent} %)"))?;
+        self.lag_bytes
+            .iter()
+            .filter(|&&bytes| bytes > 0)
+            .try_for_each(|bytes| write!(f, " (over {} MiB behind)", bytes >> 20))
+    }
+}

@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Concerns about a database under `ocf:systole:postgresql`, beyond the fitness of each standby.
+
+use super::{Concern, Kind, Subject};
+use crate::failure::one_line;
+use crate::postgresql::{Database, Placement};
+use replication::{Hosts, Names};
+
+pub(super) fn concerns(database: &Database, now: &Placement) -> Vec<Concern> {
+    let name = &database.root;
+    let concern = |kind, title: String, detail: String| {
+        Concern::new(kind, Subject::Resource(name.clone()), title).with_detail(one_line(&detail))
+    };
+    let mut found = Vec::new();
+    if database.wanted.is_empty() {
+        let detail = format!("expected {}", Hosts::EXPECTED);
+        found.push(concern(Kind::Members, format!("the parameter members of {name} is invalid"), detail));
+    }
+    let Some(node) = &now.promoted else { return found };
+    let Some((_, primary)) = database.primary().filter(|(reported, _)| *reported == node) else {
+        let title = format!("the agent of {name} has not confirmed the primary on {node}");
+        found.push(concern(
+            Kind::Replica,
+            title,
+            database.objection(node).unwrap_or_else(|| "it is being promoted".into()),
+        ));
+        return found;
+    };
+    let waiting = database.missing_for_commits(&now.running);
+    found.extend(
+        waiting.map(|why| concern(Kind::CommitsWait, format!("the commits of {name} cannot complete"), why)),
+    );
+    if let Some(error) = database.reports.get(node).and_then(|report| report.error.clone()) {
+        found.push(concern(
+            Kind::Replica,
+            format!("the agent of {name} cannot manage the primary on {node}"),
+            error,
+        ));
+    }
+    if let Some(members) =
+        database.members().filter(|it| !database.wanted.is_empty() && it.names != database.wanted)
+    {
+        let detail = match &database.wanted - &members.names {
+            joiners if !joiners.is_empty() => {
+                format!("{} must run it and catch up, while most members stream", listed(&joiners))
+            }
+            _ if !database.wanted.contains(node) => {
+                format!("{node} can leave only after the promoted role has moved")
+            }
+            _ => "a member leaves only while most of the others stream".to_owned(),
+        };
+        found.push(concern(
+            Kind::Members,
+            format!("the members of {name} are {} so far", listed(&members.names)),
+            detail,
+        ));
+    }
+    if primary.is_asynchronous {
+        let detail =
+            "synchronous_commit lets them return before a standby has stored them; set it to on".to_owned();
+        found.push(concern(Kind::Asynchronous, format!("a failover of {name} can lose commits"), detail));
+    }
+    if !primary.logical_slots.is_empty() {
+        let title = format!("a failover of {name} would lose logical replication slots");
+        found.push(concern(Kind::LogicalSlot, title, primary.logical_slots.join(", ")));
+    }
+    found
+}
+
+fn listed(nodes: &Names) -> String {
+    Vec::from_iter(nodes.iter().map(|node| node.as_str())).join(", ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::health::health;
+    use crate::tests::database::{NOW, native};
+    use crate::verdict::{Sight, Verdict};
+    use replication::{Report, State};
+
+    /// Returns the concerns after a change to the reports of n1 to n3; `None` is a node that has stopped the resource.
+    fn after(change: impl FnOnce(&mut [Option<Report>; 3])) -> Vec<(Kind, String)> {
+        let cluster = scheduler::unpack(&native(change), NOW).0;
+        let verdict = Verdict::of(&cluster, &health(&cluster, &[]), Sight::Whole);
+        let of_database = verdict.concerns().iter().filter(|it| it.kind != Kind::Incomplete);
+        of_database.map(|it| (it.kind, it.to_string())).collect()
+    }
+
+    fn primary(reports: &mut [Option<Report>; 3]) -> &mut replication::Primary {
+        let Some(Report { state: State::Primary(primary), .. }) = &mut reports[0] else { panic!() };
+        primary
+    }
+
+    #[test]
+    fn one_standby_is_no_successor() {
+        assert_eq!(after(|_| {}), []);
+        let [(Kind::NoSuccessor, text)] = &after(|reports| reports[2] = None)[..] else { panic!() };
+        assert!(
+            text.ends_with(
+                "the vote of n1 (it does not run the resource) or n3 (it does not run the resource)"
+            ),
+            "{text}"
+        );
+    }
+
+    #[test]
+    fn commits_wait_if_the_last_standby_has_stalled() {
+        let found = after(|reports| {
+            reports[2] = None;
+            primary(reports).followers.get_mut(&"n2".into()).unwrap().is_stalled = true;
+        });
+        assert_eq!(
+            Vec::from_iter(found.iter().map(|it| it.0)),
+            [Kind::CommitsWait, Kind::NoSuccessor, Kind::Replica]
+        );
+        assert_eq!(found[2].1, "c cannot be promoted on n2: its replication has stalled");
+    }
+
+    #[test]
+    fn a_blocked_election_names_the_missing_votes() {
+        let found = after(|reports| {
+            (reports[0], reports[1].as_mut().unwrap().state) = (None, State::Waiting);
+            reports[2] = Some(Report { state: State::Empty, ..Report::default() });
+        });
+        let reason = "an election needs the vote of n1 (it does not run the resource) or n3 (its data folder is empty)";
+        assert!(found[0].0 == Kind::Unpromoted && found[0].1.ends_with(reason), "{found:?}");
+    }
+
+    #[test]
+    fn what_a_failover_would_lose_is_a_warning() {
+        let found = after(|reports| {
+            (primary(reports).is_asynchronous, primary(reports).logical_slots) =
+                (true, vec!["feed".to_owned()]);
+        });
+        assert_eq!(Vec::from_iter(found.iter().map(|it| it.0)), [Kind::Asynchronous, Kind::LogicalSlot]);
+    }
+}
