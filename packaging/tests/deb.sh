@@ -47,6 +47,7 @@ grep -q '^SYSTOLE_OUTPUT=[23]' "$chosen" || fail "the first installation chose n
 rm "$chosen"
 install_ours
 inside /usr/lib/ocf/resource.d/systole/address meta-data
+inside /usr/lib/ocf/resource.d/systole/postgresql meta-data
 inside systemctl enable systole-sbd systole-sbd-remote systole-web
 inside test /etc/systemd/system/sbd.service -ef /usr/lib/systemd/system/systole-sbd.service
 dpkg_inside --remove systole

@@ -126,13 +126,16 @@ struct Agents {
 impl Effects<Fencer> for Machine {
     fn start(&mut self, id: EffectId, effect: Effect, outcomes: &Outcomes<Event>) {
         self.kills.retain(|_, kill| !kill.is_closed());
-        let (kill, killed) = oneshot::channel();
-        self.kills.insert(id, kill);
-        if let Effect::Kill(run) = effect {
+        let killed = match effect {
             // The agent may have exited meanwhile.
-            _ = self.kills.remove(&run).map(|kill| kill.send(()));
-            return;
-        }
+            Effect::Kill(run) => return drop(self.kills.remove(&run).map(|kill| kill.send(()))),
+            Effect::Run(_) => {
+                let (kill, killed) = oneshot::channel();
+                self.kills.insert(id, kill);
+                Some(killed)
+            }
+            _ => None,
+        };
         let (agents, paths, outcomes) = (self.agents.clone(), self.paths.clone(), outcomes.clone());
         let is_paced = is_paced(&effect, &mut self.saves, Instant::now());
         tokio::spawn(runtime::off_loop(async move {
@@ -154,11 +157,15 @@ impl Effects<Fencer> for Machine {
     }
 }
 
-/// Completes at a message, but not when the sender is dropped: an agent outlives the fencer's exit (rule F7).
-async fn when_sent(receiver: oneshot::Receiver<()>) {
-    if receiver.await.is_err() {
-        std::future::pending().await
+/// Completes at a message, but not when the sender is dropped: an agent outlives the fencer's exit (rule F7), unless it is in the
+/// ledger (rule F11).
+async fn when_sent(receiver: Option<oneshot::Receiver<()>>) {
+    if let Some(receiver) = receiver
+        && receiver.await.is_ok()
+    {
+        return;
     }
+    std::future::pending().await
 }
 
 /// Whether an effect's outcome waits for [`SAVE_PAUSE`].

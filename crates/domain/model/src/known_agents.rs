@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! What is known of particular OCF agents, from the sources of resource-agents 4.12 and PAF 2.3.
 
+use std::path::{Path, PathBuf};
+
 /// The default of `HA_RSCTMP`, in which agents keep their state (`ocf-directories`).
 pub const STATE_FOLDER: &str = "/run/resource-agents";
 
@@ -140,6 +142,11 @@ pub const CONFIGURATION_FILES: [(&str, &str); 13] = [
     ("smbd", "/etc/samba/smb.conf"),
     ("sshd", "/etc/ssh/sshd_config"),
 ];
+
+/// Returns the folder in which pg_createcluster(1) keeps the configuration for a data folder.
+pub fn debian_postgresql_folder(pgdata: &Path) -> Option<PathBuf> {
+    Some(Path::new("/etc/postgresql").join(pgdata.strip_prefix("/var/lib/postgresql").ok()?))
+}
 
 /// Returns an entry without traits for any other agent.
 pub fn named(name: &str) -> &'static Agent {

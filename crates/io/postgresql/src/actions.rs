@@ -3,7 +3,7 @@
 
 use crate::account::{Account, as_root};
 use crate::attributes::Attributes;
-use crate::channel::{Channel, Orders, Status, Watch};
+use crate::channel::{Channel, Note, Orders, Status, Watch};
 use crate::resource::{Resource, deadline};
 use crate::server::{self, Answer, Postmaster};
 use crate::{journal, worker};
@@ -68,11 +68,23 @@ impl Action<'_> {
         self.watch()?.next(self.deadline).ok_or_else(silent_worker)
     }
 
+    fn hangs(&self) -> bool {
+        self.channel.age(Note::Hangs).is_some()
+    }
+
+    /// A clean shutdown of a server that hangs would only use up the timeout.
+    fn stop_server(&self) -> Result<()> {
+        if !self.hangs() {
+            server::shut_down(&self.resource, self.deadline);
+        }
+        server::terminate(&self.resource, self.deadline).inspect(|()| self.channel.note(Note::Hangs, false))
+    }
+
     /// Ends the worker and the server, and removes what they have published.
     fn stop(&self) -> Result<()> {
         self.channel.kill_worker(self.deadline)?;
         self.channel.remove_orders();
-        let stopped = server::stop(&self.resource, self.deadline);
+        let stopped = self.stop_server();
         tolerate(Attributes::new(&self.resource).withdraw());
         stopped
     }
@@ -134,7 +146,7 @@ pub fn promote(parameters: &Parameters) -> Result<()> {
     }
     action.order(Goal::Primary)?;
     until_promoted(&action).inspect_err(|_| {
-        action.channel.note_failure();
+        action.channel.note(Note::NotPromoted, true);
         tolerate(action.order(Goal::Standby).and_then(|()| action.status(STANDSTILL_MAX).map(drop)));
     })
 }
@@ -175,8 +187,8 @@ fn until_promoted(action: &Action<'_>) -> Result<()> {
 
 pub fn demote(parameters: &Parameters) -> Result<()> {
     let Some(action) = if_installed(parameters)? else { return Ok(()) };
-    if Postmaster::find(&action.resource).is_none() {
-        // The next monitor reports the crash, unless a stop follows anyway.
+    if action.hangs() || Postmaster::find(&action.resource).is_none() {
+        // The next monitor reports the failure, unless a stop follows anyway.
         return action.stop();
     }
     action.order(Goal::Handover)?;
@@ -186,7 +198,7 @@ pub fn demote(parameters: &Parameters) -> Result<()> {
         action.channel.kill_worker(action.deadline)?;
     }
     server::checkpoint(&action.resource, action.deadline);
-    server::stop(&action.resource, action.deadline)?;
+    action.stop_server()?;
     action.order(Goal::Standby)?;
     // The server is down, so the demotion has succeeded, whatever becomes of the standby.
     tolerate(action.status(STANDSTILL_MAX).map(drop).or_else(|_| action.stop()));
@@ -200,7 +212,9 @@ pub fn monitor(parameters: &Parameters) -> Result<OcfCode> {
 fn monitor_with(action: &Action<'_>) -> Result<OcfCode> {
     let Action { resource, channel, .. } = action;
     let goal = channel.orders().map(|orders| orders.goal);
-    match server::ask_role(resource, action.deadline) {
+    let answer = server::ask_role(resource, action.deadline);
+    channel.note(Note::Hangs, matches!(answer, Answer::Silent));
+    match answer {
         Answer::Role { is_primary } => {
             // A server that was found running is taken over. One that has changed its role behind the worker's back is not.
             if goal.is_none() {

@@ -30,6 +30,11 @@ impl<'r> Attributes<'r> {
             .collect())
     }
 
+    /// Returns this node's value; `None` also if the attribute manager does not answer.
+    pub fn own(&mut self, attribute: Attribute) -> Option<String> {
+        self.query(attribute).ok()?.remove(&self.resource.node)
+    }
+
     /// Sets this node's value; `None` deletes it.
     pub fn set(&mut self, attribute: Attribute, value: Option<&str>) -> Result<()> {
         let name = attribute.name(&self.resource.id);

@@ -47,6 +47,24 @@ pub struct Status {
     pub objection: Option<String>,
 }
 
+/// What an action leaves for later ones.
+#[derive(Clone, Copy)]
+pub enum Note {
+    /// A promotion has failed. This outlasts the restart that follows.
+    NotPromoted,
+    /// The last monitor has found the server hanging.
+    Hangs,
+}
+
+impl Note {
+    const fn file(self) -> &'static str {
+        match self {
+            Note::NotPromoted => "not-promoted",
+            Note::Hangs => "hangs",
+        }
+    }
+}
+
 pub struct Channel(PathBuf);
 
 impl Channel {
@@ -73,15 +91,15 @@ impl Channel {
         self.0.join("pgpass")
     }
 
-    /// Notes a failed promotion, beyond the restart that follows it.
-    pub fn note_failure(&self) {
-        // Without the note, this member is only tried again sooner.
-        let _ = std::fs::write(self.0.join("failed"), "\n");
+    pub fn note(&self, note: Note, is_true: bool) {
+        let file = self.0.join(note.file());
+        // Without a note, things only take longer.
+        let _ = if is_true { std::fs::write(file, "\n") } else { std::fs::remove_file(file) };
     }
 
-    pub fn has_failed_within(&self, period: Duration) -> bool {
-        let age = || self.0.join("failed").metadata().ok()?.modified().ok()?.elapsed().ok();
-        age().is_some_and(|age| age < period)
+    /// Returns `None` if there is no such note.
+    pub fn age(&self, note: Note) -> Option<Duration> {
+        Some(self.0.join(note.file()).metadata().ok()?.modified().ok()?.elapsed().unwrap_or_default())
     }
 
     /// Returns the lock that a worker holds for its life; `None` if one does.

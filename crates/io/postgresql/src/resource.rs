@@ -3,7 +3,7 @@
 
 use agents::native::{Error, Parameters, Result};
 use model::NodeName;
-use model::known_agents::STATE_FOLDER;
+use model::known_agents::{STATE_FOLDER, debian_postgresql_folder};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -41,7 +41,8 @@ impl Resource {
         let pgdata = path("pgdata")?.ok_or_else(|| Error::configuration("Parameter pgdata is required"))?;
         let instance = std::env::var("OCF_RESOURCE_INSTANCE").unwrap_or_else(|_| crate::NAME.to_owned());
         let host = || nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned().into();
-        let config = path("config")?.or_else(|| debian_config(&pgdata));
+        let debian = debian_postgresql_folder(&pgdata).map(|folder| folder.join("postgresql.conf"));
+        let config = path("config")?.or(debian.filter(|file| file.exists()));
         Ok(Resource {
             id: model::status::base_name(&instance).to_owned(),
             node: parameters.get("CRM_meta_on_node").map_or_else(host, NodeName::from),
@@ -103,12 +104,6 @@ fn resolved(path: &Path) -> PathBuf {
         (Some(parent), Some(name)) => resolved(parent).join(name),
         _ => path.to_owned(),
     })
-}
-
-/// The layout of pg_createcluster(1).
-fn debian_config(pgdata: &Path) -> Option<PathBuf> {
-    let cluster = pgdata.strip_prefix("/var/lib/postgresql").ok()?;
-    Some(Path::new("/etc/postgresql").join(cluster).join("postgresql.conf")).filter(|file| file.exists())
 }
 
 /// Returns the time by which an action gives up, so that it can still say why.

@@ -4,11 +4,10 @@
 use crate::common::Town;
 use anyhow::{Context, Result, ensure};
 use demo::cluster::wait_for;
+use dev_support::{Postgresql, reserve_port};
 use nix::sys::signal::{Signal, kill};
-use nix::unistd::{Pid, User, geteuid};
-use std::os::unix::process::CommandExt as _;
+use nix::unistd::Pid;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::time::Duration;
 
 pub const NODES: [&str; 3] = ["n1", "n2", "n3"];
@@ -16,44 +15,34 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub struct Database {
     pub town: Town,
-    bindir: PathBuf,
-    user: User,
+    postgresql: Postgresql,
     ports: [u16; 3],
     folder: tempfile::TempDir,
-}
-
-/// Returns `SYSTOLE_TEST_POSTGRESQL`, or the folder of Debian's newest version.
-fn bindir() -> PathBuf {
-    let versions = Path::new("/usr/lib/postgresql").read_dir().into_iter().flatten().flatten();
-    let newest = versions.map(|entry| entry.path()).max().unwrap_or_else(|| "/usr/lib/postgresql/15".into());
-    std::env::var_os("SYSTOLE_TEST_POSTGRESQL").map_or(newest.join("bin"), PathBuf::from)
 }
 
 impl Database {
     /// Runs `test` on a whole cluster, unless PostgreSQL is missing.
     pub fn test(test: impl FnOnce(&Database) -> Result<()>) {
-        if dev_support::installed(bindir().join("postgres"), "postgresql") {
-            let database = Database::new().unwrap();
-            let result = database.create().and_then(|()| database.whole()).and_then(|_| test(&database));
+        if let Some(postgresql) = Postgresql::installed() {
+            let database = Database::new(postgresql).unwrap();
+            let result = database.create().and_then(|()| test(&database));
             result.unwrap_or_else(|error| panic!("{error:#}\n{}", database.logs()));
         }
     }
 
-    fn new() -> Result<Database> {
-        let user =
-            if geteuid().is_root() { User::from_name("postgres")? } else { User::from_uid(geteuid())? };
-        let (user, folder) = (user.context("no user")?, tempfile::Builder::new().prefix("pg-").tempdir()?);
-        std::os::unix::fs::chown(folder.path(), Some(user.uid.as_raw()), None)?;
-        let listeners = NODES.map(|_| std::net::TcpListener::bind("127.0.0.1:0").unwrap());
-        let ports = listeners.map(|listener| listener.local_addr().unwrap().port());
-        Ok(Database { town: Town::new("")?, bindir: bindir(), user, ports, folder })
+    fn new(postgresql: Postgresql) -> Result<Database> {
+        let folder = tempfile::Builder::new().prefix("pg-").tempdir()?;
+        postgresql.take(folder.path())?;
+        let ports = [reserve_port()?, reserve_port()?, reserve_port()?];
+        Ok(Database { town: Town::new("")?, postgresql, ports, folder })
     }
 
     /// Lays it out like Debian, with the configuration outside the data. `max_connections` is lower than it was for `initdb`.
     fn create(&self) -> Result<()> {
         let folder = self.folder.path().display();
         dev_support::output(
-            self.program("initdb")
+            self.postgresql
+                .program("initdb")
                 .args(["--no-sync", "--wal-segsize=1", "-A", "peer"])
                 .arg(self.pgdata("n1")),
         )?;
@@ -86,8 +75,8 @@ impl Database {
               <op id="db-primary" name="monitor" role="Promoted" interval="2s" timeout="60s"/>
               <op id="db-standby" name="monitor" role="Unpromoted" interval="3s" timeout="60s"/>
             </operations></primitive></clone>"#,
-            self.user.name,
-            self.bindir.display()
+            self.postgresql.user.name,
+            self.postgresql.bindir.display()
         );
         self.tool("cibadmin", &["--create", "--scope", "resources", "--xml-text", &clone])?;
         self.whole().and_then(|primary| self.sql(primary, "CREATE TABLE t (n int)")).map(drop)
@@ -110,15 +99,9 @@ impl Database {
         entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect()
     }
 
-    fn program(&self, name: &str) -> Command {
-        let mut command = Command::new(self.bindir.join(name));
-        command.env_clear().current_dir("/").uid(self.user.uid.as_raw());
-        command
-    }
-
     pub fn sql(&self, node: &str, statements: &str) -> Result<String> {
         let port = self.ports[NODES.iter().position(|it| *it == node).context("no such node")?];
-        let mut psql = self.program("psql");
+        let mut psql = self.postgresql.program("psql");
         psql.args(["-XAtq", "-d", "postgres", "-p", &port.to_string(), "-c", statements, "-h"])
             .arg(self.folder.path());
         dev_support::output(&mut psql)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `ocf:systole:postgresql` with real servers. The lab's suite `services` adds networks, fencing and a writing client.
 
+mod actions;
 mod database;
 
 use anyhow::{Context, Result, ensure};

@@ -3,6 +3,7 @@
 
 mod corosync;
 mod ports;
+mod postgresql;
 mod rerun;
 mod skip;
 
@@ -10,6 +11,7 @@ use anyhow::{Context, Result};
 pub use corosync::rerun_beside_corosync;
 use nix::time::ClockId;
 pub use ports::reserve_port;
+pub use postgresql::Postgresql;
 pub use rerun::{Namespaces, is_rerun, rerun, rerun_command};
 pub use skip::{Need, all_installed, browser, corpus_files, corpus_folder, installed, is_root, skip};
 use std::ffi::OsStr;

@@ -306,8 +306,7 @@ pub(super) fn order_after_unprobed_guests(
 }
 
 /// Orders the beginning of each dependent after the starts of the connections through which alone its provider can be seen. The
-/// history of a remote node without a connection may be outdated, and is replaced when that starts. A live migration to such a node
-/// waits too: until it is connected, its SBD is not armed.
+/// history of a remote node without a connection may be outdated, and is replaced when that starts.
 pub(super) fn order_after_connections(
     cluster: &Cluster,
     all: &[Dependency],
@@ -321,16 +320,10 @@ pub(super) fn order_after_connections(
             cluster.node(node).connection.filter(|&id| status.resource(id).active_on.is_empty())?;
         in_graph(connection, &Task::Start).next()
     };
-    if !(0..cluster.nodes.len()).any(|node| connecting(&NodeId::new(node)).is_some()) {
+    if !cluster.node_ids().any(|node| connecting(&node).is_some()) {
         return;
     }
-    let mut edges = Vec::new();
-    for id in (0..cluster.resources.len()).map(ResourceId::new) {
-        let targets = required(actions, id, &Task::MigrateFrom).filter_map(|it| actions[it].node);
-        for first in targets.filter_map(|node| connecting(&node)) {
-            edges.extend(in_graph(id, &Task::MigrateTo).map(|then| (first, then)));
-        }
-    }
+    let mut edges = migrations_after(cluster, actions, connecting);
     for Dependency { dependent, end, provider, .. } in all {
         let begin = beginning(end);
         for instances in members(cluster, *provider) {
@@ -342,4 +335,20 @@ pub(super) fn order_after_connections(
         }
     }
     loops::add_unless_cyclic(actions, graph, edges);
+}
+
+/// Orders each live migration after the start of its target's connection: until then, the SBD of that node is not armed.
+fn migrations_after(
+    cluster: &Cluster,
+    actions: &ActionGraph,
+    connecting: impl Fn(&NodeId) -> Option<ActionId>,
+) -> Vec<(ActionId, ActionId)> {
+    let mut edges = Vec::new();
+    for id in (0..cluster.resources.len()).map(ResourceId::new) {
+        let targets = required(actions, id, &Task::MigrateFrom).filter_map(|it| actions[it].node);
+        for first in targets.filter_map(|node| connecting(&node)) {
+            edges.extend(executed(actions, id, &Task::MigrateTo).map(|then| (first, then)));
+        }
+    }
+    edges
 }

@@ -63,7 +63,8 @@ const REPLANS_MAX: usize = 8;
 pub(crate) fn run(cluster: &Cluster, options: &Options, begins: &mut dyn FnMut(Stage)) -> Schedule {
     let dependencies = if options.is_for_dc { dependents::dependencies(cluster) } else { Vec::new() };
     let (mut plan, mut restarts) = (order(cluster, options, &dependencies, &[], begins), Vec::new());
-    for _ in 0..if options.is_for_dc { REPLANS_MAX } else { 0 } {
+    let replans = if options.is_for_dc { REPLANS_MAX } else { 0 };
+    for _ in 0..replans {
         let unseen = dependents::unseen_restarts(cluster, &dependencies, &plan.status, &plan.actions);
         if unseen.is_empty() {
             break;

@@ -7,7 +7,7 @@ pub mod settings;
 pub mod sql;
 pub mod wal;
 
-pub use postmaster::{Postmaster, has_processes, kill_processes, stop};
+pub use postmaster::{Postmaster, has_processes, kill_processes, shut_down, terminate};
 
 use crate::resource::Resource;
 use agents::native::{Error, Result};

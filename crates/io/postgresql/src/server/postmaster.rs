@@ -103,34 +103,37 @@ fn end_stalled_senders(session: &mut Session) -> std::result::Result<(), Failure
     session.rows(&format!("SELECT pg_terminate_backend(pid) FROM ({behind}) AS behind")).map(drop)
 }
 
-/// Tries a fast shutdown, an immediate one, and SIGKILL. Fails only if a process outlives that.
-pub fn stop(resource: &Resource, deadline: Instant) -> Result<()> {
-    let until = |limit: Instant, is_done: &dyn Fn() -> bool| {
-        while !is_done() && Instant::now() < limit {
-            std::thread::sleep(POLL_INTERVAL);
-        }
-    };
-    let has_exited = || Postmaster::find(resource).is_none();
-    if let Some(postmaster) = Postmaster::find(resource) {
-        let limit = Instant::now() + deadline.saturating_duration_since(Instant::now()).mul_f32(0.8);
-        let patience = limit.min(Instant::now() + sql::PATIENCE);
-        let prepared =
-            Session::open(resource, &postmaster, patience).and_then(|mut it| end_stalled_senders(&mut it));
-        // A server that hangs would use up all the time.
-        if !matches!(prepared, Err(Failure::Timeout)) {
-            postmaster.signal(Signal::SIGINT);
-            until(limit, &|| has_exited() || Control::read(&resource.pgdata).is_ok_and(|it| it.is_shut_down));
-            until(limit.min(Instant::now() + HANDOVER_GRACE), &has_exited);
-        }
+fn until(limit: Instant, is_done: impl Fn() -> bool) {
+    while !is_done() && Instant::now() < limit {
+        std::thread::sleep(POLL_INTERVAL);
     }
+}
+
+/// Tries a fast shutdown, and leaves time for [`terminate`].
+pub fn shut_down(resource: &Resource, deadline: Instant) {
+    let Some(postmaster) = Postmaster::find(resource) else { return };
+    let limit = Instant::now() + deadline.saturating_duration_since(Instant::now()).mul_f32(0.8);
+    let session = Session::open(resource, &postmaster, limit.min(Instant::now() + sql::PATIENCE));
+    // A server that hangs would use up all the time.
+    if !matches!(session.and_then(|mut session| end_stalled_senders(&mut session)), Err(Failure::Timeout)) {
+        let has_exited = || Postmaster::find(resource).is_none();
+        postmaster.signal(Signal::SIGINT);
+        until(limit, || has_exited() || Control::read(&resource.pgdata).is_ok_and(|it| it.is_shut_down));
+        until(limit.min(Instant::now() + HANDOVER_GRACE), has_exited);
+    }
+}
+
+/// Tries an immediate shutdown, and then SIGKILL. Fails only if a process outlives that.
+pub fn terminate(resource: &Resource, deadline: Instant) -> Result<()> {
     if let Some(postmaster) = Postmaster::find(resource) {
         postmaster.signal(Signal::SIGQUIT);
-        until(deadline.min(Instant::now() + QUIT_GRACE), &has_exited);
+        until(deadline.min(Instant::now() + QUIT_GRACE), || Postmaster::find(resource).is_none());
     }
-    until(deadline, &|| !kill_processes(resource));
-    if has_processes(resource) {
-        Err(Error::failed("PostgreSQL does not exit after SIGKILL; its disk may hang"))
-    } else {
-        Ok(())
+    while kill_processes(resource) {
+        if Instant::now() >= deadline {
+            return Err(Error::failed("PostgreSQL does not exit after SIGKILL; its disk may hang"));
+        }
+        std::thread::sleep(POLL_INTERVAL);
     }
+    Ok(())
 }

@@ -16,7 +16,7 @@ mod upkeep;
 
 use crate::account::Account;
 use crate::attributes::Attributes;
-use crate::channel::{Channel, Listener, Orders, Status};
+use crate::channel::{Channel, Listener, Note, Orders, Status};
 use crate::journal::log;
 use crate::resource::Resource;
 use agents::native::{Error, Parameters, Result};
@@ -126,9 +126,9 @@ impl Worker<'_> {
     /// Returns whether any has changed. Without an attribute manager, the member sees no others, and so changes nothing.
     fn read_reports(&mut self) -> bool {
         let mut values = self.attributes.query(Attribute::Report).unwrap_or_default();
-        let is_lost = values.remove(&self.resource.node).is_none() && self.publisher.notice_loss();
+        values.remove(&self.resource.node);
         if values == self.values {
-            return is_lost;
+            return false;
         }
         let phases = |values| {
             parsed(values).iter().map(|(node, it)| (node.clone(), publisher::phase(it))).collect::<Vec<_>>()
@@ -203,8 +203,7 @@ impl Worker<'_> {
     fn has_consent(&mut self, view: &View) -> bool {
         let is_asking = matches!(self.status.report.state, State::Waiting | State::Candidate);
         let Some(log) = view.log().filter(|_| is_asking) else { return false };
-        let values = self.attributes.query(Attribute::AcceptLoss).unwrap_or_default();
-        values.get(&view.node).is_some_and(|position| *position == log.end.to_string())
+        self.attributes.own(Attribute::AcceptLoss) == Some(log.end.to_string())
     }
 
     /// Adds what the core does not decide.
@@ -232,8 +231,9 @@ impl Worker<'_> {
         let mut reports = view.peers.clone();
         reports.insert(view.node.clone(), report.clone());
         let has_primary = view.peers.values().any(|it| it.primary().is_some());
-        let is_resting =
-            report.primary().is_none() && !has_primary && self.channel.has_failed_within(FAILURE_PAUSE);
+        let is_resting = report.primary().is_none()
+            && !has_primary
+            && self.channel.age(Note::NotPromoted).is_some_and(|age| age < FAILURE_PAUSE);
         let score = match is_resting && view.goal != Goal::Primary {
             true => Score::MINUS_INFINITY,
             false => replication::score(&view.node, &reports, view.accepts_loss),

@@ -11,8 +11,8 @@ use std::time::{Duration, Instant};
 
 /// The age of a change at which it is published, unless it is urgent. A failover is over by then.
 const DELAY: Duration = Duration::from_millis(500);
-/// The pause before all is published again, if the attribute manager does not show the report.
-const REPEAT_PAUSE: Duration = Duration::from_secs(1);
+/// The pause between checks, which is also the time that an update has to arrive.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const ERROR_CHARS_MAX: usize = 300;
 
 /// The part of a report whose change other members act on.
@@ -32,18 +32,17 @@ pub struct Publisher {
     sent: BTreeMap<Attribute, String>,
     /// The time since which an attribute differs from that.
     pending: BTreeMap<Attribute, Instant>,
-    sent_at: Option<Instant>,
+    checked_at: Option<Instant>,
     logged: String,
 }
 
 impl Publisher {
-    /// Takes note that the attribute manager lacks this node's report. Returns whether to publish again.
-    pub fn notice_loss(&mut self) -> bool {
-        let is_lost = self.sent_at.is_none_or(|at| at.elapsed() > REPEAT_PAUSE);
-        if is_lost {
-            (self.sent_at, self.sent) = (Some(Instant::now()), BTreeMap::new());
+    /// Forgets what the attribute manager no longer has. A restart of the cluster's services removes a node's attributes.
+    fn check(&mut self, attributes: &mut Attributes<'_>) {
+        if self.checked_at.is_none_or(|at| at.elapsed() > CHECK_INTERVAL) {
+            self.sent.retain(|&attribute, _| attributes.own(attribute).is_some());
+            self.checked_at = Some(Instant::now());
         }
-        is_lost
     }
 
     pub fn publish(
@@ -58,6 +57,7 @@ impl Publisher {
             log(format_args!("State: {description}"));
             self.logged = description;
         }
+        self.check(attributes);
         // Nobody acts on the position of a log that is growing.
         let mut steady = report.clone();
         if let (Some(log), State::Primary(_) | State::Streaming) = (&mut steady.log, &report.state) {
@@ -80,7 +80,7 @@ impl Publisher {
             if is_due && attributes.set(attribute, Some(&value)).is_ok() {
                 self.pending.remove(&attribute);
                 self.sent.insert(attribute, key);
-                self.sent_at = Some(Instant::now());
+                self.checked_at = Some(Instant::now());
             }
         }
     }

@@ -50,7 +50,7 @@ pub(super) const RULES: &[Rule] = &[
         check: restarts_empty,
     },
     Rule {
-        id: "SL085",
+        id: "SL087",
         name: "any-receiver-confirms",
         severity: Severity::Warning,
         consequence: "a WAL archiver or a backup can confirm a commit that no standby has, and a failover then loses it",
@@ -58,7 +58,7 @@ pub(super) const RULES: &[Rule] = &[
         check: any_receiver,
     },
     Rule {
-        id: "SL086",
+        id: "SL088",
         name: "postgresql-members",
         severity: Severity::Danger,
         consequence: "a new database does not start, and a running one cannot get these members",

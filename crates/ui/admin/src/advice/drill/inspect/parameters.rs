@@ -5,8 +5,9 @@ use super::needs::{Needs, is_volatile};
 use ::advice::drill::inspection::{Candidate, Kind, Source};
 use agents::Description;
 use agents::secrets::MAGIC;
-use model::known_agents::Provides;
+use model::known_agents::{self, Provides};
 use model::secret;
+use std::path::{Path, PathBuf};
 
 /// A default need not exist on any node, and the agent decides what it uses.
 const SOURCE: &Source = &Source::Mentioned;
@@ -67,7 +68,15 @@ pub(super) fn add_known(candidate: &Candidate, needs: &mut Needs<'_>) {
                 units.iter().for_each(|unit| needs.add(Kind::IdleNamesake, unit, SOURCE));
             }
             if let Some(file) = candidate.known.access_file.filter(|_| candidate.is_promotable) {
-                needs.add(Kind::Replication, &file.path(value), SOURCE);
+                // The rules are beside the configuration, which may be outside the data.
+                let in_data = PathBuf::from(file.path(value));
+                let beside = value("config").map(|config| Path::new(config).with_file_name("pg_hba.conf"));
+                let outside = beside.or_else(|| known_agents::debian_postgresql_folder(&in_data));
+                needs.add(
+                    Kind::Replication,
+                    &outside.filter(|it| it.exists()).unwrap_or(in_data).to_string_lossy(),
+                    SOURCE,
+                );
             }
         }
     }

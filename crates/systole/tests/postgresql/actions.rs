@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The agent's answers without a database or a cluster.
+
+use std::os::unix::process::CommandExt as _;
+use std::process::Command;
+
+/// `parameters` are separated by semicolons. Returns the exit code and all output.
+fn run(action: &str, parameters: &str) -> (i32, String) {
+    let mut agent = Command::new(env!("CARGO_BIN_EXE_systole"));
+    let pairs = parameters.split(';').filter_map(|pair| pair.split_once('='));
+    agent
+        .arg0("postgresql")
+        .arg(action)
+        .env_clear()
+        .envs(pairs.map(|(name, value)| (format!("OCF_RESKEY_{name}"), value)));
+    let output = agent.env("OCF_CHECK_LEVEL", "0").output().unwrap();
+    (output.status.code().unwrap(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
+}
+
+#[test]
+fn invalid_parameters_are_named() {
+    assert_eq!(run("validate-all", "pgdata=/srv/pg;members=a b c"), (0, String::new()));
+    for (parameters, reason) in [
+        ("members=a b c", "pgdata is required"),
+        ("pgdata=pg;members=a b c", "expected an absolute path"),
+        ("pgdata=/srv/pg", "members is required"),
+        ("pgdata=/srv/pg;members=a b", "expected 3 to 7 different nodes"),
+        ("pgdata=/srv/pg;members=a b c;password=a\nb", "control character"),
+        ("pgdata=/srv/pg;members=a b c;CRM_meta_promoted_max=2", "promoted-max must be 1"),
+    ] {
+        let (code, output) = run("validate-all", parameters);
+        assert!(code == 6 && output.contains(reason), "{parameters}: {code} {output}");
+    }
+}
+
+/// A failed stop or probe would get the node fenced.
+#[test]
+fn a_node_without_postgresql_is_stopped() {
+    for parameters in ["pgdata=/srv/pg;system_user=no-such-user", "pgdata=pg", ""] {
+        assert_eq!(
+            ["monitor", "demote", "stop"].map(|action| run(action, parameters).0),
+            [7, 0, 0],
+            "{parameters}"
+        );
+    }
+    assert_eq!(run("start", "pgdata=/srv/pg;system_user=no-such-user").0, 5);
+}
+
+#[test]
+fn the_meta_data_is_valid() {
+    if dev_support::installed("xmllint", "libxml2-utils") {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, run("meta-data", "").1).unwrap();
+        let schema = dev_support::root().join("agents/ocf-agent.rng");
+        dev_support::output(
+            Command::new("xmllint").args(["--noout", "--relaxng"]).arg(schema).arg(file.path()),
+        )
+        .unwrap();
+    }
+}
