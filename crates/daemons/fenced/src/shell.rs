@@ -127,8 +127,11 @@ impl Effects<Fencer> for Machine {
     fn start(&mut self, id: EffectId, effect: Effect, outcomes: &Outcomes<Event>) {
         self.kills.retain(|_, kill| !kill.is_closed());
         let killed = match effect {
-            // The agent may have exited meanwhile.
-            Effect::Kill(run) => return drop(self.kills.remove(&run).map(|kill| kill.send(()))),
+            Effect::Kill(run) => {
+                // The agent may have exited meanwhile.
+                _ = self.kills.remove(&run).map(|kill| kill.send(()));
+                return;
+            }
             Effect::Run(_) => {
                 let (kill, killed) = oneshot::channel();
                 self.kills.insert(id, kill);

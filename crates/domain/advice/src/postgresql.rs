@@ -4,9 +4,7 @@
 use crate::health::primitives;
 use model::status::base_name;
 use model::{NodeName, Role};
-use replication::{
-    Attribute, Follower, Hosts, Members, Names, Outcome, Primary, Report, Reports, State, describe, forecast,
-};
+use replication::{Attribute, Follower, Hosts, Members, Names, Primary, Report, Reports, State, describe};
 use scheduler::{Cluster, ResourceId};
 
 #[derive(Clone, Debug)]
@@ -112,42 +110,40 @@ impl Database {
         is_primary || self.reports.contains_key(node) && self.follower(node).is_some_and(|it| !it.is_stalled)
     }
 
-    /// Returns the reason why a running member should not be promoted, as a clause.
+    /// Explains the veto of a member's agent, as a clause. Its summary may be a second older than its score.
     pub fn objection(&self, node: &NodeName) -> Option<String> {
-        let Some(report) = self.reports.get(node) else {
-            return Some("its agent has not reported yet".to_owned());
-        };
+        let report = self.reports.get(node)?;
         match (&report.state, self.primary()) {
-            (State::Primary(_) | State::Candidate, _) => None,
-            (State::Waiting, None) => replication::without_primary(node, &self.reports, &self.wanted),
-            (State::Streaming, Some(_)) if report.has_vote && report.error.is_none() => {
-                match self.follower(node) {
-                    None => Some("the primary has no connection from it".to_owned()),
-                    Some(follower) if follower.is_stalled => Some("its replication has stalled".to_owned()),
-                    Some(_) => (!self.is_member(node)).then(|| "it is not a member yet".to_owned()),
-                }
+            (State::Waiting, None) => {
+                replication::without_primary(node, &self.reports, &self.wanted, &Names::new())
+            }
+            (State::Streaming, Some(_)) if self.is_stalled(node) => {
+                Some("its replication has stalled".to_owned())
+            }
+            (State::Streaming, _) if report.has_vote => {
+                (!self.is_member(node)).then(|| "it is not a member yet".to_owned())
             }
             _ => Some(describe(report)),
         }
     }
 
-    /// Returns what keeps all of these nodes from being elected without the others, as a clause; `None` if one can be.
-    pub fn missing_for_election(&self, running: &Names) -> Option<String> {
-        let reports = self.reports_of(running);
-        let outcomes = Vec::from_iter(reports.keys().map(|node| (node, forecast(node, &reports))));
-        if outcomes.iter().any(|(_, outcome)| outcome.is_possible()) {
-            return None;
-        }
-        let (nearest, _) = outcomes.iter().min_by_key(|(_, it)| !matches!(it, Outcome::Missing { .. }))?;
-        replication::without_primary(nearest, &reports, &self.wanted)
+    /// The primary's word counts, since a standby that hangs may not lower its score.
+    pub fn is_stalled(&self, node: &NodeName) -> bool {
+        self.follower(node).is_some_and(|it| it.is_stalled)
     }
 
-    fn reports_of(&self, running: &Names) -> Reports {
-        self.reports
-            .iter()
-            .filter(|(node, _)| running.contains(*node))
-            .map(|(node, it)| (node.clone(), it.clone()))
-            .collect()
+    /// Returns what keeps all of these nodes from being elected without the others, as a clause; `None` if one can be.
+    pub fn missing_for_election(&self, running: &Names) -> Option<String> {
+        let candidates = self.reports.iter().filter(|(node, _)| running.contains(*node));
+        // Of a member with a vote, the reason names the others.
+        let reasons =
+            candidates.map(|(node, report)| Some((!report.has_vote, self.missing_for(node, running)?)));
+        Some(reasons.collect::<Option<Vec<_>>>()?.into_iter().min()?.1)
+    }
+
+    fn missing_for(&self, candidate: &NodeName, running: &Names) -> Option<String> {
+        let lost = self.reports.keys().filter(|node| !running.contains(*node)).cloned().collect();
+        replication::without_primary(candidate, &self.reports, &self.wanted, &lost)
     }
 
     /// Returns the reason why no commit completes with only these nodes, as a clause.
@@ -164,8 +160,7 @@ impl Database {
     /// Returns the reason why the database would not serve after a change, as a clause about it.
     pub fn outage(&self, after: &Placement) -> Option<String> {
         let (successor, (primary, _)) = (after.promoted.as_ref()?, self.primary()?);
-        let election =
-            replication::without_primary(successor, &self.reports_of(&after.running), &self.wanted);
+        let election = self.missing_for(successor, &after.running);
         let election =
             election.filter(|_| successor != primary).map(|why| format!("would get no primary: {why}"));
         election.or_else(|| {
@@ -181,7 +176,7 @@ impl Database {
             let (report, follower) = (self.reports.get(&node), self.follower(&node));
             let state = match report.map(|report| &report.state) {
                 None => "stopped",
-                Some(State::Streaming) if follower.is_some_and(|it| it.is_stalled) => "stalled",
+                Some(State::Streaming) if self.is_stalled(&node) => "stalled",
                 Some(state) => state.name(),
             };
             let follower = follower.filter(|_| report.is_some());

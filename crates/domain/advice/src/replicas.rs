@@ -50,11 +50,15 @@ pub fn replicas(cluster: &Cluster, id: ResourceId) -> Vec<Replica> {
         }
     }
     let database = Database::of(cluster, id);
-    let objection = |node| database.as_ref()?.objection(&cluster.node(node).name).map(|why| one_line(&why));
+    let judge = |members: &[ResourceId], node| {
+        let (by_score, name) = (fitness(cluster, members, node), &cluster.node(node).name);
+        let doubts = database.as_ref().filter(|it| by_score != Fitness::Promotable || it.is_stalled(name));
+        doubts.and_then(|it| it.objection(name)).map_or(by_score, |why| Fitness::Vetoed(one_line(&why)))
+    };
     let replica = |(node, members): (NodeId, Vec<ResourceId>)| Replica {
         node,
         is_promoted: members.iter().any(|&member| cluster.resource(member).state.role == Role::Promoted),
-        fitness: objection(node).map_or_else(|| fitness(cluster, &members, node), Fitness::Vetoed),
+        fitness: judge(&members, node),
     };
     by_node.into_iter().map(replica).collect()
 }

@@ -47,16 +47,25 @@ pub fn describe(report: &Report) -> String {
         .map_or(state.clone(), |error| format!("{state}; the last attempt has failed: {error}"))
 }
 
-/// Returns the reason why `candidate` cannot be promoted, as a clause; `None` if it can. `wanted` are the configured members.
-pub fn without_primary(candidate: &NodeName, reports: &Reports, wanted: &Names) -> Option<String> {
+/// Returns the reason why `candidate` cannot be promoted, as a clause; `None` if it can. `wanted` are the configured members,
+/// and the reports of `lost` are left out.
+pub fn without_primary(
+    candidate: &NodeName,
+    reports: &Reports,
+    wanted: &Names,
+    lost: &Names,
+) -> Option<String> {
     let state_of = |node: &NodeName| match reports.get(node) {
+        _ if lost.contains(node) => format!("{node} (it would be down)"),
         Some(report) => format!("{node} ({})", without_vote(report)),
         None => format!("{node} (it does not run the resource)"),
     };
     if reports.values().all(|report| report.members.is_none()) {
         return Some(unfounded(reports, wanted));
     }
-    match forecast(candidate, reports) {
+    let mut left = reports.clone();
+    left.retain(|node, _| !lost.contains(node));
+    match forecast(candidate, &left) {
         Outcome::Elected | Outcome::Behind(_) => None,
         Outcome::Diverged(node) => {
             Some(format!("{candidate} lacks records that {node} has, and has others in their place"))

@@ -25,7 +25,7 @@ entry has the form NODE=HOST. After a change, the primary adds and removes one m
       <shortdesc lang="en">Nodes with a copy</shortdesc>
       <content type="string"/>
     </parameter>
-    <parameter name="password" reloadable="1" private="1">
+    <parameter name="password" reloadable="1">
       <longdesc lang="en">
 The password that the agent gives to the replication user. Without it, the agent leaves the password as it is, and the
 standbys use the file .pgpass of the system user, a certificate or no authentication.

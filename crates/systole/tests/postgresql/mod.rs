@@ -44,7 +44,12 @@ fn a_primary_with_unsent_records_is_rewound_and_an_emptied_standby_is_copied() {
         std::fs::remove_dir_all(database.pgdata(old))?;
         database.set_standby(old, false)?;
         database.whole()?;
-        kill_server(database, primary)?;
+        for standby in standbys(primary) {
+            database.sql(standby, "SELECT pg_wal_replay_pause()")?;
+        }
+        database.sql(primary, "CREATE TABLE unreplayed ()")?;
+        database.expect(&format!("move db-clone {old} --yes"), 0, "is promoted")?;
+        kill_server(database, database.whole()?)?;
         database.until("a successor", || database.primary().is_some())?;
         database.sql(database.whole()?, "INSERT INTO t VALUES (4)")?;
         database.all_have("1 3 4")

@@ -4,7 +4,7 @@
 use super::{Concern, Kind, Subject};
 use crate::failure::one_line;
 use crate::postgresql::{Database, Placement};
-use replication::{Hosts, Names};
+use replication::{Hosts, Names, State};
 
 pub(super) fn concerns(database: &Database, now: &Placement) -> Vec<Concern> {
     let name = &database.root;
@@ -22,7 +22,7 @@ pub(super) fn concerns(database: &Database, now: &Placement) -> Vec<Concern> {
         found.push(concern(
             Kind::Replica,
             title,
-            database.objection(node).unwrap_or_else(|| "it is being promoted".into()),
+            database.objection(node).unwrap_or_else(|| "it has not reported yet".into()),
         ));
         return found;
     };
@@ -30,12 +30,12 @@ pub(super) fn concerns(database: &Database, now: &Placement) -> Vec<Concern> {
     found.extend(
         waiting.map(|why| concern(Kind::CommitsWait, format!("the commits of {name} cannot complete"), why)),
     );
-    if let Some(error) = database.reports.get(node).and_then(|report| report.error.clone()) {
-        found.push(concern(
-            Kind::Replica,
-            format!("the agent of {name} cannot manage the primary on {node}"),
-            error,
-        ));
+    // Any other member is unfit, and that concern has its error.
+    for (node, report) in
+        database.reports.iter().filter(|(other, it)| *other == node || it.state == State::Streaming)
+    {
+        let title = format!("the agent of {name} cannot manage the server on {node}");
+        found.extend(report.error.clone().map(|error| concern(Kind::Replica, title, error)));
     }
     if let Some(members) =
         database.members().filter(|it| !database.wanted.is_empty() && it.names != database.wanted)
@@ -77,7 +77,7 @@ mod tests {
     use crate::health::health;
     use crate::tests::database::{NOW, native};
     use crate::verdict::{Sight, Verdict};
-    use replication::{Report, State};
+    use replication::Report;
 
     /// Returns the concerns after a change to the reports of n1 to n3; `None` is a node that has stopped the resource.
     fn after(change: impl FnOnce(&mut [Option<Report>; 3])) -> Vec<(Kind, String)> {
@@ -97,11 +97,16 @@ mod tests {
         assert_eq!(after(|_| {}), []);
         let [(Kind::NoSuccessor, text)] = &after(|reports| reports[2] = None)[..] else { panic!() };
         assert!(
-            text.ends_with(
-                "the vote of n1 (it does not run the resource) or n3 (it does not run the resource)"
-            ),
+            text.ends_with("the vote of n1 (it would be down) or n3 (it does not run the resource)"),
             "{text}"
         );
+    }
+
+    /// The summaries of a switchover arrive in any order, and a veto would cancel it.
+    #[test]
+    fn an_outdated_summary_does_not_overrule_a_score() {
+        let found = after(|reports| reports[1].as_mut().unwrap().state = State::Waiting);
+        assert_eq!(found, []);
     }
 
     #[test]

@@ -248,9 +248,12 @@ impl Worker<'_> {
         };
         let objection = match view.peers.iter().find(|(_, it)| it.primary().is_some()) {
             Some((node, _)) => Some(format!("{node} is still the primary")),
-            None => {
-                replication::without_primary(&view.node, &reports, &view.wanted.clone().unwrap_or_default())
-            }
+            None => replication::without_primary(
+                &view.node,
+                &reports,
+                &view.wanted.clone().unwrap_or_default(),
+                &Names::new(),
+            ),
         };
         self.status = Status { report, is_working: is_replaying || is_source_starting, objection };
         self.listener.tell(&self.status);

@@ -22,6 +22,13 @@ const REWIND_FUNCTIONS: &str =
 /// The session's own value is `local`.
 const COMMIT: &str = "SELECT setting FROM pg_file_settings WHERE lower(name) = 'synchronous_commit' ORDER BY seqno DESC LIMIT 1";
 
+/// Ends a pause, and the transactions if the replay waits for one. PostgreSQL would after `max_standby_streaming_delay`.
+const UNBLOCK_REPLAY: &str = "SELECT pg_wal_replay_resume() WHERE pg_is_in_recovery();
+    SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+    WHERE backend_type = 'client backend' AND xact_start IS NOT NULL AND pid <> pg_backend_pid() AND EXISTS (
+        SELECT FROM pg_stat_activity WHERE backend_type = 'startup'
+        AND (wait_event_type IN ('Lock', 'BufferPin') OR wait_event LIKE 'RecoveryConflict%'))";
+
 #[derive(Default)]
 pub struct Upkeep {
     /// The time of the last round, and the members and the role that it was for.
@@ -48,9 +55,11 @@ impl Upkeep {
             self.done = Some((Instant::now(), others.clone(), leads));
             self.error = self.round(session, remote, view, &others, leads).err().map(|error| error.reason);
         }
-        // A candidate is promoted only once it has replayed its WAL.
-        if report.state == State::Candidate && matches!(view.server, Server::Standby(_)) {
-            self.error = session.rows("SELECT pg_wal_replay_resume()").err().map(|it| Error::from(it).reason);
+        // A standby is promoted, or connects to a new primary, only once it has replayed its WAL.
+        let is_replaying =
+            matches!(&view.server, Server::Standby(it) if it.replayed < view.log().map(|log| log.end.lsn));
+        if is_replaying && matches!(report.state, State::Candidate | State::Connecting) {
+            self.error = session.rows(UNBLOCK_REPLAY).err().map(|it| Error::from(it).reason);
         }
     }
 
