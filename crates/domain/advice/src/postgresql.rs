@@ -96,6 +96,13 @@ impl Database {
         self.reports.values().filter_map(|report| report.members.as_ref()).max()
     }
 
+    /// Returns a setting with which a commit can be lost, and the members that have it.
+    pub fn unsafe_setting(&self) -> Option<String> {
+        let setting = self.reports.values().find_map(|report| report.unsafe_setting.as_ref())?;
+        let nodes = self.reports.iter().filter(|(_, report)| report.unsafe_setting.as_ref() == Some(setting));
+        Some(format!("{setting} on {}", Vec::from_iter(nodes.map(|(node, _)| node.as_str())).join(", ")))
+    }
+
     fn follower(&self, node: &NodeName) -> Option<Follower> {
         self.primary()?.1.followers.get(node).copied()
     }
@@ -120,9 +127,11 @@ impl Database {
             (State::Streaming, Some(_)) if self.is_stalled(node) => {
                 Some("its replication has stalled".to_owned())
             }
-            (State::Streaming, _) if report.has_vote => {
-                (!self.is_member(node)).then(|| "it is not a member yet".to_owned())
+            (State::Streaming, _) if report.has_vote && self.is_member(node) => {
+                let is_refused = self.reports.values().any(|other| other.unreachable.contains_key(node));
+                is_refused.then(|| "the other members cannot connect to it".to_owned())
             }
+            (State::Streaming, _) if report.has_vote => Some("it is not a member yet".to_owned()),
             _ => Some(describe(report)),
         }
     }

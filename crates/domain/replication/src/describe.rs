@@ -36,7 +36,7 @@ pub fn describe(report: &Report) -> String {
             "it has data from a forced promotion that the primary lacks".to_owned()
         }
         State::Blocked(Obstacle::Pledged(node)) => {
-            format!("it has voted for {node}, and waits for that node to return")
+            format!("it has voted for {node}, and waits for that node or the next switchover")
         }
         State::Blocked(Obstacle::NotListed) => "it is not in the parameter members".to_owned(),
         State::Blocked(Obstacle::Unelected) => "its server is a primary without an election".to_owned(),

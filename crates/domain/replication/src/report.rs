@@ -39,10 +39,10 @@ impl Attribute {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Stage {
-    /// No majority has a record of its timeline yet.
+    /// No majority of voters streams its timeline.
     #[default]
     Unconfirmed,
-    /// That has lasted for some seconds.
+    /// The same, some seconds or more after the promotion.
     Overdue,
     Confirmed,
     /// It is being demoted.
@@ -71,8 +71,6 @@ pub struct Primary {
     pub followers: BTreeMap<NodeName, Follower>,
     /// The logical replication slots that a standby does not have.
     pub logical_slots: Vec<String>,
-    /// Whether `synchronous_commit` lets commits return before a standby has stored them.
-    pub is_asynchronous: bool,
 }
 
 /// Something that only the administrator or another node can change.
@@ -125,7 +123,7 @@ impl State {
             State::Connecting => "connecting",
             State::Waiting => "waiting",
             State::Starting => "starting",
-            State::Crashed => "crashed",
+            State::Crashed => "exited",
             State::Empty => "empty",
             State::Diverged => "diverged",
             State::Rewinding => "rewinding",
@@ -158,6 +156,10 @@ pub struct Report {
     pub port: u16,
     /// The progress of a rewind or copy.
     pub percent: Option<u8>,
+    /// A setting of its server with which a commit can be lost, such as `fsync=off`.
+    pub unsafe_setting: Option<String>,
+    /// The running members to which it cannot make a replication connection, with the errors.
+    pub unreachable: BTreeMap<NodeName, String>,
     /// The reason why the last step has failed.
     pub error: Option<String>,
 }

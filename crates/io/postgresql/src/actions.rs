@@ -68,6 +68,16 @@ impl Action<'_> {
         self.watch()?.next(self.deadline).ok_or_else(silent_worker)
     }
 
+    /// Also replaces the worker of an earlier release, once that is idle.
+    fn check_worker(&self) -> Result<()> {
+        let Status { report, is_outdated, .. } = self.status(SILENCE_MAX)?;
+        if is_outdated && matches!(report.state, State::Primary(_) | State::Streaming) {
+            self.channel.kill_worker(self.deadline)?;
+            self.watch()?;
+        }
+        Ok(())
+    }
+
     fn hangs(&self) -> bool {
         self.channel.age(Note::Hangs).is_some()
     }
@@ -85,6 +95,7 @@ impl Action<'_> {
         self.channel.kill_worker(self.deadline)?;
         self.channel.remove_orders();
         let stopped = self.stop_server();
+        tolerate(worker::note_end(&self.resource));
         tolerate(Attributes::new(&self.resource).withdraw());
         stopped
     }
@@ -212,6 +223,10 @@ pub fn monitor(parameters: &Parameters) -> Result<OcfCode> {
 fn monitor_with(action: &Action<'_>) -> Result<OcfCode> {
     let Action { resource, channel, .. } = action;
     let goal = channel.orders().map(|orders| orders.goal);
+    // The scheduler does not reload an instance whose last action was a demotion, but it does restart its monitor.
+    if let Some(goal) = goal.filter(|&goal| channel.orders() != Some(Orders::new(goal, action.parameters))) {
+        tolerate(action.order(goal));
+    }
     let answer = server::ask_role(resource, action.deadline);
     channel.note(Note::Hangs, matches!(answer, Answer::Silent));
     match answer {
@@ -221,7 +236,7 @@ fn monitor_with(action: &Action<'_>) -> Result<OcfCode> {
                 action.order(if is_primary { Goal::Primary } else { Goal::Standby })?;
             }
             // A database that serves has not failed, even without a worker. The next monitor tries again.
-            tolerate(action.status(SILENCE_MAX).map(drop));
+            tolerate(action.check_worker());
             Ok(if is_primary { OcfCode::RUNNING_PROMOTED } else { OcfCode::OK })
         }
         Answer::Silent => {

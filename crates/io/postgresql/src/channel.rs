@@ -45,6 +45,8 @@ pub struct Status {
     pub is_working: bool,
     /// The reason why this member cannot be elected.
     pub objection: Option<String>,
+    /// Whether an upgrade has replaced the worker's program.
+    pub is_outdated: bool,
 }
 
 /// What an action leaves for later ones.

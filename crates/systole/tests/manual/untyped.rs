@@ -34,6 +34,15 @@ const UNTYPED: &[(&str, &[&str])] = &[
         &["crm_attribute -n accept-risk.no-node.licences -v \"the dongle is in node1\""],
     ),
     (
+        "needs a PostgreSQL cluster; tests/postgresql and the lab's suite `services` do the same",
+        &[
+            "crm_resource -r db -p members -v \"node1 node2 node3 node4\"",
+            "journalctl -t 'postgresql(db)' -t postgres",
+            "systole promote db-clone node2 --accept-loss",
+            "systole restart db-clone --rolling",
+        ],
+    ),
+    (
         "needs crmsh; tests/cli/crmsh-syntax.case does the same",
         &[
             "systole config apply site.crm",

@@ -54,7 +54,7 @@ impl Database {
         for (node, port) in NODES.into_iter().zip(self.ports) {
             let settings = format!(
                 "port = {port}\nlisten_addresses = '127.0.0.1'\nunix_socket_directories = '{folder}'\nhba_file = '{folder}/hba'\n\
-                 fsync = off\nshared_buffers = 1MB\nmax_connections = 20\n"
+                 shared_buffers = 1MB\nmax_connections = 20\n"
             );
             std::fs::write(format!("{folder}/{node}.conf"), settings)?;
             of_nodes += &format!(
@@ -163,7 +163,9 @@ impl Database {
     /// Ends or allows a node's instance, as a drain would without its checks.
     pub fn set_standby(&self, node: &str, is_on: bool) -> Result<()> {
         self.tool("crm_standby", &["--node", node, "--update", if is_on { "on" } else { "off" }])?;
-        self.until("the change of standby", || self.postmaster(node).is_some() != is_on)
+        self.until("the change of standby", || self.postmaster(node).is_some() != is_on)?;
+        // The action goes on after the server's exit.
+        self.town.cluster.settle(TIMEOUT)
     }
 
     pub fn expect(&self, arguments: &str, code: i32, text: &str) -> Result<()> {

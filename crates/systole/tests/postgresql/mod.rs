@@ -95,3 +95,28 @@ fn a_stale_standby_is_promoted_only_with_a_vote_or_with_consent() {
         Ok(())
     });
 }
+
+#[test]
+fn a_restored_older_copy_has_no_vote() {
+    Database::test(|database| {
+        let primary = database.whole()?;
+        let [restored, stale] = standbys(primary);
+        let (data, backup) = (database.pgdata(restored), database.pgdata("backup"));
+        database.set_standby(restored, true)?;
+        dev_support::check(std::process::Command::new("cp").arg("-a").args([&data, &backup]))?;
+        database.set_standby(restored, false)?;
+        database.whole()?;
+        database.set_standby(stale, true)?;
+        database.sql(primary, "INSERT INTO t VALUES (1)")?;
+        [restored, primary].into_iter().try_for_each(|node| database.set_standby(node, true))?;
+        std::fs::remove_dir_all(&data).and_then(|()| std::fs::rename(backup, data))?;
+        [restored, stale].into_iter().try_for_each(|node| database.set_standby(node, false))?;
+        let reason = format!("{restored} (its data may be incomplete)");
+        database.until("the refusal", || {
+            database.systole("status").is_ok_and(|(_, output)| output.contains(&reason))
+        })?;
+        ensure!(database.primary().is_none());
+        database.set_standby(primary, false)?;
+        database.all_have("1")
+    });
+}

@@ -68,13 +68,15 @@ fn of_native_agent(database: &Database, after: &Placement) -> Option<Finding> {
         let finding = Finding::not_ready(one_line(&outage), "bring the other members back");
         return Some(finding.about(root).with_risk("commits-wait", root));
     }
-    let (text, remedy, risk) = match (primary.is_asynchronous, primary.logical_slots.join(", ")) {
+    let (text, remedy, risk) = match (database.unsafe_setting(), primary.logical_slots.join(", ")) {
         _ if after.promoted.as_ref().is_none_or(|successor| successor == node) => return None,
-        (true, _) => {
-            ("could lose its last commits".to_owned(), "set synchronous_commit to on", "asynchronous")
-        }
-        (false, slots) if slots.is_empty() => return None,
-        (false, slots) => {
+        (Some(setting), _) => (
+            format!("could lose its last commits, with {}", one_line(&setting)),
+            "turn that setting on",
+            "asynchronous",
+        ),
+        (None, slots) if slots.is_empty() => return None,
+        (None, slots) => {
             let remedy =
                 "from PostgreSQL 17 on, use failover slots; otherwise create them again after each failover";
             (format!("would lose the logical replication slots {}", one_line(&slots)), remedy, "logical-slot")

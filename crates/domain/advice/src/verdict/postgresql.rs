@@ -37,6 +37,11 @@ pub(super) fn concerns(database: &Database, now: &Placement) -> Vec<Concern> {
         let title = format!("the agent of {name} cannot manage the server on {node}");
         found.extend(report.error.clone().map(|error| concern(Kind::Replica, title, error)));
     }
+    for (node, report) in &database.reports {
+        found.extend(report.unreachable.iter().map(|(other, error)| {
+            concern(Kind::Replica, format!("{name} on {node} cannot replicate from {other}"), error.clone())
+        }));
+    }
     if let Some(members) =
         database.members().filter(|it| !database.wanted.is_empty() && it.names != database.wanted)
     {
@@ -55,9 +60,8 @@ pub(super) fn concerns(database: &Database, now: &Placement) -> Vec<Concern> {
             detail,
         ));
     }
-    if primary.is_asynchronous {
-        let detail =
-            "synchronous_commit lets them return before a standby has stored them; set it to on".to_owned();
+    if let Some(setting) = database.unsafe_setting() {
+        let detail = format!("it has {setting}; turn that setting on");
         found.push(concern(Kind::Asynchronous, format!("a failover of {name} can lose commits"), detail));
     }
     if !primary.logical_slots.is_empty() {
@@ -135,8 +139,8 @@ mod tests {
     #[test]
     fn what_a_failover_would_lose_is_a_warning() {
         let found = after(|reports| {
-            (primary(reports).is_asynchronous, primary(reports).logical_slots) =
-                (true, vec!["feed".to_owned()]);
+            primary(reports).logical_slots = vec!["feed".to_owned()];
+            reports[2].as_mut().unwrap().unsafe_setting = Some("fsync=off".to_owned());
         });
         assert_eq!(Vec::from_iter(found.iter().map(|it| it.0)), [Kind::Asynchronous, Kind::LogicalSlot]);
     }

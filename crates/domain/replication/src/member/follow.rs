@@ -217,8 +217,11 @@ fn stream(
         }
         let has_caught_up =
             state == State::Streaming && view.target.is_some_and(|target| log.contains(target));
-        (condition != Condition::Complete && has_caught_up)
-            .then(|| Step::Store(Record { condition: Condition::Complete, held: log.end, ..following }))
+        (condition != Condition::Complete && has_caught_up).then_some(Step::Store(Record {
+            condition: Condition::Complete,
+            held: log.end,
+            ..following
+        }))
     });
     (state, step)
 }

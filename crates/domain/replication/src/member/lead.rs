@@ -39,7 +39,9 @@ impl Leadership {
         let (_, barrier) = *self.barrier.get_or_insert((members.version, log.end.lsn));
         let has_all =
             |node: &NodeName| *node == view.node || flushed.get(node).is_some_and(|lsn| *lsn >= barrier);
-        self.is_confirmed |= members.has_majority(has_all);
+        let votes =
+            |node: &NodeName| *node == view.node || view.peers.get(node).is_some_and(|it| it.has_vote);
+        self.is_confirmed = members.has_majority(|node| has_all(node) && votes(node));
         let is_awaited = view.peers.values().any(|report| report.state == State::Diverged);
         if self.is_confirmed && is_awaited && !is_checkpointed(view, members) {
             return Some(Step::Checkpoint);

@@ -2,6 +2,7 @@
 //! Accepted and refused parameters.
 
 use super::*;
+use agents::native::Result;
 use model::OcfCode;
 
 fn given(text: &str) -> Parameters {

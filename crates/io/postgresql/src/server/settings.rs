@@ -7,7 +7,8 @@ use replication::{Quorum, Timeline};
 use std::io;
 use std::path::Path;
 
-/// The settings that need a restart, or that nobody may change. They go on the server's command line.
+/// The settings that need a restart, or that nobody may change. They go on the server's command line, and into the file for a
+/// start by hand.
 pub const FIXED: [&str; 6] = [
     "hot_standby=on",
     // `pg_rewind` needs this or checksums.
@@ -75,7 +76,9 @@ pub fn write(pgdata: &Path, values: &Values) -> io::Result<()> {
 
 /// The file is in the encoding of whoever has written it.
 fn edited(old: &[u8], values: &Values) -> Vec<u8> {
-    let own = || NAMES.iter().zip(values).filter_map(|(name, value)| Some((name, value.as_ref()?)));
+    let variable =
+        || NAMES.into_iter().zip(values).filter_map(|(name, value)| Some((name, value.as_deref()?)));
+    let own = || variable().chain(FIXED.into_iter().filter_map(|setting| setting.split_once('=')));
     let is_foreign = |line: &&[u8]| {
         let mut words = line.trim_ascii_start().split(|byte| b" \t=".contains(byte));
         let first = words.next().unwrap_or_default();
@@ -97,8 +100,9 @@ mod tests {
         let values = [Some("host='a\\b'".to_owned()), Some(String::new()), None, None];
         let new = b"# Do not edit\nwork_mem = '\xE4'\nsynchronous_standby_names = '*'\n\
                     primary_conninfo = 'host=\\'a\\\\b\\''\nprimary_slot_name = ''\n";
-        assert_eq!(edited(old, &values), new);
-        assert_eq!(edited(new, &values), new);
+        let once = edited(old, &values);
+        assert!(once.starts_with(new) && once.ends_with(b"wal_retrieve_retry_interval = '500ms'\n"));
+        assert_eq!(edited(&once, &values), once);
     }
 
     #[test]

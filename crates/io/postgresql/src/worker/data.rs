@@ -12,7 +12,7 @@ use replication::{Data, Job, Log, Lsn, Server, Timeline};
 use std::time::{Duration, Instant};
 
 /// The time for which a scan may keep the worker from answering.
-const SCAN_TIME: Duration = Duration::from_millis(200);
+pub const SCAN_TIME: Duration = Duration::from_millis(200);
 
 /// From this version on, `pg_rewind` also takes the timeline from the minimum recovery point.
 const REWINDS_AFTER_ANY_SWITCH: u32 = 16;

@@ -7,7 +7,6 @@ use super::remote::Remote;
 use crate::account::Account;
 use crate::journal::log;
 use crate::resource::Resource;
-use crate::server::control::Control;
 use crate::server::settings::{self, Values};
 use crate::server::sql::{Failure, PATIENCE, Row, Session};
 use crate::server::{self, Postmaster};
@@ -46,8 +45,8 @@ pub struct Observation {
     pub port: u16,
     /// A primary's position.
     pub flushed: Option<Position>,
-    /// The start of a primary's last checkpoint record.
-    pub checkpoint: Option<Position>,
+    /// The end of a record that a primary has flushed. Its own position may be within one.
+    pub replicated: Option<Position>,
     /// The end of what a receiver has flushed. It may have written more.
     pub received: Option<Lsn>,
     pub is_overdue: bool,
@@ -135,14 +134,14 @@ impl<'r> Instance<'r> {
             settings: None,
             port: found.as_ref().map_or(0, |it| it.port),
             flushed: None,
-            checkpoint: None,
+            replicated: None,
             received: None,
             is_overdue: false,
             is_promoting: matches!(self.phase, Phase::Promoting | Phase::Restarting),
             error: None,
         };
         match &found {
-            None if is_launched || server::kill_processes(self.resource) => {}
+            None if is_launched || self.may_have_orphans() && server::kill_processes(self.resource) => {}
             None => seen.server = self.after_exit(),
             Some(postmaster)
                 if postmaster.takes_orders()
@@ -157,6 +156,12 @@ impl<'r> Instance<'r> {
         }
         self.postmaster = found;
         seen
+    }
+
+    /// A postmaster that has exited by itself leaves no process, and a new one may be the administrator's.
+    fn may_have_orphans(&self) -> bool {
+        self.phase == Phase::Stopped
+            || self.phase != Phase::Crashed && self.resource.pgdata.join("postmaster.pid").exists()
     }
 
     /// Returns the state of a server that has no process left.
@@ -233,9 +238,9 @@ impl<'r> Instance<'r> {
         self.followers.update(Instant::now(), lsn, &standbys);
         (self.phase, seen.is_overdue, seen.is_promoting) =
             (Phase::Primary(since), since.elapsed() > CONFIRMATION_TIME, false);
+        seen.replicated = standbys.values().map(|it| Position { timeline, lsn: it.replayed }).max();
         seen.server = Server::Primary(standbys.into_iter().map(|(node, it)| (node, it.flushed)).collect());
         seen.flushed = Some(Position { timeline, lsn });
-        seen.checkpoint = Control::read(&self.resource.pgdata).ok().map(|it| it.checkpoint);
         Ok(())
     }
 
@@ -268,6 +273,11 @@ impl<'r> Instance<'r> {
         (self.phase, self.written, self.is_untouched) =
             (Phase::Running, Some((settings.clone(), values)), true);
         Ok(())
+    }
+
+    /// Forgets the settings if their source now has another host, or another way to log in.
+    pub fn recheck(&mut self, remote: &Remote<'_>) {
+        self.written.take_if(|(settings, values)| remote.values(settings).is_ok_and(|new| new != *values));
     }
 
     fn write(&self, settings: &Settings, remote: &Remote<'_>) -> Result<Values> {

@@ -7,6 +7,7 @@ use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 /// The folder of a copy that is being made. It is inside the data folder if that is a mount point.
 pub const COPY: &str = "systole-copy";
@@ -70,7 +71,7 @@ pub fn replace_data(resource: &Resource, copy: &Path) -> io::Result<()> {
     let move_content = |from: &Path, to: &Path| {
         content(from)?
             .iter()
-            .try_for_each(|path| fs::rename(path, to.join(path.file_name().unwrap_or_default())))?;
+            .try_for_each(|path| relocate(path, &to.join(path.file_name().unwrap_or_default())))?;
         [from, to].into_iter().try_for_each(sync)
     };
     let (pgdata, old) = (&resource.pgdata, resource.state_folder().join("kept/unfinished"));
@@ -92,6 +93,27 @@ pub fn replace_data(resource: &Resource, copy: &Path) -> io::Result<()> {
         fs::remove_dir(&incoming)?;
     }
     Ok(())
+}
+
+/// An overlay file system, as in a container, does not rename a folder of its lower layer. A repetition completes an attempt.
+fn relocate(from: &Path, to: &Path) -> io::Result<()> {
+    match fs::rename(from, to) {
+        Err(error)
+            if matches!(error.kind(), io::ErrorKind::CrossesDevices | io::ErrorKind::DirectoryNotEmpty) =>
+        {
+            if !Command::new("cp")
+                .args(["--archive", "--no-target-directory"])
+                .args([from, to])
+                .status()?
+                .success()
+            {
+                return Err(error);
+            }
+            nix::unistd::syncfs(File::open(to.with_file_name("."))?)?;
+            if from.symlink_metadata()?.is_dir() { fs::remove_dir_all(from) } else { fs::remove_file(from) }
+        }
+        result => result,
+    }
 }
 
 fn rename(from: &Path, to: &Path) -> io::Result<()> {

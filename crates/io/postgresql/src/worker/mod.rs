@@ -2,6 +2,7 @@
 //! The background process of a member. It looks at the other members' reports and at its server, has [`Member`] decide,
 //! publishes its report, and carries out the step. All that it must remember is on the disk, so it can be killed at any time.
 
+mod access;
 mod data;
 mod followers;
 mod instance;
@@ -19,6 +20,7 @@ use crate::attributes::Attributes;
 use crate::channel::{Channel, Listener, Note, Orders, Status};
 use crate::journal::log;
 use crate::resource::Resource;
+use access::Access;
 use agents::native::{Error, Parameters, Result};
 use data::Folder;
 use instance::{Instance, Observation};
@@ -26,6 +28,7 @@ use jobs::Jobs;
 use model::{NodeName, Score};
 use publisher::Publisher;
 use record::RecordFile;
+pub use record::note_end;
 use remote::Remote;
 use replication::{
     Attribute, Decision, Goal, Hosts, Member, Names, Outcome, Position, Report, Reports, Server, State, Step,
@@ -70,8 +73,10 @@ pub fn run(parameters: &Parameters) -> Result<()> {
         folder: Folder::new(&resource),
         jobs: Jobs::new(&resource, &account),
         upkeep: Upkeep::default(),
+        access: Access::default(),
         target: None,
         failure: None,
+        orders: None,
         status: Status::default(),
         values: BTreeMap::new(),
         changed_at: now,
@@ -93,9 +98,12 @@ struct Worker<'r> {
     folder: Folder<'r>,
     jobs: Jobs<'r>,
     upkeep: Upkeep,
+    access: Access,
     target: Option<Position>,
     /// The last step, if it has failed, with the time and the reason.
     failure: Option<(Step, Instant, String)>,
+    /// Those of the last decision.
+    orders: Option<Orders>,
     status: Status,
     /// Each node's report as it was last read.
     values: BTreeMap<NodeName, String>,
@@ -186,6 +194,10 @@ impl Worker<'_> {
         if let Some(session) = self.instance.session() {
             self.upkeep.run(session, &remote, &view, &report);
         }
+        self.access.poll(&remote);
+        if self.orders.replace(orders.clone()).is_some_and(|old| old.goal == orders.goal && old != *orders) {
+            self.instance.recheck(&remote);
+        }
         self.complete(&mut report, &observation, step.as_ref());
         self.publish(&view, report, &observation);
         let is_paused = |step: &Step| {
@@ -219,9 +231,10 @@ impl Worker<'_> {
             (observation.port, self.jobs.percent(), self.folder.redo());
         if let State::Primary(primary) = &mut report.state {
             (primary.oldest, primary.followers) = (self.folder.oldest(), self.instance.followers());
-            (primary.logical_slots, primary.is_asynchronous) =
-                (self.upkeep.logical_slots(), self.upkeep.is_asynchronous());
+            primary.logical_slots = self.upkeep.logical_slots();
         }
+        (report.unsafe_setting, report.unreachable) =
+            (self.upkeep.unsafe_setting(), self.access.unreachable());
     }
 
     fn publish(&mut self, view: &View, report: Report, observation: &Observation) {
@@ -255,7 +268,10 @@ impl Worker<'_> {
                 &Names::new(),
             ),
         };
-        self.status = Status { report, is_working: is_replaying || is_source_starting, objection };
+        let is_outdated =
+            std::fs::read_link("/proc/self/exe").is_ok_and(|it| it.to_string_lossy().ends_with(" (deleted)"));
+        self.status =
+            Status { is_outdated, report, is_working: is_replaying || is_source_starting, objection };
         self.listener.tell(&self.status);
     }
 

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The file `record` (rule D2).
 
+use super::data::SCAN_TIME;
 use super::instance::Observation;
 use crate::journal::log;
 use crate::resource::Resource;
-use crate::server::read_text;
+use crate::server::control::Control;
+use crate::server::wal::{Scan, Wal};
+use crate::server::{self, read_text};
 use agents::native::{Error, Result};
-use replication::{Record, Report, Step, View};
+use replication::{Condition, Lsn, Record, Report, Step, View};
 use serde::{Deserialize, Serialize};
 use std::io::ErrorKind;
 use std::path::PathBuf;
@@ -14,7 +17,7 @@ use std::time::{Duration, Instant};
 
 const VERSION: u32 = 1;
 /// The interval at which the record notes how far the WAL has got.
-const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(10);
+const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(2);
 
 #[derive(Serialize, Deserialize)]
 struct Stored {
@@ -84,9 +87,27 @@ impl RecordFile {
     pub fn checkpoint(&self, view: &View, report: &Report, observation: &Observation) -> Option<Step> {
         let record =
             self.get().filter(|_| report.has_vote && self.stored_at.elapsed() >= CHECKPOINT_INTERVAL)?;
-        let held = if observation.flushed.is_some() { observation.checkpoint? } else { view.log()?.end };
+        let held = if observation.flushed.is_some() { observation.replicated? } else { view.log()?.end };
         (held > record.held).then(|| Step::Store(Record { held, ..record.clone() }))
     }
+}
+
+/// Notes the end of the WAL after a clean shutdown, so that no older copy of the data has a vote. No worker may be running.
+pub fn note_end(resource: &Resource) -> Result<()> {
+    let mut file = RecordFile::open(resource);
+    let (Some(record), Ok(control), Ok(wal)) =
+        (file.get(), Control::read(&resource.pgdata), Wal::list(&resource.pgdata))
+    else {
+        return Ok(());
+    };
+    let is_sound =
+        control.is_shut_down && control.system == record.system && record.condition == Condition::Complete;
+    let Some(mut scan) = Scan::at(&wal, control.checkpoint).filter(|_| is_sound) else { return Ok(()) };
+    // Any record on the way will do.
+    scan.advance(&wal, Lsn(u64::MAX), Instant::now() + SCAN_TIME);
+    let held = scan.end();
+    let is_elected = server::is_standby(resource) || held.timeline == record.members.timeline;
+    if is_elected && held > record.held { file.store(&Record { held, ..record.clone() }) } else { Ok(()) }
 }
 
 fn parse(text: &str) -> std::result::Result<Record, String> {

@@ -81,17 +81,17 @@ impl Remote<'_> {
         Ok([Some(conninfo), Some(slot), Some(String::new()), quorum.as_ref().map(settings::standby_names)])
     }
 
+    /// Returns the command that asks a server for its position, over a replication connection.
+    pub fn question(&self, conninfo: &str) -> Result<Command> {
+        let mut psql = program(self.resource, self.account, "psql")?;
+        psql.args(["-XAtw", "-c", "IDENTIFY_SYSTEM", "-d", &format!("{conninfo} replication=true")]);
+        Ok(psql)
+    }
+
     /// Returns how far a primary has flushed its WAL.
     pub fn position(&self, node: &NodeName) -> Result<Position> {
-        let mut psql = program(self.resource, self.account, "psql")?;
-        psql.args([
-            "-XAtw",
-            "-c",
-            "IDENTIFY_SYSTEM",
-            "-d",
-            &format!("{} replication=true", self.primary_conninfo(node)?),
-        ]);
-        let output = psql.output().map_err(Error::during("run psql"))?;
+        let output =
+            self.question(&self.primary_conninfo(node)?)?.output().map_err(Error::during("run psql"))?;
         let answer = String::from_utf8_lossy(&output.stdout);
         let mut fields = answer.trim().split('|').skip(1);
         let mut parse =

@@ -19,8 +19,11 @@ const REWIND_FUNCTIONS: &str =
     "pg_ls_dir(text, boolean, boolean), pg_stat_file(text, boolean), pg_read_binary_file(text),
     pg_read_binary_file(text, bigint, bigint, boolean)";
 
-/// The session's own value is `local`.
-const COMMIT: &str = "SELECT setting FROM pg_file_settings WHERE lower(name) = 'synchronous_commit' ORDER BY seqno DESC LIMIT 1";
+/// The session's own `synchronous_commit` is `local`, so that comes from the files.
+const UNSAFE_SETTING: &str = "SELECT 'fsync=off' AS setting WHERE NOT current_setting('fsync')::boolean UNION ALL
+    SELECT 'synchronous_commit=' || setting FROM (
+        SELECT lower(setting) AS setting FROM pg_file_settings WHERE lower(name) = 'synchronous_commit' ORDER BY seqno DESC LIMIT 1
+    ) AS last WHERE setting IN ('local', 'remote_write', 'off', 'false', 'no', '0')";
 
 /// Ends a pause, and the transactions if the replay waits for one. PostgreSQL would after `max_standby_streaming_delay`.
 const UNBLOCK_REPLAY: &str = "SELECT pg_wal_replay_resume() WHERE pg_is_in_recovery();
@@ -37,7 +40,7 @@ pub struct Upkeep {
     role: Option<Option<String>>,
     error: Option<String>,
     logical_slots: Vec<String>,
-    is_asynchronous: bool,
+    unsafe_setting: Option<String>,
 }
 
 impl Upkeep {
@@ -71,8 +74,8 @@ impl Upkeep {
         self.logical_slots.clone()
     }
 
-    pub fn is_asynchronous(&self) -> bool {
-        self.is_asynchronous
+    pub fn unsafe_setting(&self) -> Option<String> {
+        self.unsafe_setting.clone()
     }
 
     fn round(
@@ -88,14 +91,7 @@ impl Upkeep {
             create_role(session, &remote.resource.replication_user, remote.orders.password.as_deref())?;
             self.role = Some(remote.orders.password.clone());
         }
-        let commit = session
-            .rows(COMMIT)?
-            .first()
-            .and_then(|row| row.get::<String>("setting"))
-            .map(|it| it.to_lowercase());
-        self.is_asynchronous = commit.is_some_and(|it| {
-            ["local", "remote_write"].contains(&&*it) || model::parse_bool(&it) == Some(false)
-        });
+        self.unsafe_setting = session.rows(UNSAFE_SETTING)?.first().and_then(|row| row.get("setting"));
         let slots = Slots::list(session)?;
         self.logical_slots = slots.local().take(LOGICAL_SLOTS_MAX).cloned().collect();
         slots.keep(session, remote.resource, view, others)

@@ -11,6 +11,7 @@ mod instances;
 mod operations;
 mod options;
 mod parameters;
+mod postgresql;
 mod premises;
 mod references;
 pub(super) mod releases;
@@ -41,4 +42,5 @@ pub(super) const ALL: &[&[Rule]] = &[
     size::RULES,
     premises::RULES,
     sbd::RULES,
+    postgresql::RULES,
 ];
