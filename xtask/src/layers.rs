@@ -106,7 +106,7 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "simulator",
         "model xml cib messages sys agents cluster runtime attrd based controld execd fenced pacemakerd \
-         sbd schedulerd triggers scheduler diagnostics operations checker rng",
+         sbd schedulerd triggers scheduler diagnostics operations checker rng replication",
     ),
     ("xtask", "model cib dev-support fuzz_targets"),
 ];

@@ -2,10 +2,11 @@
 //! Measures how many seeds it takes to detect each mutant.
 
 use crate::output::print;
-use crate::{Options, broken, report};
+use crate::{Options, broken, database, report};
 use model::Flaw;
 use model::flaw::put_back;
 use simulator::Coverage;
+use simulator::postgresql::Plan;
 use std::process::ExitCode;
 
 /// The default for `--seeds`.
@@ -31,6 +32,11 @@ pub(crate) fn look_for(wanted: &[Flaw], options: &Options) -> ExitCode {
     let (mut missed, seeds) = (0, options.seeds.clone().unwrap_or(SEEDS));
     print("| name | mutant | seeds | found by |\n|---|---|---|---|\n");
     for &flaw in wanted {
+        let is_of_database = flaw.name().starts_with("pg-");
+        let failed_checks = |seed| match is_of_database {
+            true => Plan::of(seed).1.iter().map(|violation| violation.check).collect(),
+            false => broken(&options.scenario_of(seed)),
+        };
         let found = seeds.clone().find_map(|seed| {
             let tried = seed - seeds.start;
             if tried > 0 && tried.is_multiple_of(TELL_EVERY) {
@@ -38,7 +44,7 @@ pub(crate) fn look_for(wanted: &[Flaw], options: &Options) -> ExitCode {
             }
             let violated = |flaw| {
                 put_back(flaw);
-                let mut failed = broken(&options.scenario_of(seed)).into_iter();
+                let mut failed = failed_checks(seed).into_iter();
                 failed.find(|check| {
                     flaw.is_none() || options.check.as_ref().is_none_or(|wanted| wanted == check)
                 })
@@ -51,8 +57,11 @@ pub(crate) fn look_for(wanted: &[Flaw], options: &Options) -> ExitCode {
         let (count, by) = found.map_or(("none".to_owned(), "-"), |(count, by)| (count.to_string(), by));
         print(format_args!("| `{}` | {} | {count} | {by} |\n", flaw.name(), flaw.about()));
         missed += usize::from(found.is_none());
-        if let Some((count, _)) = found.filter(|_| options.html.is_some()) {
-            report(&options.scenario_of(seeds.start + count - 1), options, &mut Coverage::default());
+        let Some(seed) = found.map(|(count, _)| seeds.start + count - 1) else { continue };
+        if is_of_database && options.shrink {
+            database::report(seed, true);
+        } else if !is_of_database && options.html.is_some() {
+            report(&options.scenario_of(seed), options, &mut Coverage::default());
         }
     }
     if missed > 0 { ExitCode::FAILURE } else { ExitCode::SUCCESS }

@@ -14,6 +14,7 @@ pub mod generate;
 pub mod machines;
 mod network;
 mod operator;
+pub mod postgresql;
 pub mod run;
 pub mod scenario;
 mod shrink;

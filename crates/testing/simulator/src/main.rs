@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The simulator's command line.
 
+mod database;
 #[cfg(feature = "flaws")]
 mod flaws;
 mod many;
@@ -66,6 +67,12 @@ struct Options {
     /// Give each seed restarts, moves, drains and updates of nodes, with faults in their course
     #[arg(long, conflicts_with_all = ["faults", "near", "scenario", "replay", "differential", "topology"])]
     operations: bool,
+    /// Simulate the members of a PostgreSQL database instead of the daemons
+    #[arg(long, conflicts_with_all = [
+        "plan", "hours", "scenario", "replay", "nodes", "faults", "level", "topology", "differential", "operations", "near",
+        "jobs", "html", "inputs", "coverage", "digest",
+    ])]
+    postgresql: bool,
     /// Generate variations of the scenarios in a file or directory
     #[arg(long, value_name = "PATH", value_parser = known, conflicts_with_all = ["scenario", "replay"])]
     near: Option<Known>,
@@ -157,6 +164,14 @@ enum Verdict {
 }
 
 impl Verdict {
+    fn of(violated: Option<Kind>) -> Verdict {
+        match violated {
+            None => Verdict::Well,
+            Some(Kind::Liveness) => Verdict::Idle,
+            Some(Kind::Safety) => Verdict::Unsafe,
+        }
+    }
+
     fn code(self) -> ExitCode {
         match self {
             Verdict::Well => ExitCode::SUCCESS,
@@ -171,12 +186,7 @@ impl Verdict {
 fn attempt(scenario: &Scenario, play: fn(&Scenario) -> Outcome) -> (Verdict, Option<Outcome>) {
     let Ok(outcome) = std::panic::catch_unwind(|| play(scenario)) else { return (Verdict::Crashed, None) };
     let worst = outcome.violations.iter().map(|violation| violation.kind).min();
-    let verdict = match worst {
-        None => Verdict::Well,
-        Some(Kind::Liveness) => Verdict::Idle,
-        Some(Kind::Safety) => Verdict::Unsafe,
-    };
-    (verdict, Some(outcome))
+    (Verdict::of(worst), Some(outcome))
 }
 
 /// Returns the names of the failed checks, which a minimized scenario must also fail.
@@ -276,7 +286,12 @@ fn main() -> ExitCode {
                 (None, None) => 0..100,
             },
         };
-        return many(seeds, &options).code();
+        return if options.postgresql {
+            database::many(seeds, options.shrink)
+        } else {
+            many(seeds, &options)
+        }
+        .code();
     };
     match read(path) {
         Ok(scenario) => {

@@ -6,6 +6,7 @@
 mod checks;
 mod cluster;
 mod models;
+mod postgresql;
 
 /// The simulator's own allocator: with glibc's, the long tests spend much of their time in it.
 #[global_allocator]

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Everything that can happen. An action that is not enabled has no effect, so any part of a plan is a plan.
+
+/// The index of a node.
+pub type Id = usize;
+
+/// What a damaged disk loses.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Loss {
+    Data,
+    Record,
+    Both,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Action {
+    /// The worker observes, decides and publishes its report.
+    Decide(Id),
+    /// The worker carries out the step that it has decided on.
+    Perform(Id),
+    /// The worker raises `held` in its record.
+    Hold(Id),
+    /// A rewind or copy ends. It fails if its source is no primary.
+    EndJob(Id),
+    /// The present report of the first node, or its absence, reaches the second.
+    Deliver(Id, Id),
+
+    /// A shutdown or promotion ends, or a standby replays what it has.
+    Advance(Id),
+    /// A standby connects to its source, or receives and confirms one record.
+    Receive(Id),
+    /// A primary writes a commit.
+    Write(Id),
+    /// A primary completes a checkpoint by itself.
+    Checkpoint(Id),
+    /// A primary notices which standbys are gone. Until then their confirmations count.
+    Notice(Id),
+    /// A primary becomes overdue.
+    Expire(Id),
+
+    /// The cluster manager promotes a member with a positive score.
+    Promote(Id),
+    /// The same for any member, as a constraint can demand.
+    Constrain(Id),
+    /// The action `demote` begins.
+    Demote(Id),
+    /// The action `demote` ends, once the server has stopped.
+    Demoted(Id),
+    /// The resource is stopped and started, also after its node was lost.
+    Restart(Id),
+    /// The wanted members become those whose bits are set.
+    Want(u8),
+    /// The administrator accepts the loss of what this member lacks now.
+    AcceptLoss(Id),
+
+    Crash(Id),
+    PowerOff(Id),
+    /// The worker loses its memory and its job, and is started again.
+    KillWorker(Id),
+    /// The worker decides while its server does not answer.
+    DecideBlind(Id),
+    /// The cluster manager takes a node for fenced, although it goes on. No reports pass between it and the others.
+    Abandon(Id),
+    /// The second node loses the report of the first.
+    Hide(Id, Id),
+    /// Like [`Action::Deliver`], although one of the nodes is abandoned.
+    Leak(Id, Id),
+    /// The present report is kept for [`Action::DeliverLate`].
+    Delay(Id),
+    DeliverLate(Id, Id),
+    /// A standby's connection breaks.
+    Disconnect(Id),
+    /// A server removes its old WAL, whoever needs it.
+    Recycle(Id),
+    Lose(Id, Loss),
+    BackUp(Id),
+    /// The data folder is replaced by its backup, if that is older than the record's `held`.
+    Restore(Id),
+    PromoteByHand(Id),
+
+    /// All faults end, and the cluster has to become whole. The seed orders the steps.
+    Recover(u64),
+}

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The cluster manager: goals, restarts, the delivery of reports, and the administrator's requests.
+
+use super::node::{Presence, Process, Worker, name};
+use super::world::{Applied, require};
+use super::{Id, World};
+use replication::{Goal, Report};
+use std::sync::Arc;
+
+impl World {
+    /// Returns the node that the cluster manager takes for promoted, or is promoting or demoting.
+    pub fn promoted(&self) -> Option<Id> {
+        self.nodes().position(|node| node.presence == Presence::Managed && node.goal != Goal::Standby)
+    }
+
+    pub(super) fn promote(&mut self, id: Id) -> Applied {
+        require(self.node(id).presence == Presence::Managed && self.promoted().is_none())?;
+        self.node_mut(id).goal = Goal::Primary;
+        Some(())
+    }
+
+    pub(super) fn demote(&mut self, id: Id) -> Applied {
+        let node = self.node(id);
+        let is_promoted = node.goal == Goal::Primary || node.goal == Goal::Standby && node.writer().is_some();
+        require(node.presence == Presence::Managed && is_promoted)?;
+        let node = self.node_mut(id);
+        (node.goal, node.server.is_stopping) = (Goal::Handover, node.server.is_running());
+        Some(())
+    }
+
+    pub(super) fn demoted(&mut self, id: Id) -> Applied {
+        let node = self.node(id);
+        require(node.goal == Goal::Handover && !node.server.is_running() && node.worker.step.is_none())?;
+        self.end_process(id, Process::Stopped);
+        self.node_mut(id).goal = Goal::Standby;
+        Some(())
+    }
+
+    /// Ends the server and the worker. The others lose the report only when they hear of that.
+    pub(super) fn reset(&mut self, id: Id, presence: Presence) -> Applied {
+        require(presence != Presence::Off || self.node(id).presence != Presence::Off)?;
+        self.end_process(id, Process::Stopped);
+        let node = self.node_mut(id);
+        if presence == Presence::Off {
+            node.consent = None;
+            node.peers.clear();
+        }
+        (node.presence, node.goal, node.worker) = (presence, Goal::Standby, Worker::default());
+        (node.report, node.score) = (None, 0);
+        Some(())
+    }
+
+    pub(super) fn abandon(&mut self, id: Id) -> Applied {
+        require(self.node(id).presence == Presence::Managed)?;
+        self.node_mut(id).presence = Presence::Abandoned;
+        Some(())
+    }
+
+    pub fn is_abandoned(&self, id: Id) -> bool {
+        self.node(id).presence == Presence::Abandoned
+    }
+
+    pub(super) fn deliver(&mut self, from: Id, to: Id, report: Option<Arc<Report>>) -> Applied {
+        let receiver = self.node(to);
+        require(
+            from != to && receiver.presence != Presence::Off && receiver.peers.get(&from) != report.as_ref(),
+        )?;
+        let peers = &mut self.node_mut(to).peers;
+        match report {
+            Some(report) => peers.insert(from, report),
+            None => peers.remove(&from),
+        };
+        Some(())
+    }
+
+    pub(super) fn delay(&mut self, id: Id) -> Applied {
+        self.node_mut(id).delayed = Some(self.node(id).report.clone()?);
+        Some(())
+    }
+
+    pub(super) fn want(&mut self, bits: u8) -> Applied {
+        // Otherwise the founder could be left out, and the others would begin a database of their own.
+        require(self.nodes().filter(|node| node.disk.record.is_some()).count() >= 3)?;
+        self.wanted = self.ids().filter(|id| bits >> id & 1 == 1).map(|id| name(id).clone()).collect();
+        Some(())
+    }
+
+    pub(super) fn accept_loss(&mut self, id: Id) -> Applied {
+        let node = self.node(id);
+        require(node.presence == Presence::Managed && self.promoted().is_none())?;
+        let end = node.wal()?.end();
+        self.node_mut(id).consent = Some(end);
+        Some(())
+    }
+}

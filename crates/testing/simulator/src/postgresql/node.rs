@@ -1,0 +1,215 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! One node: its disk, its server and its worker, and what the worker observes of them.
+
+use super::Id;
+use super::wal::{ReignId, Wal};
+use model::NodeName;
+use replication::{
+    Data, Goal, Job, Lsn, Member, Obstacle, Position, Record, Report, Server, Settings, Standby, State, Step,
+    Timeline,
+};
+use std::collections::BTreeMap;
+use std::sync::{Arc, LazyLock};
+
+/// The identifier of the only database.
+pub(super) const SYSTEM: u64 = 1;
+
+static NAMES: LazyLock<Vec<NodeName>> =
+    LazyLock::new(|| (0..u8::BITS).map(|id| format!("n{id}").into()).collect());
+
+pub(super) fn name(id: Id) -> &'static NodeName {
+    &NAMES[id]
+}
+
+pub(super) fn id(name: &NodeName) -> Id {
+    NAMES.iter().take_while(|known| *known != name).count()
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct Folder {
+    pub wal: Wal,
+    /// A standby whose log ends earlier cannot stream from it.
+    pub oldest: Lsn,
+    pub is_standby: bool,
+    pub checkpointed: Timeline,
+    /// A rewind has begun to overwrite it, which the agent cannot see.
+    pub is_damaged: bool,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct Disk {
+    pub record: Option<Record>,
+    pub folder: Option<Folder>,
+    pub set_aside: Vec<Wal>,
+}
+
+/// A standby's connection to its source.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Link {
+    Down,
+    /// It confirms its position, but cannot store the source's records.
+    Futile,
+    Streaming,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Recovery {
+    /// `None` until it accepts connections.
+    pub replayed: Option<Lsn>,
+    /// The newest timeline of which it has a history file. It follows no source that lacks this one.
+    pub aim: Timeline,
+    pub link: Link,
+    pub promotion: Option<Timeline>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Writer {
+    pub reign: ReignId,
+    /// The timeline in each standby's `application_name`, and the position that it has confirmed.
+    pub senders: BTreeMap<Id, (Option<Timeline>, Lsn)>,
+    pub is_overdue: bool,
+}
+
+impl Writer {
+    pub(super) fn flushed(&self, timeline: Timeline) -> impl Iterator<Item = (&'static NodeName, Lsn)> {
+        let checked = self.senders.iter().filter(move |(_, (checked, _))| *checked == Some(timeline));
+        checked.map(|(&id, &(_, lsn))| (name(id), lsn))
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) enum Process {
+    #[default]
+    Stopped,
+    Crashed,
+    Standby(Recovery),
+    Primary(Writer),
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct Postgres {
+    pub process: Process,
+    pub settings: Settings,
+    /// Whether the present worker has not written the settings.
+    pub is_foreign: bool,
+    pub is_stopping: bool,
+}
+
+impl Postgres {
+    pub(super) const fn is_running(&self) -> bool {
+        matches!(self.process, Process::Standby(_) | Process::Primary(_))
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct Worker {
+    pub member: Member,
+    /// Decided, but not carried out.
+    pub step: Option<Step>,
+    pub job: Option<Job>,
+    /// The source of the running rewind.
+    pub rewinds_from: Option<Id>,
+    /// The result of [`Job::Copied`].
+    pub copy: Option<Folder>,
+    pub target: Option<Position>,
+}
+
+impl Worker {
+    pub(super) fn end_job(&mut self) {
+        (self.job, self.rewinds_from, self.copy) = (None, None, None);
+    }
+}
+
+/// The cluster manager's relation to a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Presence {
+    Managed,
+    Off,
+    Abandoned,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Node {
+    pub presence: Presence,
+    pub goal: Goal,
+    pub disk: Disk,
+    pub server: Postgres,
+    pub worker: Worker,
+    pub report: Option<Arc<Report>>,
+    pub score: i32,
+    /// The reports of the others, as this node has them.
+    pub peers: BTreeMap<Id, Arc<Report>>,
+    /// The position at which the administrator has accepted a loss.
+    pub consent: Option<Position>,
+    pub delayed: Option<Arc<Report>>,
+    pub backup: Option<Folder>,
+}
+
+impl Node {
+    pub(super) fn new(folder: Option<Folder>) -> Node {
+        Node {
+            presence: Presence::Managed,
+            goal: Goal::Standby,
+            disk: Disk { folder, ..Disk::default() },
+            server: Postgres::default(),
+            worker: Worker::default(),
+            report: None,
+            score: 0,
+            peers: BTreeMap::new(),
+            consent: None,
+            delayed: None,
+            backup: None,
+        }
+    }
+
+    /// Returns the WAL of a data folder that is intact.
+    pub(super) fn wal(&self) -> Option<&Wal> {
+        self.disk.folder.as_ref().filter(|folder| !folder.is_damaged).map(|folder| &folder.wal)
+    }
+
+    pub(super) fn end(&self) -> Position {
+        self.disk.folder.as_ref().map(|folder| folder.wal.end()).unwrap_or_default()
+    }
+
+    /// Whether a rewind or copy may be under way.
+    pub(super) fn is_being_repaired(&self) -> bool {
+        let is_down = self.server.is_stopping || !self.server.is_running();
+        self.worker.job.is_some() || self.worker.step.is_some() || self.report.is_some() && is_down
+    }
+
+    pub(super) fn is_blocked_by(&self, obstacle: Obstacle) -> bool {
+        self.report.as_ref().is_some_and(|report| report.state == State::Blocked(obstacle))
+    }
+
+    pub(super) const fn writer(&self) -> Option<&Writer> {
+        if let Process::Primary(writer) = &self.server.process { Some(writer) } else { None }
+    }
+
+    pub(super) const fn recovery(&self) -> Option<&Recovery> {
+        if let Process::Standby(recovery) = &self.server.process { Some(recovery) } else { None }
+    }
+
+    pub(super) fn observe_data(&self, can_rewind: bool) -> Option<Data> {
+        let Folder { wal, is_standby, checkpointed, .. } = self.disk.folder.as_ref()?;
+        let (is_standby, checkpointed) = (*is_standby, *checkpointed);
+        Some(Data { system: SYSTEM, log: Some(wal.log()), is_standby, checkpointed, can_rewind })
+    }
+
+    pub(super) fn observe_server(&self) -> Server {
+        match &self.server.process {
+            Process::Stopped => Server::Stopped,
+            Process::Crashed => Server::Crashed,
+            _ if self.server.is_stopping => Server::Busy,
+            Process::Standby(recovery) if recovery.promotion.is_some() => Server::Busy,
+            Process::Standby(recovery) => Server::Standby(Standby {
+                replayed: recovery.replayed,
+                is_receiving: recovery.link != Link::Down,
+                is_streaming: recovery.link == Link::Streaming,
+                later_timeline: Some(recovery.aim).filter(|aim| *aim > self.end().timeline),
+            }),
+            Process::Primary(writer) => Server::Primary(
+                writer.flushed(self.end().timeline).map(|(name, lsn)| (name.clone(), lsn)).collect(),
+            ),
+        }
+    }
+}

@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The liveness properties: once all nodes are back and every step gets its turn, the cluster becomes whole by itself.
+
+use super::ledger::Check;
+use super::node::{Presence, Process, id as id_of, name};
+use super::{Action, Id, Run, World};
+use replication::{Condition, Goal, Obstacle, Stage, State, Step};
+use rng::Rng;
+use std::collections::BTreeSet;
+
+/// In a round, each node takes one turn.
+const ROUNDS_MAX: u32 = 400;
+/// The rounds after which a promotion is given up, or a primary is overdue.
+const PATIENCE: u32 = 30;
+
+impl Run {
+    pub(super) fn recover(&mut self, seed: u64) {
+        let mut rng = Rng::new(seed);
+        for id in self.world.ids() {
+            if self.world.node(id).presence != Presence::Managed {
+                self.apply(Action::Restart(id));
+            }
+        }
+        if self.settle(&mut rng) {
+            return;
+        }
+        if self.world.may_need_consent() {
+            let is_sound = |id: &Id| {
+                let node = self.world.node(*id);
+                node.wal().is_some()
+                    && node.disk.record.as_ref().is_some_and(|it| it.condition != Condition::Unusable)
+            };
+            let era = |id| self.world.node(id).disk.record.as_ref().map(|record| record.members.era);
+            let best =
+                self.world.ids().filter(is_sound).max_by_key(|&id| (era(id), self.world.node(id).end()));
+            let Some(best) = best else { return };
+            if let Some(promoted) = self.world.promoted() {
+                self.apply(Action::Restart(promoted));
+            }
+            self.apply(Action::AcceptLoss(best));
+            if self.settle(&mut rng) {
+                return;
+            }
+        }
+        // A forced promotion that the others have missed leaves two histories, and the administrator has to choose.
+        if self.world.nodes().any(|node| node.is_blocked_by(Obstacle::LaterEra)) {
+            return;
+        }
+        let nodes: Vec<_> = self.world.ids().map(|id| self.world.describe(id)).collect();
+        self.world.ledger.fail(Check::BecomesWhole, nodes.join("; "));
+    }
+
+    /// Returns whether the cluster has become whole, and all workers rest.
+    fn settle(&mut self, rng: &mut Rng) -> bool {
+        let mut order: Vec<Id> = self.world.ids().collect();
+        let is_healthy = |id: &Id| self.world.has_vote(*id) && !self.world.node(*id).is_being_repaired();
+        let mut healthy: BTreeSet<Id> = self.world.ids().filter(is_healthy).collect();
+        let (mut reign, mut age, mut idle) = (None, 0, 0);
+        for _ in 0..ROUNDS_MAX {
+            let now = self.world.promoted().map(|id| (id, self.world.node(id).writer().is_some()));
+            (reign, age) = (now, if now == reign { age + 1 } else { 0 });
+            (1..order.len()).for_each(|last| order.swap(last, rng.below(last + 1)));
+            let mut is_active = false;
+            for &id in &order {
+                healthy.retain(|&id| !self.world.has_reason_to_copy(id));
+                if self.world.node(id).worker.step == Some(Step::Replace) && healthy.contains(&id) {
+                    self.world.ledger.fail(Check::NoNeedlessCopy, self.world.describe(id));
+                }
+                is_active |= self.turn(id);
+            }
+            is_active |= self.manage(age > PATIENCE, rng);
+            idle = if is_active { 0 } else { idle + 1 };
+            if !is_active && self.world.is_whole() {
+                return true;
+            }
+            if idle > PATIENCE + 1 {
+                break;
+            }
+        }
+        false
+    }
+
+    fn turn(&mut self, id: Id) -> bool {
+        let mut is_active = false;
+        for from in self.world.ids() {
+            is_active |= self.apply(Action::Deliver(from, id));
+        }
+        for action in [Action::Advance, Action::EndJob, Action::Perform, Action::Notice, Action::Demoted] {
+            is_active |= self.apply(action(id));
+        }
+        while self.apply(Action::Receive(id)) {
+            is_active = true;
+        }
+        is_active | self.apply(Action::Decide(id))
+    }
+
+    /// Does what the cluster manager would, if anything.
+    fn manage(&mut self, is_late: bool, rng: &mut Rng) -> bool {
+        let world = &self.world;
+        let repair = world.ids().find_map(|id| {
+            let node = world.node(id);
+            let is_unelected = node.is_blocked_by(Obstacle::Unelected);
+            match (&node.server.process, node.goal) {
+                (Process::Crashed, _) => Some(Action::Restart(id)),
+                (Process::Primary(_), Goal::Standby) => Some(Action::Demote(id)),
+                (Process::Primary(_), Goal::Primary) if is_unelected => Some(Action::Demote(id)),
+                (Process::Primary(writer), Goal::Primary) => {
+                    (is_late && !writer.is_overdue).then_some(Action::Expire(id))
+                }
+                (_, Goal::Primary) => is_late.then_some(Action::Restart(id)),
+                _ => None,
+            }
+        });
+        let best = world.nodes().map(|node| node.score).max();
+        let favourites: Vec<Id> = world.ids().filter(|&id| Some(world.node(id).score) == best).collect();
+        self.apply(repair.unwrap_or(Action::Promote(*rng.one_of(&favourites))))
+    }
+}
+
+impl World {
+    /// Whether a confirmed primary has the wanted members, and each of them streams with a vote. A primary that is not
+    /// wanted stays a member.
+    pub fn is_whole(&self) -> bool {
+        let Some(primary) = self.promoted() else { return false };
+        let Some(report) = self.node(primary).report.as_ref() else { return false };
+        let mut wanted = self.wanted.clone();
+        wanted.insert(name(primary).clone());
+        let follows = |id: Id| {
+            let node = self.node(id);
+            let is_streaming =
+                node.report.as_ref().is_some_and(|it| it.state == State::Streaming && it.has_vote);
+            id == primary || is_streaming && node.wal() == self.node(primary).wal()
+        };
+        report.primary().is_some_and(|it| it.stage == Stage::Confirmed)
+            && report.members.as_ref().is_some_and(|members| members.names == wanted)
+            && wanted.iter().map(id_of).all(follows)
+    }
+
+    /// Whether faults of disks have left too few votes.
+    fn may_need_consent(&self) -> bool {
+        let lacks_votes = self.newest_members().is_none_or(|members| {
+            !members.has_majority(|name| {
+                let record = self.node(id_of(name)).disk.record.as_ref();
+                self.has_vote(id_of(name)) && record.is_some_and(|it| it.members.era == members.era)
+            })
+        });
+        self.ledger.has_damage() && lacks_votes
+    }
+
+    /// Whether neither streaming nor a rewind can bring this member to a present primary (rule D9).
+    fn has_reason_to_copy(&self, id: Id) -> bool {
+        let node = self.node(id);
+        self.nodes().any(|primary| {
+            let (Some(writer), Some(theirs), Some(own)) =
+                (primary.writer(), &primary.disk.folder, node.wal())
+            else {
+                return false;
+            };
+            let eras = [node, primary].map(|it| it.disk.record.as_ref().map(|record| record.members.era));
+            let is_confirmed = primary
+                .report
+                .as_ref()
+                .and_then(|it| it.primary())
+                .is_some_and(|it| it.stage == Stage::Confirmed);
+            eras[0] != eras[1]
+                || match theirs.wal.starts_with(own) {
+                    true => own.end().lsn < theirs.oldest,
+                    false => !self.can_rewind || writer.is_overdue && !is_confirmed,
+                }
+        })
+    }
+}

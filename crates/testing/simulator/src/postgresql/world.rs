@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! All nodes, and the dispatch of actions.
+
+use super::ledger::Ledger;
+use super::node::{Folder, Node, Presence, name};
+use super::wal::Wal;
+use super::{Action, Id};
+use crate::checks::Violation;
+use replication::{Goal, Names, Source, Timeline};
+use std::ops::Range;
+use std::sync::Arc;
+
+/// What the nodes have when the agent first runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Opening {
+    /// The first has a stopped database, and the others have nothing.
+    Founding,
+    /// The first runs a primary, from which the other members stream under another manager.
+    Adoption,
+    /// All members have the same stopped standby, as another manager leaves them.
+    Standbys,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Setup {
+    /// At most eight.
+    pub nodes: usize,
+    /// The nodes beyond these are spare.
+    pub members: usize,
+    pub opening: Opening,
+    pub can_rewind: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct World {
+    /// The model check's states share the nodes that an action has not changed.
+    nodes: Vec<Arc<Node>>,
+    pub(super) wanted: Names,
+    pub(super) can_rewind: bool,
+    pub(super) ledger: Ledger,
+}
+
+impl World {
+    pub fn new(setup: Setup) -> World {
+        let mut world = World {
+            nodes: vec![Arc::new(Node::new(None)); setup.nodes],
+            wanted: (0..setup.members).map(|id| name(id).clone()).collect(),
+            can_rewind: setup.can_rewind,
+            ledger: Ledger::default(),
+        };
+        let mut wal = Wal::default();
+        let reign = world.ledger.begin_reign(Some(Default::default()), 1, &wal);
+        wal.append(1, reign);
+        let folder = Folder { wal, checkpointed: 1, ..Folder::default() };
+        world.node_mut(0).disk.folder = Some(folder.clone());
+        if setup.opening == Opening::Standbys {
+            for id in 0..setup.members {
+                world.node_mut(id).disk.folder = Some(Folder { is_standby: true, ..folder.clone() });
+            }
+        }
+        if setup.opening == Opening::Adoption {
+            world.node_mut(0).goal = Goal::Primary;
+            world.become_primary(0, reign);
+            for id in 1..setup.members {
+                world.node_mut(id).disk.folder = Some(folder.clone());
+                world.start(id, Default::default());
+                world.node_mut(id).server.settings.source =
+                    Some(Source { node: name(0).clone(), timeline: None });
+            }
+            (0..setup.members).for_each(|id| world.node_mut(id).server.is_foreign = true);
+        }
+        world
+    }
+
+    pub const fn ids(&self) -> Range<Id> {
+        0..self.nodes.len()
+    }
+
+    pub(super) fn node(&self, id: Id) -> &Node {
+        &self.nodes[id]
+    }
+
+    pub(super) fn node_mut(&mut self, id: Id) -> &mut Node {
+        Arc::make_mut(&mut self.nodes[id])
+    }
+
+    pub(super) fn nodes(&self) -> impl Iterator<Item = &Node> {
+        self.nodes.iter().map(Arc::as_ref)
+    }
+
+    pub fn highest_reserved(&self) -> Timeline {
+        self.nodes().filter_map(|node| Some(node.disk.record.as_ref()?.reserved)).max().unwrap_or(0)
+    }
+
+    /// Returns the first property that was violated.
+    pub fn violation(&self) -> Option<Violation> {
+        self.ledger.violation()
+    }
+
+    /// Returns whether the action was enabled. [`Action::Recover`] needs a [`Run`](super::Run).
+    pub fn apply(&mut self, action: Action) -> bool {
+        let applied = match action {
+            Action::Decide(id) => self.decide(id, true),
+            Action::DecideBlind(id) => self.decide(id, false),
+            Action::Perform(id) => self.perform(id),
+            Action::Hold(id) => self.hold(id),
+            Action::EndJob(id) => self.end_job(id),
+            Action::Deliver(from, to) if self.is_abandoned(from) || self.is_abandoned(to) => {
+                self.deliver(from, to, None)
+            }
+            Action::Deliver(from, to) | Action::Leak(from, to) => {
+                self.deliver(from, to, self.node(from).report.clone())
+            }
+            Action::Checkpoint(id) => self.checkpoint(id),
+            Action::DeliverLate(from, to) => self.deliver(from, to, self.node(from).delayed.clone()),
+            Action::Hide(from, to) => self.deliver(from, to, None),
+            Action::Delay(id) => self.delay(id),
+            Action::Advance(id) => self.advance(id),
+            Action::Receive(id) => self.receive(id),
+            Action::Write(id) => self.write(id),
+            Action::Notice(id) => self.notice(id),
+            Action::Expire(id) => self.expire(id),
+            Action::Disconnect(id) => self.disconnect(id),
+            Action::Promote(id) => require(self.node(id).score > 0).and_then(|()| self.promote(id)),
+            Action::Constrain(id) => self.promote(id),
+            Action::Demote(id) => self.demote(id),
+            Action::Demoted(id) => self.demoted(id),
+            Action::Restart(id) => self.reset(id, Presence::Managed),
+            Action::PowerOff(id) => self.reset(id, Presence::Off),
+            Action::Abandon(id) => self.abandon(id),
+            Action::Want(bits) => self.want(bits),
+            Action::AcceptLoss(id) => self.accept_loss(id),
+            Action::Crash(id) => self.crash(id),
+            Action::KillWorker(id) => self.kill_worker(id),
+            Action::Recycle(id) => self.recycle(id),
+            Action::Lose(id, loss) => self.lose(id, loss),
+            Action::BackUp(id) => self.back_up(id),
+            Action::Restore(id) => self.restore(id),
+            Action::PromoteByHand(id) => self.promote_by_hand(id),
+            Action::Recover(_) => None,
+        };
+        applied.is_some()
+    }
+}
+
+/// The result of an action: `None` if it was not enabled, and has changed nothing.
+pub(super) type Applied = Option<()>;
+
+pub(super) fn require(condition: bool) -> Applied {
+    condition.then_some(())
+}

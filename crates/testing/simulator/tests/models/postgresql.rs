@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Checks the PostgreSQL agent's core exhaustively on three members, from a whole cluster. `SYSTOLE_MODEL_FAULTS` sets the
+//! number of faults.
+//!
+//! A member's turn is atomic here: it reads the reports, decides and acts. The simulator's seeds interleave those too.
+
+use simulator::postgresql::{Action, Id, Loss, Opening, Run, Setup, World};
+use stateright::{Checker, HasDiscoveries, Model, Path, Property};
+
+const SETUP: Setup = Setup { nodes: 3, members: 3, opening: Opening::Founding, can_rewind: true };
+
+/// Two candidates can outbid each other for ever.
+const TIMELINE_MAX: u32 = 4;
+
+/// The reports that a member reads in its turn.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Sight {
+    Present,
+    /// Also across a failed fencing.
+    Leaked,
+    /// The report of this node is the delayed one.
+    Late(Id),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Move {
+    Turn(Id, Sight),
+    /// A standby receives all that its source has.
+    Stream(Id),
+    Write(Id),
+    /// The cluster manager may choose any member.
+    Promote(Id),
+    Fault(Action),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct State {
+    world: World,
+    faults: u8,
+    writes: u8,
+    /// The node whose report was delayed last.
+    delayed: Option<Id>,
+}
+
+impl State {
+    /// Returns whether the move was enabled.
+    fn apply(&mut self, next: Move) -> bool {
+        let world = &mut self.world;
+        let is_applied = match next {
+            Move::Turn(id, sight) => turn(world, id, sight),
+            Move::Stream(id) => {
+                std::iter::repeat(Action::Receive(id)).take_while(|&it| world.apply(it)).count() > 0
+            }
+            Move::Write(id) => {
+                self.writes -= 1;
+                world.apply(Action::Write(id))
+            }
+            Move::Promote(id) => world.apply(Action::Constrain(id)),
+            Move::Fault(action) => {
+                self.faults -= 1;
+                if let Action::Delay(id) = action {
+                    self.delayed = Some(id);
+                }
+                world.apply(action)
+            }
+        };
+        for id in world.ids() {
+            world.apply(Action::Notice(id));
+        }
+        is_applied
+    }
+}
+
+fn turn(world: &mut World, id: Id, sight: Sight) -> bool {
+    let mut is_active = false;
+    for action in [Action::Advance, Action::EndJob, Action::Checkpoint] {
+        is_active |= world.apply(action(id));
+    }
+    for from in world.ids() {
+        world.apply(match sight {
+            Sight::Late(late) if late == from => Action::DeliverLate(from, id),
+            Sight::Leaked => Action::Leak(from, id),
+            _ => Action::Deliver(from, id),
+        });
+    }
+    is_active |= world.apply(Action::Decide(id));
+    world.apply(Action::Perform(id));
+    forget_reports(world, id);
+    is_active
+}
+
+/// They are read again in the next turn, and would only tell equal states apart.
+fn forget_reports(world: &mut World, id: Id) {
+    for from in world.ids() {
+        world.apply(Action::Hide(from, id));
+    }
+}
+
+struct Database {
+    faults: u8,
+    can_fencing_fail: bool,
+    /// Whether each state is also run to its recovery, which takes most of the time.
+    checks_liveness: bool,
+}
+
+impl Model for Database {
+    type State = State;
+    type Action = Move;
+
+    fn init_states(&self) -> Vec<State> {
+        let mut run = Run::new(World::new(SETUP));
+        run.apply(Action::Recover(0));
+        let mut world = run.world;
+        assert!(world.is_whole());
+        world.ids().for_each(|id| forget_reports(&mut world, id));
+        vec![State { world, faults: self.faults, writes: 1, delayed: None }]
+    }
+
+    fn actions(&self, state: &State, moves: &mut Vec<Move>) {
+        let world = &state.world;
+        let leaked = world.ids().any(|id| world.is_abandoned(id)).then_some(Sight::Leaked);
+        for id in world.ids() {
+            let late = state.delayed.filter(|late| *late != id).map(Sight::Late);
+            moves.extend(
+                [Some(Sight::Present), leaked, late].into_iter().flatten().map(|it| Move::Turn(id, it)),
+            );
+            moves.extend([Move::Stream(id), Move::Promote(id)]);
+            moves.extend((state.writes > 0).then_some(Move::Write(id)));
+            if state.faults > 0 {
+                let faults = [Action::Restart(id), Action::KillWorker(id), Action::Lose(id, Loss::Data)];
+                let abandon = self.can_fencing_fail.then_some(Action::Abandon(id));
+                let of_promoted = [Action::Delay(id), Action::Expire(id)].into_iter().chain(abandon);
+                let of_promoted = of_promoted.filter(|_| world.promoted() == Some(id));
+                moves.extend(faults.into_iter().chain(of_promoted).map(Move::Fault));
+            }
+        }
+    }
+
+    fn next_state(&self, state: &State, next: Move) -> Option<State> {
+        let mut state = state.clone();
+        state.apply(next).then_some(state)
+    }
+
+    fn within_boundary(&self, state: &State) -> bool {
+        state.world.highest_reserved() <= TIMELINE_MAX
+    }
+
+    fn properties(&self) -> Vec<Property<Self>> {
+        vec![
+            Property::always("safety", |_, state: &State| state.world.violation().is_none()),
+            Property::always("liveness", |model: &Database, state: &State| {
+                let mut run = Run::new(state.world.clone());
+                !model.checks_liveness || !run.apply(Action::Recover(0)) || run.world.violation().is_none()
+            }),
+        ]
+    }
+}
+
+/// Returns the shortest path to a violation, and the number of states.
+fn check(model: Database) -> (Option<Path<State, Move>>, usize) {
+    let checker = model.checker().threads(1).finish_when(HasDiscoveries::Any).spawn_bfs().join();
+    (checker.discoveries().into_values().next(), checker.unique_state_count())
+}
+
+#[test]
+fn no_commit_is_lost_and_every_state_recovers() {
+    let faults = std::env::var("SYSTOLE_MODEL_FAULTS").map_or(1, |text| text.parse().unwrap());
+    let is_full = !crate::IS_SAMPLE;
+    let began = std::time::Instant::now();
+    let (violation, states) = check(Database { faults, can_fencing_fail: is_full, checks_liveness: is_full });
+    println!("postgresql, {faults} faults: {states} states in {:.1?}", began.elapsed());
+    assert_eq!(violation.map(Path::into_actions), None);
+    assert!(states > 1_000, "the model is stuck");
+}
+
+/// The other mutants need more faults or members, and are left to the seeds.
+#[cfg(feature = "flaws")]
+#[test]
+fn mutants_lose_a_commit() {
+    use model::{Flaw, flaw};
+    crate::with_mutants(|| {
+        for mutant in [
+            Flaw::PgMinorityElects,
+            Flaw::PgVotesAttached,
+            Flaw::PgReusesTimeline,
+            Flaw::PgSkipsAncestry,
+            Flaw::PgFollowsOlder,
+        ] {
+            flaw::put_back(Some(mutant));
+            let (violation, states) =
+                check(Database { faults: 1, can_fencing_fail: true, checks_liveness: false });
+            let path = violation.unwrap_or_else(|| panic!("{} is not caught", mutant.name()));
+            println!("{}: after {states} states, {:?}", mutant.name(), path.into_actions());
+        }
+    });
+}

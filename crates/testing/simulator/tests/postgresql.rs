@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Seeds of the PostgreSQL agent's core, and its mutants.
+
+use simulator::postgresql::Plan;
+
+#[test]
+fn seeds_lose_no_commit_and_become_whole() {
+    let seeds = 0..if crate::IS_SAMPLE { 40 } else { 3_000 };
+    let failed: Vec<_> = seeds.filter_map(|seed| Some((seed, Plan::of(seed).1?))).collect();
+    assert_eq!(failed, []);
+}
+
+#[test]
+fn a_seed_always_gives_the_same_story() {
+    let story = Plan::of(1).0.story();
+    assert!(story.len() > 100, "the plan is stuck");
+    assert_eq!(story, Plan::of(1).0.story());
+}
+
+#[cfg(feature = "flaws")]
+#[test]
+fn seeds_catch_every_mutant() {
+    use model::{Flaw, flaw};
+    let mutants = [
+        ("commits survive", Flaw::PgMinorityElects),
+        ("commits survive", Flaw::PgIncompleteVotes),
+        ("valid steps", Flaw::PgIncompleteVotes),
+        ("commits survive", Flaw::PgVotesAttached),
+        ("commits survive", Flaw::PgRanksByLsn),
+        ("unique timelines", Flaw::PgReusesTimeline),
+        ("a majority stores", Flaw::PgSkipsAncestry),
+        ("becomes whole", Flaw::PgSkipsAncestry),
+        ("no needless copy", Flaw::PgSkipsAncestry),
+        ("commits survive", Flaw::PgFollowsOlder),
+        ("copies remain", Flaw::PgRewindsEarly),
+        ("commits survive", Flaw::PgMembersChangeAtOnce),
+    ];
+    crate::with_mutants(|| {
+        for (check, mutant) in mutants {
+            flaw::put_back(Some(mutant));
+            let found = (0..3_000).find(|&seed| Plan::of(seed).1.is_some_and(|found| found.check == check));
+            let seed = found.unwrap_or_else(|| panic!("'{check}' does not catch {}", mutant.name()));
+            println!("{check}, {}: seed {seed}", mutant.name());
+            flaw::put_back(None);
+            assert_eq!(Plan::of(seed).1, None, "seed {seed} fails without {} as well", mutant.name());
+        }
+    });
+}
