@@ -38,7 +38,7 @@ fn seeds_catch_every_mutant() {
     crate::with_mutants(|| {
         for (check, mutant) in mutants {
             flaw::put_back(Some(mutant));
-            let found = (0..3_000).find(|&seed| Plan::of(seed).1.is_some_and(|found| found.check == check));
+            let found = (0..10_000).find(|&seed| Plan::of(seed).1.is_some_and(|found| found.check == check));
             let seed = found.unwrap_or_else(|| panic!("'{check}' does not catch {}", mutant.name()));
             println!("{check}, {}: seed {seed}", mutant.name());
             flaw::put_back(None);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Faults of processes and disks, and the administrator's mistakes.
 
-use super::node::{Presence, Process, Worker};
+use super::node::{Presence, Process, Worker, id as id_of};
 use super::world::{Applied, require};
 use super::{Id, Loss, World};
 
@@ -31,8 +31,9 @@ impl World {
     }
 
     pub(super) fn lose(&mut self, id: Id, loss: Loss) -> Applied {
-        // Without any record, the database would begin anew.
-        let has_other = self.ids().any(|other| other != id && self.node(other).disk.record.is_some());
+        // If no wanted member had a record, the database would begin anew.
+        let has_other =
+            self.wanted.iter().map(id_of).any(|it| it != id && self.node(it).disk.record.is_some());
         // Only the record knows that a rewind was interrupted.
         require(has_other && (loss != Loss::Record || self.node(id).wal().is_some()))?;
         self.damage(id);

@@ -66,17 +66,13 @@ impl Ledger {
         !self.damaged.is_empty()
     }
 
-    pub(super) fn promotions(&self) -> usize {
-        self.reigns.len() - 1
-    }
-
     pub(super) fn begin_reign(&mut self, era: Option<Era>, timeline: Timeline, base: &Wal) -> ReignId {
         if era.is_some() && self.reigns.iter().any(|it| (it.era, it.timeline) == (era, timeline)) {
             self.fail(Check::UniqueTimelines, format!("timeline {timeline} begins twice"));
         }
         self.reigns.push(Reign { era, timeline, base: base.clone(), acknowledged: None });
         self.check_commits();
-        self.promotions() as ReignId
+        (self.reigns.len() - 1) as ReignId
     }
 
     pub(super) fn acknowledge(&mut self, primary: &NodeName, id: ReignId, lsn: Lsn, is_on_majority: bool) {
@@ -113,6 +109,7 @@ impl Ledger {
 }
 
 impl World {
+    /// A member without data reports no database, so nobody takes its set over.
     pub(super) fn newest_members(&self) -> Option<&Members> {
         let with_data = self.nodes().filter(|node| node.disk.folder.is_some());
         with_data.filter_map(|node| Some(&node.disk.record.as_ref()?.members)).max()

@@ -81,7 +81,9 @@ impl World {
     pub(super) fn want(&mut self, bits: u8) -> Applied {
         // Otherwise the founder could be left out, and the others would begin a database of their own.
         require(self.nodes().filter(|node| node.disk.record.is_some()).count() >= 3)?;
-        self.wanted = self.ids().filter(|id| bits >> id & 1 == 1).map(|id| name(id).clone()).collect();
+        let ids = self.ids().filter(|id| bits >> id & 1 == 1);
+        require(ids.clone().any(|id| self.node(id).disk.record.is_some()))?;
+        self.wanted = ids.map(|id| name(id).clone()).collect();
         Some(())
     }
 

@@ -5,8 +5,8 @@ use super::Id;
 use super::wal::{ReignId, Wal};
 use model::NodeName;
 use replication::{
-    Data, Goal, Job, Lsn, Member, Obstacle, Position, Record, Report, Server, Settings, Standby, State, Step,
-    Timeline,
+    Data, Era, Goal, Job, Lsn, Member, Obstacle, Position, Record, Report, Server, Settings, Standby, State,
+    Step, Timeline,
 };
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
@@ -177,8 +177,12 @@ impl Node {
         self.worker.job.is_some() || self.worker.step.is_some() || self.report.is_some() && is_down
     }
 
-    pub(super) fn is_blocked_by(&self, obstacle: Obstacle) -> bool {
-        self.report.as_ref().is_some_and(|report| report.state == State::Blocked(obstacle))
+    pub(super) fn obstacle(&self) -> Option<&Obstacle> {
+        if let State::Blocked(obstacle) = &self.report.as_ref()?.state { Some(obstacle) } else { None }
+    }
+
+    pub(super) fn era(&self) -> Option<Era> {
+        Some(self.disk.record.as_ref()?.members.era)
     }
 
     pub(super) const fn writer(&self) -> Option<&Writer> {

@@ -21,33 +21,32 @@ impl Run {
                 self.apply(Action::Restart(id));
             }
         }
-        if self.settle(&mut rng) {
+        if self.settle(&mut rng) || self.call_administrator(&mut rng) {
             return;
-        }
-        if self.world.may_need_consent() {
-            let is_sound = |id: &Id| {
-                let node = self.world.node(*id);
-                node.wal().is_some()
-                    && node.disk.record.as_ref().is_some_and(|it| it.condition != Condition::Unusable)
-            };
-            let era = |id| self.world.node(id).disk.record.as_ref().map(|record| record.members.era);
-            let best =
-                self.world.ids().filter(is_sound).max_by_key(|&id| (era(id), self.world.node(id).end()));
-            let Some(best) = best else { return };
-            if let Some(promoted) = self.world.promoted() {
-                self.apply(Action::Restart(promoted));
-            }
-            self.apply(Action::AcceptLoss(best));
-            if self.settle(&mut rng) {
-                return;
-            }
         }
         // A forced promotion that the others have missed leaves two histories, and the administrator has to choose.
-        if self.world.nodes().any(|node| node.is_blocked_by(Obstacle::LaterEra)) {
-            return;
+        if !self.world.nodes().any(|node| node.obstacle() == Some(&Obstacle::LaterEra)) {
+            let nodes: Vec<_> = self.world.ids().map(|id| self.world.describe(id)).collect();
+            self.world.ledger.fail(Check::BecomesWhole, nodes.join("; "));
         }
-        let nodes: Vec<_> = self.world.ids().map(|id| self.world.describe(id)).collect();
-        self.world.ledger.fail(Check::BecomesWhole, nodes.join("; "));
+    }
+
+    /// Applies the remedy for what damaged disks can cause. Returns whether that has helped, or no usable data is left.
+    fn call_administrator(&mut self, rng: &mut Rng) -> bool {
+        let lacks_votes = self.world.lacks_votes();
+        // A candidate that has lost its record cannot release its voters, but the next election does.
+        let is_pledged = self.world.nodes().any(|node| matches!(node.obstacle(), Some(Obstacle::Pledged(_))));
+        if !self.world.ledger.has_damage() || !(lacks_votes || is_pledged) {
+            return false;
+        }
+        if let Some(promoted) = self.world.promoted() {
+            self.apply(Action::Restart(promoted));
+        }
+        if lacks_votes {
+            let Some(best) = self.world.best_survivor() else { return true };
+            self.apply(Action::AcceptLoss(best));
+        }
+        self.settle(rng)
     }
 
     /// Returns whether the cluster has become whole, and all workers rest.
@@ -99,7 +98,7 @@ impl Run {
         let world = &self.world;
         let repair = world.ids().find_map(|id| {
             let node = world.node(id);
-            let is_unelected = node.is_blocked_by(Obstacle::Unelected);
+            let is_unelected = node.obstacle() == Some(&Obstacle::Unelected);
             match (&node.server.process, node.goal) {
                 (Process::Crashed, _) => Some(Action::Restart(id)),
                 (Process::Primary(_), Goal::Standby) => Some(Action::Demote(id)),
@@ -136,15 +135,21 @@ impl World {
             && wanted.iter().map(id_of).all(follows)
     }
 
-    /// Whether faults of disks have left too few votes.
-    fn may_need_consent(&self) -> bool {
-        let lacks_votes = self.newest_members().is_none_or(|members| {
+    fn lacks_votes(&self) -> bool {
+        self.newest_members().is_none_or(|members| {
             !members.has_majority(|name| {
-                let record = self.node(id_of(name)).disk.record.as_ref();
-                self.has_vote(id_of(name)) && record.is_some_and(|it| it.members.era == members.era)
+                self.has_vote(id_of(name)) && self.node(id_of(name)).era() == Some(members.era)
             })
-        });
-        self.ledger.has_damage() && lacks_votes
+        })
+    }
+
+    fn best_survivor(&self) -> Option<Id> {
+        let is_usable = |id: &Id| {
+            let node = self.node(*id);
+            node.wal().is_some()
+                && node.disk.record.as_ref().is_some_and(|it| it.condition != Condition::Unusable)
+        };
+        self.ids().filter(is_usable).max_by_key(|&id| (self.node(id).era(), self.node(id).end()))
     }
 
     /// Whether neither streaming nor a rewind can bring this member to a present primary (rule D9).
@@ -156,13 +161,12 @@ impl World {
             else {
                 return false;
             };
-            let eras = [node, primary].map(|it| it.disk.record.as_ref().map(|record| record.members.era));
             let is_confirmed = primary
                 .report
                 .as_ref()
                 .and_then(|it| it.primary())
                 .is_some_and(|it| it.stage == Stage::Confirmed);
-            eras[0] != eras[1]
+            node.era() != primary.era()
                 || match theirs.wal.starts_with(own) {
                     true => own.end().lsn < theirs.oldest,
                     false => !self.can_rewind || writer.is_overdue && !is_confirmed,

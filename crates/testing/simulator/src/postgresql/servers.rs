@@ -48,7 +48,7 @@ impl World {
         }
         let (recovery, end) = (node.recovery()?, node.end().lsn);
         if let Some(timeline) = recovery.promotion {
-            return self.leave_recovery(id, node.disk.record.as_ref().map(|it| it.members.era), timeline);
+            return self.leave_recovery(id, node.era(), timeline);
         }
         require(recovery.replayed != Some(end))?;
         self.recovery_mut(id)?.replayed = Some(end);
