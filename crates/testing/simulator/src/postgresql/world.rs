@@ -43,7 +43,7 @@ pub struct World {
 impl World {
     pub fn new(setup: Setup) -> World {
         let mut world = World {
-            nodes: vec![Arc::new(Node::new(None)); setup.nodes],
+            nodes: (0..setup.nodes).map(|_| Arc::new(Node::new(None))).collect(),
             wanted: (0..setup.members).map(|id| name(id).clone()).collect(),
             can_rewind: setup.can_rewind,
             ledger: Ledger::default(),
