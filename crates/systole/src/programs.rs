@@ -74,11 +74,7 @@ pub const ALL: &[Program] = &[
     tool("fence_disks", "fence agent for SBD disks", sbd::agent::main),
     tool("fence_lab", "fence agent for the demo's power switch", agents::fence_lab::main),
     agent(address::NAME, "a floating IP address, with the parameters of IPaddr2", address::main),
-    agent(
-        postgresql::NAME,
-        "PostgreSQL with quorum commit, and an election that loses no commit",
-        postgresql::main,
-    ),
+    agent(postgresql::NAME, "PostgreSQL with quorum commit", postgresql::main),
     agent(
         admin::advice::drill::inspect::NAME,
         "checks a node for a drill",
@@ -111,7 +107,7 @@ pub const ALL: &[Program] = &[
     inner("move", "move a resource, and leave no constraint behind", admin::relocate::main)
         .documented(admin::relocate::command)
         .with_page("systole-move"),
-    inner("promote", "promote PostgreSQL without a majority, and accept the loss", admin::promote::main)
+    inner("promote", "promote PostgreSQL without a majority", admin::promote::main)
         .documented(admin::promote::command)
         .with_page("systole-promote"),
     inner("node", "drain a node, or restart nodes one at a time", admin::node::main)

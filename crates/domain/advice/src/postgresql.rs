@@ -186,6 +186,9 @@ impl Database {
             let state = match report.map(|report| &report.state) {
                 None => "stopped",
                 Some(State::Streaming) if self.is_stalled(&node) => "stalled",
+                Some(State::Copying | State::Diverged) if report.is_some_and(|it| it.error.is_some()) => {
+                    "blocked"
+                }
                 Some(state) => state.name(),
             };
             let follower = follower.filter(|_| report.is_some());

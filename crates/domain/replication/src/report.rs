@@ -160,6 +160,8 @@ pub struct Report {
     pub unsafe_setting: Option<String>,
     /// The running members to which it cannot make a replication connection, with the errors.
     pub unreachable: BTreeMap<NodeName, String>,
+    /// Whether it has kept WAL that it had not archived as the primary.
+    pub has_unarchived: bool,
     /// The reason why the last step has failed.
     pub error: Option<String>,
 }

@@ -13,6 +13,7 @@ const UNTYPED: &[(&str, &[&str])] = &[
         &[
             "cargo install --locked --git \"file://$PWD\" systole",
             "cargo run -- demo",
+            "cargo run --release -p simulator -- --postgresql --seeds 0..10000 --shrink",
             "cargo xtask install --prefix ~/systole",
             "cargo xtask portable",
             "cargo xtask rpm",

@@ -37,7 +37,8 @@ impl Database {
         Ok(Database { town: Town::new("")?, postgresql, ports, folder })
     }
 
-    /// Lays it out like Debian, with the configuration outside the data. `max_connections` is lower than it was for `initdb`.
+    /// Lays it out like Debian, with the configuration outside the data. `max_connections` is lower than it was for
+    /// `initdb`, and a point-in-time recovery has left its target.
     fn create(&self) -> Result<()> {
         let folder = self.folder.path().display();
         dev_support::output(
@@ -54,7 +55,7 @@ impl Database {
         for (node, port) in NODES.into_iter().zip(self.ports) {
             let settings = format!(
                 "port = {port}\nlisten_addresses = '127.0.0.1'\nunix_socket_directories = '{folder}'\nhba_file = '{folder}/hba'\n\
-                 shared_buffers = 1MB\nmax_connections = 20\n"
+                 shared_buffers = 1MB\nmax_connections = 20\nrecovery_target_name = 'left over'\n"
             );
             std::fs::write(format!("{folder}/{node}.conf"), settings)?;
             of_nodes += &format!(

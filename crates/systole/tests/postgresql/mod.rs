@@ -26,6 +26,8 @@ fn a_primary_with_unsent_records_is_rewound_and_an_emptied_standby_is_copied() {
         database.all_have("1")?;
         standbys(old).into_iter().try_for_each(|standby| database.stall(old, standby))?;
         database.sql(old, "SET synchronous_commit = local; INSERT INTO t VALUES (2)")?;
+        let note = database.pgdata(old).join("note");
+        std::os::unix::fs::symlink("only here", &note)?;
         // With this ban, the old primary cannot win although it has the most.
         database.tool("crm_resource", &["--resource", "db-clone", "--ban", "--promoted", "--node", old])?;
         kill_server(database, old)?;
@@ -34,6 +36,7 @@ fn a_primary_with_unsent_records_is_rewound_and_an_emptied_standby_is_copied() {
         let primary = database.whole()?;
         database.sql(primary, "INSERT INTO t VALUES (3)")?;
         database.all_have("1 3")?;
+        ensure!(note.is_symlink(), "the rewind has removed a file of the node's own");
         ensure!(
             matches!(&database.kept(old)[..], [name] if name.ends_with("-wal")),
             "{:?}",

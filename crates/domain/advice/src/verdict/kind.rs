@@ -100,6 +100,7 @@ kinds! {
     Hidden, "hidden", Unknown;
     Unprobed, "unprobed", Unknown;
     Unchecked, "unchecked", Ok;
+    Unarchived, "unarchived", Ok;
     NoTicket, "no-ticket", Ok;
     Accepted, "accepted", Ok;
 }

@@ -38,6 +38,10 @@ pub(super) fn concerns(database: &Database, now: &Placement) -> Vec<Concern> {
         found.extend(report.error.clone().map(|error| concern(Kind::Replica, title, error)));
     }
     for (node, report) in &database.reports {
+        if report.has_unarchived {
+            let detail = format!("{node} has WAL in kept/unarchived; archive those files, and remove them");
+            found.push(concern(Kind::Unarchived, format!("the archive of {name} may have a gap"), detail));
+        }
         found.extend(report.unreachable.iter().map(|(other, error)| {
             concern(Kind::Replica, format!("{name} on {node} cannot replicate from {other}"), error.clone())
         }));

@@ -9,7 +9,7 @@ use std::path::Path;
 
 /// The settings that need a restart, or that nobody may change. They go on the server's command line, and into the file for a
 /// start by hand.
-pub const FIXED: [&str; 6] = [
+pub const FIXED: [&str; 11] = [
     "hot_standby=on",
     // `pg_rewind` needs this or checksums.
     "wal_log_hints=on",
@@ -17,6 +17,12 @@ pub const FIXED: [&str; 6] = [
     "restart_after_crash=off",
     "recovery_target_timeline=latest",
     "recovery_min_apply_delay=0",
+    // A point-in-time recovery leaves its target in the configuration, and no promotion would reach it.
+    "recovery_target=",
+    "recovery_target_lsn=",
+    "recovery_target_name=",
+    "recovery_target_time=",
+    "recovery_target_xid=",
     // The pause after a failed attempt to connect. The default is 5 s.
     "wal_retrieve_retry_interval=500ms",
 ];

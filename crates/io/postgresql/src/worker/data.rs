@@ -112,7 +112,7 @@ impl<'r> Folder<'r> {
             let wal = Wal::list(pgdata)?;
             if !server::is_standby(self.resource) {
                 // A standby deletes WAL without archiving it.
-                kept::save(self.resource, "unarchived", &wal.unarchived())?;
+                kept::save(self.resource, kept::UNARCHIVED, &wal.unarchived())?;
                 sys::files::replace(&pgdata.join(STANDBY_SIGNAL), b"")?;
             }
             // The recovery of a copy may have to reach a timeline whose records it has yet to stream.

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Rewinds and copies, which run beside the worker's loop (rule D9).
 
-use super::kept;
 use super::remote::{Remote, program};
+use super::{kept, own_files};
 use crate::account::Account;
 use crate::journal::log;
 use crate::resource::Resource;
@@ -102,6 +102,7 @@ impl<'r> Jobs<'r> {
             kept::save(self.resource, &kept::dated("wal"), &Wal::list(&self.resource.pgdata)?.files(from, to))
         };
         save().map_err(Error::during("save the diverged WAL"))?;
+        own_files::take_out(self.resource).map_err(Error::during("move this node's own files aside"))?;
         log(format_args!("Rewinding from {to} to {from}, for {node}"));
         let mut command = program(self.resource, self.account, "pg_rewind")?;
         command
@@ -155,13 +156,18 @@ impl<'r> Jobs<'r> {
     }
 
     pub fn replace(&mut self) -> Result<()> {
+        own_files::pass_on(self.resource, &self.copy_folder())
+            .map_err(Error::during("copy this node's own files"))?;
         kept::commit_copy(&self.copy_folder()).map_err(Error::during("put the copy in place"))?;
         self.job = Some(Job::Finished);
         Ok(())
     }
 
-    /// Completes a replacement, also one that an earlier worker has begun. Until then the data folder means nothing.
+    /// Completes a rewind or a replacement, also one that an earlier worker has begun. Until then the data folder means nothing.
     pub fn resume(&self) -> Result<()> {
+        if self.job != Some(Job::Rewinding) {
+            own_files::put_back(self.resource).map_err(Error::during("put this node's own files back"))?;
+        }
         kept::replace_data(self.resource, &self.copy_folder()).map_err(Error::during("put the copy in place"))
     }
 

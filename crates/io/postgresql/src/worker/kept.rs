@@ -13,6 +13,13 @@ use std::process::Command;
 pub const COPY: &str = "systole-copy";
 const COMMITTED: &str = "committed";
 
+/// The folder of the WAL that a former primary has not archived.
+pub const UNARCHIVED: &str = "unarchived";
+
+pub fn has_unarchived(resource: &Resource) -> bool {
+    !is_empty(&resource.state_folder().join("kept").join(UNARCHIVED))
+}
+
 /// Returns a new name for a folder, which sorts by time.
 pub fn dated(kind: &str) -> String {
     format!("{}-{kind}", jiff::Timestamp::now().strftime("%Y-%m-%dT%H%M%S%.3fZ"))
@@ -30,7 +37,7 @@ fn sync(path: &Path) -> io::Result<()> {
 }
 
 /// Lists what belongs to a database.
-fn content(folder: &Path) -> io::Result<Vec<PathBuf>> {
+pub fn content(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let paths = folder.read_dir()?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
     Ok(paths
         .into_iter()
@@ -69,9 +76,7 @@ pub fn commit_copy(copy: &Path) -> io::Result<()> {
 /// Sets the data aside, and moves a committed copy into its place. The folder itself stays, since its parent may be root's.
 pub fn replace_data(resource: &Resource, copy: &Path) -> io::Result<()> {
     let move_content = |from: &Path, to: &Path| {
-        content(from)?
-            .iter()
-            .try_for_each(|path| relocate(path, &to.join(path.file_name().unwrap_or_default())))?;
+        content(from)?.iter().try_for_each(|path| relocate(path, to))?;
         [from, to].into_iter().try_for_each(sync)
     };
     let (pgdata, old) = (&resource.pgdata, resource.state_folder().join("kept/unfinished"));
@@ -95,24 +100,37 @@ pub fn replace_data(resource: &Resource, copy: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// An overlay file system, as in a container, does not rename a folder of its lower layer. A repetition completes an attempt.
-fn relocate(from: &Path, to: &Path) -> io::Result<()> {
-    match fs::rename(from, to) {
+/// Moves a file or folder into `folder`. An overlay file system, as in a container, does not rename a folder of its lower
+/// layer. A repetition completes an interrupted attempt.
+pub fn relocate(path: &Path, folder: &Path) -> io::Result<()> {
+    match fs::rename(path, folder.join(path.file_name().unwrap_or_default())) {
         Err(error)
             if matches!(error.kind(), io::ErrorKind::CrossesDevices | io::ErrorKind::DirectoryNotEmpty) =>
         {
-            if !Command::new("cp")
-                .args(["--archive", "--no-target-directory"])
-                .args([from, to])
-                .status()?
-                .success()
-            {
-                return Err(error);
-            }
-            nix::unistd::syncfs(File::open(to.with_file_name("."))?)?;
-            if from.symlink_metadata()?.is_dir() { fs::remove_dir_all(from) } else { fs::remove_file(from) }
+            copy_into(path, folder).and_then(|()| remove(path))
         }
         result => result,
+    }
+}
+
+/// Copies a file or folder durably, with its links and modes.
+pub fn copy_into(path: &Path, folder: &Path) -> io::Result<()> {
+    let output = Command::new("cp")
+        .args(["--archive", "--force", "--target-directory"])
+        .args([folder, path])
+        .output()?;
+    if !output.status.success() {
+        return Err(io::Error::other(String::from_utf8_lossy(&output.stderr)));
+    }
+    Ok(nix::unistd::syncfs(File::open(folder)?)?)
+}
+
+/// Removes a file or folder, if it exists.
+pub fn remove(path: &Path) -> io::Result<()> {
+    match path.symlink_metadata() {
+        Ok(found) if found.is_dir() => fs::remove_dir_all(path),
+        Ok(_) => fs::remove_file(path),
+        Err(_) => Ok(()),
     }
 }
 

@@ -9,6 +9,7 @@ mod instance;
 mod jobs;
 mod kept;
 mod launch;
+mod own_files;
 mod publisher;
 mod record;
 mod remote;
@@ -150,13 +151,13 @@ impl Worker<'_> {
 
     /// Returns the step that was carried out.
     fn decide(&mut self, orders: &Orders) -> Option<Step> {
+        let job = self.jobs.poll();
         if let Err(error) = self.jobs.resume() {
             let report = Report { state: State::Copying, error: Some(error.reason), ..Report::default() };
             self.publisher.publish(&mut self.attributes, &report, Score::MINUS_INFINITY, true);
             self.listener.tell(&Status { report, ..Status::default() });
             return None;
         }
-        let job = self.jobs.poll();
         let members = self.record.get().into_iter().flat_map(|record| &record.members.names);
         let nodes: Names = members.chain(self.values.keys()).cloned().collect();
         let mut observation = self.instance.observe(orders.goal, &nodes);
@@ -229,6 +230,7 @@ impl Worker<'_> {
         report.error = error.map(|text| publisher::shortened(&text));
         (report.port, report.percent, report.redo) =
             (observation.port, self.jobs.percent(), self.folder.redo());
+        report.has_unarchived = kept::has_unarchived(self.resource);
         if let State::Primary(primary) = &mut report.state {
             (primary.oldest, primary.followers) = (self.folder.oldest(), self.instance.followers());
             primary.logical_slots = self.upkeep.logical_slots();
