@@ -103,6 +103,15 @@ impl Database {
         Some(format!("{setting} on {}", Vec::from_iter(nodes.map(|(node, _)| node.as_str())).join(", ")))
     }
 
+    /// Lists the primary's logical slots of which one of these nodes has no copy.
+    pub fn slots_missing_on<'n>(&self, nodes: impl Iterator<Item = &'n NodeName> + Clone) -> Vec<&str> {
+        let slots =
+            self.reports.values().filter(|it| it.primary().is_some()).flat_map(|it| &it.logical_slots);
+        let lacks =
+            |node, slot| self.reports.get(node).is_none_or(|it: &Report| !it.logical_slots.contains(slot));
+        slots.filter(|slot| nodes.clone().any(|node| lacks(node, *slot))).map(String::as_str).collect()
+    }
+
     fn follower(&self, node: &NodeName) -> Option<Follower> {
         self.primary()?.1.followers.get(node).copied()
     }

@@ -69,8 +69,6 @@ pub struct Primary {
     pub oldest: Lsn,
     /// The standbys that stream from it.
     pub followers: BTreeMap<NodeName, Follower>,
-    /// The logical replication slots that a standby does not have.
-    pub logical_slots: Vec<String>,
 }
 
 /// Something that only the administrator or another node can change.
@@ -162,6 +160,10 @@ pub struct Report {
     pub unreachable: BTreeMap<NodeName, String>,
     /// Whether it has kept WAL that it had not archived as the primary.
     pub has_unarchived: bool,
+    /// A primary's logical replication slots, or those of which a standby has a usable copy.
+    pub logical_slots: Vec<String>,
+    /// A standby's slots that are neither the agent's nor in use. They keep its WAL for ever.
+    pub idle_slots: Vec<String>,
     /// The reason why the last step has failed.
     pub error: Option<String>,
 }

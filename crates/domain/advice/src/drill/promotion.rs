@@ -61,14 +61,17 @@ pub(super) fn without_successor(after: &Cluster, root: &str) -> Option<Finding> 
 /// `database` is the one before the fault.
 fn of_native_agent(database: &Database, after: &Placement) -> Option<Finding> {
     let root = &database.root;
-    let Some((node, primary)) = database.primary() else {
+    let Some((node, _)) = database.primary() else {
         return Some(Finding::unknown(format!("the agent of {root} reports no primary")));
     };
     if let Some(outage) = database.outage(after) {
         let finding = Finding::not_ready(one_line(&outage), "bring the other members back");
         return Some(finding.about(root).with_risk("commits-wait", root));
     }
-    let (text, remedy, risk) = match (database.unsafe_setting(), primary.logical_slots.join(", ")) {
+    let (text, remedy, risk) = match (
+        database.unsafe_setting(),
+        database.slots_missing_on(after.promoted.iter()).join(", "),
+    ) {
         _ if after.promoted.as_ref().is_none_or(|successor| successor == node) => return None,
         (Some(setting), _) => (
             format!("could lose its last commits, with {}", one_line(&setting)),

@@ -81,6 +81,7 @@ kinds! {
     Members, "members", Warning;
     Asynchronous, "asynchronous", Warning;
     LogicalSlot, "logical-slot", Warning;
+    IdleSlot, "idle-slot", Warning;
     Banned, "banned", Warning;
     FailureIgnored, "failure-ignored", Warning;
     NodeHealth, "node-health", Warning;

@@ -17,7 +17,7 @@ pub(super) fn concerns(database: &Database, now: &Placement) -> Vec<Concern> {
         found.push(concern(Kind::Members, format!("the parameter members of {name} is invalid"), detail));
     }
     let Some(node) = &now.promoted else { return found };
-    let Some((_, primary)) = database.primary().filter(|(reported, _)| *reported == node) else {
+    if database.primary().is_none_or(|(reported, _)| reported != node) {
         let title = format!("the agent of {name} has not confirmed the primary on {node}");
         found.push(concern(
             Kind::Replica,
@@ -25,7 +25,7 @@ pub(super) fn concerns(database: &Database, now: &Placement) -> Vec<Concern> {
             database.objection(node).unwrap_or_else(|| "it has not reported yet".into()),
         ));
         return found;
-    };
+    }
     let waiting = database.missing_for_commits(&now.running);
     found.extend(
         waiting.map(|why| concern(Kind::CommitsWait, format!("the commits of {name} cannot complete"), why)),
@@ -38,6 +38,14 @@ pub(super) fn concerns(database: &Database, now: &Placement) -> Vec<Concern> {
         found.extend(report.error.clone().map(|error| concern(Kind::Replica, title, error)));
     }
     for (node, report) in &database.reports {
+        if !report.idle_slots.is_empty() {
+            let title = format!("the standby of {name} on {node} has slots that keep its WAL for ever");
+            let detail = format!(
+                "{}; remove them there with pg_drop_replication_slot()",
+                report.idle_slots.join(", ")
+            );
+            found.push(concern(Kind::IdleSlot, title, detail));
+        }
         if report.has_unarchived {
             let detail = format!("{node} has WAL in kept/unarchived; archive those files, and remove them");
             found.push(concern(Kind::Unarchived, format!("the archive of {name} may have a gap"), detail));
@@ -68,9 +76,10 @@ pub(super) fn concerns(database: &Database, now: &Placement) -> Vec<Concern> {
         let detail = format!("it has {setting}; turn that setting on");
         found.push(concern(Kind::Asynchronous, format!("a failover of {name} can lose commits"), detail));
     }
-    if !primary.logical_slots.is_empty() {
+    let lost = database.slots_missing_on(now.running.iter());
+    if !lost.is_empty() {
         let title = format!("a failover of {name} would lose logical replication slots");
-        found.push(concern(Kind::LogicalSlot, title, primary.logical_slots.join(", ")));
+        found.push(concern(Kind::LogicalSlot, title, lost.join(", ")));
     }
     found
 }
@@ -143,9 +152,15 @@ mod tests {
     #[test]
     fn what_a_failover_would_lose_is_a_warning() {
         let found = after(|reports| {
-            primary(reports).logical_slots = vec!["feed".to_owned()];
+            reports.iter_mut().flatten().for_each(|report| report.logical_slots = vec!["copied".to_owned()]);
+            reports[0].as_mut().unwrap().logical_slots.push("feed".to_owned());
+            reports[1].as_mut().unwrap().idle_slots.push("old".to_owned());
             reports[2].as_mut().unwrap().unsafe_setting = Some("fsync=off".to_owned());
         });
-        assert_eq!(Vec::from_iter(found.iter().map(|it| it.0)), [Kind::Asynchronous, Kind::LogicalSlot]);
+        assert_eq!(
+            Vec::from_iter(found.iter().map(|it| it.0)),
+            [Kind::Asynchronous, Kind::LogicalSlot, Kind::IdleSlot]
+        );
+        assert!(found[1].1.ends_with("slots: feed"), "{found:?}");
     }
 }

@@ -233,10 +233,9 @@ impl Worker<'_> {
         report.has_unarchived = kept::has_unarchived(self.resource);
         if let State::Primary(primary) = &mut report.state {
             (primary.oldest, primary.followers) = (self.folder.oldest(), self.instance.followers());
-            primary.logical_slots = self.upkeep.logical_slots();
         }
-        (report.unsafe_setting, report.unreachable) =
-            (self.upkeep.unsafe_setting(), self.access.unreachable());
+        report.unreachable = self.access.unreachable();
+        self.upkeep.complete(report);
     }
 
     fn publish(&mut self, view: &View, report: Report, observation: &Observation) {

@@ -16,11 +16,15 @@ use std::collections::BTreeMap;
 /// An idle slot may keep this much WAL, and beyond that as much as is still free. Its member then needs a copy.
 const RETAINED_BYTES_MIN: u64 = 1 << 30;
 
-/// The column `failover` and the setting exist from version 17 on.
+/// Limits the slots that a report names.
+const NAMES_MAX: usize = 100;
+
+/// The column `synced` exists from version 17 on. A copy is temporary until it has caught up.
 const SLOTS: &str = "SELECT slot_name, active, restart_lsn, xmin IS NOT NULL AS has_xmin,
-    slot_type = 'logical' AND NOT temporary AND NOT coalesce((to_jsonb(slot) ->> 'failover')::boolean
-        AND current_setting('sync_replication_slots', true)::boolean, false) AS is_local
-    FROM pg_replication_slots AS slot";
+    slot_type = 'logical' AND NOT temporary AND (synced AND wal_status <> 'lost' OR NOT pg_is_in_recovery()) AS is_logical,
+    pg_is_in_recovery() AND NOT active AND NOT synced AND restart_lsn IS NOT NULL AS is_idle
+    FROM (SELECT slot_name, slot_type, active, temporary, restart_lsn, xmin, wal_status,
+        coalesce((to_jsonb(slot) ->> 'synced')::boolean, false) AS synced FROM pg_replication_slots AS slot) AS slots";
 
 pub struct Slots(BTreeMap<String, Row>);
 
@@ -31,9 +35,12 @@ impl Slots {
         ))
     }
 
-    /// Lists the logical slots that no standby gets.
-    pub fn local(&self) -> impl Iterator<Item = &String> {
-        self.0.iter().filter(|(_, row)| row.is("is_local")).map(|(name, _)| name)
+    /// Returns [`replication::Report::logical_slots`] and [`replication::Report::idle_slots`].
+    pub fn foreign(&self) -> [Vec<String>; 2] {
+        ["is_logical", "is_idle"].map(|column| {
+            let found = self.0.iter().filter(|(name, row)| row.is(column) && !name.starts_with(SLOT_PREFIX));
+            found.map(|(name, _)| name.clone()).take(NAMES_MAX).collect()
+        })
     }
 
     pub fn keep(

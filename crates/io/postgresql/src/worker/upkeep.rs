@@ -11,9 +11,6 @@ use std::time::{Duration, Instant};
 
 const INTERVAL: Duration = Duration::from_secs(5);
 
-/// Limits the logical slots that a report names.
-const LOGICAL_SLOTS_MAX: usize = 20;
-
 /// From pg_rewind's manual.
 const REWIND_FUNCTIONS: &str =
     "pg_ls_dir(text, boolean, boolean), pg_stat_file(text, boolean), pg_read_binary_file(text),
@@ -39,7 +36,7 @@ pub struct Upkeep {
     /// The password that the role was given.
     role: Option<Option<String>>,
     error: Option<String>,
-    logical_slots: Vec<String>,
+    foreign_slots: [Vec<String>; 2],
     unsafe_setting: Option<String>,
 }
 
@@ -70,12 +67,10 @@ impl Upkeep {
         self.error.clone()
     }
 
-    pub fn logical_slots(&self) -> Vec<String> {
-        self.logical_slots.clone()
-    }
-
-    pub fn unsafe_setting(&self) -> Option<String> {
-        self.unsafe_setting.clone()
+    /// Adds what the last round has found.
+    pub fn complete(&self, report: &mut Report) {
+        [report.logical_slots, report.idle_slots] = self.foreign_slots.clone();
+        report.unsafe_setting.clone_from(&self.unsafe_setting);
     }
 
     fn round(
@@ -93,7 +88,7 @@ impl Upkeep {
         }
         self.unsafe_setting = session.rows(UNSAFE_SETTING)?.first().and_then(|row| row.get("setting"));
         let slots = Slots::list(session)?;
-        self.logical_slots = slots.local().take(LOGICAL_SLOTS_MAX).cloned().collect();
+        self.foreign_slots = slots.foreign();
         slots.keep(session, remote.resource, view, others)
     }
 }
