@@ -106,7 +106,9 @@ fn unfounded(reports: &Reports, wanted: &Names) -> String {
             "a new database begins only when all members run the resource, and {} does not",
             list(absent)
         ),
-        (true, 0) => "all data folders are empty; create a database on one member".to_owned(),
+        (true, 0) => {
+            "all data folders are empty; stop the resource, and create a database on one member".to_owned()
+        }
         (true, 1) if reports.values().any(|it| it.was_primary) => {
             format!("the database on {} is being taken over", list(with_data))
         }

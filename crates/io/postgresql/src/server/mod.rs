@@ -5,6 +5,7 @@ pub mod control;
 mod postmaster;
 pub mod settings;
 pub mod sql;
+pub mod state;
 pub mod wal;
 
 pub use postmaster::{Postmaster, has_processes, kill_processes, shut_down, terminate};

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The primary's rating of its standbys. It is coarse, because each change reaches the CIB and runs the scheduler.
 
+use crate::server::state::Progress;
 use model::NodeName;
 use replication::{Follower, Lsn};
 use std::collections::BTreeMap;
@@ -11,13 +12,6 @@ const STALL_TIME: Duration = Duration::from_secs(3);
 /// The lag is rounded down to this times a power of four, or to zero.
 const LAG_UNIT_BYTES: u64 = 16 << 20;
 const LAG_INTERVAL: Duration = Duration::from_secs(10);
-
-/// A row of `pg_stat_replication`.
-#[derive(Clone, Copy)]
-pub struct Progress {
-    pub flushed: Lsn,
-    pub replayed: Lsn,
-}
 
 struct Rating {
     follower: Follower,

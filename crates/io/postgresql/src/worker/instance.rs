@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The running server, as the worker observes and controls it.
 
-use super::followers::{Followers, Progress};
+use super::followers::Followers;
 use super::launch::{launch, lowered_limits};
 use super::remote::Remote;
 use crate::account::Account;
 use crate::journal::log;
 use crate::resource::Resource;
 use crate::server::settings::{self, Values};
-use crate::server::sql::{Failure, PATIENCE, Row, Session};
+use crate::server::sql::{Failure, PATIENCE, Session};
+use crate::server::state::{State, standbys};
 use crate::server::{self, Postmaster};
 use agents::native::{Error, Result};
 use model::NodeName;
 use nix::sys::signal::{Signal, kill};
-use nix::unistd::Pid;
 use replication::{Follower, Goal, Lsn, Names, Position, Server, Settings, Standby};
 use std::collections::BTreeMap;
 use std::process::Child;
@@ -24,19 +24,6 @@ const CONFIRMATION_TIME: Duration = Duration::from_secs(5);
 const CHECKPOINT_WAIT: Duration = Duration::from_millis(100);
 /// The pause between requests, each of which occupies a connection until it is done.
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(60);
-
-/// The receiver is in `pg_stat_wal_receiver` only once it has connected.
-const STATE: &str = "SELECT *, substr(pg_walfile_name(flushed), 1, 8) AS timeline FROM (SELECT
-    CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_flush_lsn() END AS flushed,
-    pg_last_wal_replay_lsn() AS replayed, greatest(pg_last_wal_replay_lsn(), pg_last_wal_receive_lsn()) AS received,
-    (SELECT min(pid) FROM pg_stat_activity WHERE backend_type = 'walreceiver') AS receiver,
-    EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming') AS is_streaming,
-    current_setting('primary_conninfo') AS primary_conninfo, current_setting('primary_slot_name') AS primary_slot_name,
-    current_setting('restore_command') AS restore_command,
-    current_setting('synchronous_standby_names') AS synchronous_standby_names) AS state";
-
-const STANDBYS: &str =
-    "SELECT application_name, flush_lsn, replay_lsn FROM pg_stat_replication WHERE state = 'streaming'";
 
 pub struct Observation {
     pub server: Server,
@@ -57,7 +44,9 @@ pub struct Observation {
 /// What the worker expects of the server.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Phase {
+    /// The worker has just begun.
     #[default]
+    New,
     Stopped,
     Running,
     Promoting,
@@ -126,7 +115,7 @@ impl<'r> Instance<'r> {
         }
         self.phase = match (self.phase, &found) {
             _ if goal == Goal::Handover => Phase::Stopping,
-            (Phase::Stopped | Phase::Crashed, Some(_)) => Phase::Running,
+            (Phase::New | Phase::Stopped | Phase::Crashed, Some(_)) => Phase::Running,
             (phase, _) => phase,
         };
         let mut seen = Observation {
@@ -160,15 +149,18 @@ impl<'r> Instance<'r> {
 
     /// A postmaster that has exited by itself leaves no process, and a new one may be the administrator's.
     fn may_have_orphans(&self) -> bool {
-        self.phase == Phase::Stopped
-            || self.phase != Phase::Crashed && self.resource.pgdata.join("postmaster.pid").exists()
+        match self.phase {
+            Phase::New => true,
+            Phase::Stopped | Phase::Crashed => false,
+            _ => self.resource.pgdata.join("postmaster.pid").exists(),
+        }
     }
 
     /// Returns the state of a server that has no process left.
     fn after_exit(&mut self) -> Server {
         let phase = self.phase;
         self.phase = match phase {
-            Phase::Stopped | Phase::Stopping => Phase::Stopped,
+            Phase::New | Phase::Stopped | Phase::Stopping => Phase::Stopped,
             Phase::Restarting => {
                 self.child = launch(self.resource, self.account, &[]).ok();
                 self.phase = Phase::Promoting;
@@ -203,18 +195,12 @@ impl<'r> Instance<'r> {
         let open = || Session::open(self.resource, postmaster, Instant::now() + PATIENCE);
         let session =
             self.session.take().map_or_else(open, Ok).map(|session| self.session.insert(session))?;
-        let row = session.rows(STATE)?.pop().ok_or(Failure::Timeout)?;
+        let state = State::read(session)?;
         seen.settings =
-            self.written.as_ref().filter(|(_, values)| is_in_effect(values, &row)).map(|(it, _)| it.clone());
-        let timeline = row.get::<String>("timeline").and_then(|hex| u32::from_str_radix(&hex, 16).ok());
-        let (Some(lsn), Some(timeline)) = (row.get("flushed"), timeline) else {
+            self.written.as_ref().filter(|(_, values)| state.has(values)).map(|(it, _)| it.clone());
+        let Some(Position { timeline, lsn }) = state.flushed() else {
             if self.phase != Phase::Promoting {
-                let is_receiving = row.get::<i32>("receiver").is_some();
-                let (replayed, is_streaming) = (row.get("replayed"), row.is("is_streaming"));
-                seen.server =
-                    Server::Standby(Standby { replayed, is_receiving, is_streaming, later_timeline: None });
-                let has_source = row.get::<String>("primary_conninfo").is_some_and(|it| !it.is_empty());
-                seen.received = row.get("received").filter(|_| is_receiving || has_source);
+                (seen.server, seen.received) = (Server::Standby(state.standby()), state.received());
             }
             return Ok(());
         };
@@ -224,16 +210,7 @@ impl<'r> Instance<'r> {
             self.phase = Phase::Restarting;
             return Ok(());
         }
-        let rows = session.rows(STANDBYS)?;
-        let progress = |node: &NodeName| {
-            let name = Some(settings::application_name(node, Some(timeline)));
-            let row = rows.iter().find(|row| row.get("application_name") == name)?;
-            Some((
-                node.clone(),
-                Progress { flushed: row.get("flush_lsn")?, replayed: row.get("replay_lsn")? },
-            ))
-        };
-        let standbys: BTreeMap<NodeName, Progress> = nodes.iter().filter_map(progress).collect();
+        let standbys = standbys(session, nodes, timeline)?;
         let since = if let Phase::Primary(since) = self.phase { since } else { Instant::now() };
         self.followers.update(Instant::now(), lsn, &standbys);
         (self.phase, seen.is_overdue, seen.is_promoting) =
@@ -295,13 +272,7 @@ impl<'r> Instance<'r> {
     /// The startup process ends an outdated receiver only once it has replayed all WAL, so the worker does.
     pub fn configure(&mut self, settings: &Settings, remote: &Remote<'_>) -> Result<()> {
         let values = self.write(settings, remote)?;
-        let old = self
-            .session
-            .as_mut()
-            .map(|session| session.rows(STATE))
-            .transpose()?
-            .and_then(|mut rows| rows.pop());
-        let is_new_source = old.as_ref().is_none_or(|row| row.get::<String>("primary_conninfo") != values[0]);
+        let old = self.session.as_mut().map(State::read).transpose()?;
         self.is_untouched &= settings.source.is_none();
         self.postmaster.iter().for_each(|postmaster| postmaster.signal(Signal::SIGHUP));
         self.written = Some((settings.clone(), values.clone()));
@@ -313,7 +284,7 @@ impl<'r> Instance<'r> {
             return Ok(());
         };
         let deadline = Instant::now() + PATIENCE;
-        while !session.rows(STATE)?.first().is_some_and(|row| is_in_effect(&values, row)) {
+        while !State::read(session)?.has(&values) {
             if Instant::now() > deadline {
                 return Err(Error::failed(
                     "PostgreSQL does not take its new settings; look for an error in its configuration",
@@ -321,9 +292,11 @@ impl<'r> Instance<'r> {
             }
             std::thread::sleep(Duration::from_millis(1));
         }
-        if let Some(receiver) = old.get("receiver").filter(|_| is_new_source || settings.source.is_none()) {
+        if let Some(receiver) =
+            old.receiver().filter(|_| old.conninfo() != values[0] || settings.source.is_none())
+        {
             // It may have exited by itself.
-            let _ = kill(Pid::from_raw(receiver), Signal::SIGTERM);
+            let _ = kill(receiver, Signal::SIGTERM);
         }
         Ok(())
     }
@@ -348,11 +321,4 @@ impl<'r> Instance<'r> {
         (self.phase, self.checkpointed_at) = (Phase::Promoting, None);
         Ok(())
     }
-}
-
-fn is_in_effect(values: &Values, row: &Row) -> bool {
-    settings::NAMES
-        .iter()
-        .zip(values)
-        .all(|(name, value)| value.is_none() || row.get::<String>(name) == *value)
 }

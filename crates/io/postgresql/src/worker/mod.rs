@@ -14,6 +14,7 @@ mod publisher;
 mod record;
 mod remote;
 mod slots;
+mod status;
 mod upkeep;
 
 use crate::account::Account;
@@ -32,8 +33,7 @@ use record::RecordFile;
 pub use record::note_end;
 use remote::Remote;
 use replication::{
-    Attribute, Decision, Goal, Hosts, Member, Names, Outcome, Position, Report, Reports, Server, State, Step,
-    View, forecast,
+    Attribute, Decision, Goal, Hosts, Member, Names, Position, Report, Reports, State, Step, View,
 };
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -204,9 +204,10 @@ impl Worker<'_> {
         let is_paused = |step: &Step| {
             self.failure.as_ref().is_some_and(|(it, at, _)| it == step && at.elapsed() < RETRY_PAUSE)
         };
-        let step = step
-            .or_else(|| self.record.checkpoint(&view, &self.status.report, &observation))
-            .filter(|it| !is_paused(it))?;
+        let Some(step) = step.filter(|it| !is_paused(it)) else {
+            self.record.note_progress(&view, &self.status.report, &observation);
+            return None;
+        };
         let result = self.carry_out(&step, &view, &remote);
         self.failure = result.err().map(|error| (step.clone(), Instant::now(), error.reason));
         self.failure.is_none().then_some(step)
@@ -254,25 +255,7 @@ impl Worker<'_> {
         };
         // The scheduler needs the scores at once only while it has a primary to choose.
         self.publisher.publish(&mut self.attributes, &report, score, !has_primary);
-        let is_source_starting = matches!(forecast(&view.node, &reports), Outcome::Behind(node)
-            if reports.get(&node).is_some_and(|it| it.state == State::Starting));
-        let is_replaying = match (&view.server, view.log()) {
-            (Server::Standby(standby), Some(log)) => standby.replayed < Some(log.end.lsn),
-            _ => observation.is_promoting,
-        };
-        let objection = match view.peers.iter().find(|(_, it)| it.primary().is_some()) {
-            Some((node, _)) => Some(format!("{node} is still the primary")),
-            None => replication::without_primary(
-                &view.node,
-                &reports,
-                &view.wanted.clone().unwrap_or_default(),
-                &Names::new(),
-            ),
-        };
-        let is_outdated =
-            std::fs::read_link("/proc/self/exe").is_ok_and(|it| it.to_string_lossy().ends_with(" (deleted)"));
-        self.status =
-            Status { is_outdated, report, is_working: is_replaying || is_source_starting, objection };
+        self.status = status::of(view, &reports, report, observation.is_promoting);
         self.listener.tell(&self.status);
     }
 

@@ -9,7 +9,7 @@ use crate::server::control::Control;
 use crate::server::wal::{Scan, Wal};
 use crate::server::{self, read_text};
 use agents::native::{Error, Result};
-use replication::{Condition, Lsn, Record, Report, Step, View};
+use replication::{Condition, Lsn, Record, Report, View};
 use serde::{Deserialize, Serialize};
 use std::io::ErrorKind;
 use std::path::PathBuf;
@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 
 const VERSION: u32 = 1;
 /// The interval at which the record notes how far the WAL has got.
-const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(2);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
 
 #[derive(Serialize, Deserialize)]
 struct Stored {
@@ -83,12 +83,18 @@ impl RecordFile {
         Ok(())
     }
 
-    /// Returns the step that raises `held`, if that is due. Only a record's end that is on the disk will do.
-    pub fn checkpoint(&self, view: &View, report: &Report, observation: &Observation) -> Option<Step> {
-        let record =
-            self.get().filter(|_| report.has_vote && self.stored_at.elapsed() >= CHECKPOINT_INTERVAL)?;
-        let held = if observation.flushed.is_some() { observation.replicated? } else { view.log()?.end };
-        (held > record.held).then(|| Step::Store(Record { held, ..record.clone() }))
+    /// Raises `held`, if that is due. Only a record's end that is on the disk will do.
+    pub fn note_progress(&mut self, view: &View, report: &Report, observation: &Observation) {
+        let record = self.get().filter(|_| report.has_vote && self.stored_at.elapsed() >= PROGRESS_INTERVAL);
+        let held = if observation.flushed.is_some() {
+            observation.replicated
+        } else {
+            view.log().map(|log| log.end)
+        };
+        if let Some((record, held)) = record.zip(held).filter(|(record, held)| *held > record.held) {
+            // A lower value only detects less, and a step that needs the disk reports its failure.
+            let _ = self.store(&Record { held, ..record.clone() });
+        }
     }
 }
 

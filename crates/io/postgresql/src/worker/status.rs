@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! What the worker tells an action that waits for it.
+
+use crate::channel::Status;
+use replication::{Names, Outcome, Report, Reports, Server, State, View, forecast, without_primary};
+
+/// `reports` include the member's own, which is `report`.
+pub fn of(view: &View, reports: &Reports, report: Report, is_promoting: bool) -> Status {
+    let is_source_starting = matches!(forecast(&view.node, reports), Outcome::Behind(node)
+        if reports.get(&node).is_some_and(|it| it.state == State::Starting));
+    let is_replaying = match (&view.server, view.log()) {
+        (Server::Standby(standby), Some(log)) => standby.replayed < Some(log.end.lsn),
+        _ => false,
+    };
+    let objection = match view.peers.iter().find(|(_, it)| it.primary().is_some()) {
+        _ if report.state == State::Crashed => None,
+        Some((node, _)) => Some(format!("{node} is still the primary")),
+        None => without_primary(&view.node, reports, &view.wanted.clone().unwrap_or_default(), &Names::new()),
+    };
+    let is_outdated =
+        std::fs::read_link("/proc/self/exe").is_ok_and(|it| it.to_string_lossy().ends_with(" (deleted)"));
+    Status { report, is_working: is_promoting || is_replaying || is_source_starting, objection, is_outdated }
+}
