@@ -130,7 +130,7 @@ impl Database {
     pub fn objection(&self, node: &NodeName) -> Option<String> {
         let report = self.reports.get(node)?;
         match (&report.state, self.primary()) {
-            (State::Waiting, None) => {
+            (State::Waiting, None) if report.error.is_none() => {
                 replication::without_primary(node, &self.reports, &self.wanted, &Names::new())
             }
             (State::Streaming, Some(_)) if self.is_stalled(node) => {
@@ -198,6 +198,7 @@ impl Database {
                 Some(State::Copying | State::Diverged) if report.is_some_and(|it| it.error.is_some()) => {
                     "blocked"
                 }
+                Some(State::Empty) if report.is_some_and(|it| it.system.is_some()) => "unusable",
                 Some(state) => state.name(),
             };
             let follower = follower.filter(|_| report.is_some());

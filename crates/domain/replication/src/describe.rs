@@ -30,7 +30,8 @@ pub fn describe(report: &Report) -> String {
         State::Rewinding => format!("it is being rewound{percent}"),
         State::Copying => format!("it is being copied from the primary{percent}"),
         State::Blocked(Obstacle::OtherDatabase) => {
-            "its data folder has another database, which is never replaced".to_owned()
+            "its data folder has another database, or a damaged one; for a copy, drain the node and empty it"
+                .to_owned()
         }
         State::Blocked(Obstacle::LaterEra) => {
             "it has data from a forced promotion that the primary lacks".to_owned()

@@ -83,8 +83,10 @@ mod tests {
         Members { version, names: names.split(' ').map(NodeName::from).collect(), ..Members::default() }
     }
 
+    type Points<'a> = &'a [(Timeline, u64)];
+
     /// The candidate is `a`.
-    fn outcome(votes: &[(&str, &Members, &[(Timeline, u64)])]) -> Outcome {
+    fn outcome(votes: &[(&str, &Members, Points<'_>)]) -> Outcome {
         let owned: Vec<_> =
             votes.iter().map(|&(node, members, points)| (node.into(), members, log(points))).collect();
         let votes: Vec<_> = owned.iter().map(|(node, members, log)| Vote { node, members, log }).collect();

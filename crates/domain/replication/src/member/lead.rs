@@ -42,7 +42,8 @@ impl Leadership {
         let votes =
             |node: &NodeName| *node == view.node || view.peers.get(node).is_some_and(|it| it.has_vote);
         self.is_confirmed = members.has_majority(|node| has_all(node) && votes(node));
-        let is_awaited = view.peers.values().any(|report| report.state == State::Diverged);
+        // Until then, `pg_rewind` misreads the timeline of this server, as its source and as its target.
+        let is_awaited = view.is_overdue || view.peers.values().any(|report| report.state == State::Diverged);
         if self.is_confirmed && is_awaited && !is_checkpointed(view, members) {
             return Some(Step::Checkpoint);
         }

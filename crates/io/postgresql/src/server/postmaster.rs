@@ -89,10 +89,10 @@ pub fn kill_processes(resource: &Resource) -> bool {
 }
 
 /// The shutdown's checkpoint waits for each WAL sender, and one with a full socket does not react until `wal_sender_timeout`.
-/// So this ends those that do not catch up, except for the best.
-fn end_stalled_senders(session: &mut Session) -> std::result::Result<(), Failure> {
+/// So this ends those that do not catch up, except for the best, and returns them.
+fn end_stalled_senders(session: &mut Session) -> std::result::Result<Vec<i32>, Failure> {
     let rows = session.rows("SELECT pg_current_wal_flush_lsn() AS lsn WHERE NOT pg_is_in_recovery()")?;
-    let Some(lsn) = rows.first().and_then(|row| row.get::<Lsn>("lsn")) else { return Ok(()) };
+    let Some(lsn) = rows.first().and_then(|row| row.get::<Lsn>("lsn")) else { return Ok(Vec::new()) };
     let behind = format!(
         "SELECT pid FROM pg_stat_replication WHERE flush_lsn < least('{lsn}', (SELECT max(flush_lsn) FROM pg_stat_replication))"
     );
@@ -100,7 +100,8 @@ fn end_stalled_senders(session: &mut Session) -> std::result::Result<(), Failure
     while !session.rows(&behind)?.is_empty() && Instant::now() < limit {
         std::thread::sleep(POLL_INTERVAL);
     }
-    session.rows(&format!("SELECT pg_terminate_backend(pid) FROM ({behind}) AS behind")).map(drop)
+    let ended = session.rows(&format!("SELECT pid, pg_terminate_backend(pid) FROM ({behind}) AS behind"))?;
+    Ok(ended.iter().filter_map(|row| row.get("pid")).collect())
 }
 
 fn until(limit: Instant, is_done: impl Fn() -> bool) {
@@ -114,13 +115,20 @@ pub fn shut_down(resource: &Resource, deadline: Instant) {
     let Some(postmaster) = Postmaster::find(resource) else { return };
     let limit = Instant::now() + deadline.saturating_duration_since(Instant::now()).mul_f32(0.8);
     let session = Session::open(resource, &postmaster, limit.min(Instant::now() + sql::PATIENCE));
-    // A server that hangs would use up all the time.
-    if !matches!(session.and_then(|mut session| end_stalled_senders(&mut session)), Err(Failure::Timeout)) {
-        let has_exited = || Postmaster::find(resource).is_none();
-        postmaster.signal(Signal::SIGINT);
-        until(limit, || has_exited() || Control::read(&resource.pgdata).is_ok_and(|it| it.is_shut_down));
-        until(limit.min(Instant::now() + HANDOVER_GRACE), has_exited);
-    }
+    let stalled = match session.and_then(|mut session| end_stalled_senders(&mut session)) {
+        // A server that hangs would use up all the time.
+        Err(Failure::Timeout) => return,
+        result => result.unwrap_or_default(),
+    };
+    let has_exited = || Postmaster::find(resource).is_none();
+    postmaster.signal(Signal::SIGINT);
+    until(limit, || {
+        // A sender blocks again when it tells its standby of the first signal. It may have exited just now.
+        let senders = stalled.iter().filter(|&&pid| is_server(pid, &resource.pgdata));
+        senders.for_each(|&pid| _ = kill(Pid::from_raw(pid), Signal::SIGTERM));
+        has_exited() || Control::read(&resource.pgdata).is_ok_and(|it| it.is_shut_down)
+    });
+    until(limit.min(Instant::now() + HANDOVER_GRACE), has_exited);
 }
 
 /// Tries an immediate shutdown, and then SIGKILL. Fails only if a process outlives that.

@@ -10,7 +10,7 @@ use crate::server::settings::{SLOT_PREFIX, slot_name};
 use crate::server::sql::{Row, Session};
 use agents::native::Result;
 use postgres_protocol::escape::escape_literal;
-use replication::{Lsn, Names, Server, View};
+use replication::{Lsn, Names, Server, State, View};
 use std::collections::BTreeMap;
 
 /// An idle slot may keep this much WAL, and beyond that as much as is still free. Its member then needs a copy.
@@ -53,10 +53,16 @@ impl Slots {
         let mut call = |function: &str, name: &str, rest: &str| {
             session.rows(&format!("SELECT {function}({}{rest})", escape_literal(name))).map(drop)
         };
-        let of_peers =
-            others.iter().map(|node| (slot_name(node), view.peers.get(node).map_or(Lsn(0), |it| it.redo)));
-        let needed: BTreeMap<String, Lsn> =
-            of_peers.chain([(slot_name(&view.node), own_need(resource, view))]).collect();
+        let own = own_need(resource, view);
+        let need = |node| match view.peers.get(node) {
+            // It will not use the WAL before its copy.
+            Some(report) if report.state == State::Copying && matches!(view.server, Server::Standby(_)) => {
+                own
+            }
+            report => report.map_or(Lsn(0), |it| it.redo),
+        };
+        let of_peers = others.iter().map(|node| (slot_name(node), need(node)));
+        let needed: BTreeMap<String, Lsn> = of_peers.chain([(slot_name(&view.node), own)]).collect();
         let end = match &view.server {
             Server::Standby(standby) => standby.replayed.unwrap_or_default(),
             _ => view.log().map_or(Lsn(0), |log| log.end.lsn),

@@ -3,7 +3,9 @@
 
 use super::remote::Remote;
 use super::slots::Slots;
-use crate::server::sql::Session;
+use crate::resource::Resource;
+use crate::server::Postmaster;
+use crate::server::sql::{Failure, PATIENCE, Session};
 use agents::native::{Error, Result};
 use postgres_protocol::escape::{escape_identifier, escape_literal};
 use replication::{Names, Report, Server, Stage, State, View};
@@ -29,6 +31,11 @@ const UNBLOCK_REPLAY: &str = "SELECT pg_wal_replay_resume() WHERE pg_is_in_recov
         SELECT FROM pg_stat_activity WHERE backend_type = 'startup'
         AND (wait_event_type IN ('Lock', 'BufferPin') OR wait_event LIKE 'RecoveryConflict%'))";
 
+/// A setting that needs a restart has the error "could not be applied" too, and does not hinder a reload.
+const FILE_ERRORS: &str =
+    "SELECT concat_ws(': ', sourcefile || ':' || sourceline, error) AS text FROM pg_file_settings
+    WHERE error NOT LIKE '%could not be applied' AND error NOT LIKE '%without restarting%'";
+
 #[derive(Default)]
 pub struct Upkeep {
     /// The time of the last round, and the members and the role that it was for.
@@ -47,7 +54,7 @@ impl Upkeep {
             members.chain(view.wanted.iter().flatten()).filter(|it| **it != view.node).cloned().collect();
         // A new database has no role yet. Otherwise this can wait until the failover has ended.
         let leads = report.primary().is_some_and(|it| matches!(it.stage, Stage::Confirmed | Stage::Overdue));
-        let is_settled = view.record.is_some() && (leads || report.state == State::Streaming);
+        let is_settled = leads || !matches!(report.state, State::Primary(_) | State::Candidate);
         let is_due = self.done.as_ref().is_none_or(|(at, names, led)| {
             *names != others || *led != leads || is_settled && at.elapsed() >= INTERVAL
         });
@@ -89,7 +96,24 @@ impl Upkeep {
         self.unsafe_setting = session.rows(UNSAFE_SETTING)?.first().and_then(|row| row.get("setting"));
         let slots = Slots::list(session)?;
         self.foreign_slots = slots.foreign();
-        slots.keep(session, remote.resource, view, others)
+        slots.keep(session, remote.resource, view, others)?;
+        check_configuration(session, remote.resource)
+    }
+}
+
+/// Finds what does no harm to a running server, but would stop an election or the next start.
+fn check_configuration(session: &mut Session, resource: &Resource) -> Result<()> {
+    if let Some(error) = session.rows(FILE_ERRORS)?.first().and_then(|row| row.get::<String>("text")) {
+        return Err(Error::failed(format!(
+            "its configuration cannot be reloaded, which a failover needs: {error}"
+        )));
+    }
+    let fresh = Postmaster::find(resource).map(|it| Session::open(resource, &it, Instant::now() + PATIENCE));
+    match fresh {
+        Some(Err(Failure::Refused(refusal))) if !refusal.is_transient => {
+            Err(Failure::Refused(refusal).into())
+        }
+        _ => Ok(()),
     }
 }
 
