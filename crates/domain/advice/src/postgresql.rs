@@ -193,7 +193,7 @@ impl Database {
         let copy = |node: NodeName| {
             let (report, follower) = (self.reports.get(&node), self.follower(&node));
             let state = match report.map(|report| &report.state) {
-                None => "stopped",
+                None => "absent",
                 Some(State::Streaming) if self.is_stalled(&node) => "stalled",
                 Some(State::Copying | State::Diverged) if report.is_some_and(|it| it.error.is_some()) => {
                     "blocked"

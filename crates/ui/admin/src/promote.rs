@@ -116,6 +116,11 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
 /// Returns the node's position, and the reason why it is not elected.
 fn check(database: &Database, now: &Placement, node: &NodeName) -> Result<(Position, String), Failure> {
     let root = &database.root;
+    if now.promoted.as_ref() == Some(node) && database.missing_for_commits(&now.running).is_some() {
+        let remedy =
+            "if its standbys are lost for good, stop and start the resource, and run this command again";
+        return Err(refusal(format_args!("{root} is promoted on {node}, but its commits wait; {remedy}")));
+    }
     if let Some(primary) = now.promoted.as_ref().or(database.primary().map(|(node, _)| node)) {
         return Err(refusal(format_args!(
             "{root} is promoted on {primary}; for a switchover, use 'systole move'"

@@ -122,7 +122,9 @@ fn create_role(session: &mut Session, name: &str, password: Option<&str>) -> Res
         !session.rows(&format!("SELECT FROM pg_roles WHERE rolname = {}", escape_literal(name)))?.is_empty();
     // The server gets only the verifier, so no log can show the password.
     let verifier = password.map(|it| postgres_protocol::password::scram_sha_256(it.as_bytes()));
-    let password = verifier.map(|it| format!("PASSWORD {}", escape_literal(&it))).unwrap_or_default();
+    let password = verifier
+        .map(|it| format!("PASSWORD {} VALID UNTIL 'infinity'", escape_literal(&it)))
+        .unwrap_or_default();
     let (verb, role) = (if exists { "ALTER" } else { "CREATE" }, escape_identifier(name));
     session.rows(&format!("{verb} ROLE {role} LOGIN REPLICATION {password}; GRANT EXECUTE ON FUNCTION {REWIND_FUNCTIONS} TO {role}"))?;
     Ok(())
