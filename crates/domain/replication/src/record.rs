@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a member keeps on its disk, outside the data folder (rule D2).
+//! The record that a member keeps on its disk, outside the data folder (rule D2).
 
 use crate::{Members, Position, Timeline};
 use model::NodeName;
@@ -12,15 +12,15 @@ pub struct Pledge {
     pub candidate: NodeName,
 }
 
-/// What is known of the data folder.
+/// The condition of the data folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Condition {
-    /// It has every commit that this member has confirmed.
+    /// The data has every commit that this member has confirmed.
     Complete,
-    /// It is sound, but may lack such commits.
+    /// The data is sound, but may lack such commits.
     CatchingUp,
-    /// It is being rewound or replaced, or was written without an election. Only a copy can follow an interruption.
+    /// The data is being rewound or replaced, or was written without an election. Only a copy can follow an interruption.
     Unusable,
 }
 

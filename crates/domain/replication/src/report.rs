@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a member tells the others, and the administrator, through node attributes.
+//! A member's report to the others and to the administrator, through node attributes.
 
 use crate::{Log, Lsn, Members, Pledge, Timeline, Vote};
 use model::NodeName;
@@ -45,7 +45,7 @@ pub enum Stage {
     /// The same, some seconds or more after the promotion.
     Overdue,
     Confirmed,
-    /// It is being demoted.
+    /// The primary is being demoted.
     Leaving,
 }
 
@@ -79,11 +79,11 @@ pub enum Obstacle {
     OtherDatabase,
     /// This member was promoted by force, or has followed one that was, and the primary knows nothing of that.
     LaterEra,
-    /// It has voted for this node, which has not said how that election ended.
+    /// The member has voted for this node, which has not said how that election ended.
     Pledged(NodeName),
-    /// It is not among the wanted members.
+    /// The node is not among the wanted members.
     NotListed,
-    /// Its server is a primary, but not by an election that still holds.
+    /// The server is a primary, but not by an election that still holds.
     Unelected,
 }
 
@@ -91,20 +91,20 @@ pub enum Obstacle {
 #[serde(rename_all = "kebab-case")]
 pub enum State {
     Primary(Primary),
-    /// It asks for votes, for the timeline of its pledge.
+    /// The member asks for votes, for the timeline of its pledge.
     Candidate,
     Streaming,
-    /// It has a primary, but does not stream from it.
+    /// The standby has a primary, but does not stream from it.
     Connecting,
-    /// It is a standby without a primary.
+    /// A standby without a primary.
     Waiting,
-    /// Its server does not accept connections yet.
+    /// The server does not accept connections yet.
     #[default]
     Starting,
     Crashed,
-    /// It needs a copy, and has no primary.
+    /// The member needs a copy, and has no primary.
     Empty,
-    /// It has records that the primary lacks, and waits for its rewind.
+    /// The member has records that the primary lacks, and waits for its rewind.
     Diverged,
     Rewinding,
     Copying,

@@ -33,7 +33,7 @@ fn value(node: &NodeName, reports: &Reports, accepts_loss: bool) -> Option<i64> 
         }
         // A running primary that is about to be adopted.
         (State::Waiting, None) if own.members.is_none() && own.was_primary && !own.is_frozen => Some(PRIMARY),
-        // It cannot leave the old primary, so its promotion would only fail and restart it.
+        // The standby cannot leave the old primary, so its promotion would only fail and restart it.
         (State::Waiting, None) if own.error.is_some() && !own.is_frozen => None,
         (State::Waiting, None) => match forecast(node, reports) {
             outcome if outcome.is_possible() && !is_reachable => Some(LAST_RESORT),

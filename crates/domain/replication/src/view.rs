@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a member knows when it decides.
+//! The input of a member's decision.
 
 use crate::{Log, Lsn, Members, Names, Position, Record, Reports, Timeline};
 use model::NodeName;
@@ -76,11 +76,11 @@ pub struct Standby {
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Server {
-    /// It has no process, and was not started or was stopped on request.
+    /// The server has no process, and was not started or was stopped on request.
     Stopped,
-    /// It has no process, and has ended by itself.
+    /// The server has no process, and has ended by itself.
     Crashed,
-    /// It is shutting down, is being promoted, or does not answer.
+    /// The server is shutting down, is being promoted, or does not answer.
     Busy,
     Standby(Standby),
     /// With the flushed position of each standby that streams for this timeline.

@@ -133,7 +133,7 @@ pub fn start(parameters: &Parameters) -> Result<()> {
     server::check(&action.resource)?;
     action.account.create_folder(&action.resource.pgdata)?;
     if Postmaster::find(&action.resource).is_some() {
-        // Whoever has started it, its role is for the next monitor to report.
+        // The server runs already. The next monitor reports its role.
         return monitor_with(&action).map(drop);
     }
     action.channel.kill_worker(action.deadline)?;

@@ -49,7 +49,7 @@ pub struct Status {
     pub is_outdated: bool,
 }
 
-/// What an action leaves for later ones.
+/// A marker file that an action leaves for later ones.
 #[derive(Clone, Copy)]
 pub enum Note {
     /// A promotion has failed. This outlasts the restart that follows.

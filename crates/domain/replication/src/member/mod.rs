@@ -45,7 +45,7 @@ pub struct Decision {
 /// A state and the next step.
 type Course = (State, Option<Step>);
 
-/// What a member remembers between decisions. It may lose this at any time.
+/// The state that a member keeps between decisions. It may lose this at any time.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Member {
     /// The timeline for which it asks for votes. No number is used twice.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What the OCF agents that are part of `systole` share: parameters, exit reasons and the entry point.
+//! The shared parts of the OCF agents in `systole`: parameters, exit reasons and the entry point.
 
 mod error;
 mod parameters;

@@ -54,7 +54,7 @@ impl Postmaster {
     }
 
     pub fn signal(&self, signal: Signal) {
-        // It may have just exited, which the caller finds out by looking again.
+        // The postmaster may have just exited, which the caller finds out by looking again.
         let _ = kill(self.pid, signal);
     }
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a running server says of its replication.
+//! The replication state of a running server, read by SQL.
 
 use super::settings::{self, Values};
 use super::sql::{Failure, Row, Session};

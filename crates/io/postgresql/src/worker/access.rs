@@ -23,7 +23,7 @@ struct Attempt {
 #[derive(Default)]
 pub struct Access {
     peers: BTreeMap<NodeName, Attempt>,
-    /// It runs beside the worker's loop, because a silent server takes seconds.
+    /// The probe runs beside the worker's loop, because a silent server takes seconds.
     running: Option<(NodeName, Child)>,
 }
 

@@ -41,7 +41,7 @@ pub struct Observation {
     pub error: Option<String>,
 }
 
-/// What the worker expects of the server.
+/// The state in which the worker expects the server.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Phase {
     /// The worker has just begun.
@@ -295,7 +295,7 @@ impl<'r> Instance<'r> {
         if let Some(receiver) =
             old.receiver().filter(|_| old.conninfo() != values[0] || settings.source.is_none())
         {
-            // It may have exited by itself.
+            // The receiver may have exited by itself.
             let _ = kill(receiver, Signal::SIGTERM);
         }
         Ok(())

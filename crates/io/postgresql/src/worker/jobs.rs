@@ -186,7 +186,7 @@ impl<'r> Jobs<'r> {
         device(&self.resource.pgdata).is_some_and(|own| Some(own) != device(&self.resource.state_folder()))
     }
 
-    /// It is on the data's file system, so that renaming is enough.
+    /// The folder is on the data's file system, so that renaming is enough.
     fn copy_folder(&self) -> PathBuf {
         if self.is_mount_point() { self.resource.pgdata.clone() } else { self.resource.state_folder() }
             .join(kept::COPY)

@@ -28,7 +28,7 @@ pub fn shortened(error: &str) -> String {
 
 #[derive(Default)]
 pub struct Publisher {
-    /// What decides whether an attribute has changed, as it was last sent.
+    /// Each attribute as it was last sent, without the parts whose change needs no update.
     sent: BTreeMap<Attribute, String>,
     /// The time since which an attribute differs from that.
     pending: BTreeMap<Attribute, Instant>,

@@ -55,7 +55,7 @@ impl Slots {
         };
         let own = own_need(resource, view);
         let need = |node| match view.peers.get(node) {
-            // It will not use the WAL before its copy.
+            // The member will not use the WAL before its copy.
             Some(report) if report.state == State::Copying && matches!(view.server, Server::Standby(_)) => {
                 own
             }

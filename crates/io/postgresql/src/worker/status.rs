@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What the worker tells an action that waits for it.
+//! The status that the worker sends to a waiting action.
 
 use crate::channel::Status;
 use replication::{Names, Outcome, Report, Reports, Server, State, View, forecast, without_primary};

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a server needs before others can stream from it: their role and their slots.
+//! Periodic work on a running server: the standbys' role and slots, and checks of its configuration.
 
 use super::remote::Remote;
 use super::slots::Slots;
@@ -89,6 +89,8 @@ impl Upkeep {
         leads: bool,
     ) -> Result<()> {
         remote.write_password()?;
+        // Each new primary repairs the role.
+        self.role.take_if(|_| !leads);
         if leads && self.role.as_ref() != Some(&remote.orders.password) {
             create_role(session, &remote.resource.replication_user, remote.orders.password.as_deref())?;
             self.role = Some(remote.orders.password.clone());
