@@ -9,7 +9,7 @@ use crate::paths::LabPaths;
 use crate::runner::{Cell, Results, Runner, Slot};
 use crate::stack::Stack;
 use crate::tour::{testbed::Testbed, workload::UNTRACED};
-use crate::{manual, power, vm_pair};
+use crate::{manual, power, services, vm_pair};
 use anyhow::Result;
 use fencing::Fencing;
 use sickness::Role;
@@ -29,6 +29,7 @@ pub fn run(runner: &Runner) -> Result<Results> {
         cells.extend(methods.map(|it| Cell::new(it.name(), move |slot| it.test(pair(slot, stack, it)?))));
         cells.push(power::kernel_cell(stack));
         cells.extend(manual::kernel_cells(stack));
+        cells.extend(services::kernel_cells(stack)?);
     }
     runner.run(cells)
 }

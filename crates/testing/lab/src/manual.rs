@@ -2,7 +2,7 @@
 //! `cargo xtask lab manual`: types the commands of the installation page and of the recipes, and tests the resulting clusters.
 
 mod install;
-mod page;
+pub(crate) mod page;
 mod recipe;
 
 use crate::runner::{Cell, Results, Runner};

@@ -3,6 +3,7 @@
 
 mod cluster;
 mod endurance;
+pub(crate) mod leases;
 
 use crate::manual::eventually;
 use crate::request::Request;
@@ -10,12 +11,14 @@ use crate::runner::{Cell, Results, Runner, Slot};
 use crate::stack::Stack;
 use crate::vm;
 use anyhow::{Context, Result, ensure};
-use cluster::{Cluster, Tuning};
+use cluster::Cluster;
+use leases::Tuning;
 use std::time::{Duration, SystemTime};
 
 const DEFAULTS: Tuning = Tuning { name: "defaults", token_ms: 3_000, totem: "", watchdog_s: 5 };
 /// That of the installation page.
-const LAN: Tuning = Tuning { name: "lan", token_ms: 1_000, totem: "token_coefficient: 0\n", watchdog_s: 5 };
+pub(crate) const LAN: Tuning =
+    Tuning { name: "lan", token_ms: 1_000, totem: "token_coefficient: 0\n", watchdog_s: 5 };
 /// The recommendation of `systole tune` for a quiet network.
 const LOWEST: Tuning = Tuning {
     name: "lowest",
@@ -64,7 +67,7 @@ pub fn run(runner: &Runner) -> Result<Results> {
 }
 
 fn containers<'a>(slot: &'a mut Slot, stack: &Stack, size: usize, tuning: Tuning) -> Result<&'a mut Cluster> {
-    let image = || stack.image("power", &["crmsh"], include_str!("power/image.sh"));
+    let image = || stack.image("power", &["crmsh"], leases::SCRIPT);
     slot.cluster(|paths| Cluster::boot(paths, &image()?, size, tuning, false), Cluster::set_up)
 }
 
@@ -75,7 +78,7 @@ pub(crate) fn kernel_cell(stack: &Stack) -> Cell<'_> {
             stack.image(
                 "power-vm",
                 &[&vm::PACKAGES[..], &["crmsh"]].concat(),
-                &[include_str!("power/image.sh"), vm::SCRIPT].concat(),
+                &[leases::SCRIPT, vm::SCRIPT].concat(),
             )
         };
         let cluster =
@@ -102,8 +105,7 @@ impl Fault {
             cluster.silence_bmc(&victim)?;
             let began = self.inject(cluster, &victim)?;
             let outage = cluster.until_recovered(runs)?.duration_since(began)?;
-            let history = cluster.run(&cluster.server()?, &format!("stonith_admin --history {victim}"))?;
-            ensure!(history.contains(&format!("delegate={victim}")), "not fenced by its watchdog: {history}");
+            leases::check_fenced_by_watchdog(&cluster.testbed, &cluster.server()?, &victim)?;
             cluster.restore(&[&victim])?;
             Ok((outage, cluster.margin(runs)?))
         })

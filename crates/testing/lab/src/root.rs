@@ -20,7 +20,7 @@ pub fn overlay(lower: &[&Path], upper: &Path, work: &Path, root: &Path) -> Resul
 }
 
 pub fn unmount(root: &Path) -> Result<()> {
-    dev_support::check(Command::new("umount").arg(root))
+    dev_support::check(Command::new("umount").arg("--recursive").arg(root))
 }
 
 /// Removes a file or directory tree if it exists.

@@ -8,28 +8,19 @@ mod command;
 mod course;
 mod database;
 pub mod postgres;
+mod restoration;
+mod scenarios;
 mod verdict;
 
 use crate::runner::{self, Results, Runner, Slot};
 use crate::stack::Stack;
-use anyhow::{Result, ensure};
-use cell::Cell;
-use cluster::Cluster;
+use crate::totem::Totem;
+use anyhow::{Context, Result, ensure};
+use cell::{Cell, Condition};
+use cluster::{Cluster, STEP_TIMEOUT};
 use course::Method;
-
-const PACKAGES: [&str; 11] = [
-    "crmsh",
-    "postgresql",
-    "resource-agents-paf",
-    "redis-server",
-    "mariadb-server",
-    "galera-4",
-    "rsync",
-    "bc",
-    "gawk",
-    "sudo",
-    "iputils-arping",
-];
+use database::Database;
+pub(crate) use scenarios::kernel_cells;
 
 /// An asynchronous replica lacks a row only if a write has met a short window, so one run by hand may lose none.
 const CONTROL_RUNS: usize = 3;
@@ -39,39 +30,52 @@ pub struct Options {
     /// Interrupt each command with every fault, not with one for each database
     #[arg(long)]
     full: bool,
+    #[command(flatten)]
+    scenarios: scenarios::Options,
 }
 
 pub fn run(runner: &Runner, options: &Options) -> Result<Results> {
-    runner.run(cell::all(options.full).into_iter().map(|cell| {
+    let crossed = cell::all(options.full).into_iter().map(|cell| {
         let new = runner::Cell::new(cell, move |slot| run_cell(slot, &runner.stack, cell));
         if cell.fault.is_some() {
             new
         } else {
             new.sharing(format!("{:?} {:?}", cell.database, cell.condition))
         }
-    }))
+    });
+    // Those cells judge Systole's own answers.
+    let crossed = crossed.filter(|_| !runner.stack.is_debian());
+    runner.run(crossed.chain(scenarios::cells(runner, &options.scenarios)?))
 }
 
-fn image(stack: &Stack, kind: &str, packages: &[&str], script: &str) -> Result<String> {
-    let script = [include_str!("tour/agents.sh"), include_str!("services/image.sh"), script].concat();
-    stack.image(kind, &[&PACKAGES[..], packages].concat(), &script)
+/// Corosync's idle rotations after each of the agents' updates would take a tenth of the host.
+fn totem() -> Result<Totem> {
+    "seqno_unchanged_const=3".parse()
 }
 
 fn cluster<'a>(slot: &'a mut Slot, stack: &Stack, cell: Cell) -> Result<&'a mut Cluster> {
-    // Corosync's idle rotations after each of the agents' updates would take a tenth of the host.
-    let totem = "seqno_unchanged_const=3".parse()?;
     slot.cluster(
         |paths| {
-            Cluster::boot(paths, &image(stack, "databases", &[], "")?, cell.database, &totem, client::PATIENT)
+            let machines = Cluster::machines(&cell.database.image(stack, "", &[], "")?);
+            Cluster::boot(paths, machines, cell.database, &totem()?, client::PATIENT)
         },
         Cluster::set_up,
     )
 }
 
 fn run_cell(slot: &mut Slot, stack: &Stack, cell: Cell) -> Result<String> {
-    let (course, answers) = course::run(cluster(slot, stack, cell)?, cell, Method::Systole)?;
+    let tested = cluster(slot, stack, cell)?;
+    let (course, answers) = course::run(tested, cell, Method::Systole)?;
     runner::verdict(course.summary(), verdict::problems(&course, &answers))?;
-    if course.lost > 0 || !verdict::is_reusable(&course) {
+    let is_reusable = cell.fault.is_none() && course.lost == 0 && verdict::is_reusable(&course);
+    if cell.database == Database::Native {
+        // The next degraded cell needs the broken link, and its replica lacks rows for that long.
+        let stays_degraded = is_reusable && cell.condition == Condition::Degraded;
+        if !stays_degraded {
+            tested.restore(STEP_TIMEOUT).and_then(|()| tested.compare_rows()).context(course.summary())?;
+        }
+    }
+    if !is_reusable {
         slot.discard();
     }
     if course.lost == 0 {

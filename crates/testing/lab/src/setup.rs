@@ -26,6 +26,9 @@ pub struct Setup {
     /// Add a shared disk of this size, as /dev/shared
     #[arg(long, value_name = "MEGABYTES")]
     pub disk: Option<u32>,
+    /// Give each container a file system of this size for /srv, which it can fill
+    #[arg(long, value_name = "MEGABYTES")]
+    pub srv: Option<u32>,
     /// The timeout of /dev/watchdog, after which a machine is reset
     #[arg(long, value_name = "SECONDS", default_value_t = WATCHDOG_S)]
     pub watchdog: u32,
@@ -35,7 +38,15 @@ impl Setup {
     /// Machines of one image that are all members, with the defaults of `up`.
     pub fn new(image: &str, machines: usize) -> Setup {
         let images = vec![image.to_owned(); machines];
-        Setup { images, members: None, token: TOKEN_MS, corosync: None, disk: None, watchdog: WATCHDOG_S }
+        Setup {
+            images,
+            members: None,
+            token: TOKEN_MS,
+            corosync: None,
+            disk: None,
+            srv: None,
+            watchdog: WATCHDOG_S,
+        }
     }
 
     pub fn verify(&self) -> Result<()> {
@@ -60,6 +71,7 @@ impl Setup {
         add("token", Some(self.token.to_string()));
         add("corosync", self.corosync.as_ref().map(|file| file.display().to_string()));
         add("disk", self.disk.map(|megabytes| megabytes.to_string()));
+        add("srv", self.srv.map(|megabytes| megabytes.to_string()));
         add("watchdog", Some(self.watchdog.to_string()));
         all
     }
@@ -128,7 +140,7 @@ mod tests {
 
     #[test]
     fn arguments_say_what_the_setup_is() {
-        let all = "a b c --members 2 --token 500 --corosync /x --disk 64 --watchdog 9";
+        let all = "a b c --members 2 --token 500 --corosync /x --disk 64 --srv 32 --watchdog 9";
         let setup = read(&all.split(' ').collect::<Vec<_>>());
         assert_eq!(setup.arguments().join(" "), all);
         let few = read(&["a"]);

@@ -56,6 +56,11 @@ impl Stack {
         }
     }
 
+    /// Returns the file of Systole's package, also for Debian's Pacemaker, which then takes agents from the newest.
+    pub fn systole_package(&self) -> Result<String> {
+        if self.is_debian() { newest_package() } else { self.package() }
+    }
+
     /// Returns the files of the empty packages beside Systole's. Only images that name them have them, because they hide
     /// Debian's packages from `apt-get download`.
     pub fn empty_packages(&self) -> Result<Vec<String>> {

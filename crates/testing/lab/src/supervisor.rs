@@ -151,6 +151,7 @@ fn install(
         let layers = vec![image::layer(paths, image), image::layer(paths, base::NAME)];
         let mut hardware = Hardware { vm: None, layers, binds, group: group.below(&name), files, name };
         hardware.install(&setup.hosts(), (number <= setup.members()).then_some(&corosync), disk)?;
+        setup.srv.map_or(Ok(()), |megabytes| hardware.separate_srv(megabytes))?;
         hardware.vm = Vm::of(paths, &hardware.name);
         Ok(Arc::new(Machine::new(hardware, Arc::clone(trace))))
     };

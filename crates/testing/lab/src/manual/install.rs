@@ -35,8 +35,15 @@ pub(super) fn boot(paths: &LabPaths, stack: &Stack) -> Result<Testbed> {
     )?;
     image::ensure_made(paths, &image::Options::new(BMC_IMAGE, &["openipmi"], include_str!("bmc.sh")))?;
     let images = [name, name, name, BMC_IMAGE].map(str::to_owned).to_vec();
-    let setup =
-        Setup { images, members: Some(3), token: 0, corosync: None, disk: None, watchdog: WATCHDOG_S };
+    let setup = Setup {
+        images,
+        members: Some(3),
+        token: 0,
+        corosync: None,
+        disk: None,
+        srv: None,
+        watchdog: WATCHDOG_S,
+    };
     Testbed::boot(paths, &setup, &UNTRACED)
 }
 

@@ -4,18 +4,20 @@
 use super::STEP_TIMEOUT;
 use crate::recipes;
 use crate::tour::testbed::Testbed;
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 
 const FAILED_NODE: &str = "the failed node";
 const PASSWORD_PROMPTS: [&str; 2] = ["passwd ", "pcs host auth "];
 const INSTALL_COMMAND: &str = "apt install ";
 
-pub(super) struct Block {
+pub(crate) struct Block {
+    /// The title of its section.
+    heading: String,
     nodes: String,
     script: String,
 }
 
-pub(super) struct Page {
+pub(crate) struct Page {
     pub setup: Vec<Block>,
     /// The steps after a failed node has booted.
     pub repair: Vec<Block>,
@@ -26,13 +28,25 @@ impl Page {
         let file = dev_support::root().join(format!("docs/{name}.md"));
         let text =
             std::fs::read_to_string(&file).with_context(|| format!("cannot read {}", file.display()))?;
-        let blocks = text.split("```").filter_map(|block| block.strip_prefix("sh\n# On ")?.split_once('\n'));
-        let blocks = blocks.map(|(nodes, script)| Block {
-            nodes: nodes.to_owned(),
-            script: with_installation_joined(&recipes::adapted(script)),
+        let blocks = text.split("\n## ").flat_map(|section| {
+            let heading = section.lines().next().unwrap_or_default();
+            let blocks =
+                section.split("```").filter_map(|block| block.strip_prefix("sh\n# On ")?.split_once('\n'));
+            blocks.map(|(nodes, script)| Block {
+                heading: heading.to_owned(),
+                nodes: nodes.to_owned(),
+                script: with_installation_joined(&recipes::adapted(script)),
+            })
         });
         let (repair, setup) = blocks.partition(|block| block.nodes == FAILED_NODE);
         Ok(Page { setup, repair })
+    }
+
+    /// Leaves out the set-up's blocks outside this section.
+    pub fn section(mut self, heading: &str) -> Result<Page> {
+        self.setup.retain(|block| block.heading == heading);
+        ensure!(!self.setup.is_empty(), "the page has no commands under '{heading}'");
+        Ok(self)
     }
 
     pub fn packages(&self) -> Vec<&str> {

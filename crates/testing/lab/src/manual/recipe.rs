@@ -4,6 +4,7 @@
 use super::page::Page;
 use super::{STEP_TIMEOUT, eventually, host_of, until_online};
 use crate::paths::LabPaths;
+use crate::power::{LAN, leases};
 use crate::recipes;
 use crate::request::Request;
 use crate::runner::Cell;
@@ -17,6 +18,10 @@ use std::time::Duration;
 
 pub(super) struct Recipe {
     name: &'static str,
+    /// The section with the set-up; `None` if the page has no other commands.
+    section: Option<&'static str>,
+    /// The cluster has leases, and the serving node loses its BMC together with its power.
+    has_leases: bool,
     pub needs_kernel: bool,
     /// The resource whose node serves the clients.
     front: &'static str,
@@ -32,19 +37,36 @@ pub(super) struct Recipe {
     operations: &'static [&'static str],
 }
 
-pub(super) static ALL: [Recipe; 4] = [
+const PAF: Recipe = Recipe {
+    name: "paf",
+    section: None,
+    has_leases: false,
+    needs_kernel: false,
+    front: "vip",
+    client: None,
+    write: "runuser -u postgres -- psql -c \"CREATE TABLE IF NOT EXISTS t (n int); INSERT INTO t VALUES ($n)\"",
+    read: "runuser -u postgres -- psql -Atc 'SELECT n FROM t'",
+    is_replica: None,
+    operations: &[],
+};
+
+const POSTGRESQL: Recipe = Recipe { name: "postgresql", section: Some("Set it up"), ..PAF };
+
+pub(super) static ALL: [Recipe; 6] = [
     Recipe {
-        name: "postgresql",
-        needs_kernel: false,
-        front: "vip",
-        client: None,
-        write: "runuser -u postgres -- psql -c \"CREATE TABLE IF NOT EXISTS t (n int); INSERT INTO t VALUES ($n)\"",
-        read: "runuser -u postgres -- psql -Atc 'SELECT n FROM t'",
-        is_replica: None,
-        operations: &[],
+        operations: &[
+            "systole move --yes db-clone",
+            "systole node drain --yes $here; systole node undrain --yes $here",
+            "systole restart --yes --rolling db-clone",
+        ],
+        ..POSTGRESQL
     },
+    Recipe { has_leases: true, ..POSTGRESQL },
+    PAF,
     Recipe {
         name: "galera",
+        section: None,
+        has_leases: false,
         needs_kernel: false,
         front: "vip",
         client: None,
@@ -55,6 +77,8 @@ pub(super) static ALL: [Recipe; 4] = [
     },
     Recipe {
         name: "nfs",
+        section: None,
+        has_leases: false,
         needs_kernel: true,
         front: "vip",
         client: Some(WITNESS),
@@ -72,6 +96,8 @@ pub(super) static ALL: [Recipe; 4] = [
     },
     Recipe {
         name: "gfs2",
+        section: None,
+        has_leases: false,
         needs_kernel: true,
         front: "files",
         client: None,
@@ -101,19 +127,29 @@ fn until_all_stay_up(testbed: &mut Testbed) -> Result<()> {
 
 impl Recipe {
     fn page(&self) -> Result<Page> {
-        Page::read(&format!("recipe-{}", self.name))
+        let page = Page::read(&format!("recipe-{}", self.name))?;
+        match self.section {
+            Some(heading) => page.section(heading),
+            None => Ok(page),
+        }
     }
 
     pub fn cell<'a>(&'a self, stack: &'a Stack) -> Cell<'a> {
-        Cell::new(self.name, |slot| self.test(slot.cluster(|paths| self.boot(paths, stack), |_| Ok(()))?))
+        let name = format!("{}{}", self.name, if self.has_leases { "-cord" } else { "" });
+        Cell::new(name, |slot| self.test(slot.cluster(|paths| self.boot(paths, stack), |_| Ok(()))?))
     }
 
     fn boot(&self, paths: &LabPaths, stack: &Stack) -> Result<Testbed> {
         let page = self.page()?;
         let items = [vec!["crmsh"], page.packages()].concat();
-        let script =
-            [include_str!("../tour/agents.sh"), include_str!("recipe.sh"), &recipes::adapt_installed(), "\n"]
-                .concat();
+        let script = [
+            include_str!("../tour/agents.sh"),
+            include_str!("recipe.sh"),
+            leases::SCRIPT,
+            &recipes::adapt_installed(),
+            "\n",
+        ]
+        .concat();
         if self.needs_kernel {
             return vm_pair::boot(
                 paths,
@@ -123,6 +159,9 @@ impl Recipe {
             );
         }
         let image = stack.image(self.name, &items, &script)?;
+        if self.has_leases {
+            return leases::boot(paths, &image, 3, LAN);
+        }
         Testbed::boot(paths, &Setup { token: TOKEN_MS, ..Setup::new(&image, 3) }, &UNTRACED)
     }
 
@@ -133,7 +172,12 @@ impl Recipe {
         let fencing =
             "cibadmin -C -o resources -X '<primitive id=\"power\" class=\"stonith\" type=\"fence_lab\"/>'
                        crm_attribute -n load-threshold -v 10000%";
-        testbed.run("node1", fencing)?;
+        if self.has_leases {
+            leases::enable(testbed, LAN, false, "")?;
+            leases::until_held(testbed)?;
+        } else {
+            testbed.run("node1", fencing)?;
+        }
         page.setup.iter().try_for_each(|block| block.run(testbed))?;
         let mut written = 0;
         let mut here = self.write_to_all(testbed, &mut written)?;
@@ -143,9 +187,7 @@ impl Recipe {
             testbed.run_within(2 * STEP_TIMEOUT, &here, &format!("exec >&2; here={here}; {operation}"))?;
             here = self.write_to_all(testbed, &mut written)?;
         }
-        // Its fencing switches it on again.
-        testbed.ask(&Request::Crash(here.clone()))?;
-        self.write(testbed, &mut written)?;
+        self.cut_power(testbed, &here, &mut written)?;
         until_all_stay_up(testbed)?;
         page.repair.iter().try_for_each(|block| block.run_on(testbed, &here))?;
         self.write_to_all(testbed, &mut written)?;
@@ -156,6 +198,23 @@ impl Recipe {
             "all {written} writes are there after {} operations and a power cut; {here} has returned",
             self.operations.len()
         ))
+    }
+
+    /// Cuts a node's power, writes without it, and has it powered on again.
+    fn cut_power(&self, testbed: &mut Testbed, node: &str, written: &mut usize) -> Result<()> {
+        if self.has_leases {
+            testbed
+                .until_run(node, "systole status || true", |text| text.contains("counts as fenced within"))?;
+            leases::silence_bmc(testbed, node)?;
+        }
+        testbed.ask(&Request::Crash(node.to_owned()))?;
+        self.write(testbed, written)?;
+        // A fence device that works has switched it on already.
+        if self.has_leases {
+            leases::check_fenced_by_watchdog(testbed, &testbed.other(&[node])?, node)?;
+            leases::plug_in(testbed, node)?;
+        }
+        Ok(())
     }
 
     /// Stores the next number, and reads all back.

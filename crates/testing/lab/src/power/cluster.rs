@@ -1,26 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A cluster like the manual's first: a BMC for each node, the watchdog as second level, and leases.
+//! A cluster with leases, and a service whose writes the host dates.
 
-use crate::manual::{STEP_TIMEOUT, until_online};
+use super::leases::{self, Tuning};
+use crate::manual::STEP_TIMEOUT;
 use crate::paths::LabPaths;
 use crate::request::Request;
-use crate::setup::{self, Setup};
 use crate::tour::testbed::Testbed;
-use crate::tour::workload::UNTRACED;
-use crate::{names, wait};
+use crate::wait;
 use anyhow::{Context, Result, ensure};
-use std::fmt::Write as _;
 use std::time::{Duration, SystemTime};
-
-/// The timeouts of a cluster.
-#[derive(Clone, Copy)]
-pub(super) struct Tuning {
-    pub name: &'static str,
-    pub token_ms: u32,
-    /// Further settings of `totem`.
-    pub totem: &'static str,
-    pub watchdog_s: u32,
-}
 
 /// One run of the service, by the host's clock.
 #[derive(Debug)]
@@ -44,48 +32,13 @@ impl Cluster {
         tuning: Tuning,
         is_virtual: bool,
     ) -> Result<Cluster> {
-        let members = Vec::from_iter((1..=size).map(|number| (number, names::node(number))));
-        let totem = format!("totem {{\n{}", tuning.totem);
-        let corosync_conf =
-            setup::corosync_conf(tuning.token_ms, &members, None).replace("totem {\n", &totem);
-        let setup = Setup { watchdog: tuning.watchdog_s, ..Setup::new(image, size) };
-        Ok(Cluster {
-            testbed: Testbed::boot_with(paths, setup, &corosync_conf, &UNTRACED)?,
-            tuning,
-            is_virtual,
-        })
+        Ok(Cluster { testbed: leases::boot(paths, image, size, tuning)?, tuning, is_virtual })
     }
 
     pub fn set_up(&mut self) -> Result<()> {
-        let testbed = &self.testbed;
-        std::fs::create_dir(testbed.shared.join("writes"))?;
-        until_online(testbed)?;
-        // A container's watchdog takes no ioctl.
-        let (timeout_s, options) = (self.tuning.watchdog_s, if self.is_virtual { "" } else { "-T" });
-        let enable = format!(
-            "systemctl stop corosync; printf '%s\\n' SBD_WATCHDOG_TIMEOUT={timeout_s} SBD_OPTS={options} > /etc/default/sbd
-             systemctl --quiet enable systole-sbd; sync"
-        );
-        for script in ["systemctl stop pacemaker", &enable, "systemctl start --no-block pacemaker"] {
-            testbed.members().iter().try_for_each(|node| self.run(node, script).map(drop))?;
-        }
-        until_online(testbed)?;
-        let (mut site, mut levels) = (String::new(), "fencing_topology".to_owned());
-        for node in testbed.members() {
-            let _ = writeln!(
-                site,
-                "primitive power-{node} stonith:fence_bmc params plug={node} pcmk_host_list={node} op monitor interval=60s"
-            );
-            let _ = write!(levels, " {node}: power-{node} watchdog");
-        }
-        let _ = writeln!(
-            site,
-            "primitive watchdog stonith:fence_watchdog\n{levels}
-             primitive writer systemd:writer op monitor interval=60s meta resource-stickiness=100
-             property stonith-watchdog-timeout=60s fencing-watchdog-lease=true load-threshold=10000%"
-        );
-        std::fs::write(testbed.shared.join("site.crm"), site.replace("\n             ", "\n"))?;
-        self.run("node1", "systole config apply --yes /lab/site.crm")?;
+        std::fs::create_dir(self.testbed.shared.join("writes"))?;
+        let writer = "primitive writer systemd:writer op monitor interval=60s meta resource-stickiness=100";
+        leases::enable(&self.testbed, self.tuning, self.is_virtual, writer)?;
         self.until_whole()
     }
 
@@ -95,10 +48,7 @@ impl Cluster {
 
     /// Waits until all nodes are online with leases, and the service runs.
     pub fn until_whole(&self) -> Result<()> {
-        until_online(&self.testbed)?;
-        for node in self.testbed.members() {
-            self.testbed.until_run(node, "cat /run/sbd.lease", |report| report.contains("wait="))?;
-        }
+        leases::until_held(&self.testbed)?;
         self.run("node1", "crm_resource --cleanup; crm_resource --wait")?;
         let since = SystemTime::now();
         wait::until("a write", STEP_TIMEOUT, || {
@@ -144,16 +94,13 @@ impl Cluster {
     }
 
     pub fn silence_bmc(&self, node: &str) -> Result<()> {
-        Ok(std::fs::write(self.testbed.shared.join(format!("dead-{node}")), "")?)
+        leases::silence_bmc(&self.testbed, node)
     }
 
     /// Mends the network, the BMCs and the power of these nodes.
     pub fn restore(&self, nodes: &[&str]) -> Result<()> {
         self.testbed.ask(&Request::Heal)?;
-        for node in nodes {
-            std::fs::remove_file(self.testbed.shared.join(format!("dead-{node}")))?;
-            self.testbed.ask(&Request::Boot((*node).to_owned()))?;
-        }
+        nodes.iter().try_for_each(|node| leases::plug_in(&self.testbed, node))?;
         self.until_whole()
     }
 

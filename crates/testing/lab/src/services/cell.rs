@@ -56,10 +56,13 @@ impl fmt::Display for Cell {
     }
 }
 
-/// Unless `is_full`, the faults in the middle of a command take turns, so that each pair occurs with one database.
+/// Unless `is_full`, the faults in the middle of a command take turns, so that each pair occurs with the native
+/// agent and with one other database.
 pub(super) fn all(is_full: bool) -> Vec<Cell> {
     let mut cells = Vec::new();
-    for (column, database) in Database::ALL.into_iter().enumerate() {
+    for database in Database::ALL {
+        // The native agent comes first, and has every pair.
+        let column = (database as usize).checked_sub(1);
         for condition in [Condition::Healthy, Condition::Degraded] {
             let cell = |command, fault| Cell { condition, command, fault, database };
             cells.extend(Fault::ALL.map(|fault| cell(None, Some(fault))));
@@ -67,9 +70,10 @@ pub(super) fn all(is_full: bool) -> Vec<Cell> {
             for (row, command) in
                 Command::ALL.into_iter().enumerate().filter(|(_, it)| *it != Command::Refresh)
             {
-                let turn = Fault::ALL[(row + column) % Fault::ALL.len()];
+                let has_turn =
+                    |fault| column.is_none_or(|it| fault == Fault::ALL[(row + it) % Fault::ALL.len()]);
                 let is_sampled = condition == Condition::Healthy && command.is_operation();
-                let faults = Fault::ALL.into_iter().filter(|fault| is_full || is_sampled && *fault == turn);
+                let faults = Fault::ALL.into_iter().filter(|fault| is_full || is_sampled && has_turn(*fault));
                 cells.extend(faults.map(|fault| cell(Some(command), Some(fault))));
             }
         }
@@ -83,13 +87,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_fault_interrupts_each_operation_on_one_database() {
+    fn each_fault_interrupts_each_operation_on_two_databases() {
         for command in Command::ALL.into_iter().filter(|command| command.is_operation()) {
             for fault in Fault::ALL {
                 let is_pair = |cell: &Cell| (cell.command, cell.fault) == (Some(command), Some(fault));
                 assert_eq!(
                     [false, true].map(|is_full| all(is_full).into_iter().filter(is_pair).count()),
-                    [1, 8]
+                    [2, 10]
                 );
             }
         }

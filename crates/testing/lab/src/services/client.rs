@@ -32,11 +32,13 @@ pub(super) const PATIENT: Pace =
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Acknowledged {
     pub row: u64,
-    /// On the trace's clock.
+    /// When the client began this write, on the trace's clock.
+    pub sent_at: Duration,
     pub at: Duration,
 }
 
-/// The client writes until it is dropped.
+/// The client writes until its last clone is dropped.
+#[derive(Clone)]
 pub(super) struct Client(Arc<Mutex<Vec<Acknowledged>>>);
 
 impl Client {
@@ -54,8 +56,12 @@ impl Client {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
+    pub fn last(&self) -> Option<Acknowledged> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).last().copied()
+    }
+
     pub fn has_written_since(&self, since: Duration) -> bool {
-        self.acknowledged().last().is_some_and(|last| last.at > since)
+        self.last().is_some_and(|last| last.at > since)
     }
 }
 
@@ -64,8 +70,13 @@ fn write(mut console: Command, database: Database, pace: Pace, log: &Weak<Mutex<
     for row in 1.. {
         let Some(log) = log.upgrade() else { return };
         session = session.or_else(|| Session::open(&mut console).ok());
+        let sent_at = trace::now();
         if session.as_mut().is_some_and(|session| session.commit(&database.insert(row), pace.timeout)) {
-            log.lock().unwrap_or_else(PoisonError::into_inner).push(Acknowledged { row, at: trace::now() });
+            log.lock().unwrap_or_else(PoisonError::into_inner).push(Acknowledged {
+                row,
+                sent_at,
+                at: trace::now(),
+            });
             std::thread::sleep(pace.interval);
         } else {
             session = None;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Three members with a database, and a fourth machine with the client.
+//! The members with a database, and a last machine with the client.
 
 use super::cell::{Condition, Fault};
 use super::client::{Client, Pace, WRITE_TIMEOUT};
@@ -15,8 +15,6 @@ use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime};
-
-const CLIENT: &str = "node4";
 
 /// The agent `pgsql` starts no former primary until its administrator has removed this file.
 const PGSQL_LOCK: &str = "/var/lib/postgresql/tmp/PGSQL.lock";
@@ -55,23 +53,31 @@ pub(super) struct Cluster {
     pub testbed: Testbed,
     /// Those of the last cell; `None` before the first.
     pub roles: Option<Roles>,
-    database: Database,
+    pub database: Database,
+    /// The nodes that run the database.
+    pub members: Vec<String>,
 }
 
 impl Cluster {
     /// Boots the machines and starts the client, but prepares nothing.
     pub fn boot(
         paths: &LabPaths,
-        image: &str,
+        setup: Setup,
         database: Database,
         totem: &Totem,
         pace: Pace,
     ) -> Result<Cluster> {
-        let setup = Setup { members: Some(3), token: 3000, ..Setup::new(image, 4) };
         let corosync_conf = totem.apply(&setup.corosync_conf());
         let testbed = Testbed::boot_with(paths, setup, &corosync_conf, &UNTRACED)?;
-        let client = Client::start(testbed.inside(CLIENT)?, database, pace);
-        Ok(Cluster { client, testbed, roles: None, database })
+        std::fs::write(testbed.shared.join("faults.sh"), include_str!("faults.sh"))?;
+        let client = Client::start(testbed.inside(&testbed.remotes()[0])?, database, pace);
+        let members = testbed.members()[..3].to_vec();
+        Ok(Cluster { client, testbed, roles: None, database, members })
+    }
+
+    /// The usual machines: three members and the client's.
+    pub fn machines(image: &str) -> Setup {
+        Setup { members: Some(3), token: 3000, ..Setup::new(image, 4) }
     }
 
     /// Starts the database, and waits until it replicates to all members and its monitors have run.
@@ -117,7 +123,7 @@ impl Cluster {
     }
 
     /// `None` stands for no score, and for `-INFINITY`.
-    fn promotion_score(&self, node: &str) -> Option<i64> {
+    pub fn promotion_score(&self, node: &str) -> Option<i64> {
         let query = format!("crm_attribute --quiet --node {node} --name master-db --lifetime");
         self.testbed.run(node, &format!("{query} reboot || {query} forever")).ok()?.trim().parse().ok()
     }
@@ -170,35 +176,29 @@ impl Cluster {
 
     /// Whether the last acknowledged row arrives on all members.
     pub fn is_replicating(&self) -> bool {
-        let Some(last) = self.client.acknowledged().pop() else { return false };
+        let Some(last) = self.client.last() else { return false };
         std::thread::sleep(Duration::from_secs(1));
-        self.testbed.members().iter().all(|node| self.rows(node).is_ok_and(|rows| rows.contains(&last.row)))
+        self.members.iter().all(|node| self.rows(node).is_ok_and(|rows| rows.contains(&last.row)))
     }
 
-    /// Counts the acknowledged rows that the database lacks. If it is down, that takes the repairs of an administrator.
+    /// Counts the acknowledged rows that the database lacks. If it is down, that takes the repairs of an administrator,
+    /// except under the native agent.
     pub fn lost_rows(&mut self, roles: &Roles) -> Result<usize> {
         if !self.testbed.read_trace()?.runs("vip").is_empty() {
             return self.missing_rows();
         }
-        self.repair(roles).context("the rows cannot be counted, since the database does not come back")?;
+        let repaired = match self.database {
+            Database::Native => self.restore(STEP_TIMEOUT),
+            _ => self.repair(roles),
+        };
+        repaired.context("the rows cannot be counted, since the database does not come back")?;
         self.missing_rows()
     }
 
     /// Removes every fault, and whatever keeps the cluster from starting the database. It chooses the primary itself.
     fn repair(&mut self, roles: &Roles) -> Result<()> {
-        self.testbed.note(&["step", "repair"]);
-        self.testbed.ask(&Request::Heal)?;
-        self.testbed.ask(&Request::Boot(roles.primary.clone()))?;
-        for node in self.testbed.members() {
-            let script =
-                format!("nft 'table ip replication; delete table ip replication'; rm -f {PGSQL_LOCK}");
-            self.testbed.until_run(
-                node,
-                &format!("{script}; crm_standby --node {node} --update off"),
-                |_| true,
-            )?;
-        }
-        self.testbed.until_online()?;
+        self.remove_faults(STEP_TIMEOUT)?;
+        self.testbed.run_all(&[1, 2, 3], |_| format!("rm -f {PGSQL_LOCK}"))?;
         self.testbed
             .run(&roles.successor, "crm_resource --resource db-clone --clear; crm_resource --cleanup")?;
         // An instance may answer before the cluster has chosen the one that stays.
@@ -215,9 +215,9 @@ impl Cluster {
         Ok(acknowledged.iter().filter(|it| !rows.contains(&it.row)).count())
     }
 
-    fn rows(&self, host: &str) -> Result<BTreeSet<u64>> {
+    pub fn rows(&self, host: &str) -> Result<BTreeSet<u64>> {
         let script = format!("echo '{}' | {}", self.database.select_all(), self.database.console(host));
-        let output = self.testbed.run_within(2 * WRITE_TIMEOUT, CLIENT, &script)?;
+        let output = self.testbed.run_within(2 * WRITE_TIMEOUT, &self.testbed.remotes()[0], &script)?;
         output
             .split_whitespace()
             .map(|row| row.parse().with_context(|| format!("{host}: {output}")))

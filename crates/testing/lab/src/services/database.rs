@@ -2,6 +2,8 @@
 //! The databases: their configuration, their client and their replication link.
 
 use crate::recipes;
+use crate::stack::Stack;
+use anyhow::Result;
 
 /// The cluster's address, through which the client writes.
 pub(super) const ADDRESS: &str = "10.99.0.100";
@@ -9,8 +11,13 @@ pub(super) const ADDRESS: &str = "10.99.0.100";
 /// The longer of the database's two monitor intervals.
 pub(super) const MONITOR_INTERVAL_S: u64 = 6;
 
+/// For the agents that keep no replication slots.
+const KEPT_WAL: &str = "wal_keep_size = 64MB";
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Database {
+    /// PostgreSQL under `ocf:systole:postgresql`.
+    Native,
     /// PostgreSQL under `pgsqlms`. A commit waits for either standby.
     Paf,
     /// PostgreSQL under `pgsql`, which chooses one synchronous standby.
@@ -20,10 +27,12 @@ pub(super) enum Database {
 }
 
 impl Database {
-    pub const ALL: [Database; 4] = [Database::Paf, Database::Pgsql, Database::Galera, Database::Redis];
+    pub const ALL: [Database; 5] =
+        [Database::Native, Database::Paf, Database::Pgsql, Database::Galera, Database::Redis];
 
     pub fn name(self) -> &'static str {
         match self {
+            Database::Native => "postgresql",
             Database::Paf => "paf",
             Database::Pgsql => "pgsql",
             Database::Galera => "galera",
@@ -32,16 +41,46 @@ impl Database {
     }
 
     pub fn is_recipe(self) -> bool {
-        matches!(self, Database::Paf | Database::Galera)
+        matches!(self, Database::Native | Database::Paf | Database::Galera)
     }
 
-    /// Returns input for `crm configure`, with the resources `db`, `db-clone` and `vip`. The paths are those of `image.sh`.
+    /// Whether an acknowledged row is on a second node.
+    pub fn is_synchronous(self) -> bool {
+        self != Database::Redis
+    }
+
+    /// Builds an image with the database, further packages and a further script, and returns its name. Its `kind` must
+    /// differ with those two.
+    pub fn image(self, stack: &Stack, kind: &str, packages: &[&str], script: &str) -> Result<String> {
+        let (mut name, mut items, own) = match self {
+            Database::Galera | Database::Redis => (
+                format!("databases{kind}"),
+                vec!["redis-server", "mariadb-server", "galera-4", "rsync"],
+                include_str!("image.sh"),
+            ),
+            _ => (
+                format!("postgres{kind}"),
+                vec!["postgresql", "resource-agents-paf"],
+                include_str!("postgres.sh"),
+            ),
+        };
+        let agents;
+        if self == Database::Native && stack.is_debian() {
+            agents = format!("{}:/root/systole.deb", stack.systole_package()?);
+            items.push(&agents);
+            name += &format!("-of-{}", stack.paths().name());
+        }
+        let items = [&["crmsh", "bc", "gawk", "sudo", "iputils-arping"], &items[..], packages].concat();
+        stack.image(&name, &items, &[include_str!("../tour/agents.sh"), own, script].concat())
+    }
+
+    /// Returns input for `crm configure`, with the resources `db`, `db-clone` and `vip`. The paths are those of the image.
     pub fn configuration(self) -> String {
         let resources = match self {
+            Database::Native => recipes::adapted(recipes::postgresql())
+                .replace("/var/lib/postgresql/15/main", "/srv/pg bindir=/opt/pg"),
             // The version of PostgreSQL is that of the lab's Debian release.
-            Database::Paf => {
-                recipes::adapted(recipes::POSTGRESQL).replace("/usr/lib/postgresql/15/bin", "/opt/pg")
-            }
+            Database::Paf => recipes::adapted(recipes::PAF).replace("/usr/lib/postgresql/15/bin", "/opt/pg"),
             Database::Galera => recipes::adapted(recipes::GALERA),
             Database::Pgsql => replicated(&format!(
                 "pgsql params pgctl=/opt/pg/pg_ctl psql=/opt/pg/psql pgdata=/srv/pg socketdir=/run/postgresql \
@@ -52,12 +91,18 @@ impl Database {
         };
         // The parameter that the cells change and revert, with its default.
         let resources = resources.replace("cidr_netmask=24", "cidr_netmask=24 arp_count=5");
+        // The native agent's recipe sets no limit of failures.
+        let defaults = if self == Database::Native {
+            ""
+        } else {
+            "rsc_defaults resource-stickiness=10 migration-threshold=3"
+        };
         // A fenced node stays off, so that a cell has one recovery. The host's load must not throttle the machines.
         let text = format!(
             "property stonith-action=off load-threshold=10000% node-action-limit=8
-             rsc_defaults resource-stickiness=10 migration-threshold=3
+             {defaults}
              op_defaults timeout=120s
-             primitive power stonith:fence_lab params pcmk_host_list=\"node1 node2 node3\"
+             primitive power stonith:fence_lab params pcmk_host_list=\"node1 node2 node3 node4\"
              {resources}"
         );
         text.lines().map(|line| format!("{}\n", line.trim())).collect()
@@ -66,17 +111,21 @@ impl Database {
     /// Returns the script that adapts a member's copy of the image's database.
     pub fn preparation(self, number: usize) -> String {
         match self {
+            Database::Native if number > 1 => "rm -r /srv/pg/*".to_owned(),
             Database::Paf => paf_preparation(number, true),
+            Database::Pgsql => {
+                format!("echo '{KEPT_WAL}\nwal_retrieve_retry_interval = 1s' >> /srv/pg/postgresql.conf")
+            }
             Database::Galera => format!("echo wsrep_node_address=10.99.0.{number} >> /etc/mysql/my.cnf"),
-            Database::Pgsql | Database::Redis => String::new(),
+            Database::Native | Database::Redis => String::new(),
         }
     }
 
     /// Returns the command that reads statements from its input, and prints each value of their results as a line.
     pub fn console(self, host: &str) -> String {
         match self {
-            Database::Paf | Database::Pgsql => {
-                format!("/opt/pg/psql -qAtX -v ON_ERROR_STOP=1 -U postgres -h {host}")
+            Database::Native | Database::Paf | Database::Pgsql => {
+                format!("/opt/pg/psql -qAtX -v ON_ERROR_STOP=1 -U writer -d postgres -h {host}")
             }
             Database::Galera => format!("mariadb -BNn --skip-reconnect --skip-ssl -u writer -h {host} lab"),
             Database::Redis => format!("redis-cli --raw -h {host}"),
@@ -97,7 +146,7 @@ impl Database {
 
     pub fn server(self) -> &'static str {
         match self {
-            Database::Paf | Database::Pgsql => "postgres",
+            Database::Native | Database::Paf | Database::Pgsql => "postgres",
             Database::Galera => "mariadbd",
             Database::Redis => "redis-server",
         }
@@ -105,7 +154,7 @@ impl Database {
 
     pub fn replication_port(self) -> u16 {
         match self {
-            Database::Paf | Database::Pgsql => 5432,
+            Database::Native | Database::Paf | Database::Pgsql => 5432,
             Database::Galera => 4567,
             Database::Redis => 6379,
         }
@@ -122,6 +171,7 @@ pub(super) fn paf_preparation(number: usize, is_tuned: bool) -> String {
         "cd /srv/pg
          echo \"primary_conninfo = 'host={ADDRESS} {connection} application_name=node{number}'
          wal_retrieve_retry_interval = {retry}
+         {KEPT_WAL}
          synchronous_standby_names = 'ANY 1 (*)'\" >> postgresql.conf
          [ {number} = 1 ] || install -o postgres /dev/null standby.signal"
     )

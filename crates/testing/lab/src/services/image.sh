@@ -1,31 +1,11 @@
 # shellcheck shell=sh
 # SPDX-License-Identifier: GPL-2.0-or-later
-# Runs in the image after the tour's agents.sh. Each database gets its empty table here, so all machines boot with the same data.
+# Runs in the image of Galera and Redis after the tour's agents.sh. The empty table is made here, so all machines boot with the same data.
 # A machine's writes survive the loss of its power anyway, so nothing is synced.
 
-for agent in pgsqlms pgsql galera redis; do
-    mv "/usr/lib/ocf/resource.d/heartbeat/$agent" /usr/lib/ocf/told/heartbeat/
-    cp /usr/lib/ocf/tell "/usr/lib/ocf/resource.d/heartbeat/$agent"
-done
-systemctl --quiet mask postgresql mariadb redis-server rsync
+trace_agents heartbeat/galera heartbeat/redis
+systemctl --quiet mask mariadb redis-server rsync
 cd / || exit
-
-ln -s /usr/lib/postgresql/*/bin /opt/pg
-install -d -o postgres -g postgres -m 700 /srv/pg
-runuser -u postgres -- /opt/pg/initdb --no-sync --auth=trust --wal-segsize=1 /srv/pg
-cat >> /srv/pg/postgresql.conf << 'END'
-listen_addresses = '*'
-fsync = off
-shared_buffers = 8MB
-wal_keep_size = 64MB
-wal_retrieve_retry_interval = 1s
-END
-# A standby that has the address must not replicate from itself.
-cat >> /srv/pg/pg_hba.conf << 'END'
-host replication all samehost reject
-host all,replication all 10.99.0.0/24 trust
-END
-echo 'CREATE TABLE written (id bigint PRIMARY KEY)' | runuser -u postgres -- /opt/pg/postgres --single -D /srv/pg postgres
 
 rm /etc/mysql/my.cnf
 cat > /etc/mysql/my.cnf << 'END'

@@ -66,16 +66,16 @@ impl Postgres {
         let boot = |paths: &LabPaths| {
             let without_cluster = "systemctl --quiet disable corosync pacemaker etcd patroni\n";
             let image = match manager {
-                Manager::Paf => super::image(stack, "databases", &[], ""),
-                _ => super::image(
+                Manager::Paf => Database::Paf.image(stack, "", &[], ""),
+                _ => Database::Paf.image(
                     stack,
-                    "patroni",
+                    "-patroni",
                     &["patroni", "python3-etcd", "etcd-server"],
                     without_cluster,
                 ),
             }?;
-            let cluster =
-                Cluster::boot(paths, &image, Database::Paf, tuning.unwrap_or(&"token=3000".parse()?), PACE)?;
+            let (machines, totem) = (Cluster::machines(&image), "token=3000".parse()?);
+            let cluster = Cluster::boot(paths, machines, Database::Paf, tuning.unwrap_or(&totem), PACE)?;
             Ok(Postgres { cluster, manager, monitor_interval: Duration::ZERO })
         };
         slot.cluster(boot, |postgres| postgres.set_up(tuning.is_some()))

@@ -18,7 +18,7 @@ use xml::Element;
 /// The precision of the history's times, on a busy host.
 const TOLERANCE: Duration = Duration::from_secs(2);
 
-/// Whether the same steps by hand explain a loss. Its size follows the length of the steps, which varies between runs.
+/// Whether the same steps by hand explain an asynchronous database's loss. Its size follows the length of the steps, which varies between runs.
 pub(super) fn is_same_loss(lost: usize, by_hand: usize) -> bool {
     by_hand > 0 && lost <= 2 * by_hand + TOLERANCE.div_duration_f64(WRITE_INTERVAL) as usize
 }
@@ -37,15 +37,25 @@ pub(super) fn problems(course: &Course, answers: &Answers) -> Vec<String> {
 
 /// Replays the trace up to a time.
 fn replay(course: &Course, until: Duration) -> Checker {
+    check(course.cell.database, course.trace.iter().filter(|entry| entry.at <= until))
+}
+
+fn check<'a>(database: Database, trace: impl IntoIterator<Item = &'a Entry>) -> Checker {
     let mut configuration = Configuration::default();
-    let database = configuration.resource_mut("db");
-    database.instances_max = 3;
-    database.promoted_max = if course.cell.database == Database::Galera { 3 } else { 1 };
+    let limits = configuration.resource_mut("db");
+    limits.instances_max = usize::MAX;
+    limits.promoted_max = if database == Database::Galera { 3 } else { 1 };
     let mut checker = Checker::new(configuration, Duration::ZERO);
-    for entry in course.trace.iter().filter(|entry| entry.at <= until) {
+    for entry in trace {
         entry.judged.iter().for_each(|event| checker.observe(entry.at, event));
     }
     checker
+}
+
+/// Describes each time that two nodes may have been primary, or have had the address.
+pub(super) fn double_runs(database: Database, trace: &[Entry]) -> Vec<String> {
+    let violations = check(database, trace).take_violations().into_iter();
+    violations.filter(|it| it.rule == Rule::Instances).map(|it| it.text).collect()
 }
 
 /// Returns the node that has both the address and a promoted instance.
@@ -86,9 +96,10 @@ fn first_failure(course: &Course) -> Option<Duration> {
 }
 
 fn safety(course: &Course) -> Vec<String> {
-    let violations = replay(course, Duration::MAX).take_violations().into_iter();
-    let mut problems: Vec<String> =
-        violations.filter(|it| it.rule == Rule::Instances).map(|it| it.text).collect();
+    let mut problems = double_runs(course.cell.database, &course.trace);
+    if course.lost > 0 && course.cell.database.is_synchronous() {
+        problems.push(format!("{} acknowledged rows are lost", course.lost));
+    }
     problems.extend(course.breaches.iter().cloned());
     let victim =
         course.cell.fault.filter(|fault| *fault != Fault::BrokenReplication).map(|_| &course.roles.primary);
@@ -174,7 +185,7 @@ fn drill(course: &Course) -> Option<String> {
     let forecast = course.forecast.as_ref()?;
     let is_right = match forecast.is_ready()? {
         // An asynchronous replica may lack the last write.
-        true => course.is_serving && course.lost <= usize::from(course.cell.database == Database::Redis),
+        true => course.is_serving && course.lost <= usize::from(!course.cell.database.is_synchronous()),
         false => course.cell.condition == Condition::Degraded,
     };
     (!is_right).then(|| format!("the drill was wrong: {forecast}"))
@@ -308,6 +319,7 @@ mod tests {
         });
         assert_finds("may still run", |course, _| course.trace.extend(parse("30 node1 agent db promote")));
         assert_finds("node3 was fenced", |course, _| course.trace.extend(parse("30 node3 power off fenced")));
+        assert_finds("1 acknowledged rows are lost", |course, _| course.lost = 1);
         assert_finds("cannot write", |course, _| course.is_serving = false);
         assert_finds("sees no problems", |course, _| course.is_replicating = false);
         assert_finds("disagree", |_, answers| answers.status = 1);

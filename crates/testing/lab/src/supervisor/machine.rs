@@ -78,6 +78,14 @@ impl Hardware {
         Vm::install(&self.files, &root)
     }
 
+    /// Moves /srv to a file system in the host's memory, which outlasts the machine's boots.
+    pub fn separate_srv(&self, megabytes: u32) -> Result<()> {
+        // After the mount, only the working directory leads to the old content.
+        let script = r#"cd "$0"; mount -t tmpfs -o "size=$1m,mode=755" srv "$0"; cp -a . "$0""#;
+        let (srv, size) = (self.root().join("srv"), megabytes.to_string());
+        dev_support::check(Command::new("sh").args(["-ec", script]).arg(srv).arg(size))
+    }
+
     fn start(&self) -> Result<Child> {
         self.group.renew()?;
         // A power cut may have left the machine's bridge port behind.

@@ -37,11 +37,16 @@ tell $code
 exit $code
 END
 chmod 755 /usr/lib/ocf/tell
-for agent in heartbeat/Filesystem heartbeat/IPaddr2 heartbeat/nginx pacemaker/Stateful; do
-    mkdir -p "/usr/lib/ocf/told/${agent%/*}"
-    mv "$agents/$agent" "/usr/lib/ocf/told/$agent"
-    cp /usr/lib/ocf/tell "$agents/$agent"
-done
+# Takes agents as PROVIDER/TYPE, and skips those that the image lacks.
+trace_agents() {
+    for agent; do
+        [ -e "$agents/$agent" ] || continue
+        mkdir -p "/usr/lib/ocf/told/${agent%/*}"
+        mv "$agents/$agent" "/usr/lib/ocf/told/$agent"
+        cp /usr/lib/ocf/tell "$agents/$agent"
+    done
+}
+trace_agents heartbeat/Filesystem heartbeat/IPaddr2 heartbeat/nginx pacemaker/Stateful
 mkdir -p /srv/site
 # Debian has it start with Corosync, which then needs a disk or a watchdog; cases that are about it see to that.
 systemctl --quiet disable sbd sbd_remote 2> /dev/null || true

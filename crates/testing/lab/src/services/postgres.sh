@@ -1,0 +1,36 @@
+# shellcheck shell=sh
+# SPDX-License-Identifier: GPL-2.0-or-later
+# Runs in PostgreSQL's images after the tour's agents.sh. The empty table is made here, so all machines boot with the same data.
+
+# Debian's Pacemaker gets the native agents from Systole's package.
+if [ -e /root/systole.deb ]; then
+    dpkg-deb --extract /root/systole.deb /root/systole
+    mv /root/systole/usr/lib/ocf/resource.d/systole /usr/lib/ocf/resource.d/
+    rm -r /root/systole /root/systole.deb
+fi
+trace_agents heartbeat/pgsqlms heartbeat/pgsql systole/address systole/postgresql
+systemctl --quiet mask postgresql
+cd / || exit
+
+ln -s /usr/lib/postgresql/*/bin /opt/pg
+install -d -o postgres -g postgres -m 700 /srv/pg
+runuser -u postgres -- /opt/pg/initdb --no-sync --auth=trust --wal-segsize=1 /srv/pg
+# A container's writes survive the loss of its power anyway, so nothing is synced.
+cat >> /srv/pg/postgresql.conf << 'END'
+listen_addresses = '*'
+fsync = off
+shared_buffers = 8MB
+END
+# A standby that has the address must not replicate from itself.
+cat >> /srv/pg/pg_hba.conf << 'END'
+host replication all samehost reject
+host all,replication all 10.99.0.0/24 trust
+END
+# The mark shows a row in raw files. It is doubled, because a page of the WAL may end within it.
+# The client is no superuser, so that its waiting commits leave the reserved connections to the agents.
+runuser -u postgres -- /opt/pg/postgres --single -D /srv/pg postgres << 'END'
+CREATE TABLE written (id bigint PRIMARY KEY, mark text GENERATED ALWAYS AS (repeat('row-' || id::text || '.', 2)) STORED)
+CREATE TABLE ballast (filler text)
+CREATE USER writer
+GRANT ALL ON written, ballast TO writer
+END
