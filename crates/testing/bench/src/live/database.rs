@@ -23,6 +23,9 @@ const ROWS: [(Event, Cause, &str); 3] = [
     (Event::PowerCut, Cause::Node, "the primary loses power"),
 ];
 
+/// The rounds that a stack runs in a row, on one cluster if its lost node returns.
+const TURN_ROUNDS: u32 = 5;
+
 pub const DEFAULTS: &str = "defaults";
 pub const TOTAL: &str = "total";
 
@@ -32,20 +35,24 @@ pub fn group(settings: &str, event: Event) -> String {
 }
 
 pub fn cells<'a>(bench: &'a Bench<'_>) -> Vec<Cell<'a>> {
-    let stacks = bench.options.stacks(&[Stack::Systole, Stack::Debian, Stack::Patroni, Stack::Floor]);
+    let stacks =
+        bench.options.stacks(&[Stack::Native, Stack::Systole, Stack::Debian, Stack::Patroni, Stack::Floor]);
     let (rounds, Some(&first)) = (bench.options.rounds.into(), stacks.first()) else { return Vec::new() };
     let cell = |settings: &'static str| {
         let stacks = stacks.clone();
         bench.cell(format!("database/{settings}"), first, move |slot, recorder| {
             let tuning = (settings == TUNED).then(|| bench.totem(slot, recorder.samples)).transpose()?;
-            turns::take(&stacks, rounds, recorder, |stack, round| {
+            turns::take(&stacks, rounds, TURN_ROUNDS, recorder, |stack, round| {
                 let manager = match stack {
+                    Stack::Native => Manager::Native,
                     Stack::Patroni => Manager::Patroni,
                     Stack::Floor => Manager::Script,
                     _ => Manager::Paf,
                 };
-                // A primary that has lost power may need a new copy of the data.
-                turns::on_new_cluster(slot, |slot| {
+                if !manager.rejoins() || round % TURN_ROUNDS == 0 {
+                    slot.discard();
+                }
+                turns::on_last_cluster(slot, |slot| {
                     let postgres = Postgres::up(slot, &bench.software(stack), manager, tuning.as_ref())?;
                     println!("    the cluster is ready");
                     observe_rows(
@@ -66,7 +73,7 @@ pub fn cells<'a>(bench: &'a Bench<'_>) -> Vec<Cell<'a>> {
 fn observe_rows(postgres: &mut Postgres, manager: Manager, settings: &str, phase: Duration) -> Result<Round> {
     let observe = |(event, cause, title): (Event, Cause, &'static str)| {
         let figures = match manager {
-            Manager::Paf => observe_parts(postgres, event, cause, phase),
+            Manager::Native | Manager::Paf => observe_parts(postgres, manager, event, cause, phase),
             Manager::Patroni | Manager::Script => observe_total(postgres, event, phase),
         };
         let figures = figures.context(title)?;
@@ -83,9 +90,16 @@ fn observe_total(postgres: &mut Postgres, event: Event, phase: Duration) -> Resu
     Ok(vec![(TOTAL.to_owned(), (outage.end - outage.start).as_secs_f64())])
 }
 
-fn observe_parts(postgres: &mut Postgres, event: Event, cause: Cause, phase: Duration) -> Result<Figures> {
+fn observe_parts(
+    postgres: &mut Postgres,
+    manager: Manager,
+    event: Event,
+    cause: Cause,
+    phase: Duration,
+) -> Result<Figures> {
     let (mut begin, interval) = (trace::now(), postgres.monitor_interval);
-    let tracer = programs::Tracer::start()?;
+    // The native agent works in a background process, and calls no tools.
+    let tracer = (manager == Manager::Paf).then(programs::Tracer::start).transpose()?;
     let outage = postgres.measure(event, |testbed, primary| {
         if event == Event::Kill {
             let due = phase::next(last_monitor(testbed, primary)?, interval, phase, trace::now());
@@ -97,10 +111,11 @@ fn observe_parts(postgres: &mut Postgres, event: Event, cause: Cause, phase: Dur
     let entries = Vec::from_iter(postgres.testbed().history()?.lines().filter_map(event::parse));
     let records = postgres.testbed().journal(begin)?;
     let split = split::split_between(cause, outage.clone(), &entries, &records)?;
-    let [tools, database] =
-        programs::shares(&tracer.finish()?, &split::operations(&records, outage.end), outage);
     let mut figures = vec![(TOTAL.to_owned(), split.total())];
     figures.extend(split::PARTS.map(|(name, part)| (format!("  {name}"), part(&split))));
+    let Some(tracer) = tracer else { return Ok(figures) };
+    let [tools, database] =
+        programs::shares(&tracer.finish()?, &split::operations(&records, outage.end), outage);
     let rest = (split.agents - tools - database).max(0.0);
     let shares = [("the cluster's tools", tools), ("the agents' own code", rest), ("the database", database)];
     figures.extend(shares.map(|(name, seconds)| (format!("    {name}"), seconds)));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The goals of `bench live`, as ratios of medians. Each leaves room for the differences between runs (docs/speed.md).
+//! The goals of `bench live`, mostly as ratios of medians. Each leaves room for the differences between runs (docs/speed.md).
 
 use super::outage::{self, AFTER_DETECTION, MEMORY, Row, TUNED};
 use super::samples::{Samples, Series, Stack};
@@ -24,6 +24,8 @@ const DATABASE: [(Event, f64, f64); 3] =
     [(Event::Kill, 2.0, 1.5), (Event::Switchover, 0.8, 1.2), (Event::PowerCut, 0.8, 1.2)];
 /// The same for the CPU time of [`wide::STEPS`], by the numbers of cluster nodes and of remote nodes.
 const WIDE: [(u8, u8, [f64; 4]); 2] = [(16, 0, [2.0, 5.0, 3.0, 3.0]), (3, 100, [7.0, 4.0, 10.0, 5.0])];
+/// The seconds by which the native agent's tuned outages may exceed the floor's.
+const ABOVE_FLOOR_MAX_S: f64 = 0.7;
 
 /// Checks the goals for which Systole has samples.
 pub fn check(samples: &Samples) -> Goals {
@@ -62,6 +64,16 @@ pub fn check(samples: &Samples) -> Goals {
     for step in wide::STEPS {
         stay_near(&large, &wide::figure(step), (Stack::Systole, &small), "half of them", 4.0);
     }
+    for (event, ..) in DATABASE {
+        let group = database::group(TUNED, event);
+        let total = |stack| median(stack, &group, database::TOTAL);
+        if let Some(ours) = total(Stack::Native) {
+            let ratio = total(Stack::Patroni).map(|theirs| theirs / ours);
+            goals.check(format!("{group}: Patroni by the native agent"), ratio, Goal::AtLeast(1.0));
+            let excess = total(Stack::Floor).map(|floor| ours - floor);
+            goals.check(format!("{group}: seconds above the floor"), excess, Goal::AtMost(ABOVE_FLOOR_MAX_S));
+        }
+    }
     goals
 }
 
@@ -75,6 +87,19 @@ mod tests {
         let line = |(stack, seconds)| format!("{stack}\t{group}\ttotal\tSeconds\t{seconds}\n");
         let file = String::from_iter(["Systole", "Debian", "Floor"].into_iter().zip(seconds).map(line));
         check(&Samples::parse(&file).unwrap()).finish().map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn the_native_agent_must_beat_patroni_and_stay_near_the_floor() {
+        let verdict = |seconds: [f64; 3]| {
+            let group = database::group(TUNED, Event::Switchover);
+            let line = |(stack, seconds)| format!("{stack}\t{group}\ttotal\tSeconds\t{seconds}\n");
+            let file = String::from_iter(["Native", "Patroni", "Floor"].into_iter().zip(seconds).map(line));
+            check(&Samples::parse(&file).unwrap()).finish().map_err(|error| error.to_string())
+        };
+        assert_eq!(verdict([0.9, 1.4, 0.3]), Ok(()));
+        assert!(verdict([0.9, 0.8, 0.3]).unwrap_err().ends_with("Patroni by the native agent"));
+        assert!(verdict([1.1, 1.4, 0.3]).unwrap_err().ends_with("seconds above the floor"));
     }
 
     #[test]

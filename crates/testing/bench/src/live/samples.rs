@@ -15,7 +15,7 @@ use std::path::Path;
 pub enum Stack {
     /// Systole, with Debian's agents
     Systole,
-    /// Systole, with ocf:systole:address (only in `outage`)
+    /// Systole, with its own agents (only in `outage` and `database`)
     Native,
     /// Debian's Pacemaker
     Debian,
@@ -31,7 +31,7 @@ impl Stack {
     pub fn title(self) -> &'static str {
         match self {
             Stack::Systole => "Systole",
-            Stack::Native => "Systole, native address",
+            Stack::Native => "Systole, native agents",
             Stack::Debian => "Pacemaker",
             Stack::Patroni => "Patroni",
             Stack::Floor => "floor",

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Alternates the stacks round by round, so that a change in the host's speed affects all alike.
+//! Alternates the stacks, so that a change in the host's speed affects all alike.
 
 use super::samples::{Figures, Recorder, Stack};
 use anyhow::{Result, ensure};
@@ -10,17 +10,22 @@ use std::collections::BTreeMap;
 pub type Round = Vec<(String, Figures)>;
 
 /// Runs and records the rounds of one set-up, counted from 0, and fails at the end if one has failed. A stack that fails its
-/// first round gets no other, since it would only time out again.
+/// first round gets no other, since it would only time out again. A stack's turn has `turn_rounds` rounds.
 pub fn take(
     stacks: &[Stack],
     rounds: u32,
+    turn_rounds: u32,
     recorder: &mut Recorder<'_>,
     mut run: impl FnMut(Stack, u32) -> Result<Round>,
 ) -> Result<()> {
     let (mut results, mut failures) =
         (vec![BTreeMap::<String, Vec<Figures>>::new(); stacks.len()], Vec::new());
-    for round in 0..rounds {
-        for (&stack, groups) in stacks.iter().zip(&mut results) {
+    for first in (0..rounds).step_by(turn_rounds as usize) {
+        let turn = first..rounds.min(first + turn_rounds);
+        for (index, round) in
+            (0..stacks.len()).flat_map(|index| turn.clone().map(move |round| (index, round)))
+        {
+            let (stack, groups) = (stacks[index], &mut results[index]);
             if round > 0 && groups.is_empty() {
                 continue;
             }
@@ -45,7 +50,15 @@ pub fn take(
 /// Runs a round on a new cluster. The cell keeps the evidence of its first failed round.
 pub fn on_new_cluster(slot: &mut Slot, round: impl FnOnce(&mut Slot) -> Result<Round>) -> Result<Round> {
     slot.discard();
-    round(slot).inspect_err(|_| slot.keep_evidence())
+    on_last_cluster(slot, round)
+}
+
+/// Runs a round on the cluster of the last one, unless that has failed.
+pub fn on_last_cluster(slot: &mut Slot, round: impl FnOnce(&mut Slot) -> Result<Round>) -> Result<Round> {
+    round(slot).inspect_err(|_| {
+        slot.keep_evidence();
+        slot.discard();
+    })
 }
 
 #[cfg(test)]
@@ -63,7 +76,7 @@ mod tests {
             ensure!(turn != failing, "timed out");
             Ok(vec![("g".to_owned(), vec![("turn".to_owned(), f64::from(turn))])])
         };
-        let error = take(&stacks, 3, &mut recorder, run).unwrap_err();
+        let error = take(&stacks, 3, 1, &mut recorder, run).unwrap_err();
         let completed = stacks.map(|stack| Some(samples.get(stack, "g", "turn")?.values().to_vec()));
         (completed, error.to_string())
     }

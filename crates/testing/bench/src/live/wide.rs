@@ -49,7 +49,7 @@ pub fn cells<'a>(bench: &'a Bench<'_>) -> Vec<Cell<'a>> {
             // corosync.conf(5) advises `send_join` for large rings.
             let totem =
                 format!("token=5000,token_coefficient=0,join=500,send_join=80,{FEWER_ROTATIONS}").parse()?;
-            turns::take(&stacks, options.large_rounds.into(), recorder, |stack, _| {
+            turns::take(&stacks, options.large_rounds.into(), 1, recorder, |stack, _| {
                 turns::on_new_cluster(slot, |slot| {
                     let boot = |paths: &_| {
                         web_cluster::boot(

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A client on a machine outside the cluster, which inserts rows through the database's own console and records each acknowledgement.
 
-use super::database::{ADDRESS, Database};
+use super::database::Database;
+use crate::tour::testbed::Testbed;
 use crate::trace;
 use anyhow::{Context, Result};
 use nix::sys::signal::{Signal, killpg};
@@ -42,14 +43,19 @@ pub(super) struct Acknowledged {
 pub(super) struct Client(Arc<Mutex<Vec<Acknowledged>>>);
 
 impl Client {
-    /// `inside` runs its arguments on the client's machine.
-    pub fn start(mut inside: Command, database: Database, pace: Pace) -> Client {
-        inside.args(database.console(ADDRESS).split(' ')).process_group(0);
-        inside.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
+    /// Starts it on the first machine without Corosync. Its connections go to the `hosts` in turn.
+    pub fn start(testbed: &Testbed, database: Database, hosts: &[&str], pace: Pace) -> Result<Client> {
+        let console = |host: &&str| {
+            let mut console = testbed.inside(&testbed.remotes()[0])?;
+            console.args(database.console(host).split(' ')).process_group(0);
+            console.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
+            Ok(console)
+        };
+        let consoles = hosts.iter().map(console).collect::<Result<_>>()?;
         let client = Client(Arc::default());
         let log = Arc::downgrade(&client.0);
-        std::thread::spawn(move || write(inside, database, pace, &log));
-        client
+        std::thread::spawn(move || write(consoles, database, pace, &log));
+        Ok(client)
     }
 
     pub fn acknowledged(&self) -> Vec<Acknowledged> {
@@ -65,11 +71,11 @@ impl Client {
     }
 }
 
-fn write(mut console: Command, database: Database, pace: Pace, log: &Weak<Mutex<Vec<Acknowledged>>>) {
+fn write(mut consoles: Vec<Command>, database: Database, pace: Pace, log: &Weak<Mutex<Vec<Acknowledged>>>) {
     let mut session = None;
     for row in 1.. {
         let Some(log) = log.upgrade() else { return };
-        session = session.or_else(|| Session::open(&mut console).ok());
+        session = session.or_else(|| Session::open(&mut consoles[0]).ok());
         let sent_at = trace::now();
         if session.as_mut().is_some_and(|session| session.commit(&database.insert(row), pace.timeout)) {
             log.lock().unwrap_or_else(PoisonError::into_inner).push(Acknowledged {
@@ -80,6 +86,7 @@ fn write(mut console: Command, database: Database, pace: Pace, log: &Weak<Mutex<
             std::thread::sleep(pace.interval);
         } else {
             session = None;
+            consoles.rotate_left(1);
             std::thread::sleep(pace.reconnect_delay);
         }
     }

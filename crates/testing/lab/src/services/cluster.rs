@@ -70,7 +70,7 @@ impl Cluster {
         let corosync_conf = totem.apply(&setup.corosync_conf());
         let testbed = Testbed::boot_with(paths, setup, &corosync_conf, &UNTRACED)?;
         std::fs::write(testbed.shared.join("faults.sh"), include_str!("faults.sh"))?;
-        let client = Client::start(testbed.inside(&testbed.remotes()[0])?, database, pace);
+        let client = Client::start(&testbed, database, &[ADDRESS], pace)?;
         let members = testbed.members()[..3].to_vec();
         Ok(Cluster { client, testbed, roles: None, database, members })
     }
@@ -210,8 +210,12 @@ impl Cluster {
 
     /// Counts the acknowledged rows that the instance with the address lacks.
     pub fn missing_rows(&self) -> Result<usize> {
+        self.missing_rows_on(ADDRESS)
+    }
+
+    pub fn missing_rows_on(&self, host: &str) -> Result<usize> {
         let acknowledged = self.client.acknowledged();
-        let rows = self.rows(ADDRESS)?;
+        let rows = self.rows(host)?;
         Ok(acknowledged.iter().filter(|it| !rows.contains(&it.row)).count())
     }
 

@@ -125,7 +125,9 @@ impl Database {
     pub fn console(self, host: &str) -> String {
         match self {
             Database::Native | Database::Paf | Database::Pgsql => {
-                format!("/opt/pg/psql -qAtX -v ON_ERROR_STOP=1 -U writer -d postgres -h {host}")
+                // Of a list of hosts, only the primary will do.
+                let choice = if host.contains(',') { "?target_session_attrs=primary" } else { "" };
+                format!("/opt/pg/psql -qAtX -v ON_ERROR_STOP=1 postgresql://writer@{host}/postgres{choice}")
             }
             Database::Galera => format!("mariadb -BNn --skip-reconnect --skip-ssl -u writer -h {host} lab"),
             Database::Redis => format!("redis-cli --raw -h {host}"),

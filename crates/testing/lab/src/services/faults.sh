@@ -86,6 +86,7 @@ restore)
     sed -i '1s/admin_epoch="[0-9]*"/admin_epoch="'"$(date +%s)"'"/' /lab/backup.xml
     cibadmin --replace --xml-file /lab/backup.xml
     ;;
+is-primary) [ "$(sql 'SELECT pg_is_in_recovery()')" = f ] ;;
 started-at) sql 'SELECT pg_postmaster_start_time()' ;;
 set-aside) grep -raohE 'row-[0-9]+\.' "$data.systole" | tr -dc '0-9\n' | sort -u ;;
 *) exit 2 ;;

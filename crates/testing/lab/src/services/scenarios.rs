@@ -14,8 +14,10 @@ mod verdict;
 mod watcher;
 
 use super::database::Database;
+use super::restoration::ATTEMPT_INTERVAL;
 use crate::runner::{Cell, Runner, Slot};
 use crate::stack::Stack;
+use crate::wait;
 use anyhow::{Result, ensure};
 use stage::{Kind, Machines, Stage};
 use step::{Action, Plain, Step};
@@ -88,8 +90,12 @@ fn cell<'a>(stack: &'a Stack, usual: Kind, name: &str, script: &str) -> Result<O
 
 /// Passes only if rows are lost, which shows that the steps are dangerous and that the lab sees a loss.
 fn control(stage: &mut Stage, steps: &[Step]) -> Result<String> {
-    stage.perform_all(steps)?;
-    let lost = stage.cluster.missing_rows()?;
-    ensure!(lost > 0, "the control has lost no row, so these steps prove nothing about the native agent");
+    // The last step waits for writes, which a primary without some rows may never get confirmed.
+    stage.perform_all(&steps[..steps.len() - 1])?;
+    let lost = wait::retry(stage.patience(), ATTEMPT_INTERVAL, || {
+        let lost = stage.cluster.missing_rows()?;
+        ensure!(lost > 0, "the control has lost no row, so these steps prove nothing about the native agent");
+        Ok(lost)
+    })?;
     Ok(format!("control: {lost} rows LOST"))
 }

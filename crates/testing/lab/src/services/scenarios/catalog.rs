@@ -5,7 +5,7 @@
 pub(super) const LOSSES: [(&str, &str); 4] = [
     ("loss/stale-standby", "stall B; writes; standby A; crash P; mend B; awaits P A; online A; writes"),
     ("loss/old-primary", "crash P; failover; crash N O; boot P O; writes"),
-    ("loss/same-position", "stall B; writes; crash P A B; boot A B; writes"),
+    ("loss/same-position", "stall B; writes; alarm; crash P A B; boot A B; writes"),
     ("loss/any-receiver", "receiver; writes; stall A B; blocked; crash P; mend A B; failover"),
 ];
 

@@ -14,6 +14,8 @@ use std::time::Duration;
 
 /// The rows that `writes` waits for.
 const ROWS: usize = 20;
+/// The time in which each monitor has run.
+const MONITORED: Duration = Duration::from_secs(MONITOR_INTERVAL_S + 2);
 /// The exit code of `systole status` for a critical problem.
 const CRITICAL: i32 = 2;
 
@@ -86,6 +88,9 @@ impl Stage {
         if self.judges_commands() {
             let alarmed = self.until_status(self.patience() / 2, |code, _| code != 0);
             self.scene.problems.extend(alarmed.err().map(|error| format!("no alarm: {error:#}")));
+        } else {
+            // The agent's next monitor may change the scores.
+            self.cluster.testbed.rest(MONITORED * self.slowness, self.patience())?;
         }
         Ok(())
     }
@@ -93,7 +98,7 @@ impl Stage {
     /// `missing` are the nodes without which there is no proof.
     pub fn expect_no_promotion(&mut self, missing: &[String]) -> Result<()> {
         let (since, limit) = (trace::now(), self.patience());
-        self.cluster.testbed.rest(Duration::from_secs(MONITOR_INTERVAL_S + 2) * self.slowness, limit)?;
+        self.cluster.testbed.rest(MONITORED * self.slowness, limit)?;
         if self.rows_sent_since(since) > 0 || self.primary().is_ok() {
             self.scene.problems.push(format!("a node was promoted without {}", missing.join(" and ")));
         } else if self.judges_commands() {
