@@ -136,7 +136,7 @@ impl Cluster {
                 // A command may have stopped it by now.
                 self.testbed.run(&primary, &format!("pkill -KILL -x {} || :", self.database.server()))
             }
-            Fault::PowerCut => self.testbed.ask(&Request::Crash(primary)),
+            Fault::PowerCut => return self.cut_power(&[primary]),
             Fault::CableCut => {
                 self.testbed.note(&[&primary, "contact", "lost"]);
                 self.testbed.ask(&Request::Cut(primary))
@@ -144,6 +144,15 @@ impl Cluster {
             Fault::BrokenReplication => return self.break_replication(&roles.successor),
         }
         .map(drop)
+    }
+
+    /// Cuts the power of these nodes at once. Their links go first, because the shared kernel would close their connections,
+    /// which tells the peers what a real loss does not.
+    pub fn cut_power(&self, nodes: &[String]) -> Result<()> {
+        for request in [Request::Cut, Request::Crash] {
+            nodes.iter().try_for_each(|node| self.testbed.ask(&request(node.clone())).map(drop))?;
+        }
+        self.testbed.ask(&Request::Heal).map(drop)
     }
 
     /// Resets the replication connections between a node and the other members, at both ends. The client still reaches it.

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 # Runs PostgreSQL under Patroni, with etcd on the same three machines. Both start at boot too.
-# Usage: patroni.sh NUMBER TTL LOOP_WAIT RETRY_TIMEOUT PRIMARY_START_TIMEOUT WAL_RETRY_INTERVAL
+# Usage: patroni.sh NUMBER TTL LOOP_WAIT RETRY_TIMEOUT PRIMARY_START_TIMEOUT WAL_RETRY_INTERVAL IS_STRICT
 set -eu
 name=node$1
 own=10.99.0.$1
@@ -13,7 +13,7 @@ restapi: {listen: "$own:8008", connect_address: "$own:8008"}
 etcd3: {host: "$own:2379"}
 bootstrap:
   dcs:
-    {ttl: $2, loop_wait: $3, retry_timeout: $4, primary_start_timeout: $5, synchronous_mode: true, synchronous_mode_strict: true}
+    {ttl: $2, loop_wait: $3, retry_timeout: $4, primary_start_timeout: $5, synchronous_mode: true, synchronous_mode_strict: $7}
 postgresql:
   listen: 0.0.0.0:5432
   connect_address: $own:5432

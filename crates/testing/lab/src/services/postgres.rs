@@ -131,9 +131,10 @@ impl Postgres {
                 MONITOR_INTERVAL_S - 1
             }
             Manager::Patroni => {
-                // The lowest values and the defaults in Patroni's "Dynamic Configuration Settings".
+                // The lowest values and the defaults in Patroni's "Dynamic Configuration Settings". Strict mode would
+                // make a switchover wait for a standby, which follows two seconds later.
                 let (ttl, loop_wait, rest) =
-                    if is_tuned { (20, 1, "3 0 100ms") } else { (30, 10, "10 300 5s") };
+                    if is_tuned { (20, 1, "3 0 100ms false") } else { (30, 10, "10 300 5s true") };
                 testbed.run_all(&MEMBERS, |number| {
                     format!("sh /lab/patroni.sh {number} {ttl} {loop_wait} {rest}")
                 })?;

@@ -9,7 +9,7 @@ use crate::services::command::Command;
 use crate::services::database::Database;
 use crate::tour::event::Event;
 use crate::{trace, wait};
-use anyhow::{Result, anyhow, ensure};
+use anyhow::{Result, ensure};
 use std::time::Duration;
 
 /// The client's longest pause in a switchover, on a loaded host. A shutdown that waits for a silent peer takes a minute.
@@ -30,7 +30,7 @@ impl Stage {
     pub fn act(&mut self, action: Action, nodes: &[String]) -> Result<()> {
         let node = &nodes[0];
         match action {
-            Action::Crash => self.crash(nodes),
+            Action::Crash => self.cluster.cut_power(nodes),
             Action::Boot => self.cluster.boot_nodes(nodes, self.patience()),
             Action::Cut => self.cut(node),
             Action::Mend => nodes.iter().try_for_each(|node| self.cluster.mend(node)),
@@ -85,21 +85,6 @@ impl Stage {
         let (code, output) = self.cluster.attempt(&witness, &format!("set -e; exec 2>&1; {script}"))?;
         ensure!(code == 0, "{script}: exit code {code}: {}", output.trim_end());
         Ok(())
-    }
-
-    /// Cuts the power of all these nodes at once.
-    fn crash(&self, nodes: &[String]) -> Result<()> {
-        let testbed = &self.cluster.testbed;
-        std::thread::scope(|scope| {
-            let cut = |node: &String| {
-                let request = Request::Crash(node.clone());
-                scope.spawn(move || testbed.ask(&request))
-            };
-            let threads = Vec::from_iter(nodes.iter().map(cut));
-            threads
-                .into_iter()
-                .try_for_each(|it| it.join().map_err(|_| anyhow!("a thread panicked"))?.map(drop))
-        })
     }
 
     fn cut(&mut self, node: &str) -> Result<()> {
