@@ -24,7 +24,8 @@ CREATE USER writer;
 GRANT ALL ON lab.* TO writer;
 END
 install -d -o mysql -g mysql /srv/galera /var/log/mysql
-mariadb-install-db --user=mysql --datadir=/srv/galera --skip-test-db --skip-name-resolve --extra-file=/tmp/lab.sql
+# Without --force, it needs to resolve the name localhost.
+mariadb-install-db --force --user=mysql --datadir=/srv/galera --skip-test-db --skip-name-resolve --extra-file=/tmp/lab.sql
 cat >> /etc/mysql/my.cnf << 'END'
 binlog_format = ROW
 wsrep_on = ON

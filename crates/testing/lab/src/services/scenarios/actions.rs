@@ -82,8 +82,8 @@ impl Stage {
     /// Runs a script that must succeed, and keeps its output as evidence.
     fn command(&mut self, script: &str) -> Result<()> {
         let witness = self.witness()?;
-        let (code, output) = self.cluster.attempt(&witness, &format!("set -e; exec 2>&1; {script}"))?;
-        ensure!(code == 0, "{script}: exit code {code}: {}", output.trim_end());
+        let (code, _) = self.cluster.attempt(&witness, &format!("set -e; {script}"))?;
+        ensure!(code == 0, "{script}: exit code {code}; see the file 'output'");
         Ok(())
     }
 
