@@ -152,12 +152,13 @@ impl Stage {
     fn add(&mut self, node: &str) -> Result<()> {
         self.cluster.members.push(node.to_owned());
         self.set_members()?;
-        self.online(node)
+        self.command(&format!("crm_resource --resource db-clone --clear --node {node}"))
     }
 
     fn remove(&mut self, node: &str) -> Result<()> {
         self.cluster.members.retain(|member| member != node);
-        self.set_members()
+        self.set_members()?;
+        self.command(&format!("crm_resource --resource db-clone --ban --node {node}"))
     }
 
     fn adopt(&mut self) -> Result<()> {

@@ -31,7 +31,7 @@ const SRV_MB: u32 = 4096;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Machines {
     Three,
-    /// The last is in standby, and no member of the database.
+    /// The last is banned, and no member of the database.
     Four,
     /// Three virtual machines, on which PostgreSQL syncs its writes.
     Virtual,
@@ -104,15 +104,13 @@ impl Stage {
             format!("sh {INSIDE}/gates.sh install\n{}\nsync -f /srv", kind.database.preparation(number))
         })?;
         crate::manual::until_online(testbed)?;
-        if kind.machines == Machines::Four {
-            testbed.run("node1", "crm_standby --node node4 --update on")?;
-        }
         // A node that boots alone waits this long for a DC.
-        self.cluster.load(&kind.database.configuration().replacen(
-            "property ",
-            "property dc-deadtime=3s ",
-            1,
-        ))?;
+        let mut configuration =
+            kind.database.configuration().replacen("property ", "property dc-deadtime=3s ", 1);
+        if kind.machines == Machines::Four {
+            configuration += "location cli-ban-db-clone-on-node4 db-clone -inf: node4\n";
+        }
+        self.cluster.load(&configuration)?;
         self.cluster.until_whole(self.patience())
     }
 
