@@ -65,16 +65,22 @@ impl Cluster {
         let whole = wait::retry(limit, ATTEMPT_INTERVAL, || {
             ensure!(self.is_serving(), "the client cannot write");
             ensure!(self.is_replicating(), "the client's rows do not reach all members");
-            for node in &self.members {
-                let score = self.promotion_score(node);
-                ensure!(score >= Some(FIT_SCORE), "{node} has the promotion score {score:?}");
-            }
+            self.check_scores()?;
             self.testbed.until_idle(Duration::ZERO)?;
             self.fault(&self.members[0], "is-well").map(drop)
         });
         whole.context("the cluster is not whole").inspect_err(|_| {
             let _ = self.attempt(&self.members[0], "crm_mon -1 -A -f; systole status");
         })
+    }
+
+    /// Fails unless each member is the primary, or could take over.
+    pub fn check_scores(&self) -> Result<()> {
+        for node in &self.members {
+            let score = self.promotion_score(node);
+            ensure!(score >= Some(FIT_SCORE), "{node} has the promotion score {score:?}");
+        }
+        Ok(())
     }
 
     /// Fails unless all members have the same rows, and all acknowledged ones among them.

@@ -3,13 +3,14 @@
 
 use super::stage::Stage;
 use super::step::{Action, Fault, Plain, Role, word};
+use crate::manual::page::Page;
 use crate::request::Request;
 use crate::services::cluster::Roles;
 use crate::services::command::Command;
 use crate::services::database::Database;
 use crate::tour::event::Event;
 use crate::{trace, wait};
-use anyhow::{Result, ensure};
+use anyhow::{Result, bail, ensure};
 use std::time::Duration;
 
 /// The client's longest pause in a switchover, on a loaded host. A shutdown that waits for a silent peer takes a minute.
@@ -42,6 +43,7 @@ impl Stage {
             Action::Remove => self.remove(node),
             Action::Force => {
                 self.scene.forced_at = Some(trace::now());
+                self.cluster.testbed.note(&[node, "forced"]);
                 self.command(&format!("systole promote db-clone {node} --accept-loss --yes"))
             }
             Action::Fenced => self.until_fenced(node),
@@ -161,9 +163,19 @@ impl Stage {
         self.command(&format!("crm_resource --resource db-clone --ban --node {node}"))
     }
 
+    /// Types the commands of the agent's page.
     fn adopt(&mut self) -> Result<()> {
+        let page = Page::read("postgresql")?.section("Change from PAF")?;
+        let [change, release] = &page.setup[..] else {
+            bail!("the page must have two blocks for the change")
+        };
+        change.run(&self.cluster.testbed)?;
         self.cluster.database = Database::Native;
-        anyhow::bail!("not written yet")
+        if self.has_systole {
+            self.until_status(self.patience(), |_, text| text.matches(" synchronous").count() >= 2)?;
+        }
+        wait::until("each member has a score", self.patience(), || Ok(self.cluster.check_scores().is_ok()))?;
+        release.run(&self.cluster.testbed)
     }
 
     fn open_gates(&self) -> Result<()> {

@@ -76,7 +76,7 @@ const NATIVE: [(&str, &str); 6] = [
     ("admin/members", "add X; whole; undisturbed; move X; whole; remove A; whole; kill P; writes"),
     (
         "admin/accept-loss",
-        "stall B; writes; standby A; crash P; mend B; awaits P A; force B; whole; set-aside",
+        "stall B; writes; standby A; crash P; mend B; awaits P A; force B; writes; whole; set-aside",
     ),
     ("admin/adopt", "adopt; whole; undisturbed; crash P; failover"),
 ];

@@ -75,7 +75,7 @@ impl Stage {
     }
 
     /// Waits until the exit code and the text of `systole status` satisfy a condition.
-    fn until_status(&mut self, limit: Duration, is_expected: impl Fn(i32, &str) -> bool) -> Result<()> {
+    pub fn until_status(&mut self, limit: Duration, is_expected: impl Fn(i32, &str) -> bool) -> Result<()> {
         let witness = self.witness()?;
         wait::retry(limit, 2 * ATTEMPT_INTERVAL, || {
             let (code, text) = self.cluster.attempt(&witness, "systole status")?;

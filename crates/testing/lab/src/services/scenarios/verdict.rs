@@ -24,6 +24,8 @@ struct Node {
 struct Replay<'a> {
     nodes: BTreeMap<&'a str, Node>,
     primary: &'a str,
+    /// An administrator has made the primary the only member, and no other has started since.
+    is_forced: bool,
     wrongly_fenced: BTreeSet<&'a str>,
     /// The periods in which no standby could store a row. The last one may be open.
     alone: Vec<Range<Duration>>,
@@ -39,10 +41,11 @@ impl<'a> Replay<'a> {
                 }
                 *node = Node::default();
             }
-            ["agent", "db", "start"] => (node.runs, node.has_joined) = (true, true),
+            ["agent", "db", "start"] => (node.runs, node.has_joined, self.is_forced) = (true, true, false),
             ["agent", "db", "stop"] => node.has_joined = true,
             ["agent", "db", "stop", "0"] => node.runs = false,
             ["agent", "db", "promote"] => self.primary = name,
+            ["forced"] => self.is_forced = true,
             ["stalled"] => node.is_stalled = true,
             ["mended"] => node.is_stalled = false,
             ["contact", "lost"] => node.is_cut = true,
@@ -53,7 +56,7 @@ impl<'a> Replay<'a> {
             *name != self.primary && node.runs && !node.is_stalled && !node.is_cut && !is_primary_cut
         };
         let open = self.alone.last_mut().filter(|period| period.end == Duration::MAX);
-        match (self.nodes.iter().any(can_store), open) {
+        match (self.is_forced || self.nodes.iter().any(can_store), open) {
             (true, Some(period)) => period.end = at,
             (false, None) => self.alone.push(at..Duration::MAX),
             _ => {}
