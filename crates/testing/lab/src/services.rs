@@ -56,7 +56,7 @@ fn totem() -> Result<Totem> {
 fn cluster<'a>(slot: &'a mut Slot, stack: &Stack, cell: Cell) -> Result<&'a mut Cluster> {
     slot.cluster(
         |paths| {
-            let machines = Cluster::machines(&cell.database.image(stack, "", &[], "")?);
+            let machines = Cluster::machines(cell.database, &cell.database.image(stack, "", &[], "")?);
             Cluster::boot(paths, machines, cell.database, &totem()?, client::PATIENT)
         },
         Cluster::set_up,

@@ -19,6 +19,9 @@ use std::time::{Duration, SystemTime};
 /// The agent `pgsql` starts no former primary until its administrator has removed this file.
 const PGSQL_LOCK: &str = "/var/lib/postgresql/tmp/PGSQL.lock";
 
+/// The size of PostgreSQL's file system, as `faults.sh` restores it. It is in memory, so `fsync` waits for no other lab.
+pub(super) const SRV_MB: u32 = 4096;
+
 /// The time without an action in which each monitor has run twice.
 const QUIET: Duration = Duration::from_secs(2 * MONITOR_INTERVAL_S + 2);
 
@@ -76,8 +79,9 @@ impl Cluster {
     }
 
     /// The usual machines: three members and the client's.
-    pub fn machines(image: &str) -> Setup {
-        Setup { members: Some(3), token: 3000, ..Setup::new(image, 4) }
+    pub fn machines(database: Database, image: &str) -> Setup {
+        let srv = database.is_postgres().then_some(SRV_MB);
+        Setup { members: Some(3), token: 3000, srv, ..Setup::new(image, 4) }
     }
 
     /// Starts the database, and waits until it replicates to all members and its monitors have run.

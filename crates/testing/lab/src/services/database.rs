@@ -44,6 +44,10 @@ impl Database {
         matches!(self, Database::Native | Database::Paf | Database::Galera)
     }
 
+    pub fn is_postgres(self) -> bool {
+        matches!(self, Database::Native | Database::Paf | Database::Pgsql)
+    }
+
     /// Whether an acknowledged row is on a second node.
     pub fn is_synchronous(self) -> bool {
         self != Database::Redis

@@ -8,7 +8,6 @@ use super::database::{Database, MONITOR_INTERVAL_S, paf_preparation};
 use crate::paths::LabPaths;
 use crate::request::Request;
 use crate::runner::Slot;
-use crate::setup::Setup;
 use crate::stack::Stack;
 use crate::totem::Totem;
 use crate::tour::testbed::Testbed;
@@ -96,9 +95,7 @@ impl Postgres {
                     without_cluster,
                 ),
             }?;
-            // There, etcd's syncs cost nothing.
-            let machines =
-                Setup { srv: (manager == Manager::Patroni).then_some(1024), ..Cluster::machines(&image) };
+            let machines = Cluster::machines(database, &image);
             let cluster =
                 Cluster::boot(paths, machines, database, tuning.unwrap_or(&"token=3000".parse()?), PACE)?;
             Ok(Postgres { cluster, manager, lost: None, monitor_interval: Duration::ZERO })

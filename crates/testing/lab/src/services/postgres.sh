@@ -15,10 +15,8 @@ cd / || exit
 ln -s /usr/lib/postgresql/*/bin /opt/pg
 install -d -o postgres -g postgres -m 700 /srv/pg
 runuser -u postgres -- /opt/pg/initdb --no-sync --auth=trust --wal-segsize=1 /srv/pg
-# A container's writes survive the loss of its power anyway, so nothing is synced.
 cat >> /srv/pg/postgresql.conf << 'END'
 listen_addresses = '*'
-fsync = off
 shared_buffers = 8MB
 END
 # A standby that has the address must not replicate from itself.

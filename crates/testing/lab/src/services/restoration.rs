@@ -63,6 +63,11 @@ impl Cluster {
     /// Waits until the client's rows reach all members, each of them could take over, and `systole status` agrees.
     pub fn until_whole(&mut self, limit: Duration) -> Result<()> {
         let whole = wait::retry(limit, ATTEMPT_INTERVAL, || {
+            // A node that boots before its loss was noticed is still fenced for it.
+            let checker = self.testbed.read_trace()?;
+            if !self.members.iter().all(|node| checker.has_power(node)) {
+                self.remove_faults(limit)?;
+            }
             ensure!(self.is_serving(), "the client cannot write");
             ensure!(self.is_replicating(), "the client's rows do not reach all members");
             self.check_scores()?;

@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A cluster for scenarios: its set-up, the roles of its nodes, and the course of one scenario.
 
-use super::step::{self, Plain, Role, Step};
+use super::step::{self, Action, Plain, Role, Step};
 use super::verdict;
 use super::watcher::Watcher;
 use crate::handle::Lab;
 use crate::paths::{INSIDE, LabPaths};
 use crate::runner::{self, Slot};
 use crate::services::client::Pace;
-use crate::services::cluster::Cluster;
+use crate::services::cluster::{Cluster, SRV_MB};
 use crate::services::database::Database;
+use crate::services::restoration::ATTEMPT_INTERVAL;
 use crate::setup::Setup;
 use crate::stack::Stack;
+use crate::tour::checker::Checker;
 use crate::{trace, vm, vm_pair};
 use anyhow::{Context, Result};
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,15 +27,12 @@ pub(super) const PACE: Pace = Pace {
     reconnect_delay: Duration::from_millis(300),
 };
 
-/// The size of /srv, as `faults.sh` restores it.
-const SRV_MB: u32 = 4096;
-
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Machines {
     Three,
     /// The last is banned, and no member of the database.
     Four,
-    /// Three virtual machines, on which PostgreSQL syncs its writes.
+    /// Three virtual machines, which lose their unsynced writes with their power.
     Virtual,
 }
 
@@ -83,8 +82,7 @@ impl Stage {
             Setup { members: Some(members), srv: Some(SRV_MB), ..Setup::new(&image, members + 1) };
         let (mut pace, mut slowness) = (PACE, 1);
         if kind.machines == Machines::Virtual {
-            let script = ["echo 'fsync = on' >> /srv/pg/postgresql.conf\n", vm::SCRIPT].concat();
-            setup.images[..members].fill(Database::Native.image(stack, "-vm", &vm::PACKAGES, &script)?);
+            setup.images[..members].fill(Database::Native.image(stack, "-vm", &vm::PACKAGES, vm::SCRIPT)?);
             (setup.srv, setup.token, slowness) = (None, vm_pair::TOKEN_MS, 8);
             (pace.interval, pace.timeout) = (4 * pace.interval, 4 * pace.timeout);
         }
@@ -186,6 +184,15 @@ impl Stage {
                 Ok(())
             }
         };
+        // The fencing for an earlier loss may come after the node's boot, and then ends a fault's script.
+        let is_local = matches!(step, Step::Fault(..) | Step::Action(Action::Mend, _));
+        let is_off = |checker: &Checker| nodes.iter().any(|node| !checker.has_power(node));
+        if done.is_err()
+            && is_local
+            && self.cluster.testbed.until("fencing", ATTEMPT_INTERVAL, is_off).is_ok()
+        {
+            return Ok(());
+        }
         done.with_context(|| format!("step '{step}'"))
     }
 
