@@ -208,6 +208,11 @@ impl Recipe {
             leases::silence_bmc(testbed, node)?;
         }
         testbed.ask(&Request::Crash(node.to_owned()))?;
+        if self.has_leases {
+            // The peers cannot tell it from a node that runs until its watchdog fires, so an earlier takeover is a violation.
+            std::thread::sleep(Duration::from_secs(LAN.watchdog_s.into()));
+            testbed.note(&[node, "power", "off", "watchdog"]);
+        }
         self.write(testbed, written)?;
         // A fence device that works has switched it on already.
         if self.has_leases {
