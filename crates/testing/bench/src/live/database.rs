@@ -108,7 +108,8 @@ fn observe_parts(
         begin = trace::now();
         Ok(())
     })?;
-    let entries = Vec::from_iter(postgres.testbed().history()?.lines().filter_map(event::parse));
+    let history = postgres.testbed().history()?;
+    let entries = Vec::from_iter(history.lines().filter_map(event::parse).filter(|entry| entry.at >= begin));
     let records = postgres.testbed().journal(begin)?;
     let split = split::split_between(cause, outage.clone(), &entries, &records)?;
     let mut figures = vec![(TOTAL.to_owned(), split.total())];

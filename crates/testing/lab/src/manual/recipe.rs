@@ -211,7 +211,7 @@ impl Recipe {
         if self.has_leases {
             // The peers cannot tell it from a node that runs until its watchdog fires, so an earlier takeover is a violation.
             std::thread::sleep(Duration::from_secs(LAN.watchdog_s.into()));
-            testbed.note(&[node, "power", "off", "watchdog"]);
+            testbed.note(&["watchdog", "fenced", node, "off", "done"]);
         }
         self.write(testbed, written)?;
         // A fence device that works has switched it on already.
