@@ -56,7 +56,7 @@ const OTHERS: &[(&str, &str)] = &[
         "standby A; empty A; close copy; online A; reached; crash P; open; awaits P; whole; copied A",
     ),
     ("switchover/load", "load; writes; move A"),
-    ("switchover/bystander", "load; stall B; writes; move A"),
+    ("switchover/bystander", "load; stall B; churn P; writes; move A"),
     ("switchover/archiver", "close archive; load; reached; move A"),
     ("switchover/receiver", "receiver; writes; move A"),
     ("cluster/dc-primary", "dc P; crash P; failover"),
