@@ -72,7 +72,7 @@ fn read(resource: &str) -> Result<(Cluster, Database), Failure> {
     let id =
         id.ok_or_else(|| Failure::new(ExitCode::NOSUCH, format_args!("there is no resource {resource}")))?;
     let database = Database::of(&cluster, cluster.root_of(id)).ok_or_else(|| {
-        refusal(format_args!("{resource} does not use ocf:systole:postgresql; see 'systole move'"))
+        refusal(format_args!("{resource} does not use ocf:systole:postgresql; see 'systole move {resource} NODE'"))
     })?;
     Ok((cluster, database))
 }
@@ -123,7 +123,7 @@ fn check(database: &Database, now: &Placement, node: &NodeName) -> Result<(Posit
     }
     if let Some(primary) = now.promoted.as_ref().or(database.primary().map(|(node, _)| node)) {
         return Err(refusal(format_args!(
-            "{root} is promoted on {primary}; for a switchover, use 'systole move'"
+            "{root} is promoted on {primary}; for a switchover, use 'systole move {root} NODE'"
         )));
     }
     let report =

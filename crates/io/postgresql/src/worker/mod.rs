@@ -33,7 +33,7 @@ use record::RecordFile;
 pub use record::note_end;
 use remote::Remote;
 use replication::{
-    Attribute, Decision, Goal, Hosts, Member, Names, Position, Report, Reports, State, Step, View,
+    Attribute, Decision, Goal, Hosts, Member, Names, Position, Report, Reports, Server, State, Step, View,
 };
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -78,6 +78,7 @@ pub fn run(parameters: &Parameters) -> Result<()> {
         target: None,
         failure: None,
         orders: None,
+        has_observed: false,
         status: Status::default(),
         values: BTreeMap::new(),
         changed_at: now,
@@ -105,6 +106,7 @@ struct Worker<'r> {
     failure: Option<(Step, Instant, String)>,
     /// Those of the last decision.
     orders: Option<Orders>,
+    has_observed: bool,
     status: Status,
     /// Each node's report as it was last read.
     values: BTreeMap<NodeName, String>,
@@ -253,8 +255,12 @@ impl Worker<'_> {
             true => Score::MINUS_INFINITY,
             false => replication::score(&view.node, &reports, view.accepts_loss),
         };
-        // The scheduler needs the scores at once only while it has a primary to choose.
-        self.publisher.publish(&mut self.attributes, &report, score, !has_primary);
+        // Until a primary answers a new worker, the last one's attributes stand. Only a monitor decides that it has failed.
+        self.has_observed |= view.goal != Goal::Primary || view.server != Server::Busy;
+        if self.has_observed {
+            // The scheduler needs the scores at once only while it has a primary to choose.
+            self.publisher.publish(&mut self.attributes, &report, score, !has_primary);
+        }
         self.status = status::of(view, &reports, report, observation.is_promoting);
         self.listener.tell(&self.status);
     }
