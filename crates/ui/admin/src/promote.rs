@@ -72,7 +72,9 @@ fn read(resource: &str) -> Result<(Cluster, Database), Failure> {
     let id =
         id.ok_or_else(|| Failure::new(ExitCode::NOSUCH, format_args!("there is no resource {resource}")))?;
     let database = Database::of(&cluster, cluster.root_of(id)).ok_or_else(|| {
-        refusal(format_args!("{resource} does not use ocf:systole:postgresql; see 'systole move {resource} NODE'"))
+        refusal(format_args!(
+            "{resource} does not use ocf:systole:postgresql; see 'systole move {resource} NODE'"
+        ))
     })?;
     Ok((cluster, database))
 }
