@@ -140,7 +140,9 @@ impl Stage {
     pub fn expect_undisturbed(&mut self) -> Result<()> {
         for event in self.events()? {
             if let Event::Asked { node, resource, action } = event {
-                let is_change = ["stop", "demote", "promote"].contains(&action.as_str());
+                // A reload is recorded as a start, after which the scheduler may promote the primary once more.
+                let is_new_primary = action == "promote" && node != self.node(Role::P)?;
+                let is_change = is_new_primary || ["stop", "demote"].contains(&action.as_str());
                 ensure!(!is_change, "the cluster has run the {action} of {resource} on {node}");
             }
         }
