@@ -4,7 +4,7 @@
 /// The index of a node.
 pub type Id = usize;
 
-/// What a damaged disk loses.
+/// The part of a disk that is lost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Loss {
     Data,

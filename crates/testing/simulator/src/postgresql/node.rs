@@ -47,7 +47,7 @@ pub(super) struct Disk {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Link {
     Down,
-    /// It confirms its position, but cannot store the source's records.
+    /// The standby confirms its position, but cannot store the source's records.
     Futile,
     Streaming,
 }

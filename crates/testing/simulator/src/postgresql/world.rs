@@ -10,7 +10,7 @@ use replication::{Goal, Names, Source, Timeline};
 use std::ops::Range;
 use std::sync::Arc;
 
-/// What the nodes have when the agent first runs.
+/// The data on the nodes when the agent first runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Opening {
     /// The first has a stopped database, and the others have nothing.

@@ -42,7 +42,7 @@ pub(super) struct Kind {
     pub machines: Machines,
 }
 
-/// What is known of the current scenario.
+/// The state of the current scenario.
 #[derive(Default)]
 pub(super) struct Scene {
     pub roles: BTreeMap<Role, String>,

@@ -27,7 +27,7 @@ pub(super) enum Role {
     X,
 }
 
-/// What `faults.sh` does on a node, under the same name.
+/// A fault that `faults.sh` injects on a node, under the same name.
 #[derive(ValueEnum, Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fault {
     Kill,
@@ -51,7 +51,7 @@ pub(super) enum Fault {
     RestartPacemaker,
 }
 
-/// What the lab or an administrator does with nodes, or expects of them.
+/// An action of the lab or an administrator on nodes, or an expectation of them.
 #[derive(ValueEnum, Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Action {
     Crash,

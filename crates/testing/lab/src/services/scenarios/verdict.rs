@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
-/// What the lab and the agents' calls show of a node.
+/// A node's state, by the lab's trace and the agents' calls.
 #[derive(Default)]
 struct Node {
     /// The cluster has started the database, and it has neither stopped nor lost its power.
