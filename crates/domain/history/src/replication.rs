@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Makes the journals of all nodes equal, by anti-entropy (rule H2 of `docs/protocol.md`).
+//! Makes the journals of all nodes equal, by anti-entropy (rule H2 of `docs/internals/protocol.md`).
 //!
 //! A node offers its journal's digest after anything that may have made it differ. Peers with another digest exchange the digests of
 //! their hours with it. Each side then pulls the hours that differ, newest first and one page at a time, and receives only the parts

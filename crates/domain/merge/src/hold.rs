@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The lifetime of holds, on which the operations that place them and the DC that ends them agree (rules O1 and O2 of
-//! `docs/protocol.md`).
+//! `docs/internals/protocol.md`).
 
 use crate::is_hold;
 use std::time::Duration;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The CIB's record of nodes that were fenced repeatedly (rules P1 and P2 of `docs/protocol.md`). The scheduler computes and
+//! The CIB's record of nodes that were fenced repeatedly (rules P1 and P2 of `docs/internals/protocol.md`). The scheduler computes and
 //! obeys it, and the DC writes it.
 
 use model::status::{FENCE_SERIES, PARKED};

@@ -28,8 +28,11 @@ pub struct Session<'a> {
 /// README, CONTRIBUTING and the pages, as far as `SYSTOLE_PAGE` wants them.
 pub fn pages() -> Vec<Page> {
     let wanted = std::env::var("SYSTOLE_PAGE").unwrap_or_default();
-    let files = std::fs::read_dir(root().join("docs")).unwrap().map(|entry| entry.unwrap().file_name());
-    let mut names: Vec<String> = files.map(|file| format!("docs/{}", file.to_str().unwrap())).collect();
+    let mut names = Vec::new();
+    for folder in ["docs", "docs/internals"] {
+        let files = std::fs::read_dir(root().join(folder)).unwrap().map(|entry| entry.unwrap().file_name());
+        names.extend(files.map(|file| format!("{folder}/{}", file.to_str().unwrap())));
+    }
     names.extend(["README.md", "CONTRIBUTING.md"].map(str::to_owned));
     names.retain(|name| name.ends_with(".md") && name.contains(&wanted));
     names.sort();

@@ -2,7 +2,7 @@
 //! Judges a cluster by its configuration and by what its agents did, in the simulator and in the lab.
 //!
 //! The checker shares no code with the scheduler, the graph or the controller, so a wrong plan does not pass.
-//! `docs/checker.md` has the rules. [`sample`] generates configurations for it.
+//! `docs/internals/checker.md` has the rules. [`sample`] generates configurations for it.
 
 mod activity;
 mod configuration;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Removes Systole's additions from a message between nodes, as if a Pacemaker node had sent or read it.
-//! `docs/protocol.md` lists them.
+//! `docs/internals/protocol.md` lists them.
 
 use xml::Element;
 

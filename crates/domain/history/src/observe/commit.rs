@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Turns one committed CIB change into journal lines. All nodes that apply the change get the same lines (rule H1 of
-//! `docs/protocol.md`).
+//! `docs/internals/protocol.md`).
 
 use super::{Author, Partition, checkpoint, configuration_changes, status_changes};
 use crate::{Fact, line};

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Finds the resources that look stopped only because their history was erased (rule L9 of `docs/protocol.md`).
+//! Finds the resources that look stopped only because their history was erased (rule L9 of `docs/internals/protocol.md`).
 
 use super::{Cluster, Node, NodeId, NodeKind, Resource, ResourceId};
 

@@ -85,7 +85,7 @@ impl FencingPlanner<'_> {
         }
     }
 
-    /// Adds the values that the DC records before it requests the fencing (rule P1 of `docs/protocol.md`).
+    /// Adds the values that the DC records before it requests the fencing (rule P1 of `docs/internals/protocol.md`).
     fn attach_series(&mut self, fencing: ActionId, node: NodeId) {
         let Some(series) = &self.status.node(node).fence_series else { return };
         let parks = self.cluster.park_threshold().is_some_and(|threshold| series.count >= threshold);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Keeps resources off parked nodes, unless a service would be down without them (rules P3 and P4 of `docs/protocol.md`).
+//! Keeps resources off parked nodes, unless a service would be down without them (rules P3 and P4 of `docs/internals/protocol.md`).
 
 use super::parts::{Part, Parts};
 use crate::plan::{Plan, Status};

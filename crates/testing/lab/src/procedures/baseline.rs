@@ -9,7 +9,7 @@ use std::fmt;
 const HEADER: &str = "\
 # SPDX-License-Identifier: GPL-2.0-or-later
 # Outcomes of the procedures under Debian's Pacemaker, written by `cargo xtask lab procedures --record`.
-# docs/lab.md describes the fields. A field that is left out is empty.
+# docs/internals/lab.md describes the fields. A field that is left out is empty.
 ";
 
 #[derive(Debug, Default, PartialEq)]

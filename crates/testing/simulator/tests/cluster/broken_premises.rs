@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The cases of "Broken premises" in `docs/premises.md`. No cluster is safe in them, so seeds do not generate them.
+//! The cases of "Broken premises" in `docs/internals/premises.md`. No cluster is safe in them, so seeds do not generate them.
 
 use simulator::checks::Kind;
 use simulator::machines::{Fact, What};

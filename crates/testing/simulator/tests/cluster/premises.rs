@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `docs/premises.md` has a row for each argument of `docs/protocol.md`, and names only what exists.
+//! `docs/internals/premises.md` has a row for each argument of `docs/internals/protocol.md`, and names only what exists.
 
 use simulator::generate::{Choice, scenario_in};
 use std::collections::BTreeSet;
 use std::path::Path;
 
-const PAGE: &str = include_str!("../../../../../docs/premises.md");
-const PROTOCOL: &str = include_str!("../../../../../docs/protocol.md");
+const PAGE: &str = include_str!("../../../../../docs/internals/premises.md");
+const PROTOCOL: &str = include_str!("../../../../../docs/internals/protocol.md");
 /// Generated from the rules.
 const LINT_RULES: &str = include_str!("../../../../../docs/lint.md");
 const CONCERNS: &str = include_str!("../../../../domain/advice/src/verdict/kind.rs");
@@ -51,16 +51,16 @@ fn every_argument_has_a_row() {
     for (id, text) in &rules {
         let has_argument =
             Vec::from_iter(text.split_whitespace()).join(" ").to_lowercase().contains("*safe because*");
-        assert!(!has_argument || listed.contains(id), "docs/premises.md needs a row for rule {id}");
+        assert!(!has_argument || listed.contains(id), "docs/internals/premises.md needs a row for rule {id}");
     }
     for id in listed {
-        assert!(rules.iter().any(|(rule, _)| *rule == id), "docs/protocol.md has no rule {id}");
+        assert!(rules.iter().any(|(rule, _)| *rule == id), "docs/internals/protocol.md has no rule {id}");
     }
     let (_, assumptions) = section(PROTOCOL, "Fault model").split_once("It assumes").unwrap();
     assert_eq!(
         rows(section(PAGE, "The fault model"), 4).len(),
         assumptions.lines().filter(|line| line.starts_with("- ")).count(),
-        "docs/premises.md needs one row for each assumption of the fault model"
+        "docs/internals/premises.md needs one row for each assumption of the fault model"
     );
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The operations' decisions (rules O1 to O6 of `docs/protocol.md`). All that they know and do passes through an
+//! The operations' decisions (rules O1 to O6 of `docs/internals/protocol.md`). All that they know and do passes through an
 //! [`Environment`], so the same code runs in the worker and in the simulator.
 //!
 //! An operation changes the configuration by *holds*: constraints and node attributes that it has to renew, or the DC

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! CIB replication: the metadata that ranks this node's CIB, the decision to accept or reject a sync, and the point at
-//! which a change may be acknowledged. The rules are C1 and following in `docs/protocol.md`.
+//! which a change may be acknowledged. The rules are C1 and following in `docs/internals/protocol.md`.
 
 mod deferred;
 mod descent;

@@ -3,7 +3,7 @@
 //!
 //! The rest of the controller reports [`Event`]s about a [`Peer`], writes its [`Entry`] to the status section, and acts on its
 //! [`verdict()`]. Nothing here logs, sends or reads a clock, so the model checker drives this code directly.
-//! The rules are L1 to L8 of `docs/protocol.md`.
+//! The rules are L1 to L8 of `docs/internals/protocol.md`.
 
 mod grace;
 mod node_list;

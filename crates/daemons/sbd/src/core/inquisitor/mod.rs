@@ -4,7 +4,7 @@
 //! Each servant monitors one disk, Pacemaker or the cluster layer. The rules are those of `sbd-inquisitor.c` of
 //! ClusterLabs' sbd. With disks, a majority (or one of two) must be readable, or else Pacemaker and the cluster layer
 //! must be healthy. Without disks, those two must stay healthy once they have been. The watchdog is armed when the node
-//! is first healthy. Rule F5 of `docs/protocol.md` is stricter about quorum and about disarming, and with rule F10 the
+//! is first healthy. Rule F5 of `docs/internals/protocol.md` is stricter about quorum and about disarming, and with rule F10 the
 //! watchdog is fed only as far as the lease reaches.
 
 #[cfg(test)]

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Lint rules for settings that remove a premise of the protection against double runs (`docs/premises.md`).
+//! Lint rules for settings that remove a premise of the protection against double runs (`docs/internals/premises.md`).
 
 use crate::lint::facts::{Facts, at, name};
 use crate::lint::{Found, Rule, Severity};

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Guards resources that may be active on a remote or guest node although their history there was erased (rule L9 of
-//! `docs/protocol.md`).
+//! `docs/internals/protocol.md`).
 //!
 //! Only Systole's controller marks such entries, so inputs that Pacemaker wrote are unaffected.
 

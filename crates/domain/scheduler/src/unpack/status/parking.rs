@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Finds the parked nodes, and counts the fencings that resources' failures cause (rules P1 and P2 of `docs/protocol.md`).
+//! Finds the parked nodes, and counts the fencings that resources' failures cause (rules P1 and P2 of `docs/internals/protocol.md`).
 
 use super::StatusReader;
 use crate::parse::whole_seconds;
