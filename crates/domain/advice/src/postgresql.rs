@@ -100,7 +100,7 @@ impl Database {
     pub fn unsafe_setting(&self) -> Option<String> {
         let setting = self.reports.values().find_map(|report| report.unsafe_setting.as_ref())?;
         let nodes = self.reports.iter().filter(|(_, report)| report.unsafe_setting.as_ref() == Some(setting));
-        Some(format!("{setting} on {}", Vec::from_iter(nodes.map(|(node, _)| node.as_str())).join(", ")))
+        Some(format!("{setting} on {}", NodeName::list(nodes.map(|(node, _)| node))))
     }
 
     /// Lists the primary's logical slots of which one of these nodes has no copy.

@@ -16,6 +16,11 @@ impl NodeName {
         one.eq_ignore_ascii_case(other)
     }
 
+    /// Joins names with commas.
+    pub fn list<'n>(names: impl IntoIterator<Item = &'n NodeName>) -> String {
+        Vec::from_iter(names.into_iter().map(NodeName::as_str)).join(", ")
+    }
+
     pub fn as_str(&self) -> &str {
         &self.0
     }

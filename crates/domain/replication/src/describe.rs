@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Reports in words, for the agent's log and exit reasons, and for `systole status`.
 
-use crate::{Names, Obstacle, Outcome, Report, Reports, Stage, State, forecast};
+use crate::{Names, Need, Obstacle, Outcome, Report, Reports, Stage, State, forecast};
 use model::NodeName;
 
 /// Returns what a member does, as a clause about "it".
@@ -46,6 +46,19 @@ pub fn describe(report: &Report) -> String {
         .error
         .as_ref()
         .map_or(state.clone(), |error| format!("{state}; the last attempt has failed: {error}"))
+}
+
+impl std::fmt::Display for Need {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(match self {
+            Need::Empty => "the data folder is empty",
+            Need::Unusable => "the data is damaged, half rewound, or from a promotion without an election",
+            Need::ForcedPromotion => "the data may have commits that a forced promotion has left out",
+            Need::MissingWal => "the primary no longer has the WAL that this member needs",
+            Need::NoRewind => "the data has diverged, and is incomplete or was written without wal_log_hints",
+            Need::Unconfirmed => "the data has diverged, and no majority has confirmed the primary yet",
+        })
+    }
 }
 
 /// Returns the reason why `candidate` cannot be promoted, as a clause; `None` if it can. `wanted` are the configured members,
@@ -97,7 +110,6 @@ fn without_vote(report: &Report) -> String {
 
 /// Rule D10.
 fn unfounded(reports: &Reports, wanted: &Names) -> String {
-    let list = |nodes: Vec<&NodeName>| nodes.iter().map(|node| node.as_str()).collect::<Vec<_>>().join(", ");
     let absent: Vec<_> = wanted.iter().filter(|node| !reports.contains_key(*node)).collect();
     let with_data: Vec<_> =
         reports.iter().filter(|(_, it)| it.system.is_some()).map(|(node, _)| node).collect();
@@ -105,21 +117,21 @@ fn unfounded(reports: &Reports, wanted: &Names) -> String {
         _ if wanted.is_empty() => "the parameter members is invalid".to_owned(),
         (false, _) => format!(
             "a new database begins only when all members run the resource, and {} does not",
-            list(absent)
+            NodeName::list(absent)
         ),
         (true, 0) => {
             "all data folders are empty; stop the resource, and create a database on one member".to_owned()
         }
         (true, 1) if reports.values().any(|it| it.was_primary) => {
-            format!("the database on {} is being taken over", list(with_data))
+            format!("the database on {} is being taken over", NodeName::list(with_data))
         }
         (true, 1) => format!(
             "the only database, on {}, is a standby or a backup; complete its recovery by hand",
-            list(with_data)
+            NodeName::list(with_data)
         ),
         (true, _) => format!(
             "there are databases on {}, and none contains the others; empty all but one",
-            list(with_data)
+            NodeName::list(with_data)
         ),
     }
 }

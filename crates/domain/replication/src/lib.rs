@@ -20,7 +20,7 @@ pub use describe::{describe, without_primary};
 pub use election::{Outcome, Vote, elect, forecast};
 pub use hosts::Hosts;
 pub use log::{Log, Lsn, Position, Timeline};
-pub use member::{Decision, Member, Step};
+pub use member::{Decision, Member, Need, Step};
 pub use members::{Era, Members, Names};
 pub use record::{Condition, Pledge, Record};
 pub use report::{Attribute, Follower, Obstacle, Primary, Report, Reports, Stage, State};

@@ -9,7 +9,7 @@ use crate::server::{self, Answer, Postmaster};
 use crate::{journal, worker};
 use agents::native::{Error, Parameters, Result, tolerate};
 use model::OcfCode;
-use replication::{Goal, Hosts, Stage, State, describe};
+use replication::{Attribute, Goal, Hosts, Stage, State, describe};
 use std::os::unix::process::CommandExt as _;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
@@ -30,8 +30,11 @@ struct Action<'p> {
 
 impl Action<'_> {
     fn new(parameters: &Parameters) -> Result<Action<'_>> {
-        let (deadline, resource) = (deadline(parameters), Resource::new(parameters)?);
-        let account = Account::assume(&resource)?;
+        Action::on(Resource::new(parameters)?, parameters)
+    }
+
+    fn on(resource: Resource, parameters: &Parameters) -> Result<Action<'_>> {
+        let (deadline, account) = (deadline(parameters), Account::assume(&resource)?);
         Ok(Action { parameters, channel: Channel::of(&resource), resource, account, deadline })
     }
 
@@ -105,12 +108,22 @@ fn silent_worker() -> Error {
     Error::failed("The agent's worker does not answer; see the journal")
 }
 
-/// Returns `None` if the parameters or the node are such that nothing can have been started.
-fn if_installed(parameters: &Parameters) -> Result<Option<Action<'_>>> {
-    match Action::new(parameters) {
-        Err(error) if matches!(error.code, OcfCode::NOT_INSTALLED | OcfCode::NOT_CONFIGURED) => Ok(None),
+/// Returns `None` if the parameters or the node allow no action, and no server uses the data folder either.
+fn unless_absent<'p>(parameters: &Parameters, action: Result<Action<'p>>) -> Result<Option<Action<'p>>> {
+    let has_server = || Resource::located(parameters).is_ok_and(|it| as_root(|| server::has_processes(&it)));
+    match action {
+        Err(error)
+            if matches!(error.code, OcfCode::NOT_INSTALLED | OcfCode::NOT_CONFIGURED) && !has_server() =>
+        {
+            Ok(None)
+        }
         result => result.map(Some),
     }
+}
+
+/// Returns an action that can only stop the resource, and so works despite most mistakes in the parameters.
+fn to_stop(parameters: &Parameters) -> Result<Option<Action<'_>>> {
+    unless_absent(parameters, Resource::located(parameters).and_then(|it| Action::on(it, parameters)))
 }
 
 pub fn validate(parameters: &Parameters, checks_node: bool) -> Result<()> {
@@ -142,7 +155,7 @@ pub fn start(parameters: &Parameters) -> Result<()> {
 }
 
 pub fn stop(parameters: &Parameters) -> Result<()> {
-    if_installed(parameters)?.map_or(Ok(()), |action| action.stop())
+    to_stop(parameters)?.map_or(Ok(()), |action| action.stop())
 }
 
 pub fn reload(parameters: &Parameters) -> Result<()> {
@@ -197,7 +210,8 @@ fn until_promoted(action: &Action<'_>) -> Result<()> {
 }
 
 pub fn demote(parameters: &Parameters) -> Result<()> {
-    let Some(action) = if_installed(parameters)? else { return Ok(()) };
+    // Without valid parameters, no standby can be started.
+    let Ok(action) = Action::new(parameters) else { return stop(parameters) };
     if action.hangs() || Postmaster::find(&action.resource).is_none() {
         // The next monitor reports the failure, unless a stop follows anyway.
         return action.stop();
@@ -217,7 +231,8 @@ pub fn demote(parameters: &Parameters) -> Result<()> {
 }
 
 pub fn monitor(parameters: &Parameters) -> Result<OcfCode> {
-    if_installed(parameters)?.map_or(Ok(OcfCode::NOT_RUNNING), |action| monitor_with(&action))
+    let action = unless_absent(parameters, Action::new(parameters))?;
+    action.map_or(Ok(OcfCode::NOT_RUNNING), |action| monitor_with(&action))
 }
 
 fn monitor_with(action: &Action<'_>) -> Result<OcfCode> {
@@ -236,7 +251,10 @@ fn monitor_with(action: &Action<'_>) -> Result<OcfCode> {
                 action.order(if is_primary { Goal::Primary } else { Goal::Standby })?;
             }
             // A database that serves has not failed, even without a worker. The next monitor tries again.
-            tolerate(action.check_worker());
+            tolerate(action.check_worker().inspect_err(|_| {
+                // `systole status` would show the worker's last words as the present state.
+                tolerate(Attributes::new(resource).set(Attribute::Summary, None));
+            }));
             Ok(if is_primary { OcfCode::RUNNING_PROMOTED } else { OcfCode::OK })
         }
         Answer::Silent => {
@@ -259,9 +277,10 @@ fn monitor_with(action: &Action<'_>) -> Result<OcfCode> {
                 Some(_) => {
                     // The scheduler must not promote it again by a score from before the failure.
                     action.stop()?;
+                    let cause = server::full_disk(resource).unwrap_or_else(|| "see the journal".to_owned());
                     Err(Error::new(
                         OcfCode::NOT_RUNNING,
-                        "PostgreSQL or the agent's worker has exited; see the journal",
+                        format!("PostgreSQL or the agent's worker has exited; {cause}"),
                     ))
                 }
             }

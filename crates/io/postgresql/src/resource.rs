@@ -26,31 +26,35 @@ pub struct Resource {
 
 impl Resource {
     pub fn new(parameters: &Parameters) -> Result<Resource> {
-        let path = |name| {
-            let is_valid = |path: &&Path| path.is_absolute() && path.file_name().is_some();
-            parameters.parse(name, "an absolute path", |text| {
-                Some(Path::new(text)).filter(is_valid).map(Path::to_owned)
-            })
-        };
-        let role = |name, default: &str| -> Result<String> {
+        let role = |name| {
             let is_valid = |text: &str| text.len() <= NAME_BYTES_MAX && !text.contains(char::is_control);
-            let role =
-                parameters.parse(name, "a user's name", |text| is_valid(text).then(|| text.to_owned()))?;
-            Ok(role.unwrap_or_else(|| default.to_owned()))
+            parameters.parse(name, "a user's name", |text| is_valid(text).then(|| text.to_owned()))
         };
-        let pgdata = path("pgdata")?.ok_or_else(|| Error::configuration("Parameter pgdata is required"))?;
+        let located = Resource::located(parameters)?;
+        Ok(Resource {
+            system_user: role("system_user")?.unwrap_or(located.system_user),
+            replication_user: role("replication_user")?.unwrap_or(located.replication_user),
+            bindir: path(parameters, "bindir")?,
+            config: path(parameters, "config")?.or(located.config),
+            ..located
+        })
+    }
+
+    /// Reads only what finds and stops a server, so that a mistake in another parameter does not hide one.
+    pub fn located(parameters: &Parameters) -> Result<Resource> {
+        let pgdata = path(parameters, "pgdata")?;
+        let pgdata = pgdata.ok_or_else(|| Error::configuration("Parameter pgdata is required"))?;
         let instance = std::env::var("OCF_RESOURCE_INSTANCE").unwrap_or_else(|_| crate::NAME.to_owned());
         let host = || nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned().into();
         let debian = debian_postgresql_folder(&pgdata).map(|folder| folder.join("postgresql.conf"));
-        let config = path("config")?.or(debian.filter(|file| file.exists()));
         Ok(Resource {
             id: model::status::base_name(&instance).to_owned(),
             node: parameters.get("CRM_meta_on_node").map_or_else(host, NodeName::from),
             pgdata: resolved(&pgdata),
-            system_user: role("system_user", "postgres")?,
-            replication_user: role("replication_user", "replicator")?,
-            bindir: path("bindir")?,
-            config,
+            system_user: parameters.get("system_user").unwrap_or("postgres").to_owned(),
+            replication_user: "replicator".to_owned(),
+            bindir: None,
+            config: debian.filter(|file| file.exists()),
         })
     }
 
@@ -97,6 +101,12 @@ impl Resource {
             ))
         })
     }
+}
+
+fn path(parameters: &Parameters, name: &str) -> Result<Option<PathBuf>> {
+    let is_valid = |path: &&Path| path.is_absolute() && path.file_name().is_some();
+    parameters
+        .parse(name, "an absolute path", |text| Some(Path::new(text)).filter(is_valid).map(Path::to_owned))
 }
 
 fn resolved(path: &Path) -> PathBuf {

@@ -5,7 +5,7 @@ use std::os::unix::process::CommandExt as _;
 use std::process::Command;
 
 /// `parameters` are separated by semicolons. Returns the exit code and all output.
-fn run(action: &str, parameters: &str) -> (i32, String) {
+pub fn run(action: &str, parameters: &str) -> (i32, String) {
     let mut agent = Command::new(env!("CARGO_BIN_EXE_systole"));
     let pairs = parameters.split(';').filter_map(|pair| pair.split_once('='));
     agent

@@ -57,7 +57,7 @@ impl Database {
                 "port = {port}\nlisten_addresses = '127.0.0.1'\nunix_socket_directories = '{folder}'\nhba_file = '{folder}/hba'\n\
                  shared_buffers = 1MB\nmax_connections = 20\nrecovery_target_name = 'left over'\n"
             );
-            std::fs::write(format!("{folder}/{node}.conf"), settings)?;
+            std::fs::write(self.config(node), settings)?;
             of_nodes += &format!(
                 r##"<instance_attributes id="db-{node}"><rule id="db-{node}-rule" score="INFINITY">
                     <expression id="db-{node}-is" attribute="#uname" operation="eq" value="{node}"/></rule>
@@ -85,6 +85,25 @@ impl Database {
 
     pub fn pgdata(&self, node: &str) -> PathBuf {
         self.folder.path().join(node)
+    }
+
+    pub fn config(&self, node: &str) -> PathBuf {
+        self.pgdata(node).with_extension("conf")
+    }
+
+    pub fn system_user(&self) -> &str {
+        &self.postgresql.user.name
+    }
+
+    /// Returns what the agent and the server have logged on a node.
+    pub fn log(&self, node: &str) -> String {
+        std::fs::read_to_string(self.folder.path().join(format!("{node}.systole/log"))).unwrap_or_default()
+    }
+
+    pub fn until_status_has(&self, text: &str) -> Result<()> {
+        self.until(&format!("a status with '{text}'"), || {
+            self.systole("status").is_ok_and(|it| it.1.contains(text))
+        })
     }
 
     /// Lists the names of what the agent has set aside on a node.
@@ -177,8 +196,7 @@ impl Database {
 
     fn logs(&self) -> String {
         let of_node = |node| {
-            let log = std::fs::read_to_string(self.folder.path().join(format!("{node}.systole/log")))
-                .unwrap_or_default();
+            let log = self.log(node);
             let lines: Vec<&str> = log.lines().collect();
             format!("--- {node}:\n{}\n", lines[lines.len().saturating_sub(60)..].join("\n"))
         };

@@ -47,6 +47,7 @@ fn a_primary_with_unsent_records_is_rewound_and_an_emptied_standby_is_copied() {
         std::fs::remove_dir_all(database.pgdata(old))?;
         database.set_standby(old, false)?;
         database.whole()?;
+        ensure!(database.log(old).contains("because the data folder is empty"));
         for standby in standbys(primary) {
             database.sql(standby, "SELECT pg_wal_replay_pause()")?;
         }
@@ -68,14 +69,13 @@ fn a_stale_standby_is_promoted_only_with_a_vote_or_with_consent() {
             let [current, stale] = standbys(primary);
             database.stall(primary, stale)?;
             database.sql(primary, &format!("INSERT INTO t VALUES ({row})"))?;
-            let says = |text: &str| database.systole("status").is_ok_and(|(_, output)| output.contains(text));
-            database.until("the report of the stall", || says("has stalled"))?;
+            database.until_status_has("has stalled")?;
             database.expect(&format!("move db-clone {stale} --yes"), 113, "has stalled")?;
             database.expect(&format!("node drain {current} --yes"), 113, "commits")?;
             database.set_standby(current, true)?;
             database.tool("crm_standby", &["--node", primary, "--update", "on"])?;
             kill_server(database, primary)?;
-            database.until("the report of the missing vote", || says(&format!("{stale} waiting")))?;
+            database.until_status_has(&format!("{stale} waiting"))?;
             database.expect("status", 2, &format!("{current} (it does not run the resource)"))?;
             ensure!(database.primary().is_none());
             Ok(stale)
@@ -114,12 +114,39 @@ fn a_restored_older_copy_has_no_vote() {
         [restored, primary].into_iter().try_for_each(|node| database.set_standby(node, true))?;
         std::fs::remove_dir_all(&data).and_then(|()| std::fs::rename(backup, data))?;
         [restored, stale].into_iter().try_for_each(|node| database.set_standby(node, false))?;
-        let reason = format!("{restored} (its data may be incomplete)");
-        database.until("the refusal", || {
-            database.systole("status").is_ok_and(|(_, output)| output.contains(&reason))
-        })?;
+        database.until_status_has(&format!("{restored} (its data may be incomplete)"))?;
         ensure!(database.primary().is_none());
         database.set_standby(primary, false)?;
         database.all_have("1")
+    });
+}
+
+#[test]
+fn an_administrators_mistakes_are_reported() {
+    Database::test(|database| {
+        let primary = database.whole()?;
+        let [standby, _] = standbys(primary);
+        database.sql(primary, "ALTER SYSTEM SET synchronous_standby_names = ''")?;
+        database.sql(primary, "SELECT pg_reload_conf()")?;
+        database.until("the warning", || database.log(primary).contains("which was emptied"))?;
+        database.whole()?;
+
+        let sound = std::fs::read_to_string(database.config(standby))?;
+        std::fs::write(database.config(standby), format!("{sound}no_such_setting = 1\n"))?;
+        database.until_status_has("its configuration cannot be reloaded")?;
+        std::fs::write(database.config(standby), sound)?;
+        database.whole()?;
+
+        // A mistake in a parameter must not hide a running server.
+        let server = database.postmaster(standby);
+        let run = |action, more: &str| {
+            actions::run(action, &format!("pgdata={};{more}", database.pgdata(standby).display())).0
+        };
+        let relative = format!("system_user={};bindir=bin", database.system_user());
+        ensure!(run("monitor", &relative) == 6);
+        ensure!(["monitor", "stop"].map(|action| run(action, "system_user=no-such-user")) == [5, 5]);
+        ensure!(database.postmaster(standby) == server);
+        ensure!(run("stop", &relative) == 0 && database.postmaster(standby) != server);
+        Ok(())
     });
 }

@@ -4,7 +4,8 @@
 use super::{Concern, Kind, Subject};
 use crate::failure::one_line;
 use crate::postgresql::{Database, Placement};
-use replication::{Hosts, Names, State};
+use model::NodeName;
+use replication::{Hosts, State};
 
 pub(super) fn concerns(database: &Database, now: &Placement) -> Vec<Concern> {
     let name = &database.root;
@@ -59,7 +60,7 @@ pub(super) fn concerns(database: &Database, now: &Placement) -> Vec<Concern> {
     {
         let detail = match &database.wanted - &members.names {
             joiners if !joiners.is_empty() => {
-                format!("{} must run it and catch up, while most members stream", listed(&joiners))
+                format!("{} must run it and catch up, while most members stream", NodeName::list(&joiners))
             }
             _ if !database.wanted.contains(node) => {
                 format!("{node} can leave only after the promoted role has moved")
@@ -68,7 +69,7 @@ pub(super) fn concerns(database: &Database, now: &Placement) -> Vec<Concern> {
         };
         found.push(concern(
             Kind::Members,
-            format!("the members of {name} are {} so far", listed(&members.names)),
+            format!("the members of {name} are {} so far", NodeName::list(&members.names)),
             detail,
         ));
     }
@@ -82,10 +83,6 @@ pub(super) fn concerns(database: &Database, now: &Placement) -> Vec<Concern> {
         found.push(concern(Kind::LogicalSlot, title, lost.join(", ")));
     }
     found
-}
-
-fn listed(nodes: &Names) -> String {
-    Vec::from_iter(nodes.iter().map(|node| node.as_str())).join(", ")
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Following a primary, after a rewind or a copy if need be (rules D7 and D9).
 
-use super::{Course, Member, Step, configure, has_vote, once_started, standby_settings};
+use super::{Course, Member, Need, Step, configure, has_vote, once_started, standby_settings};
 use crate::{
     Condition, Job, Log, Lsn, Members, Obstacle, Position, Primary, Record, Report, Server, Source, Stage,
     State, View,
@@ -68,7 +68,7 @@ impl Member {
         }
         // Without a record, nothing shows that its last timeline began with an election, and has a number of its own.
         if record.is_none() && view.data.as_ref().is_some_and(|data| !data.is_standby) {
-            return copy(view, &leader);
+            return copy(view, &leader, Need::Unusable);
         }
         // A former primary's data becomes a standby's before its record changes, or it would look promoted by hand.
         if view.server == Server::Stopped
@@ -85,7 +85,7 @@ impl Member {
             return self.without_usable_data(view, &leader);
         };
         if record.is_some_and(|record| !leader.shares_timelines(record, log.end)) {
-            return copy(view, &leader);
+            return copy(view, &leader, Need::ForcedPromotion);
         }
         // A later timeline in the log shows that the report is outdated. A rewind could remove that timeline's commits.
         if record.is_some() && log.end.timeline > leader.members.timeline {
@@ -96,7 +96,7 @@ impl Member {
         }
         let is_streaming = matches!(&view.server, Server::Standby(standby) if standby.is_streaming);
         if log.end.lsn < leader.primary.oldest && !is_streaming {
-            return copy(view, &leader);
+            return copy(view, &leader, Need::MissingWal);
         }
         if matches!(view.job, Some(Job::Copying(_) | Job::Copied(_))) {
             return (State::Copying, Some(Step::CancelCopy));
@@ -114,18 +114,21 @@ impl Member {
             Some(log) if std::mem::take(&mut self.may_rewind) && view.server == Server::Stopped => {
                 (State::Rewinding, Some(Step::Rewind(leader.node.clone(), log.common_end(leader.log))))
             }
-            _ => copy(view, leader),
+            _ => copy(view, leader, if view.data.is_some() { Need::Unusable } else { Need::Empty }),
         }
     }
 
     /// A rewind changes the data in place. It waits until a majority has everything that it could destroy.
     fn diverged(&mut self, view: &View, record: Option<&Record>, log: &Log, leader: &Leader<'_>) -> Course {
         let can_rewind = has_vote(view) && view.data.as_ref().is_some_and(|data| data.can_rewind);
+        let Some(record) = record.filter(|_| can_rewind) else { return copy(view, leader, Need::NoRewind) };
         // After a forced promotion, the records that a rewind removes may be acknowledged commits.
-        let record = record.filter(|record| can_rewind && record.members.era == leader.members.era);
-        let (Some(record), false) = (record, leader.primary.stage == Stage::Overdue) else {
-            return copy(view, leader);
-        };
+        if record.members.era != leader.members.era {
+            return copy(view, leader, Need::ForcedPromotion);
+        }
+        if leader.primary.stage == Stage::Overdue {
+            return copy(view, leader, Need::Unconfirmed);
+        }
         if matches!(view.job, Some(Job::Copying(_) | Job::Copied(_))) {
             return (State::Diverged, Some(Step::CancelCopy));
         }
@@ -228,7 +231,7 @@ fn stream(
 
 /// The old data keeps its vote until the copy is complete, and passes it on: a copy has the first record of the primary's
 /// timeline, and all that this member has confirmed on it. Otherwise a majority could be without a vote at once.
-fn copy(view: &View, leader: &Leader<'_>) -> Course {
+fn copy(view: &View, leader: &Leader<'_>, need: Need) -> Course {
     let keeps_vote =
         has_vote(view) && view.record.as_ref().is_some_and(|it| it.members.era == leader.members.era);
     let condition = if keeps_vote { Condition::Complete } else { Condition::Unusable };
@@ -245,7 +248,7 @@ fn copy(view: &View, leader: &Leader<'_>) -> Course {
         Some(Job::Copied(_)) => Some(Step::Replace),
         // A copy would slow the failover down, and a new database has no role for it yet.
         _ if leader.primary.stage == Stage::Unconfirmed => None,
-        _ => Some(Step::Copy(leader.source())),
+        _ => Some(Step::Copy(leader.source(), need)),
     };
     (State::Copying, step)
 }

@@ -29,10 +29,25 @@ pub enum Step {
     /// Saves the WAL from this LSN on, and begins a rewind.
     Rewind(NodeName, Lsn),
     /// Begins a copy beside the data folder.
-    Copy(Source),
+    Copy(Source, Need),
     CancelCopy,
     /// Sets the data aside, and puts the copy in its place. An interruption is made good before the next decision.
     Replace,
+}
+
+/// The reason for a copy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Need {
+    Empty,
+    /// The data is damaged, half rewound, or from a promotion without an election.
+    Unusable,
+    ForcedPromotion,
+    /// The primary has removed WAL that the member lacks.
+    MissingWal,
+    /// The member has diverged, and lacks a vote or what `pg_rewind` needs.
+    NoRewind,
+    /// The member has diverged, and no majority confirms the primary's timeline.
+    Unconfirmed,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -26,6 +26,9 @@ pub const STANDBY_SIGNAL: &str = "standby.signal";
 /// Limits the text files that the agent reads.
 const FILE_BYTES_MAX: u64 = 4 << 20;
 
+/// The default size of a WAL segment.
+const FREE_BYTES_MIN: u64 = 16 << 20;
+
 pub fn read_bytes(path: &Path) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     std::fs::File::open(path)?.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes)?;
@@ -34,6 +37,18 @@ pub fn read_bytes(path: &Path) -> io::Result<Vec<u8>> {
 
 pub fn read_text(path: &Path) -> io::Result<String> {
     Ok(String::from_utf8_lossy(&read_bytes(path)?).into_owned())
+}
+
+pub fn free_bytes(path: &Path) -> u64 {
+    nix::sys::statvfs::statvfs(path)
+        .map_or(u64::MAX, |it| it.blocks_available().saturating_mul(it.fragment_size()))
+}
+
+/// Returns a clause that names the server's full disk, if it has one.
+pub fn full_disk(resource: &Resource) -> Option<String> {
+    let folders = [resource.pgdata.clone(), resource.pgdata.join("pg_wal")];
+    let full = folders.into_iter().find(|folder| free_bytes(folder) < FREE_BYTES_MIN)?;
+    Some(format!("the disk of {} is full", full.display()))
 }
 
 /// Checks that this node can run the database.

@@ -60,6 +60,12 @@ impl State {
         self.0.get("primary_conninfo")
     }
 
+    /// Whether the server is a primary whose commits wait for no standby.
+    pub fn commits_alone(&self) -> bool {
+        self.flushed().is_some()
+            && self.0.get::<String>("synchronous_standby_names").is_none_or(|it| it.is_empty())
+    }
+
     pub fn has(&self, values: &Values) -> bool {
         settings::NAMES
             .iter()

@@ -273,6 +273,12 @@ impl<'r> Instance<'r> {
     pub fn configure(&mut self, settings: &Settings, remote: &Remote<'_>) -> Result<()> {
         let values = self.write(settings, remote)?;
         let old = self.session.as_mut().map(State::read).transpose()?;
+        let quorum = self.written.as_ref().and_then(|(written, _)| written.quorum.as_ref());
+        if quorum.is_some_and(|it| it.needed > 0) && old.as_ref().is_some_and(State::commits_alone) {
+            log(
+                "Restoring synchronous_standby_names, which was emptied; the commits since then may have no second copy",
+            );
+        }
         self.is_untouched &= settings.source.is_none();
         self.postmaster.iter().for_each(|postmaster| postmaster.signal(Signal::SIGHUP));
         self.written = Some((settings.clone(), values.clone()));

@@ -6,12 +6,12 @@ use super::{kept, own_files};
 use crate::account::Account;
 use crate::journal::log;
 use crate::resource::Resource;
-use crate::server::STANDBY_SIGNAL;
 use crate::server::control::backup_checkpoint;
 use crate::server::wal::Wal;
+use crate::server::{STANDBY_SIGNAL, free_bytes};
 use agents::native::{Error, Result};
 use model::NodeName;
-use replication::{Job, Lsn, Source};
+use replication::{Job, Lsn, Need, Source};
 use std::fs::{self, File};
 use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::os::unix::fs::MetadataExt as _;
@@ -114,7 +114,7 @@ impl<'r> Jobs<'r> {
     }
 
     /// Does nothing during the pause after a failure.
-    pub fn copy(&mut self, remote: &Remote<'_>, source: &Source) -> Result<()> {
+    pub fn copy(&mut self, remote: &Remote<'_>, source: &Source, need: Need) -> Result<()> {
         if self.failure.as_ref().is_some_and(|(_, until)| Instant::now() < *until) {
             return Ok(());
         }
@@ -124,7 +124,7 @@ impl<'r> Jobs<'r> {
         if !kept::is_empty(pgdata) {
             self.check_room()?;
         }
-        log(format_args!("Copying the database from {}", source.node));
+        log(format_args!("Copying the database from {}, because {need}", source.node));
         let mut command = program(self.resource, self.account, "pg_basebackup")?;
         command.arg("--pgdata").arg(self.copy_folder()).args([
             "--checkpoint=fast",
@@ -143,7 +143,7 @@ impl<'r> Jobs<'r> {
         let pgdata = &self.resource.pgdata;
         let has_tablespaces =
             pgdata.join("pg_tblspc").read_dir().is_ok_and(|mut links| links.next().is_some());
-        let (needed, free) = (kept::size(pgdata), kept::free_bytes(pgdata));
+        let (needed, free) = (kept::size(pgdata), free_bytes(pgdata));
         let obstacle = if self.is_mount_point() || has_tablespaces || pgdata.join("pg_wal").is_symlink() {
             "it is a mount point, or has tablespaces or its WAL elsewhere".to_owned()
         } else if needed > free {

@@ -147,8 +147,3 @@ pub fn size(folder: &Path) -> u64 {
     };
     folder.read_dir().into_iter().flatten().flatten().map(size_of).sum()
 }
-
-pub fn free_bytes(path: &Path) -> u64 {
-    nix::sys::statvfs::statvfs(path)
-        .map_or(u64::MAX, |it| it.blocks_available().saturating_mul(it.fragment_size()))
-}

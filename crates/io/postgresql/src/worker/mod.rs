@@ -22,6 +22,7 @@ use crate::attributes::Attributes;
 use crate::channel::{Channel, Listener, Note, Orders, Status};
 use crate::journal::log;
 use crate::resource::Resource;
+use crate::server;
 use access::Access;
 use agents::native::{Error, Parameters, Result};
 use data::Folder;
@@ -230,6 +231,9 @@ impl Worker<'_> {
         let error = (self.record.error().or(observation.error.clone()).or(of_step))
             .or(self.jobs.error().filter(|_| is_replaced))
             .or(self.upkeep.error());
+        // A standby that cannot write only fails to connect, and says why in its own log alone.
+        let is_stuck = matches!(report.state, State::Starting | State::Connecting | State::Crashed);
+        let error = error.or_else(|| is_stuck.then(|| server::full_disk(self.resource))?);
         report.error = error.map(|text| publisher::shortened(&text));
         (report.port, report.percent, report.redo) =
             (observation.port, self.jobs.percent(), self.folder.redo());
@@ -290,7 +294,7 @@ impl Worker<'_> {
                 self.folder.forget();
                 self.jobs.rewind(remote, node, *from, view.log().map_or(*from, |it| it.end.lsn))?;
             }
-            Step::Copy(source) => self.jobs.copy(remote, source)?,
+            Step::Copy(source, need) => self.jobs.copy(remote, source, *need)?,
             Step::CancelCopy => self.jobs.forget(),
             Step::Replace => {
                 self.target = None;

@@ -9,6 +9,7 @@ use crate::server::control::Control;
 use crate::server::wal::{Scan, Wal};
 use crate::server::{self, read_text};
 use agents::native::{Error, Result};
+use model::NodeName;
 use replication::{Condition, Lsn, Record, Report, View};
 use serde::{Deserialize, Serialize};
 use std::io::ErrorKind;
@@ -74,10 +75,7 @@ impl RecordFile {
             ));
         }
         if old.is_none_or(|old| old.members.names != record.members.names) {
-            log(format_args!(
-                "The members are {}",
-                Vec::from_iter(record.members.names.iter().map(|it| it.as_str())).join(", ")
-            ));
+            log(format_args!("The members are {}", NodeName::list(&record.members.names)));
         }
         self.content = Ok(Some(record.clone()));
         Ok(())

@@ -2,10 +2,10 @@
 //! The physical replication slots. Every member has one for each other, so that whichever is promoted has the WAL that they
 //! need. Its own keeps the WAL that its rewind would read: all since the last checkpoint that its successor has.
 
-use super::kept;
 use crate::journal::log;
 use crate::resource::Resource;
 use crate::server::control::Control;
+use crate::server::free_bytes;
 use crate::server::settings::{SLOT_PREFIX, slot_name};
 use crate::server::sql::{Row, Session};
 use agents::native::Result;
@@ -67,7 +67,7 @@ impl Slots {
             Server::Standby(standby) => standby.replayed.unwrap_or_default(),
             _ => view.log().map_or(Lsn(0), |log| log.end.lsn),
         };
-        let retained_max = kept::free_bytes(&resource.pgdata.join("pg_wal")).max(RETAINED_BYTES_MIN);
+        let retained_max = free_bytes(&resource.pgdata.join("pg_wal")).max(RETAINED_BYTES_MIN);
         for (name, row) in
             self.0.iter().filter(|(name, row)| name.starts_with(SLOT_PREFIX) && !row.is("active"))
         {

@@ -93,7 +93,7 @@ impl World {
                 (node.worker.job, node.worker.target) = (Some(Job::Rewinding), None);
                 node.worker.rewinds_from = Some(id_of(&primary));
             }
-            Step::Copy(source) => node.worker.job = Some(Job::Copying(source)),
+            Step::Copy(source, _) => node.worker.job = Some(Job::Copying(source)),
             Step::CancelCopy => node.worker.end_job(),
             Step::Replace => {
                 let old = node.disk.folder.replace(node.worker.copy.take()?);
