@@ -4,7 +4,7 @@
 use super::{Drill, Finding, Service};
 use crate::failure::one_line;
 use crate::health::primitives;
-use crate::postgresql::{Database, Placement};
+use crate::postgresql::{Database, Placement, is_native};
 use crate::replicas::{Fitness, Replica, replicas};
 use crate::verdict::{Kind, Primary, Probes, Subject};
 use scheduler::{Cluster, NodeId, ResourceId};
@@ -34,6 +34,14 @@ pub(crate) fn is_up_to_agent(cluster: &Cluster, root: ResourceId, node: NodeId) 
     let all = replicas(cluster, root);
     let is_chosen_by_score = |it: &Replica| it.node != node && it.fitness == Fitness::Promotable;
     all.len() > 1 && (!all.iter().any(is_chosen_by_score) || has_agent(cluster, root, "pgsql"))
+}
+
+/// Lists the standbys among which the agent elects by their data at the time of the fault, whatever today's scores say.
+pub(super) fn electable(cluster: &Cluster, id: ResourceId) -> impl Iterator<Item = NodeId> {
+    let root = cluster.root_of(id);
+    let elects = is_native(cluster, id) || has_agent(cluster, root, "pgsqlms");
+    let all = if elects { replicas(cluster, root) } else { Vec::new() };
+    all.into_iter().filter(|it| !it.is_promoted && it.fitness == Fitness::Promotable).map(|it| it.node)
 }
 
 /// Explains why nothing is promoted `after` a fault; `None` unless the reason is with the agent.

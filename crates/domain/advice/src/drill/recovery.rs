@@ -159,6 +159,9 @@ impl<'a> Recovery<'a> {
                 self.failed_starts.extend(findings.into_iter().filter(|it| it.readiness != Readiness::Ready));
             } else {
                 doubts.extend(findings.into_iter().chain(for_clients));
+                if is_promotion {
+                    doubts.extend(judge_rivals(self.drill, cluster, id, node));
+                }
                 begun.push(((service.to_owned(), is_promotion), basis));
             }
         }
@@ -250,6 +253,19 @@ fn judge(
         None => Basis::Compared,
     };
     (judgement, basis)
+}
+
+/// Returns the doubts about the replicas that an agent may elect in place of the `planned` one.
+fn judge_rivals(drill: &Drill<'_>, cluster: &Cluster, id: ResourceId, planned: NodeId) -> Vec<Finding> {
+    let of_rival = |node| {
+        let findings = judge(drill, cluster, (id, node), true).0.for_clients.into_iter();
+        findings.filter(|it| it.readiness != Readiness::Ready).map(|it| Finding {
+            readiness: Readiness::Unknown,
+            text: format!("{}; that standby is promoted if it has the newest data", it.text),
+            ..it
+        })
+    };
+    promotion::electable(cluster, id).filter(|&node| node != planned).flat_map(of_rival).collect()
 }
 
 /// Explains why services stay down. A missing promotion stands for the services that are colocated with it.

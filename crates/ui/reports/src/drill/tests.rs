@@ -308,6 +308,21 @@ fn a_closed_port_does_not_move_the_service_on() {
 }
 
 #[test]
+fn each_standby_that_could_be_elected_is_checked() {
+    fn differ(evidence: &mut Evidence, odd: &str) {
+        let need = Need::new(Kind::Replication, "/etc/pg_hba.conf", Source::Mentioned);
+        for node in NODES {
+            let digest = Some(if node == odd { "b" } else { "a" }.into());
+            let report = of_node(evidence, node);
+            report.facts.insert(need.thing.clone(), Fact { digest, ..Fact::default() });
+            report.resources.get_mut("db").unwrap().needs.insert(need.clone());
+        }
+    }
+    assert_drill("n1", ("", ""), |it| differ(it, "n2"), (Readiness::Unknown, "db may not serve on n2"));
+    assert_drill("n1", ("", ""), |it| differ(it, "n3"), (Readiness::Unknown, "db may not serve on n3"));
+}
+
+#[test]
 fn a_difference_that_the_service_has_run_with_is_only_a_note() {
     fn differ(evidence: &mut Evidence, ran_s: i64) {
         path(evidence, "n2").digest = Some("b".into());
