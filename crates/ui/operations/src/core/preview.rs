@@ -76,7 +76,7 @@ pub fn preview(job: &Job, environment: &mut dyn Environment) -> Result<Preview, 
             }));
             nodes.iter().fold(snapshot.clone(), |state, node| {
                 let mut stage = drain::prepare_drain(&state, node, *force).0;
-                stage.later.push(Vec::new());
+                stage.then_release();
                 preview.add(&state, stage)
             });
             None

@@ -24,6 +24,17 @@ pub(crate) struct Prepared {
     handover: Option<Handover>,
     source: String,
     moved: Expectation,
+    after: AfterMove,
+}
+
+/// What follows once the resource has arrived, before the holds are released.
+enum AfterMove {
+    Nothing,
+    /// The agent keeps the old primary's score until that instance stops, and the score would draw the role back.
+    RestartSource {
+        stop: Vec<Hold>,
+        start: Vec<Hold>,
+    },
 }
 
 /// Returns `None` if the resource is on the node `to` already.
@@ -97,10 +108,12 @@ pub(crate) fn prepare(
     let released = |cib| settled_with(cib, &[], cluster.now).hosts(&root, is_promoted);
     let rescored = replicas::rescored(snapshot, &held);
     let finally = released(&rescored);
-    if is_promoted && finally == arrived && released(&held.raw) != arrived {
-        rely_on_new_scores(&mut stage, snapshot, &root, &source);
-    }
-    stage.later.push(Vec::new());
+    let after_move = if is_promoted && finally == arrived && released(&held.raw) != arrived {
+        rely_on_new_scores(&mut stage, snapshot, &root, &source)
+    } else {
+        AfterMove::Nothing
+    };
+    stage.then_release();
     if finally != arrived {
         let text = return_warning(snapshot, &root, &source, &finally);
         if force {
@@ -119,21 +132,28 @@ pub(crate) fn prepare(
     moved.present =
         after.difference(&before).filter(|place| place.root == root && is_fixed).cloned().collect();
     moved.anywhere.extend(after.into_iter().filter(|place| place.root == root));
-    Ok(Some(Prepared { stage, root, handover, source, moved }))
+    Ok(Some(Prepared { stage, root, handover, source, moved, after: after_move }))
 }
 
 /// Plans for a promoted role that stays on its new node only once the agent has changed its scores.
-fn rely_on_new_scores(stage: &mut Stage, snapshot: &Snapshot, root: &str, source: &str) {
-    if replicas::of(snapshot, root).iter().any(|it| it.scoring == Scoring::AtStart) {
-        let stopped = stage.holds.iter().cloned().chain([Hold::ban(root, Some(source), false)]).collect();
-        (stage.later, stage.is_restart) = (vec![stopped, stage.holds.clone()], true);
+fn rely_on_new_scores(stage: &mut Stage, snapshot: &Snapshot, root: &str, source: &str) -> AfterMove {
+    let after = if replicas::of(snapshot, root).iter().any(|it| it.scoring == Scoring::AtStart) {
+        let start = stage.holds.clone();
+        let stop = [&start[..], &[Hold::ban(root, Some(source), false)]].concat();
+        stage.then_hold(stop.clone());
+        stage.then_hold(start.clone());
+        stage.is_restart = true;
         stage.notes.push(format!(
             "{root} is restarted on {source} after the handover: until then, its agent keeps a score that draws the role back"
         ));
-    }
+        AfterMove::RestartSource { stop, start }
+    } else {
+        AfterMove::Nothing
+    };
     stage.notes.push(format!(
         "whether the role stays depends on the scores that the agent of {root} sets after the move"
     ));
+    after
 }
 
 /// Describes where a resource would go after the move, and the constraints that draw it there.
@@ -169,7 +189,7 @@ pub(crate) fn run(
     force: bool,
 ) -> Result<(), Failure> {
     let before = wait::known_state(runner)?;
-    let Some(Prepared { stage, root, handover, source, mut moved }) =
+    let Some(Prepared { stage, root, handover, source, mut moved, after }) =
         prepare(&before, name, to, from, force)?
     else {
         return Ok(());
@@ -184,8 +204,9 @@ pub(crate) fn run(
         Some(handover) => handover.complete(runner, wait, &moved)?,
         None => wait.until(runner, |snapshot| Ok(wait::unsettled(&moved, snapshot)))?,
     };
-    if let [stop, start, _] = stage.later.as_slice() {
-        restart_source(runner, &arrived, stop, start)?;
+    match &after {
+        AfterMove::Nothing => {}
+        AfterMove::RestartSource { stop, start } => restart_source(runner, &arrived, stop, start)?,
     }
 
     // Agents may have set other scores than the plan assumed, or have yet to set them.

@@ -17,8 +17,6 @@ use xml::Element;
 
 pub(crate) struct Stage {
     pub holds: Vec<Hold>,
-    /// The holds that replace these in turn, each once the last have taken effect.
-    pub later: Vec<Vec<Hold>>,
     /// The step starts the resources again that it stops.
     pub is_restart: bool,
     /// The primitives that the user expects to be interrupted.
@@ -27,6 +25,8 @@ pub(crate) struct Stage {
     /// Reasons to ask before going ahead.
     pub risks: Vec<String>,
     pub refusal: Option<Failure>,
+    /// The holds that replace the first in turn, each once the last have taken effect. Only the plan reads them.
+    later: Vec<Vec<Hold>>,
     change: Change,
     cause: String,
     now: WallTime,
@@ -74,6 +74,23 @@ impl Stage {
         let change = Change::new(&snapshot.cluster.cib, with_holds(&snapshot.cluster.cib, &holds, now));
         let (later, named, notes, risks) = Default::default();
         Stage { holds, change, later, is_restart: false, named, notes, risks, refusal: None, cause, now }
+    }
+
+    /// Extends the plan by a phase with these holds in place of the last.
+    pub fn then_hold(&mut self, holds: Vec<Hold>) {
+        if self.later.last() != Some(&holds) {
+            self.later.push(holds);
+        }
+    }
+
+    /// Extends the plan by the removal of all holds.
+    pub fn then_release(&mut self) {
+        self.then_hold(Vec::new());
+    }
+
+    /// Extends the plan by all phases of another step.
+    pub fn then_follow(&mut self, next: &Stage) {
+        [&next.holds].into_iter().chain(&next.later).for_each(|holds| self.then_hold(holds.clone()));
     }
 
     /// Edits the CIB that the step proposes.

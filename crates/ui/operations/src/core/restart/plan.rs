@@ -81,7 +81,7 @@ pub(crate) fn prepare(snapshot: &Snapshot, request: &Restart) -> Result<Prepared
     rest.started
         .anywhere
         .extend(handed_over.running().into_iter().filter(|it| moved.roots().contains(&it.root)));
-    stage.later = [rest.stage.holds].into_iter().chain(rest.stage.later).collect();
+    stage.then_follow(&rest.stage);
     (stage.is_restart, stage.named, stage.refusal) = (true, direct.stage.named, rest.stage.refusal);
     Ok(Prepared { stage, handover: Some((handover, moved)), ..rest })
 }
@@ -208,8 +208,8 @@ fn prepare_direct(snapshot: &Snapshot, request: &Restart, kept: &[Hold]) -> Resu
     };
     let stopped = Expectation { absent: lost, ..Expectation::default() };
     let start_holds = [kept, &pins].concat();
-    stage.later = vec![start_holds.clone(), Vec::new()];
-    stage.later.dedup();
+    stage.then_hold(start_holds.clone());
+    stage.then_release();
     Ok(Prepared { stage, subject, means, handover: None, stop_holds, stopped, start_holds, started })
 }
 
