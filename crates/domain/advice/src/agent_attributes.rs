@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The node attributes in which well-known agents publish a measurement, for location rules to test.
 
+use model::known_agents::Publishes;
 use model::status::base_name;
 use scheduler::{Cluster, NodeId, ResourceId};
 
@@ -11,19 +12,16 @@ pub(crate) struct Published {
     pub is_connectivity: bool,
 }
 
-/// Returns the attribute of a primitive. The defaults are `ATTRNAME` in resource-agents' `ethmonitor` and `ovsmonitor`,
-/// and those of the parameter `name` in `agents/ocf/pacemaker`.
+/// Returns the attribute of a primitive.
 pub(crate) fn published(cluster: &Cluster, id: ResourceId, node: Option<NodeId>) -> Option<Published> {
-    let resource = cluster.resource(id);
-    let agent = &*resource.agent.as_ref()?.name;
     let parameter = |name: &str| cluster.parameters_on(id, node).get(name).map(ToString::to_string);
-    let default = match agent {
-        "ethmonitor" => format!("ethmonitor-{}", parameter("interface")?),
-        "ovsmonitor" => format!("ovsmonitor-{}", parameter("bond").unwrap_or_default()),
-        "ping" | "pingd" => "pingd".to_owned(),
-        "ifspeed" => "ifspeed".to_owned(),
-        "attribute" => format!("opa-{}", base_name(&resource.id)),
-        _ => return None,
+    let (default, is_connectivity) = match cluster.known_agent(id).publishes {
+        Publishes::Nothing => return None,
+        Publishes::Pings(name) => (name.to_owned(), true),
+        Publishes::Link { prefix, parameter: name } => {
+            (prefix.to_owned() + &name.and_then(parameter).unwrap_or_default(), true)
+        }
+        Publishes::Presence { prefix } => (prefix.to_owned() + base_name(&cluster.resource(id).id), false),
     };
-    Some(Published { name: parameter("name").unwrap_or(default), is_connectivity: agent != "attribute" })
+    Some(Published { name: parameter("name").unwrap_or(default), is_connectivity })
 }

@@ -4,6 +4,7 @@
 use crate::failure::one_line;
 use crate::health::primitives;
 use crate::postgresql::Database;
+use model::known_agents::Replication;
 use model::status::base_name;
 use model::{Role, Score};
 use scheduler::{Cluster, NodeId, ResourceId};
@@ -90,8 +91,8 @@ pub(crate) fn fitness(cluster: &Cluster, members: &[ResourceId], node: NodeId) -
 /// `ocf:heartbeat:pgsql` gives sound asynchronous replicas the score -INFINITY too (`control_slave_status`). With
 /// `rep_mode=async` they elect a successor once the primary is gone (`have_master_right`). `None` if the score decides.
 fn pgsql_fitness(cluster: &Cluster, id: ResourceId, node: NodeId) -> Option<Fitness> {
-    let resource = cluster.resource(id);
-    resource.agent.as_ref().filter(|agent| *agent.name == *"pgsql")?;
+    let resource =
+        (cluster.known_agent(id).replication == Replication::Pgsql).then(|| cluster.resource(id))?;
     let name = format!("{}-data-status", base_name(&resource.id));
     let is_async =
         || cluster.parameters_on(id, Some(node)).get("rep_mode").is_some_and(|mode| **mode == *"async");

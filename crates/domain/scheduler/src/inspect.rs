@@ -9,6 +9,7 @@ use crate::resolve::Resolver;
 use crate::stage::scores::NodeScorer;
 use crate::unpack::status::history::{active_range, compare_operations, sorted_operations};
 use crate::{Cluster, Digests, MetaKey, NodeId, Parameters, ResourceId, Task, Variant};
+use model::known_agents;
 use model::{Role, Score};
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -264,6 +265,12 @@ impl Cluster {
     /// Returns the IDs that a tag or template expands to, in order; `None` if it does not exist.
     pub fn ids_tagged(&self, tag: &str) -> Option<&[Arc<str>]> {
         self.tags.get(tag).map(Vec::as_slice)
+    }
+
+    /// Returns what is known of a primitive's agent.
+    pub fn known_agent(&self, id: ResourceId) -> &'static known_agents::Agent {
+        let agent = self.resource(id).agent.as_ref().filter(|agent| &*agent.class == "ocf");
+        agent.map_or(&known_agents::OTHER, |agent| known_agents::named(&agent.name))
     }
 
     /// Returns whether a resource is a promotable clone or part of one.

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Derives the object to watch from a resource's agent and parameters. No I/O, so a core may call it.
-//!
-//! Parameter names and defaults are those of Debian 12's `resource-agents` 4.12.
 
 use messages::execd::{Agent, Parameters};
-use model::known_agents::{self, Provides};
+use model::known_agents::{self, Process, Provides};
 use std::net::{IpAddr, Ipv4Addr};
 
 /// An object whose disappearance suggests that a resource has failed.
@@ -55,52 +53,44 @@ impl Target {
             |name: &str| value(name).filter(|value| *value != agents::secrets::MAGIC).map(str::to_owned);
         let is_true = |name: &str| value(name).and_then(model::parse_bool) == Some(true);
         let path = |path: String| Some(Target::PidFile(PidFile::Path(path)));
-        let provides = known_agents::named(&agent.kind).provides;
-        match (agent.provider.as_deref().filter(|_| is_class("ocf"))?, agent.kind.as_str()) {
-            // Netlink reports only the executor's own network namespace.
-            _ if value("network_namespace").is_some() => None,
-            ("heartbeat", "IPaddr2") | ("systole", "address") if is_true("unique_clone_address") => {
-                let [a, b, c, first] = value("ip")?.parse::<Ipv4Addr>().ok()?.octets();
+        let known = known_agents::named(&agent.kind);
+        // Netlink reports only the executor's own network namespace.
+        if !is_class("ocf")
+            || agent.provider.as_deref() != Some(known.provider)
+            || value("network_namespace").is_some()
+        {
+            return None;
+        }
+        match (known.provides, known.process) {
+            (Provides::Address(name), _) if known.numbers_addresses && is_true("unique_clone_address") => {
+                let [a, b, c, first] = value(name)?.parse::<Ipv4Addr>().ok()?.octets();
                 let last = first.checked_add(value("CRM_meta_clone").unwrap_or("0").parse().ok()?)?;
                 Some(Target::Address(IpAddr::from([a, b, c, last])))
             }
-            ("heartbeat" | "systole", _) if provides != Provides::Service => match provides {
-                Provides::Address(name) => value(name)?.split('/').next()?.parse().ok().map(Target::Address),
-                Provides::Mount(name) => owned(name).map(Target::Mount),
-                _ => None,
-            },
-            ("heartbeat", engine @ ("podman" | "docker")) => {
-                // `container` is the Docker agent's deprecated name for `name`.
-                let name = owned("container").filter(|_| engine == "docker").or_else(|| owned("name"));
-                let name = name.unwrap_or_else(|| resource.replace(':', "-"));
-                Some(Target::Container { engine: engine.to_owned(), name })
+            (Provides::Address(name), _) => value(name)?.split('/').next()?.parse().ok().map(Target::Address),
+            (Provides::Mount(name), _) => owned(name).map(Target::Mount),
+            (_, Process::Unknown) => None,
+            (_, Process::Container(names)) => {
+                let name =
+                    names.iter().find_map(|name| owned(name)).unwrap_or_else(|| resource.replace(':', "-"));
+                Some(Target::Container { engine: known.name.to_owned(), name })
             }
-            ("heartbeat", "nginx") => Some(Target::PidFile(PidFile::Nginx { config: owned("configfile") })),
-            ("heartbeat", "apache") => Some(Target::PidFile(PidFile::Apache {
-                config: owned("configfile"),
-                envfiles: owned("envfiles"),
+            (_, Process::Nginx { config }) => Some(Target::PidFile(PidFile::Nginx { config: owned(config) })),
+            (_, Process::Apache { config, envfiles }) => Some(Target::PidFile(PidFile::Apache {
+                config: owned(config),
+                envfiles: owned(envfiles),
                 resource: resource.to_owned(),
             })),
-            ("heartbeat", "pgsql" | "pgsqlms") => {
-                // With `datadir`, PAF's `pgdata` has only the configuration (ocf_heartbeat_pgsqlms(7)).
-                let folder = value("datadir").or(value("pgdata")).unwrap_or("/var/lib/pgsql/data");
-                path(format!("{folder}/postmaster.pid"))
+            (_, Process::PidFileIn(file)) => path(file.path(value)),
+            (_, Process::PidFile { parameter, default }) => {
+                match (owned(parameter), default.replace('%', resource)) {
+                    (Some(file), _) => path(file),
+                    (None, file) if file.starts_with('/') => path(file),
+                    (None, name) => {
+                        (!name.is_empty()).then_some(Target::PidFile(PidFile::InStateFolder(name)))
+                    }
+                }
             }
-            ("systole", "postgresql") => path(format!("{}/postmaster.pid", value("pgdata")?)),
-            ("heartbeat", "redis") => {
-                let folder = value("rundir").unwrap_or("/var/run/redis");
-                path(format!("{folder}/{}", value("pidfile_name").unwrap_or("redis-server.pid")))
-            }
-            ("heartbeat", kind) => {
-                let (parameter, default) = known_agents::named(kind).pid_file?;
-                let default = || (!default.is_empty()).then(|| default.replace('%', resource));
-                path(owned(parameter).or_else(default)?)
-            }
-            ("systole", "process") => {
-                let default = || PidFile::InStateFolder(format!("process-{resource}.pid"));
-                Some(Target::PidFile(owned("pidfile").map_or_else(default, PidFile::Path)))
-            }
-            _ => None,
         }
     }
 }
@@ -149,9 +139,10 @@ mod tests {
         if !dev_support::installed(finder.ocf_agent("heartbeat", "anything").unwrap(), "resource-agents") {
             return;
         }
-        for (kind, (parameter, default)) in
-            known_agents::ALL.iter().filter_map(|it| Some((it.name, it.pid_file?)))
-        {
+        for known in known_agents::ALL.iter().filter(|it| it.provider == "heartbeat") {
+            let (kind, Process::PidFile { parameter, default }) = (known.name, known.process) else {
+                continue;
+            };
             let mut command = std::process::Command::new(finder.ocf_agent("heartbeat", kind).unwrap());
             command.arg("meta-data").env("OCF_ROOT", &finder.ocf_root).env("OCF_RESOURCE_INSTANCE", "%");
             let metadata = String::from_utf8(command.output().unwrap().stdout).unwrap();

@@ -2,6 +2,7 @@
 //! The node attributes section. Internal attributes are hidden; ping attributes are compared with their expected value.
 
 use super::{Medium, View, nodes};
+use model::known_agents::{self, Publishes};
 use output::Entry;
 use output::outline::{Outline, Span, span};
 use scheduler::{Node, NodeId};
@@ -39,14 +40,14 @@ fn expected_on(view: View<'_>, node: NodeId) -> BTreeMap<String, i32> {
     let mut expected = BTreeMap::new();
     for &id in &view.cluster.node(node).state.running {
         let kind = view.cluster.resource(id).agent.as_ref().map(|agent| agent.name.to_ascii_lowercase());
-        if !matches!(kind.as_deref(), Some("ping" | "pingd")) {
+        let Publishes::Pings(default) = known_agents::named(&kind.unwrap_or_default()).publishes else {
             continue;
-        }
+        };
         let parameters = view.cluster.parameters_on(id, Some(node));
         let hosts = parameters.get("host_list").map_or(0, |hosts| hosts.split(' ').count());
         let multiplier = parameters.get("multiplier").and_then(|text| text.parse().ok()).unwrap_or(1);
         let hosts = i32::try_from(hosts).unwrap_or(i32::MAX);
-        let name = parameters.get("name").map_or("pingd", |name| &**name).to_ascii_lowercase();
+        let name = parameters.get("name").map_or(default, |name| &**name).to_ascii_lowercase();
         // If several resources set an attribute, the first wins.
         expected.entry(name).or_insert(hosts.saturating_mul(multiplier));
     }

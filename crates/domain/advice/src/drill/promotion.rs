@@ -4,9 +4,10 @@
 use super::{Drill, Finding, Service};
 use crate::failure::one_line;
 use crate::health::primitives;
-use crate::postgresql::{Database, Placement, is_native};
+use crate::postgresql::{Database, Placement};
 use crate::replicas::{Fitness, Replica, replicas};
 use crate::verdict::{Kind, Primary, Probes, Subject};
+use model::known_agents::Replication;
 use scheduler::{Cluster, NodeId, ResourceId};
 use std::collections::BTreeMap;
 
@@ -23,24 +24,23 @@ pub fn standbys_needed(cluster: &Cluster, probe: impl Fn(Vec<Primary>) -> Probes
     cluster.top.iter().filter_map(needed).collect()
 }
 
-fn has_agent(cluster: &Cluster, root: ResourceId, name: &str) -> bool {
-    primitives(cluster, root)
-        .into_iter()
-        .any(|id| cluster.resource(id).agent.as_ref().is_some_and(|it| *it.name == *name))
+/// Returns the replication of the first database in a resource.
+fn replication(cluster: &Cluster, root: ResourceId) -> Replication {
+    let mut all = primitives(cluster, root).into_iter().map(|id| cluster.known_agent(id).replication);
+    all.find(|it| *it != Replication::None).unwrap_or(Replication::None)
 }
 
 /// Whether the agent's scores, and not the configuration, keep the other replicas from replacing the one on `node`.
 pub(crate) fn is_up_to_agent(cluster: &Cluster, root: ResourceId, node: NodeId) -> bool {
     let all = replicas(cluster, root);
     let is_chosen_by_score = |it: &Replica| it.node != node && it.fitness == Fitness::Promotable;
-    all.len() > 1 && (!all.iter().any(is_chosen_by_score) || has_agent(cluster, root, "pgsql"))
+    all.len() > 1 && (!all.iter().any(is_chosen_by_score) || replication(cluster, root) == Replication::Pgsql)
 }
 
 /// Lists the standbys among which the agent elects by their data at the time of the fault, whatever today's scores say.
 pub(super) fn electable(cluster: &Cluster, id: ResourceId) -> impl Iterator<Item = NodeId> {
     let root = cluster.root_of(id);
-    let elects = is_native(cluster, id) || has_agent(cluster, root, "pgsqlms");
-    let all = if elects { replicas(cluster, root) } else { Vec::new() };
+    let all = if replication(cluster, root).elects_by_data() { replicas(cluster, root) } else { Vec::new() };
     all.into_iter().filter(|it| !it.is_promoted && it.fitness == Fitness::Promotable).map(|it| it.node)
 }
 
@@ -50,8 +50,9 @@ pub(super) fn without_successor(after: &Cluster, root: &str) -> Option<Finding> 
     let mut left = replicas(after, id);
     left.retain(|it| !it.is_promoted);
     // The asynchronous replicas of pgsql get a score only once the primary is gone.
-    let may_be_chosen =
-        |it: &Fitness| *it == Fitness::Unrated || *it == Fitness::Promotable && has_agent(after, id, "pgsql");
+    let may_be_chosen = |it: &Fitness| {
+        *it == Fitness::Unrated || *it == Fitness::Promotable && replication(after, id) == Replication::Pgsql
+    };
     if left.iter().any(|it| may_be_chosen(&it.fitness)) {
         return Some(Finding::unknown(format!(
             "whether {root} is promoted depends on a score that its agent has yet to set"
@@ -107,7 +108,7 @@ pub(super) fn doubt(drill: &Drill<'_>, after: &Cluster, service: &Service) -> Op
     let all = replicas(after, id);
     if !service.is_promoted {
         // Unlike pgsql, PAF leaves `synchronous_standby_names` to the administrator.
-        if !all.iter().any(|it| it.is_promoted) || !has_agent(after, id, "pgsqlms") {
+        if !all.iter().any(|it| it.is_promoted) || replication(after, id) != Replication::Paf {
             return None;
         }
         let left = all.iter().filter(|it| !it.is_promoted && it.fitness == Fitness::Promotable).count();
@@ -120,17 +121,13 @@ pub(super) fn doubt(drill: &Drill<'_>, after: &Cluster, service: &Service) -> Op
         };
     }
     // By its default weights, a Galera cluster needs more than half of its last members.
-    if has_agent(after, id, "galera") && service.from.len() == 2 {
+    if replication(after, id) == Replication::Galera && service.from.len() == 2 {
         return Some(Finding::unknown(format!(
             "{root} has only two members, and the last one may lose Galera's own quorum"
         )));
     }
     if service.to == service.from {
-        let risks = [
-            ("pgsql", "its agent's lock file may prevent"),
-            ("redis", "loses the keys that it has not saved"),
-        ];
-        let (_, risk) = risks.into_iter().find(|(agent, _)| has_agent(after, id, agent))?;
+        let risk = replication(after, id).restart_risk()?;
         let text = format!("the primary of {root} restarts in place, which {risk}");
         return Some(Finding {
             remedy: Some("set migration-threshold=1".to_owned()),

@@ -3,12 +3,10 @@
 
 use super::{Concern, Kind, Sight, Subject, Verdict};
 use crate::health::{Health, primitives};
+use model::known_agents::{REDIS_PORT, Replication};
 use model::status::base_name;
 use scheduler::{Cluster, NodeId, ResourceId};
 use std::collections::BTreeMap;
-
-/// `OCF_RESKEY_port_default` of `ocf:heartbeat:redis`.
-const REDIS_PORT: u16 = 6379;
 
 /// The answers of programs outside the cluster manager. The default is that none was asked.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -30,9 +28,10 @@ pub enum Primary {
 }
 
 fn paf_folder(cluster: &Cluster, id: ResourceId) -> Option<String> {
-    cluster.resource(id).agent.as_ref().filter(|agent| *agent.name == *"pgsqlms")?;
+    let known = cluster.known_agent(id);
+    let file = known.access_file.filter(|_| known.replication == Replication::Paf)?;
     let parameters = cluster.parameters_on(id, cluster.resource(id).state.active_on.first().copied());
-    Some(parameters.get("pgdata").map_or("/var/lib/pgsql/data", |it| it).to_owned())
+    Some(file.folder(|name| parameters.get(name).map(|value| &**value)).to_owned())
 }
 
 /// Returns the folder with the configuration of each primitive under PAF.
@@ -121,7 +120,9 @@ impl RedisPrimary {
         node: NodeId,
         replicas: impl Iterator<Item = NodeId>,
     ) -> Option<RedisPrimary> {
-        cluster.resource(id).agent.as_ref().filter(|agent| *agent.name == *"redis")?;
+        if cluster.known_agent(id).replication != Replication::Redis {
+            return None;
+        }
         let port = cluster.parameters_on(id, Some(node)).get("port").and_then(|port| port.parse().ok());
         Some(RedisPrimary {
             host: cluster.node(node).name.to_string(),

@@ -1,5 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is known of particular OCF agents, from the sources of resource-agents 4.12 and PAF 2.3.
+//! What is known of particular OCF agents. Other code asks for these traits, and never compares an agent's name.
+
+mod table;
+
+pub use table::{ALL, CONFIGURATION_FILES, OTHER};
 
 use std::path::{Path, PathBuf};
 
@@ -28,128 +32,129 @@ pub enum Scoring {
     Unknown,
 }
 
-/// A file in a folder that a parameter names.
+/// The way in which an agent replicates a database. Each has its own attributes and parameters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct FileIn {
-    parameter: &'static str,
-    default: &'static str,
-    name: &'static str,
+pub enum Replication {
+    None,
+    Galera,
+    /// PostgreSQL under `ocf:systole:postgresql`.
+    Native,
+    /// PostgreSQL under `pgsqlms`.
+    Paf,
+    /// PostgreSQL under `pgsql`.
+    Pgsql,
+    Redis,
 }
 
-impl FileIn {
-    pub fn path<'a>(self, parameter: impl Fn(&str) -> Option<&'a str>) -> String {
-        format!("{}/{}", parameter(self.parameter).unwrap_or(self.default), self.name)
+impl Replication {
+    /// Whether the standby with the newest data is promoted, whatever the scores were before the failure.
+    pub const fn elects_by_data(self) -> bool {
+        matches!(self, Replication::Native | Replication::Paf)
+    }
+
+    /// Returns what threatens a primary that restarts on its node, as a clause after "which".
+    pub const fn restart_risk(self) -> Option<&'static str> {
+        match self {
+            Replication::Pgsql => Some("its agent's lock file may prevent"),
+            Replication::Redis => Some("loses the keys that it has not saved"),
+            _ => None,
+        }
     }
 }
 
+/// The way to a resource's main process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Process {
+    Unknown,
+    /// In the default, `%` is the resource ID. A relative one is in [`STATE_FOLDER`], and an empty one means that there is none.
+    PidFile {
+        parameter: &'static str,
+        default: &'static str,
+    },
+    PidFileIn(FileIn),
+    /// The parameter names nginx's configuration, which names the pid file.
+    Nginx {
+        config: &'static str,
+    },
+    /// The same for Apache, with the parameter for the files that define its variables.
+    Apache {
+        config: &'static str,
+        envfiles: &'static str,
+    },
+    /// A container of the engine that has the agent's name. The first of these parameters that is set names it.
+    Container(&'static [&'static str]),
+}
+
+/// The default name of the node attribute in which an agent publishes a measurement. The parameter `name` sets another.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Publishes {
+    Nothing,
+    /// The number of hosts that answer, times `multiplier`.
+    Pings(&'static str),
+    /// A value that is 0 without the network. The value of the parameter, if there is one, follows the prefix.
+    Link {
+        prefix: &'static str,
+        parameter: Option<&'static str>,
+    },
+    /// Whether the resource runs. Its ID follows the prefix.
+    Presence {
+        prefix: &'static str,
+    },
+}
+
+/// A file in a folder that a parameter names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FileIn {
+    /// The first that is set counts.
+    parameters: &'static [&'static str],
+    default: &'static str,
+    name: &'static str,
+    /// The parameter that gives the file another name.
+    renamed_by: Option<&'static str>,
+}
+
+impl FileIn {
+    pub fn folder<'a>(self, parameter: impl Fn(&str) -> Option<&'a str>) -> &'a str {
+        self.parameters.iter().find_map(|name| parameter(name)).unwrap_or(self.default)
+    }
+
+    pub fn path<'a>(self, parameter: impl Fn(&str) -> Option<&'a str>) -> String {
+        format!("{}/{}", self.folder(&parameter), self.renamed_by.and_then(&parameter).unwrap_or(self.name))
+    }
+}
+
+/// `OCF_RESKEY_port_default` of `ocf:heartbeat:redis`.
+pub const REDIS_PORT: u16 = 6379;
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Agent {
+    pub provider: &'static str,
     pub name: &'static str,
     pub provides: Provides,
-    /// The parameter for the pid file, and its default. `%` is the resource ID, and an empty default means that there is none.
-    pub pid_file: Option<(&'static str, &'static str)>,
+    /// The parameters that together identify what a resource manages; none if they are unknown.
+    pub identity: &'static [&'static str],
+    pub process: Process,
     /// The distributions' units for the same server, unless they have the agent's name.
     pub units: &'static [&'static str],
+    pub publishes: Publishes,
+    pub replication: Replication,
     pub scoring: Scoring,
+    /// Whether it works only in a promotable clone with `notify=true`.
+    pub needs_notifications: bool,
+    /// Whether it has the parameter `unique_clone_address`, with which each instance adds its number to the address.
+    pub numbers_addresses: bool,
     /// The file that keeps a promoted instance from starting again.
     pub lock_file: Option<FileIn>,
     /// PostgreSQL's rules for the clients and standbys that may connect.
     pub access_file: Option<FileIn>,
 }
 
-const fn agent(name: &'static str) -> Agent {
-    Agent {
-        name,
-        provides: Provides::Service,
-        pid_file: None,
-        units: &[],
-        scoring: Scoring::Unknown,
-        lock_file: None,
-        access_file: None,
-    }
-}
-
-const fn providing(name: &'static str, provides: Provides) -> Agent {
-    Agent { provides, ..agent(name) }
-}
-
-const fn daemon(name: &'static str, parameter: &'static str, default: &'static str) -> Agent {
-    Agent { pid_file: Some((parameter, default)), ..agent(name) }
-}
-
-/// The default is that of `mysql-common.sh`.
-const fn mysql(name: &'static str) -> Agent {
-    Agent { units: &["mariadb", "mysql", "mysqld"], ..daemon(name, "pid", "/var/run/mysqld/mysqld.pid") }
-}
-
-const fn postgres(name: &'static str) -> Agent {
-    let access_file =
-        Some(FileIn { parameter: "pgdata", default: "/var/lib/pgsql/data", name: "pg_hba.conf" });
-    Agent { units: &["postgresql"], scoring: Scoring::ByRole, access_file, ..agent(name) }
-}
-
-pub const ALL: &[Agent] = &[
-    providing("Filesystem", Provides::Mount("directory")),
-    providing("IPaddr", Provides::Address("ip")),
-    providing("IPaddr2", Provides::Address("ip")),
-    providing("IPv6addr", Provides::Address("ipv6addr")),
-    providing("address", Provides::Address("ip")),
-    providing("symlink", Provides::Link("link")),
-    daemon("Pure-FTPd", "pidfile", "/run/resource-agents/pure-ftpd-%.pid"),
-    daemon("Squid", "squid_pidfile", ""),
-    daemon("anything", "pidfile", "/var/run/anything_%.pid"),
-    daemon("dovecot", "pid_file", "/var/run/dovecot/master.pid"),
-    daemon("garbd", "pid", "/var/run/garbd.pid"),
-    daemon("lvmlockd", "pidfile", "/run/lvmlockd.pid"),
-    daemon("minio", "pidfile", "/var/run/minio.pid"),
-    daemon("mysql-proxy", "pidfile", "/run/resource-agents/mysql-proxy-%.pid"),
-    daemon("nagios", "pid", "/var/run/nagios.pid"),
-    daemon("named", "named_pidfile", "/var/run/named/named.pid"),
-    daemon("proftpd", "pidfile", "/var/run/proftpd.pid"),
-    daemon("slapd", "pidfile", ""),
-    daemon("vsftpd", "pidfile", "/var/run/vsftpd.pid"),
-    daemon("zabbixserver", "pid", "/var/run/zabbix-server/zabbix_server.pid"),
-    mysql("galera"),
-    mysql("mariadb"),
-    mysql("mysql"),
-    postgres("pgsqlms"),
-    postgres("postgresql"),
-    // `pgsql_demote()` stops the server, `pgsql_real_stop()` removes the file only if no standby is active, and
-    // `pgsql_replication_start()` fails on it.
-    Agent {
-        lock_file: Some(FileIn { parameter: "tmpdir", default: "/var/lib/pgsql/tmp", name: "PGSQL.lock" }),
-        ..postgres("pgsql")
-    },
-    Agent { units: &["redis-server"], scoring: Scoring::AtStart, ..agent("redis") },
-    Agent { scoring: Scoring::ByRole, ..agent("Stateful") },
-    Agent { units: &["apache2", "httpd"], ..agent("apache") },
-    Agent { units: &["nfs-server"], ..agent("nfsserver") },
-];
-
-/// The configuration files of programs, agents and units that are not named after them.
-pub const CONFIGURATION_FILES: [(&str, &str); 13] = [
-    ("httpd", "/etc/httpd/conf/httpd.conf"),
-    ("mariadbd", "/etc/my.cnf"),
-    ("mariadbd", "/etc/mysql/my.cnf"),
-    ("mysqld", "/etc/my.cnf"),
-    ("mysqld", "/etc/mysql/my.cnf"),
-    ("named", "/etc/bind/named.conf"),
-    ("nfs-kernel-server", "/etc/exports"),
-    ("nfs-server", "/etc/exports"),
-    ("nfsserver", "/etc/exports"),
-    ("postfix", "/etc/postfix/main.cf"),
-    ("redis-server", "/etc/redis/redis.conf"),
-    ("smbd", "/etc/samba/smb.conf"),
-    ("sshd", "/etc/ssh/sshd_config"),
-];
-
 /// Returns the folder in which pg_createcluster(1) keeps the configuration for a data folder.
 pub fn debian_postgresql_folder(pgdata: &Path) -> Option<PathBuf> {
     Some(Path::new("/etc/postgresql").join(pgdata.strip_prefix("/var/lib/postgresql").ok()?))
 }
 
-/// Returns an entry without traits for any other agent.
+/// Returns an entry without traits for any other agent. People copy agents to a provider of their own, so only the name counts.
 pub fn named(name: &str) -> &'static Agent {
-    const OTHER: Agent = agent("");
     ALL.iter().find(|agent| agent.name == name).unwrap_or(&OTHER)
 }

@@ -34,7 +34,7 @@ pub struct Follows {
 
 impl Follows {
     fn add(&mut self, cluster: &Cluster, id: ResourceId) {
-        match known(cluster, id).provides {
+        match cluster.known_agent(id).provides {
             Provides::Address(_) => self.address = true,
             Provides::Mount(_) | Provides::Link(_) => self.path = true,
             Provides::Service => self.other = true,
@@ -46,16 +46,11 @@ impl Follows {
     }
 }
 
-fn known(cluster: &Cluster, id: ResourceId) -> &'static known_agents::Agent {
-    let agent = cluster.resource(id).agent.as_ref().filter(|agent| *agent.class == *"ocf");
-    known_agents::named(agent.map_or("", |agent| &agent.name))
-}
-
 /// Lists the mount points and links of the cluster's resources, each with whether it is active on the node.
 pub fn provided_paths(cluster: &Cluster, node: NodeId) -> BTreeMap<String, bool> {
     let mut paths = BTreeMap::new();
     for (id, resource) in (0..).map(ResourceId::new).zip(&cluster.resources) {
-        let path = match known(cluster, id).provides {
+        let path = match cluster.known_agent(id).provides {
             Provides::Mount(name) | Provides::Link(name) => {
                 cluster.parameters_on(id, Some(node)).get(name).map(ToString::to_string)
             }
@@ -103,7 +98,7 @@ pub fn candidates(cluster: &Cluster, node: NodeId) -> Vec<Candidate> {
             let candidate = Candidate {
                 name: name(&id).to_owned(),
                 agent,
-                known: known(cluster, id),
+                known: cluster.known_agent(id),
                 parameters: parameters
                     .iter()
                     .map(|(name, value)| (name.to_string(), value.to_string()))

@@ -3,6 +3,7 @@
 
 use crate::lint::facts::{Facts, agent, at, is_true, name};
 use crate::lint::{Found, Rule, Severity};
+use model::known_agents::{self, Provides, Replication};
 use model::options::meta;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
@@ -50,24 +51,16 @@ pub(super) const RULES: &[Rule] = &[
     },
 ];
 
-/// Agents that require clone notifications.
-const NOTIFIED: [&str; 2] = ["drbd", "pgsqlms"];
-
 /// File systems that only one node may mount at a time.
 const LOCAL: [&str; 10] = ["ext2", "ext3", "ext4", "xfs", "btrfs", "reiserfs", "jfs", "vfat", "f2fs", "zfs"];
 
 /// Returns the parameters that together identify the object that a primitive manages, if its agent is known.
 fn identifying_parameters(facts: &Facts<'_>, primitive: &Element) -> Option<&'static [&'static str]> {
-    let (_, provider, agent) = facts.agent_of(primitive)?;
-    match (provider.as_deref(), agent.as_str()) {
-        (_, "IPaddr2" | "IPaddr") | (Some("systole"), "address") => Some(&["ip", "nic", "network_namespace"]),
-        (_, "Filesystem") => Some(&["device", "directory"]),
-        _ => None,
-    }
+    Some(known(facts, primitive).identity).filter(|names| !names.is_empty())
 }
 
-fn agent_name(facts: &Facts<'_>, primitive: &Element) -> String {
-    facts.agent_of(primitive).map(|(_, _, agent)| agent).unwrap_or_default()
+fn known(facts: &Facts<'_>, primitive: &Element) -> &'static known_agents::Agent {
+    facts.agent_of(primitive).map_or(&known_agents::OTHER, |(_, _, agent)| known_agents::named(&agent))
 }
 
 fn clone_of<'a>(facts: &Facts<'a>, primitive: &Element) -> Option<&'a Element> {
@@ -78,7 +71,9 @@ fn clone_of<'a>(facts: &Facts<'a>, primitive: &Element) -> Option<&'a Element> {
 /// `calculate_score` in `ocf:heartbeat:redis` does not look at an instance's data.
 fn restarts_empty(facts: &Facts<'_>, found: &mut Vec<Found>) {
     let cluster = &facts.cluster;
-    for primitive in facts.primitives().filter(|primitive| agent_name(facts, primitive) == "redis") {
+    for primitive in
+        facts.primitives().filter(|primitive| known(facts, primitive).replication == Replication::Redis)
+    {
         let Some(id) = cluster.resource_named(&format!("{}:0", name(primitive))) else { continue };
         let leaves_node = facts.operations(primitive).iter().any(|operation| {
             matches!(operation.xml.attr("role"), Some("Promoted" | "Master"))
@@ -98,9 +93,8 @@ fn restarts_empty(facts: &Facts<'_>, found: &mut Vec<Found>) {
 
 fn not_notified(facts: &Facts<'_>, found: &mut Vec<Found>) {
     for primitive in facts.primitives() {
-        let agent = agent_name(facts, primitive);
-        if !NOTIFIED.contains(&&*agent) || is_true(facts.parameter(primitive, "ignore_missing_notifications"))
-        {
+        let agent = known(facts, primitive);
+        if !agent.needs_notifications || is_true(facts.parameter(primitive, "ignore_missing_notifications")) {
             continue;
         }
         let clone = clone_of(facts, primitive);
@@ -115,12 +109,14 @@ fn not_notified(facts: &Facts<'_>, found: &mut Vec<Found>) {
             }
             Some(_) => continue,
         };
-        found.push(at(primitive, format!("{} ({agent}) is {missing}", name(primitive))));
+        found.push(at(primitive, format!("{} ({}) is {missing}", name(primitive), agent.name)));
     }
 }
 
 fn local_cloned(facts: &Facts<'_>, found: &mut Vec<Found>) {
-    for primitive in facts.primitives().filter(|primitive| agent_name(facts, primitive) == "Filesystem") {
+    for primitive in
+        facts.primitives().filter(|primitive| matches!(known(facts, primitive).provides, Provides::Mount(_)))
+    {
         let Some(clone) = clone_of(facts, primitive) else { continue };
         let kind = facts.parameter(primitive, "fstype").unwrap_or_default();
         let forced = is_true(facts.parameter(primitive, "force_clones"));
