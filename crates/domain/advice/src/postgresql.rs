@@ -2,6 +2,7 @@
 //! A database under `ocf:systole:postgresql`, by the summaries that its members publish. The election is the agent's own.
 
 use crate::health::primitives;
+use model::known_agents::Replication;
 use model::status::base_name;
 use model::{NodeName, Role};
 use replication::{Attribute, Follower, Hosts, Members, Names, Primary, Report, Reports, State, describe};
@@ -41,8 +42,7 @@ pub struct Copy {
 }
 
 pub(crate) fn is_native(cluster: &Cluster, id: ResourceId) -> bool {
-    let agent = cluster.resource(id).agent.as_ref();
-    agent.is_some_and(|it| *it.name == *replication::AGENT && it.provider.as_deref() == Some("systole"))
+    cluster.known_agent(id).replication == Replication::Native
 }
 
 fn instances(cluster: &Cluster, root: ResourceId) -> impl Iterator<Item = ResourceId> {

@@ -270,7 +270,8 @@ impl Cluster {
     /// Returns what is known of a primitive's agent.
     pub fn known_agent(&self, id: ResourceId) -> &'static known_agents::Agent {
         let agent = self.resource(id).agent.as_ref().filter(|agent| &*agent.class == "ocf");
-        agent.map_or(&known_agents::OTHER, |agent| known_agents::named(&agent.name))
+        agent
+            .map_or(&known_agents::OTHER, |agent| known_agents::named(agent.provider.as_deref(), &agent.name))
     }
 
     /// Returns whether a resource is a promotable clone or part of one.

@@ -53,7 +53,7 @@ impl Target {
             |name: &str| value(name).filter(|value| *value != agents::secrets::MAGIC).map(str::to_owned);
         let is_true = |name: &str| value(name).and_then(model::parse_bool) == Some(true);
         let path = |path: String| Some(Target::PidFile(PidFile::Path(path)));
-        let known = known_agents::named(&agent.kind);
+        let known = known_agents::named(agent.provider.as_deref(), &agent.kind);
         // Netlink reports only the executor's own network namespace.
         if !is_class("ocf")
             || agent.provider.as_deref() != Some(known.provider)

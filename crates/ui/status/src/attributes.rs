@@ -40,7 +40,7 @@ fn expected_on(view: View<'_>, node: NodeId) -> BTreeMap<String, i32> {
     let mut expected = BTreeMap::new();
     for &id in &view.cluster.node(node).state.running {
         let kind = view.cluster.resource(id).agent.as_ref().map(|agent| agent.name.to_ascii_lowercase());
-        let Publishes::Pings(default) = known_agents::named(&kind.unwrap_or_default()).publishes else {
+        let Publishes::Pings(default) = known_agents::named(None, &kind.unwrap_or_default()).publishes else {
             continue;
         };
         let parameters = view.cluster.parameters_on(id, Some(node));

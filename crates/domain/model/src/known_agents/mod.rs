@@ -7,6 +7,9 @@ pub use table::{ALL, CONFIGURATION_FILES, OTHER};
 
 use std::path::{Path, PathBuf};
 
+/// The provider of our own agents.
+const OURS: &str = "systole";
+
 /// The default of `HA_RSCTMP`, in which agents keep their state (`ocf-directories`).
 pub const STATE_FOLDER: &str = "/run/resource-agents";
 
@@ -154,7 +157,9 @@ pub fn debian_postgresql_folder(pgdata: &Path) -> Option<PathBuf> {
     Some(Path::new("/etc/postgresql").join(pgdata.strip_prefix("/var/lib/postgresql").ok()?))
 }
 
-/// Returns an entry without traits for any other agent. People copy agents to a provider of their own, so only the name counts.
-pub fn named(name: &str) -> &'static Agent {
-    ALL.iter().find(|agent| agent.name == name).unwrap_or(&OTHER)
+/// Returns an entry without traits for any other agent. People copy scripts to a provider of their own, so the provider
+/// counts only for our agents, whose names are common words.
+pub fn named(provider: Option<&str>, name: &str) -> &'static Agent {
+    let is_same = |agent: &&Agent| agent.name == name && (agent.provider != OURS || provider == Some(OURS));
+    ALL.iter().find(is_same).unwrap_or(&OTHER)
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The known agents, from the sources of resource-agents 4.12, PAF 2.3 and our own.
 
-use super::{Agent, FileIn, Process, Provides, Publishes, Replication, Scoring};
+use super::{Agent, FileIn, OURS, Process, Provides, Publishes, Replication, Scoring};
 
 /// An agent of which nothing is known.
 pub const OTHER: Agent = Agent {
@@ -68,7 +68,7 @@ pub const ALL: &[Agent] = &[
     address("IPaddr"),
     Agent { numbers_addresses: true, ..address("IPaddr2") },
     providing("IPv6addr", Provides::Address("ipv6addr")),
-    Agent { provider: "systole", numbers_addresses: true, ..address("address") },
+    Agent { provider: OURS, numbers_addresses: true, ..address("address") },
     providing("symlink", Provides::Link("link")),
     daemon("Pure-FTPd", "pidfile", "/run/resource-agents/pure-ftpd-%.pid"),
     daemon("Squid", "squid_pidfile", ""),
@@ -84,12 +84,12 @@ pub const ALL: &[Agent] = &[
     daemon("slapd", "pidfile", ""),
     daemon("vsftpd", "pidfile", "/var/run/vsftpd.pid"),
     daemon("zabbixserver", "pid", "/var/run/zabbix-server/zabbix_server.pid"),
-    Agent { provider: "systole", ..daemon("process", "pidfile", "process-%.pid") },
+    Agent { provider: OURS, ..daemon("process", "pidfile", "process-%.pid") },
     Agent { replication: Replication::Galera, ..mysql("galera") },
     mysql("mariadb"),
     mysql("mysql"),
     Agent { needs_notifications: true, ..postgres("pgsqlms", Replication::Paf) },
-    Agent { provider: "systole", ..postgres("postgresql", Replication::Native) },
+    Agent { provider: OURS, ..postgres("postgresql", Replication::Native) },
     // `pgsql_demote()` stops the server, `pgsql_real_stop()` removes the file only if no standby is active, and
     // `pgsql_replication_start()` fails on it.
     Agent {

@@ -60,7 +60,9 @@ fn identifying_parameters(facts: &Facts<'_>, primitive: &Element) -> Option<&'st
 }
 
 fn known(facts: &Facts<'_>, primitive: &Element) -> &'static known_agents::Agent {
-    facts.agent_of(primitive).map_or(&known_agents::OTHER, |(_, _, agent)| known_agents::named(&agent))
+    facts
+        .agent_of(primitive)
+        .map_or(&known_agents::OTHER, |(_, provider, agent)| known_agents::named(provider.as_deref(), &agent))
 }
 
 fn clone_of<'a>(facts: &Facts<'a>, primitive: &Element) -> Option<&'a Element> {
