@@ -5,6 +5,7 @@
 //! |---|---|
 //! | `console` | a session: `$ command`, and below it what that prints. It is typed (`desk`), and compared (`compare`) |
 //! | `sh` | commands that a test cannot type. Each stands in a list with the reason (`untyped`) |
+//! | `crm`, `res` in a recipe | the packaged file that the page names (`recipes`) |
 //! | anything else | text: files, settings |
 //!
 //! The reference pages are generated from tables in the code (`reference`).
@@ -17,6 +18,7 @@ mod desk;
 mod first_cluster;
 mod options;
 mod pages;
+mod recipes;
 mod reference;
 mod settings;
 mod terminal;
