@@ -34,6 +34,8 @@ fn a_primary_with_unsent_records_is_rewound_and_an_emptied_standby_is_copied() {
         database.until("a successor", || database.primary().is_some_and(|node| node != old))?;
         database.tool("crm_resource", &["--resource", "db-clone", "--clear"])?;
         let primary = database.whole()?;
+        let slots = database.sql(old, "SELECT count(*) FROM pg_replication_slots")?;
+        ensure!(slots == "3", "the rewound member could be promoted with {slots} slots");
         database.sql(primary, "INSERT INTO t VALUES (3)")?;
         database.all_have("1 3")?;
         ensure!(note.is_symlink(), "the rewind has removed a file of the node's own");

@@ -274,6 +274,7 @@ impl Worker<'_> {
             Step::Store(record) => return self.record.store(record),
             Step::Start(settings) => {
                 self.jobs.forget();
+                self.upkeep.restart();
                 self.folder.prepare_start(view.log())?;
                 self.instance.start(settings, remote)?;
             }

@@ -70,6 +70,11 @@ impl Upkeep {
         }
     }
 
+    /// Makes a round due for a new server. A rewind or a copy leaves no slots, and the standbys of a primary need them at once.
+    pub fn restart(&mut self) {
+        self.done = None;
+    }
+
     pub fn error(&self) -> Option<String> {
         self.error.clone()
     }
