@@ -237,7 +237,10 @@ pub fn wait_for<T>(what: &str, timeout: Duration, mut look: impl FnMut() -> Resu
         if since.elapsed() > timeout {
             bail!("{what}: timed out after {} s", timeout.as_secs());
         }
-        std::thread::sleep(Duration::from_millis(50));
+        // Most looks run a tool, which would take a processor from the cluster during a long wait.
+        std::thread::sleep(
+            (since.elapsed() / 5).clamp(Duration::from_millis(50), Duration::from_millis(400)),
+        );
     }
 }
 
@@ -379,7 +382,11 @@ impl Outlets for Machines {
     }
 
     fn is_on(&self, node: &str) -> bool {
-        !machine::processes(&self.layout.node(node)).is_empty()
+        // Its `pacemakerd` usually gives the answer, and spares a look at every process of the host.
+        let root = self.layout.node(node);
+        let main =
+            lock(&self.running).as_ref().and_then(|running| Some(running.get(node)?.id().cast_signed()));
+        main.is_some_and(|pid| machine::owns(&root, pid)) || !machine::processes(&root).is_empty()
     }
 }
 

@@ -23,6 +23,11 @@ pub fn processes(root: &Path) -> Vec<i32> {
     marked(|mark| mark == root.as_os_str().as_encoded_bytes())
 }
 
+/// Whether a process belongs to the node with this state directory, and is no zombie.
+pub fn owns(root: &Path, pid: i32) -> bool {
+    mark(pid).is_some_and(|mark| mark == root.as_os_str().as_encoded_bytes())
+}
+
 /// Kills the node's processes until none is left, since one may fork during a scan. Fails after 10 s.
 pub fn power_off(root: &Path) -> Result<(), StillAlive> {
     kill_all(root, || processes(root))?;
@@ -39,17 +44,18 @@ pub fn power_off_all(root: &Path) -> Result<(), StillAlive> {
 }
 
 fn marked(wanted: impl Fn(&[u8]) -> bool) -> Vec<i32> {
-    let name = format!("{MARK}=").into_bytes();
     let Ok(entries) = std::fs::read_dir("/proc") else { return Vec::new() };
     let pids = entries.flatten().filter_map(|entry| entry.file_name().to_str()?.parse::<i32>().ok());
-    let marked = pids.filter(|&pid| {
-        let environ = environment(pid);
-        let mut variables = environ.split(|&byte| byte == 0);
-        variables.any(|variable| variable.strip_prefix(name.as_slice()).is_some_and(&wanted))
-    });
-    let mut found: Vec<i32> = marked.collect();
+    let mut found: Vec<i32> = pids.filter(|&pid| mark(pid).is_some_and(|mark| wanted(&mark))).collect();
     found.sort_unstable();
     found
+}
+
+/// Returns the value of [`MARK`] in a process's environment.
+fn mark(pid: i32) -> Option<Vec<u8>> {
+    let environ = environment(pid);
+    let mut variables = environ.split(|&byte| byte == 0);
+    variables.find_map(|variable| Some(variable.strip_prefix(MARK.as_bytes())?.strip_prefix(b"=")?.to_vec()))
 }
 
 /// Reads a process's environment; empty for a zombie or another user's process. An execve(2) meanwhile makes the kernel
