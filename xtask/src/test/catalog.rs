@@ -21,8 +21,8 @@ pub enum Suite {
 pub enum Test {
     /// A function in a test program, which runs in its package's `folder`.
     Function { suite: Suite, folder: PathBuf, program: PathBuf, name: String },
-    /// The examples in the documentation of all crates, which only `rustdoc` can run.
-    Examples,
+    /// The examples in the documentation of these crates, which only `rustdoc` can run.
+    Examples(Vec<String>),
 }
 
 impl Suite {
@@ -37,7 +37,7 @@ impl Suite {
             // The manual's tests ask the development programs for their options.
             Suite::Workspace => {
                 build.args(["--workspace", "--tests", "--bins"]);
-                tests.push(Test::Examples);
+                tests.push(Test::Examples(crates_with_examples()?));
             }
             // The unit tests have neither a larger size nor mutants, and would compile the simulator a second time.
             Suite::Long => {
@@ -74,6 +74,30 @@ impl Suite {
     }
 }
 
+/// Lists the libraries with a code block in their documentation. `rustdoc` would compile each of the others to find none.
+fn crates_with_examples() -> Result<Vec<String>> {
+    fn has_example(path: &Path) -> bool {
+        let is_fence = |line: &str| line.trim_start_matches([' ', '/', '!']).starts_with("```");
+        match path.read_dir() {
+            Ok(entries) => entries.flatten().any(|entry| has_example(&entry.path())),
+            Err(_) => std::fs::read_to_string(path).is_ok_and(|text| text.lines().any(is_fence)),
+        }
+    }
+    let metadata: Value =
+        serde_json::from_str(&output(cargo().args(["metadata", "--no-deps", "--format-version=1"]))?)?;
+    let name_if_wanted = |package: &Value| {
+        let sources = Path::new(package["manifest_path"].as_str()?).with_file_name("src");
+        (sources.join("lib.rs").exists() && has_example(&sources))
+            .then_some(package["name"].as_str()?.to_owned())
+    };
+    Ok(metadata["packages"]
+        .as_array()
+        .context("cargo lists no packages")?
+        .iter()
+        .filter_map(name_if_wanted)
+        .collect())
+}
+
 impl Test {
     /// The name under which its progress is shown.
     pub fn group(&self) -> String {
@@ -82,7 +106,7 @@ impl Test {
             Test::Function { folder, .. } => {
                 folder.file_name().unwrap_or_default().to_string_lossy().into_owned()
             }
-            Test::Examples => "documentation".to_owned(),
+            Test::Examples(_) => "documentation".to_owned(),
         }
     }
 
@@ -99,9 +123,11 @@ impl Test {
                 command.current_dir(folder).args(["--exact", name, "--include-ignored", "--nocapture"]);
                 command
             }
-            Test::Examples => {
+            Test::Examples(crates) => {
                 let mut command = cargo();
-                command.args(["test", "--locked", "--workspace", "--doc", "--no-fail-fast"]);
+                // With the features of the whole workspace, nothing is compiled again.
+                command.args(["test", "--locked", "--doc", "--no-fail-fast", "--package=workspace-hack"]);
+                command.args(crates.iter().map(|name| format!("--package={name}")));
                 command
             }
         }
@@ -112,7 +138,7 @@ impl fmt::Display for Test {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Test::Function { name, .. } => write!(f, "{} {name}", self.group()),
-            Test::Examples => write!(f, "{} examples", self.group()),
+            Test::Examples(_) => write!(f, "{} examples", self.group()),
         }
     }
 }

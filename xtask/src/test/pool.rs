@@ -18,7 +18,9 @@ const SILENCE: Duration = Duration::from_secs(30);
 const SLOW: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(4);
 /// The number of waiting tests that run at once, beside one other test per processor. More clusters would starve each other.
-const WAITING_AT_ONCE: usize = 3;
+const WAITING_AT_ONCE: usize = 5;
+/// The modules whose tests wait longest. They start first, so that the processors are busy with others meanwhile.
+const LONGEST: [&str; 3] = [" admin::operations::", " watching::", " sbd"];
 
 /// A test's process.
 struct Running<'a> {
@@ -97,16 +99,20 @@ pub fn run(tests: &[Test]) -> Report {
         last_line: Instant::now(),
     };
     tests.iter().for_each(|test| *progress.open.entry(test.group()).or_default() += 1);
-    let (waiting, working): (VecDeque<&Test>, VecDeque<&Test>) =
+    let (mut waiting, working): (VecDeque<&Test>, VecDeque<&Test>) =
         tests.iter().partition(|test| test.mostly_waits());
+    waiting
+        .make_contiguous()
+        .sort_by_cached_key(|test| !LONGEST.iter().any(|module| test.to_string().contains(module)));
     let processors = std::thread::available_parallelism().map_or(1, usize::from);
-    let mut lanes = [(waiting, WAITING_AT_ONCE, Vec::new()), (working, processors, Vec::new())];
-    while lanes.iter().any(|(queue, _, running)| !queue.is_empty() || !running.is_empty()) {
-        for (queue, width, running) in &mut lanes {
-            advance(queue, *width, running, &mut progress);
-        }
+    let mut lanes = [(waiting, Vec::new()), (working, Vec::new())];
+    while lanes.iter().any(|(queue, running)| !queue.is_empty() || !running.is_empty()) {
+        let [(waiting, clusters), (working, others)] = &mut lanes;
+        advance(waiting, WAITING_AT_ONCE, clusters, &mut progress);
+        // Some of the others wait too, so they take the places that become free.
+        advance(working, processors + WAITING_AT_ONCE - clusters.len(), others, &mut progress);
         if progress.last_line.elapsed() >= SILENCE {
-            let running = lanes.iter().flat_map(|(.., running)| running);
+            let running = lanes.iter().flat_map(|(_, running)| running);
             let names: Vec<String> = running.map(|running| running.test.to_string()).collect();
             progress.print(&format!("still running: {}", names.join(", ")));
         }
