@@ -10,11 +10,10 @@ use nix::unistd::Pid;
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Stdio};
 
-#[test]
-fn operations_finish_or_leave_no_trace() {
+fn resources() -> String {
     let promotable =
         "<meta_attributes id='m'><nvpair id='p' name='promotable' value='true'/></meta_attributes>";
-    let resources = format!(
+    format!(
         "{}<group id='pair'>{}{}</group><clone id='g-clone'><group id='g'>{}{}</group></clone>\
          <clone id='db-clone'>{promotable}{}</clone>",
         thing("web"),
@@ -23,14 +22,27 @@ fn operations_finish_or_leave_no_trace() {
         thing("g1"),
         thing("g2"),
         thing("db"),
-    );
+    )
+}
+
+#[test]
+fn moves_and_restarts_finish_or_leave_no_trace() {
     Site::test(
-        &resources,
+        &resources(),
         &[
             a_move_stays_or_is_refused,
             a_restart_touches_only_what_was_named,
             crm_resource_reports_the_target_role,
             an_interrupted_restart_ends_with_the_service_back,
+        ],
+    );
+}
+
+#[test]
+fn drains_and_rolling_restarts_finish_or_leave_no_trace() {
+    Site::test(
+        &resources(),
+        &[
             a_drain_is_kept_only_if_it_succeeds,
             a_rolling_restart_stops_at_a_failure,
             nodes_restart_one_at_a_time,
@@ -169,6 +181,8 @@ fn an_interrupted_restart_ends_with_the_service_back(site: &Site) -> Result<()> 
 }
 
 fn a_drain_is_kept_only_if_it_succeeds(site: &Site) -> Result<()> {
+    site.ok("systole move pair n2")?;
+    site.calls()?;
     let before = site.configuration()?;
     site.ok("touch gate.b.stop")?;
     let mut cancelled = start(site, "n1", "systole node drain n2")?;

@@ -2,9 +2,11 @@
 //! Checks documented commands and options against their help output.
 
 use crate::manual::desk::Desk;
-use dev_support::{Need, root};
+use dev_support::{Build, Need, root};
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
+use std::sync::Mutex;
 
 /// Whether code within a text is a command of ours with arguments.
 pub fn is_ours(code: &str) -> bool {
@@ -34,7 +36,7 @@ pub enum Programs {
     Others,
 }
 
-/// `helps` keeps the help of each command, since many recur and Cargo is slow to start.
+/// `helps` keeps the help of each command, since many recur.
 pub fn look_up(
     desk: &Desk,
     line: &str,
@@ -92,13 +94,27 @@ fn exists(desk: &Desk, program: &str) -> bool {
     path(desk).split(':').any(|folder| std::path::Path::new(folder).join(program).is_file())
 }
 
+/// Builds the program to which `cargo xtask` hands a task, once, and returns its path.
+fn program_of(task: Option<&str>) -> PathBuf {
+    static BUILT: Mutex<BTreeMap<String, PathBuf>> = Mutex::new(BTreeMap::new());
+    let package = task.filter(|task| ["lab", "bench"].contains(task)).unwrap_or("xtask");
+    let build = || Build::Development.binary(package).unwrap();
+    BUILT.lock().unwrap().entry(package.to_owned()).or_insert_with(build).clone()
+}
+
 /// What a program says when it is asked for help.
 fn help(desk: &Desk, names: &[&str]) -> String {
     let mut command = Command::new("timeout");
     // Our tools name some of their options only when they are asked for all.
     let is_tool = desk.is_tool(names[0]);
     let question = if is_tool { "--help-all" } else { "--help" };
-    command.args(["1800", "env"]).args(names).arg(question).env("PATH", path(desk)).env("LC_ALL", "C");
+    command.args(["1800", "env"]);
+    // Each task would start Cargo once or twice.
+    match names {
+        ["cargo", "xtask", task @ ..] => command.arg(program_of(task.first().copied())).args(task),
+        _ => command.args(names),
+    };
+    command.arg(question).env("PATH", path(desk)).env("LC_ALL", "C");
     let output = command.current_dir(root()).stdin(Stdio::null()).output().unwrap();
     let said = [output.stdout, output.stderr].concat();
     String::from_utf8_lossy(&said).into_owned()

@@ -11,7 +11,7 @@ fn read_all(folder: &str) -> impl Iterator<Item = (PathBuf, Scenario)> {
     paths.retain(|path| path.is_file());
     paths.sort();
     assert!(!paths.is_empty(), "there are no scenarios in {}", folder.display());
-    paths.into_iter().step_by(if crate::IS_SAMPLE { 25 } else { 1 }).map(|path| {
+    paths.into_iter().step_by(if crate::IS_SAMPLE { 50 } else { 1 }).map(|path| {
         let scenario = std::fs::read_to_string(&path).unwrap().parse().unwrap();
         (path, scenario)
     })

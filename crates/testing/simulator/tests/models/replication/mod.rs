@@ -491,7 +491,8 @@ fn replication_is_safe() {
 /// A second change takes minutes and several gigabytes.
 #[test]
 fn replication_with_a_newcomer_is_safe() {
-    let (faults, changes) = (setting("SYSTOLE_MODEL_FAULTS", 1), setting("SYSTOLE_MODEL_CHANGES", 1));
+    let faults = setting("SYSTOLE_MODEL_FAULTS", if crate::IS_SAMPLE { 0 } else { 1 });
+    let changes = setting("SYSTOLE_MODEL_CHANGES", 1);
     assert_eq!(check(Setup::WithNewcomer, faults, changes), Ok(()));
 }
 
