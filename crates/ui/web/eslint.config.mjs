@@ -4,7 +4,7 @@ import js from "@eslint/js";
 
 export default [
   {
-    files: ["src/page/typed/*.js"],
+    files: ["src/page/typed/*.js", "src/manual/*.js"],
     languageOptions: { ecmaVersion: 2022, sourceType: "script" },
     rules: {
       ...js.configs.recommended.rules,
