@@ -21,5 +21,6 @@ mod postgresql;
 mod rehearse;
 mod sbd;
 mod sbd_cluster;
+mod site;
 mod watching;
 mod web;

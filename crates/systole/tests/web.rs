@@ -11,7 +11,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 /// A server of its own for each test, that shows a file.
-struct Server {
+pub struct Server {
     child: Child,
     /// `127.0.0.1:PORT`.
     address: String,
@@ -22,7 +22,7 @@ struct Server {
 }
 
 impl Server {
-    fn start(options: &[&str]) -> Result<Server> {
+    pub fn start(options: &[&str]) -> Result<Server> {
         let folder = tempfile::tempdir()?;
         let cib = folder.path().join("cib.xml");
         std::fs::copy(dev_support::root().join("docs/example.xml"), &cib)?;
@@ -42,6 +42,11 @@ impl Server {
         ensure!(cookie.contains("HttpOnly") && cookie.contains("SameSite=Strict"), "{cookie}");
         server.cookie = cookie.split(';').next().unwrap_or_default().to_owned();
         Ok(server)
+    }
+
+    /// The URL that logs a browser in.
+    pub fn link(&self) -> String {
+        format!("http://{}/#key={}", self.address, self.key)
     }
 
     fn connect(&self) -> Result<TcpStream> {

@@ -4,6 +4,7 @@
 
 use crate::bench::Bench;
 use crate::guard::Rates;
+use crate::manual::Manual;
 use crate::proxy::PublicUrl;
 use crate::reply::ApiError;
 use crate::session::{Login, Rechecks, Sessions, Visitor};
@@ -40,6 +41,7 @@ pub struct App {
     pub port: u16,
     /// The demo's power and network controls.
     pub bench: Option<Arc<dyn Bench>>,
+    pub manual: Manual,
     work: Semaphore,
     waiting: Semaphore,
 }
@@ -64,6 +66,7 @@ impl App {
             public_url: None,
             port: 0,
             bench: None,
+            manual: Manual::of_program(),
             work: Semaphore::new(WORKERS_MAX),
             waiting: Semaphore::new(WAITING_MAX),
         }

@@ -9,24 +9,35 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-/// Rejects cross-site requests.
+/// On loopback, rejects a `Host` that is neither a loopback name nor that of a proxy's `public` URL, to prevent DNS
+/// rebinding.
+pub fn check_host(
+    headers: &HeaderMap,
+    only_loopback: bool,
+    public: Option<&PublicUrl>,
+) -> Result<(), ApiError> {
+    let host = host(headers);
+    if only_loopback && !is_loopback(host) && !public.is_some_and(|url| url.is_host(host)) {
+        let why = "this server accepts only loopback host names: use http://127.0.0.1 or http://localhost, \
+                   or name a proxy with --public-url";
+        return Err(ApiError::new(StatusCode::FORBIDDEN, why));
+    }
+    Ok(())
+}
+
+/// Rejects cross-site requests, and those that [`check_host`] rejects.
 ///
 /// Browsers identify the requesting page (`Sec-Fetch-Site`, `Origin`: <https://www.w3.org/TR/fetch-metadata/>,
-/// <https://fetch.spec.whatwg.org/#origin-header>). On loopback, `Host` must be a loopback name, to prevent DNS
-/// rebinding. The name and origin of a proxy's `public` URL are accepted too.
+/// <https://fetch.spec.whatwg.org/#origin-header>). The origin of a proxy's `public` URL is accepted too.
 pub fn check_origin(
     method: &Method,
     headers: &HeaderMap,
     only_loopback: bool,
     public: Option<&PublicUrl>,
 ) -> Result<(), ApiError> {
+    check_host(headers, only_loopback, public)?;
     let value = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
-    let host = value(HOST.as_str()).unwrap_or_default();
-    if only_loopback && !is_loopback(host) && !public.is_some_and(|url| url.is_host(host)) {
-        let why = "this server accepts only loopback host names: use http://127.0.0.1 or http://localhost, \
-                   or name a proxy with --public-url";
-        return Err(ApiError::new(StatusCode::FORBIDDEN, why));
-    }
+    let host = host(headers);
     let elsewhere = ApiError::new(StatusCode::FORBIDDEN, "cross-site requests are not allowed");
     let site = value("sec-fetch-site");
     let opens_page = *method == Method::GET && value("sec-fetch-mode") == Some("navigate");
@@ -41,6 +52,10 @@ pub fn check_origin(
             if of_us || public.is_some_and(|url| url.is_origin(origin)) { Ok(()) } else { Err(elsewhere) }
         }
     }
+}
+
+fn host(headers: &HeaderMap) -> &str {
+    headers.get(HOST).and_then(|value| value.to_str().ok()).unwrap_or_default()
 }
 
 /// Returns whether `Host` is `localhost` or a loopback address.

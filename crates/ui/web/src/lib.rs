@@ -10,6 +10,7 @@ mod bench;
 mod bodies;
 mod change;
 mod guard;
+mod manual;
 mod metrics;
 mod options;
 mod page;

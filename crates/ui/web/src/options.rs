@@ -2,6 +2,7 @@
 //! Command line and startup of `systole web`.
 
 use crate::app::App;
+use crate::manual::Manual;
 use crate::password::PasswordLogins;
 use crate::proxy::PublicUrl;
 use crate::server::Server;
@@ -65,6 +66,9 @@ struct Arguments {
     /// Allow changes to a cluster that runs Pacemaker's daemons (read-only by default)
     #[arg(long)]
     change_pacemaker: bool,
+    /// Serve the manual's site from this folder [default: the installed one]
+    #[arg(long, value_name = "FOLDER")]
+    manual: Option<PathBuf>,
 }
 
 fn drill_interval(text: &str) -> Result<Duration, &'static str> {
@@ -104,6 +108,13 @@ fn run(arguments: &Arguments) -> Result<(), String> {
         let bound = runtime.block_on(TcpListener::bind(address));
         bound.map_err(|error| format!("cannot listen on {address}: {error} (see --listen and --metrics)"))
     };
+    let manual = arguments.manual.clone().map_or_else(Manual::of_program, Manual::in_folder);
+    if let Some(folder) = arguments.manual.as_ref().filter(|_| !manual.is_installed()) {
+        return Err(format!(
+            "{} has no index.html: --manual takes the folder of the manual's site",
+            folder.display()
+        ));
+    }
     let listener = bind(arguments.listen)?;
     let metrics = arguments.metrics.map(bind).transpose()?;
     let address = listener.local_addr().map_err(text)?;
@@ -146,6 +157,7 @@ fn run(arguments: &Arguments) -> Result<(), String> {
     app.only_loopback = !is_external;
     app.is_secure = is_external;
     app.port = address.port();
+    app.manual = manual;
     let (app, views) = (Arc::new(app), Views::new(watch));
     runtime.block_on(async {
         if let Some(listener) = metrics {

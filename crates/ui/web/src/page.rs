@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Assembles the self-contained page from the files in `page/`.
 
+use crate::manual::{self, Manual};
 use crate::reply::{Content, Reply};
 use crate::session::secret;
 use hyper::Response;
@@ -50,21 +51,24 @@ const SCRIPTS: &[&str] = &[
 /// The whole document. Browsers run and apply only what carries the nonce
 /// (<https://www.w3.org/TR/CSP3/#framework-directive-source-list>): even if a name were parsed as markup, it could not
 /// run a script.
-fn document(nonce: &str) -> String {
-    let html = HTML.replace("NONCE", nonce);
+fn document(nonce: &str, has_manual: bool) -> String {
+    let link =
+        format!("<a id=\"manual\" href=\"{}\" target=\"_blank\" rel=\"noopener\">Manual</a>", manual::ROOT);
+    let html = HTML.replace("NONCE", nonce).replace("<!--MANUAL-->", if has_manual { &link } else { "" });
     let (head, rest) = html.split_once("/*STYLE*/").unwrap_or((&html, ""));
     let (middle, tail) = rest.split_once("/*SCRIPT*/").unwrap_or((rest, ""));
     [head, &STYLES.concat(), middle, &SCRIPTS.concat(), tail].concat()
 }
 
 /// Returns the page with its Content Security Policy.
-pub fn response() -> Response<Content> {
+pub fn response(manual: &Manual) -> Response<Content> {
     let nonce = secret();
     let policy = format!(
         "default-src 'none'; style-src 'nonce-{nonce}'; script-src 'nonce-{nonce}'; img-src data:; connect-src 'self'; \
          base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
     );
-    let mut response = Reply::whole("text/html; charset=utf-8", document(&nonce)).into_response();
+    let mut response =
+        Reply::whole("text/html; charset=utf-8", document(&nonce, manual.is_installed())).into_response();
     if let Ok(policy) = HeaderValue::from_str(&policy) {
         response.headers_mut().insert(CONTENT_SECURITY_POLICY, policy);
     }
@@ -77,7 +81,7 @@ mod tests {
 
     #[test]
     fn the_page_needs_nothing_from_elsewhere() {
-        let page = document("abc");
+        let page = document("abc", true);
         assert!(page.contains("nonce=\"abc\"") && !page.contains("NONCE"));
         assert!(!page.contains("/*STYLE*/") && !page.contains("/*SCRIPT*/"));
         for elsewhere in [

@@ -4,11 +4,11 @@
 use crate::api::ApiRequest;
 use crate::api::account::cookie_name;
 use crate::app::{App, lock};
-use crate::guard::{REQUESTS, check_origin};
+use crate::guard::{REQUESTS, check_host, check_origin};
 use crate::reply::{ApiError, Content, Reply};
 use crate::routes::{Route, routes};
 use crate::view::Views;
-use crate::{page, proxy};
+use crate::{manual, page, proxy};
 use hyper::body::{Body, Incoming};
 use hyper::header::COOKIE;
 use hyper::service::service_fn;
@@ -121,11 +121,17 @@ impl Server {
         let address = forwarded.unwrap_or(peer);
         let is_secure = app.is_secure || forwarded.and(public).is_some_and(proxy::PublicUrl::is_secure);
         lock(&app.requests).take(address, REQUESTS, Instant::now())?;
+        if manual::has_path(request.uri().path()) && !self.only_metrics {
+            // Its pages are sandboxed, so all their requests are cross-site.
+            check_host(request.headers(), app.only_loopback, public)?;
+            let (head, _) = request.into_parts();
+            return manual::response(app, &head.method, head.uri.path()).await;
+        }
         check_origin(request.method(), request.headers(), app.only_loopback && !self.only_metrics, public)?;
         let (head, body) = request.into_parts();
         let path = head.uri.path();
         if head.method == Method::GET && path == "/" && !self.only_metrics {
-            return Ok(page::response());
+            return Ok(page::response(&app.manual));
         }
         let of_path: Vec<&Route> = self.routes.iter().filter(|route| route.path == path).collect();
         if of_path.is_empty() {

@@ -4,6 +4,7 @@
 
 mod acls;
 mod logins;
+mod manual;
 
 use crate::app::{App, lock};
 use crate::password::PasswordLogins;
