@@ -10,6 +10,7 @@ set -euo pipefail
 # shellcheck source=packaging/tests/lib.sh
 . "$(dirname "$0")/lib.sh"
 export DEBIAN_FRONTEND=noninteractive
+dpkg-deb --fsys-tarfile "$1" | tar --list | cut -c2- | has_manual
 
 work=$(mktemp -d)
 trap 'umount --lazy "$work"; rmdir "$work"' EXIT

@@ -25,3 +25,16 @@ enabled_units() {
         \( -name 'pacemaker*' -o -name 'systole*' -o -name 'sbd*' \) -printf '%f\n' |
         sed 's/\.service$//' | LC_ALL=C sort -u | xargs
 }
+
+# Reads a package's paths, one on each line. They must include the manual's site, and every page that a packaged file names.
+has_manual() {
+    local listed path
+    listed=$(cat)
+    while read -r path; do
+        grep -qxF -e "$path" -e "$path/" <<<"$listed" || fail "the package lacks $path"
+    done < <(
+        echo /usr/share/doc/systole/html/index.html
+        grep -rhoE '([a-z-]+\.md in )?/usr/share/doc/systole[/A-Za-z-]*(\.md)?' "$(dirname "$0")/../root" |
+            sed -E 's|(.*) in (.*)|\2/\1|'
+    )
+}

@@ -9,6 +9,7 @@ set -euo pipefail
 # shellcheck source=packaging/tests/lib.sh
 . "$(dirname "$0")/lib.sh"
 package=$(readlink -f "$1")
+rpm --query --list --package "$package" | has_manual
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 root=$work/root

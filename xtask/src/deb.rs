@@ -6,6 +6,7 @@ use crate::install::{Program, copy_tree};
 use crate::linkage::Linkage;
 use crate::package::{self, Source};
 use crate::schema;
+use crate::site::Site;
 use anyhow::{Context, Result};
 use clap::Args;
 use dev_support::{Build, check, output, root};
@@ -38,24 +39,25 @@ const EMPTY_VERSION: &str = concat!("3.0.2+systole", env!("CARGO_PKG_VERSION"));
 
 /// Builds the program and packs it.
 pub fn run(options: &Options) -> Result<()> {
+    let site = Site::build()?;
     let build = options.source.build();
     let mut program = options.source.program(Program::build)?;
     let scratch = tempfile::tempdir()?;
     if build == Build::Release {
         program = package::stripped(program, scratch.path())?;
     }
-    println!("made {}", make(&program, build, &options.into)?.display());
+    println!("made {}", make(&program, &site, build, &options.into)?.display());
     Ok(())
 }
 
 /// Makes the package and returns its path. The empty packages are put beside it.
-pub fn make(program: &Program, build: Build, into: &Path) -> Result<PathBuf> {
+pub fn make(program: &Program, site: &Site, build: Build, into: &Path) -> Result<PathBuf> {
     let architecture = output(Command::new("dpkg").arg("--print-architecture"))
         .context("this package is made on Debian and its derivatives")?;
     fs::create_dir_all(into)?;
     REPLACED.iter().try_for_each(|name| make_empty(name, into))?;
     let staging = tempfile::tempdir_in(into)?;
-    lay(program, staging.path())?;
+    lay(program, site, staging.path())?;
     let fields = [
         ("@ARCH@", architecture.clone()),
         ("@GLIBC@", Linkage::read(&program.installed)?.glibc.to_string()),
@@ -106,9 +108,9 @@ fn pack(tree: &Path, build: Build, package: &Path) -> Result<()> {
     output(dpkg.args(compression).args(["--root-owner-group", "--build"]).arg(tree).arg(package)).map(drop)
 }
 
-fn lay(program: &Program, tree: &Path) -> Result<()> {
+fn lay(program: &Program, site: &Site, tree: &Path) -> Result<()> {
     // Debian's crmsh and pcs look for the daemons there.
-    package::lay_shared(program, tree, "usr/lib/pacemaker")?;
+    package::lay_shared(program, site, tree, "usr/lib/pacemaker")?;
     copy_tree(&root().join("packaging/deb/root"), tree)?;
     copy_tree(&schema::folder(), &tree.join("usr/share/pacemaker"))?;
     // Debian's zsh looks nowhere else.

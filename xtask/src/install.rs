@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `install`: the binaries under all their names, hard-linked so that a process's `exe` shows the right one.
 
+use crate::site::Site;
 use crate::{installed, schema};
 use anyhow::{Context, Result, ensure};
 use clap::Args;
@@ -35,13 +36,14 @@ pub fn run(options: &Options) -> Result<()> {
     std::fs::create_dir_all(prefix).with_context(|| format!("cannot create {}", prefix.display()))?;
     let staging = tempfile::Builder::new().prefix(".systole-").tempdir_in(prefix);
     let staging = staging.with_context(|| format!("cannot write in {}", prefix.display()))?;
+    Site::build()?.lay(staging.path())?;
     let program = Program::build(Build::Release)?;
     let laid = lay(&program, staging.path(), &staging.path().join("libexec/pacemaker"))?;
     copy_tree(&schema::folder(), &staging.path().join("share/pacemaker"))?;
     installed::place(staging.path(), prefix, options.force)?;
     println!(
-        "installed {laid} programs, their man pages and completion, the agents and schemas, below {}\n(--undo \
-         removes them)",
+        "installed {laid} programs, their man pages and completion, the agents, schemas and manual, below \
+         {}\n(--undo removes them)",
         prefix.display()
     );
     Ok(())

@@ -17,6 +17,7 @@ mod purity;
 mod release_check;
 mod rpm;
 mod schema;
+mod site;
 mod test;
 mod verify;
 
@@ -48,6 +49,8 @@ enum Task {
     Fuzz(fuzz::Options),
     /// Generate the RNG files from the schema table
     Schema,
+    /// Build the manual as a site with search, and check its links
+    Site(site::Options),
     /// Build a Debian package that replaces Pacemaker's
     Deb(deb::Options),
     /// Build packages for RHEL and SLES that replace Pacemaker's
@@ -56,7 +59,7 @@ enum Task {
     Portable(portable::Options),
     /// Run lintian, and install, upgrade and remove the packages in throwaway roots (as root)
     CheckPackages(package::check::Options),
-    /// Build for release, and install the programs and agents under a prefix
+    /// Build for release, and install the programs, agents and manual under a prefix
     Install(install::Options),
     /// Boot Debian machines on this host, install a cluster and inject faults (as root)
     Lab(Forwarded),
@@ -81,6 +84,7 @@ fn main() -> Result<()> {
         Task::Bench(_) => forward("bench", &[]),
         Task::Fuzz(options) => fuzz::run(&options),
         Task::Schema => schema::run(),
+        Task::Site(options) => site::run(&options),
         Task::Deb(options) => deb::run(&options),
         Task::Rpm(options) => rpm::run(&options),
         Task::Portable(options) => portable::run(&options),

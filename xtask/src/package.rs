@@ -5,6 +5,7 @@ pub mod check;
 
 use crate::install::{Program, copy_tree, lay};
 use crate::notices::notices;
+use crate::site::Site;
 use anyhow::{Context, Result};
 use clap::Args;
 use dev_support::{Build, check, root};
@@ -13,7 +14,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The manual's pages outside `docs/`.
-const TOP_PAGES: [&str; 4] = ["README.md", "ARCHITECTURE.md", "CHANGELOG.md", "CONTRIBUTING.md"];
+const TOP_PAGES: [&str; 5] =
+    ["README.md", "ARCHITECTURE.md", "CHANGELOG.md", "CONTRIBUTING.md", "packaging/README.md"];
 
 /// Options that select the program to pack.
 #[derive(Args)]
@@ -57,7 +59,7 @@ pub fn stripped(mut program: Program, folder: &Path) -> Result<Program> {
 }
 
 /// Lays out programs, agents, units, the manual and the settings' templates below `tree`. `daemons` is relative to it.
-pub fn lay_shared(program: &Program, tree: &Path, daemons: &str) -> Result<()> {
+pub fn lay_shared(program: &Program, site: &Site, tree: &Path, daemons: &str) -> Result<()> {
     lay(program, &tree.join("usr"), &tree.join(daemons))?;
     // The demo's power switch; the lab's machines have another program of that name.
     fs::remove_file(tree.join("usr/sbin/fence_lab"))?;
@@ -66,10 +68,12 @@ pub fn lay_shared(program: &Program, tree: &Path, daemons: &str) -> Result<()> {
     // The repository's layout, so that the links between pages work.
     let manual = tree.join("usr/share/doc/systole");
     copy_tree(&root().join("docs"), &manual.join("docs"))?;
+    fs::create_dir(manual.join("packaging"))?;
     for page in TOP_PAGES {
         fs::copy(root().join(page), manual.join(page))?;
     }
-    Ok(fs::write(manual.join("notices"), notices()?)?)
+    site.lay(&tree.join("usr"))?;
+    Ok(fs::write(manual.join("notices"), format!("{}\n\n{}", notices()?, site.notices()?))?)
 }
 
 /// Makes all modes 644 or 755, whatever the umask of the checkout and of this process was.

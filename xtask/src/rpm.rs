@@ -5,6 +5,7 @@ use crate::install::{Program, copy_tree};
 use crate::linkage::{Glibc, Linkage};
 use crate::package::{self, Source};
 use crate::portable;
+use crate::site::Site;
 use anyhow::{Context, Result};
 use clap::{Args, ValueEnum};
 use dev_support::{Build, output, root};
@@ -71,6 +72,7 @@ pub fn run(options: &Options) -> Result<()> {
     // Before the build, which takes minutes.
     output(Command::new("rpmbuild").arg("--version"))
         .context("install rpmbuild (Debian: rpm; RHEL, SLES: rpm-build)")?;
+    let site = Site::build()?;
     let build =
         |build: Build| if portable::is_available() { portable::build(build) } else { Program::build(build) };
     let scratch = tempfile::tempdir()?;
@@ -78,7 +80,10 @@ pub fn run(options: &Options) -> Result<()> {
     let needed = Linkage::read(&program.installed)?.glibc;
     let chosen = options.distributions.as_slice();
     for &distribution in if chosen.is_empty() { Distribution::value_variants() } else { chosen } {
-        println!("made {}", make(&program, distribution, options.source.build(), &options.into)?.display());
+        println!(
+            "made {}",
+            make(&program, &site, distribution, options.source.build(), &options.into)?.display()
+        );
         let Traits { tag, glibc, .. } = distribution.traits();
         if needed > glibc {
             eprintln!(
@@ -91,13 +96,19 @@ pub fn run(options: &Options) -> Result<()> {
 }
 
 /// Makes one package and returns its path. The empty packages with Pacemaker's names are put beside it.
-pub fn make(program: &Program, distribution: Distribution, build: Build, into: &Path) -> Result<PathBuf> {
+pub fn make(
+    program: &Program,
+    site: &Site,
+    distribution: Distribution,
+    build: Build,
+    into: &Path,
+) -> Result<PathBuf> {
     let traits = distribution.traits();
     fs::create_dir_all(into)?;
     let into = into.canonicalize()?;
     let staging = tempfile::tempdir_in(&into)?;
     let tree = staging.path().join("tree");
-    lay(program, &traits, &tree)?;
+    lay(program, site, &traits, &tree)?;
     package::normalize_modes(&tree)?;
 
     let architecture = output(Command::new("rpm").args(["--eval", "%{_arch}"]))?;
@@ -129,8 +140,8 @@ pub fn make(program: &Program, distribution: Distribution, build: Build, into: &
     Ok(into.join(name))
 }
 
-fn lay(program: &Program, traits: &Traits, tree: &Path) -> Result<()> {
-    package::lay_shared(program, tree, traits.daemons)?;
+fn lay(program: &Program, site: &Site, traits: &Traits, tree: &Path) -> Result<()> {
+    package::lay_shared(program, site, tree, traits.daemons)?;
     let [pacemakerd, remoted] = SELINUX_ENTRY_POINTS.map(|path| tree.join(path));
     fs::remove_file(&remoted)?;
     fs::copy(&program.installed, &remoted)?;

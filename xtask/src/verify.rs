@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `verify` runs all checks, and `fix` applies the corrections that can be automated.
 
+use crate::site::{Site, builder_cargo};
 use crate::test::{self, Suite};
 use crate::{features, fuzz, layers, purity, schema};
 use anyhow::Result;
@@ -35,6 +36,7 @@ pub fn run(options: &Options) -> Result<()> {
     schema::verify()?;
     step("format");
     check(cargo().args(["fmt", "--all", "--check"]))?;
+    check(builder_cargo("fmt").arg("--check"))?;
     step("lints");
     check(cargo().args([
         "clippy",
@@ -47,6 +49,7 @@ pub fn run(options: &Options) -> Result<()> {
         "-D",
         "warnings",
     ]))?;
+    check(builder_cargo("clippy").args(["--quiet", "--all-targets", "--locked", "--", "-D", "warnings"]))?;
     step("docs");
     check(
         cargo()
@@ -58,6 +61,9 @@ pub fn run(options: &Options) -> Result<()> {
         test::build(&Suite::ALL)?;
     } else if !options.quick {
         step("tests");
+        check(builder_cargo("test").args(["--quiet", "--locked"]))?;
+        // Building it checks its links.
+        Site::build()?;
         test::run_all(options.no_skips)?;
     }
     step("done");
@@ -69,7 +75,8 @@ pub fn run(options: &Options) -> Result<()> {
 pub fn fix() -> Result<()> {
     schema::run()?;
     check(cargo().args(["clippy", "--quiet", "--workspace", "--all-targets", "--fix", "--allow-dirty"]))?;
-    check(cargo().args(["fmt", "--all"]))
+    check(cargo().args(["fmt", "--all"]))?;
+    check(&mut builder_cargo("fmt"))
 }
 
 /// Prints the next step with the time elapsed.

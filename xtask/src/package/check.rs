@@ -7,6 +7,7 @@
 use crate::install::Program;
 use crate::linkage::Linkage;
 use crate::rpm::Distribution;
+use crate::site::Site;
 use crate::{deb, rpm};
 use anyhow::{Result, ensure};
 use clap::Args;
@@ -36,8 +37,9 @@ pub fn run(options: &Options) -> Result<()> {
     for file in program.installed_files() {
         *file = STAND_IN.into();
     }
+    let site = Site::build()?;
     let folder = tempfile::tempdir()?;
-    let package = deb::make(&program, Build::Development, folder.path())?;
+    let package = deb::make(&program, &site, Build::Development, folder.path())?;
     // The empty packages differ only in their names.
     let packages = std::fs::read_dir(folder.path())?.flatten().map(|entry| entry.path());
     let empty = packages.filter(|path| *path != package).min();
@@ -51,7 +53,13 @@ pub fn run(options: &Options) -> Result<()> {
     check(script("ubuntu.sh").arg(&package).arg(Linkage::read(&program.built)?.glibc.to_string()))?;
     // One of each family; together they have both directories for daemons.
     for distribution in [Distribution::El9, Distribution::Sles15] {
-        check(script("rpm.sh").arg(rpm::make(&program, distribution, Build::Development, folder.path())?))?;
+        check(script("rpm.sh").arg(rpm::make(
+            &program,
+            &site,
+            distribution,
+            Build::Development,
+            folder.path(),
+        )?))?;
     }
     println!("check-packages: all passed");
     Ok(())
