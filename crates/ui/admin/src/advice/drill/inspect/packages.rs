@@ -3,12 +3,14 @@
 
 use super::workers::output;
 use std::collections::HashMap;
+use std::sync::Arc;
 
-const DPKG: &str = "/var/lib/dpkg";
+/// A line with the name and the version, and then one for each file, which begins with a space. See dpkg-query(1).
+const DPKG_FORMAT: &str = "${Package} ${Version}\n${db-fsys:Files}\n";
 
 pub(super) enum Packages {
-    /// By path. `dpkg-query` would read all lists again for each file.
-    Dpkg(HashMap<String, std::sync::Arc<str>>),
+    /// By path. `dpkg-query --search` would read all lists again for each file.
+    Dpkg(HashMap<String, Arc<str>>),
     Rpm,
 }
 
@@ -18,20 +20,20 @@ fn merged(path: &str) -> &str {
 }
 
 impl Packages {
-    /// The files are described in dpkg(1) and deb-control(5).
     pub fn read() -> Packages {
-        let read = |name: &str| std::fs::read_to_string(format!("{DPKG}/{name}")).ok();
-        let Some(status) = read("status").filter(|it| !it.is_empty()) else { return Packages::Rpm };
-        let mut files = HashMap::new();
-        for stanza in status.split("\n\n") {
-            let field = |name| stanza.lines().find_map(|line| line.strip_prefix(name)).unwrap_or_default();
-            let name = field("Package: ");
-            let list = read(&format!("info/{name}.list"))
-                .or_else(|| read(&format!("info/{name}:{}.list", field("Architecture: "))));
-            let package = std::sync::Arc::from(format!("{name} {}", field("Version: ")));
-            let paths =
-                list.iter().flat_map(|list| list.lines()).filter(|path| !path.starts_with("/usr/share/"));
-            files.extend(paths.map(|path| (merged(path).to_owned(), std::sync::Arc::clone(&package))));
+        let listing = output("dpkg-query", &["--show", "--showformat", DPKG_FORMAT]);
+        // A system of rpm's may have dpkg installed, with an empty database.
+        listing.filter(|it| !it.is_empty()).map_or(Packages::Rpm, |it| Packages::of_dpkg(&it))
+    }
+
+    fn of_dpkg(listing: &str) -> Packages {
+        let (mut files, mut package) = (HashMap::new(), Arc::from(""));
+        for line in listing.lines() {
+            match line.strip_prefix(' ') {
+                None => package = Arc::from(line),
+                Some(path) if path.starts_with("/usr/share/") => {}
+                Some(path) => drop(files.insert(merged(path).to_owned(), Arc::clone(&package))),
+            }
         }
         Packages::Dpkg(files)
     }
@@ -43,5 +45,20 @@ impl Packages {
                 output("rpm", &["--query", "--queryformat", "%{NAME} %{VERSION}-%{RELEASE}", "--file", path])
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn files_belong_to_the_package_above_them() {
+        let packages = Packages::of_dpkg(
+            "dash 0.5.12-2\n /.\n /bin/dash\n\nremoved 1\n\nxz-utils 5.4.1-1\n /usr/bin/xz\n\n",
+        );
+        assert_eq!(packages.of("/usr/bin/dash").as_deref(), Some("dash 0.5.12-2"));
+        assert_eq!(packages.of("/bin/xz").as_deref(), Some("xz-utils 5.4.1-1"));
+        assert_eq!(packages.of("/usr/bin/other"), None);
     }
 }
