@@ -23,9 +23,14 @@ pub struct Database {
 impl Database {
     /// Runs `test` on a whole cluster, unless PostgreSQL is missing.
     pub fn test(test: impl FnOnce(&Database) -> Result<()>) {
+        Database::test_with("", test);
+    }
+
+    /// Like [`Database::test`], with further lines in each `postgresql.conf`.
+    pub fn test_with(settings: &str, test: impl FnOnce(&Database) -> Result<()>) {
         if let Some(postgresql) = Postgresql::installed() {
             let database = Database::new(postgresql).unwrap();
-            let result = database.create().and_then(|()| test(&database));
+            let result = database.create(settings).and_then(|()| test(&database));
             result.unwrap_or_else(|error| panic!("{error:#}\n{}", database.logs()));
         }
     }
@@ -39,7 +44,7 @@ impl Database {
 
     /// Lays it out like Debian, with the configuration outside the data. `max_connections` is lower than it was for
     /// `initdb`, and a point-in-time recovery has left its target.
-    fn create(&self) -> Result<()> {
+    fn create(&self, further: &str) -> Result<()> {
         let folder = self.folder.path().display();
         dev_support::output(
             self.postgresql
@@ -55,7 +60,7 @@ impl Database {
         for (node, port) in NODES.into_iter().zip(self.ports) {
             let settings = format!(
                 "port = {port}\nlisten_addresses = '127.0.0.1'\nunix_socket_directories = '{folder}'\nhba_file = '{folder}/hba'\n\
-                 shared_buffers = 1MB\nmax_connections = 20\nrecovery_target_name = 'left over'\n"
+                 shared_buffers = 1MB\nmax_connections = 20\nrecovery_target_name = 'left over'\n{further}"
             );
             std::fs::write(self.config(node), settings)?;
             of_nodes += &format!(

@@ -152,3 +152,28 @@ fn an_administrators_mistakes_are_reported() {
         Ok(())
     });
 }
+
+/// With archiving, a promotion renames the last segment of the old timeline, which here is also its first.
+#[test]
+fn a_standby_follows_two_promotions_within_one_segment() {
+    Database::test_with("archive_mode = on\narchive_command = 'true'\n", |database| {
+        let [absent, _] = standbys(database.whole()?);
+        database.sql(database.whole()?, "SELECT pg_switch_wal(); INSERT INTO t VALUES (1)")?;
+        database.all_have("1")?;
+        database.set_standby(absent, true)?;
+        database.sql(database.primary().context("no primary")?, "INSERT INTO t VALUES (2)")?;
+        for row in [3, 4] {
+            let old = database.primary().context("no primary")?;
+            kill_server(database, old)?;
+            database.until("the server's end", || database.sql(old, "SELECT").is_err())?;
+            let insert = format!("INSERT INTO t VALUES ({row})");
+            database.until("a commit", || {
+                database.primary().is_some_and(|node| database.sql(node, &insert).is_ok())
+            })?;
+        }
+        database.set_standby(absent, false)?;
+        database.all_have("1 2 3 4")?;
+        ensure!(database.kept(absent).is_empty(), "it was copied");
+        Ok(())
+    });
+}

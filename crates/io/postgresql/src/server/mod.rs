@@ -39,6 +39,14 @@ pub fn read_text(path: &Path) -> io::Result<String> {
     Ok(String::from_utf8_lossy(&read_bytes(path)?).into_owned())
 }
 
+/// Copies a file, so that even after a crash the new name has all of it or does not exist.
+pub fn copy_whole(from: &Path, to: &Path) -> io::Result<()> {
+    let new = to.with_file_name(".new");
+    std::fs::copy(from, &new)?;
+    std::fs::File::open(&new)?.sync_all()?;
+    std::fs::rename(new, to)
+}
+
 pub fn free_bytes(path: &Path) -> u64 {
     nix::sys::statvfs::statvfs(path)
         .map_or(u64::MAX, |it| it.blocks_available().saturating_mul(it.fragment_size()))

@@ -3,6 +3,7 @@
 
 use crate::journal::log;
 use crate::resource::Resource;
+use crate::server::copy_whole;
 use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::DirBuilderExt as _;
@@ -57,11 +58,9 @@ pub fn save(resource: &Resource, name: &str, files: &[PathBuf]) -> io::Result<()
     }
     let folder = create(resource, name)?;
     for file in files {
-        let (copy, partial) = (folder.join(file.file_name().unwrap_or_default()), folder.join(".new"));
+        let copy = folder.join(file.file_name().unwrap_or_default());
         if !copy.exists() {
-            fs::copy(file, &partial)?;
-            sync(&partial)?;
-            fs::rename(partial, copy)?;
+            copy_whole(file, &copy)?;
         }
     }
     log(format_args!("Saved WAL in {}", folder.display()));

@@ -6,9 +6,10 @@ use super::slots::Slots;
 use crate::resource::Resource;
 use crate::server::Postmaster;
 use crate::server::sql::{Failure, PATIENCE, Session};
+use crate::server::wal::Wal;
 use agents::native::{Error, Result};
 use postgres_protocol::escape::{escape_identifier, escape_literal};
-use replication::{Names, Report, Server, Stage, State, View};
+use replication::{Names, Report, Server, Stage, State, Timeline, View};
 use std::time::{Duration, Instant};
 
 const INTERVAL: Duration = Duration::from_secs(5);
@@ -40,6 +41,8 @@ const FILE_ERRORS: &str =
 pub struct Upkeep {
     /// The time of the last round, and the members and the role that it was for.
     done: Option<(Instant, Names, bool)>,
+    /// The timeline for which the WAL was made complete, and whether the server was then a primary.
+    restored: Option<(Timeline, bool)>,
     /// The password that the role was given.
     role: Option<Option<String>>,
     error: Option<String>,
@@ -60,8 +63,10 @@ impl Upkeep {
         });
         if is_due && view.record.is_some() {
             self.done = Some((Instant::now(), others.clone(), leads));
+            self.restored.take_if(|_| self.error.is_some());
             self.error = self.round(session, remote, view, &others, leads).err().map(|error| error.reason);
         }
+        self.restore_wal(remote.resource, view);
         // A standby is promoted, or connects to a new primary, only once it has replayed its WAL.
         let is_replaying =
             matches!(&view.server, Server::Standby(it) if it.replayed < view.log().map(|log| log.end.lsn));
@@ -70,9 +75,20 @@ impl Upkeep {
         }
     }
 
+    /// Does not wait for a round, since a new primary's only standby may need that WAL. After a failure, the next round tries again.
+    fn restore_wal(&mut self, resource: &Resource, view: &View) {
+        let Some(log) = view.log() else { return };
+        let now = (log.end.timeline, matches!(view.server, Server::Primary(_)));
+        if self.restored.replace(now) != Some(now)
+            && let Err(error) = Wal::list(&resource.pgdata).and_then(|wal| wal.restore_partial(log))
+        {
+            self.error = Some(Error::during("restore a WAL segment for the standbys")(error).reason);
+        }
+    }
+
     /// Makes a round due for a new server. A rewind or a copy leaves no slots, and the standbys of a primary need them at once.
     pub fn restart(&mut self) {
-        self.done = None;
+        (self.done, self.restored) = (None, None);
     }
 
     pub fn error(&self) -> Option<String> {

@@ -8,7 +8,7 @@ mod tests;
 pub use reader::Scan;
 
 use super::control::u32_at;
-use replication::{Lsn, Position, Timeline};
+use replication::{Log, Lsn, Position, Timeline};
 use std::collections::BTreeSet;
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
@@ -76,6 +76,24 @@ impl Wal {
         marks
             .filter_map(|mark| Some(self.folder.join(mark.file_name().to_str()?.strip_suffix(".ready")?)))
             .collect()
+    }
+
+    /// Puts back the segments that a standby on one of the log's earlier timelines needs.
+    ///
+    /// A sender reads a timeline's last segment from the next timeline's file (`WalSndSegmentOpen` in `walsender.c`). If that timeline
+    /// has ended in the same segment, a promotion with archiving has renamed the file (`CleanupAfterArchiveRecovery` in `xlog.c`).
+    pub fn restore_partial(&self, log: &Log) -> io::Result<()> {
+        for (fork, next) in log.forks.iter().zip(log.forks.iter().skip(1)) {
+            let file = self.segment_file((fork.lsn.0 / self.segment_bytes, next.timeline));
+            let partial = file.with_extension("partial");
+            if partial.exists() && !file.exists() {
+                // The archive must not get it under this name, which the timeline's own primary may have used for more.
+                let mark = self.folder.join("archive_status").join(file.file_name().unwrap_or_default());
+                sys::files::replace(&mark.with_extension("done"), b"")?;
+                super::copy_whole(&partial, &file)?;
+            }
+        }
+        Ok(())
     }
 
     pub fn later_timelines(&self, timeline: Timeline) -> impl DoubleEndedIterator<Item = Timeline> {
