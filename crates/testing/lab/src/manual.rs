@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `cargo xtask lab manual`: types the commands of the installation page and of the recipes, and tests the resulting clusters.
+//! `cargo xtask lab manual`: types the commands of the manual's guides and recipes, and tests the resulting clusters.
 
+mod bare;
+mod disaster;
 mod install;
 pub(crate) mod page;
 mod recipe;
+mod site;
+mod two_nodes;
 
 use crate::runner::{Cell, Results, Runner};
 use crate::stack::Stack;
@@ -21,7 +25,8 @@ pub fn run(runner: &Runner) -> Result<Results> {
     let install = Cell::new(INSTALL, |slot| {
         install::test(slot.cluster(|paths| install::boot(paths, stack), |_| Ok(()))?)
     });
-    runner.run([install].into_iter().chain(recipe::ALL.iter().map(|recipe| recipe.cell(stack))))
+    let guides = [install].into_iter().chain(two_nodes::cells(stack)).chain(disaster::cells(stack));
+    runner.run(guides.chain(recipe::ALL.iter().map(|recipe| recipe.cell(stack))))
 }
 
 /// The recipes that need virtual machines.

@@ -1,63 +1,40 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The installation page on three machines without cluster packages. A fourth has their BMCs, and is the client.
 
+use super::bare::{self, CLIENT};
 use super::page::Page;
 use super::{INSTALL, STEP_TIMEOUT, eventually, until_online};
 use crate::paths::LabPaths;
+use crate::recipes;
 use crate::request::Request;
-use crate::setup::Setup;
 use crate::stack::Stack;
 use crate::tour::testbed::Testbed;
-use crate::tour::workload::UNTRACED;
-use crate::{image, recipes};
 use anyhow::{Result, ensure};
 use std::time::Instant;
 
-const CLIENT: &str = "node4";
-const BMC_IMAGE: &str = "bmc";
 /// The watchdog timeout that the page sets.
-const WATCHDOG_S: u32 = 5;
+pub(super) const WATCHDOG_S: u32 = 5;
 
 pub(super) fn boot(paths: &LabPaths, stack: &Stack) -> Result<Testbed> {
-    let name = &*stack.image_name(INSTALL);
-    let empty = (1..)
-        .zip(stack.empty_packages()?)
-        .map(|(number, file)| format!("{file}:/root/pacemaker{number}_all.deb"));
-    let copies = Vec::from_iter(empty.chain([format!("{}:/root/systole_lab.deb", stack.package()?)]));
-    let script = format!(
-        "cd /root; set -- {}\n{}",
-        Page::read(INSTALL)?.packages().join(" "),
-        include_str!("bare.sh")
+    let image = bare::node_image(stack, INSTALL, &Page::read(INSTALL)?.packages(), "")?;
+    bare::boot(paths, stack, [&image; 3], 3, WATCHDOG_S)
+}
+
+/// Saves the page's recipe as `site.crm`, with the edits that the page leaves to its reader.
+pub(super) fn save_recipe(testbed: &Testbed) -> Result<()> {
+    let edit = format!(
+        "{}; sed '{}' /usr/share/systole/recipes/web.crm > /root/site.crm",
+        recipes::adapt_installed(),
+        bare::CIPHER_EDIT
     );
-    image::ensure_made(
-        paths,
-        &image::Options::new(name, &Vec::from_iter(copies.iter().map(String::as_str)), &script),
-    )?;
-    image::ensure_made(paths, &image::Options::new(BMC_IMAGE, &["openipmi"], include_str!("bmc.sh")))?;
-    let images = [name, name, name, BMC_IMAGE].map(str::to_owned).to_vec();
-    let setup = Setup {
-        images,
-        members: Some(3),
-        token: 0,
-        corosync: None,
-        disk: None,
-        srv: None,
-        watchdog: WATCHDOG_S,
-    };
-    Testbed::boot(paths, &setup, &UNTRACED)
+    testbed.run("node1", &edit).map(drop)
 }
 
 pub(super) fn test(testbed: &mut Testbed) -> Result<String> {
-    testbed.run_all(&[1, 2, 3], |_| "rm -r /etc/corosync".to_owned())?;
     for block in Page::read(INSTALL)?.setup {
         block.run(testbed)?;
-        // What the page leaves to its reader: editing the recipe, and waiting. The simulator does not list its ciphers,
-        // which ipmitool would wait for.
-        let edit = format!(
-            "{}; sed 's/lanplus=1/& cipher=3/' /usr/share/systole/recipes/web.crm > /root/site.crm",
-            recipes::adapt_installed()
-        );
-        testbed.run("node1", &edit)?;
+        save_recipe(testbed)?;
+        // The page leaves the waiting to its reader.
         testbed.run_within(
             STEP_TIMEOUT,
             "node1",

@@ -4,7 +4,7 @@
 use super::STEP_TIMEOUT;
 use crate::recipes;
 use crate::tour::testbed::Testbed;
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 
 const FAILED_NODE: &str = "the failed node";
 const PASSWORD_PROMPTS: [&str; 2] = ["passwd ", "pcs host auth "];
@@ -49,9 +49,28 @@ impl Page {
         Ok(self)
     }
 
+    /// Returns the blocks of a section. Fails unless there are `N`, so that none stays untyped.
+    pub fn blocks<const N: usize>(name: &str, heading: &str) -> Result<[Block; N]> {
+        let blocks = Page::read(name)?.section(heading)?.setup;
+        let found = blocks.len();
+        blocks.try_into().map_err(|_| anyhow!("{name}.md has {found} blocks under '{heading}', expected {N}"))
+    }
+
+    /// The titles of the sections that have commands.
+    #[cfg(test)]
+    pub fn headings(&self) -> Vec<&str> {
+        let mut headings = Vec::from_iter(self.setup.iter().map(|block| block.heading.as_str()));
+        headings.dedup();
+        headings
+    }
+
     pub fn packages(&self) -> Vec<&str> {
-        let lines = self.setup.iter().flat_map(|block| block.script.lines());
-        lines.filter_map(|line| line.strip_prefix(INSTALL_COMMAND)).flat_map(str::split_whitespace).collect()
+        self.setup.iter().flat_map(Block::packages).collect()
+    }
+
+    /// The arguments of the installations on one machine.
+    pub fn packages_of(&self, node: &str) -> Vec<&str> {
+        self.setup.iter().filter(|block| block.is_for(node)).flat_map(Block::packages).collect()
     }
 
     /// Leaves out the installation, for an image that has the packages.
@@ -77,11 +96,21 @@ fn with_installation_joined(script: &str) -> String {
 }
 
 impl Block {
+    /// Whether its comment names a machine. "each node" leaves out those with other names, such as an arbiter.
+    pub fn is_for(&self, node: &str) -> bool {
+        (self.nodes == "each node" && node.starts_with("node"))
+            || self.nodes.split(' ').any(|word| word == node)
+    }
+
+    fn packages(&self) -> impl Iterator<Item = &str> {
+        let lines = self.script.lines();
+        lines.filter_map(|line| line.strip_prefix(INSTALL_COMMAND)).flat_map(str::split_whitespace)
+    }
+
     /// Runs it on the members that it names, one after the other.
     pub fn run(&self, testbed: &Testbed) -> Result<()> {
-        let is_named =
-            |node: &&String| self.nodes == "each node" || self.nodes.split(' ').any(|word| word == *node);
-        testbed.members().iter().filter(is_named).try_for_each(|node| self.run_on(testbed, node))
+        let mut named = testbed.members().iter().filter(|node| self.is_for(node));
+        named.try_for_each(|node| self.run_on(testbed, node))
     }
 
     pub fn run_on(&self, testbed: &Testbed, node: &str) -> Result<()> {
