@@ -18,10 +18,11 @@ const REBUILD: &str = "All nodes are lost";
 const CHECK: &str = "Check the result";
 const NODES: [&str; 3] = ["node1", "node2", "node3"];
 
-/// Prints what a node must have again after a recovery.
+/// Prints what a node must have again after a recovery, alike on all nodes.
 const STATE: &str = "for scope in resources constraints fencing-topology rsc_defaults; do cibadmin --query --scope $scope; done
     cibadmin --query --scope crm_config | grep -v last-lrm-refresh | sort
-    cd /etc; sha256sum corosync/corosync.conf corosync/authkey pacemaker/authkey default/sbd default/systole
+    cd /etc; sha256sum corosync/corosync.conf corosync/authkey pacemaker/authkey default/systole
+    sed s/$(hostname)/ITSELF/ default/sbd
     cibsecret get power1 password";
 
 const SET_UP: [Step; 2] =
@@ -104,6 +105,11 @@ fn replace(site: &mut Site) -> Result<()> {
     site.outwait_watchdog("node3", install::WATCHDOG_S);
     let server = site.server()?;
     site.until_shown("node1", "OFFLINE: [ node3 ]")?;
+    // The lease has ended the fencing, but its device tries on, and would reset a new machine that came within a minute.
+    let no_agent = "for second in 1 2 3; do [ -z \"$(ls /run/systole-fence-agents)\" ]; sleep 1; done";
+    eventually(|| {
+        ["node1", "node2", "node1"].iter().try_for_each(|node| site.run(node, no_agent).map(drop))
+    })?;
 
     site.enter(&prepare)?;
     // The new machine's BMC has the address that the page gives it.
