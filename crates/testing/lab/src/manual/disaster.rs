@@ -21,6 +21,7 @@ const NODES: [&str; 3] = ["node1", "node2", "node3"];
 /// Prints what a node must have again after a recovery, alike on all nodes.
 const STATE: &str = "for scope in resources constraints fencing-topology rsc_defaults; do cibadmin --query --scope $scope; done
     cibadmin --query --scope crm_config | grep -v last-lrm-refresh | sort
+    crm_attribute --node node3 --name rack --query
     cd /etc; sha256sum corosync/corosync.conf corosync/authkey pacemaker/authkey default/systole
     sed s/$(hostname)/ITSELF/ default/sbd
     cibsecret get power1 password";
@@ -72,6 +73,7 @@ fn form(site: &mut Site) -> Result<()> {
     site.server()?;
     // With this, node1 can be fenced only if the backup has the secrets.
     site.run("node1", "cibsecret stash power1 password >&2")?;
+    site.run("node1", "crm_attribute --node node3 --name rack --update 7")?;
     site.expect_whole(&check()?)
 }
 
