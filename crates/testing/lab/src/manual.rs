@@ -2,12 +2,14 @@
 //! `cargo xtask lab manual`: types the commands of the manual's guides and recipes, and tests the resulting clusters.
 
 mod bare;
+mod booth;
 mod disaster;
 mod install;
 pub(crate) mod page;
 mod recipe;
 mod site;
 mod two_nodes;
+mod virtual_machines;
 
 use crate::runner::{Cell, Results, Runner};
 use crate::stack::Stack;
@@ -26,6 +28,7 @@ pub fn run(runner: &Runner) -> Result<Results> {
         install::test(slot.cluster(|paths| install::boot(paths, stack), |_| Ok(()))?)
     });
     let guides = [install].into_iter().chain(two_nodes::cells(stack)).chain(disaster::cells(stack));
+    let guides = guides.chain([booth::cell(stack), virtual_machines::cell(stack)]);
     runner.run(guides.chain(recipe::ALL.iter().map(|recipe| recipe.cell(stack))))
 }
 
