@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The agent's answers without a database or a cluster.
 
+use demo::cluster::wait_for;
 use std::os::unix::process::CommandExt as _;
 use std::process::Command;
+use std::time::Duration;
 
 /// `parameters` are separated by semicolons. Returns the exit code and all output.
 pub fn run(action: &str, parameters: &str) -> (i32, String) {
@@ -44,6 +46,25 @@ fn a_node_without_postgresql_is_stopped() {
         );
     }
     assert_eq!(run("start", "pgdata=/srv/pg;system_user=no-such-user").0, 5);
+}
+
+#[test]
+fn a_containers_server_with_the_same_path_is_left_alone() {
+    let Some(_) = dev_support::Namespaces::as_root(&["--mount"]) else { return };
+    let (root, pgdata) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let script = r#"set -e; mount -t tmpfs tmpfs "$1"; cd "$1"; mkdir -p ".$2" usr host; mount --rbind /usr usr
+        ln -s usr/lib usr/lib64 .; cp /bin/sleep postgres; pivot_root . host; cd "$2"; exec /postgres 600"#;
+    let mut unshare = Command::new("unshare");
+    unshare.args(["--mount", "sh", "-c", script, "sh"]).args([root.path(), pgdata.path()]);
+    let mut server = unshare.spawn().unwrap();
+    let name = || std::fs::read_to_string(format!("/proc/{}/comm", server.id()));
+    wait_for("the container", Duration::from_secs(60), || Ok((name()? == "postgres\n").then_some(())))
+        .unwrap();
+    let parameters = format!("pgdata={};system_user=no-such-user", pgdata.path().display());
+    let codes = ["monitor", "stop"].map(|action| run(action, &parameters).0);
+    let has_ended = server.try_wait().unwrap().is_some();
+    server.kill().and_then(|()| server.wait()).unwrap();
+    assert_eq!((codes, has_ended), ([7, 0], false));
 }
 
 #[test]

@@ -9,6 +9,7 @@ use agents::native::{Error, Result};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use replication::Lsn;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -66,6 +67,17 @@ fn is_server(pid: i32, pgdata: &Path) -> bool {
     Path::new(folder.trim_end_matches(" (deleted)")) == pgdata
         && read_text(Path::new(&format!("/proc/{pid}/comm")))
             .is_ok_and(|name| matches!(name.trim(), "postgres" | "postmaster"))
+        && !has_other_folder(pid, pgdata)
+}
+
+/// In a container, the same path can name another folder. Under our own root the path decides, since the server's folder may have
+/// been deleted or unmounted.
+fn has_other_folder(pid: i32, pgdata: &Path) -> bool {
+    let identity = |path: &Path| path.metadata().ok().map(|file| (file.dev(), file.ino()));
+    let differs = |link: &str, own: &Path| {
+        identity(Path::new(&format!("/proc/{pid}/{link}"))).is_some_and(|other| Some(other) != identity(own))
+    };
+    differs("root", Path::new("/")) && differs("cwd", pgdata)
 }
 
 fn processes(resource: &Resource) -> Vec<Pid> {
