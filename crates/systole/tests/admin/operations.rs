@@ -244,6 +244,8 @@ fn nodes_restart_one_at_a_time(site: &Site) -> Result<()> {
         cluster.boot(node)?;
     }
     ensure!(command.wait()?.success() && site.configuration()? == before);
+    site.prints(113, "touch plain; systole node restart n2 --exec ./plain", "chmod +x")?;
+    site.expect_configuration(&before)?;
     site.prints(1, "systole node restart n2 n3 --exec 'echo broken; exit 3'", "n2: broken")?;
     write_executable(&site.shared("update-node"), "#!/bin/sh\necho \"given $*.\"; exit 3\n")?;
     for (command, expected) in [("./update-node", "given n2."), ("./update-node -n $1", "given -n n2.")] {

@@ -4,6 +4,7 @@
 use crate::core::CommandEnd;
 use diagnostics::{Failure, os_error_text};
 use model::ExitCode;
+use nix::unistd::{AccessFlags, access};
 use std::fs::File;
 use std::os::unix::fs::FileExt;
 use std::os::unix::process::{CommandExt, ExitStatusExt};
@@ -53,9 +54,24 @@ impl NodeCommand {
 
 /// Returns the script for `sh -c`. A program does not see that shell's `$1`, so one that stands alone is passed the node.
 fn shell_script(command: &str) -> String {
-    let is_program =
-        !command.is_empty() && command.chars().all(|c| c.is_alphanumeric() || "/._-+~".contains(c));
-    if is_program { format!("{command} \"$1\"") } else { command.to_owned() }
+    if is_program(command) { format!("{command} \"$1\"") } else { command.to_owned() }
+}
+
+fn is_program(command: &str) -> bool {
+    !command.is_empty() && command.chars().all(|c| c.is_alphanumeric() || "/._-+~".contains(c))
+}
+
+/// Refuses a path that cannot be run, which would otherwise show only when the first node has been drained.
+pub(crate) fn check(command: &str) -> Result<(), Failure> {
+    // Only the shell can resolve a name or a tilde.
+    if !is_program(command) || !command.contains('/') || command.starts_with('~') {
+        return Ok(());
+    }
+    access(command, AccessFlags::X_OK).map_err(|errno| {
+        let reason = os_error_text(&errno.into());
+        let text = format_args!("cannot run {command}: {reason}; check the path, and use 'chmod +x'");
+        Failure::new(ExitCode::UNSATISFIED, text)
+    })
 }
 
 fn cannot_run(error: std::io::Error) -> Failure {

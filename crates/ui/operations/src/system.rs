@@ -2,8 +2,10 @@
 //! The real environment of an operation: the CIB that the process's environment selects, its clocks and its signals.
 
 use crate::connection::Connection;
-use crate::core::{self, CommandEnd, Environment, Event, Guard, Interruption, Job, Preview, Reading};
-use crate::node_command::NodeCommand;
+use crate::core::{
+    self, CommandEnd, Environment, Event, Guard, Interruption, Job, Operation, Preview, Reading,
+};
+use crate::node_command::{self, NodeCommand};
 use advice::verdict::{Primary, Probes};
 use cib_client::CibLocation;
 use cib_client::filtered::is_filtered;
@@ -25,6 +27,9 @@ struct System<'a> {
 
 /// Simulates a job on the CIB that the environment selects.
 pub fn preview(job: &Job) -> Result<Preview, Failure> {
+    if let Operation::RestartNodes { command, .. } = &job.operation {
+        node_command::check(command)?;
+    }
     core::preview(job, &mut System::new(job, &AtomicUsize::new(0), &mut drop))
 }
 
