@@ -2,11 +2,14 @@
 //! Cgroups, one per machine, so that all its processes can be killed at once. The lab mounts the hierarchy privately,
 //! so the host's layout does not matter.
 
+use crate::wait;
 use anyhow::{Context, Result};
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 
 const MOUNTED: &str = "/sys/fs/cgroup";
+const EXIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 #[derive(Clone)]
 pub struct Cgroup(PathBuf);
@@ -30,7 +33,8 @@ impl Cgroup {
 
     /// Recreates the cgroup: its previous user may have left it in a state that accepts no processes.
     pub fn renew(&self) -> Result<()> {
-        self.remove()?;
+        // Killed processes keep their cgroup busy until they have exited.
+        wait::retry(EXIT_TIMEOUT, wait::POLL_INTERVAL, || self.remove())?;
         std::fs::create_dir(&self.0).with_context(|| format!("cannot create {}", self.0.display()))
     }
 
