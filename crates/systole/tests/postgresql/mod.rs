@@ -77,6 +77,8 @@ fn a_stale_standby_is_promoted_only_with_a_vote_or_with_consent() {
             database.set_standby(current, true)?;
             database.tool("crm_standby", &["--node", primary, "--update", "on"])?;
             kill_server(database, primary)?;
+            // The CIB has it as promoted until the cluster has settled.
+            database.set_standby(primary, true)?;
             database.until_status_has(&format!("{stale} waiting"))?;
             database.expect("status", 2, &format!("{current} (it does not run the resource)"))?;
             ensure!(database.primary().is_none());
