@@ -53,6 +53,7 @@ const UNTYPED: &[(&str, &[&str])] = &[
     (
         "changes the machine, as root",
         &[
+            "CIB_file=/var/lib/pacemaker/cib/cib.xml crm_attribute \\",
             "apt install ./systole_*.deb ./pacemaker*_all.deb",
             "apt install pacemaker pacemaker-cli-utils",
             "apt install systemd-container debootstrap iproute2 nftables",

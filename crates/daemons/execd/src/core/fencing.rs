@@ -17,7 +17,7 @@ use std::time::Duration;
 const FENCER_QUEUE_MARGIN: Duration = Duration::from_secs(60);
 
 /// The time that an operation waits for a fencer connection, as in Pacemaker (ten attempts, two seconds apart). A
-/// fencer respawns within a second, and a failed stop would get this node fenced.
+/// fencer respawns within a second.
 const FENCER_CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Whether a device is known to the fencer, as far as this executor can tell.
@@ -213,10 +213,12 @@ impl Executor {
     }
 
     pub(super) fn fencer_timed_out(&mut self, number: OpNumber, now: Now) {
-        let result = if self.fencer.awaited_by.remove(&number) {
-            not_connected("No connection to fencer")
-        } else {
-            ActionResult::not_done(ExecStatus::Timeout, "Fencer did not answer in time")
+        let is_stop = self.ops.get(&number).is_some_and(|op| op.exec.action == "stop");
+        let result = match self.fencer.awaited_by.remove(&number) {
+            // The registration has ended with the fencer. A failure would hold up the shutdown after the fencer's fatal exit.
+            true if is_stop => ActionResult::ok(),
+            true => not_connected("No connection to fencer"),
+            false => ActionResult::not_done(ExecStatus::Timeout, "Fencer did not answer in time"),
         };
         self.fencing_ended(number, &result, now);
     }

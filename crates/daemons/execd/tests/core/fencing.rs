@@ -89,6 +89,16 @@ fn a_device_is_stopped_by_the_next_fencer_if_the_last_one_dies() {
     assert_eq!(world.results()[0].rc, OcfCode::OK);
 }
 
+/// The fencer exits for good if it finds no SBD. A failed stop would make the node wait for a fencing that nobody can do.
+#[test]
+fn a_device_has_stopped_if_no_fencer_returns() {
+    let mut world = World::new();
+    world.register("power", "stonith");
+    world.exec("power", "stop", 0, 0);
+    world.pass(20_000);
+    assert_eq!(world.results()[0].rc, OcfCode::OK);
+}
+
 /// The device is unmonitored, and the new fencer may not know it. The failure must not wait for the next monitor.
 #[test]
 fn monitors_of_fence_devices_fail_when_the_fencer_dies() {
