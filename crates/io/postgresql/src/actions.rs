@@ -18,6 +18,8 @@ use std::time::{Duration, Instant};
 const SILENCE_MAX: Duration = Duration::from_secs(15);
 /// A promotion fails when nothing has moved for this long, so that another member can be tried.
 const STANDSTILL_MAX: Duration = Duration::from_secs(5);
+/// A worker has reported a server that hangs by then.
+const REPORT_TIME: Duration = Duration::from_secs(6);
 
 /// An action that runs as the system user.
 struct Action<'p> {
@@ -79,6 +81,22 @@ impl Action<'_> {
             self.watch()?;
         }
         Ok(())
+    }
+
+    /// `systole status` would otherwise show a lost worker's last report as the present state.
+    fn withdraw_summary(&self) {
+        tolerate(Attributes::new(&self.resource).set(Attribute::Summary, None));
+    }
+
+    /// A server that hangs takes the whole timeout, during which only a worker can report it.
+    fn ask_role(&self) -> Answer {
+        let patience = REPORT_TIME.min(self.deadline.saturating_duration_since(Instant::now()) / 4);
+        match server::ask_role(&self.resource, Instant::now() + patience) {
+            Answer::Silent if self.channel.has_worker() => {}
+            Answer::Silent => self.withdraw_summary(),
+            answer => return answer,
+        }
+        server::ask_role(&self.resource, self.deadline)
     }
 
     fn hangs(&self) -> bool {
@@ -242,7 +260,7 @@ fn monitor_with(action: &Action<'_>) -> Result<OcfCode> {
     if let Some(goal) = goal.filter(|&goal| channel.orders() != Some(Orders::new(goal, action.parameters))) {
         tolerate(action.order(goal));
     }
-    let answer = server::ask_role(resource, action.deadline);
+    let answer = action.ask_role();
     channel.note(Note::Hangs, matches!(answer, Answer::Silent));
     match answer {
         Answer::Role { is_primary } => {
@@ -251,10 +269,7 @@ fn monitor_with(action: &Action<'_>) -> Result<OcfCode> {
                 action.order(if is_primary { Goal::Primary } else { Goal::Standby })?;
             }
             // A database that serves has not failed, even without a worker. The next monitor tries again.
-            tolerate(action.check_worker().inspect_err(|_| {
-                // `systole status` would show the worker's last words as the present state.
-                tolerate(Attributes::new(resource).set(Attribute::Summary, None));
-            }));
+            tolerate(action.check_worker().inspect_err(|_| action.withdraw_summary()));
             Ok(if is_primary { OcfCode::RUNNING_PROMOTED } else { OcfCode::OK })
         }
         Answer::Silent => {

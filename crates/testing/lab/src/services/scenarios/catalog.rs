@@ -71,6 +71,7 @@ const OTHERS: &[(&str, &str)] = &[
 /// These need the native agent.
 const NATIVE: [(&str, &str); 6] = [
     ("worker/all", "kill-worker P A B; writes; whole; undisturbed; crash P; failover"),
+    ("worker/frozen-primary", "kill-worker P; freeze P; blocked; writes"),
     ("worker/voter", "kill-worker A; crash P; failover"),
     ("worker/election", "close election; crash P; reached; kill-worker N O; open; writes"),
     ("admin/members", "add X; whole; undisturbed; move X; whole; remove A; whole; kill P; writes"),
