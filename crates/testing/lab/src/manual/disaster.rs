@@ -16,6 +16,7 @@ const REPLACE: &str = "Replace a machine";
 const LAST_NODE: &str = "One node is left";
 const REBUILD: &str = "All nodes are lost";
 const CHECK: &str = "Check the result";
+const TWO_SERVERS: &str = "With two servers";
 const NODES: [&str; 3] = ["node1", "node2", "node3"];
 
 /// Prints what a node must have again after a recovery, alike on all nodes.
@@ -48,6 +49,10 @@ pub(super) fn cells(stack: &Stack) -> [Cell<'_>; 3] {
 /// The blocks that lower the votes, confirm that the others are off, and restore the votes.
 pub(super) fn last_node_blocks() -> Result<[Block; 3]> {
     Page::blocks(PAGE, LAST_NODE)
+}
+
+pub(super) fn device_vote_block() -> Result<Block> {
+    Page::blocks(PAGE, TWO_SERVERS).map(|[block]| block)
 }
 
 fn installation() -> Result<Block> {
@@ -191,6 +196,9 @@ mod tests {
 
     #[test]
     fn each_section_with_commands_is_typed() {
-        assert_eq!(Page::read(PAGE).unwrap().headings(), [BACKUP, REPLACE, LAST_NODE, REBUILD, CHECK]);
+        assert_eq!(
+            Page::read(PAGE).unwrap().headings(),
+            [BACKUP, REPLACE, LAST_NODE, REBUILD, CHECK, TWO_SERVERS]
+        );
     }
 }

@@ -249,6 +249,7 @@ fn lose_arbiter(site: &mut Site) -> Result<()> {
     let [lower_votes, _, restore_votes] = disaster::last_node_blocks()?;
     eventually(|| site.expect_since(&before, &["node1", "node2"], 0))?;
     site.expect_waiting("node1")?;
+    site.enter(&disaster::device_vote_block()?)?;
     site.enter(&lower_votes)?;
     site.until_shown("node1", "partition with quorum")?;
     site.note_off("reader", "node2");
