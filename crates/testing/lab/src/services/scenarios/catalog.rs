@@ -69,7 +69,7 @@ const OTHERS: &[(&str, &str)] = &[
 ];
 
 /// These need the native agent.
-const NATIVE: [(&str, &str); 6] = [
+const NATIVE: [(&str, &str); 7] = [
     ("worker/all", "kill-worker P A B; writes; whole; undisturbed; crash P; failover"),
     ("worker/frozen-primary", "kill-worker P; freeze P; blocked; writes"),
     ("worker/voter", "kill-worker A; crash P; failover"),
