@@ -51,6 +51,14 @@ impl Wal {
         self.folder.join(format!("{timeline:08X}{:08X}{:08X}", number / per_id, number % per_id))
     }
 
+    /// Returns the segment in which `timeline` has an address. Those before its first are its ancestors' (`XLogFileReadAnyTLI` in
+    /// `xlogrecovery.c`), so one record can span the files of two timelines.
+    fn segment_of(&self, timeline: Timeline, lsn: u64) -> Segment {
+        let number = lsn / self.segment_bytes;
+        let ancestor = self.forks(timeline).into_iter().find(|fork| fork.lsn.0 / self.segment_bytes > number);
+        (number, ancestor.map_or(timeline, |fork| fork.timeline))
+    }
+
     pub fn history_file(&self, timeline: Timeline) -> PathBuf {
         self.folder.join(format!("{timeline:08X}.history"))
     }

@@ -2,7 +2,7 @@
 //! Validates records as PostgreSQL's `xlogreader.c` does: by the page's address, the link to the previous record, and the CRC.
 //! The layouts are those of `xlog_internal.h` and `xlogrecord.h`, which are the same from 9.5 to 18.
 
-use super::{Segment, Wal};
+use super::Wal;
 use crate::server::control::{u32_at, u64_at};
 use replication::{Log, Lsn, Position, Timeline};
 use std::os::unix::fs::FileExt as _;
@@ -99,7 +99,7 @@ impl Reader<'_> {
         let Wal { segment_bytes, page_bytes, .. } = *self.wal;
         let (address, page) = (lsn - lsn % CHUNK_BYTES, lsn - lsn % page_bytes);
         if self.chunk.as_ref().is_none_or(|chunk| (chunk.0, chunk.1) != (timeline, address)) {
-            let segment: Segment = (lsn / segment_bytes, timeline);
+            let segment = self.wal.segment_of(timeline, lsn);
             let file = std::fs::File::open(self.wal.segment_file(segment)).ok()?;
             let mut bytes = vec![0; CHUNK_BYTES as usize];
             file.read_exact_at(&mut bytes, address % segment_bytes).ok()?;

@@ -90,3 +90,15 @@ fn a_later_timeline_counts_from_its_first_record_on() {
     written.overwrite(3, fork.0 - 10_000, &[0; 20_000]);
     assert_eq!(written.end(ALL), on_first);
 }
+
+/// A rewind or a promotion with archiving can leave only the new timeline's file of the segment with the fork.
+#[test]
+fn a_record_continues_in_the_next_timelines_first_segment() {
+    let Some(written) = Written::new() else { return };
+    let (wal, fork, on_first) = (written.wal(), written.ends[1], written.end(ALL));
+    std::fs::write(wal.history_file(2), format!("1\t{fork}\tno recovery target specified\n")).unwrap();
+    for number in fork.0 >> 20..=on_first.lsn.0 >> 20 {
+        std::fs::rename(wal.segment_file((number, 1)), wal.segment_file((number, 2))).unwrap();
+    }
+    assert_eq!(written.end(ALL), Position { timeline: 2, ..on_first });
+}
