@@ -2,7 +2,7 @@
 //! Reads the resource history in a node's state.
 
 use crate::OpRecord;
-use model::status::may_run_after;
+use model::status::{UNPROBED, may_run_after};
 use model::{Interval, OcfCode};
 use xml::Element;
 
@@ -19,4 +19,50 @@ pub fn may_run<'a>(records: impl Iterator<Item = OpRecord<'a>>) -> Option<bool> 
         Interval::ZERO,
         last.rc().unwrap_or(OcfCode::UNKNOWN),
     ))
+}
+
+/// Whether a history entry shows a resource that may be active, or is still waiting for its probe.
+pub fn may_be_active(entry: &Element) -> bool {
+    OpRecord::all(entry).any(|op| op.is_pending() && op.interval().is_zero() && !op.is_probe())
+        || may_run(OpRecord::all(entry).filter(|op| !op.is_pending()))
+            .unwrap_or(entry.attr(UNPROBED).is_some())
+}
+
+/// Whether a stop has followed the `migration` in a source's entry, and the target's entry shows the resource as active. The
+/// migration is then over, even if a clean-up has erased the target's `migrate_from` (rule L9).
+pub fn has_migrated(source: &Element, migration: OpRecord<'_>, target: &Element) -> bool {
+    let is_later_stop = |op: OpRecord<'_>| {
+        op.is("stop") && op.rc() == Some(OcfCode::OK) && op.call_id() > migration.call_id()
+    };
+    OpRecord::all(source).any(is_later_stop) && may_be_active(target)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_entry_counts_until_a_result_shows_the_resource_stopped() {
+        let op = |action: &str, call: i32, status: i32, rc: i32| {
+            format!(
+                "<lrm_rsc_op operation='{action}' interval='0' call-id='{call}' op-status='{status}' rc-code='{rc}'/>"
+            )
+        };
+        let (marked, pending_probe) = ("systole-unprobed='1'", op("monitor", -1, -1, 193));
+        for (mark, operations, expected) in [
+            ("", String::new(), false),
+            ("", pending_probe.clone(), false),
+            ("", op("start", 5, 0, 0), true),
+            ("", op("stop", -1, -1, 193), true),
+            ("", op("stop", 6, 0, 1), true),
+            ("", op("start", 5, 0, 1) + &op("stop", 6, 0, 0), false),
+            ("", op("monitor", 2, 0, 7) + &op("migrate_from", 6, 0, 0), true),
+            (marked, String::new(), true),
+            (marked, pending_probe, true),
+            (marked, op("monitor", 2, 0, 7), false),
+        ] {
+            let entry = xml::parse(&format!("<lrm_resource {mark}>{operations}</lrm_resource>")).unwrap();
+            assert_eq!(may_be_active(&entry), expected, "{mark} {operations}");
+        }
+    }
 }

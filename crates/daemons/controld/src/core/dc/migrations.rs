@@ -7,11 +7,11 @@
 use super::scheduler_input::{entries, history_mut};
 use crate::core::context::CibClient;
 use crate::core::daemons::Purpose;
-use crate::core::executor::may_be_active;
 use graph::{Action, UnfinishedAction};
 use model::status::UNPROBED;
 use model::{Flaw, TransitionKey, WallTime, flaw};
 use node_state::OpRecord;
+use node_state::history::may_be_active;
 use scheduler::Cluster;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;

@@ -4,9 +4,9 @@
 use super::scheduler_input::entries;
 use crate::core::context::Roster;
 use crate::core::daemons::Purpose;
-use crate::core::executor::may_be_active;
 use crate::core::liveness::{Entry, Event, Expected, Fields};
 use messages::core::Level;
+use node_state::history::may_be_active;
 use xml::Element;
 
 /// Returns whether the CIB is being changed, so that the scheduler needs a new copy.

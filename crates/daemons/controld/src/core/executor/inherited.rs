@@ -3,13 +3,13 @@
 //!
 //! Nothing probes a resource that is no longer configured, so the empty history of a new controller would leave it running.
 
-use super::possibly_active::may_be_active;
 use crate::core::context::Operations;
 use crate::core::daemons::{CibReply, Purpose};
 use crate::core::remote::is_connection;
 use messages::core::Level;
 use model::status::base_name;
 use model::{ExecStatus, OcfCode};
+use node_state::history::may_be_active;
 use xml::Element;
 
 /// Returns the entries whose operations show a resource as possibly active. A clean-up of a deleted one says to leave it alone.

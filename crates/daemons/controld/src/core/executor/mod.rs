@@ -30,7 +30,7 @@ use messages::controller::Envelope;
 use messages::core::{EffectId, Service};
 use messages::execd::{Agent, Command, OpResult};
 use model::{Flaw, OpKey, flaw};
-pub(super) use possibly_active::{PossiblyActive, may_be_active};
+pub(super) use possibly_active::PossiblyActive;
 pub(super) use site::Site;
 use std::collections::BTreeMap;
 pub(super) use watch_policy::WatchPolicies;

@@ -7,6 +7,7 @@ use super::outcome::Outcome;
 use crate::{NodeId, ResourceId};
 use model::{ExecStatus, NodeName, OcfCode, Role};
 use node_state::OpRecord;
+use node_state::history::has_migrated;
 use xml::Element;
 
 impl StatusReader<'_> {
@@ -103,6 +104,10 @@ impl StatusReader<'_> {
         let Some((source, target)) = self.migration_ends(outcome, "migrate_source") else { return };
         let resource = outcome.resource;
         let id = self.cluster.resource(resource).id.to_string();
+        let entries = self.history_of(&id, &source).zip(self.history_of(&id, &target));
+        if entries.is_some_and(|(here, there)| has_migrated(here, OpRecord(outcome.xml), there)) {
+            return;
+        }
         let source_newer = self.changed_after(&id, &source, outcome.xml);
         let from = self.find_operation(&id, "migrate_from", &target, Some(&source), None).cloned();
         if from.is_some() && source_newer {

@@ -10,8 +10,7 @@ use super::history;
 use messages::execd::{Agent, OpResult};
 use model::status::UNPROBED;
 use model::{ExecStatus, Flaw, Instant, Now, flaw};
-use node_state::OpRecord;
-use node_state::history::{entries, may_run};
+use node_state::history::{entries, may_be_active};
 use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::time::Duration;
@@ -100,41 +99,4 @@ impl PossiblyActive {
 fn selection(only: Option<&str>) -> (Bound<&str>, Bound<&str>) {
     let bound = only.map_or(Bound::Unbounded, Bound::Included);
     (bound, bound)
-}
-
-/// Whether a history entry shows a resource that may be active, or is still waiting for its probe.
-pub(in crate::core) fn may_be_active(entry: &Element) -> bool {
-    OpRecord::all(entry).any(|op| op.is_pending() && op.interval().is_zero() && !op.is_probe())
-        || may_run(OpRecord::all(entry).filter(|op| !op.is_pending()))
-            .unwrap_or(entry.attr(UNPROBED).is_some())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_entry_counts_until_a_result_shows_the_resource_stopped() {
-        let op = |action: &str, call: i32, status: i32, rc: i32| {
-            format!(
-                "<lrm_rsc_op operation='{action}' interval='0' call-id='{call}' op-status='{status}' rc-code='{rc}'/>"
-            )
-        };
-        let (marked, pending_probe) = ("systole-unprobed='1'", op("monitor", -1, -1, 193));
-        for (mark, operations, expected) in [
-            ("", String::new(), false),
-            ("", pending_probe.clone(), false),
-            ("", op("start", 5, 0, 0), true),
-            ("", op("stop", -1, -1, 193), true),
-            ("", op("stop", 6, 0, 1), true),
-            ("", op("start", 5, 0, 1) + &op("stop", 6, 0, 0), false),
-            ("", op("monitor", 2, 0, 7) + &op("migrate_from", 6, 0, 0), true),
-            (marked, String::new(), true),
-            (marked, pending_probe, true),
-            (marked, op("monitor", 2, 0, 7), false),
-        ] {
-            let entry = xml::parse(&format!("<lrm_resource {mark}>{operations}</lrm_resource>")).unwrap();
-            assert_eq!(may_be_active(&entry), expected, "{mark} {operations}");
-        }
-    }
 }
