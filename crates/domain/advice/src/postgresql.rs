@@ -91,9 +91,11 @@ impl Database {
         self.reports.iter().find_map(|(node, report)| Some((node, report.primary()?)))
     }
 
-    /// Returns the newest set that a member has recorded.
+    /// Returns the primary's set, or else the newest. A member that was promoted by force can have a newer one than the primary.
     pub fn members(&self) -> Option<&Members> {
-        self.reports.values().filter_map(|report| report.members.as_ref()).max()
+        let sets =
+            self.reports.values().filter_map(|it| Some((it.primary().is_some(), it.members.as_ref()?)));
+        Some(sets.max()?.1)
     }
 
     /// Returns a setting with which a commit can be lost, and the members that have it.

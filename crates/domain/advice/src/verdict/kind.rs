@@ -69,6 +69,7 @@ kinds! {
     NoFenceDevice, "no-fence-device", Critical;
     SharedPlug, "shared-plug", Critical;
     CommitsWait, "commits-wait", Critical;
+    ExpiredTicket, "expired-ticket", Critical;
     Waiting, "waiting", Warning;
     NoDc, "no-dc", Warning;
     InTransition, "in-transition", Warning;

@@ -137,6 +137,15 @@ mod tests {
     }
 
     #[test]
+    fn the_primary_counts_its_own_members() {
+        let found = after(|reports| {
+            let members = reports[1].as_mut().unwrap().members.as_mut().unwrap();
+            (members.version, members.names) = (9, ["n4".into()].into());
+        });
+        assert_eq!(found, []);
+    }
+
+    #[test]
     fn a_blocked_election_names_the_missing_votes() {
         let found = after(|reports| {
             (reports[0], reports[1].as_mut().unwrap().state) = (None, State::Waiting);

@@ -136,6 +136,22 @@ fn a_site_without_its_ticket_is_healthy() {
 }
 
 #[test]
+fn a_ticket_that_is_granted_beyond_its_expiry_is_critical() {
+    let is_reported =
+        |ticket| kinds(&verdict(&site("", "", ticket), Sight::Whole)).contains(&Kind::ExpiredTicket);
+    assert!(is_reported("granted='true' expires='1'"));
+    for ticket in [
+        "granted='true' expires='9999999999'",
+        "granted='true' expires='0'",
+        "granted='true'",
+        "granted='true' standby='true' expires='1'",
+        "granted='false' expires='1'",
+    ] {
+        assert!(!is_reported(ticket), "{ticket}");
+    }
+}
+
+#[test]
 fn a_guest_and_what_is_bound_to_it_wait_for_its_ticket() {
     let resources = "<primitive id='vm' class='ocf' provider='heartbeat' type='Dummy'><meta_attributes id='v'>\
         <nvpair id='v1' name='remote-node' value='guest'/></meta_attributes></primitive>\
