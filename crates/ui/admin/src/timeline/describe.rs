@@ -7,6 +7,9 @@ use history::timeline::{Cause, Detection, Incident, Outage};
 use history::{Attribute, Change, ChangeKind, Fact, Fencing, FencingStage, Loss, NodeChange, Operation};
 use model::ExecStatus;
 
+/// Agents publish whole reports in attributes, which would drown a sentence.
+const VALUE_CHARS_MAX: usize = 60;
+
 /// Returns `prefix`, the text and `suffix`; nothing if the text is empty.
 fn optional(prefix: &str, text: &str, suffix: &str) -> String {
     if text.is_empty() { String::new() } else { format!("{prefix}{text}{suffix}") }
@@ -33,7 +36,11 @@ pub fn event(fact: &Fact<'_>) -> String {
             format!("attribute {name} was deleted on {node}")
         }
         Fact::Attribute(Attribute { node, name, value }) => {
-            format!("attribute {name} was set to {value} on {node}")
+            let (shown, rest) = value
+                .char_indices()
+                .nth(VALUE_CHARS_MAX)
+                .map_or((*value, ""), |(at, _)| (&value[..at], "..."));
+            format!("attribute {name} was set to {shown}{rest} on {node}")
         }
         Fact::Fencing(it) => fencing(it),
         Fact::Switched { device, target } => format!("{device} fenced {target}"),
