@@ -142,7 +142,8 @@ mod tests {
             let members = reports[1].as_mut().unwrap().members.as_mut().unwrap();
             (members.version, members.names) = (9, ["n4".into()].into());
         });
-        assert_eq!(found, []);
+        // The commits complete. Only the next election would go by the newer set.
+        assert_eq!(Vec::from_iter(found.iter().map(|it| it.0)), [Kind::NoSuccessor]);
     }
 
     #[test]
