@@ -51,8 +51,8 @@ pub(super) fn last_node_blocks() -> Result<[Block; 3]> {
     Page::blocks(PAGE, LAST_NODE)
 }
 
-pub(super) fn device_vote_block() -> Result<Block> {
-    Page::blocks(PAGE, TWO_SERVERS).map(|[block]| block)
+pub(super) fn device_blocks() -> Result<[Block; 2]> {
+    Page::blocks(PAGE, TWO_SERVERS)
 }
 
 fn installation() -> Result<Block> {

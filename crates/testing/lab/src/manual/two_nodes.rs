@@ -249,7 +249,8 @@ fn lose_arbiter(site: &mut Site) -> Result<()> {
     let [lower_votes, _, restore_votes] = disaster::last_node_blocks()?;
     eventually(|| site.expect_since(&before, &["node1", "node2"], 0))?;
     site.expect_waiting("node1")?;
-    site.enter(&disaster::device_vote_block()?)?;
+    let [stop_device, start_device] = disaster::device_blocks()?;
+    site.enter(&stop_device)?;
     site.enter(&lower_votes)?;
     site.until_shown("node1", "partition with quorum")?;
     site.note_off("reader", "node2");
@@ -259,6 +260,7 @@ fn lose_arbiter(site: &mut Site) -> Result<()> {
     site.plug_in("node2")?;
     until_online(&site.testbed)?;
     site.enter(&restore_votes)?;
+    site.enter(&start_device)?;
     site.expect_whole(&check()?)?;
     eventually(|| site.run("node1", "corosync-quorumtool -s | grep -x 'Total votes: *3 *'"))?;
     site.expect_since(&before, &["node1", "node2"], 1)
