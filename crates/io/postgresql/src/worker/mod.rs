@@ -248,6 +248,10 @@ impl Worker<'_> {
     fn publish(&mut self, view: &View, report: Report, observation: &Observation) {
         if publisher::phase(&report) != publisher::phase(&self.status.report) {
             self.changed_at = Instant::now();
+            // Another member has won. The pause would otherwise foil a switchover to this one.
+            if report.state == State::Streaming {
+                self.channel.note(Note::NotPromoted, false);
+            }
         }
         let mut reports = view.peers.clone();
         reports.insert(view.node.clone(), report.clone());
