@@ -260,7 +260,9 @@ pub(super) fn add_unless_cyclic(
     if edges.is_empty() {
         return;
     }
-    let (places, mut acyclic) = (places(actions, graph), Acyclic::new(graph.synapses.len()));
+    let places = places(actions, graph);
+    // In this order, the graph's own edges need no search.
+    let mut acyclic = Acyclic::ranked(graph.synapses.len(), &firing_order(graph, &places));
     for (then, synapse) in graph.synapses.iter().enumerate() {
         for first in synapse.inputs.iter().filter_map(|input| places[index_of(input.id)]) {
             acyclic.add(first, then, true);
@@ -304,6 +306,13 @@ fn index_of(id: i32) -> usize {
 
 /// Flags the synapses that could never fire.
 fn stuck(graph: &TransitionGraph, places: &[Option<usize>]) -> Vec<bool> {
+    let mut stuck = vec![true; graph.synapses.len()];
+    firing_order(graph, places).into_iter().for_each(|at| stuck[at] = false);
+    stuck
+}
+
+/// Lists the synapses that can fire, each after its inputs.
+fn firing_order(graph: &TransitionGraph, places: &[Option<usize>]) -> Vec<usize> {
     let count = graph.synapses.len();
     let (mut left, mut dependents) = (vec![0usize; count], vec![Vec::new(); count]);
     for (at, synapse) in graph.synapses.iter().enumerate() {
@@ -315,9 +324,9 @@ fn stuck(graph: &TransitionGraph, places: &[Option<usize>]) -> Vec<bool> {
         }
     }
     let mut open: Vec<usize> = (0..count).filter(|&at| left[at] == 0).collect();
-    let mut stuck = vec![true; count];
+    let mut order = Vec::with_capacity(count);
     while let Some(at) = open.pop() {
-        stuck[at] = false;
+        order.push(at);
         for &then in &dependents[at] {
             left[then] -= 1;
             if left[then] == 0 {
@@ -325,7 +334,7 @@ fn stuck(graph: &TransitionGraph, places: &[Option<usize>]) -> Vec<bool> {
             }
         }
     }
-    stuck
+    order
 }
 
 /// An acyclic graph with a topological order. A forward edge cannot close a cycle, and for any other edge only the
@@ -355,6 +364,13 @@ impl Acyclic {
             searches: 0,
             visits_left: EDGE_VISITS_MAX,
         }
+    }
+
+    /// Begins with the vertices of `order` in that order, and the others after them.
+    fn ranked(count: usize, order: &[usize]) -> Acyclic {
+        let mut rank: Vec<usize> = (count..2 * count).collect();
+        order.iter().enumerate().for_each(|(place, &at)| rank[at] = place);
+        Acyclic { rank, ..Acyclic::new(count) }
     }
 
     /// Adds an edge unless it closes a cycle. Once the budget is spent, rejects backward edges that are not `strong`.
