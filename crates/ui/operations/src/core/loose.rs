@@ -5,7 +5,7 @@
 use super::hold::Hold;
 use super::snapshot::{Place, Snapshot};
 use super::stage::{Stage, is_caused};
-use advice::plan::Plan;
+use advice::plan::{Outcome, Plan};
 use model::Score;
 use std::collections::BTreeSet;
 use xml::Element;
@@ -29,14 +29,22 @@ fn ruled_by_agents(snapshot: &Snapshot) -> BTreeSet<&str> {
         .collect()
 }
 
+/// Returns the top-level resources that the operation acts on in these outcomes, and that have a promoted instance.
+fn promoted_roots<'s, 'p>(
+    snapshot: &'s Snapshot,
+    outcomes: impl Iterator<Item = &'p Outcome>,
+) -> impl Iterator<Item = &'s str> {
+    // A set, since each member of a group has an outcome, and `hosts` visits all members.
+    let roots: BTreeSet<&str> =
+        outcomes.filter(|it| is_caused(it)).filter_map(|it| snapshot.root_named(&it.resource)).collect();
+    roots.into_iter().filter(|root| !snapshot.hosts(root, true).is_empty())
+}
+
 /// Returns the primitives that the plan leaves running, but that such a value can move or stop: by a rule or a score, for lack of
 /// stickiness, or because they depend on one of these.
 pub(crate) fn beyond(plan: &Plan, snapshot: &Snapshot) -> BTreeSet<String> {
     // The agent of an instance that stops withdraws its promotion score, which causes a new plan too.
-    let roots =
-        plan.outcomes.iter().filter(|it| is_caused(it)).filter_map(|it| snapshot.root_named(&it.resource));
-    if plan.uncertain.is_empty() && roots.map(|root| snapshot.hosts(root, true)).all(|hosts| hosts.is_empty())
-    {
+    if plan.uncertain.is_empty() && promoted_roots(snapshot, plan.outcomes.iter()).next().is_none() {
         return BTreeSet::new();
     }
     let (cluster, ruled) = (&snapshot.cluster, ruled_by_agents(snapshot));
@@ -45,9 +53,8 @@ pub(crate) fn beyond(plan: &Plan, snapshot: &Snapshot) -> BTreeSet<String> {
     let can_move = |it: &&Place| it.is_promoted || it.unit == it.primitive;
     let movable = unsticky.iter().filter(can_move).map(|it| (&*it.root, it.is_promoted));
     // An instance that starts may rate itself above the promoted one.
-    let started = plan.outcomes.iter().filter(|it| is_caused(it) && !it.to.is_empty());
-    let started = started.filter_map(|it| snapshot.root_named(&it.resource));
-    let contested = started.filter(|root| !snapshot.hosts(root, true).is_empty()).map(|root| (root, true));
+    let started = plan.outcomes.iter().filter(|it| !it.to.is_empty());
+    let contested = promoted_roots(snapshot, started).map(|root| (root, true));
     let loose: BTreeSet<(&str, bool)> =
         movable.chain(contested).chain(ruled.into_iter().map(|root| (root, false))).collect();
     if loose.is_empty() {
