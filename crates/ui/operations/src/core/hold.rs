@@ -108,8 +108,16 @@ impl Holds {
         self.list.is_empty()
     }
 
+    /// Returns the node that they hold in standby.
+    pub fn standby(&self) -> Option<&str> {
+        self.list.iter().find_map(|hold| match hold {
+            Hold::Standby { node } => Some(&**node),
+            Hold::Location { .. } => None,
+        })
+    }
+
     pub fn has_standby(&self) -> bool {
-        self.list.iter().any(|hold| matches!(hold, Hold::Standby { .. }))
+        self.standby().is_some()
     }
 
     fn owns(&self, hold: &Element) -> bool {

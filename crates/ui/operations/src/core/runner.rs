@@ -66,8 +66,10 @@ pub fn execute(job: &Job, number: u32, environment: &mut dyn Environment) -> Res
         }
     };
     let lease_s = runner.lease(&runner.holds).as_secs();
+    // Resources may return to that node, which a user who has asked for a drain does not expect.
+    let ended = runner.holds.standby().map(|node| format!("The temporary standby of {node} was removed"));
     let result = match runner.hold(Vec::new()) {
-        Ok(()) => result,
+        Ok(()) => result.map_err(|failure| ended.into_iter().fold(failure, Failure::with_detail)),
         Err(failure) => {
             let detail =
                 format!("The temporary settings could not be removed; they expire within {lease_s} s");

@@ -181,6 +181,14 @@ fn a_veto_during_a_move_returns_the_role() {
 }
 
 #[test]
+fn a_failed_drain_says_that_it_has_removed_its_standby() {
+    let mut site = Site::new("pgsqlms", ["1001", "1000", "990"]);
+    site.agent = |site| ["n2", "n3"].iter().for_each(|node| site.set(node, "master-db", "-1"));
+    let failure = site.run(Operation::Drain { node: "n1".into(), force: false }).unwrap_err();
+    assert_eq!(failure.details[0], "The temporary standby of n1 was removed");
+}
+
+#[test]
 fn a_rolling_restart_waits_for_each_replica_and_hands_the_role_over() {
     let mut site = Site::new("pgsqlms", ["1001", "1000", "990"]);
     // The old score of n2 outlives its restart, until the primary's next monitor.
