@@ -7,6 +7,7 @@ mod database;
 use anyhow::{Context, Result, ensure};
 use database::{Database, NODES};
 use nix::sys::signal::{Signal, kill};
+use std::time::{Duration, SystemTime};
 
 fn standbys(primary: &str) -> [&'static str; 2] {
     Vec::from_iter(NODES.into_iter().filter(|node| *node != primary)).try_into().unwrap()
@@ -176,6 +177,22 @@ fn a_standby_follows_two_promotions_within_one_segment() {
         database.set_standby(absent, false)?;
         database.all_have("1 2 3 4")?;
         ensure!(database.kept(absent).is_empty(), "it was copied");
+        Ok(())
+    });
+}
+
+#[test]
+fn a_member_whose_promotion_has_failed_takes_over_once_another_has_won() {
+    Database::test(|database| {
+        let [failed, winner] = standbys(database.whole()?);
+        // The note of a failed promotion. Its date keeps the pause from running out on a slow machine.
+        let node = database.town.cluster.layout().node(failed);
+        std::fs::File::create(node.join("run/resource-agents/postgresql-db/not-promoted"))?
+            .set_modified(SystemTime::now() + Duration::from_secs(3600))?;
+        for node in [winner, failed] {
+            database.expect(&format!("move db-clone {node} --yes"), 0, "is promoted")?;
+            ensure!(database.whole()? == node);
+        }
         Ok(())
     });
 }
