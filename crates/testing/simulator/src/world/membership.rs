@@ -68,6 +68,7 @@ impl World {
             }
         }
         self.announce_to_leases();
+        self.announce_to_servants();
         for (from, incarnation, to, message) in std::mem::take(&mut self.unsent) {
             let sender = self.processes.get(&from);
             // A wait for a quorum device is long enough for the sender to be replaced.

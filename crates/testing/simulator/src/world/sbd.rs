@@ -40,6 +40,8 @@ pub(super) enum SbdInput {
     /// A beacon is due, or the watchdog.
     Wake,
     Lease(::sbd::core::lease::Input),
+    /// The size of the node's ring.
+    Members(usize),
     Response(Service, i32, Element),
     Event(Service, Element),
     Disconnected(Service),
@@ -177,6 +179,7 @@ impl World {
         match input {
             _ if stands_still => {}
             SbdInput::Lease(_) => {}
+            SbdInput::Members(members) => self.count_members(node, members),
             SbdInput::Wake => self.inquire(node, Event::Tick),
             SbdInput::Loop => {
                 self.inquire(node, Event::Tick);
@@ -301,6 +304,23 @@ impl World {
             self.end_servant(node, &disk, ServantExit::FenceRequested(PanicAction::Reset));
         } else {
             self.report_health(node, &disk, Health::Healthy);
+        }
+    }
+
+    /// Tells the cluster servants of their rings. Corosync reports each, also one that ends between two loops.
+    pub(super) fn announce_to_servants(&mut self) {
+        let Some(corosync) = &self.corosync else { return };
+        let synchronized = self.sbds.keys().filter(|node| !corosync.is_synchronizing(**node, self.clock));
+        let rings = Vec::from_iter(synchronized.filter_map(|&node| Some((node, corosync.ring_size(node)?))));
+        for (node, members) in rings {
+            self.deliver_to_sbd(node, SbdInput::Members(members));
+        }
+    }
+
+    fn count_members(&mut self, node: u32, members: usize) {
+        let servant = self.sbds.get_mut(&node).and_then(|sbd| sbd.cluster.as_mut());
+        if servant.is_some_and(|servant| servant.membership(members)) {
+            self.report(node, &Subject::Cluster, Event::Formed);
         }
     }
 
