@@ -23,7 +23,7 @@ const CHECKS: &[(&str, &str)] = &[
     ("verify", "cargo xtask verify --no-skips"),
     ("seeds", "cargo run --release -p simulator -- --new 500 --faults 60 --topology all --jobs JOBS"),
     ("seeds-life", "cargo run --release -p simulator -- --new 500 --faults 60 --topology life --jobs JOBS"),
-    ("mutants", "cargo run --release -p simulator --features flaws -- --flaw all --jobs JOBS"),
+    ("mutants", "cargo run --release -p simulator --features flaws -- --flaw all"),
     ("bench-cib", "cargo xtask bench cib"),
     ("bench-scheduler", "cargo xtask bench scheduler"),
     ("bench-growth", "cargo xtask bench growth"),

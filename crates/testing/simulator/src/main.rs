@@ -88,7 +88,8 @@ struct Options {
     /// Print coverage of daemon states, overall and per fault
     #[arg(long, conflicts_with = "html")]
     coverage: bool,
-    /// Enable a mutant and run a plan, or run seeds (limited by --seeds) until it is detected; `all` tries each mutant
+    /// Enable a mutant and run a plan, or run seeds (limited by --seeds) until it is detected; `all` tries each mutant,
+    /// in the topology that it needs
     #[cfg(feature = "flaws")]
     #[arg(long, value_name = "NAME", conflicts_with_all = ["seed", "hours", "plan"])]
     flaw: Option<String>,
