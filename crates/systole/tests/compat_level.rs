@@ -52,8 +52,8 @@ fn the_level_stays_until_it_is_raised_and_every_node_follows_it() -> Result<()> 
     })?;
     for node in all {
         reinstall(&cluster, node, 12)?;
-        cluster.boot(node)?;
     }
+    cluster.boot_all()?;
     wait_for_level(&cluster, &all, "3.16.1", false)?;
 
     let saved = "<cib crm_feature_set='3.20.5' validate-with='pacemaker-4.0' admin_epoch='1' epoch='1' num_updates='0'>\

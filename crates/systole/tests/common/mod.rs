@@ -35,9 +35,7 @@ impl Town {
         let root = folder.path().to_owned();
         let cluster = Cluster::new(Options { binary, root, nodes, cib, autostart: false, remove: false })?;
         let town = Town { cluster, shops, folder, _turn: turn };
-        for node in town.cluster.nodes() {
-            town.cluster.boot(node)?;
-        }
+        town.cluster.boot_all()?;
         town.whole().with_context(|| town.logs())?;
         Ok(town)
     }

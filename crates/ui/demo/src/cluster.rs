@@ -135,6 +135,11 @@ impl Cluster {
         self.machines.boot(node).map_err(anyhow::Error::msg)
     }
 
+    /// Powers all nodes on together. With a pause between them, the first two could fence the third as missing.
+    pub fn boot_all(&self) -> Result<()> {
+        self.machines.boot_together(self.nodes()).map_err(anyhow::Error::msg)
+    }
+
     /// Simulates a power failure by killing all of a node's processes.
     pub fn crash(&self, node: &str) -> Result<()> {
         self.machines.off(node).map_err(anyhow::Error::msg)
@@ -323,16 +328,21 @@ impl Machines {
     }
 
     pub(crate) fn boot(&self, node: &str) -> Result<(), String> {
+        self.boot_together(&[node.to_owned()])
+    }
+
+    fn boot_together(&self, nodes: &[String]) -> Result<(), String> {
         let _power = lock(&self.power);
-        self.start_pacemakerd(node)
+        // All checks come first: each looks at every process of the host, which can take longer than `dc-deadtime`.
+        match nodes.iter().find(|node| self.is_on(node)) {
+            Some(node) => Err(format!("{node} is already powered on")),
+            None => nodes.iter().try_for_each(|node| self.start_pacemakerd(node)),
+        }
     }
 
     fn start_pacemakerd(&self, node: &str) -> Result<(), String> {
         let mut running = lock(&self.running);
         let running = running.as_mut().ok_or("the cluster has been shut down")?;
-        if !machine::processes(&self.layout.node(node)).is_empty() {
-            return Err(format!("{node} is already powered on"));
-        }
         if let Some(mut old) = running.remove(node) {
             let _ = old.wait();
         }

@@ -117,9 +117,7 @@ fn run(arguments: &Arguments) -> Result<()> {
 
 fn tour(cluster: &Cluster, shop: &Shop) -> Result<()> {
     let start = now_us();
-    for node in cluster.nodes() {
-        cluster.boot(node)?;
-    }
+    cluster.boot_all()?;
     outln!("Three nodes are powered on. They elect a DC and start the service ...");
     let victim = wait_for("the service", Duration::from_secs(60), || Ok(shop.served_by()))?;
     outln!("The service is available after {}.\n", seconds(now_us() - start));
