@@ -227,6 +227,11 @@ fn unobserved_time_is_unknown() {
         // A blackout, after which the resource's node returns late or never.
         ("100 node|n1|dc; 200 node|n2|starting; 210 node|n2|dc; 300 node|n1|starting", 200),
         ("100 node|n1|dc; 200 node|n2|starting", 200),
+        // The first node to start had been lost before the blackout.
+        ("100 loss|n1|1|3000|n2; 200 node|n2|starting; 210 node|n2|dc; 300 node|n1|starting", 200),
+        // That node has started in vain, and the resource's node has gone on.
+        ("100 loss|n1|1|3000|n2; 200 node|n2|starting; 310 loss|n3|1|3000|n1", 0),
+        ("100 loss|n1|1|3000|n2; 200 node|n2|starting; 310 node|n1|shutdown-requested", 0),
         // Only n2 has rebooted.
         ("100 node|n1|dc; 200 node|n2|starting; 201 node|n1|online", 0),
         // The only node with a journal stops, or one of two.
@@ -237,6 +242,21 @@ fn unobserved_time_is_unknown() {
     ] {
         let it = with_timeline(events, |it| it.resources[0].availability(10_000..300_000, &it.incidents));
         assert_eq!((it.unknown_ms / 1000, it.up_ms / 1000), (unknown_s, 290 - unknown_s), "{events}");
+    }
+}
+
+#[test]
+fn an_outage_after_a_blackout_is_unplanned_and_may_be_as_old_as_the_last_event() {
+    let confirmed =
+        "250 fencing|n1|off|requested|stonith_admin|n2; 250 fencing|n1|off|succeeded|stonith_admin|n2";
+    for found_down in [confirmed, "250 node|n1|starting"] {
+        let events =
+            format!("100 node|n1|dc; 200 node|n2|starting; 210 node|n2|dc; {found_down}; 252 start n2 web");
+        with_timeline(&events, |it| {
+            let [outage] = &it.outages[..] else { panic!("{:?}", it.outages) };
+            assert_eq!((outage.start_ms / 1000, outage.uncertainty_ms / 1000), (250, 150), "{events}");
+            assert!(!it.incidents[outage.incident].is_planned, "{events}");
+        });
     }
 }
 

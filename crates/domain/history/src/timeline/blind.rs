@@ -73,11 +73,15 @@ impl<'a> Blind<'a> {
         self.doubted.remove(node);
     }
 
-    /// Ends the doubt about a node that has gone down at some time before this.
-    pub fn found_down(&mut self, node: &'a str, at_ms: i64) {
-        if let Some(since_ms) = self.doubted.remove(node) {
-            self.nodes.entry(node).or_default().add(since_ms..at_ms);
-        }
+    pub fn is_doubted(&self, node: &str) -> bool {
+        self.doubted.contains_key(node)
+    }
+
+    /// Ends the doubt about a node that has gone down at some time before this. Returns how much earlier that can have been.
+    pub fn found_down(&mut self, node: &'a str, at_ms: i64) -> i64 {
+        let Some(since_ms) = self.doubted.remove(node) else { return 0 };
+        self.nodes.entry(node).or_default().add(since_ms..at_ms);
+        at_ms.saturating_sub(since_ms)
     }
 
     /// Marks the nodes' unobserved time, and notes when no controller has monitored their resources.

@@ -28,6 +28,7 @@ impl<'a> Builder<'a> {
             }
             (NodeChange::Available, _) => self.nodes.get(name).set_mode(None, event.at_ms),
             (NodeChange::ShutdownRequested, _) if is_up => {
+                self.blind.seen_alive(name);
                 let update = self.holds.update_of(name).map(|incident| self.incidents.add(incident, event));
                 let incident = update.unwrap_or_else(|| self.incidents.open(Cause::Shutdown, event, name));
                 self.nodes.get(name).enter(Presence::ShuttingDown(incident), event.at_ms);
@@ -69,13 +70,15 @@ impl<'a> Builder<'a> {
         self.nodes.get(name).enter(Presence::Offline, at_ms);
     }
 
-    fn note_unobserved_before_start(&mut self, event: Event, name: &'a str) {
+    /// Returns for how long the node has not been observed.
+    fn note_unobserved_before_start(&mut self, event: Event, name: &'a str) -> i64 {
         let (online, node) = (self.nodes.online(), self.nodes.get(name));
+        // The others may have lost power, with nobody left to record it. If not, the checkpoint at this node's join says so.
+        for other in online.iter().filter(|other| **other != name) {
+            self.blind.doubt(other, self.last_seen_ms);
+        }
         match node.presence() {
-            // Nobody has missed it, so the others may be down too.
-            Presence::Online if node.fencing().is_none() => {
-                online.iter().for_each(|node| self.blind.doubt(node, self.last_seen_ms));
-            }
+            Presence::Online if node.fencing().is_none() => self.blind.doubt(name, self.last_seen_ms),
             // Only Pacemaker nodes have carried on. The next checkpoint says what runs on them now.
             Presence::Offline if !online.iter().any(|node| self.blind.is_recorder(node)) => {
                 self.blind.add_everywhere(self.last_seen_ms..event.at_ms);
@@ -84,12 +87,12 @@ impl<'a> Builder<'a> {
             Presence::ShuttingDown(_) => self.blind.doubt(name, self.last_seen_ms),
             _ => {}
         }
-        self.blind.found_down(name, event.at_ms);
         self.blind.add_recorder(name);
+        self.blind.found_down(name, event.at_ms)
     }
 
     fn starting(&mut self, event: Event, name: &'a str) {
-        self.note_unobserved_before_start(event, name);
+        let gap_ms = self.note_unobserved_before_start(event, name);
         let node = self.nodes.get(name);
         match (node.presence(), node.fencing()) {
             (Presence::Lost(incident) | Presence::Fenced(incident), _) => {
@@ -102,7 +105,6 @@ impl<'a> Builder<'a> {
             }
             // No other node has seen it go, as after a power loss of the whole cluster.
             (Presence::Online, None) => {
-                let gap_ms = event.at_ms - self.last_seen_ms;
                 let incident = self.loss_incident(event, name, Detection::Restart { gap_ms });
                 self.resources
                     .stop_all(name, When { uncertainty_ms: gap_ms, ..When::at(event.at_ms, Some(incident)) });
@@ -142,6 +144,10 @@ impl<'a> Builder<'a> {
 
     pub(super) fn loss(&mut self, event: Event, loss: Loss<'a>) {
         self.blind.add_recorder(loss.observer);
+        if !loss.observer.is_empty() {
+            // All were members until now.
+            loss.nodes.split(' ').chain([loss.observer]).for_each(|name| self.blind.seen_alive(name));
+        }
         let is_lost = self.nodes.get(loss.observer).is_lost();
         match if is_lost { Verdict::ObserverIsolated } else { self.partitions.judge(event.index, &loss) } {
             Verdict::Lost => loss.nodes.split(' ').for_each(|name| self.lost(event, name, loss.detection_ms)),
@@ -249,7 +255,8 @@ impl<'a> Builder<'a> {
                 });
                 let incident = known.or(recovery).or(relayed).unwrap_or_else(|| {
                     let incident = self.incidents.open(Cause::FencingRequest, event, fencing.target);
-                    self.incidents.get(incident).is_planned = !fencing.is_scheduled();
+                    self.incidents.get(incident).is_planned =
+                        !fencing.is_scheduled() && !self.blind.is_doubted(fencing.target);
                     incident
                 });
                 self.incidents.add(incident, event);
@@ -260,13 +267,13 @@ impl<'a> Builder<'a> {
 
     fn fenced(&mut self, event: Event, name: &'a str, incident: usize) {
         self.incidents.add(incident, event);
-        self.blind.found_down(name, event.at_ms);
+        let uncertainty_ms = self.blind.found_down(name, event.at_ms);
+        let now = When { uncertainty_ms, ..When::at(event.at_ms, Some(incident)) };
         // A remote node has been unreachable since its connection, a resource of the same name, failed.
-        let when =
-            self.resources.outage(name).map_or(When::at(event.at_ms, Some(incident)), |connection| When {
-                uncertainty_ms: connection.uncertainty_ms,
-                ..When::at(connection.start_ms, Some(incident))
-            });
+        let when = self.resources.outage(name).map_or(now, |connection| When {
+            uncertainty_ms: connection.uncertainty_ms,
+            ..When::at(connection.start_ms, Some(incident))
+        });
         self.resources.stop_all(name, when);
         self.nodes.get(name).enter(Presence::Fenced(incident), event.at_ms);
     }

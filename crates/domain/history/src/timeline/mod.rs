@@ -136,7 +136,10 @@ impl<'a> Builder<'a> {
         match fact {
             Fact::Operation(op) => self.operation(event, op),
             Fact::Active(active) if self.nodes.get(active.node).is_lost() => {}
-            Fact::Active(active) => self.resources.found(active, event.at_ms),
+            Fact::Active(active) => {
+                self.blind.seen_alive(active.node);
+                self.resources.found(active, event.at_ms);
+            }
             Fact::Resource(resource) => self.resources.configure(resource, event.at_ms),
             Fact::Node { name, change } => self.node_change(event, name, change),
             Fact::Loss(loss) => self.loss(event, loss),
