@@ -177,6 +177,14 @@ impl Database {
         })
     }
 
+    /// Whether the primary's summary shows that commits complete, and has every standby that streams. It lags behind the scores.
+    pub fn is_confirmed(&self, now: &Placement) -> bool {
+        let mut streaming = self.reports.iter().filter(|(_, report)| report.state == State::Streaming);
+        self.primary().map(|(node, _)| node) == now.promoted.as_ref()
+            && self.missing_for_commits(&now.running).is_none()
+            && streaming.all(|(node, _)| self.follower(node).is_some())
+    }
+
     /// Returns the reason why the database would not serve after a change, as a clause about it.
     pub fn outage(&self, after: &Placement) -> Option<String> {
         let (successor, (primary, _)) = (after.promoted.as_ref()?, self.primary()?);

@@ -80,6 +80,12 @@ fn a_move_stays_or_is_refused(site: &Site) -> Result<()> {
     site.prints(0, "systole move web n2", "Nothing to do")?;
     site.ok("systole move db n3")?;
     site.expect_calls("demote db n1, promote db n3")?;
+    site.ok(
+        "crm_resource -r db-clone --meta --set-name m -p target-role -v Unpromoted; crm_resource --wait",
+    )?;
+    site.prints(113, "systole move db n2", "db-clone has no promoted instance")?;
+    site.ok("crm_resource -r db-clone --meta -d target-role; crm_resource --wait; systole move db n3")?;
+    site.calls()?;
     site.prints(113, "systole move shop-n1 n2", "shop-n1 would move back to n1 because of shop-n1-likes-n1")?;
     site.prints(64, "systole move g n1 --from n9 || systole move g", "name one of them with --from")?;
     site.ok("touch fail.web.start.n3")?;

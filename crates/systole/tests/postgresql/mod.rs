@@ -191,7 +191,7 @@ fn a_member_whose_promotion_has_failed_takes_over_once_another_has_won() {
             .set_modified(SystemTime::now() + Duration::from_secs(3600))?;
         for node in [winner, failed] {
             database.expect(&format!("move db-clone {node} --yes"), 0, "is promoted")?;
-            ensure!(database.whole()? == node);
+            database.expect("status", 0, &format!("{node} primary"))?;
         }
         Ok(())
     });

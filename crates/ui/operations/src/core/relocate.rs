@@ -56,6 +56,12 @@ pub(crate) fn prepare(
     if to.as_ref().is_some_and(|to| hosts.contains(to))
         && from.as_ref().is_none_or(|from| !hosts.contains(from))
     {
+        // An unpromoted instance on that node is not what was asked for.
+        if from.is_none() && !is_promoted && cluster.is_promotable(id) {
+            return Err(refusal(format_args!(
+                "{root} has no promoted instance, so there is no role to move; 'systole status' shows why"
+            )));
+        }
         return Ok(None);
     }
     let source = match (from, hosts.first()) {

@@ -183,3 +183,11 @@ fn copy_scores(cluster: &Cluster, from: &Replica, to: &Replica, cib: &mut Elemen
         }
     }
 }
+
+/// Whether each PostgreSQL database among these resources that has a primary is [confirmed](Database::is_confirmed) by it.
+pub(crate) fn are_confirmed(snapshot: &Snapshot, roots: &BTreeSet<String>) -> bool {
+    Database::all(&snapshot.cluster).filter(|it| roots.contains(&it.root)).all(|database| {
+        let now = Placement::of(&snapshot.cluster, &database.root);
+        now.promoted.is_none() || database.is_confirmed(&now)
+    })
+}

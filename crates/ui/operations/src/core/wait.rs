@@ -209,7 +209,9 @@ pub(crate) fn conclude(
 ) -> Result<Snapshot, Failure> {
     let roots = expectation.roots();
     runner.hold(Vec::new())?;
-    let released = linger(runner, &roots, |now| replicas::lagging(before, now, &roots).is_empty())?;
+    let released = linger(runner, &roots, |now| {
+        replicas::lagging(before, now, &roots).is_empty() && replicas::are_confirmed(now, &roots)
+    })?;
     replication::confirm(runner, &roots)?;
     let last = confirm(runner, &released, expectation)?;
     let unfit = replicas::unfit(&last, &roots);
