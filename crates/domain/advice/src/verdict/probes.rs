@@ -198,7 +198,7 @@ impl Verdict {
                 Subject::Cluster,
                 format!("Corosync's link {}{peer} is down", link.number),
             )
-            .with_detail("the cluster depends on the remaining links")
+            .with_detail("the cluster depends on the other links, if it has any")
         };
         let links = match &probes.links {
             Links::NotAsked => Vec::new(),

@@ -250,7 +250,10 @@ impl Change {
                 || it.attr("promoted-max").is_some()
         });
         if is_rebuilt && has_roles {
-            let state = labels(&keeper.touched(&self.base, &self.proposed), |it| it.nature.is_state());
+            // The date of a rehearsal is state, but no agent reads it.
+            let state = labels(&keeper.touched(&self.base, &self.proposed), |it| {
+                it.nature.is_state() && it.name != ::advice::rehearse::LAST_TEST_ATTRIBUTE
+            });
             self.doubts.extend(state.map(|state| {
                 format!("the file's {state} may be outdated state, which can get stale data promoted")
             }));
