@@ -36,7 +36,9 @@ pub fn apply_and_restore(testbed: &mut Testbed, count: u32, rng: &mut Rng) -> Re
         let (name, round) = match number <= count {
             true => (format!("change {number}"), apply_random(testbed, rng)),
             false => {
-                ("restore".to_owned(), compare(testbed, "node1", &format!("systole config restore {BACKUP}")))
+                // A plain restore leaves a node in standby.
+                let restore = format!("systole config restore --include all {BACKUP}");
+                ("restore".to_owned(), compare(testbed, "node1", &restore))
             }
         };
         let round = round.with_context(|| {
