@@ -211,11 +211,12 @@ impl Lab {
                 drop(stream);
                 // The supervisor exits without a reply.
                 let _ = self.ask(&Request::Down);
-                if Path::new(&format!("/proc/{supervisor}")).exists() {
-                    nix::sys::signal::kill(
-                        nix::unistd::Pid::from_raw(supervisor),
-                        nix::sys::signal::SIGKILL,
-                    )?;
+                match nix::sys::signal::kill(
+                    nix::unistd::Pid::from_raw(supervisor),
+                    nix::sys::signal::SIGKILL,
+                ) {
+                    Ok(()) | Err(nix::errno::Errno::ESRCH) => {}
+                    Err(error) => return Err(error).context("cannot kill the lab's supervisor"),
                 }
             }
             Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::ConnectionRefused) => {}
