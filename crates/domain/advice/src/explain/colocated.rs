@@ -4,6 +4,8 @@
 
 use super::View;
 use super::describe::score;
+use crate::failure::one_line;
+use crate::postgresql::{Database, Placement};
 use model::Role;
 use model::options::meta;
 use scheduler::{Cause, ResourceId};
@@ -63,9 +65,15 @@ impl View<'_> {
         if promotions.is_empty() || promotions.iter().any(|(score, _)| *score >= 0) {
             return None;
         }
-        Some(match instances.iter().filter(runs).all(is_unset) {
-            true => "its agent has set no promotion score on any node".to_owned(),
-            false => "the promotion score is negative on every node".to_owned(),
+        let election = Database::of(self.cluster, clone).and_then(|database| {
+            database.missing_for_election(&Placement::of(self.cluster, &database.root).running)
+        });
+        Some(match election {
+            Some(why) => one_line(&why),
+            None if instances.iter().filter(runs).all(is_unset) => {
+                "its agent has set no promotion score on any node".to_owned()
+            }
+            None => "the promotion score is negative on every node".to_owned(),
         })
     }
 

@@ -350,6 +350,7 @@ impl View<'_> {
             instances.filter(|instances| instances.active > 0).and_then(|instances| instances.mismatch());
         notes.extend(mismatch.map(|mismatch| format!("it has {mismatch}")));
         if resource.variant != Variant::Primitive {
+            notes.extend(self.unpromoted(id).map(|why| format!("no instance will be promoted: {why}")));
             return notes;
         }
         notes.extend(health::unprobed(self.cluster, id));

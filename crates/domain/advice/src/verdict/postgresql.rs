@@ -157,6 +157,20 @@ mod tests {
     }
 
     #[test]
+    fn explain_names_the_missing_votes_too() {
+        let cib = native(|reports| {
+            (reports[0], reports[2]) = (None, None);
+            reports[1].as_mut().unwrap().state = State::Waiting;
+        });
+        let cib = xml::parse(&cib.to_string().replace("\"900\"", "\"-1\"")).unwrap();
+        let cluster = scheduler::unpack_with_reasons(&cib, NOW).0;
+        let schedule = scheduler::schedule(&cluster, &scheduler::Options::for_dc());
+        let clone = cluster.resource_named("c").unwrap();
+        let notes = crate::explain::explain(&cluster, &schedule, clone, &Default::default()).notes;
+        assert!(notes.iter().any(|note| note.contains("an election needs the vote of n1")), "{notes:?}");
+    }
+
+    #[test]
     fn what_a_failover_would_lose_is_a_warning() {
         let found = after(|reports| {
             reports.iter_mut().flatten().for_each(|report| report.logical_slots = vec!["copied".to_owned()]);
