@@ -132,6 +132,9 @@ fn membership(node: &Node, health: &Health) -> Option<Concern> {
     Some(match problem.kind {
         ProblemKind::Unclean if node.state.online => about(node, Kind::Unclean, "must be fenced")
             .with_detail("the node is unclean, for example after a failed stop; its resources are recovered after fencing"),
+        // That includes this node, until a DC has been elected.
+        ProblemKind::Unclean if node.state.unseen && node.kind == NodeKind::Cluster => about(node, Kind::Lost, "has not joined yet")
+            .with_detail("nothing is known about its resources; unless it joins, it is fenced, so that none runs twice"),
         ProblemKind::Unclean => about(node, Kind::Lost, "is lost")
             .with_detail("a lost node is fenced before its resources are recovered elsewhere, so that none runs twice"),
         _ if node.state.parked.is_some() => return None,

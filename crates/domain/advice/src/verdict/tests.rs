@@ -31,6 +31,15 @@ fn kinds_are_ordered_by_level_and_documented() {
 }
 
 #[test]
+fn a_node_that_has_never_joined_is_not_called_lost() {
+    let mut cib = database("pgsqlms", SOUND);
+    *cib.child_or_insert("status") = Element::new("status");
+    let verdict = verdict(&cib, Sight::Whole);
+    let unclean = verdict.concerns().iter().find(|concern| concern.kind == Kind::Lost).unwrap();
+    assert_eq!(unclean.title, "n1 has not joined yet");
+}
+
+#[test]
 fn a_negative_or_missing_score_marks_a_replica() {
     assert_eq!(of("pgsqlms", SOUND), []);
     assert_eq!(of("pgsqlms", [SOUND[0], SOUND[1], "master-db=-1000"]), [Kind::Replica, Kind::Unchecked]);
