@@ -51,6 +51,10 @@ async fn connect(service: &str, timeout: Duration) -> Result<Link, JoinError> {
     let mut link = Link::connect(service, size, timeout).await.map_err(|error| match error {
         ConnectError::NotRunning { .. } | ConnectError::Timeout { .. } => JoinError::CorosyncUnreachable,
         ConnectError::Untrusted { uid, .. } => JoinError::CorosyncUntrusted { uid },
+        // It goes by the effective user and group alone (`cs_ipcs_connection_accept` in Corosync's `exec/ipc_glue.c`).
+        ConnectError::Refused { reason, .. } => JoinError::Corosync {
+            reason: format!("{reason} (run as root, or with haclient as the primary group)"),
+        },
         error => JoinError::Corosync { reason: error.to_string() },
     })?;
     // During a membership change, Corosync's main thread spins at real-time priority on any request that it may not read
