@@ -14,6 +14,11 @@ impl Machines {
         self.checker.observe(at.elapsed(), &event);
     }
 
+    /// Iterates over the agents that have begun and not yet exited, except quick monitors.
+    pub(crate) fn running_agents(&self) -> impl Iterator<Item = &Call> {
+        self.due.values().filter_map(|due| if let Due::Exit(call, _) = due { Some(call) } else { None })
+    }
+
     pub(super) fn trace_fact(&mut self, at: Instant, node: &str, what: &What) {
         let node = || node.to_owned();
         match what {

@@ -6,6 +6,7 @@ mod life;
 mod operating;
 mod procedures;
 mod recovery;
+mod timeouts;
 mod tracing;
 
 use crate::World;
@@ -73,6 +74,8 @@ struct Run {
     /// Node list changes that wait for their node to stop, or for the others to be healthy.
     procedures: BTreeMap<String, Procedure>,
     causes: Causes,
+    /// The agents whose timeouts are causes already, and whether each explains fencing.
+    timed_out: BTreeSet<(checker::Call, bool)>,
     /// The number of facts at the time of the last fault or command.
     facts_before: usize,
     /// The violations that `recovery` and `operating` have found.
@@ -209,6 +212,7 @@ impl Run {
         }
         Run {
             causes: Causes::new(&scenario.topology, &workload.independent, &names, &scenario.absent),
+            timed_out: BTreeSet::new(),
             procedures: BTreeMap::new(),
             world,
             names,
@@ -251,6 +255,7 @@ impl Run {
         let (at, outvoted) = (self.clock(), self.world.take_outvoted());
         self.trace_contact();
         self.trace_maintenance();
+        self.note_timeouts();
         let is_healthy = self.causes.is_any_open() && self.is_healthy();
         self.causes.observe(at, self.world.physics.facts(), outvoted, is_healthy);
     }
@@ -333,6 +338,8 @@ impl Run {
             Fault::Refresh | Fault::CleanUp(..) if self.operator.ignores_monitors() => {
                 self.causes.add(self.clock(), &Fault::Moody(String::new()));
             }
+            // See `note_timeouts`.
+            Fault::Slow(..) | Fault::Unkillable(..) => {}
             _ => self.causes.add(self.clock(), fault),
         }
         let witnesses = self.witnesses();
