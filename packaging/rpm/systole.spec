@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# Packs a tree that `cargo xtask rpm` has laid out. That command defines tree, systole_version, dist, daemon_dir,
+# Packs a tree that `cargo xtask rpm` has laid out. That command defines tree, systole_version, revision, dist, daemon_dir,
 # pacemaker_version, corosync_version, and suse (0 or 1).
 
 # The program is already stripped, and the man pages are compressed.
@@ -35,7 +35,7 @@ rm -rf %{saved} \
 
 Name:           systole
 Version:        %{systole_version}
-Release:        1%{dist}
+Release:        %{revision}%{dist}
 Summary:        High-availability cluster stack, in place of Pacemaker
 License:        GPL-2.0-or-later
 

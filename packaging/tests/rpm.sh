@@ -108,7 +108,7 @@ rpm_inside --install "$work"/{pacemaker,neighbours}.rpm
 quietly systemctl --root "$root" enable pacemaker
 echo PCMK_debug=yes >"$root/etc/sysconfig/pacemaker"
 release=$(rpm -qp --qf '%{RELEASE}' "$package")
-empty=("${package%/*}"/pacemaker-*".${release#*.}.noarch.rpm") names=(pacemaker pacemaker-cli pacemaker-remote)
+empty=("${package%/*}"/pacemaker-*".${release##*.}.noarch.rpm") names=(pacemaker pacemaker-cli pacemaker-remote)
 rpm_inside --upgrade "$package" "${empty[@]}"
 rpm_inside --query "${names[@]}"
 expect "the owner of pacemakerd" systole "$(rpm --root "$root" -qf --qf '%{NAME}' /usr/sbin/pacemakerd)"

@@ -4,7 +4,7 @@
 
 use crate::install::{Program, copy_tree};
 use crate::linkage::Linkage;
-use crate::package::{self, Source};
+use crate::package::{self, Source, version};
 use crate::schema;
 use crate::site::Site;
 use anyhow::{Context, Result};
@@ -16,8 +16,8 @@ use std::process::Command;
 
 #[derive(Args)]
 pub struct Options {
-    /// The output directory
-    #[arg(long, default_value_os_t = root().join("target/deb"))]
+    /// The output directory; earlier packages are deleted from the default one
+    #[arg(long, default_value_os_t = default_folder())]
     into: PathBuf,
     #[command(flatten)]
     source: Source,
@@ -28,14 +28,30 @@ const SCRIPTS: [&str; 4] = ["preinst", "postinst", "prerm", "postrm"];
 const REPLACED_UNITS: [&str; 2] = ["pacemaker.service", "pacemaker_remote.service"];
 /// The format requires an address, and the project has none.
 const MAINTAINER: &str = "The Systole maintainers <maintainers@systole.invalid>";
-const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// Debian's packages that ours replaces. apt prefers them to a `Provides`, so each has an empty package too.
 const REPLACED: [&str; 5] =
     ["pacemaker", "pacemaker-cli-utils", "pacemaker-common", "pacemaker-remote", "pacemaker-resource-agents"];
 /// Puts the empty packages above every version of Debian's, which have no epoch (Debian Policy, 5.6.12).
 const EPOCH: &str = "1:";
-/// Scripts that compare it get the release that Systole follows.
-const EMPTY_VERSION: &str = concat!("3.0.2+systole", env!("CARGO_PKG_VERSION"));
+
+/// The versions of one build's packages.
+pub struct Versions {
+    pub own: String,
+    /// That of the empty packages, without the epoch. Scripts that compare it get the release that Systole follows.
+    pub empty: String,
+}
+
+impl Versions {
+    /// See [`version::revision`].
+    pub fn of(revision: &str) -> Versions {
+        let own = format!("{}+{revision}", env!("CARGO_PKG_VERSION"));
+        Versions { empty: format!("3.0.2+systole{own}"), own }
+    }
+}
+
+fn default_folder() -> PathBuf {
+    root().join("target/deb")
+}
 
 /// Builds the program and packs it.
 pub fn run(options: &Options) -> Result<()> {
@@ -46,6 +62,11 @@ pub fn run(options: &Options) -> Result<()> {
     if build == Build::Release {
         program = package::stripped(program, scratch.path())?;
     }
+    if options.into == default_folder() {
+        version::remove_earlier(&options.into, |name| {
+            Path::new(name).extension().is_some_and(|it| it == "deb")
+        })?;
+    }
     println!("made {}", make(&program, &site, build, &options.into)?.display());
     Ok(())
 }
@@ -55,40 +76,42 @@ pub fn make(program: &Program, site: &Site, build: Build, into: &Path) -> Result
     let architecture = output(Command::new("dpkg").arg("--print-architecture"))
         .context("this package is made on Debian and its derivatives")?;
     fs::create_dir_all(into)?;
-    REPLACED.iter().try_for_each(|name| make_empty(name, into))?;
+    let versions = Versions::of(&version::revision(&root())?);
+    REPLACED.iter().try_for_each(|name| make_empty(name, &versions, into))?;
     let staging = tempfile::tempdir_in(into)?;
-    lay(program, site, staging.path())?;
+    lay(program, site, &versions.own, staging.path())?;
     let fields = [
+        ("@VERSION@", versions.own.clone()),
         ("@ARCH@", architecture.clone()),
         ("@GLIBC@", Linkage::read(&program.installed)?.glibc.to_string()),
         ("@REPLACED@", REPLACED.map(|name| format!("{name} (<< {EPOCH}0)")).join(", ")),
     ];
     add_control(staging.path(), "control", &fields, &SCRIPTS)?;
-    let package = into.join(format!("systole_{VERSION}_{architecture}.deb"));
+    let package = into.join(format!("systole_{}_{architecture}.deb", versions.own));
     pack(staging.path(), build, &package).map(|()| package)
 }
 
-fn make_empty(name: &str, into: &Path) -> Result<()> {
+fn make_empty(name: &str, versions: &Versions, into: &Path) -> Result<()> {
     let staging = tempfile::tempdir_in(into)?;
     let documents = staging.path().join("usr/share/doc").join(name);
     fs::create_dir_all(&documents)?;
     fs::copy(root().join("packaging/deb/root/usr/share/doc/systole/copyright"), documents.join("copyright"))?;
-    write_changelog(&documents)?;
-    let fields = [("@NAME@", name), ("@EPOCH@", EPOCH), ("@EMPTY_VERSION@", EMPTY_VERSION)];
+    let Versions { own, empty } = versions;
+    write_changelog(&documents, own)?;
+    let fields = [("@NAME@", name), ("@EPOCH@", EPOCH), ("@VERSION@", own), ("@EMPTY_VERSION@", empty)];
     add_control(
         staging.path(),
         "control-empty",
         &fields.map(|(key, it)| (key, it.to_owned())),
         &["preinst"],
     )?;
-    pack(staging.path(), Build::Release, &into.join(format!("{name}_{EMPTY_VERSION}_all.deb")))
+    pack(staging.path(), Build::Release, &into.join(format!("{name}_{empty}_all.deb")))
 }
 
 /// Completes a package's tree with the control file from `template`, and the maintainer scripts.
 fn add_control(tree: &Path, template: &str, fields: &[(&str, String)], scripts: &[&str]) -> Result<()> {
     let (sources, meta) = (root().join("packaging/deb"), tree.join("DEBIAN"));
     let control = fs::read_to_string(sources.join(template))?
-        .replace("@VERSION@", VERSION)
         .replace("@MAINTAINER@", MAINTAINER)
         .replace("@INSTALLED_SIZE@", &kibibytes(tree)?.to_string());
     fs::create_dir(&meta)?;
@@ -108,7 +131,7 @@ fn pack(tree: &Path, build: Build, package: &Path) -> Result<()> {
     output(dpkg.args(compression).args(["--root-owner-group", "--build"]).arg(tree).arg(package)).map(drop)
 }
 
-fn lay(program: &Program, site: &Site, tree: &Path) -> Result<()> {
+fn lay(program: &Program, site: &Site, version: &str, tree: &Path) -> Result<()> {
     // Debian's crmsh and pcs look for the daemons there.
     package::lay_shared(program, site, tree, "usr/lib/pacemaker")?;
     copy_tree(&root().join("packaging/deb/root"), tree)?;
@@ -121,14 +144,14 @@ fn lay(program: &Program, site: &Site, tree: &Path) -> Result<()> {
     for unit in REPLACED_UNITS {
         fs::copy(tree.join("usr/lib/systemd/system").join(unit), copies.join(unit))?;
     }
-    write_changelog(&tree.join("usr/share/doc/systole"))
+    write_changelog(&tree.join("usr/share/doc/systole"), version)
 }
 
-fn write_changelog(documents: &Path) -> Result<()> {
+fn write_changelog(documents: &Path, version: &str) -> Result<()> {
     let date = output(Command::new("date").arg("--rfc-email"))?;
     let changelog = documents.join("changelog");
     let entry = format!(
-        "systole ({VERSION}) unstable; urgency=medium\n\n  * The changes are listed in CHANGELOG.md.\n\n -- {MAINTAINER}  {date}\n"
+        "systole ({version}) unstable; urgency=medium\n\n  * The changes are listed in CHANGELOG.md.\n\n -- {MAINTAINER}  {date}\n"
     );
     fs::write(&changelog, entry)?;
     check(Command::new("gzip").args(["-9", "--no-name"]).arg(changelog))

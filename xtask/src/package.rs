@@ -2,6 +2,7 @@
 //! The options and the files that all packages share. `deb` and `rpm` add what their distributions need.
 
 pub mod check;
+pub mod version;
 
 use crate::install::{Program, copy_tree, lay};
 use crate::notices::notices;

@@ -3,7 +3,7 @@
 
 use crate::install::{Program, copy_tree};
 use crate::linkage::{Glibc, Linkage};
-use crate::package::{self, Source};
+use crate::package::{self, Source, version};
 use crate::portable;
 use crate::site::Site;
 use anyhow::{Context, Result};
@@ -17,8 +17,8 @@ use std::process::Command;
 pub struct Options {
     /// The distributions to make packages for [default: all]
     distributions: Vec<Distribution>,
-    /// The output directory
-    #[arg(long, default_value_os_t = root().join("target/rpm"))]
+    /// The output directory; earlier packages are deleted from the default one
+    #[arg(long, default_value_os_t = default_folder())]
     into: PathBuf,
     #[command(flatten)]
     source: Source,
@@ -67,6 +67,10 @@ const SELINUX_ENTRY_POINTS: [&str; 2] = ["usr/sbin/pacemakerd", "usr/sbin/pacema
 const REPLACED: [&str; 3] = ["pacemaker", "pacemaker-cli", "pacemaker-remote"];
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
+fn default_folder() -> PathBuf {
+    root().join("target/rpm")
+}
+
 /// Builds the program and packs it for each distribution.
 pub fn run(options: &Options) -> Result<()> {
     // Before the build, which takes minutes.
@@ -80,11 +84,14 @@ pub fn run(options: &Options) -> Result<()> {
     let needed = Linkage::read(&program.installed)?.glibc;
     let chosen = options.distributions.as_slice();
     for &distribution in if chosen.is_empty() { Distribution::value_variants() } else { chosen } {
+        let Traits { tag, glibc, .. } = distribution.traits();
+        if options.into == default_folder() {
+            version::remove_earlier(&options.into, |name| name.contains(&format!(".{tag}.")))?;
+        }
         println!(
             "made {}",
             make(&program, &site, distribution, options.source.build(), &options.into)?.display()
         );
-        let Traits { tag, glibc, .. } = distribution.traits();
         if needed > glibc {
             eprintln!(
                 "warning: this package requires glibc {needed}, but {tag} may have {glibc}. To build for glibc 2.28: pip \
@@ -112,13 +119,15 @@ pub fn make(
     package::normalize_modes(&tree)?;
 
     let architecture = output(Command::new("rpm").args(["--eval", "%{_arch}"]))?;
-    let name = format!("systole-{VERSION}-1.{}.{architecture}.rpm", traits.tag);
+    let revision = version::revision(&root())?;
+    let name = format!("systole-{VERSION}-{revision}.{}.{architecture}.rpm", traits.tag);
     let definitions = [
         format!("_topdir {}", staging.path().display()),
         format!("_rpmdir {}", into.display()),
         format!("_binary_payload {}", if build == Build::Release { "w6.xzdio" } else { "w1.gzdio" }),
         format!("tree {}", tree.display()),
         format!("systole_version {VERSION}"),
+        format!("revision {revision}"),
         format!("dist .{}", traits.tag),
         format!("daemon_dir /{}", traits.daemons),
         format!("pacemaker_version {}", traits.pacemaker),
@@ -134,7 +143,7 @@ pub fn make(
     };
     pack("systole.spec", &[format!("_rpmfilename {name}")])?;
     for empty in REPLACED {
-        let file = format!("{empty}-{}-1.systole.{}.noarch.rpm", traits.pacemaker, traits.tag);
+        let file = format!("{empty}-{}-{revision}.systole.{}.noarch.rpm", traits.pacemaker, traits.tag);
         pack("empty.spec", &[format!("empty_name {empty}"), format!("_rpmfilename {file}")])?;
     }
     Ok(into.join(name))
