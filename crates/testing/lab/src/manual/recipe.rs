@@ -4,7 +4,6 @@
 use super::page::Page;
 use super::{STEP_TIMEOUT, eventually, host_of, until_online};
 use crate::paths::LabPaths;
-use crate::power::{LAN, leases};
 use crate::recipes;
 use crate::request::Request;
 use crate::runner::Cell;
@@ -20,8 +19,6 @@ pub(super) struct Recipe {
     name: &'static str,
     /// The section with the set-up; `None` if the page has no other commands.
     section: Option<&'static str>,
-    /// The cluster has leases, and the serving node loses its BMC together with its power.
-    has_leases: bool,
     pub needs_kernel: bool,
     /// The resource whose node serves the clients.
     front: &'static str,
@@ -40,7 +37,6 @@ pub(super) struct Recipe {
 const PAF: Recipe = Recipe {
     name: "paf",
     section: None,
-    has_leases: false,
     needs_kernel: false,
     front: "vip",
     client: None,
@@ -52,7 +48,7 @@ const PAF: Recipe = Recipe {
 
 const POSTGRESQL: Recipe = Recipe { name: "postgresql", section: Some("Set it up"), ..PAF };
 
-pub(super) static ALL: [Recipe; 6] = [
+pub(super) static ALL: [Recipe; 5] = [
     Recipe {
         operations: &[
             "systole move --yes db-clone",
@@ -61,12 +57,10 @@ pub(super) static ALL: [Recipe; 6] = [
         ],
         ..POSTGRESQL
     },
-    Recipe { has_leases: true, ..POSTGRESQL },
     PAF,
     Recipe {
         name: "galera",
         section: None,
-        has_leases: false,
         needs_kernel: false,
         front: "vip",
         client: None,
@@ -78,7 +72,6 @@ pub(super) static ALL: [Recipe; 6] = [
     Recipe {
         name: "nfs",
         section: None,
-        has_leases: false,
         needs_kernel: true,
         front: "vip",
         client: Some(WITNESS),
@@ -97,7 +90,6 @@ pub(super) static ALL: [Recipe; 6] = [
     Recipe {
         name: "gfs2",
         section: None,
-        has_leases: false,
         needs_kernel: true,
         front: "files",
         client: None,
@@ -135,21 +127,15 @@ impl Recipe {
     }
 
     pub fn cell<'a>(&'a self, stack: &'a Stack) -> Cell<'a> {
-        let name = format!("{}{}", self.name, if self.has_leases { "-cord" } else { "" });
-        Cell::new(name, |slot| self.test(slot.cluster(|paths| self.boot(paths, stack), |_| Ok(()))?))
+        Cell::new(self.name, |slot| self.test(slot.cluster(|paths| self.boot(paths, stack), |_| Ok(()))?))
     }
 
     fn boot(&self, paths: &LabPaths, stack: &Stack) -> Result<Testbed> {
         let page = self.page()?;
         let items = [vec!["crmsh"], page.packages()].concat();
-        let script = [
-            include_str!("../tour/agents.sh"),
-            include_str!("recipe.sh"),
-            leases::SCRIPT,
-            &recipes::adapt_installed(),
-            "\n",
-        ]
-        .concat();
+        let script =
+            [include_str!("../tour/agents.sh"), include_str!("recipe.sh"), &recipes::adapt_installed(), "\n"]
+                .concat();
         if self.needs_kernel {
             return vm_pair::boot(
                 paths,
@@ -159,9 +145,6 @@ impl Recipe {
             );
         }
         let image = stack.image(self.name, &items, &script)?;
-        if self.has_leases {
-            return leases::boot(paths, &image, 3, LAN);
-        }
         Testbed::boot(paths, &Setup { token: TOKEN_MS, ..Setup::new(&image, 3) }, &UNTRACED)
     }
 
@@ -172,12 +155,7 @@ impl Recipe {
         let fencing =
             "cibadmin -C -o resources -X '<primitive id=\"power\" class=\"stonith\" type=\"fence_lab\"/>'
                        crm_attribute -n load-threshold -v 10000%";
-        if self.has_leases {
-            leases::enable(testbed, LAN, false, "")?;
-            leases::until_held(testbed)?;
-        } else {
-            testbed.run("node1", fencing)?;
-        }
+        testbed.run("node1", fencing)?;
         page.setup.iter().try_for_each(|block| block.run(testbed))?;
         let mut written = 0;
         let mut here = self.write_to_all(testbed, &mut written)?;
@@ -187,7 +165,9 @@ impl Recipe {
             testbed.run_within(2 * STEP_TIMEOUT, &here, &format!("exec >&2; here={here}; {operation}"))?;
             here = self.write_to_all(testbed, &mut written)?;
         }
-        self.cut_power(testbed, &here, &mut written)?;
+        // The fence device switches it on again.
+        testbed.ask(&Request::Crash(here.clone()))?;
+        self.write(testbed, &mut written)?;
         until_all_stay_up(testbed)?;
         page.repair.iter().try_for_each(|block| block.run_on(testbed, &here))?;
         self.write_to_all(testbed, &mut written)?;
@@ -198,28 +178,6 @@ impl Recipe {
             "all {written} writes are there after {} operations and a power cut; {here} has returned",
             self.operations.len()
         ))
-    }
-
-    /// Cuts a node's power, writes without it, and has it powered on again.
-    fn cut_power(&self, testbed: &mut Testbed, node: &str, written: &mut usize) -> Result<()> {
-        if self.has_leases {
-            testbed
-                .until_run(node, "systole status || true", |text| text.contains("counts as fenced within"))?;
-            leases::silence_bmc(testbed, node)?;
-        }
-        testbed.ask(&Request::Crash(node.to_owned()))?;
-        if self.has_leases {
-            // The peers cannot tell it from a node that runs until its watchdog fires, so an earlier takeover is a violation.
-            std::thread::sleep(Duration::from_secs(LAN.watchdog_s.into()));
-            testbed.note(&["watchdog", "fenced", node, "off", "done"]);
-        }
-        self.write(testbed, written)?;
-        // A fence device that works has switched it on already.
-        if self.has_leases {
-            leases::check_fenced_by_watchdog(testbed, &testbed.other(&[node])?, node)?;
-            leases::plug_in(testbed, node)?;
-        }
-        Ok(())
     }
 
     /// Stores the next number, and reads all back.

@@ -1,44 +1,64 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A cluster with leases, and a service whose writes the host dates.
+//! Three nodes with fencing like that of the manual's first cluster: a BMC for each, and the watchdog as second level.
 
-use super::leases::{self, Tuning};
-use crate::manual::STEP_TIMEOUT;
+use crate::manual::{STEP_TIMEOUT, until_online};
 use crate::paths::LabPaths;
 use crate::request::Request;
+use crate::setup::Setup;
 use crate::tour::testbed::Testbed;
-use crate::wait;
-use anyhow::{Context, Result, ensure};
-use std::time::{Duration, SystemTime};
+use crate::tour::workload::UNTRACED;
+use anyhow::{Result, ensure};
+use std::fmt::Write as _;
 
-/// One run of the service, by the host's clock.
-#[derive(Debug)]
-pub(super) struct Run {
-    pub node: String,
-    pub first_write: SystemTime,
-    pub last_write: SystemTime,
-}
+/// The part of an image's script that installs the BMCs' agent.
+pub(super) const SCRIPT: &str = include_str!("image.sh");
+
+/// The node that the cells take down.
+pub(super) const VICTIM: &str = "node3";
+pub(super) const SURVIVORS: [&str; 2] = ["node1", "node2"];
+
+const TOKEN_MS: u32 = 3_000;
+const WATCHDOG_S: u32 = 5;
 
 pub(super) struct Cluster {
     pub testbed: Testbed,
-    tuning: Tuning,
     is_virtual: bool,
 }
 
 impl Cluster {
-    pub fn boot(
-        paths: &LabPaths,
-        image: &str,
-        size: usize,
-        tuning: Tuning,
-        is_virtual: bool,
-    ) -> Result<Cluster> {
-        Ok(Cluster { testbed: leases::boot(paths, image, size, tuning)?, tuning, is_virtual })
+    pub fn boot(paths: &LabPaths, image: &str, is_virtual: bool) -> Result<Cluster> {
+        let setup = Setup { token: TOKEN_MS, watchdog: WATCHDOG_S, ..Setup::new(image, 3) };
+        Ok(Cluster { testbed: Testbed::boot(paths, &setup, &UNTRACED)?, is_virtual })
     }
 
+    /// Starts SBD, and applies the fencing configuration.
     pub fn set_up(&mut self) -> Result<()> {
-        std::fs::create_dir(self.testbed.shared.join("writes"))?;
-        let writer = "primitive writer systemd:writer op monitor interval=60s meta resource-stickiness=100";
-        leases::enable(&self.testbed, self.tuning, self.is_virtual, writer)?;
+        until_online(&self.testbed)?;
+        // A container's watchdog takes no ioctl.
+        let options = if self.is_virtual { "" } else { "-T" };
+        let enable = format!(
+            "systemctl stop corosync; printf '%s\\n' SBD_WATCHDOG_TIMEOUT={WATCHDOG_S} SBD_OPTS={options} > /etc/default/sbd
+             systemctl --quiet enable systole-sbd; sync"
+        );
+        for script in ["systemctl stop pacemaker", &enable, "systemctl start --no-block pacemaker"] {
+            self.testbed.members().iter().try_for_each(|node| self.run(node, script).map(drop))?;
+        }
+        until_online(&self.testbed)?;
+        let (mut site, mut levels) = (String::new(), "fencing_topology".to_owned());
+        for node in self.testbed.members() {
+            let _ = writeln!(
+                site,
+                "primitive power-{node} stonith:fence_bmc params plug={node} pcmk_host_list={node} op monitor interval=60s"
+            );
+            let _ = write!(levels, " {node}: power-{node} watchdog");
+        }
+        let _ = writeln!(
+            site,
+            "primitive watchdog stonith:fence_watchdog\n{levels}\n\
+             property stonith-watchdog-timeout=25s fencing-watchdog-lease=true load-threshold=10000%"
+        );
+        std::fs::write(self.testbed.shared.join("site.crm"), site)?;
+        self.run("node1", "systole config apply --yes /lab/site.crm")?;
         self.until_whole()
     }
 
@@ -46,74 +66,28 @@ impl Cluster {
         self.testbed.run_within(STEP_TIMEOUT, node, script)
     }
 
-    /// Waits until all nodes are online with leases, and the service runs.
-    pub fn until_whole(&self) -> Result<()> {
-        leases::until_held(&self.testbed)?;
-        self.run("node1", "crm_resource --cleanup; crm_resource --wait")?;
-        let since = SystemTime::now();
-        wait::until("a write", STEP_TIMEOUT, || {
-            Ok(self.runs()?.last().is_some_and(|run| run.last_write > since))
-        })
-    }
-
-    /// Returns the runs of the service in their order. Fails if two overlap.
-    pub fn runs(&self) -> Result<Vec<Run>> {
-        let mut runs = Vec::new();
-        for file in std::fs::read_dir(self.testbed.shared.join("writes"))? {
-            let path = file?.path();
-            if path.extension().is_some_and(|it| it == "first") {
-                let first_write = path.metadata()?.modified()?;
-                let last = path.with_extension("").metadata().and_then(|it| it.modified());
-                let name = path.file_name().unwrap_or_default().to_string_lossy();
-                let node = name.split('.').next().unwrap_or_default().to_owned();
-                runs.push(Run { node, first_write, last_write: last.unwrap_or(first_write) });
-            }
+    /// Waits until all nodes are online and armed.
+    fn until_whole(&self) -> Result<()> {
+        until_online(&self.testbed)?;
+        for node in self.testbed.members() {
+            self.testbed.until_run(node, "cat /run/sbd.state", |state| state.contains(" armed "))?;
         }
-        runs.sort_by_key(|run| run.first_write);
-        ensure!(
-            runs.is_sorted_by(|a, b| a.last_write < b.first_write),
-            "the service has run twice: {runs:?}"
-        );
-        Ok(runs)
+        self.run("node1", "crm_resource --cleanup; crm_resource --wait").map(drop)
     }
 
-    pub fn server(&self) -> Result<String> {
-        Ok(self.runs()?.pop().context("the service has never run")?.node)
-    }
-
-    /// Waits for the service's next run after these many, and returns the time of its first write.
-    pub fn until_recovered(&self, runs: usize) -> Result<SystemTime> {
-        wait::until("recovery", STEP_TIMEOUT, || Ok(self.runs()?.len() > runs))?;
-        Ok(self.runs()?[runs].first_write)
-    }
-
-    /// Returns the time between the last write of the service's run before this one, and its first.
-    pub fn margin(&self, run: usize) -> Result<Duration> {
-        let runs = self.runs()?;
-        Ok(runs[run].first_write.duration_since(runs[run - 1].last_write)?)
-    }
-
-    pub fn silence_bmc(&self, node: &str) -> Result<()> {
-        leases::silence_bmc(&self.testbed, node)
-    }
-
-    /// Mends the network, the BMCs and the power of these nodes.
-    pub fn restore(&self, nodes: &[&str]) -> Result<()> {
-        self.testbed.ask(&Request::Heal)?;
-        nodes.iter().try_for_each(|node| leases::plug_in(&self.testbed, node))?;
-        self.until_whole()
-    }
-
-    /// Runs the steps, and fails if a node other than the `victims` has been reset meanwhile.
-    pub fn sparing_all_but<T>(&self, victims: &[&str], steps: impl FnOnce() -> Result<T>) -> Result<T> {
-        let healthy = self.testbed.members().iter().filter(|node| !victims.contains(&node.as_str()));
-        let lives = || -> Result<Vec<_>> {
-            let life = |node| Ok((node, self.run(node, "cat /proc/sys/kernel/random/boot_id")?));
-            healthy.clone().map(|node| life(node.as_str())).collect()
-        };
-        let (before, result, after) = (lives()?, steps()?, lives()?);
-        let reset = before.iter().zip(&after).find(|(before, after)| before != after);
-        ensure!(reset.is_none(), "the healthy {} was reset", reset.map_or("", |((node, _), _)| node));
+    /// Runs the steps while the victim's BMC is silent, and then brings that node back. Fails if another has been reset meanwhile.
+    pub fn without_bmc<T>(&self, steps: impl FnOnce() -> Result<T>) -> Result<T> {
+        let (before, marker) = (self.boots()?, self.testbed.shared.join(format!("dead-{VICTIM}")));
+        std::fs::write(&marker, "")?;
+        let result = steps()?;
+        std::fs::remove_file(marker)?;
+        self.testbed.ask(&Request::Boot(VICTIM.to_owned()))?;
+        self.until_whole()?;
+        ensure!(self.boots()? == before, "a healthy node was reset");
         Ok(result)
+    }
+
+    fn boots(&self) -> Result<Vec<String>> {
+        SURVIVORS.iter().map(|node| self.run(node, "cat /proc/sys/kernel/random/boot_id")).collect()
     }
 }
