@@ -42,7 +42,6 @@ impl Examiner {
             sbd: if self.has_sbd { self.sbd_timeouts().await } else { None },
             has_softdog: self.has_sbd && runtime::watchdog::is_softdog_configured(),
             has_virtual_watchdog: self.has_virtual_watchdog,
-            lease: runtime::sbd::leases(&runtime::sbd::files(&self.paths)).map(|report| report.own),
         }
     }
 

@@ -147,9 +147,6 @@ impl Effects<Fencer> for Machine {
                 Effect::Kill(_) => return,
                 Effect::Describe { agent } => Event::Described(describe(agents, &agent).await),
                 Effect::InspectSbd => Event::SbdInspected(runtime::sbd::state(&paths)),
-                Effect::InspectLeases => {
-                    Event::LeasesInspected(runtime::sbd::leases(&runtime::sbd::files(&paths)))
-                }
                 Effect::SaveWatchdogs(list) => Event::WatchdogsSaved(WatchdogFile::of(&paths).write(&list)),
             };
             if is_paced {

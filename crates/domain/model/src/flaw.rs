@@ -58,9 +58,6 @@ flaws! {
     CopiesIgnored, "copies-ignored", "only the DC's manager takes over a CIB that another has sent";
     ErrorExitsWell, "error-exits-well", "a controller that fails exits as if shut down on request";
     WatchdogWithoutEvidence, "watchdog-without-evidence", "a timeout counts as fencing although the target's SBD saw a clean stop";
-    LeaseFromAnswer, "lease-from-answer", "a lease counts from its confirmation instead of the request";
-    LeaseByMinority, "lease-by-minority", "a minority can confirm a lease";
-    LeaseForgotten, "lease-forgotten", "a restarted SBD takes the leases that it has confirmed for expired";
     RemoteSilenceIsHealth, "remote-silence-is-health", "the SBD of a remote node treats a silent connection as healthy";
     SbdForgetsPeers, "sbd-forgets-peers", "SBD forgets on reconnecting to Corosync that it has seen both nodes";
     StaleFencerConfig, "stale-fencer-config", "the fencer acts on a configuration older than the transition's";

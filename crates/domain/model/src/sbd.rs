@@ -2,6 +2,7 @@
 //! SBD's settings, and the formulas for its timeouts (rules F9 and F10).
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::time::Duration;
 
 /// The watchdog's timeout unless it is configured, see sbd(8).
@@ -17,69 +18,53 @@ pub const fn reset_within_s(watchdog_s: u32, uncertainty_s: u32) -> u32 {
     watchdog_s.saturating_add(uncertainty_s).saturating_add(REACTION_S)
 }
 
-/// The transient node attribute with [`LeaseTimes::wait`] in milliseconds, while the node holds a lease.
-pub const LEASE_ATTRIBUTE: &str = "#watchdog-lease";
-
-/// The transient node attribute at which an idle node with a lease lets its watchdog fire.
+/// The transient node attribute at which an idle node lets its watchdog fire.
 pub const TEST_ATTRIBUTE: &str = "#watchdog-test";
 
-/// Returns for how long a watchdog is left unfed in that test. One that has not fired by then is taken for broken.
-pub fn test_duration(watchdog: Duration) -> Duration {
-    2 * watchdog + Duration::from_secs(2)
-}
+/// The private node attribute with the [`WatchdogTest`] that is in progress.
+pub const TEST_PROGRESS_ATTRIBUTE: &str = "#watchdog-unfed";
 
-/// The times of a node's lease (rule F10).
+/// A sign of life of a node whose watchdog is being tested.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct LeaseTimes {
-    /// The time between two requests for a confirmation.
-    pub interval: Duration,
-    /// The time from a confirmed request to the node's reset.
-    pub term: Duration,
+pub struct WatchdogTest {
+    /// The time since the last feeding.
+    pub unfed_ms: u32,
+    /// The timeout that the driver reports.
+    pub timeout_ms: u32,
 }
 
-impl LeaseTimes {
-    /// Limits the traffic of a tuned ring.
-    pub const INTERVAL_MIN: Duration = Duration::from_millis(100);
-    /// Twice the interval adds to the recovery time.
-    const INTERVAL_MAX: Duration = Duration::from_millis(250);
-    /// The time for Corosync's recovery and synchronization after it has agreed on a ring.
-    const RING_MARGIN: Duration = Duration::from_millis(500);
+impl WatchdogTest {
+    /// The time between two signs of life, and so the precision of the result.
+    pub const INTERVAL: Duration = Duration::from_millis(100);
     /// How late a watchdog may fire. Intel's TCO timer counts in ticks of 0.6 s (`seconds_to_ticks` in Linux's `iTCO_wdt.c`).
-    pub const WATCHDOG_MARGIN: Duration = Duration::from_millis(700);
+    const MARGIN_MS: u32 = 700;
 
-    /// `detection` is the sum of Corosync's `token`, `consensus` and `join`, for which the loss of another node stops all messages.
-    pub fn new(detection: Duration, watchdog: Duration) -> LeaseTimes {
-        let interval = (detection / 8).clamp(Self::INTERVAL_MIN, Self::INTERVAL_MAX);
-        // Before a stall, the last confirmed request is two intervals old and the last feeding one. A new confirmation takes another.
-        LeaseTimes { interval, term: Self::longest_stall(detection).max(watchdog) + 4 * interval }
+    pub fn is_late(self) -> bool {
+        self.unfed_ms > self.timeout_ms.saturating_add(Self::MARGIN_MS)
     }
 
-    /// Returns the stall that a lease outlasts: two losses in a row. A watchdog timeout up to this adds nothing to the term.
-    pub fn longest_stall(detection: Duration) -> Duration {
-        2 * detection + Self::RING_MARGIN
+    /// Whether the watchdog is taken for broken, and fed again.
+    pub fn is_given_up(self) -> bool {
+        self.unfed_ms >= self.timeout_ms.saturating_mul(2).saturating_add(2000)
     }
 
-    /// Returns the time after which a term that another node has counted must have ended in its reset. No clock gains more than a
-    /// ninth on another: chrony slews by a twelfth at most (`maxslewrate` in chrony.conf(5)).
-    pub fn expiry(term: Duration) -> Duration {
-        term + term / 9 + Self::WATCHDOG_MARGIN
-    }
-
-    /// Returns a time that certainly has passed on the local clock while `span` has on another.
-    pub fn at_least(span: Duration) -> Duration {
-        span - span / 10
-    }
-
-    /// Returns the longest time from a node's failure until the others know that it was reset.
-    pub fn wait(self) -> Duration {
-        Self::expiry(self.term) + 2 * self.interval
+    /// Parses what `Display` writes.
+    pub fn parse(text: &str) -> Option<WatchdogTest> {
+        let (unfed_ms, timeout_ms) = text.split_once('/')?;
+        Some(WatchdogTest { unfed_ms: unfed_ms.parse().ok()?, timeout_ms: timeout_ms.parse().ok()? })
     }
 }
 
-/// Returns for how long SBD bears with unhealthy daemons. The lease lets a user shorten the watchdog's timeout below what an election
-/// or a respawn needs.
-pub fn patience_s(watchdog_s: u32, has_lease: bool) -> u32 {
-    if has_lease { watchdog_s.max(WATCHDOG_DEFAULT_S) } else { watchdog_s }
+impl fmt::Display for WatchdogTest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.unfed_ms, self.timeout_ms)
+    }
+}
+
+/// Returns for how long SBD bears with unhealthy daemons (rule F10). With `fencing-watchdog-lease`, the watchdog's timeout may be
+/// shorter than an election or a respawn.
+pub fn patience_s(watchdog_s: u32, uses_leases: bool) -> u32 {
+    if uses_leases { watchdog_s.max(WATCHDOG_DEFAULT_S) } else { watchdog_s }
 }
 
 /// Parses the `NAME="value"` lines of a settings file, and ignores all others.

@@ -25,6 +25,3 @@ pub const NODE_LIST_PROBLEM: &str = "#node-list-problem";
 
 /// The node is a virtual machine, whose watchdog stands still while it is paused.
 pub const HYPERVISOR_PROBLEM: &str = "#hypervisor-problem";
-
-/// The node cannot hold the lease that the configuration asks for.
-pub const LEASE_PROBLEM: &str = "#lease-problem";

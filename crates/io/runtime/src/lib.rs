@@ -35,7 +35,7 @@ pub mod watchdog;
 pub use burst::Burst;
 pub use command_line::{answer, command_line, flag};
 pub use core_clock::CoreClock;
-pub use detection::{DEFAULT_SYNC_TIMEOUT_MS, Pauses, detection_time, quorum_uncertainty, ring_change_time};
+pub use detection::{DEFAULT_SYNC_TIMEOUT_MS, Pauses, detection_time, quorum_uncertainty};
 pub use environment::{Clock, Environment, LogOptions, Paths};
 pub use log::Log;
 pub use off_loop::{off_loop, off_loop_watched};

@@ -3,7 +3,7 @@
 
 use crate::Paths;
 use compat::{Host, RunningSbd, SbdFiles};
-use messages::fencer::{LeaseReport, SbdState};
+use messages::fencer::SbdState;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -49,18 +49,6 @@ pub fn header_timeouts_s(files: &SbdFiles) -> Option<(u32, u32)> {
     let text = std::fs::read_to_string(header_file(&files.state_file())).ok()?;
     let (watchdog, msgwait) = text.trim().split_once(' ')?;
     Some((watchdog.parse().ok()?, msgwait.parse().ok()?))
-}
-
-/// The file in which our SBD publishes its process ID and its [`LeaseReport`], separated by a space.
-pub fn lease_file(state_file: &Path) -> PathBuf {
-    state_file.with_extension("lease")
-}
-
-/// Returns that report; `None` unless the SBD that has written it still runs.
-pub fn leases(files: &SbdFiles) -> Option<LeaseReport> {
-    let text = std::fs::read_to_string(lease_file(&files.state_file())).ok()?;
-    let (pid, report) = text.split_once(' ')?;
-    LeaseReport::parse(report).filter(|_| pid.parse().is_ok_and(|pid| files.is_sbd(pid)))
 }
 
 /// Derives the state from the variables of `/etc/default/sbd`, with the defaults of sbd(8).

@@ -66,10 +66,7 @@ fn search_for(flaw: Flaw) -> Option<&'static str> {
         | MergesAfterReturn
         | RingOutranksEpoch
         | CyclicRank
-        | MutualLoss
-        | LeaseFromAnswer
-        | LeaseByMinority
-        | LeaseForgotten => return None,
+        | MutualLoss => return None,
         _ => "--topology plain",
     })
 }

@@ -49,8 +49,6 @@ pub(super) struct Options {
     pub has_pending_timeout: bool,
     /// `fencing-watchdog-timeout`, if it enables watchdog fencing.
     pub watchdog_timeout: Option<String>,
-    /// See [`scheduler::Cluster::uses_leases`].
-    pub uses_leases: bool,
     /// The section as it was read. Updates need its IDs.
     pub crm_config: Option<Element>,
 }
@@ -127,7 +125,6 @@ impl Options {
             has_pending_timeout: cluster.options.node_pending_timeout_ms > 0,
             enable_acl: option::ENABLE_ACL.get(&cluster.options),
             watchdog_timeout: cluster.watchdog_timeout().map(str::to_owned),
-            uses_leases: cluster.uses_leases(),
             crm_config: crm_config.cloned(),
         }
     }

@@ -110,22 +110,16 @@ fn softdog_is_reported() {
 }
 
 #[test]
-fn a_lease_is_reported_only_while_its_option_is_on() {
-    use messages::fencer::OwnLease::{Held, SmallQuorum};
-    for (option, lease, expected) in [
-        ("true", Held { wait_ms: 7_500 }, vec!["#hypervisor-problem", "#watchdog-lease"]),
-        ("true", SmallQuorum, vec!["#hypervisor-problem", "#lease-problem"]),
-        ("false", SmallQuorum, vec!["#hypervisor-problem"]),
-    ] {
-        let mut world = idle_cluster();
-        world.modify("crm_config", &format!(
-            "<crm_config><cluster_property_set id='s'><nvpair id='l' name='fencing-watchdog-lease' value='{option}'/>\
-             <nvpair id='w' name='stonith-watchdog-timeout' value='20s'/></cluster_property_set></crm_config>"
-        ));
-        world.run_for(Duration::from_secs(1));
-        world.attributes.clear();
-        let checkup = Checkup { has_virtual_watchdog: true, lease: Some(lease), ..Checkup::default() };
-        world.input(1, Input::Done { effect: EffectId(0), event: Event::Checkup(checkup) });
-        assert_eq!(Vec::from_iter(world.attributes.iter().map(|(_, name, _)| name)), expected);
-    }
+fn a_virtual_watchdog_is_reported_where_nodes_are_fenced_by_it() {
+    let mut world = idle_cluster();
+    world.modify(
+        "crm_config",
+        "<crm_config><cluster_property_set id='s'><nvpair id='w' name='stonith-watchdog-timeout' value='20s'/>\
+         </cluster_property_set></crm_config>",
+    );
+    world.run_for(Duration::from_secs(1));
+    world.attributes.clear();
+    let checkup = Checkup { has_virtual_watchdog: true, ..Checkup::default() };
+    world.input(1, Input::Done { effect: EffectId(0), event: Event::Checkup(checkup) });
+    assert!(matches!(&world.attributes[..], [(_, name, _)] if name == "#hypervisor-problem"));
 }

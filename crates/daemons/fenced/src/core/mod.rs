@@ -37,7 +37,7 @@ use fencing_topology::Topology;
 use io::{Io, Purpose};
 use messages::core::{Core, EffectId, Input, Level, Output, Service};
 use messages::execd::Parameters;
-use messages::fencer::{ActionResult, Announcement, LeaseReport, SbdState};
+use messages::fencer::{ActionResult, Announcement, SbdState};
 use model::{ExecStatus, ExitCode, Instant, MachineState, Now};
 use nodes::Nodes;
 use rehearsal::Rehearsals;
@@ -65,8 +65,6 @@ pub enum Effect {
     Describe { agent: String },
     /// Read the state of the local SBD. One [`Event::SbdInspected`] follows.
     InspectSbd,
-    /// Read what the local SBD knows of the leases. One [`Event::LeasesInspected`] follows.
-    InspectLeases,
     /// Replace the saved watchdog announcements, durably. One [`Event::WatchdogsSaved`] follows.
     SaveWatchdogs(Element),
 }
@@ -102,8 +100,6 @@ pub enum Event {
     Described(Result<Capabilities, String>),
     /// The state of the local SBD.
     SbdInspected(SbdState),
-    /// `None` if the local SBD takes no part in leases.
-    LeasesInspected(Option<LeaseReport>),
     /// The announcements are on disk, or could not be written.
     WatchdogsSaved(Result<(), String>),
 }
@@ -224,9 +220,6 @@ impl Fencer {
                 self.runner().agent_described(&agent, described);
             }
             (Some(Purpose::Watchdog), Event::SbdInspected(state)) => self.announcer().sbd_inspected(state),
-            (Some(Purpose::Watchdog), Event::LeasesInspected(report)) => {
-                self.coordinator().leases_inspected(report)
-            }
             (Some(Purpose::Watchdog), Event::WatchdogsSaved(result)) => {
                 self.announcer().evidence_saved(result)
             }
@@ -248,7 +241,6 @@ impl Fencer {
                 self.proceed(admitted);
             }
             Timer::InspectSbd => self.announcer().inspect_sbd(),
-            Timer::InspectLeases => self.io.start_effect(Purpose::Watchdog, Effect::InspectLeases),
             Timer::Bulletin(peer) => self.announcer().bulletin_timed_out(&peer),
             Timer::Withdrawal => self.announcer().withdrawal_timed_out(),
         }

@@ -27,8 +27,6 @@ pub(super) enum Timer {
     Admission(u64),
     /// The local SBD's state is read again.
     InspectSbd,
-    /// The leases are read again, because an operation may end with one.
-    InspectLeases,
     /// A peer that has joined should have sent a bulletin.
     Bulletin(NodeName),
     /// The fencer's stop has waited too long for the CIB or for receipts.
@@ -45,7 +43,7 @@ pub(super) enum Deadline {
     Peer,
     /// The target's watchdog must have fired.
     Watchdog,
-    /// The same, counted beside the devices from the target's loss (rule F11).
+    /// The same, counted beside the devices from the target's loss (rule F10).
     WatchdogBeside,
     /// The operation has taken too long.
     Total,

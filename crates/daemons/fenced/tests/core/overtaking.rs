@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Rule F11: a lost node's watchdog counts beside its devices.
+//! Rules F10 and F11: the wait for a lost node's watchdog runs beside its devices, and only the node's return overtakes them.
 
 use crate::world::{World, device, failed};
 use messages::core::ClientId;
-use messages::fencer::{ActionResult, LeaseReport, SbdState};
+use messages::fencer::{ActionResult, SbdState};
+use model::ExecStatus;
 
 const ARMED: SbdState = SbdState::Armed { timeout_s: 5 };
 const OK: Option<ActionResult> = Some(ActionResult::ok());
@@ -41,11 +42,6 @@ impl Fencing {
         Fencing { world, client, call }
     }
 
-    fn expire_in(&mut self, ring: u64) {
-        self.world.machine("n1").leases =
-            Some(LeaseReport { ring, expired: vec![3], ..LeaseReport::default() });
-    }
-
     fn answer_after(&mut self, ms: u64) -> Option<ActionResult> {
         self.world.pass(ms);
         self.world.answer("n1", self.client, self.call)
@@ -57,12 +53,18 @@ impl Fencing {
 }
 
 #[test]
-fn an_expired_lease_decides_before_a_silent_device() {
-    for levels in [&["a", "watchdog"][..], &["watchdog"], &[]] {
-        let mut fencing = Fencing::new(cluster(true, levels), "reboot");
-        assert_eq!(fencing.answer_after(0), None);
-        fencing.expire_in(0);
-        assert_eq!(fencing.answer_after(50), OK, "{levels:?}: {:#?}", fencing.world.log);
+fn the_wait_runs_beside_the_devices_and_counts_once_they_have_failed() {
+    for (levels, takes_ms, done_ms) in [
+        (&["a", "watchdog"][..], 15_000, 15_000),
+        (&["a", "watchdog"], 5_000, 12_000),
+        (&["a", "b", "watchdog"], 15_000, 30_000),
+        (&["watchdog", "a"], 15_000, 12_000),
+    ] {
+        let mut world = cluster(true, levels);
+        world.agents = Box::new(move |_, _| (takes_ms, failed("no answer")));
+        let mut fencing = Fencing::new(world, "reboot");
+        let answers = (fencing.answer_after(done_ms - 3_100), fencing.answer_after(200));
+        assert_eq!(answers, (None, OK), "{levels:?}: {:#?}", fencing.world.log);
         fencing.world.pass(200_000);
         assert_eq!(fencing.world.notices("n1", fencing.client).len(), 1, "{levels:?}");
         assert_eq!(fencing.world.history("n1", fencing.client)[0].delegate.as_deref(), Some("n3"));
@@ -70,9 +72,35 @@ fn an_expired_lease_decides_before_a_silent_device() {
 }
 
 #[test]
-fn without_a_lease_the_usual_wait_runs_beside_the_device() {
+fn without_levels_the_watchdog_follows_the_last_device() {
+    for result in [failed("no answer"), ActionResult::not_done(ExecStatus::Timeout, "no answer")] {
+        let mut world = cluster(true, &[]);
+        world.agents = Box::new(move |_, run| (u64::from(run.timeout_s) * 900, result.clone()));
+        let mut fencing = Fencing::new(world, "reboot");
+        assert_eq!(fencing.answer_after(20_000), None);
+        assert_eq!(fencing.answer_after(1_000_000), OK, "{:#?}", fencing.world.log);
+    }
+}
+
+#[test]
+fn a_slow_device_is_not_overtaken() {
+    for (levels, action) in [(&["a", "watchdog"][..], "reboot"), (&["a", "watchdog"], "off"), (&[], "reboot")]
+    {
+        let mut world = cluster(true, levels);
+        world.agents = Box::new(|_, _| (18_000, ActionResult::ok()));
+        let mut fencing = Fencing::new(world, action);
+        assert_eq!((fencing.answer_after(14_900), fencing.answer_after(200)), (None, OK), "{levels:?}");
+        assert_ne!(fencing.world.history("n1", fencing.client)[0].delegate.as_deref(), Some("n3"));
+    }
+}
+
+#[test]
+fn a_loss_of_quorum_discards_a_wait_that_has_ended() {
     let mut fencing = Fencing::new(cluster(true, &["a", "watchdog"]), "reboot");
-    assert_eq!((fencing.answer_after(8_900), fencing.answer_after(200)), (None, OK));
+    fencing.world.pass(10_000);
+    fencing.world.set_cut("n1", true);
+    fencing.world.set_cut("n1", false);
+    assert_ne!(fencing.answer_after(11_000), OK, "{:#?}", fencing.world.log);
 }
 
 #[test]
@@ -85,83 +113,45 @@ fn a_faster_device_wins() {
 }
 
 #[test]
-fn the_devices_decide_where_the_watchdog_may_not_overtake_them() {
-    let with = |change: fn(&mut World)| {
-        let mut world = cluster(true, &["a", "watchdog"]);
-        change(&mut world);
-        world
-    };
+fn the_end_of_the_devices_is_not_enough_where_the_wait_may_not_run_beside_them() {
+    let mut unarmed = cluster(true, &["a", "watchdog"]);
+    unarmed.machine("n3").sbd = Some(SbdState::NoWatchdog);
     let cases = [
         ("the option is off", cluster(false, &["a", "watchdog"])),
         ("the watchdog is no level", cluster(true, &["a"])),
         ("the watchdog is half a level", cluster(true, &["a", "watchdog,b"])),
-        ("a peer would not kill its agent", with(|world| world.machine("n2").is_legacy = true)),
-        ("the target is not armed", with(|world| world.machine("n3").sbd = Some(SbdState::NoWatchdog))),
+        ("the target is not armed", unarmed),
     ];
     for (case, world) in cases {
-        let mut fencing = Fencing::new(world, "reboot");
-        fencing.expire_in(0);
-        assert_eq!(fencing.answer_after(11_000), None, "{case}");
+        assert_ne!(Fencing::new(world, "reboot").answer_after(20_000), OK, "{case}");
     }
 }
 
 #[test]
-fn a_report_from_another_ring_or_without_quorum_is_no_evidence() {
-    let mut fencing = Fencing::new(cluster(true, &["watchdog"]), "reboot");
-    fencing.expire_in(4);
+fn a_return_overtakes_no_device_if_a_peer_would_not_kill_its_agent() {
+    let mut world = cluster(true, &["a", "watchdog"]);
+    world.machine("n2").is_legacy = true;
+    let mut fencing = Fencing::new(world, "reboot");
+    fencing.world.machine("n3").boot = 1;
+    fencing.world.join("n3");
     assert_eq!(fencing.answer_after(1_000), None);
-    fencing.world.set_cut("n1", true);
-    fencing.expire_in(0);
-    assert_eq!(fencing.answer_after(1_000), None);
-}
-
-#[test]
-fn an_overtaken_reboot_finishes_its_level_and_an_off_all_levels() {
-    for (action, levels, expected) in [
-        ("reboot", &["a,b", "watchdog"][..], &["off a", "off b", "on a", "on b"][..]),
-        ("reboot", &["b", "a", "watchdog"], &["reboot b"]),
-        ("off", &["b", "a", "watchdog"], &["off b", "off a"]),
-    ] {
-        let mut world = cluster(true, levels);
-        let is_broken = levels[0] == "b";
-        world.agents = Box::new(move |_, run| {
-            (15_000, if is_broken && run.device == "b" { failed("no answer") } else { ActionResult::ok() })
-        });
-        let mut fencing = Fencing::new(world, action);
-        fencing.expire_in(0);
-        assert!(fencing.answer_after(50).is_some_and(|result| result.is_ok()));
-        fencing.world.pass(200_000);
-        assert_eq!(fencing.actions(), expected, "{:#?}", fencing.world.log);
-    }
 }
 
 #[test]
 fn no_device_takes_down_a_target_that_has_returned() {
     for (action, levels, expected) in [
         ("reboot", &["a", "watchdog"][..], &["reboot a"][..]),
-        ("off", &["a", "b", "watchdog"], &["off a"]),
         ("reboot", &["a,b", "watchdog"], &["off a", "on a", "on b"]),
     ] {
         let mut world = cluster(true, levels);
         world.agents = Box::new(|_, _| (15_000, ActionResult::ok()));
         let mut fencing = Fencing::new(world, action);
-        fencing.expire_in(0);
         fencing.world.pass(1_000);
         fencing.world.join("n3");
         assert_eq!(fencing.world.killed.len(), 1, "{levels:?}");
         fencing.world.pass(200_000);
         assert_eq!(fencing.actions(), expected, "{:#?}", fencing.world.log);
     }
-}
-
-#[test]
-fn a_fencer_that_loses_quorum_kills_its_overtaken_agent() {
-    let mut fencing = Fencing::new(cluster(true, &["a", "watchdog"]), "reboot");
-    fencing.expire_in(0);
-    fencing.world.pass(1_000);
-    let delegate = fencing.world.runs[0].1.clone();
-    fencing.world.set_cut(&delegate, true);
-    assert_eq!(fencing.world.killed, [delegate]);
 }
 
 #[test]
@@ -174,22 +164,6 @@ fn a_target_that_is_back_is_spared_and_counts_as_reset_only_with_another_boot() 
             (fencing.answer_after(0).map(|result| result.is_ok()), fencing.world.killed.len()),
             (is_done, is_done.is_some().into()),
             "{action}"
-        );
-    }
-}
-
-#[test]
-fn a_lease_counts_for_a_member_only_if_that_was_absent_and_has_no_fencer() {
-    for was_absent in [true, false] {
-        let mut world = cluster(true, &["a", "watchdog"]);
-        world.machine("n3").is_member = !was_absent;
-        let mut fencing = Fencing::new(world, "reboot");
-        fencing.world.machine("n3").is_member = true;
-        fencing.world.set_cut("n3", false);
-        fencing.expire_in(0);
-        assert_eq!(
-            (fencing.answer_after(50) == OK, fencing.world.killed.len()),
-            (was_absent, was_absent.into())
         );
     }
 }

@@ -6,8 +6,8 @@ use fenced::core::{Capabilities, Config, Effect, Event, Fencer, Run};
 use messages::cib;
 use messages::core::{ClientId, ClusterNode, Core, Credentials, Input, Member, Membership, Output, Service};
 use messages::fencer::{
-    ActionResult, Announcement, Command, Event as News, Fence, FenceNotice, HistoryEntry, LeaseReport, Reply,
-    Request, SbdState, SupportFlags, Topic, history_from_xml, options,
+    ActionResult, Announcement, Command, Event as News, Fence, FenceNotice, HistoryEntry, Reply, Request,
+    SbdState, SupportFlags, Topic, history_from_xml, options,
 };
 use model::{ExitCode, Instant, LegacyRc, Now, WallTime};
 use std::collections::BTreeMap;
@@ -30,7 +30,6 @@ pub struct Node {
 pub struct Machine {
     /// The state of its SBD, if that runs. `SBD_WATCHDOG_TIMEOUT` is five seconds.
     pub sbd: Option<SbdState>,
-    pub leases: Option<LeaseReport>,
     pub boot: u64,
     /// Whether its Corosync runs without a fencer.
     pub is_member: bool,
@@ -311,10 +310,6 @@ impl World {
             }
             Output::Effect { id: effect, effect: Effect::InspectSbd } => {
                 let event = Event::SbdInspected(self.machine(name).sbd.unwrap_or(SbdState::Absent));
-                self.soon(0, name, Input::Done { effect, event });
-            }
-            Output::Effect { id: effect, effect: Effect::InspectLeases } => {
-                let event = Event::LeasesInspected(self.machine(name).leases.clone());
                 self.soon(0, name, Input::Done { effect, event });
             }
             Output::Effect { effect: Effect::Kill(run), .. } => {

@@ -2,16 +2,16 @@
 //! The inquisitor's process: passes the servants' reports to the state machine, and performs its actions.
 
 use super::pid_file::{self, PidFile};
-use super::{DOWN, UP, lease, reporter};
+use super::{DOWN, UP, reporter, test_progress};
 use crate::core::disk::Timeouts;
 use crate::core::inquisitor::{Action, Event, Inquisitor, InquisitorConfig, PanicAction, Subject};
-use crate::core::lease::Beacon;
 use crate::role::Role;
 use crate::watchdog::Watchdog;
 use crate::workers::{self, Outcome};
 use crate::{Context, machine};
 use messages::fencer::SbdState;
 use model::Level;
+use model::sbd::WatchdogTest;
 use nix::sys::signal::{SigSet, Signal, kill};
 use nix::unistd::Pid;
 use std::io::Write as _;
@@ -20,7 +20,6 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::time::{Duration, Instant};
-use tokio::sync::mpsc::UnboundedSender;
 
 /// The wait for killed servants at exit. A servant in uninterruptible I/O is abandoned.
 const SERVANT_EXIT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -31,8 +30,8 @@ struct Process {
     /// The servants' PIDs; `None` for one that is not running.
     servants: Vec<Option<Pid>>,
     events: Sender<Event>,
-    /// `None` until the lease's group is joined.
-    beacons: Option<UnboundedSender<Beacon>>,
+    /// `None` until the first test of the watchdog.
+    test_progress: Option<Sender<WatchdogTest>>,
     watchdog: Option<Watchdog>,
     pid_file: Option<PidFile>,
     is_up: bool,
@@ -67,8 +66,17 @@ pub fn run(mut context: Context) -> bool {
     listen(signals, events.clone());
     let subjects = InquisitorConfig::of(&context.settings).subjects;
     let servants = vec![None; subjects.len()];
-    Process { context, subjects, servants, events, beacons: None, watchdog: None, pid_file, is_up: false }
-        .watch(&incoming)
+    Process {
+        context,
+        subjects,
+        servants,
+        events,
+        test_progress: None,
+        watchdog: None,
+        pid_file,
+        is_up: false,
+    }
+    .watch(&incoming)
 }
 
 /// Lets the controller and `systole tune` check the timeouts without reading a disk. Without disks, the line is empty.
@@ -140,11 +148,11 @@ impl Process {
         let settings = &self.context.settings;
         let every = Duration::from_secs(settings.timeouts.every.into());
         let terms = InquisitorConfig::of(settings);
-        // A lease goes with timeouts as short as the loop.
+        // The watchdog's timeout may be as short as the loop.
         let every = every.min(terms.watchdog / 4);
         let clock = runtime::Clock::default();
-        let mut core = Inquisitor::new(terms, clock.now().instant, uuid::Uuid::new_v4().as_u64_pair().1 >> 2);
-        let (mut event, mut published, mut leases) = (Event::Tick, None, None);
+        let mut core = Inquisitor::new(terms, clock.now().instant);
+        let (mut event, mut published) = (Event::Tick, None);
         loop {
             let mut follows = None;
             for order in core.handle(clock.now().instant, event) {
@@ -154,11 +162,7 @@ impl Process {
                         self.start(servant, is_first, was_formed)
                     }
                     Action::Feed => self.feed(),
-                    Action::JoinLeases => {
-                        self.beacons = Some(lease::start(self.context.clone(), self.events.clone()))
-                    }
-                    // Without the thread, no confirmation arrives either.
-                    Action::Send(beacon) => _ = self.beacons.as_ref().map(|beacons| beacons.send(beacon)),
+                    Action::ReportTest(test) => self.report_test(test),
                     Action::Arm if self.arm() => {
                         let timeout_s = self.watchdog.as_ref().and_then(Watchdog::timeout_s);
                         follows = timeout_s.map(|it| Event::WatchdogTimeout(Duration::from_secs(it.into())));
@@ -172,11 +176,7 @@ impl Process {
             if follows.is_none() && published.replace(state) != Some(state) {
                 self.publish(state);
             }
-            if let Some(report) = core.leases().filter(|report| leases.as_ref() != Some(report)) {
-                self.write(&runtime::sbd::lease_file(&self.context.state_file), &report);
-                leases = Some(report);
-            }
-            let wait = core.next_timeout().map_or(every, |at| every.min(at.since(clock.now().instant)));
+            let wait = if core.is_testing() { WatchdogTest::INTERVAL } else { every };
             event = match follows {
                 Some(event) => event,
                 None => match incoming.recv_timeout(wait) {
@@ -200,12 +200,16 @@ impl Process {
 
     /// Writes the state for the fencer, or the executor of a remote node, to announce.
     fn publish(&self, state: SbdState) {
-        self.write(&self.context.state_file, &state);
+        let path = &self.context.state_file;
+        if let Err(error) = pid_file::replace(path, &format!("{} {state}", std::process::id())) {
+            self.log(Level::Error, &format!("Cannot write {}: {error}", path.display()));
+        }
     }
 
-    fn write(&self, path: &Path, value: &dyn std::fmt::Display) {
-        if let Err(error) = pid_file::replace(path, &format!("{} {value}", std::process::id())) {
-            self.log(Level::Error, &format!("Cannot write {}: {error}", path.display()));
+    fn report_test(&mut self, test: WatchdogTest) {
+        let queue = self.test_progress.get_or_insert_with(|| test_progress::start(self.context.clone()));
+        if queue.send(test).is_err() {
+            self.log(Level::Error, "Cannot report the progress of the watchdog's test");
         }
     }
 

@@ -4,10 +4,10 @@
 pub mod cluster;
 pub mod disk;
 pub mod inquisitor;
-mod lease;
 pub mod pacemaker;
 pub mod pid_file;
 pub mod reporter;
+mod test_progress;
 
 use crate::Context;
 use crate::role::Role;

@@ -114,7 +114,7 @@ impl<'c> Reporter<'c> {
         self.send(if has_resources { ACTIVE } else { IDLE });
     }
 
-    /// Reports whether the CIB turns leases on.
+    /// Reports whether the CIB has `fencing-watchdog-lease` on.
     pub fn uses_leases(&self, uses_leases: bool) {
         self.send(if uses_leases { LEASES_ON } else { LEASES_OFF });
     }

@@ -3,8 +3,8 @@
 
 use super::{Drill, Finding, Readiness, day};
 use crate::lint::{self, Severity};
+use crate::plugs;
 use crate::rehearse::{self, Device, Outcome, Step, TargetPlan, Trial, WATCHDOG};
-use crate::{leases, plugs};
 use model::lenient::parse_interval;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,7 +35,7 @@ pub(super) fn judge(drill: &Drill<'_>, target: &str, lost: &[&str]) -> Result<u6
         ));
     };
     let is_dead = |device: &Device| lost.contains(&target) && plugs::is_on_board(&device.agent);
-    let watchdog_ms = watchdog_beside_ms(drill, &plan);
+    let waits_beside = cluster.uses_leases() && plan.is_for_cluster_node(cluster);
     // Each level before the one that works has to time out first.
     let dead = plan.steps.iter().map_while(|step| step.devices.iter().find(|it| is_dead(it)));
     let in_vain_ms: u64 = dead.map(|it| lint::fencing_timeout_ms(&cluster.cib, cluster.now, &it.id)).sum();
@@ -58,8 +58,13 @@ pub(super) fn judge(drill: &Drill<'_>, target: &str, lost: &[&str]) -> Result<u6
         let problems = rehearse::evaluate(&cluster.cib, cluster.now, &alone, &trials, &tests.addresses);
         match problems.into_iter().find(|problem| problem.severity == Severity::Danger) {
             None => {
-                let in_turn_ms = in_vain_ms.saturating_add(duration_ms(drill, &step, &trials));
-                return Ok(watchdog_ms.map_or(in_turn_ms, |ms| ms.min(in_turn_ms)));
+                let own_ms = duration_ms(drill, &step, &trials);
+                let is_beside = waits_beside && step.is_watchdog();
+                return Ok(if is_beside {
+                    in_vain_ms.max(own_ms)
+                } else {
+                    in_vain_ms.saturating_add(own_ms)
+                });
             }
             Some(problem) if tests.silent.is_empty() && obstacle.readiness != Readiness::NotReady => {
                 obstacle = Finding::not_ready(
@@ -71,17 +76,6 @@ pub(super) fn judge(drill: &Drill<'_>, target: &str, lost: &[&str]) -> Result<u6
         }
     }
     Err(obstacle)
-}
-
-/// Returns the time from the detection of a node's loss after which its watchdog overtakes its devices, if it does.
-fn watchdog_beside_ms(drill: &Drill<'_>, plan: &TargetPlan) -> Option<u64> {
-    let cluster = drill.cluster;
-    let counts =
-        cluster.uses_leases() && plan.has_watchdog() && leases::is_cluster_node(cluster, &plan.target);
-    let node = cluster.node(cluster.node_named(&plan.target).filter(|_| counts)?);
-    let detection_ms = drill.evidence.ring.as_ref().map_or(0, |ring| ring.detection_ms);
-    let by_lease = leases::wait_ms(cluster, node).map(|ms| ms.saturating_sub(detection_ms));
-    by_lease.into_iter().chain(cluster.watchdog_timeout().and_then(parse_interval).map(|it| it.as_ms())).min()
 }
 
 /// Notes what the history shows of each device's real use for a node. A device can answer queries and yet switch nothing.

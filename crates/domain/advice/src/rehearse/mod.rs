@@ -42,6 +42,12 @@ impl TargetPlan {
     pub fn has_watchdog(&self) -> bool {
         self.steps.iter().any(Step::is_watchdog)
     }
+
+    pub fn is_for_cluster_node(&self, cluster: &scheduler::Cluster) -> bool {
+        cluster
+            .node_named(&self.target)
+            .is_some_and(|id| cluster.node(id).kind == scheduler::NodeKind::Cluster)
+    }
 }
 
 impl Step {

@@ -596,8 +596,8 @@ pub const FENCING_WATCHDOG_LEASE: Key<bool> = Key::new(
     Reader::Controller,
     "fencing-watchdog-lease",
     Kind::Boolean,
-    "Whether a lost node counts as fenced when its watchdog must have fired, without a wait for its fence \
-     devices (needs fencing-watchdog-timeout)",
+    "Whether the wait for a lost node's watchdog runs while its fence devices are tried, instead of after \
+     they have failed (needs fencing-watchdog-timeout)",
 )
 .default("false");
 

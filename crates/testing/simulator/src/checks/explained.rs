@@ -205,10 +205,6 @@ impl Causes {
             {
                 open.anything = true;
             }
-            // The leases that need this node's vote cannot be renewed in time; see "Limits" in `docs/leases.md`.
-            Fault::Lag(_, lag) if self.topology.has(Feature::Lease) && *lag > Duration::from_secs(1) => {
-                open.failed.extend(self.nodes.iter().cloned())
-            }
             // Votes and quorum devices can let either side lose, unless one node is cut off from several.
             Fault::Split(nodes) if nodes.len() > 1 => open.failed.extend(self.nodes.iter().cloned()),
             Fault::Split(nodes) => open.failed.extend(nodes.iter().cloned()),

@@ -37,7 +37,7 @@ pub enum Choice {
     All,
     /// The feature `life`, with any kind of quorum.
     Life,
-    /// Those of `All`, with leases.
+    /// Those of `All`, with watchdogs and `fencing-watchdog-lease`.
     Leases,
     /// The same topology for all seeds.
     Fixed(Topology),

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Virtual time and event delivery. Submodules handle daemon `outputs`, IPC `connections`, whole `nodes`, pacemakerd
-//! (`supervisor`), Corosync (`membership`), remote `links`, `sbd` and its `leases`.
+//! (`supervisor`), Corosync (`membership`), remote `links` and `sbd`.
 
 mod clock;
 mod connections;
-mod leases;
 mod links;
 mod membership;
 mod nodes;

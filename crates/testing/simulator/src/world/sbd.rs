@@ -4,7 +4,6 @@
 //! The Pacemaker servant is an IPC client of the node's daemons. It queries the CIB instead of applying patches, which gives it
 //! the same CIB for less work.
 
-use super::leases::{self, LeaseLink};
 use super::{Caller, Delivery, IPC_DELAY, Place, World};
 use crate::topology::Feature;
 use ::sbd::core::health::{Health, QuorumSettings};
@@ -37,9 +36,6 @@ const CHANGE_QUERY: i32 = 3;
 
 pub(super) enum SbdInput {
     Loop,
-    /// A beacon is due, or the watchdog.
-    Wake,
-    Lease(::sbd::core::lease::Input),
     /// The size of the node's ring.
     Members(usize),
     Response(Service, i32, Element),
@@ -50,8 +46,6 @@ pub(super) enum SbdInput {
 pub(super) struct Sbd {
     pub life: u64,
     pub inquisitor: Inquisitor,
-    /// `None` until the lease's group is joined.
-    pub link: Option<LeaseLink>,
     watchdog: Duration,
     subjects: Vec<Subject>,
     /// When the watchdog fires; `None` until it is armed.
@@ -88,18 +82,17 @@ impl World {
         }
         let has_disk = self.physics.topology.has(Feature::SbdDisk);
         let devices = has_disk.then(|| "/dev/shared".to_owned()).into_iter().collect();
-        let line = CommandLine { devices, watchdog_s: Some(self.watchdog_s(node)), ..CommandLine::default() };
+        let line = CommandLine { devices, watchdog_s: Some(WATCHDOG_S), ..CommandLine::default() };
         let settings =
             Settings::new(&line, |_| None).ok().filter(|_| !has_disk || self.physics.reaches_sbd_disk(&name));
         let Some(terms) = settings.as_ref().map(InquisitorConfig::of) else { return false };
         let (life, subjects) = (self.next_incarnation, terms.subjects.clone());
         self.next_incarnation += 1;
         let watchdog = terms.watchdog;
-        let inquisitor = Inquisitor::new(terms, self.now_on(node).instant, life << 32);
+        let inquisitor = Inquisitor::new(terms, self.now_on(node).instant);
         let sbd = Sbd {
             life,
             inquisitor,
-            link: None,
             watchdog,
             subjects,
             fires_at: None,
@@ -113,11 +106,6 @@ impl World {
         self.inquire(node, Event::Tick);
         self.deliver_to_sbd(node, SbdInput::Loop);
         true
-    }
-
-    fn watchdog_s(&self, node: u32) -> u32 {
-        let is_short = self.knows_leases(node) && !self.physics.topology.has(Feature::QuorumDevice);
-        if is_short { leases::WATCHDOG_S } else { WATCHDOG_S }
     }
 
     pub(super) fn stop_sbd(&mut self, node: u32) {
@@ -172,15 +160,9 @@ impl World {
         if matches!(input, SbdInput::Loop) {
             self.schedule(LOOP, Delivery::Sbd { node, life, input: SbdInput::Loop });
         }
-        if matches!(input, SbdInput::Loop | SbdInput::Wake | SbdInput::Lease(_)) {
-            let lease_input = if let SbdInput::Lease(input) = &input { Some(input.clone()) } else { None };
-            self.tend_lease(node, lease_input);
-        }
         match input {
             _ if stands_still => {}
-            SbdInput::Lease(_) => {}
             SbdInput::Members(members) => self.count_members(node, members),
-            SbdInput::Wake => self.inquire(node, Event::Tick),
             SbdInput::Loop => {
                 self.inquire(node, Event::Tick);
                 self.watch_disk(node);
@@ -213,8 +195,8 @@ impl World {
                 Action::Log(level, text) => self.note(&name, format_args!("sbd {level:?}: {text}")),
                 Action::Feed => sbd.fires_at = sbd.fires_at.map(|_| self.clock + sbd.watchdog),
                 Action::Arm => sbd.fires_at = Some(self.clock + sbd.watchdog),
-                Action::JoinLeases => self.join_leases(node),
-                Action::Send(beacon) => self.send_beacon(node, beacon),
+                // No simulated administrator tests a watchdog.
+                Action::ReportTest(_) => {}
                 Action::Start { servant, is_first, was_formed } => match sbd.subjects.get(servant) {
                     Some(Subject::Disk(_)) => {
                         sbd.watches_disk = true;
@@ -249,7 +231,6 @@ impl World {
                 Action::End { .. } => {
                     let restarts = sbd.is_start_queued;
                     self.hang_up_servant(node);
-                    self.leave_leases(node);
                     self.sbds.remove(&node);
                     self.physics.publish_sbd_state(&name, SbdState::Absent);
                     if restarts && self.is_remote(node) {
@@ -258,7 +239,6 @@ impl World {
                 }
             }
         }
-        self.publish_leases(node);
     }
 
     fn report(&mut self, node: u32, subject: &Subject, event: impl FnOnce(usize) -> Event) {
@@ -498,8 +478,8 @@ impl World {
                 self.inquire(node, Event::RemoteNode);
             }
             self.inquire(node, Event::Active(findings.has_resources));
-            if self.knows_leases(node) {
-                self.inquire(node, Event::UsesLeases(findings.uses_leases));
+            if findings.uses_leases && !self.physics.is_pacemaker_peer(node) {
+                self.inquire(node, Event::UsesLeases(true));
             }
             if let Some((_, why)) = findings.new_opinion {
                 self.note(&self.name(node), format_args!("sbd Notice: Node state: {why}"));

@@ -2,7 +2,7 @@
 //! The facts about SBD and the resources that enter the estimate of an outage.
 
 use compat::{Host, RunningSbd};
-use messages::fencer::{OwnLease, SbdState};
+use messages::fencer::SbdState;
 use model::lenient;
 use model::options::cluster::FENCING_WATCHDOG_TIMEOUT;
 use node_state::OpRecord;
@@ -16,8 +16,6 @@ pub struct Context {
     /// The timeout of SBD's watchdog. Only Systole's SBD publishes it, and `msgwait`.
     pub watchdog_ms: Option<u64>,
     pub msgwait_ms: Option<u64>,
-    /// The device's own timeout, if this node holds a lease. `watchdog_ms` is then the time for which SBD bears with the daemons.
-    pub leased_watchdog_ms: Option<u64>,
     /// `fencing-watchdog-timeout` unless it is 0. A negative value stands for twice the watchdog's timeout.
     pub watchdog_fencing_ms: Option<i64>,
     /// The primitive or group whose last start took longest, with that time in milliseconds.
@@ -29,11 +27,7 @@ impl Context {
     pub fn of_this_node() -> Context {
         let files = Host::from_environment().sbd_files();
         let header_s = runtime::sbd::header_timeouts_s(&files);
-        let held = runtime::sbd::leases(&files).filter(|report| matches!(report.own, OwnLease::Held { .. }));
-        Context {
-            leased_watchdog_ms: held.map(|report| report.watchdog_ms.into()),
-            ..Context::new(files.running().as_ref(), header_s, cib_client::live::query_cib().ok().as_ref())
-        }
+        Context::new(files.running().as_ref(), header_s, cib_client::live::query_cib().ok().as_ref())
     }
 
     fn new(sbd: Option<&RunningSbd>, header_s: Option<(u32, u32)>, cib: Option<&Element>) -> Context {
@@ -48,7 +42,6 @@ impl Context {
             has_sbd: sbd.is_some(),
             watchdog_ms,
             msgwait_ms: header_s.map(|(_, msgwait_s)| u64::from(msgwait_s) * 1000),
-            leased_watchdog_ms: None,
             watchdog_fencing_ms: cib.and_then(watchdog_fencing_ms),
             slowest_start: cib.and_then(slowest_start),
         }
@@ -114,7 +107,6 @@ mod tests {
             has_sbd: true,
             watchdog_ms: Some(7000),
             msgwait_ms: None,
-            leased_watchdog_ms: None,
             watchdog_fencing_ms: Some(20_000),
             slowest_start: Some(("site".into(), 350)),
         };

@@ -15,13 +15,10 @@ use super::timers::{Deadline, Timer};
 use super::watchdog::Watchdog;
 use fencing_topology::Topology;
 use messages::core::Level;
-use messages::fencer::{FenceReply, LeaseReport, QueryReply};
+use messages::fencer::{FenceReply, QueryReply};
 use model::{MachineState, Now};
 use std::collections::BTreeMap;
 use std::time::Duration;
-
-/// How often the leases are read while an operation may end with one. It adds to the recovery time.
-const LEASE_INSPECTION_INTERVAL: Duration = Duration::from_millis(50);
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Operations {
@@ -123,22 +120,9 @@ impl Coordinator<'_> {
         self.apply(id, Event::Expired(deadline));
     }
 
-    /// Passes the local SBD's evidence to the operations that wait for a lost node.
-    pub fn leases_inspected(&mut self, report: Option<LeaseReport>) {
-        let expired = self.nodes.expired_in(&report.unwrap_or_default());
-        let waits = |it: &Operation| it.is_driven() && !self.nodes.is_active(&it.order().target);
-        if !self.watchdog.uses_leases() || self.operations.pending_ids(waits).is_empty() {
-            return;
-        }
-        self.io.set_timer(Timer::InspectLeases, LEASE_INSPECTION_INTERVAL);
-        for id in self.operations.pending_ids(|operation| expired.contains(&operation.order().target)) {
-            self.offer_evidence(&id, Event::LeaseExpired);
-        }
-    }
-
-    /// If that overtakes the attempt while its target is a member, the devices must end at once.
-    fn offer_evidence(&mut self, id: &str, event: Event<'_>) {
-        self.apply(id, event);
+    /// If the target's bulletin overtakes the attempt, the devices must end at once.
+    fn target_announced(&mut self, id: &str) {
+        self.apply(id, Event::TargetAnnounced);
         if self.operations.is_aborted(id, self.nodes) {
             self.apply(id, Event::MembershipChanged { left: &Names::default() });
         }
@@ -172,7 +156,7 @@ impl Coordinator<'_> {
     /// Handles a peer's bulletin. Its boot and the age of its fencer show whether a target that has returned was reset.
     pub fn uptime_reported(&mut self, peer: &str, uptime: Duration) {
         for id in self.operations.pending_ids(|operation| operation.order().targets(peer)) {
-            self.offer_evidence(&id, Event::TargetAnnounced);
+            self.target_announced(&id);
         }
         let has_survived = |operation: &Operation| {
             let order = operation.order();

@@ -4,8 +4,7 @@
 //! Each servant monitors one disk, Pacemaker or the cluster layer. The rules are those of `sbd-inquisitor.c` of
 //! ClusterLabs' sbd. With disks, a majority (or one of two) must be readable, or else Pacemaker and the cluster layer
 //! must be healthy. Without disks, those two must stay healthy once they have been. The watchdog is armed when the node
-//! is first healthy. Rule F5 of `docs/internals/protocol.md` is stricter about quorum and about disarming, and with rule F10 the
-//! watchdog is fed only as far as the lease reaches.
+//! is first healthy. Rule F5 of `docs/internals/protocol.md` is stricter about quorum and about disarming.
 
 #[cfg(test)]
 mod tests;
@@ -13,8 +12,8 @@ mod types;
 
 pub use types::{Action, Event, InquisitorConfig, PanicAction, ServantExit, Subject};
 
-use super::lease::Lease;
-use messages::fencer::{LeaseReport, SbdState};
+use messages::fencer::SbdState;
+use model::sbd::WatchdogTest;
 use model::{Instant, Level};
 use std::time::Duration;
 
@@ -52,11 +51,10 @@ pub struct Inquisitor {
     reports_since_stop: Option<u32>,
     survives_on_cluster: bool,
     uses_leases: bool,
-    /// Whether the lease's group was joined.
-    has_joined: bool,
-    lease: Lease,
-    /// The lease alone keeps the watchdog from being fed.
-    is_unconfirmed: bool,
+    /// The timeout that the armed watchdog reports, if that is longer than the configured one.
+    real_timeout: Duration,
+    /// The last feeding before the watchdog's test; `None` outside a test.
+    unfed_since: Option<Instant>,
     /// The last time at which the node was healthy.
     healthy_at: Instant,
     fed_at: Instant,
@@ -71,11 +69,11 @@ struct Verdict {
 }
 
 impl Inquisitor {
-    /// Creates an inquisitor. The first [`Event::Tick`] starts the servants. See [`Lease::new`] for `first_beacon`.
-    pub fn new(terms: InquisitorConfig, now: Instant, first_beacon: u64) -> Inquisitor {
+    /// Creates an inquisitor. The first [`Event::Tick`] starts the servants.
+    pub fn new(terms: InquisitorConfig, now: Instant) -> Inquisitor {
         let servants = vec![Servant::default(); terms.subjects.len()];
         Inquisitor {
-            lease: Lease::new(first_beacon, terms.watchdog),
+            real_timeout: terms.watchdog,
             terms,
             servants,
             is_armed: false,
@@ -87,8 +85,7 @@ impl Inquisitor {
             reports_since_stop: None,
             survives_on_cluster: false,
             uses_leases: false,
-            has_joined: false,
-            is_unconfirmed: false,
+            unfed_since: None,
             healthy_at: now,
             fed_at: now,
             has_warned: false,
@@ -102,27 +99,22 @@ impl Inquisitor {
         if self.is_over {
             return orders;
         }
-        // Each peer's beacon is an event, and some watchdogs are slow to feed.
-        let may_feed =
-            !matches!(event, Event::Lease(_)) || now.since(self.fed_at) >= self.lease.times().interval;
-        // No confirmation revives an expired lease: the others may have acted on it.
-        let expired = self.check_lease(now, &mut orders);
-        if let Some(order) = expired.or_else(|| self.take(now, event, &mut orders)) {
+        if let Some(order) = self.take(now, event, &mut orders) {
             self.is_over = true;
             orders.push(order);
             return orders;
         }
         self.note_freshness(now, &mut orders);
         let verdict = self.evaluate(&mut orders);
-        self.advance_lease(now, &mut orders);
+        self.advance_test(now, &mut orders);
         if verdict.feed {
             self.healthy_at = now;
         }
         let is_borne = now.since(self.healthy_at) + self.terms.watchdog < self.patience();
-        if (verdict.feed || is_borne) && self.is_confirmed(now, &mut orders) && may_feed {
+        if verdict.feed || is_borne {
             self.fed_at = now;
             self.has_warned = false;
-            orders.extend((!self.lease.is_testing()).then_some(Action::Feed));
+            orders.extend((!self.is_testing()).then_some(Action::Feed));
         }
         if verdict.arm && !self.is_armed {
             self.is_armed = true;
@@ -143,50 +135,32 @@ impl Inquisitor {
         Duration::from_secs(model::sbd::patience_s(watchdog_s, self.uses_leases).into())
     }
 
-    /// Returns the time at which the next beacon is due, and [`Event::Tick`] with it.
-    pub fn next_timeout(&self) -> Option<Instant> {
-        self.lease.next_timeout()
+    /// Whether the watchdog is being tested, which needs an [`Event::Tick`] once in [`WatchdogTest::INTERVAL`].
+    pub fn is_testing(&self) -> bool {
+        self.unfed_since.is_some()
     }
 
-    /// `None` while this node takes no part in leases.
-    pub fn leases(&self) -> Option<LeaseReport> {
-        self.has_joined.then(|| self.lease.report())
-    }
-
-    fn check_lease(&self, now: Instant, orders: &mut Vec<Action>) -> Option<Action> {
-        self.lease.deadline().filter(|deadline| *deadline <= now)?;
-        let text = "The lease has expired: no majority of the nodes has confirmed this one";
-        orders.push(Action::Log(Level::Critical, text.to_owned()));
-        Some(Action::Panic(PanicAction::Timeout))
-    }
-
-    fn advance_lease(&mut self, now: Instant, orders: &mut Vec<Action>) {
-        let is_diskless = !self.terms.subjects.iter().any(Subject::is_disk);
-        let is_armed = matches!(self.state(), SbdState::Armed { .. });
-        let is_wanted = self.uses_leases && is_armed && is_diskless && !self.is_remote_node;
-        if is_wanted && !std::mem::replace(&mut self.has_joined, true) {
-            orders.push(Action::JoinLeases);
+    fn begin_test(&mut self, now: Instant, orders: &mut Vec<Action>) {
+        if self.has_resources || self.is_testing() || !matches!(self.state(), SbdState::Armed { .. }) {
+            let text =
+                "Not testing the watchdog: that needs an armed SBD without disks, and no active resource";
+            return orders.push(Action::Log(Level::Warning, text.to_owned()));
         }
-        self.lease.set_wanted(is_wanted && self.reports_since_stop.is_none());
-        if self.lease.end_failed_test(now) {
-            orders.push(Action::Log(
-                Level::Critical,
-                "The watchdog has not fired: do not rely on it".to_owned(),
-            ));
-        }
-        orders.extend(self.lease.poll(now).map(Action::Send));
+        orders.push(Action::Log(Level::Warning, "Letting the watchdog fire, as a test".to_owned()));
+        orders.push(Action::Feed);
+        self.unfed_since = Some(now);
     }
 
-    /// Returns whether the lease lets the watchdog be fed, and logs a change of that.
-    fn is_confirmed(&mut self, now: Instant, orders: &mut Vec<Action>) -> bool {
-        let is_confirmed = self.lease.allows_feeding(now);
-        if std::mem::replace(&mut self.is_unconfirmed, !is_confirmed) == is_confirmed {
-            let left_ms = self.terms.watchdog.saturating_sub(now.since(self.fed_at)).as_millis();
-            let news =
-                if is_confirmed { "The lease is confirmed again" } else { "The lease awaits a majority" };
-            orders.push(Action::Log(Level::Notice, format!("{news}, {left_ms} ms before a reset")));
+    /// Reports that this node still lives, and ends a test in which the watchdog has not fired.
+    fn advance_test(&mut self, now: Instant, orders: &mut Vec<Action>) {
+        let Some(since) = self.unfed_since else { return };
+        let test = WatchdogTest { unfed_ms: millis(now.since(since)), timeout_ms: millis(self.real_timeout) };
+        orders.push(Action::ReportTest(test));
+        if test.is_given_up() {
+            self.unfed_since = None;
+            let text = "The watchdog has not fired: do not rely on it";
+            orders.push(Action::Log(Level::Critical, text.to_owned()));
         }
-        is_confirmed
     }
 
     /// Returns whether the watchdog must fire if this node loses contact with the cluster.
@@ -252,7 +226,7 @@ impl Inquisitor {
                 self.is_remote_node && self.pacemaker_servant().is_some_and(|servant| servant.was_healthy)
             }
             // The node may have lost the cluster or its daemons since the last report, so that its withdrawal reaches no one.
-            SbdState::Armed { .. } => reports < REPORTS_AFTER_STOP || self.lease.deadline().is_some(),
+            SbdState::Armed { .. } => reports < REPORTS_AFTER_STOP,
             _ => false,
         }
     }
@@ -269,19 +243,8 @@ impl Inquisitor {
             }
             Event::Active(has_resources) => self.has_resources = has_resources,
             Event::UsesLeases(uses_leases) => self.uses_leases = uses_leases,
-            Event::TestWatchdog
-                if self.has_resources || self.lease.deadline().is_none() || self.lease.is_testing() =>
-            {
-                let text = "Not testing the watchdog: that needs a lease, and no active resource";
-                orders.push(Action::Log(Level::Warning, text.to_owned()));
-            }
-            Event::TestWatchdog => {
-                orders.push(Action::Log(Level::Warning, "Letting the watchdog fire, as a test".to_owned()));
-                orders.extend(self.lease.allows_feeding(now).then_some(Action::Feed));
-                self.lease.begin_test(now);
-            }
-            Event::Lease(input) => self.lease.handle(now, input),
-            Event::WatchdogTimeout(timeout) => self.lease.set_watchdog(timeout.max(self.terms.watchdog)),
+            Event::TestWatchdog => self.begin_test(now, orders),
+            Event::WatchdogTimeout(timeout) => self.real_timeout = timeout.max(self.terms.watchdog),
             Event::RemoteNode => self.is_remote_node = true,
             Event::Stop => {
                 if self.is_relied_on(0) {
@@ -323,7 +286,6 @@ impl Inquisitor {
                         // Forget that the cluster was ever up.
                         *servant = Servant { started_at: servant.started_at, ..Servant::default() };
                         (self.has_cluster, self.is_unknown_node) = (false, false);
-                        self.lease.release();
                         let text = "Pacemaker has shut down cleanly";
                         orders.push(Action::Log(Level::Notice, text.to_owned()));
                     }
@@ -439,4 +401,8 @@ impl Inquisitor {
             });
         }
     }
+}
+
+fn millis(span: Duration) -> u32 {
+    u32::try_from(span.as_millis()).unwrap_or(u32::MAX)
 }

@@ -22,7 +22,7 @@ fn inquisitor(disks: usize, with_cluster: bool, disks_decide: bool) -> Inquisito
         restart_interval: Duration::from_secs(5),
         restarts_max: 1,
     };
-    Inquisitor::new(terms, seconds(0), 1)
+    Inquisitor::new(terms, seconds(0))
 }
 
 /// Advances time while these servants are healthy. Returns all actions except logging.
@@ -257,4 +257,41 @@ fn a_remote_node_watches_its_disk_until_its_resources_have_stopped() {
         }
         assert_eq!(sbd.handle(seconds(100), then).last(), Some(&last));
     }
+}
+
+#[test]
+fn a_short_watchdog_bears_with_the_daemons_as_long_as_the_default() {
+    for (uses_leases, timeout_s, reset_at) in [(true, 5, 17), (false, 1, 14)] {
+        let terms = InquisitorConfig { watchdog: Duration::from_secs(1), ..inquisitor(0, true, true).terms };
+        let mut short = Inquisitor::new(terms, seconds(0));
+        short.handle(seconds(0), Event::UsesLeases(uses_leases));
+        pass(&mut short, 0, 10, &[0, 1]);
+        assert_eq!(short.state(), SbdState::Armed { timeout_s });
+        let orders = pass(&mut short, 10, 60, &[]);
+        assert_eq!(end(&orders), Some((reset_at, &Action::Panic(PanicAction::Timeout))));
+    }
+}
+
+#[test]
+fn only_an_idle_node_tests_its_watchdog() {
+    for has_resources in [true, false] {
+        let mut tested = inquisitor(0, true, true);
+        pass(&mut tested, 0, 10, &[0, 1]);
+        tested.handle(seconds(10), Event::Active(has_resources));
+        tested.handle(seconds(10), Event::TestWatchdog);
+        assert_eq!(pass(&mut tested, 10, 12, &[0, 1]).contains(&(11, Action::Feed)), has_resources);
+    }
+}
+
+#[test]
+fn a_test_reports_its_progress_and_feeds_a_broken_watchdog_again() {
+    let mut tested = inquisitor(0, true, true);
+    pass(&mut tested, 0, 10, &[0, 1]);
+    tested.handle(seconds(10), Event::WatchdogTimeout(Duration::from_secs(6)));
+    assert!(tested.handle(seconds(10), Event::TestWatchdog).contains(&Action::Feed));
+    let orders = pass(&mut tested, 10, 40, &[0, 1]);
+    let last = orders.iter().rfind(|(_, order)| matches!(order, Action::ReportTest(_)));
+    assert_eq!(last, Some(&(24, Action::ReportTest(WatchdogTest { unfed_ms: 14_000, timeout_ms: 6000 }))));
+    assert_eq!(orders.iter().find(|(_, order)| *order == Action::Feed), Some(&(24, Action::Feed)));
+    assert_eq!(end(&orders), None);
 }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The inquisitor's configuration, events and actions.
 
-use crate::core::lease::{self, Beacon};
 use crate::core::settings::Settings;
 use model::Level;
+use model::sbd::WatchdogTest;
 use std::time::Duration;
 
 /// The component that a servant monitors.
@@ -116,12 +116,10 @@ pub enum Event {
     RemoteNode,
     /// Whether the CIB shows active resources on this node.
     Active(bool),
-    /// Whether the CIB turns leases on.
+    /// Whether the CIB has `fencing-watchdog-lease` on.
     UsesLeases(bool),
     /// The CIB asks for a test of the watchdog.
     TestWatchdog,
-    /// An event of the lease's process group.
-    Lease(lease::Input),
     /// The armed watchdog reports this timeout.
     WatchdogTimeout(Duration),
     /// A servant has exited.
@@ -146,10 +144,8 @@ pub enum Action {
         /// One of its predecessors has reported [`Event::Formed`].
         was_formed: bool,
     },
-    /// Join the lease's process group, and stay in it.
-    JoinLeases,
-    /// Broadcast a beacon there.
-    Send(Beacon),
+    /// Tell the cluster that this node has outlived its last feeding by so long.
+    ReportTest(WatchdogTest),
     /// Feed the watchdog.
     Feed,
     /// Arm the watchdog, and report readiness to the parent process.

@@ -2,12 +2,12 @@
 //! The lint rules for fencing by watchdog. Only a running node knows its watchdog and its timeouts, so its controller does those checks.
 
 use crate::failure::one_line;
-use crate::leases::{has_failed_test, is_cluster_node};
 use crate::lint::facts::Facts;
 use crate::lint::{Found, Rule, Severity};
 use crate::rehearse::{self, TargetPlan};
 use model::options::cluster::FENCING_WATCHDOG_LEASE;
-use model::sickness::{HYPERVISOR_PROBLEM, LEASE_PROBLEM, SBD_PROBLEM, SOFTDOG_PROBLEM};
+use model::sickness::{HYPERVISOR_PROBLEM, SBD_PROBLEM, SOFTDOG_PROBLEM};
+use scheduler::Node;
 
 pub(super) const RULES: &[Rule] = &[
     Rule {
@@ -38,7 +38,7 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL193",
         name: "kdump-cut-short",
         severity: Severity::Warning,
-        consequence: "the watchdog resets a crashed node during its dump, and the lease does not wait for fence_kdump",
+        consequence: "the watchdog resets a crashed node during its dump",
         remedy: "have the crash kernel feed the watchdog (dracut's module watchdog), or remove the level with fence_kdump",
         check: kdump,
     },
@@ -46,8 +46,8 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL194",
         name: "lease-without-effect",
         severity: Severity::Warning,
-        consequence: "recovery from a node's loss of power takes longer than with a lease",
-        remedy: "use SBD without a disk on three or more nodes, set stonith-watchdog-timeout, and make watchdog a level of its own",
+        consequence: "recovery from a node's loss of power takes as long as without fencing-watchdog-lease",
+        remedy: "use SBD without a disk, set stonith-watchdog-timeout, and make watchdog a level of its own",
         check: unused_lease,
     },
     Rule {
@@ -76,11 +76,16 @@ fn reported(facts: &Facts<'_>, attribute: &str, found: &mut Vec<Found>) {
     );
 }
 
-/// Returns the plans of the nodes that are to hold leases.
+/// Whether a node's watchdog has failed its last rehearsal.
+fn has_failed_test(node: &Node) -> bool {
+    node.attributes.get(rehearse::LAST_WATCHDOG_TEST_ATTRIBUTE).is_some_and(|date| &**date == "0")
+}
+
+/// Returns the plans of the nodes to which `fencing-watchdog-lease` applies.
 fn leased(facts: &Facts<'_>) -> impl Iterator<Item = TargetPlan> {
     let cluster = &facts.cluster;
     let plans = cluster.uses_leases().then(|| rehearse::target_plans(&cluster.cib, facts.now, None));
-    plans.into_iter().flatten().filter(|plan| is_cluster_node(cluster, &plan.target))
+    plans.into_iter().flatten().filter(|plan| plan.is_for_cluster_node(cluster))
 }
 
 fn kdump(facts: &Facts<'_>, found: &mut Vec<Found>) {
@@ -89,7 +94,7 @@ fn kdump(facts: &Facts<'_>, found: &mut Vec<Found>) {
         if let Some(device) = devices.find(|device| device.agent == "fence_kdump") {
             found.push(of_node(
                 &plan.target,
-                format!("{} has a lease, and the device {}", plan.target, device.id),
+                format!("{} is fenced by its watchdog, and by the device {}", plan.target, device.id),
             ));
         }
     }
@@ -111,5 +116,4 @@ fn unused_lease(facts: &Facts<'_>, found: &mut Vec<Found>) {
             ),
         ));
     }
-    reported(facts, LEASE_PROBLEM, found);
 }

@@ -42,7 +42,7 @@ const RULES: [&str; 6] = ["SL001", "SL002", "SL005", "SL007", "SL008", "SL009"];
 /// when the last test is too old.
 ///
 /// With --for-real --watchdog, the node's SBD stops feeding the watchdog instead, and the time until the reset is checked
-/// and recorded. That needs fencing-watchdog-lease, and is the default if the node has a lease and no fence device.
+/// and recorded. That needs SBD without a disk. It is the default with fencing-watchdog-lease if the node has no fence device.
 ///
 /// Exit codes: 0 if there are no problems; 1 if fencing would work, with warnings; 2 if a node could not be fenced; 64
 /// for a usage error; 102 if the cluster is not running on this node.
@@ -100,7 +100,7 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
         let node = node.ok_or_else(|| Failure::usage("--for-real requires NODE"))?;
         real::check_target(&cib, now, node)?;
         let has_only_watchdog = parts.iter().flat_map(|part| &part.steps).all(rehearse::Step::is_watchdog);
-        if options.watchdog || has_only_watchdog && watchdog::holds_lease(&cib, now, node) {
+        if options.watchdog || has_only_watchdog && watchdog::is_default(&cib, now, &parts) {
             return watchdog::test(&cib, now, node, out);
         }
         return real::fence(&mut stage, &cib, now, node, &parts, out);

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 use xml::Element;
 
 /// Timeout for the cluster layer to detect the loss of a fenced node.
-const NOTICED: Duration = Duration::from_secs(30);
+pub(super) const NOTICED: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The result of a real fencing test.
@@ -131,7 +131,7 @@ fn witness(
 }
 
 /// Returns whether the node is a member at the cluster layer.
-fn is_member(node: &str) -> Result<bool, Failure> {
+pub(super) fn is_member(node: &str) -> Result<bool, Failure> {
     let cib = live::query_cib().map_err(|error| Failure::new(error.exit_code(), error))?;
     Ok(node_state::named(&cib, node).is_some_and(|state| node_state::Entry::read(state).is_member()))
 }

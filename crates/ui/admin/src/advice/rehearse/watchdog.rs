@@ -1,39 +1,76 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `--for-real --watchdog`: has an idle node's SBD stop feeding its watchdog. The node's beacons say for how long it has lived on, and
-//! the local SBD keeps the last.
+//! `--for-real --watchdog`: has an idle node's SBD stop feeding its watchdog. That SBD reports for how long the node has lived on,
+//! and the last report before the node's loss is the result.
 
-use super::real::keep;
+use super::real::{NOTICED, is_member, keep};
 use super::report::count;
-use ::advice::leases;
-use ::advice::rehearse::{LAST_WATCHDOG_TEST_ATTRIBUTE, WATCHDOG_FIRED_ATTRIBUTE, seconds};
+use ::advice::rehearse::{LAST_WATCHDOG_TEST_ATTRIBUTE, TargetPlan, WATCHDOG_FIRED_ATTRIBUTE, seconds};
 use cib_client::attributes;
 use diagnostics::Failure;
-use messages::attrd::{Body, Update};
-use messages::fencer::{LeaseReport, WatchdogTest};
-use model::sbd::{LeaseTimes, TEST_ATTRIBUTE, test_duration};
+use messages::attrd::{Body, QueryReply, Update};
+use model::sbd::{TEST_ATTRIBUTE, TEST_PROGRESS_ATTRIBUTE, WatchdogTest};
 use model::{ExitCode, WallTime};
 use output::{Entry, Message, Output};
 use std::time::{Duration, Instant};
 use xml::Element;
 
-const POLL_INTERVAL: Duration = Duration::from_millis(200);
+const PROGRAM: &str = "systole-rehearse";
+/// Short enough to see the last report, which is erased when Corosync has lost the node.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// The silence after which the CIB is asked whether the node is lost.
+const SILENCE: Duration = Duration::from_millis(500);
 /// The time for the request to reach the node's SBD.
-const REQUEST_TIME: Duration = Duration::from_secs(5);
+const REQUEST_TIME: Duration = Duration::from_secs(15);
 
 struct Proof {
     node: String,
     test: WatchdogTest,
 }
 
-/// Returns a node's ID and the wait for its lease.
-fn lease_of(cib: &Element, now: WallTime, node: &str) -> Option<(u32, Duration)> {
-    let (cluster, _) = scheduler::unpack(cib, now);
-    let node = cluster.node(cluster.node_named(node)?);
-    Some((node.id.parse().ok()?, Duration::from_millis(leases::wait_ms(&cluster, node)?)))
+enum Outcome {
+    NotBegun,
+    NotFired,
+    /// The node was lost after this report.
+    Fired(WatchdogTest),
+    /// The reports have ended early, and the node is still a member.
+    Interrupted,
 }
 
-pub(super) fn holds_lease(cib: &Element, now: WallTime, node: &str) -> bool {
-    lease_of(cib, now, node).is_some()
+/// Whether this is the test for a node that has no fence device.
+pub(super) fn is_default(cib: &Element, now: WallTime, plans: &[TargetPlan]) -> bool {
+    let (cluster, _) = scheduler::unpack(cib, now);
+    cluster.uses_leases() && plans.iter().all(|plan| plan.is_for_cluster_node(&cluster))
+}
+
+fn update(node: &str, update: Update) -> Result<(), Failure> {
+    attributes::ask(PROGRAM, Body::Update(vec![update.on(node)])).map(drop)
+}
+
+fn progress(node: &str) -> Result<Option<WatchdogTest>, Failure> {
+    let query = Body::Query { name: Some(TEST_PROGRESS_ATTRIBUTE.to_owned()), host: Some(node.to_owned()) };
+    let reply = QueryReply::from_xml(&attributes::ask(PROGRAM, query)?);
+    let reply = reply.map_err(|error| Failure::new(ExitCode::ERROR, error))?;
+    Ok(reply.values.into_iter().find_map(|(_, value)| WatchdogTest::parse(&value?)))
+}
+
+/// Follows the node's reports. `earlier` is the last one of a former test.
+fn follow(node: &str, earlier: Option<WatchdogTest>) -> Result<Outcome, Failure> {
+    let (mut last, mut heard_at) = (None, Instant::now());
+    loop {
+        std::thread::sleep(POLL_INTERVAL);
+        let news = progress(node)?.filter(|report| Some(*report) != last.or(earlier));
+        if news.is_some() {
+            (last, heard_at) = (news, Instant::now());
+        }
+        let silence = heard_at.elapsed();
+        match last {
+            None if silence > REQUEST_TIME => return Ok(Outcome::NotBegun),
+            Some(test) if test.is_given_up() => return Ok(Outcome::NotFired),
+            Some(test) if silence > SILENCE && !is_member(node)? => return Ok(Outcome::Fired(test)),
+            Some(_) if silence > 2 * NOTICED => return Ok(Outcome::Interrupted),
+            _ => {}
+        }
+    }
 }
 
 pub(super) fn test(
@@ -42,31 +79,12 @@ pub(super) fn test(
     node: &str,
     out: &mut Output<'_>,
 ) -> Result<ExitCode, Failure> {
-    let files = compat::Host::from_environment().sbd_files();
-    let (Some((id, wait)), Some(before)) = (lease_of(cib, now, node), runtime::sbd::leases(&files)) else {
-        let text = format!(
-            "cannot time the watchdog of {node}: it and this node need leases. With fencing-watchdog-lease=true, a node \
-             reports its lease within a minute of its start"
-        );
-        return Err(Failure::new(ExitCode::UNAVAILABLE, text));
-    };
-    let ask =
-        |update: Update| attributes::ask("systole-rehearse", Body::Update(vec![update.on(node)])).map(drop);
-    ask(Update::set(TEST_ATTRIBUTE, &now.secs.to_string()))?;
-    // The wait exceeds both the watchdog's timeout and the time to detect a loss.
-    let end = Instant::now() + REQUEST_TIME + test_duration(wait);
-    let result = |report: LeaseReport| {
-        report.tested.into_iter().find(|(tested, _)| *tested == id).map(|(_, test)| test)
-    };
-    // An earlier test's result is reported until this one has begun.
-    let (mut found, mut is_earlier) = (None, result(before).is_some());
-    while found.is_none() && Instant::now() < end {
-        std::thread::sleep(POLL_INTERVAL);
-        found = runtime::sbd::leases(&files).and_then(result);
-        is_earlier &= found.is_some();
-        found = found.filter(|_| !is_earlier);
-    }
-    ask(Update::unset(TEST_ATTRIBUTE))?;
+    let earlier = progress(node)?;
+    update(node, Update::set(TEST_ATTRIBUTE, &now.secs.to_string()))?;
+    let outcome = follow(node, earlier);
+    update(node, Update::unset(TEST_ATTRIBUTE))?;
+    let untimed =
+        |why: &str| Failure::new(ExitCode::UNAVAILABLE, format!("cannot time the watchdog of {node}: {why}"));
     let unreliable = |fact: String| {
         if let Err(failure) = keep(cib, node, &[(LAST_WATCHDOG_TEST_ATTRIBUTE, 0)]) {
             return failure;
@@ -76,10 +94,21 @@ pub(super) fn test(
         );
         Failure::new(ExitCode::ERROR, text)
     };
-    let test = found.ok_or_else(|| unreliable("has not reset it".to_owned()))?;
-    let (took, timeout) =
-        (Duration::from_millis(test.unfed_ms.into()), Duration::from_millis(test.timeout_ms.into()));
-    if took > timeout + LeaseTimes::WATCHDOG_MARGIN {
+    let test = match outcome? {
+        Outcome::Fired(test) => test,
+        Outcome::NotFired => return Err(unreliable("has not reset it".to_owned())),
+        Outcome::NotBegun => {
+            return Err(untimed(
+                "its SBD does not report a test. That needs the SBD of Systole 0.4.0 or later, armed and without a disk",
+            ));
+        }
+        Outcome::Interrupted => {
+            return Err(untimed(
+                "its reports have ended, but it is still in the cluster. Check SBD's log there",
+            ));
+        }
+    };
+    if test.is_late() {
         let [took, timeout] = [test.unfed_ms, test.timeout_ms].map(|ms| seconds(ms.into()));
         return Err(unreliable(format!("fired after {took}, although its timeout is {timeout}")));
     }

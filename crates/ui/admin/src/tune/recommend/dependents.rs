@@ -4,8 +4,7 @@
 use super::TIME_MAX_MS;
 use crate::tune::Context;
 use crate::tune::sample::QuorumDevice;
-use model::sbd::{LeaseTimes, REACTION_S, WATCHDOG_DEFAULT_S, reset_within_s};
-use std::time::Duration;
+use model::sbd::{REACTION_S, WATCHDOG_DEFAULT_S, reset_within_s};
 
 /// corosync-qdevice sends heartbeats at 0.8 times its `timeout`, and no more often than once a second
 /// (`qdevice_net_instance_init_from_cmap`).
@@ -14,8 +13,6 @@ const DEVICE_TIMEOUT_MIN_MS: u64 = 1250;
 const WATCHDOG_MIN_MS: u64 = WATCHDOG_DEFAULT_S as u64 * 1000;
 /// The interval at which SBD's servants report.
 const SBD_LOOP_MS: u64 = 1000;
-/// Corosync's default for `join`, which the recommendation keeps.
-const JOIN_MS: u64 = 50;
 
 /// The lowest safe value of another component's timeout.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -85,30 +82,11 @@ pub fn follow(detection_ms: u64, device: Option<QuorumDevice>, context: &Context
         minimums.extend([timeout, sync_timeout]);
     }
     if context.has_sbd {
-        let [mut watchdog, wait] = sbd(uncertain_ms, context);
-        let mut fencing_ms = wait.resulting_ms();
-        if let Some(watchdog_ms) = context.leased_watchdog_ms {
-            let (wait_ms, minimum) = lease(detection_ms, watchdog_ms);
-            (fencing_ms, watchdog) = (fencing_ms.min(wait_ms.saturating_sub(detection_ms)), minimum);
-        }
-        outage.fencing_ms = Some(fencing_ms);
+        let [watchdog, wait] = sbd(uncertain_ms, context);
+        outage.fencing_ms = Some(wait.resulting_ms());
         minimums.extend([watchdog, wait]);
     }
     (minimums, outage)
-}
-
-/// Returns the time from a node's failure until its lease has expired, and the advice on its watchdog.
-fn lease(detection_ms: u64, watchdog_ms: u64) -> (u64, Minimum) {
-    let detection = Duration::from_millis(detection_ms + JOIN_MS);
-    let wait_ms =
-        |watchdog| u64::try_from(LeaseTimes::new(detection, watchdog).wait().as_millis()).unwrap_or(u64::MAX);
-    let best_s = LeaseTimes::longest_stall(detection).as_secs().max(1);
-    let reason = format!(
-        "any timeout is safe with leases; with {best_s} s or less, a lost node counts as fenced {} after its failure",
-        advice::rehearse::seconds(wait_ms(Duration::from_secs(best_s)))
-    );
-    let minimum = Minimum { name: "SBD_WATCHDOG_TIMEOUT", ms: 1000, current_ms: Some(watchdog_ms), reason };
-    (wait_ms(Duration::from_millis(watchdog_ms)), minimum)
 }
 
 /// Returns the watchdog's timeout, and the time for which the other nodes must wait for it.
@@ -124,7 +102,7 @@ fn sbd(uncertain_ms: u64, context: &Context) -> [Minimum; 2] {
              disks, set it in their header"
         ),
     };
-    let watchdog_ms = context.leased_watchdog_ms.and(context.watchdog_ms).unwrap_or(watchdog.resulting_ms());
+    let watchdog_ms = watchdog.resulting_ms();
     let seconds = |ms: u64| u32::try_from(ms.div_ceil(1000)).unwrap_or(u32::MAX);
     let (name, note) = match context.watchdog_fencing_ms.filter(|_| context.msgwait_ms.is_none()) {
         Some(_) => ("fencing-watchdog-timeout", "also called stonith-watchdog-timeout"),
@@ -146,23 +124,4 @@ fn sbd(uncertain_ms: u64, context: &Context) -> [Minimum; 2] {
         ),
     };
     [watchdog, wait]
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_lease_replaces_the_wait_and_allows_a_short_watchdog() {
-        let context = Context {
-            has_sbd: true,
-            watchdog_ms: Some(5000),
-            leased_watchdog_ms: Some(2000),
-            watchdog_fencing_ms: Some(25_000),
-            ..Context::default()
-        };
-        let (minimums, outage) = follow(594, None, &context);
-        assert_eq!(outage.total_ms(), 3566);
-        assert_eq!(Vec::from_iter(minimums.iter().map(|it| it.ms)), [1000, 11_000]);
-    }
 }

@@ -7,7 +7,6 @@ mod node_list;
 mod reporter;
 
 pub(in crate::core) use clocks::{add_time, with_time};
-use messages::fencer::OwnLease;
 use model::sbd::reset_within_s;
 use model::{Instant, lenient};
 use std::collections::BTreeMap;
@@ -29,8 +28,6 @@ pub struct Checkup {
     pub has_softdog: bool,
     /// Whether SBD's watchdog belongs to a virtual machine.
     pub has_virtual_watchdog: bool,
-    /// `None` if the local SBD takes no part in leases.
-    pub lease: Option<OwnLease>,
 }
 
 /// The values in effect for [`reset_within_s`].

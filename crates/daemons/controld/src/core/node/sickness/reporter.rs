@@ -5,11 +5,8 @@ use super::{Checkup, REPORT_MINUTES};
 use crate::core::context::SicknessReporter;
 use crate::core::daemons::Attribute;
 use messages::core::Level;
-use messages::fencer::OwnLease;
-use model::sbd::LEASE_ATTRIBUTE;
 use model::sickness::{
-    DISK_PROBLEM, HYPERVISOR_PROBLEM, LEASE_PROBLEM, MEMORY_PROBLEM, SBD_PROBLEM, SOFTDOG_PROBLEM,
-    TOKEN_PROBLEM,
+    DISK_PROBLEM, HYPERVISOR_PROBLEM, MEMORY_PROBLEM, SBD_PROBLEM, SOFTDOG_PROBLEM, TOKEN_PROBLEM,
 };
 
 impl SicknessReporter<'_> {
@@ -39,31 +36,17 @@ impl SicknessReporter<'_> {
         let is_relied_on = checkup.has_virtual_watchdog && self.view.options.watchdog_timeout.is_some();
         let problem = "it is a virtual machine, whose watchdog stands still while it is paused";
         self.publish(HYPERVISOR_PROBLEM, is_relied_on.then(|| problem.to_owned()));
-        self.report_lease(checkup.lease.filter(|_| self.view.options.uses_leases));
         self.report_node_list();
         self.compare_clocks();
-    }
-
-    fn report_lease(&mut self, lease: Option<OwnLease>) {
-        let problem = "Corosync can give quorum to a partition without a majority of the nodes' votes; \
-                       after corosync-quorumtool -e, corosync-cfgtool -R ends that";
-        self.publish(LEASE_PROBLEM, (lease == Some(OwnLease::SmallQuorum)).then(|| problem.to_owned()));
-        let wait_ms =
-            if let Some(OwnLease::Held { wait_ms }) = lease { Some(wait_ms.to_string()) } else { None };
-        self.set(LEASE_ATTRIBUTE, wait_ms);
     }
 
     pub(super) fn publish(&mut self, name: &'static str, problem: Option<String>) {
         if let Some(new) = problem.as_ref().filter(|_| self.sickness.published.get(name) != Some(&problem)) {
             self.io.log(Level::Warning, format!("Node {} has a problem: {new}", self.view.local_name()));
         }
-        self.set(name, problem);
-    }
-
-    /// A value is sent each time, because the node's attributes may have been erased.
-    fn set(&mut self, name: &'static str, value: Option<String>) {
-        let (local, before) = (self.view.local_name(), self.sickness.published.insert(name, value.clone()));
-        if let Some(value) = value {
+        // A value is sent each time, because the node's attributes may have been erased.
+        let (local, before) = (self.view.local_name(), self.sickness.published.insert(name, problem.clone()));
+        if let Some(value) = problem {
             self.attrd().set(&[Attribute::set(&local, name, &value)]);
         } else if before.map_or(self.view.config.respawned, |before| before.is_some()) {
             self.attrd().set(&[Attribute::unset(&local, name)]);

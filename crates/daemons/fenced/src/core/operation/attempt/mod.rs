@@ -39,8 +39,6 @@ pub(in crate::core) enum Event<'a> {
     },
     /// The target has rejoined under this name, with a fencer that is older than the operation.
     TargetSurvived(&'a str),
-    /// The local SBD knows that the target was reset (rule F10).
-    LeaseExpired,
     /// The target has sent a bulletin, which names its boot.
     TargetAnnounced,
 }
@@ -85,10 +83,10 @@ pub(super) struct Attempt {
     /// The result of the last step, and (below) the last node that has used a device.
     result: ActionResult,
     delegate: Option<String>,
-    /// The target's watchdog or its return has decided the operation, and the devices only finish their work (rule F11).
+    /// The target's return has decided the operation, and the devices only finish their work (rule F11).
     is_overtaken: bool,
-    /// The target has been absent during the attempt, and has had no fencer since.
-    is_target_gone: bool,
+    /// The target has been absent for as long as its watchdog needs.
+    has_waited_beside: bool,
     /// The target has been absent during the attempt.
     has_target_left: bool,
     /// The ID of the target's boot when the attempt began.
@@ -108,7 +106,7 @@ impl Attempt {
             result: ActionResult::ok(),
             delegate: None,
             is_overtaken: false,
-            is_target_gone: false,
+            has_waited_beside: false,
             has_target_left: false,
             target_boot: None,
         }
@@ -214,7 +212,6 @@ impl Driver<'_> {
         let flow = match (event, &self.attempt.step) {
             (Event::MembershipChanged { .. }, _) if self.must_abort() => self.abort(),
             (Event::TargetAnnounced, _) => self.target_announced(),
-            (Event::LeaseExpired, _) => self.lease_expired(),
             (Event::Expired(Deadline::WatchdogBeside), _) => self.wait_beside_ended(),
             (Event::QueryAnswered { from, devices }, _) => self.query_answered(from, devices),
             (Event::StepAnswered { from, reply }, _) => self.step_answered(from, reply),
@@ -314,6 +311,9 @@ impl Driver<'_> {
     fn step_ended(&mut self, result: ActionResult) -> Flow {
         self.attempt.result = result.clone();
         if !self.attempt.plan.has_levels() {
+            if result.status == ExecStatus::Timeout && self.is_watched() && self.is_left_to_watchdog() {
+                return self.await_watchdog(None);
+            }
             // A timeout leaves no time for other peers.
             if result.is_ok() || result.status == ExecStatus::Timeout {
                 return Break(result);
@@ -346,10 +346,6 @@ impl Driver<'_> {
 
     /// Returns false if there is no further level.
     fn next_level(&mut self) -> bool {
-        // The watchdog has done what a reboot asks for.
-        if self.attempt.is_overtaken && self.order.action != FenceAction::Off {
-            return false;
-        }
         self.log_end_of_remapping();
         self.attempt.overdue.clear();
         let target = &self.order.target;

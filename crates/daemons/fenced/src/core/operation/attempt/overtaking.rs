@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The first evidence wins (rule F11): with `fencing-watchdog-lease`, a lost target's watchdog counts beside its devices.
+//! With `fencing-watchdog-lease`, the wait for a lost target's watchdog runs beside its devices, and counts in its turn (rule F10).
 //!
-//! If the watchdog comes first, the operation has its result, but the attempt goes on: a device may be halfway through a reboot, or
-//! have to keep the node off. That ends when the target returns.
+//! Only the target's return overtakes a device (rule F11). The operation then has its result, but the attempt goes on to switch on
+//! the outlets that it has switched off.
 
 use super::{Driver, FenceAction, Flow, Phase, Step};
-use crate::core::timers::{Deadline, Timer};
+use crate::core::timers::Deadline;
 use messages::core::Level;
 use messages::fencer::{ActionResult, WATCHDOG_ID};
 use model::ExecStatus;
 use std::ops::ControlFlow::{Break, Continue};
-use std::time::Duration;
+
+pub(super) const HAS_HAD_ITS_TIME: &str = "its watchdog has had its time";
 
 impl Driver<'_> {
-    /// Whether the target is a cluster node whose watchdog may decide the operation from outside its turn.
-    fn is_watched(&self) -> bool {
+    /// Whether the target is a cluster node to which these rules apply.
+    pub(super) fn is_watched(&self) -> bool {
         let (nodes, watchdog, target) = (self.around.nodes, self.around.watchdog, &self.order.target);
         watchdog.uses_leases()
             && watchdog.is_for(target)
@@ -24,47 +25,47 @@ impl Driver<'_> {
             && nodes.is_quorate()
     }
 
-    /// Starts the times that count beside the devices, or ends them if the target is back.
+    /// Starts the wait beside the devices, or discards it if the target is back or quorum is lost.
     pub(super) fn watch_beside(&mut self) {
-        let (nodes, target) = (self.around.nodes, &self.order.target);
-        let is_absent = nodes.sighting(target).is_none();
-        self.attempt.is_target_gone = (self.attempt.is_target_gone || is_absent) && !nodes.is_active(target);
+        let is_absent = self.around.nodes.sighting(&self.order.target).is_none();
         self.attempt.has_target_left |= is_absent;
-        if self.is_watched() && self.attempt.is_target_gone {
-            self.around.io.set_timer(Timer::InspectLeases, Duration::ZERO);
-        }
         match self.evidence(false) {
             Ok(wait_s) if self.is_watched() && is_absent => {
-                if !self.is_before(Deadline::WatchdogBeside) {
+                if !self.attempt.has_waited_beside && !self.is_before(Deadline::WatchdogBeside) {
                     self.set_deadline(Deadline::WatchdogBeside, wait_s);
                 }
             }
-            _ => self.around.io.timers.clear(&self.timer(Deadline::WatchdogBeside)),
-        }
-    }
-
-    pub(super) fn lease_expired(&mut self) -> Flow {
-        let counts = self.attempt.is_target_gone && self.around.watchdog.is_armed(&self.order.target);
-        if counts && self.doubt(false).is_none() {
-            self.was_reset("its lease has expired")
-        } else {
-            Continue(())
+            _ => {
+                self.attempt.has_waited_beside = false;
+                self.around.io.timers.clear(&self.timer(Deadline::WatchdogBeside));
+            }
         }
     }
 
     pub(super) fn wait_beside_ended(&mut self) -> Flow {
-        if self.doubt(false).is_none() {
-            self.was_reset("its watchdog has had its time")
+        self.attempt.has_waited_beside = true;
+        if matches!(self.attempt.step, Step::Watchdog(_)) && self.has_had_its_time() {
+            self.complete_by_watchdog(HAS_HAD_ITS_TIME)
         } else {
             Continue(())
         }
     }
 
-    /// A machine may be back before its lease has expired, and then makes new promises.
+    /// Whether the wait beside the devices has ended, and the evidence for it still holds.
+    pub(super) fn has_had_its_time(&self) -> bool {
+        self.attempt.has_waited_beside && self.is_watched() && self.doubt(false).is_none()
+    }
+
+    /// Ends the watchdog's turn with success.
+    pub(super) fn complete_by_watchdog(&mut self, evidence: &str) -> Flow {
+        self.record_reset(evidence);
+        self.step_ended(ActionResult::ok())
+    }
+
     pub(super) fn target_announced(&mut self) -> Flow {
         let boots = self.attempt.target_boot.zip(self.around.watchdog.boot_of(&self.order.target));
         if boots.is_some_and(|(before, now)| before != now) {
-            self.was_reset("it has booted")
+            self.target_booted()
         } else {
             self.spare_returned_target()
         }
@@ -84,29 +85,35 @@ impl Driver<'_> {
         Break(ActionResult::not_done(ExecStatus::Cancelled, "Target returned before a device had acted"))
     }
 
-    fn was_reset(&mut self, evidence: &str) -> Flow {
-        let is_its_turn = matches!(self.attempt.step, Step::Watchdog(_));
-        if !self.is_watched() || !(is_its_turn || self.may_overtake()) {
-            return Continue(());
+    fn target_booted(&mut self) -> Flow {
+        const EVIDENCE: &str = "it has booted";
+        if !self.is_watched() {
+            Continue(())
+        } else if matches!(self.attempt.step, Step::Watchdog(_)) {
+            self.complete_by_watchdog(EVIDENCE)
+        } else if self.may_overtake() {
+            self.record_reset(EVIDENCE);
+            self.attempt.is_overtaken = true;
+            Break(ActionResult::ok())
+        } else {
+            Continue(())
         }
+    }
+
+    fn record_reset(&mut self, evidence: &str) {
         let (action, target, client) = (&self.order.action, &self.order.target, self.order.client_name());
         self.log(
             Level::Notice,
             format!("Self-fencing ({action}) by {target} for {client} is complete: {evidence}"),
         );
         self.attempt.delegate = Some(target.to_string());
-        if is_its_turn {
-            return self.step_ended(ActionResult::ok());
-        }
-        self.attempt.is_overtaken = true;
-        Break(ActionResult::ok())
     }
 
     /// Whether the watchdog alone is one of the target's methods, and the devices can be kept from resetting a node that has returned.
     fn may_overtake(&self) -> bool {
         let levels = self.around.topology.levels_for(&self.order.target);
         // A node that is to be off gets no resources before its devices have been tried.
-        !(self.order.action == FenceAction::Off && self.around.nodes.may_have_returned(&self.order.target))
+        self.order.action != FenceAction::Off
             && levels.is_none_or(|levels| levels.values().any(|devices| *devices == [WATCHDOG_ID]))
             && self.around.watchdog.can_overtake(self.around.nodes)
     }

@@ -2,6 +2,7 @@
 //! Waits for a target's watchdog (rule F4). The evidence is checked before and after the wait, since the target may withdraw it
 //! meanwhile.
 
+use super::overtaking::HAS_HAD_ITS_TIME;
 use super::{Attempt, Driver, Flow, Step, Surroundings, with_margin};
 use crate::core::nodes::Sighting;
 use crate::core::timers::Deadline;
@@ -84,8 +85,8 @@ impl Driver<'_> {
 
     /// Starts the wait. `reachable_as` is the name of the target's fencer, if that is to reset its node at once.
     pub(super) fn await_watchdog(&mut self, reachable_as: Option<&str>) -> Flow {
-        if self.attempt.is_overtaken {
-            return Break(ActionResult::ok());
+        if reachable_as.is_none() && self.has_had_its_time() {
+            return self.complete_by_watchdog(HAS_HAD_ITS_TIME);
         }
         if let Some(peer) = reachable_as {
             self.attempt.survey.mark_tried(peer, &self.attempt.plan);
