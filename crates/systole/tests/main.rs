@@ -10,6 +10,7 @@ mod common;
 mod compat_level;
 mod debian_cibadmin;
 mod drill;
+mod edits;
 mod failover;
 mod fence_agents;
 mod incidents;

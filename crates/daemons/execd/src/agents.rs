@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Runs agents and subscribes to events for the executor's core, on cluster nodes and remote nodes.
 
-use crate::core::{Effect, Event, Orphan, Run, WatchEvent};
+use crate::core::{Effect, Event, Instances, Orphan, Run, WatchEvent};
+use crate::instance_files::InstanceFiles;
 use crate::machine::Machine;
 use agents::run::{KilledAgent, Ledger};
 use agents::systemd::Units;
@@ -27,6 +28,8 @@ pub(crate) struct Agents {
     running: BTreeMap<EffectId, oneshot::Sender<()>>,
     /// Agents left by an earlier executor, by PID.
     orphans: BTreeMap<u32, KilledAgent>,
+    /// `None` if nothing can be kept for the next executor.
+    instance_files: Option<InstanceFiles>,
     sources: Arc<Sources>,
     /// The tasks of the subscriptions.
     watches: BTreeMap<EffectId, AbortHandle>,
@@ -51,6 +54,8 @@ impl Agents {
         let (mut orphans, mut told) = (BTreeMap::new(), Vec::new());
         // Outside the daemons' runtime directory, which users other than root can write.
         let folder = environment.paths.run.with_file_name("systole-agents");
+        let is_real = environment.paths.root.as_os_str().is_empty();
+        let mut instance_files = None;
         match Ledger::open(folder.clone()) {
             Ok(ledger) => {
                 for one in ledger.kill_orphans() {
@@ -58,18 +63,34 @@ impl Agents {
                     told.push(Orphan { pid: one.pid, action: one.action, resource: one.resource });
                 }
                 surroundings = surroundings.with_ledger(ledger);
+                match InstanceFiles::open(&folder, !is_real) {
+                    Ok(files) => instance_files = Some(files),
+                    Err(error) => tracing::warn!(
+                        "Cannot record what resources run with, so a restarted executor will stop them as they are \
+                         configured then: {}: {error}",
+                        folder.display()
+                    ),
+                }
             }
             Err(error) => tracing::warn!(
                 "Cannot record running agents, so a respawned executor will not find them: {}: {error}",
                 folder.display()
             ),
         }
-        let is_real = environment.paths.root.as_os_str().is_empty();
         let state =
             std::env::var_os("HA_RSCTMP").filter(|folder| !folder.is_empty()).map_or(state, Into::into);
         let sources = Sources::new(finder.units.clone(), state, RESTART_GRACE);
         let machine = Machine::new(finder, surroundings, is_real);
-        (Agents { machine, running: BTreeMap::new(), orphans, sources, watches: BTreeMap::new() }, told)
+        let (running, watches) = Default::default();
+        (Agents { machine, running, orphans, instance_files, sources, watches }, told)
+    }
+
+    /// Returns what the resources of earlier executors run with.
+    pub fn instances(&self) -> BTreeMap<String, Instances> {
+        let loaded = self.instance_files.as_ref().map(InstanceFiles::load).transpose();
+        let loaded =
+            loaded.inspect_err(|error| tracing::error!("Cannot read what resources run with: {error}"));
+        loaded.ok().flatten().unwrap_or_default()
     }
 
     /// Starts an effect, and passes its results to `report`.
@@ -80,6 +101,13 @@ impl Agents {
                 if let Some(killer) = self.running.remove(&run) {
                     // The process may have exited already.
                     let _ = killer.send(());
+                }
+            }
+            Effect::Keep { resource, instances } => {
+                if let Some(Err(error)) =
+                    self.instance_files.as_ref().map(|files| files.save(&resource, &instances))
+                {
+                    tracing::error!("Cannot record what {resource} runs with for the next executor: {error}");
                 }
             }
             Effect::AwaitOrphan { pid } => {

@@ -6,6 +6,7 @@
 
 mod agents;
 pub mod core;
+mod instance_files;
 mod links;
 mod machine;
 mod metadata_errors;

@@ -48,7 +48,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     let sbd_limit =
         Some(compat.ceiling()).filter(|limit| *limit < model::CompatLevel::NEWEST && !compat.is_pinned());
     let config = Config { node_name: environment.local_node_name(), start_state, orphans, sbd, sbd_limit };
-    let core = Remoted::new(config, environment.now()).with_watches();
+    let core = Remoted::new(config, environment.now()).with_watches().with_instances(agents.instances());
     let machine = Machine { agents, links: Links::default(), settings, paths: environment.paths.clone() };
     let daemon = Daemon { service: Service::Execd, clients_of: &[], cluster: false };
     runtime::run_as(GUISE, daemon, &environment, core, machine)

@@ -18,7 +18,9 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     }
     let (agents, orphans) = Agents::new(&environment, Service::Execd.program());
     let node_name = environment.node_name.clone().unwrap_or_default();
-    let core = Executor::new(Config { node_name, orphans }, environment.now()).with_watches();
+    let core = Executor::new(Config { node_name, orphans }, environment.now())
+        .with_watches()
+        .with_instances(agents.instances());
     runtime::run(Daemon::of(Service::Execd), &environment, core, agents)
 }
 

@@ -21,6 +21,9 @@ pub const PROTOCOL_VERSION: &str = "1.2";
 /// The client name of the attribute manager, which only has alerts run, and reads no notification.
 pub const ATTRIBUTE_MANAGER: &str = "attrd";
 
+/// The attribute of the reply to a registration by which an executor says that it knows what its resources run with (rule T16).
+pub const KEEPS_INSTANCES: &str = "systole_instances";
+
 /// Registration option: cancel the client's recurring operations on the resource when the client disconnects.
 pub const OPT_DROP_RECURRING: u32 = 1;
 /// Execution option: notify only the requesting client.
@@ -40,6 +43,25 @@ pub struct Agent {
     pub provider: Option<String>,
     /// The agent's name.
     pub kind: String,
+}
+
+/// The parameter of a result that is of another agent than the registered one: `CLASS:PROVIDER:TYPE`.
+const AGENT_PARAMETER: &str = "CRM_meta_systole_agent";
+
+impl Agent {
+    /// Makes the parameters of a result say that this agent has run (rule T16).
+    pub fn name_in(&self, parameters: &mut Parameters) {
+        let provider = self.provider.as_deref().unwrap_or_default();
+        parameters.insert(AGENT_PARAMETER.to_owned(), format!("{}:{provider}:{}", self.class, self.kind));
+    }
+
+    /// Returns the agent that a result's parameters name; `None` if the registered one has run.
+    pub fn named_in(parameters: &Parameters) -> Option<Agent> {
+        let (class, rest) = parameters.get(AGENT_PARAMETER)?.split_once(':')?;
+        let (provider, kind) = rest.split_once(':')?;
+        let provider = Some(provider.to_owned()).filter(|provider| !provider.is_empty());
+        Some(Agent { class: class.to_owned(), provider, kind: kind.to_owned() })
+    }
 }
 
 /// An operation to be run.
@@ -331,7 +353,7 @@ impl Fields<'_> {
 }
 
 /// Names that are XML attribute names become attributes, the others children.
-pub(crate) fn parameters_to_xml(parameters: &Parameters) -> Element {
+pub fn parameters_to_xml(parameters: &Parameters) -> Element {
     let mut element = Element::new("attributes");
     for (name, value) in parameters {
         if name.starts_with(|first: char| first.is_ascii_digit()) {
@@ -344,7 +366,7 @@ pub(crate) fn parameters_to_xml(parameters: &Parameters) -> Element {
 }
 
 /// The parameters in the first `<attributes>` of an element.
-pub(crate) fn parameters_from_xml(element: &Element) -> Parameters {
+pub fn parameters_from_xml(element: &Element) -> Parameters {
     let Some(list) = element.descendants().find(|inner| inner.name() == "attributes") else {
         return Parameters::new();
     };

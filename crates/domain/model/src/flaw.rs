@@ -83,6 +83,8 @@ flaws! {
     MigrationForgotten, "migration-forgotten", "only the history of its source shows a live migration";
     ActsBeforeProbes, "acts-before-probes", "resources whose history was erased count as stopped until they are probed";
     FencingGivesUp, "fencing-gives-up", "failed fencing is not retried after fencing-max-attempts";
+    StopFollowsEdit, "stop-follows-edit", "the executor stops what is requested, not what it has started";
+    ProbeFollowsEdit, "probe-follows-edit", "a probe after an edit does not look for the old instance";
     NeverParks, "never-parks", "a node is probed again however often that gets it fenced";
     ParksNeededNode, "parks-needed-node", "a node stays parked although a service has no other";
     UnrelatedCibWins, "unrelated-cib-wins", "the CIBs of unrelated clusters are ranked like those of one";

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Interprets values in the CIB's status section, so that all components draw the same conclusions.
 
-use crate::{Interval, OcfCode};
+use crate::{ExecStatus, Interval, OcfCode};
 
 /// The attribute of a `<node_state>` in which the DC gives its reason to fence the node. No decision depends on it.
 pub const FENCE_REASON: &str = "systole-fence-reason";
@@ -18,6 +18,13 @@ pub const UNPROBED_META: &str = "systole_unprobed";
 
 /// The meta-attribute of a recurring monitor whose resource, or another in its group, clone or bundle, has failed.
 pub const HAS_FAILED_META: &str = "systole_has_failed";
+
+/// The meta-attribute of an action that is to run with the agent and the parameters of the active instance. Its value has the names
+/// of the operation's own parameters, separated by spaces (rule T16).
+pub const AS_STARTED_META: &str = "systole_as_started";
+
+/// The meta-attribute of a deleted resource's stop whose controller does not know the parameters (rule L13).
+pub const PARAMETERS_LOST_META: &str = "systole_parameters_lost";
 
 /// The attribute of an `<lrm_resource>` with the call ID of the last cancelled operation that has failed at some time. An entry
 /// `..._last_failure_0` up to that call no longer shows that the operation runs (rule T14).
@@ -45,6 +52,13 @@ pub const PARKED: &str = "systole-parked";
 /// Whether an action starts, promotes or migrates a resource.
 pub fn brings_up(action: &str) -> bool {
     matches!(action, "start" | "promote" | "migrate_to" | "migrate_from")
+}
+
+/// Whether a monitor's result shows a resource active, and not failed.
+pub fn shows_active(rc: OcfCode, status: ExecStatus) -> bool {
+    const ACTIVE: [OcfCode; 4] =
+        [OcfCode::OK, OcfCode::RUNNING_PROMOTED, OcfCode::DEGRADED, OcfCode::DEGRADED_PROMOTED];
+    status == ExecStatus::Done && ACTIVE.contains(&rc)
 }
 
 /// Whether a resource may be active on a node where its latest operation had this result.

@@ -2,11 +2,14 @@
 //! The executor's state machine.
 //!
 //! [`Executor`] handles client requests and holds the registered resources. `operation` has an operation's states,
-//! `queue` their order, and `occupied` the running agents. `fencing` handles class stonith, and `alerts` the alert
+//! `queue` their order, and `occupied` the running agents. `instances` has what each resource runs with, and `course` the
+//! calls that an operation needs for that. `fencing` handles class stonith, and `alerts` the alert
 //! agents. `watches` runs monitors early after events. [`remoted`] wraps the executor on remote nodes.
 
 mod alerts;
+mod course;
 mod fencing;
+mod instances;
 mod invariants;
 mod occupied;
 mod operation;
@@ -18,9 +21,10 @@ mod watches;
 
 use alerts::{Alerts, ShutdownPhase};
 use fencing::Fencer;
+pub use instances::Instances;
 use messages::core::{ClientId, Core, EffectId, Input, Level, Output, Service};
 use messages::execd::{
-    ATTRIBUTE_MANAGER, Agent, Alert, Command, ExecdMessageError, Notify, OPT_DROP_RECURRING,
+    ATTRIBUTE_MANAGER, Agent, Alert, Command, ExecdMessageError, KEEPS_INSTANCES, Notify, OPT_DROP_RECURRING,
     PROTOCOL_VERSION, ParameterLists, Parameters, RecurringOp, Reply, ReplyBody, Request, WatchPolicy,
 };
 use messages::ids::Ids;
@@ -66,6 +70,8 @@ pub enum Effect {
     },
     /// Wait until all processes of an orphan have exited. One [`Event::Exited`] follows.
     AwaitOrphan { pid: u32 },
+    /// Keep what a resource runs with for the next executor, before any later effect begins. No event follows.
+    Keep { resource: String, instances: Instances },
     /// Run an alert agent. One [`Event::Exited`] follows.
     Alert(Alert),
     /// Subscribe to the events of a target. At most one [`Event::Watch`] follows.
@@ -163,6 +169,8 @@ pub struct Executor {
     timers: BTreeSet<(Instant, OpNumber)>,
     /// Running agents, by resource ID. An entry outlives the resource's registration.
     occupied: BTreeMap<String, Occupant>,
+    /// What the resources run with, by ID. An entry outlives the registration too, and is never empty.
+    instances: BTreeMap<String, Instances>,
     last_effect: u64,
     last_call: i32,
     fencer: Fencer,
@@ -184,6 +192,7 @@ impl Executor {
             last_op: 0,
             timers: BTreeSet::new(),
             occupied: BTreeMap::new(),
+            instances: BTreeMap::new(),
             last_effect: 0,
             last_call: 0,
             fencer: Fencer::default(),
@@ -201,6 +210,14 @@ impl Executor {
     #[must_use]
     pub fn with_watches(mut self) -> Executor {
         self.watches.is_supported = true;
+        self
+    }
+
+    /// Takes over what earlier executors have kept with [`Effect::Keep`].
+    #[must_use]
+    pub fn with_instances(mut self, instances: BTreeMap<String, Instances>) -> Executor {
+        self.instances = instances;
+        self.instances.retain(|_, known| !known.is_empty());
         self
     }
 
@@ -339,6 +356,7 @@ impl Executor {
                 let body = ReplyBody::Registered { client_id: id.to_owned(), uptime_s };
                 let mut answer = Answer::reply(Reply { rc: 0, call_id, body });
                 answer.xml.set_attr_opt(WatchPolicy::NAME, self.watches.is_supported.then_some(1));
+                answer.xml.set_attr(KEEPS_INSTANCES, 1);
                 answer
             }
             Request::Poke => Answer::code(LegacyRc::OK, call_id).and_notify(handled(LegacyRc::OK)),

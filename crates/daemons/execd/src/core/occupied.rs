@@ -3,8 +3,9 @@
 //!
 //! A process in uninterruptible I/O may complete its action long after it has timed out.
 
+use super::course::{Course, Next};
 use super::operation::{Ended, Op, OpNumber, State};
-use super::{Effect, Event, Executor, Orphan};
+use super::{Effect, Event, Executor, Instances, Orphan};
 use messages::core::{EffectId, Level, Output};
 use model::{ExecStatus, Flaw, Now, OcfCode, flaw};
 use std::time::Duration;
@@ -16,9 +17,59 @@ pub(super) struct Occupant {
     pub number: OpNumber,
     /// The exit reason for blocked operations, if the agent has survived a kill.
     pub stuck: Option<String>,
+    /// The execution that the agent is part of; `None` if it is stuck.
+    course: Option<Course>,
 }
 
 impl Executor {
+    /// Reads or changes what a resource runs with, and has a change kept.
+    pub(super) fn with_instances_of<T>(
+        &mut self,
+        resource: &str,
+        act: impl FnOnce(&mut Instances) -> T,
+    ) -> T {
+        let before = self.instances.get(resource).cloned().unwrap_or_default();
+        let mut instances = before.clone();
+        let result = act(&mut instances);
+        if instances != before {
+            if instances.is_empty() {
+                self.instances.remove(resource);
+            } else {
+                self.instances.insert(resource.to_owned(), instances.clone());
+            }
+            let (id, effect) =
+                (self.next_effect(), Effect::Keep { resource: resource.to_owned(), instances });
+            self.outputs.push_back(Output::Effect { id, effect });
+        }
+        result
+    }
+
+    /// Begins the next call of an execution, or finishes it.
+    pub(super) fn proceed(&mut self, number: OpNumber, resource: &str, mut course: Course, now: Now) {
+        match self.with_instances_of(resource, |instances| course.next(instances)) {
+            Next::Report(ended) => self.finish_start(number, ended, now),
+            _ if self.ops.get(&number).is_none_or(|op| op.cancelled) => {
+                self.finish(number, Ended::cancelled(None), now);
+            }
+            Next::Delegate { exec, agent } => self.execute_fencing(number, &exec, &agent, now),
+            Next::Run(run) => {
+                if course.deviates() {
+                    let level = if run.action == "monitor" { Level::Debug } else { Level::Notice };
+                    let (action, agent) = (&run.action, &run.agent.kind);
+                    let text = format!(
+                        "Running {action} of '{resource}' with its earlier definition (agent {agent})"
+                    );
+                    self.log(level, text);
+                }
+                let effect = self.next_effect();
+                let occupant = Occupant { effect, number, stuck: None, course: Some(course) };
+                self.occupied.insert(resource.to_owned(), occupant);
+                self.set_state(number, State::Running { effect });
+                self.outputs.push_back(Output::Effect { id: effect, effect: Effect::Run(run) });
+            }
+        }
+    }
+
     /// Blocks a resource until an earlier executor's agent has exited, because that may still complete its action.
     pub(super) fn outlive(&mut self, Orphan { pid, action, resource }: Orphan) {
         let text = format!("Process {pid} of a {action} begun by an earlier executor is still running");
@@ -28,7 +79,8 @@ impl Executor {
         );
         let id = self.next_effect();
         self.outputs.push_back(Output::Effect { id, effect: Effect::AwaitOrphan { pid } });
-        self.occupied.insert(resource, Occupant { effect: id, number: OpNumber(0), stuck: Some(text) });
+        self.occupied
+            .insert(resource, Occupant { effect: id, number: OpNumber(0), stuck: Some(text), course: None });
     }
 
     pub(super) fn exited(&mut self, effect: EffectId, event: Event, now: Now) {
@@ -49,20 +101,26 @@ impl Executor {
                 self.release(&resource);
             }
             Event::Exited { pid, rc, status, reason, stdout, stderr, lists } => {
-                self.occupied.remove(&resource);
+                let course = self.occupied.remove(&resource).and_then(|occupant| occupant.course);
+                let Some(mut course) = course else {
+                    return self
+                        .log(Level::Error, format!("An agent of '{resource}' has run for no operation"));
+                };
                 let output = [stderr, stdout].into_iter().find(|text| !text.is_empty());
                 let is_stop = self.ops.get(&number).is_some_and(|op| op.exec.action == "stop");
                 let is_done =
                     is_stop && status == ExecStatus::Timeout && flaw::has(Flaw::StopTimeoutIsSuccess);
                 let (rc, status) = if is_done { (OcfCode::OK, ExecStatus::Done) } else { (rc, status) };
-                self.finish_start(number, Ended { rc, status, reason, output, pid, lists }, now);
+                let ended = Ended { rc, status, reason, output, pid, lists, parameters: None };
+                self.with_instances_of(&resource, |instances| course.advance(ended, instances));
+                self.proceed(number, &resource, course, now);
             }
             Event::Stuck { pid, status, reason } => {
                 let action = self.ops.get(&number).map_or("action", |op| &op.exec.action);
                 let pid_text = pid.map(|pid| format!(" {pid}")).unwrap_or_default();
                 let text =
                     format!("Process{pid_text} of an earlier {action} has not exited although it was killed");
-                occupant.stuck = Some(text.clone());
+                (occupant.stuck, occupant.course) = (Some(text.clone()), None);
                 self.log(
                     Level::Error,
                     format!("{text}: operations of resource '{resource}' are blocked until it exits"),

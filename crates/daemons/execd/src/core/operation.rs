@@ -2,7 +2,10 @@
 //! An operation's request, state and result.
 
 use messages::core::{ClientId, EffectId};
-use messages::execd::{Exec, OPT_NOTIFY_CHANGES_ONLY, OPT_NOTIFY_ORIGIN_ONLY, OpResult, ParameterLists};
+use messages::execd::{
+    Exec, OPT_NOTIFY_CHANGES_ONLY, OPT_NOTIFY_ORIGIN_ONLY, OpResult, ParameterLists, Parameters,
+};
+use model::status::shows_active;
 use model::{ExecStatus, Instant, Now, OcfCode, OpKey, WallTime};
 
 /// An operation's internal ID, in ascending order of requests.
@@ -68,11 +71,21 @@ pub(super) struct Ended {
     pub pid: Option<u32>,
     /// The parameter lists from the agent's metadata, if any.
     pub lists: ParameterLists,
+    /// The parameters to report; `None` for the requested ones.
+    pub parameters: Option<Parameters>,
 }
 
 impl Ended {
     pub fn new(rc: OcfCode, status: ExecStatus, reason: Option<String>) -> Ended {
-        Ended { rc, status, reason, output: None, pid: None, lists: ParameterLists::default() }
+        Ended {
+            rc,
+            status,
+            reason,
+            output: None,
+            pid: None,
+            lists: ParameterLists::default(),
+            parameters: None,
+        }
     }
 
     /// Returns the result of a cancellation while not running. `last` is the code of the previous run.
@@ -82,6 +95,11 @@ impl Ended {
 
     pub fn is_ok(&self) -> bool {
         self.status == ExecStatus::Done && self.rc == OcfCode::OK
+    }
+
+    /// Whether this, as the result of a monitor, shows the resource active.
+    pub fn is_active(&self) -> bool {
+        shows_active(self.rc, self.status)
     }
 }
 
@@ -154,9 +172,7 @@ impl Op {
 
     /// Whether the last execution, as a monitor, has found the resource active.
     pub fn has_found_active(&self) -> bool {
-        const ACTIVE: [OcfCode; 4] =
-            [OcfCode::OK, OcfCode::RUNNING_PROMOTED, OcfCode::DEGRADED, OcfCode::DEGRADED_PROMOTED];
-        self.last.is_some_and(|(rc, status)| status == ExecStatus::Done && ACTIVE.contains(&rc))
+        self.last.is_some_and(|(rc, status)| shows_active(rc, status))
     }
 
     /// Whether the last two executions have, so that the resource has lasted for an interval.
@@ -208,7 +224,7 @@ impl Op {
         }
         self.last_notified = Some(result);
         let (exec_time_ms, queue_time_ms) = self.spans_ms(now);
-        let mut parameters = self.exec.parameters.clone();
+        let mut parameters = ended.parameters.as_ref().unwrap_or(&self.exec.parameters).clone();
         // The controller records it, for `systole history`. No digest covers a meta-attribute.
         if let Some((at, age)) = trigger.filter(|_| !self.has_found_active()) {
             let age_ms = i64::try_from((now.instant.since(at) + age).as_millis()).unwrap_or(0);

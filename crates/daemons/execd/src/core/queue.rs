@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The operation queues. Each resource runs one operation at a time, in order of arrival.
 
-use super::occupied::Occupant;
+use super::course::Course;
 use super::operation::{Ended, Op, OpNumber, State};
-use super::{Effect, Executor, Resource, Run};
+use super::{Effect, Executor, Resource};
 use messages::core::{ClientId, Level, Output};
 use messages::execd::{Exec, Notify};
 use model::status::brings_up;
@@ -136,16 +136,9 @@ impl Executor {
         let Some(agent) = self.resources.get(&exec.resource).map(|resource| resource.agent.clone()) else {
             return;
         };
-        if agent.class.eq_ignore_ascii_case("stonith") {
-            self.execute_fencing(number, &exec, &agent.kind, now);
-            return;
-        }
-        let effect = self.next_effect();
-        self.occupied.insert(exec.resource.clone(), Occupant { effect, number, stuck: None });
-        self.set_state(number, State::Running { effect });
-        let Exec { resource, action, parameters, timeout_ms, .. } = exec;
-        let run = Run { agent, resource, action, parameters, timeout_ms };
-        self.outputs.push_back(Output::Effect { id: effect, effect: Effect::Run(run) });
+        let resource = exec.resource.clone();
+        let course = self.with_instances_of(&resource, |instances| Course::new(exec, agent, instances));
+        self.proceed(number, &resource, course, now);
     }
 
     /// Finishes an execution. A start's result also answers the identical starts queued behind it, such as each new DC

@@ -6,7 +6,7 @@
 //! connections.
 
 use super::remote_sbd::{Held, RemoteSbd};
-use super::{Effect as AgentEffect, Event as AgentEvent, Executor, Orphan};
+use super::{Effect as AgentEffect, Event as AgentEvent, Executor, Instances, Orphan};
 use messages::core::{ClientId, Core, Credentials, EffectId, Input, Level, Output};
 use messages::execd::{Command, IS_PROXIED, Proxied, ProxiedBody, Request, WANTS_RESPONSE};
 use messages::fencer::SbdState;
@@ -140,6 +140,12 @@ impl Remoted {
     #[must_use]
     pub fn with_watches(self) -> Remoted {
         Remoted { executor: self.executor.with_watches(), ..self }
+    }
+
+    /// See [`Executor::with_instances`].
+    #[must_use]
+    pub fn with_instances(self, instances: BTreeMap<String, Instances>) -> Remoted {
+        Remoted { executor: self.executor.with_instances(instances), ..self }
     }
 
     fn log(&mut self, level: Level, text: impl Into<String>) {

@@ -5,6 +5,7 @@
 mod alerts;
 mod clients;
 mod fencing;
+mod instances;
 mod operations;
 mod stuck;
 mod watches;

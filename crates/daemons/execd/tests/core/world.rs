@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The test harness: an executor with mock clients, agents and fencer.
 
-use execd::core::{Config, Effect, Event, Executor, Orphan, Run};
+use execd::core::{Config, Effect, Event, Executor, Instances, Orphan, Run};
 use messages::core::{ClientId, Core, Credentials, EffectId, Input, Output, Service};
 use messages::execd::{
     Agent, Alert, Command, Exec, Notify, OpResult, ParameterLists, Parameters, Reply, ReplyBody, Request,
 };
 use messages::fencer;
 use model::{ExecStatus, ExitCode, Instant, Interval, Now, OcfCode, WallTime};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 pub const ME: ClientId = ClientId(1);
@@ -25,6 +26,8 @@ pub struct World {
     pub alerts: Vec<(EffectId, Alert)>,
     /// Open subscriptions.
     pub watches: Vec<(EffectId, triggers::Target)>,
+    /// What the next executor would find.
+    pub kept: BTreeMap<String, Instances>,
     pub told: Vec<(ClientId, Notify)>,
     pub calls: Vec<(i32, fencer::Request)>,
     pub log: Vec<String>,
@@ -50,6 +53,7 @@ impl World {
             orphans,
             alerts,
             watches,
+            kept: BTreeMap::new(),
             told,
             calls,
             log,
@@ -57,6 +61,13 @@ impl World {
         };
         world.connect(ME, true);
         world
+    }
+
+    /// Replaces the executor by a new one.
+    pub fn restart(&mut self) {
+        self.core = Executor::new(Config::default(), self.now).with_instances(self.kept.clone());
+        self.runs.clear();
+        self.connect(ME, true);
     }
 
     pub fn connect(&mut self, client: ClientId, privileged: bool) {
@@ -85,6 +96,9 @@ impl World {
                 Output::Effect { id, effect: Effect::Run(run) } => self.runs.push((id, run)),
                 Output::Effect { effect: Effect::Kill { run }, .. } => self.kills.push(run),
                 Output::Effect { id, effect: Effect::AwaitOrphan { pid } } => self.orphans.push((id, pid)),
+                Output::Effect { effect: Effect::Keep { resource, instances }, .. } => {
+                    self.kept.insert(resource, instances);
+                }
                 Output::Effect { id, effect: Effect::Alert(alert) } => self.alerts.push((id, alert)),
                 Output::Effect { id, effect: Effect::Watch(target) } => self.watches.push((id, target)),
                 Output::Effect { effect: Effect::Unwatch { watch }, .. } => {

@@ -83,6 +83,7 @@ impl ChangeDetector<'_> {
             }
         }
         if changed && active {
+            self.actions.resources[id.index()].outdated_on.push(node);
             self.factory().stop_action(id, Some(node), false);
             self.status.resource_mut(id).start_pending = true;
         }
@@ -174,6 +175,9 @@ impl ChangeDetector<'_> {
             });
             return false;
         }
+        if interval == 0 && verdict != DigestVerdict::Match {
+            self.actions.resources[id.index()].outdated_on.push(node);
+        }
         match verdict {
             DigestVerdict::Match => false,
             DigestVerdict::Restart => {
@@ -235,12 +239,15 @@ impl ChangeDetector<'_> {
             return;
         }
         self.factory().resource_action(id, &Task::Delete, 0, Some(node), false);
+        // The next probe would only find a blocked instance again, with its old agent (rule T16).
+        let is_outdated = self.actions.resources[id.index()].outdated_on.contains(&node);
+        let blocks = if is_outdated { relation::UNRUNNABLE_FIRST_BLOCKS } else { relation::NONE };
         self.actions.order(
             self.cluster,
             self.status,
             (id, &Task::Stop),
             (id, &Task::Delete),
-            relation::ORDERED,
+            relation::ORDERED | blocks,
         );
         self.actions.order(
             self.cluster,

@@ -14,6 +14,7 @@ mod graph;
 mod implicit;
 mod loops;
 mod order;
+mod outdated;
 mod parking;
 mod parts;
 mod pending;
@@ -119,6 +120,7 @@ fn order(
         .schedule_fencing_and_shutdowns(options.is_for_dc);
     if options.is_for_dc {
         failed::mark_monitors(cluster, &status, &mut actions);
+        outdated::mark_actions(&mut actions);
         repromotion::order_after_starts(cluster, &status, &mut actions);
         dependents::pair_counted_instances(cluster, dependencies, &status, &mut actions);
         dependents::release_fulfilled(cluster, &status, &mut actions);

@@ -87,7 +87,8 @@ impl Ledger {
             .map(|entry| entry.path())
             .collect();
         files.sort();
-        files.iter().filter(|file| !interrupted::is_record(file)).filter_map(|file| orphan(file)).collect()
+        let of_agents = files.iter().filter(|file| !interrupted::is_record(file) && !file.is_dir());
+        of_agents.filter_map(|file| orphan(file)).collect()
     }
 
     /// Returns the result to report for an action. A probe fails while an interrupted start or promotion may still take effect.

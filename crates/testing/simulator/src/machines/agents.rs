@@ -50,6 +50,10 @@ impl Machines {
                 let left = self.agents.get(&pid).map_or(Duration::ZERO, |(end, ..)| end.since(now.instant));
                 vec![(left, exited(said(OcfCode::OK, ExecStatus::Cancelled)))]
             }
+            Effect::Keep { resource, instances } => {
+                self.kept_instances.entry(node.to_owned()).or_default().insert(resource, instances);
+                Vec::new()
+            }
             // The world keeps the watches.
             Effect::Watch(_) | Effect::Unwatch { .. } => Vec::new(),
             Effect::Alert(_) => vec![(AGENT, exited(said(OcfCode::OK, ExecStatus::Done)))],

@@ -25,7 +25,7 @@ use crate::checks;
 use crate::topology::Topology;
 use ::agents::Finder;
 use cib::store::{AsideWrite, StoredMetadata};
-use execd::core::Orphan;
+use execd::core::{Instances, Orphan};
 use messages::fencer::{Announcement, SbdState};
 use model::{Instant, OcfCode, Role};
 use std::collections::{BTreeMap, BTreeSet};
@@ -217,6 +217,8 @@ pub struct Machines {
     /// Running agents by PID, with their completion times.
     agents: BTreeMap<u32, (Instant, String, Orphan)>,
     last_pid: u32,
+    /// What the executors have kept in each machine's memory, by node and resource.
+    kept_instances: BTreeMap<String, BTreeMap<String, Instances>>,
     /// Resolves agent paths.
     finder: Finder,
     /// Each node's stored CIB.
@@ -486,6 +488,7 @@ impl Machines {
         self.due.retain(|_, due| due.needs() != Some(node) && !arrives(due));
         self.attributes.retain(|(on, _), _| on != node);
         self.busy_until.remove(node);
+        self.kept_instances.remove(node);
         self.switch_failed.remove(node);
         self.agents.retain(|_, (_, here, _)| here != node);
         self.fact(at, node, What::Dead);

@@ -55,7 +55,8 @@ impl Machines {
             Service::Execd => {
                 let orphans = self.orphans(at, node);
                 let config = execd::core::Config { node_name: self.uname(node), orphans };
-                let core = execd::core::Executor::new(config, now);
+                let core = execd::core::Executor::new(config, now)
+                    .with_instances(self.kept_instances.get(node).cloned().unwrap_or_default());
                 erase(if self.has_watches && self.keeps_additions(node) { core.with_watches() } else { core })
             }
             Service::Attrd => {
@@ -97,7 +98,8 @@ impl Machines {
             sbd: Some(self.sbd_state(node)),
             ..Default::default()
         };
-        let core = execd::core::remoted::Remoted::new(config, now);
+        let core = execd::core::remoted::Remoted::new(config, now)
+            .with_instances(self.kept_instances.get(node).cloned().unwrap_or_default());
         erase(if self.has_watches { core.with_watches() } else { core })
     }
 

@@ -13,7 +13,7 @@ const MINUTE: Duration = Duration::from_secs(60);
 #[test]
 fn a_deleted_resource_ends_although_its_executor_dies_first() {
     let unit = "<primitive id='web' class='systemd' type='web'/>".to_owned();
-    for (resource, is_fenced) in [(unit, false), (watched("web"), true)] {
+    for resource in [unit, watched("web")] {
         let mut world = started(&NODES, &stage::cib(&NODES, &[], &resource));
         world.run_for(MINUTE / 2);
         let host = world.physics.runs_on("web")[0].to_owned();
@@ -27,7 +27,7 @@ fn a_deleted_resource_ends_although_its_executor_dies_first() {
         );
         world.run_for(2 * MINUTE);
         assert_eq!(world.physics.runs_on("web"), [""; 0], "{}", tail(&world));
-        assert_eq!(logged(&world, "Requesting fencing") > 0, is_fenced, "{}", tail(&world));
+        assert_eq!(logged(&world, "Requesting fencing"), 0, "{}", tail(&world));
         assert_lawful(&world);
     }
 }

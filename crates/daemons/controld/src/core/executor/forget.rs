@@ -229,6 +229,10 @@ impl Operations<'_> {
         self.executor.possibly_active.supersede(result);
         self.track_activity(agent, result);
         let known = self.executor.history.entry(result.resource.clone());
-        known.or_insert_with(|| ResourceHistory::new(agent.clone())).record(result);
+        let known = known.or_insert_with(|| ResourceHistory::new(agent.clone()));
+        if result.status != ExecStatus::Cancelled {
+            known.agent.clone_from(agent);
+        }
+        known.record(result);
     }
 }

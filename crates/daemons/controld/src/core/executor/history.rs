@@ -8,7 +8,7 @@ use super::adopted::Adopted;
 use super::digests;
 use crate::core::NodeId;
 use messages::execd::{Agent, OpResult, ParameterLists, Parameters};
-use model::status::{CANCELLED, ENDING, may_run_after};
+use model::status::{CANCELLED, ENDING, may_run_after, shows_active};
 use model::{ExecStatus, FeatureSet, OcfCode, OpKey, TransitionKey};
 use node_state::OpRecord;
 use std::collections::BTreeMap;
@@ -25,12 +25,14 @@ pub(in crate::core) struct ResourceHistory {
     /// The last successful operation that changed or probed its state.
     pub last: Option<OpResult>,
     /// The last such operation, successful or not: the entry `..._last_0`.
-    latest: Option<OpResult>,
+    pub(super) latest: Option<OpResult>,
     /// The last failure.
     pub failed: Option<OpResult>,
     pub recurring: Vec<OpResult>,
-    /// The parameters of the start. The stop uses them, whatever is configured by then.
+    /// The parameters of the last start, reload or probe that has worked. The stop uses them, whatever is configured by then.
     pub stop_parameters: Option<Parameters>,
+    /// The resource was deleted while a predecessor of this controller knew its parameters (rule L13).
+    pub(super) has_lost_parameters: bool,
     /// The agent's last lists of private and non-reloadable parameters.
     pub lists: ParameterLists,
     pub(super) adopted: Adopted,
@@ -49,6 +51,7 @@ impl ResourceHistory {
             failed: None,
             recurring: Vec::new(),
             stop_parameters: None,
+            has_lost_parameters: false,
             lists: ParameterLists::default(),
             adopted: Adopted::default(),
         }
@@ -70,11 +73,17 @@ impl ResourceHistory {
                 return;
             }
         } else if is_failure(result) {
+            // Every probe expects a stopped resource.
+            if !recurs && result.action == "monitor" && shows_active(result.rc, result.status) {
+                self.keep_parameters(result);
+            }
             self.failed = Some(result.clone());
         } else if !recurs {
-            if matches!(result.action.as_str(), "start" | "reload" | "reload-agent" | "monitor") {
-                let own = result.parameters.iter().filter(|(name, _)| !model::is_meta(name));
-                self.stop_parameters = Some(own.map(|(name, value)| (name.clone(), value.clone())).collect());
+            if matches!(
+                result.action.as_str(),
+                "start" | "migrate_from" | "reload" | "reload-agent" | "monitor"
+            ) {
+                self.keep_parameters(result);
             }
             self.last = Some(result.clone());
         }
@@ -84,6 +93,12 @@ impl ResourceHistory {
         } else if result.action != "monitor" {
             self.recurring.clear();
         }
+    }
+
+    fn keep_parameters(&mut self, result: &OpResult) {
+        let own = result.parameters.iter().filter(|(name, _)| !model::is_meta(name));
+        self.stop_parameters = Some(own.map(|(name, value)| (name.clone(), value.clone())).collect());
+        self.has_lost_parameters = false;
     }
 
     fn forget_recurring(&mut self, result: &OpResult) {

@@ -51,22 +51,20 @@ impl Operations<'_> {
             if is_connection(&agent) || agent.class == "stonith" {
                 continue;
             }
-            // Only the predecessor knew the parameters, and an OCF agent would stop something else without them.
-            let (action, rc, text) = match agent.class.as_str() {
-                "ocf" => {
-                    ("stop", OcfCode::UNKNOWN_ERROR, "Deleted while active, and its parameters are lost")
-                }
-                _ => ("start", OcfCode::OK, "Deleted while active"),
-            };
+            let text = "Deleted while active";
             let node = &self.executor.site.name;
             self.io.log(Level::Warning, format!("{id} may still be active on {node}: {text}"));
-            let mut result = self.new_operation(&Element::new("rsc_op"), id, action);
-            self.synthesize(&mut result, ExecStatus::Done, rc, text);
+            let mut result = self.new_operation(&Element::new("rsc_op"), id, "start");
+            self.synthesize(&mut result, ExecStatus::Done, OcfCode::OK, text);
             // The local node's history is written by its join.
             if self.executor.site.is_remote() {
                 self.report(&agent, result);
             } else {
                 self.remember(&agent, &result);
+            }
+            if let Some(known) = self.executor.history.get_mut(id) {
+                // An OCF agent would stop something else without them.
+                known.has_lost_parameters = agent.class == "ocf";
             }
         }
     }

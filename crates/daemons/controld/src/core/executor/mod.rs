@@ -3,6 +3,7 @@
 //! results.
 
 mod adopted;
+mod as_started;
 mod cancel;
 mod digests;
 mod disconnect;
@@ -131,6 +132,8 @@ pub(super) struct Executor {
     /// Results since this node sent its history to the DC, which may yet overwrite them; `None` once that is written.
     since_history: Option<Vec<OpResult>>,
     watch_support: WatchSupport,
+    /// The executor knows what its resources run with (rule T16). Pacemaker's does not.
+    keeps_instances: bool,
     /// The request of a drill, while its agent runs.
     inspection: Option<Box<Envelope>>,
     last_inspections: messages::inspection::Kept,

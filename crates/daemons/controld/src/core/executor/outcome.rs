@@ -45,6 +45,7 @@ impl Operations<'_> {
             Call::Register if rc.is_ok() => {
                 self.executor.connected = true;
                 self.io.log(Level::Info, "Connection to the local executor established");
+                self.executor.note_abilities(message);
                 self.offer_watch_policy(message);
             }
             Call::Register => {
@@ -217,7 +218,7 @@ impl Operations<'_> {
         {
             result.lists = op.result.lists.clone();
         }
-        let agent = self.executor.registered.get(&result.resource).cloned();
+        let agent = self.executor.agent_of_result(&result, known.as_ref());
         // A deleted resource may be registered again, and then its result counts.
         let ends_deletion = result.resource_deleted;
         result.resource_deleted &= agent.is_none();

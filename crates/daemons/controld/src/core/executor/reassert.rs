@@ -76,7 +76,7 @@ impl Operations<'_> {
         for result in self.executor.since_history.take().into_iter().flatten() {
             if result.status == ExecStatus::Cancelled {
                 self.erase_operation(&result);
-            } else if let Some(agent) = self.executor.registered.get(&result.resource).cloned() {
+            } else if let Some(agent) = self.executor.agent_of_result(&result, None) {
                 // A join keeps shutdown locks, so there is none to restore.
                 self.record(&agent, &result, None);
             }

@@ -14,6 +14,7 @@ impl Operations<'_> {
     pub(super) fn run_operation(&mut self, id: &str, agent: Agent, operation: &str, action: &Element) {
         let operation = if operation == "reload" { "reload-agent" } else { operation };
         let mut op = self.new_operation(action, id, operation);
+        let agent = self.executor.agent_for(&op, agent);
         // A connection's monitor must still notice a loss during the migration.
         let keeps_monitors =
             matches!(operation, "monitor" | "notify") || (operation == "migrate_to" && is_connection(&agent));
@@ -32,6 +33,11 @@ impl Operations<'_> {
                 (ExecStatus::Invalid, OcfCode::UNKNOWN_ERROR, Some(reason.to_owned()));
             self.acknowledge(None, "tengine", &op);
             return;
+        }
+        if self.executor.cannot_stop(&op) {
+            let reason = "Deleted while active, and its parameters are lost";
+            self.synthesize(&mut op, ExecStatus::Done, OcfCode::UNKNOWN_ERROR, reason);
+            return self.report(&agent, op);
         }
         let transition = op.user_data.as_deref().unwrap_or_default();
         let text = format!(
@@ -118,10 +124,8 @@ impl Operations<'_> {
         }
         let timeout_ms = Some(number("CRM_meta_timeout")).filter(|&ms| ms > 0).unwrap_or(interval_ms);
         let start_delay_ms = number("CRM_meta_start_delay");
-        let started_with = self.executor.history.get(id).and_then(|known| known.stop_parameters.as_ref());
-        if let Some(old) = started_with.filter(|_| operation == "stop") {
-            parameters.retain(|name, _| model::is_meta(name));
-            parameters.extend(old.iter().map(|(name, value)| (name.clone(), value.clone())));
+        if operation == "stop" {
+            self.executor.choose_stop_parameters(id, &mut parameters);
         }
         // The last known lists apply until the agent reports new ones.
         let known_lists = self.executor.history.get(id).map(|known| known.lists.clone()).unwrap_or_default();

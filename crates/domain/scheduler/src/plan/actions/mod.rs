@@ -35,6 +35,8 @@ pub(crate) struct ResourceActions {
     /// In order of creation.
     pub actions: Vec<ActionId>,
     pub notifications: Notifications,
+    /// The nodes on which the resource is active with another agent or other parameters than are configured.
+    pub outdated_on: Vec<NodeId>,
 }
 
 impl Index<ActionId> for ActionGraph {

@@ -57,6 +57,11 @@ impl PossiblyActive {
         kept.map(|(id, record)| history::resource_entry(id, &record.agent)).collect()
     }
 
+    /// Returns the agent of a resource that may be active.
+    pub(super) fn agent(&self, id: &str) -> Option<&Agent> {
+        self.records.get(id).map(|record| &record.agent)
+    }
+
     /// Adds the marks to the `<lrm>` of a join, which replaces the one in the CIB.
     pub(super) fn mark(&self, lrm: &mut Element) {
         let resources = lrm.child_or_insert("lrm_resources");

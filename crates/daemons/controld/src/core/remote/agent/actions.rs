@@ -207,7 +207,10 @@ impl Connections<'_> {
                 let is_guest =
                     parameters.is_some_and(|parameters| parameters.contains_key("CRM_meta_container"));
                 remote.watchdog = (!is_guest).then(|| Watchdog::of(message));
-                self.operations().at_remote(name, |remote| remote.offer_watch_policy(message));
+                self.operations().at_remote(name, |remote| {
+                    remote.executor.note_abilities(message);
+                    remote.offer_watch_policy(message);
+                });
                 self.read_node_state(name, Registration::of(message, reply.call_id));
             }
             refusal => {

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! What each resource runs with on this machine, whatever is configured by now (rule T16).
+//!
+//! The record is independent of a resource's registration, and the shell keeps a copy for the next executor.
+
+use agents::Standard;
+use messages::execd::{Agent, Parameters, parameters_from_xml, parameters_to_xml};
+use xml::Element;
+
+/// Each edit that a probe confirms adds an instance. Beyond this number, those after the first are dropped, oldest first.
+const INSTANCES_MAX: usize = 4;
+
+/// An agent, and the resource's own parameters. A CIB secret is only its placeholder.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Definition {
+    pub agent: Agent,
+    pub parameters: Parameters,
+}
+
+impl Definition {
+    /// Returns the definition in an operation's request.
+    pub fn of(agent: Agent, requested: &Parameters) -> Definition {
+        let own = requested.iter().filter(|(name, _)| model::is_digested(name));
+        Definition { agent, parameters: own.map(|(name, value)| (name.clone(), value.clone())).collect() }
+    }
+
+    /// Whether an agent cannot tell the two apart.
+    pub fn is_like(&self, other: &Definition) -> bool {
+        let has_parameters = Standard::named(&self.agent.class).is_none_or(Standard::has_parameters);
+        self.agent == other.agent && (self.parameters == other.parameters || !has_parameters)
+    }
+
+    pub fn is_device(&self) -> bool {
+        self.agent.class.eq_ignore_ascii_case("stonith")
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Instance {
+    definition: Definition,
+    /// The agent has shown that the definition works. It has not failed to stop since, and no later one has found the service too.
+    is_proven: bool,
+}
+
+/// The definitions under which one resource may be active, oldest first.
+///
+/// There are several if a probe after an edit has found the resource under the old and the new one. That is usually one service, but
+/// only its agent could tell.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Instances(Vec<Instance>);
+
+impl Instances {
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(super) fn definitions(&self) -> impl DoubleEndedIterator<Item = &Definition> {
+        self.0.iter().map(|instance| &instance.definition)
+    }
+
+    pub(super) fn contains(&self, definition: &Definition) -> bool {
+        self.definitions().any(|known| known.is_like(definition))
+    }
+
+    pub(super) fn is_proven(&self, definition: &Definition) -> bool {
+        self.0.iter().any(|known| known.is_proven && known.definition.is_like(definition))
+    }
+
+    /// Notes that the resource may be active under a definition.
+    pub(super) fn suspect(&mut self, definition: &Definition) {
+        if !self.contains(definition) {
+            self.push(Instance { definition: definition.clone(), is_proven: false });
+        }
+    }
+
+    /// Notes that the resource is active under a definition.
+    pub(super) fn confirm(&mut self, definition: &Definition) {
+        self.remove(definition);
+        self.0.iter_mut().for_each(|older| older.is_proven = false);
+        self.push(Instance { definition: definition.clone(), is_proven: true });
+    }
+
+    /// Notes that the agent has applied other parameters to the newest instance.
+    pub(super) fn reload(&mut self, definition: &Definition) {
+        self.0.pop_if(|newest| newest.definition.agent == definition.agent);
+        self.confirm(definition);
+    }
+
+    /// Notes that a definition has failed to stop the resource.
+    pub(super) fn doubt(&mut self, definition: &Definition) {
+        let same = self.0.iter_mut().filter(|known| known.definition.is_like(definition));
+        same.for_each(|known| known.is_proven = false);
+    }
+
+    pub(super) fn remove(&mut self, definition: &Definition) {
+        self.0.retain(|known| !known.definition.is_like(definition));
+    }
+
+    fn push(&mut self, instance: Instance) {
+        if self.0.len() >= INSTANCES_MAX {
+            self.0.remove(1);
+        }
+        self.0.push(instance);
+    }
+
+    /// Returns the record that the next executor reads.
+    pub fn to_xml(&self, resource: &str) -> Element {
+        let mut record = Element::new("instances").with_attr("resource", resource);
+        for Instance { definition: Definition { agent, parameters }, is_proven } in &self.0 {
+            let mut instance = Element::new("instance").with_attr("class", &agent.class);
+            instance.set_attr_opt("provider", agent.provider.as_ref());
+            let instance = instance.with_attr("type", &agent.kind).with_attr("proven", is_proven);
+            record.push(instance.with_child(parameters_to_xml(parameters)));
+        }
+        record
+    }
+
+    /// Reads a record. Returns the resource's ID too.
+    pub fn from_xml(record: &Element) -> Option<(String, Instances)> {
+        let instances = record.elements_named("instance").map(read_instance).collect::<Option<_>>()?;
+        Some((record.attr("resource")?.to_owned(), Instances(instances)))
+    }
+}
+
+fn read_instance(instance: &Element) -> Option<Instance> {
+    let text = |name| instance.attr(name).map(str::to_owned);
+    let agent = Agent { class: text("class")?, provider: text("provider"), kind: text("type")? };
+    let definition = Definition { agent, parameters: parameters_from_xml(instance) };
+    Some(Instance { definition, is_proven: model::parse_bool(instance.attr("proven")?)? })
+}
