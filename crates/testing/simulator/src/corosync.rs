@@ -32,6 +32,9 @@ enum TieRule {
 /// `last_man_standing_window`: the time for which a membership needs quorum before the expected votes follow it.
 const LAST_MAN_WINDOW: Duration = Duration::from_secs(10);
 
+/// The life of a ring that does not converge: about `token` plus `consensus`, after which Corosync begins the next (corosync.conf(5)).
+const DOOMED_RING_LIFE: Duration = Duration::from_secs(2);
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Ring {
     number: u64,
@@ -41,6 +44,8 @@ struct Ring {
     formed_at: Duration,
     /// Until then quorum is unknown, and no message is delivered.
     synchronized_at: Duration,
+    /// It breaks up before its synchronization ends, so no process learns of it, and it delivers nothing.
+    is_doomed: bool,
 }
 
 /// A process in its group, with the state last reported to it.
@@ -72,6 +77,8 @@ pub(crate) struct Corosync {
     device_choice: BTreeSet<u32>,
     /// The quorum device's delay before it votes in a new ring.
     pub device_delay: Duration,
+    /// By node: until when its link keeps every ring with other members from converging.
+    pub bad_links: BTreeMap<u32, Duration>,
 }
 
 impl Corosync {
@@ -93,6 +100,7 @@ impl Corosync {
             has_seen_all: BTreeSet::new(),
             device_choice: BTreeSet::new(),
             device_delay: Duration::ZERO,
+            bad_links: BTreeMap::new(),
         }
     }
 
@@ -122,10 +130,16 @@ impl Corosync {
         self.rings.retain(|node, _| network.is_up(*node));
         self.has_seen_all.retain(|node| network.is_up(*node));
         let delay = if self.tie_rule == TieRule::Device { self.device_delay } else { Duration::ZERO };
-        let mut is_any_new = false;
+        self.bad_links.retain(|_, until| now < *until);
+        let (mut is_any_new, mut is_any_doomed) = (false, false);
         for node in network.nodes().iter().map(|node| node.id).filter(|node| network.is_up(*node)) {
             let members = network.members_with(node);
-            let own = self.rings.get(&node).filter(|ring| ring.members == members);
+            let is_doomed =
+                members.len() > 1 && members.iter().any(|member| self.bad_links.contains_key(member));
+            let own = self.rings.get(&node).filter(|ring| {
+                let has_broken_up = ring.is_doomed && ring.formed_at + DOOMED_RING_LIFE <= now;
+                ring.members == members && ring.is_doomed == is_doomed && !has_broken_up
+            });
             if own.is_some() && members.iter().all(|member| self.rings.get(member) == own) {
                 continue;
             }
@@ -135,12 +149,14 @@ impl Corosync {
                 self.has_seen_all.extend(&members);
             }
             let expected = self.expected_nodes(&members, now);
-            let ring = Ring { number, members, expected, formed_at: now, synchronized_at: now + delay };
+            let ring =
+                Ring { number, members, expected, formed_at: now, synchronized_at: now + delay, is_doomed };
             for member in &ring.members {
                 self.stored.insert(*member, number);
                 self.rings.insert(*member, ring.clone());
             }
             is_any_new = true;
+            is_any_doomed |= is_doomed;
         }
         let halves = self
             .rings
@@ -153,6 +169,7 @@ impl Corosync {
         [QUORUM_LATE, delay]
             .into_iter()
             .filter(|after| is_any_new && !after.is_zero() && *after <= delay)
+            .chain(is_any_doomed.then_some(DOOMED_RING_LIFE))
             .collect()
     }
 
@@ -172,7 +189,12 @@ impl Corosync {
 
     /// Whether the node's ring waits for the quorum device.
     pub fn is_synchronizing(&self, node: u32, now: Duration) -> bool {
-        self.rings.get(&node).is_some_and(|ring| now < ring.synchronized_at)
+        self.rings.get(&node).is_some_and(|ring| !ring.is_doomed && now < ring.synchronized_at)
+    }
+
+    /// Whether the node's ring delivers no message.
+    pub fn is_stalled(&self, node: u32, now: Duration) -> bool {
+        self.rings.get(&node).is_some_and(|ring| ring.is_doomed || now < ring.synchronized_at)
     }
 
     /// The size of the node's ring; `None` if Corosync does not run there.
@@ -184,7 +206,9 @@ impl Corosync {
     pub fn report(&mut self, seat: Seat, network: &Network, now: Duration) -> Vec<Input<AnyEvent>> {
         let (group, node) = seat;
         let (quorate, list) = (self.is_quorate(node) && network.has_votes(), self.listed());
-        let (Some(ring), Some(pid)) = (self.rings.get(&node), network.process(seat)) else {
+        let (Some(ring), Some(pid)) =
+            (self.rings.get(&node).filter(|ring| !ring.is_doomed), network.process(seat))
+        else {
             return Vec::new();
         };
         let is_synchronized = now >= ring.synchronized_at;

@@ -30,6 +30,8 @@ pub enum Fault {
     Deaf(String),
     /// A node's link flaps: node, count, duration of each outage.
     FlappingLink(String, u8, Duration),
+    /// For this long, a node's link is so lossy or slow that Corosync forms ring after ring, and delivers nothing.
+    BadLink(String, Duration),
     /// Network and votes are restored.
     Heal,
     /// Quorum is lost without a partition.
@@ -216,6 +218,7 @@ impl fmt::Display for Fault {
             Fault::FlappingLink(node, times, each) => {
                 write!(f, "flapping-link {node} {times} {}", Seconds(*each))
             }
+            Fault::BadLink(node, lasts) => write!(f, "bad-link {node} {}", Seconds(*lasts)),
             Fault::Heal => write!(f, "heal"),
             Fault::NoQuorum => write!(f, "no-quorum"),
             Fault::Freeze(node) => write!(f, "freeze {node}"),
@@ -318,6 +321,7 @@ impl FromStr for Fault {
             ["flapping-link", node, times, each] => {
                 Fault::FlappingLink(own(node), number(times)?, span(each)?)
             }
+            ["bad-link", node, lasts] => Fault::BadLink(own(node), span(lasts)?),
             ["heal"] => Fault::Heal,
             ["no-quorum"] => Fault::NoQuorum,
             ["freeze", node] => Fault::Freeze(own(node)),

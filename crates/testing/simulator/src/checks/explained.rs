@@ -156,6 +156,7 @@ impl Causes {
             | Fault::SlowBoot(..)
             | Fault::MisreportingSwitch(_)
             | Fault::LinkBlip(..)
+            | Fault::BadLink(..)
             | Fault::SlowQuorumDevice(_)
             | Fault::Drift(..)
             | Fault::Calendar(..)

@@ -22,6 +22,9 @@ const FAULTS: &[(&[Feature], usize, Kind)] = &[
     (&[Feature::LostRings], 5, |_, node| Some(Fault::Change(node))),
     (&[Feature::Watchdog, Feature::SbdDisk], 3, |_, node| Some(Fault::KillServants(node))),
     (&[Feature::Watchdog], 3, |plan, node| plan.turn_off(node).map(Fault::Stop)),
+    (&[Feature::Watchdog, Feature::SbdDisk, Feature::Levels], 3, |plan, node| {
+        Some(Fault::BadLink(node, plan.seconds(60)))
+    }),
     (&[Feature::Lease], 4, |plan, node| Some(Fault::Drift(node, if plan.rng.one_in(2) { 50 } else { -50 }))),
     (&[Feature::Lease], 4, |_, node| Some(Fault::Deaf(node))),
     (&[Feature::Lease], 3, |plan, node| Some(Fault::SlowSwitch(node, plan.seconds(60)))),

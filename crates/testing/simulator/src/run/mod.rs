@@ -268,6 +268,7 @@ impl Run {
             && !world.is_any_unplugged()
             && (!world.physics.topology.has(Feature::Remote) || is_whole(world, REMOTE, &[Service::Execd]))
             && self.flaps.is_empty()
+            && !world.has_bad_link()
             && self.procedures.is_empty()
             && are_together(world, &self.names)
             && !is_in_maintenance(world)
@@ -372,10 +373,12 @@ impl Run {
                     at += each;
                 }
             }
+            Fault::BadLink(node, lasts) => world.spoil_link(&node, lasts),
             Fault::Heal => {
                 self.flaps.clear();
                 world.set_votes(true);
                 world.plug_in();
+                world.mend_links();
                 world.split(&self.names.iter().map(|node| (node.as_str(), 0)).collect::<Vec<_>>());
             }
             Fault::NoQuorum => world.set_votes(false),

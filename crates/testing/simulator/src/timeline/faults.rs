@@ -88,6 +88,9 @@ fn words(fault: &str) -> String {
         ["flapping-link", node, times, each] => {
             format!("the link of {node} goes down {times} times, for {each} s each")
         }
+        ["bad-link", node, lasts] => {
+            format!("the link of {node} keeps Corosync from converging for {lasts} s")
+        }
         ["burst", node, after] => format!("messages to {node} are held for {after} s, then delivered"),
         ["drift", node, gain] => format!("the clocks of {node} drift by {gain} ms a second"),
         ["lag", node, lag] => format!("{node} receives messages {lag} s late"),

@@ -13,9 +13,9 @@ use std::time::Duration;
 use xml::Element;
 
 impl World {
-    /// Whether the node's ring has its token, and is not waiting for a quorum device.
+    /// Whether the node's ring has its token, has converged, and is not waiting for a quorum device.
     pub(super) fn can_send(&self, node: u32) -> bool {
-        !self.corosync.as_ref().is_some_and(|corosync| corosync.is_synchronizing(node, self.clock))
+        !self.corosync.as_ref().is_some_and(|corosync| corosync.is_stalled(node, self.clock))
             && !self.network.partition_of(node).is_some_and(|it| self.without_token.contains(&it))
     }
 
@@ -94,7 +94,7 @@ impl World {
         let Some(id) = self.node(node).map(|node| node.id) else { return false };
         let is_late = self.lag.get(&id).is_some_and(|lag| !lag.is_zero())
             || self.line.get(&id).is_some_and(|last| *last > self.clock + super::CLUSTER_DELAY)
-            || self.corosync.as_ref().is_some_and(|corosync| corosync.is_synchronizing(id, self.clock));
+            || self.corosync.as_ref().is_some_and(|corosync| corosync.is_stalled(id, self.clock));
         !is_late
             && self.quorate.contains(&id)
             && self
@@ -190,6 +190,27 @@ impl World {
     /// Whether Corosync runs on a machine, as it does after a stop of Pacemaker.
     pub fn runs_corosync(&self, node: &str) -> bool {
         self.node(node).is_some_and(|it| self.network.is_up(it.id)) && self.physics.has_power(node)
+    }
+
+    /// Keeps the rings that have this node and another from converging, for some time.
+    pub fn spoil_link(&mut self, node: &str, lasts: Duration) {
+        let (Some(node), Some(corosync)) = (self.node(node), &mut self.corosync) else { return };
+        corosync.bad_links.insert(node.id, self.clock + lasts);
+        self.schedule(lasts, Delivery::Announce);
+        self.announce_membership();
+    }
+
+    /// Ends all such faults.
+    pub fn mend_links(&mut self) {
+        if self.corosync.as_mut().is_some_and(|corosync| !std::mem::take(&mut corosync.bad_links).is_empty())
+        {
+            self.announce_membership();
+        }
+    }
+
+    /// Whether a link keeps rings from converging.
+    pub fn has_bad_link(&self) -> bool {
+        self.corosync.as_ref().is_some_and(|corosync| !corosync.bad_links.is_empty())
     }
 
     /// Sets how long the quorum device takes to vote in a new ring.

@@ -45,3 +45,16 @@ fn every_feature_takes_effect() {
         assert!(outcome.record.iter().any(|line| line.contains(expected)), "{topology}: no '{expected}'");
     }
 }
+
+#[test]
+fn a_bad_link_holds_messages_until_the_ring_converges_and_resets_nobody() {
+    let text = include_str!("../../scenarios/rings-that-never-converge.scenario");
+    let outcome = watch(&text.replace("   200.000", "70 fail g1-1\n200").parse().unwrap());
+    assert_eq!(outcome.violations, []);
+    let record = outcome.record.join("\n");
+    assert!(!record.contains("is reset by") && !record.contains("Requesting fencing"));
+    let (_, after) = record.split_once("-- bad-link").unwrap();
+    let stop = after.lines().find(|line| line.contains("execution of stop")).unwrap();
+    let at_s: f64 = stop.split_whitespace().next().unwrap().parse().unwrap();
+    assert!((110.0..115.0).contains(&at_s), "{stop}");
+}
