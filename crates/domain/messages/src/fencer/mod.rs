@@ -7,7 +7,6 @@
 mod command;
 mod event;
 mod history;
-mod lease;
 mod level;
 mod peer;
 mod request;
@@ -17,7 +16,6 @@ mod watchdog;
 pub use command::{ClientStamp, Command, ConfigVersion, FencerMessageError};
 pub use event::{Event, FenceNotice, Reply, Topic, registered};
 pub use history::{HistoryEntry, OpState, history_from_xml, history_to_xml};
-pub use lease::{LeaseReport, OwnLease, WatchdogTest};
 pub use level::{Level, LevelTarget};
 pub use peer::{ActionLimits, FenceReply, PeerDevice, QueryReply, RemapLimits, SupportFlags};
 pub use request::{Device, Fence, Request};
