@@ -7,7 +7,7 @@ use super::report::count;
 use ::advice::rehearse::{LAST_WATCHDOG_TEST_ATTRIBUTE, TargetPlan, WATCHDOG_FIRED_ATTRIBUTE, seconds};
 use cib_client::attributes;
 use diagnostics::Failure;
-use messages::attrd::{Body, QueryReply, Update};
+use messages::attrd::{AttrdError, Body, QueryReply, Update};
 use model::sbd::{TEST_ATTRIBUTE, TEST_PROGRESS_ATTRIBUTE, WatchdogTest};
 use model::{ExitCode, WallTime};
 use output::{Entry, Message, Output};
@@ -48,9 +48,11 @@ fn update(node: &str, update: Update) -> Result<(), Failure> {
 
 fn progress(node: &str) -> Result<Option<WatchdogTest>, Failure> {
     let query = Body::Query { name: Some(TEST_PROGRESS_ATTRIBUTE.to_owned()), host: Some(node.to_owned()) };
-    let reply = QueryReply::from_xml(&attributes::ask(PROGRAM, query)?);
-    let reply = reply.map_err(|error| Failure::new(ExitCode::ERROR, error))?;
-    Ok(reply.values.into_iter().find_map(|(_, value)| WatchdogTest::parse(&value?)))
+    match QueryReply::from_xml(&attributes::ask(PROGRAM, query)?) {
+        Ok(reply) => Ok(reply.values.into_iter().find_map(|(_, value)| WatchdogTest::parse(&value?))),
+        Err(AttrdError::NoSuchAttribute) => Ok(None),
+        Err(error) => Err(Failure::new(ExitCode::ERROR, error)),
+    }
 }
 
 /// Follows the node's reports. `earlier` is the last one of a former test.
