@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The core of `ocf:systole:postgresql`: rules D1 to D12 of `docs/internals/protocol.md`.
+//! The core of `ocf:systole:postgresql`: rules D1 to D14 of `docs/internals/protocol.md`.
 //!
 //! Each member keeps a [`Record`] on its disk, and publishes a [`Report`] as a node attribute. [`Member::decide`] turns those
 //! and the state of the local server into one [`Step`]. [`elect`] is the election, which `status`, `drill` and the operations
 //! also call, through [`forecast`].
 
+mod archive;
 mod describe;
 mod election;
 mod hosts;
@@ -15,7 +16,9 @@ mod record;
 mod report;
 mod score;
 mod view;
+mod witness;
 
+pub use archive::Archived;
 pub use describe::{describe, without_primary};
 pub use election::{Outcome, Vote, elect, forecast};
 pub use hosts::Hosts;
@@ -25,7 +28,8 @@ pub use members::{Era, Members, Names};
 pub use record::{Condition, Pledge, Record};
 pub use report::{Attribute, Follower, Obstacle, Primary, Report, Reports, Stage, State};
 pub use score::score;
-pub use view::{Data, Goal, Job, Quorum, Server, Settings, Source, Standby, View};
+pub use view::{Data, Goal, Job, Quorum, Recovery, Server, Settings, Source, Standby, View};
+pub use witness::Stamp;
 
 /// The name under which the agent is installed, for the provider `systole`.
 pub const AGENT: &str = "postgresql";

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The record that a member keeps on its disk, outside the data folder (rule D2).
 
-use crate::{Members, Position, Timeline};
+use crate::{Archived, Members, Position, Timeline};
 use model::NodeName;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// A vote: the promise to follow no primary of an earlier timeline.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -40,6 +41,12 @@ pub struct Record {
     pub condition: Condition,
     /// A position that the WAL has reached. If it ends earlier, the data was restored or has lost writes.
     pub held: Position,
+    /// The highest `held` that each other member has reported in this era.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub witnessed: BTreeMap<NodeName, Position>,
+    /// `None` if the database has no archive, or nothing is known of it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub archived: Option<Archived>,
 }
 
 impl Record {

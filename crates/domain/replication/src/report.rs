@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A member's report to the others and to the administrator, through node attributes.
 
-use crate::{Log, Lsn, Members, Pledge, Timeline, Vote};
+use crate::{Archived, Log, Lsn, Members, Pledge, Position, Timeline, Vote};
 use model::NodeName;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -85,6 +85,8 @@ pub enum Obstacle {
     NotListed,
     /// The server is a primary, but not by an election that still holds.
     Unelected,
+    /// The data is in a recovery from a backup, which a start as a standby would take further.
+    UnfinishedRecovery,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -142,6 +144,10 @@ pub struct Report {
     /// `None` if the member has no record.
     pub members: Option<Members>,
     pub has_vote: bool,
+    /// As in the member's [record](crate::Record::held).
+    pub held: Position,
+    /// As in the member's [record](crate::Record::witnessed).
+    pub witnessed: BTreeMap<NodeName, Position>,
     /// Whether the data lacks `standby.signal`.
     pub was_primary: bool,
     pub reserved: Timeline,
@@ -158,7 +164,10 @@ pub struct Report {
     pub unsafe_setting: Option<String>,
     /// The running members to which it cannot make a replication connection, with the errors.
     pub unreachable: BTreeMap<NodeName, String>,
-    /// Whether it has kept WAL that it had not archived as the primary.
+    pub archived: Option<Archived>,
+    /// The reason why the primary's WAL does not reach the archive.
+    pub archive_error: Option<String>,
+    /// Whether it has kept WAL that the archive may lack, and that no primary will deliver.
     pub has_unarchived: bool,
     /// A primary's logical replication slots, or those of which a standby has a usable copy.
     pub logical_slots: Vec<String>,
@@ -193,6 +202,7 @@ impl Report {
     pub fn summary(&self) -> Report {
         let mut summary =
             Report { redo: Lsn(0), reserved: 0, pledge: None, is_frozen: false, ..self.clone() };
+        (summary.held, summary.witnessed, summary.archived) = Default::default();
         if let State::Primary(primary) = &mut summary.state {
             (primary.oldest, primary.is_checkpointed) = (Lsn(0), false);
         }
@@ -220,6 +230,9 @@ mod tests {
             state: State::Primary(Primary { oldest: Lsn(lsn), ..Primary::default() }),
             log: Some(log(&[(1, 10), (2, lsn)])),
             redo: Lsn(lsn),
+            held: log(&[(2, lsn)]).end,
+            witnessed: [("b".into(), log(&[(2, lsn)]).end)].into(),
+            archived: Some(Archived { end: log(&[(2, lsn)]).end, since: Lsn(0) }),
             ..Report::default()
         };
         assert_eq!(at(20).summary(), at(30).summary());

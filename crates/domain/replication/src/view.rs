@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The input of a member's decision.
 
-use crate::{Log, Lsn, Members, Names, Position, Record, Reports, Timeline};
+use crate::{Log, Lsn, Members, Names, Position, Record, Report, Reports, Stamp, Timeline};
 use model::NodeName;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -16,6 +16,15 @@ pub enum Goal {
     Handover,
 }
 
+/// A recovery from a backup that somebody has begun, and has not ended (rule D14).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Recovery {
+    /// It has no target, or no longer has one.
+    Open,
+    /// One of the settings `recovery_target*` limits it.
+    Targeted,
+}
+
 /// A data folder that is not empty.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Data {
@@ -28,6 +37,7 @@ pub struct Data {
     pub checkpointed: Timeline,
     /// Whether `pg_rewind` would read its timeline correctly.
     pub can_rewind: bool,
+    pub recovery: Option<Recovery>,
 }
 
 /// The server that a standby streams from.
@@ -108,6 +118,7 @@ pub struct View {
     pub accepts_loss: bool,
     /// As it is on the disk.
     pub record: Option<Record>,
+    pub stamp: Option<Stamp>,
     /// `None` if the folder is empty. Its log was read after `server` and `settings`.
     pub data: Option<Data>,
     pub server: Server,
@@ -127,6 +138,17 @@ impl View {
         self.data.as_ref()?.log.as_ref()
     }
 
+    /// Returns the other members of the same database and era.
+    pub(crate) fn peers_of<'a>(
+        &'a self,
+        record: &'a Record,
+    ) -> impl Iterator<Item = (&'a NodeName, &'a Report)> {
+        self.peers.iter().filter(|(_, report)| {
+            report.system == Some(record.system)
+                && report.members.as_ref().is_some_and(|it| it.era == record.members.era)
+        })
+    }
+
     /// Whether no WAL can arrive, and none can be confirmed (rule D3).
     pub(crate) fn is_frozen(&self) -> bool {
         match &self.server {
@@ -136,5 +158,59 @@ impl View {
             }
             Server::Busy | Server::Primary(_) => false,
         }
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use super::*;
+    use crate::log::tests::log;
+    use crate::{Condition, Member};
+
+    /// Returns the view of `a`, a frozen voter among three that sees no other.
+    pub(crate) fn standby(points: &[(Timeline, u64)]) -> View {
+        let (log, names) = (log(points), Names::from(["a", "b", "c"].map(NodeName::from)));
+        let Position { timeline, lsn } = log.end;
+        let members = Members { timeline, version: 2, names: names.clone(), ..Members::default() };
+        let standby =
+            Standby { replayed: Some(lsn), is_receiving: false, is_streaming: false, later_timeline: None };
+        View {
+            node: "a".into(),
+            goal: Goal::Standby,
+            wanted: Some(names),
+            accepts_loss: false,
+            settings: Some(Settings { source: None, quorum: Quorum::of(&"a".into(), &members, 0) }),
+            record: Some(Record {
+                system: 1,
+                members,
+                reserved: timeline,
+                floor: timeline,
+                pledge: None,
+                earlier: Vec::new(),
+                condition: Condition::Complete,
+                held: log.end,
+                witnessed: BTreeMap::new(),
+                archived: None,
+            }),
+            stamp: None,
+            data: Some(Data {
+                system: 1,
+                log: Some(log),
+                is_standby: true,
+                checkpointed: timeline,
+                can_rewind: true,
+                recovery: None,
+            }),
+            server: Server::Standby(standby),
+            job: None,
+            target: None,
+            is_overdue: false,
+            peers: Reports::new(),
+        }
+    }
+
+    /// Returns the report of such a voter.
+    pub(crate) fn peer(points: &[(Timeline, u64)]) -> Report {
+        Member::default().decide(&standby(points)).report
     }
 }

@@ -118,6 +118,7 @@ impl Action<'_> {
         let stopped = self.stop_server();
         tolerate(worker::note_end(&self.resource));
         tolerate(Attributes::new(&self.resource).withdraw());
+        server::archiver::await_command(&self.resource, self.deadline);
         stopped
     }
 }

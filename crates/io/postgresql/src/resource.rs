@@ -74,6 +74,13 @@ impl Resource {
         parent.join(format!("{}-{}", crate::NAME, self.id))
     }
 
+    /// Returns the file of the record's stamp, which is on the system's disk. Only root can reach it.
+    pub fn stamp_file(&self) -> PathBuf {
+        let mut path = std::env::var_os("SYSTOLE_ROOT").unwrap_or_default();
+        path.push(format!("/var/lib/systole/{}-{}.stamp", crate::NAME, self.id));
+        path.into()
+    }
+
     pub fn config(&self) -> Option<&Path> {
         self.config.as_deref()
     }

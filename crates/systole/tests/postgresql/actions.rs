@@ -15,7 +15,8 @@ pub fn run(action: &str, parameters: &str) -> (i32, String) {
         .arg(action)
         .env_clear()
         .envs(pairs.map(|(name, value)| (format!("OCF_RESKEY_{name}"), value)));
-    let output = agent.env("OCF_CHECK_LEVEL", "0").output().unwrap();
+    let root = tempfile::tempdir().unwrap();
+    let output = agent.env("OCF_CHECK_LEVEL", "0").env("SYSTOLE_ROOT", root.path()).output().unwrap();
     (output.status.code().unwrap(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
 }
 

@@ -8,6 +8,7 @@ use dev_support::{Postgresql, reserve_port};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::time::Duration;
 
 pub const NODES: [&str; 3] = ["n1", "n2", "n3"];
@@ -15,7 +16,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub struct Database {
     pub town: Town,
-    postgresql: Postgresql,
+    pub postgresql: Postgresql,
     ports: [u16; 3],
     folder: tempfile::TempDir,
 }
@@ -54,7 +55,7 @@ impl Database {
         )?;
         std::fs::write(
             self.folder.path().join("hba"),
-            "local all all peer\nhost all,replication all 127.0.0.1/32 scram-sha-256\n",
+            "local all,replication all peer\nhost all,replication all 127.0.0.1/32 scram-sha-256\n",
         )?;
         let mut of_nodes = String::new();
         for (node, port) in NODES.into_iter().zip(self.ports) {
@@ -124,12 +125,16 @@ impl Database {
         entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect()
     }
 
-    pub fn sql(&self, node: &str, statements: &str) -> Result<String> {
+    /// Returns a command for one of PostgreSQL's clients, with the address of a node's server.
+    pub fn client(&self, name: &str, node: &str) -> Result<Command> {
         let port = self.ports[NODES.iter().position(|it| *it == node).context("no such node")?];
-        let mut psql = self.postgresql.program("psql");
-        psql.args(["-XAtq", "-d", "postgres", "-p", &port.to_string(), "-c", statements, "-h"])
-            .arg(self.folder.path());
-        dev_support::output(&mut psql)
+        let mut client = self.postgresql.program(name);
+        client.args(["-p", &port.to_string(), "-h"]).arg(self.folder.path());
+        Ok(client)
+    }
+
+    pub fn sql(&self, node: &str, statements: &str) -> Result<String> {
+        dev_support::output(self.client("psql", node)?.args(["-XAtq", "-d", "postgres", "-c", statements]))
     }
 
     /// Returns the exit code and all output.

@@ -2,6 +2,7 @@
 //! `ocf:systole:postgresql` with real servers. The lab's suite `services` adds networks, fencing and a writing client.
 
 mod actions;
+mod archive;
 mod database;
 
 use anyhow::{Context, Result, ensure};
@@ -122,6 +123,33 @@ fn a_restored_older_copy_has_no_vote() {
         database.until_status_has(&format!("{restored} (its data may be incomplete)"))?;
         ensure!(database.primary().is_none());
         database.set_standby(primary, false)?;
+        database.all_have("1")
+    });
+}
+
+/// The other voter is down before the snapshot is taken, so only the node's own stamp can tell.
+#[test]
+fn an_older_snapshot_with_its_record_has_no_vote() {
+    Database::test(|database| {
+        let primary = database.whole()?;
+        let [restored, stale] = standbys(primary);
+        let (data, snapshot) = (database.pgdata(restored), database.pgdata("snapshot"));
+        let volume = [data.with_extension("systole"), data];
+        [stale, restored].into_iter().try_for_each(|node| database.set_standby(node, true))?;
+        std::fs::create_dir(&snapshot)?;
+        dev_support::check(std::process::Command::new("cp").arg("-a").args(&volume).arg(&snapshot))?;
+        database.set_standby(restored, false)?;
+        database.sql(primary, "INSERT INTO t VALUES (1)")?;
+        [restored, primary].into_iter().try_for_each(|node| database.set_standby(node, true))?;
+        for folder in volume {
+            std::fs::remove_dir_all(&folder)?;
+            std::fs::rename(snapshot.join(folder.file_name().context("no name")?), folder)?;
+        }
+        [restored, stale].into_iter().try_for_each(|node| database.set_standby(node, false))?;
+        database.until_status_has(&format!("{restored} (its data may be incomplete)"))?;
+        ensure!(database.primary().is_none());
+        database.set_standby(primary, false)?;
+        database.whole()?;
         database.all_have("1")
     });
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Seeds of the PostgreSQL agent's core, and its mutants.
 
-use simulator::postgresql::Plan;
+use simulator::postgresql::{Action, Loss, Opening, Plan, Run, Setup, World};
 
 #[test]
 fn seeds_lose_no_commit_and_become_whole() {
@@ -15,6 +15,43 @@ fn a_seed_always_gives_the_same_story() {
     let story = Plan::of(1).0.story();
     assert!(story.len() > 100, "the plan is stuck");
     assert_eq!(story, Plan::of(1).0.story());
+}
+
+/// The third member misses a commit, and the second confirms it on a disk that it then no longer has.
+#[test]
+fn a_member_that_returns_on_its_former_volume_elects_nobody() {
+    let mut run =
+        Run::new(World::new(Setup { nodes: 3, members: 3, opening: Opening::Founding, can_rewind: true }));
+    run.apply(Action::Recover(0));
+    let primary = run.world.promoted().unwrap();
+    let (moved, stale) = ((primary + 1) % 3, (primary + 2) % 3);
+    for action in [
+        Action::BackUp(moved),
+        Action::Lose(moved, Loss::Both),
+        Action::Recover(0),
+        Action::PowerOff(stale),
+        Action::Write(primary),
+        Action::Receive(moved),
+        Action::Hold(moved),
+        Action::PowerOff(primary),
+        Action::RollBack(moved),
+        Action::Restart(moved),
+        Action::Restart(stale),
+        Action::Constrain(stale),
+    ] {
+        assert!(run.apply(action), "{action:?}");
+    }
+    for (id, other) in [(moved, stale), (stale, moved)].repeat(100) {
+        let reports = [Action::Deliver(primary, id), Action::Deliver(other, id)];
+        for action in
+            reports.into_iter().chain([Action::Advance(id), Action::Decide(id), Action::Perform(id)])
+        {
+            run.apply(action);
+        }
+    }
+    run.apply(Action::Recover(0));
+    assert_eq!(run.world.violation(), None);
+    assert!(run.world.is_whole());
 }
 
 #[cfg(feature = "flaws")]

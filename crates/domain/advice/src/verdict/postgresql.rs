@@ -47,9 +47,15 @@ pub(super) fn concerns(database: &Database, now: &Placement) -> Vec<Concern> {
             );
             found.push(concern(Kind::IdleSlot, title, detail));
         }
+        if let Some(error) = &report.archive_error {
+            let title = format!("the WAL of {name} on {node} does not reach the archive");
+            found.push(concern(Kind::Replica, title, error.clone()));
+        }
         if report.has_unarchived {
-            let detail = format!("{node} has WAL in kept/unarchived; archive those files, and remove them");
-            found.push(concern(Kind::Unarchived, format!("the archive of {name} may have a gap"), detail));
+            let detail = format!(
+                "{node} has files in kept/unarchived; archive that WAL or take a new base backup, and remove them"
+            );
+            found.push(concern(Kind::Replica, format!("the archive of {name} may have a gap"), detail));
         }
         found.extend(report.unreachable.iter().map(|(other, error)| {
             concern(Kind::Replica, format!("{name} on {node} cannot replicate from {other}"), error.clone())
@@ -168,6 +174,15 @@ mod tests {
         let clone = cluster.resource_named("c").unwrap();
         let notes = crate::explain::explain(&cluster, &schedule, clone, &Default::default()).notes;
         assert!(notes.iter().any(|note| note.contains("an election needs the vote of n1")), "{notes:?}");
+    }
+
+    #[test]
+    fn a_failing_archive_and_a_gap_are_warnings() {
+        let found = after(|reports| {
+            reports[0].as_mut().unwrap().archive_error = Some("fails".to_owned());
+            reports[1].as_mut().unwrap().has_unarchived = true;
+        });
+        assert_eq!(Vec::from_iter(found.iter().map(|it| it.0)), [Kind::Replica; 2]);
     }
 
     #[test]

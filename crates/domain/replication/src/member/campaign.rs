@@ -6,7 +6,7 @@ use crate::{
     Condition, Era, Goal, Log, Members, Names, Outcome, Pledge, Quorum, Record, Report, Server, Settings,
     Source, Standby, State, Timeline, View, Vote, elect,
 };
-use model::{Flaw, NodeName, flaw};
+use model::{Flaw, flaw};
 
 impl Member {
     /// Decides for a member with usable data and no primary.
@@ -24,7 +24,7 @@ impl Member {
             let detach = configure(view, standby_settings(view, None)).filter(|_| has_source(view));
             return (waiting, detach.or(Some(Step::Store(record.pledged(*timeline, candidate)))));
         }
-        let newest = peers(view, record).filter_map(|(_, report)| report.members.as_ref()).max();
+        let newest = view.peers_of(record).filter_map(|(_, report)| report.members.as_ref()).max();
         if let Some(members) = newest.filter(|members| **members > record.members) {
             return (waiting, Some(Step::Store(record.with_members(members))));
         }
@@ -41,7 +41,8 @@ impl Member {
             let all = view
                 .peers
                 .iter()
-                .filter(|(_, report)| report.system == Some(record.system) && is_counted(report));
+                .filter(|(_, report)| report.system == Some(record.system) && is_counted(report))
+                .filter(|(node, report)| !view.refutes(record, node, report));
             let votes =
                 all.filter_map(|(node, report)| report.vote(node)).chain(has_vote(view).then_some(own));
             elect(&view.node, &votes.collect::<Vec<_>>())
@@ -79,7 +80,11 @@ impl Member {
                 } else if standby.later_timeline.is_some() {
                     Some(Step::Stop)
                 } else if record.members != won {
-                    let record = Record { members: won, held: log.end, ..record.clone() };
+                    let mut record = record.clone();
+                    if won.era != record.members.era {
+                        record.witnessed.clear();
+                    }
+                    let record = Record { members: won, held: log.end, ..record };
                     Some(Step::Store(Record { condition: Condition::Complete, ..record }))
                 } else {
                     Some(Step::Promote(timeline))
@@ -89,17 +94,9 @@ impl Member {
     }
 }
 
-/// Returns the members of the same database and era.
-fn peers<'a>(view: &'a View, record: &'a Record) -> impl Iterator<Item = (&'a NodeName, &'a Report)> {
-    view.peers.iter().filter(|(_, report)| {
-        report.system == Some(record.system)
-            && report.members.as_ref().is_some_and(|it| it.era == record.members.era)
-    })
-}
-
 /// Returns the highest campaign for which this member may still vote.
 fn request<'a>(view: &'a View, record: &'a Record) -> Option<&'a Pledge> {
-    let candidates = peers(view, record).filter(|(_, report)| report.state == State::Candidate);
+    let candidates = view.peers_of(record).filter(|(_, report)| report.state == State::Candidate);
     let highest =
         candidates.filter_map(|(_, report)| report.pledge.as_ref()).max_by_key(|pledge| pledge.timeline)?;
     let is_reused = flaw::has(Flaw::PgReusesTimeline) && record.pledge.as_ref() != Some(highest);
@@ -110,7 +107,7 @@ fn request<'a>(view: &'a View, record: &'a Record) -> Option<&'a Pledge> {
 fn is_outbid(view: &View, record: &Record, timeline: Timeline) -> bool {
     let is_taken = |report: &Report| report.reserved >= timeline && report.pledge != record.pledge;
     let is_open = record.won(&view.node).is_none() && !flaw::has(Flaw::PgReusesTimeline);
-    is_open && peers(view, record).any(|(_, report)| report.has_vote && is_taken(report))
+    is_open && view.peers_of(record).any(|(_, report)| report.has_vote && is_taken(report))
 }
 
 fn next_timeline(view: &View, record: &Record, log: &Log) -> Timeline {
@@ -126,6 +123,8 @@ fn next_timeline(view: &View, record: &Record, log: &Log) -> Timeline {
 /// The others join again like new members, since any of them may have records that this one lacks.
 fn forced(view: &View, record: &Record, timeline: Timeline) -> Members {
     let eras = view.peers.values().filter_map(|report| Some(report.members.as_ref()?.era.number));
+    // An older disk has forgotten the eras since.
+    let eras = eras.chain(view.stamp.map(|stamp| stamp.era().number));
     let number = eras.fold(record.members.era.number, u32::max).saturating_add(1);
     let fnv = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
     let era = Era { number, timeline, origin: view.node.bytes().fold(0x811C_9DC5, fnv) };

@@ -42,6 +42,8 @@ impl<'a> Leader<'a> {
             held: old
                 .filter(|_| condition == Condition::Complete)
                 .map_or(Position::default(), |old| old.held),
+            witnessed: old.map(|old| old.witnessed.clone()).unwrap_or_default(),
+            archived: old.and_then(|old| old.archived),
         }
     }
 
@@ -218,8 +220,9 @@ fn stream(
         if record != Some(&following) {
             return Some(Step::Store(following));
         }
-        let has_caught_up =
-            state == State::Streaming && view.target.is_some_and(|target| log.contains(target));
+        let has_caught_up = state == State::Streaming
+            && view.target.is_some_and(|target| log.contains(target))
+            && log.end >= view.witnessed(&following, &view.node);
         (condition != Condition::Complete && has_caught_up).then_some(Step::Store(Record {
             condition: Condition::Complete,
             held: log.end,

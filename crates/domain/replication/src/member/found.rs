@@ -4,6 +4,7 @@
 use super::{Course, Step};
 use crate::{Condition, Members, Names, Pledge, Position, Record, Report, State, View};
 use model::NodeName;
+use std::collections::BTreeMap;
 
 /// Leaves the server as it is: a start would make the data a standby's, and a running one may stream under another manager.
 pub(super) fn without_record(view: &View) -> Course {
@@ -43,5 +44,7 @@ fn founding_record(view: &View) -> Option<Record> {
         earlier: Vec::new(),
         condition: Condition::Complete,
         held: Position::default(),
+        witnessed: BTreeMap::new(),
+        archived: None,
     })
 }

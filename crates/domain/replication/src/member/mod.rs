@@ -7,8 +7,8 @@ mod found;
 mod lead;
 
 use crate::{
-    Condition, Goal, Job, Log, Lsn, Obstacle, Primary, Quorum, Record, Report, Server, Settings, Source,
-    Stage, State, Timeline, View,
+    Condition, Goal, Job, Log, Lsn, Obstacle, Primary, Quorum, Record, Recovery, Report, Server, Settings,
+    Source, Stage, State, Timeline, View,
 };
 use model::{Flaw, NodeName, flaw};
 
@@ -94,6 +94,8 @@ impl Member {
             log,
             members: record.map(|record| record.members.clone()),
             has_vote: has_vote(view),
+            held: record.map(|record| record.held).unwrap_or_default(),
+            witnessed: record.map(|record| record.witnessed.clone()).unwrap_or_default(),
             was_primary: view.data.as_ref().is_some_and(|data| !data.is_standby),
             reserved: record.map_or(0, |record| record.reserved),
             pledge: record.and_then(|record| record.pledge.clone()),
@@ -106,6 +108,9 @@ impl Member {
     fn course(&mut self, view: &View) -> Course {
         if view.job == Some(Job::Rewinding) {
             return (State::Rewinding, None);
+        }
+        if is_in_recovery(view) {
+            return (State::Blocked(Obstacle::UnfinishedRecovery), None);
         }
         if let Some(record) = &view.record {
             if view.job == Some(Job::Finished) && record.condition == Condition::Unusable {
@@ -167,11 +172,29 @@ fn primary(view: &View) -> Option<(&NodeName, &Report)> {
 
 /// Rule D2.
 fn has_vote(view: &View) -> bool {
+    is_current(view) && !is_in_recovery(view)
+}
+
+fn is_current(view: &View) -> bool {
     let (Some(record), Some(data), Some(log)) = (&view.record, &view.data, view.log()) else { return false };
-    let is_complete = record.condition == Condition::Complete && log.end >= record.held;
+    let is_complete =
+        record.condition == Condition::Complete && log.end >= record.held && !view.is_superseded();
     data.system == record.system
         && !is_promoted_by_hand(view, record)
         && (is_complete || flaw::has(Flaw::PgIncompleteVotes))
+}
+
+/// Rule D14.
+fn is_in_recovery(view: &View) -> bool {
+    // Unusable data is never started, and a fresh copy is the primary's.
+    let is_unusable = view.record.as_ref().is_some_and(|record| record.condition == Condition::Unusable);
+    match view.data.as_ref().and_then(|data| data.recovery) {
+        None => false,
+        _ if is_unusable || view.job == Some(Job::Finished) => false,
+        Some(Recovery::Targeted) => true,
+        // The member's own promotion was interrupted, or has left `recovery.signal` behind.
+        Some(Recovery::Open) => !is_current(view),
+    }
 }
 
 /// Whether the recorded database has left recovery without an election. Its timeline would outrank others that have more commits.
@@ -206,5 +229,35 @@ fn once_started(view: &View, state: State) -> State {
     match &view.server {
         Server::Standby(standby) if standby.replayed.is_some() => state,
         _ => State::Starting,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Data;
+    use crate::view::tests::standby;
+
+    #[test]
+    fn data_in_a_recovery_is_neither_started_nor_founded_nor_forced() {
+        let member =
+            View { server: Server::Stopped, goal: Goal::Primary, accepts_loss: true, ..standby(&[(1, 10)]) };
+        let peers =
+            ["b", "c"].map(|node| (node.into(), Report { state: State::Empty, ..Report::default() })).into();
+        let data = member.data.clone().map(|data| Data { is_standby: false, ..data });
+        let restored = View { record: None, data, peers, ..member.clone() };
+        let decide = |view: &View, recovery| {
+            let data = view.data.clone().map(|data| Data { recovery, ..data });
+            Member::default().decide(&View { data, ..view.clone() })
+        };
+        assert!(matches!(decide(&restored, None).step, Some(Step::Store(_))));
+        assert!(matches!(decide(&member, Some(Recovery::Open)).step, Some(Step::Start(_))));
+        for (view, recovery) in
+            [(&restored, Recovery::Open), (&restored, Recovery::Targeted), (&member, Recovery::Targeted)]
+        {
+            let Decision { report, step } = decide(view, Some(recovery));
+            let blocked = State::Blocked(Obstacle::UnfinishedRecovery);
+            assert_eq!((report.state, report.has_vote, step), (blocked, false, None));
+        }
     }
 }

@@ -7,11 +7,15 @@ use std::path::Path;
 
 /// `DB_SHUTDOWNED` and `DB_SHUTDOWNED_IN_RECOVERY`.
 const SHUT_DOWN: [u32; 2] = [1, 2];
+/// `DB_SHUTDOWNED_IN_RECOVERY` and `DB_IN_ARCHIVE_RECOVERY`.
+const IN_RECOVERY: [u32; 2] = [2, 5];
 
 #[derive(Clone, Copy, Debug)]
 pub struct Control {
     pub system: u64,
     pub is_shut_down: bool,
+    /// Whether its last server was a standby, or was recovering from a backup.
+    pub is_in_recovery: bool,
     /// The start of the last checkpoint's record.
     pub checkpoint: Position,
     pub redo: Lsn,
@@ -24,6 +28,7 @@ impl Control {
         Ok(Control {
             system: u64_at(&bytes, 0),
             is_shut_down: SHUT_DOWN.contains(&u32_at(&bytes, 16)),
+            is_in_recovery: IN_RECOVERY.contains(&u32_at(&bytes, 16)),
             checkpoint: Position { lsn: Lsn(u64_at(&bytes, 32)), timeline: u32_at(&bytes, 48) },
             redo: Lsn(u64_at(&bytes, 40)),
         })

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The local PostgreSQL: its processes, files and SQL interface.
 
+pub mod archiver;
 pub mod control;
 mod postmaster;
 pub mod settings;
@@ -22,6 +23,9 @@ pub const VERSION_MIN: u32 = 15;
 
 /// Makes a server start as a standby. A promotion removes it.
 pub const STANDBY_SIGNAL: &str = "standby.signal";
+
+/// Makes a server recover from a backup. Beside [`STANDBY_SIGNAL`] it has no effect, and outlasts a promotion.
+pub const RECOVERY_SIGNAL: &str = "recovery.signal";
 
 /// Limits the text files that the agent reads.
 const FILE_BYTES_MAX: u64 = 4 << 20;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The server's processes. All of them have the data folder as their working directory.
 
+use super::archiver::Archiver;
 use super::control::Control;
 use super::read_text;
 use super::sql::{self, Failure, Session};
@@ -15,9 +16,12 @@ use std::time::{Duration, Instant};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
 /// The time for the standbys and the archiver to get the shutdown's checkpoint. A stalled one would take a minute, or for ever.
+/// The next primary archives what is left (rule D13).
 const HANDOVER_GRACE: Duration = Duration::from_millis(500);
 /// The time for a standby to get as far as the best, before a shutdown.
 const CATCH_UP_GRACE: Duration = Duration::from_millis(200);
+/// The time for the archiver when the worker restarts a server.
+const LINGER_MAX: Duration = Duration::from_secs(2);
 /// The time for an immediate shutdown.
 const QUIT_GRACE: Duration = Duration::from_secs(1);
 
@@ -54,6 +58,15 @@ impl Postmaster {
         !matches!(self.status.as_str(), "" | "stopping")
     }
 
+    /// Ends a server that has completed its shutdown's checkpoint some time ago, and may wait for its archiver for ever.
+    pub fn end_if_lingering(&self, resource: &Resource) {
+        let written = resource.pgdata.join("global/pg_control").metadata().and_then(|it| it.modified());
+        let is_old = written.is_ok_and(|at| at.elapsed().is_ok_and(|age| age > LINGER_MAX));
+        if is_old && Control::read(&resource.pgdata).is_ok_and(|it| it.is_shut_down) {
+            self.signal(Signal::SIGQUIT);
+        }
+    }
+
     pub fn signal(&self, signal: Signal) {
         // The postmaster may have just exited, which the caller finds out by looking again.
         let _ = kill(self.pid, signal);
@@ -80,10 +93,13 @@ fn has_other_folder(pid: i32, pgdata: &Path) -> bool {
     differs("root", Path::new("/")) && differs("cwd", pgdata)
 }
 
-fn processes(resource: &Resource) -> Vec<Pid> {
+pub(super) fn all_processes() -> impl Iterator<Item = Pid> {
     let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();
-    let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-    pids.filter(|&pid| is_server(pid, &resource.pgdata)).map(Pid::from_raw).collect()
+    entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).map(Pid::from_raw)
+}
+
+fn processes(resource: &Resource) -> Vec<Pid> {
+    all_processes().filter(|pid| is_server(pid.as_raw(), &resource.pgdata)).collect()
 }
 
 pub fn has_processes(resource: &Resource) -> bool {
@@ -127,7 +143,8 @@ pub fn shut_down(resource: &Resource, deadline: Instant) {
     let Some(postmaster) = Postmaster::find(resource) else { return };
     let limit = Instant::now() + deadline.saturating_duration_since(Instant::now()).mul_f32(0.8);
     let session = Session::open(resource, &postmaster, limit.min(Instant::now() + sql::PATIENCE));
-    let stalled = match session.and_then(|mut session| end_stalled_senders(&mut session)) {
+    let prepare = |mut session| Ok((Archiver::read(&mut session)?, end_stalled_senders(&mut session)?));
+    let (archiver, stalled) = match session.and_then(prepare) {
         // A server that hangs would use up all the time.
         Err(Failure::Timeout) => return,
         result => result.unwrap_or_default(),
@@ -141,6 +158,10 @@ pub fn shut_down(resource: &Resource, deadline: Instant) {
         has_exited() || Control::read(&resource.pgdata).is_ok_and(|it| it.is_shut_down)
     });
     until(limit.min(Instant::now() + HANDOVER_GRACE), has_exited);
+    if !has_exited() && archiver.leave_command(resource) {
+        // Until the postmaster has reaped the archiver, it would pass a signal on to the command.
+        until(limit.min(Instant::now() + QUIT_GRACE), has_exited);
+    }
 }
 
 /// Tries an immediate shutdown, and then SIGKILL. Fails only if a process outlives that.

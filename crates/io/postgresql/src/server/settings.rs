@@ -17,7 +17,7 @@ pub const FIXED: [&str; 11] = [
     "restart_after_crash=off",
     "recovery_target_timeline=latest",
     "recovery_min_apply_delay=0",
-    // A point-in-time recovery leaves its target in the configuration, and no promotion would reach it.
+    // A point-in-time recovery that has ended leaves its target in the configuration, and no promotion would reach it.
     "recovery_target=",
     "recovery_target_lsn=",
     "recovery_target_name=",
@@ -80,16 +80,31 @@ pub fn write(pgdata: &Path, values: &Values) -> io::Result<()> {
     if new == old { Ok(()) } else { sys::files::replace(&path, &new) }
 }
 
+/// Lists the settings that can end a recovery early, each with the value that does not.
+pub fn targets() -> impl Iterator<Item = (&'static str, &'static str)> {
+    FIXED.into_iter().filter(|it| it.starts_with("recovery_target")).filter_map(|it| it.split_once('='))
+}
+
+/// Whether the agent's own lines still have the last word on all [`targets`].
+pub fn has_cleared_targets(pgdata: &Path) -> bool {
+    let text = super::read_bytes(&pgdata.join("postgresql.auto.conf")).unwrap_or_default();
+    targets().all(|(name, unset)| {
+        let last = text.rsplit(|&byte| byte == b'\n').find(|line| sets(line, name));
+        last == Some(format!("{name} = {}", quoted(unset)).as_bytes())
+    })
+}
+
+fn sets(line: &[u8], name: &str) -> bool {
+    let mut words = line.trim_ascii_start().split(|byte| b" \t=".contains(byte));
+    words.next().unwrap_or_default().eq_ignore_ascii_case(name.as_bytes())
+}
+
 /// The file is in the encoding of whoever has written it.
 fn edited(old: &[u8], values: &Values) -> Vec<u8> {
     let variable =
         || NAMES.into_iter().zip(values).filter_map(|(name, value)| Some((name, value.as_deref()?)));
     let own = || variable().chain(FIXED.into_iter().filter_map(|setting| setting.split_once('=')));
-    let is_foreign = |line: &&[u8]| {
-        let mut words = line.trim_ascii_start().split(|byte| b" \t=".contains(byte));
-        let first = words.next().unwrap_or_default();
-        !line.is_empty() && own().all(|(name, _)| !first.eq_ignore_ascii_case(name.as_bytes()))
-    };
+    let is_foreign = |line: &&[u8]| !line.is_empty() && own().all(|(name, _)| !sets(line, name));
     let mut new: Vec<u8> =
         old.split(|&byte| byte == b'\n').filter(is_foreign).flat_map(|line| [line, b"\n"].concat()).collect();
     new.extend(own().flat_map(|(name, value)| format!("{name} = {}\n", quoted(value)).into_bytes()));

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The replication state of a running server, read by SQL.
 
+use super::archiver::Mode;
 use super::settings::{self, Values};
 use super::sql::{Failure, Row, Session};
 use model::NodeName;
@@ -15,7 +16,7 @@ const STATE: &str = "SELECT *, substr(pg_walfile_name(flushed), 1, 8) AS timelin
     (SELECT min(pid) FROM pg_stat_activity WHERE backend_type = 'walreceiver') AS receiver,
     EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming') AS is_streaming,
     current_setting('primary_conninfo') AS primary_conninfo, current_setting('primary_slot_name') AS primary_slot_name,
-    current_setting('restore_command') AS restore_command,
+    current_setting('restore_command') AS restore_command, current_setting('archive_mode') AS archive_mode,
     current_setting('synchronous_standby_names') AS synchronous_standby_names) AS state";
 
 const STANDBYS: &str =
@@ -44,6 +45,14 @@ impl State {
     pub fn standby(&self) -> Standby {
         let (replayed, is_streaming) = (self.0.get("replayed"), self.0.is("is_streaming"));
         Standby { replayed, is_receiving: self.receiver().is_some(), is_streaming, later_timeline: None }
+    }
+
+    pub fn archive_mode(&self) -> Mode {
+        match self.0.get::<String>("archive_mode").as_deref() {
+            Some("on") => Mode::On,
+            Some("always") => Mode::Always,
+            _ => Mode::Off,
+        }
     }
 
     pub fn receiver(&self) -> Option<Pid> {

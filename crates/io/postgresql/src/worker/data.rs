@@ -3,10 +3,12 @@
 
 use super::instance::Observation;
 use super::kept;
+use super::recovery::Inspector;
+use crate::account::Account;
 use crate::resource::Resource;
 use crate::server::control::{Control, backup_checkpoint};
 use crate::server::wal::{Scan, Wal};
-use crate::server::{self, STANDBY_SIGNAL};
+use crate::server::{self, RECOVERY_SIGNAL, STANDBY_SIGNAL, settings};
 use agents::native::{Error, Result};
 use replication::{Data, Job, Log, Lsn, Server, Timeline};
 use std::time::{Duration, Instant};
@@ -25,6 +27,8 @@ pub enum Reading {
 
 pub struct Folder<'r> {
     resource: &'r Resource,
+    account: &'r Account,
+    inspector: Inspector,
     /// The scan so far, and whether the server ran during it. A new server may have taken another timeline.
     scan: Option<(Scan, bool)>,
     /// The last result, for a server that cannot be asked.
@@ -34,8 +38,16 @@ pub struct Folder<'r> {
 }
 
 impl<'r> Folder<'r> {
-    pub fn new(resource: &'r Resource) -> Folder<'r> {
-        Folder { resource, scan: None, log: None, oldest: Lsn(0), redo: Lsn(0) }
+    pub fn new(resource: &'r Resource, account: &'r Account) -> Folder<'r> {
+        Folder {
+            resource,
+            account,
+            inspector: Inspector::default(),
+            scan: None,
+            log: None,
+            oldest: Lsn(0),
+            redo: Lsn(0),
+        }
     }
 
     pub fn oldest(&self) -> Lsn {
@@ -52,7 +64,14 @@ impl<'r> Folder<'r> {
         let Ok(control) = Control::read(pgdata) else {
             (self.scan, self.log, self.redo) = (None, None, Lsn(0));
             // No database has the identifier 0, so files that are not one are never replaced either.
-            let unknown = Data { system: 0, log: None, is_standby: true, checkpointed: 0, can_rewind: false };
+            let unknown = Data {
+                system: 0,
+                log: None,
+                is_standby: true,
+                checkpointed: 0,
+                can_rewind: false,
+                recovery: None,
+            };
             return Reading::Done((!kept::is_empty(pgdata)).then_some(unknown));
         };
         let wal = Wal::list(pgdata).ok().filter(|_| job != Some(&Job::Rewinding));
@@ -78,7 +97,15 @@ impl<'r> Folder<'r> {
         let can_rewind = is_on_own_timeline || self.resource.version() >= Some(REWINDS_AFTER_ANY_SWITCH);
         // A base backup that has never run has no timeline of its own either.
         let is_standby = server::is_standby(self.resource) || backup_checkpoint(pgdata).is_some();
+        // The agent's own server has no target.
+        let is_foreign = match seen.server {
+            Server::Stopped => true,
+            Server::Standby(_) => seen.settings.is_none(),
+            Server::Crashed | Server::Busy | Server::Primary(_) => false,
+        };
+        let is_inspected = is_foreign && job != Some(&Job::Rewinding);
         Reading::Done(Some(Data {
+            recovery: is_inspected.then(|| self.inspector.find(self.resource, self.account)).flatten(),
             system: control.system,
             log: self.log.clone(),
             is_standby,
@@ -111,10 +138,13 @@ impl<'r> Folder<'r> {
         let prepare = || {
             let wal = Wal::list(pgdata)?;
             if !server::is_standby(self.resource) {
-                // A standby deletes WAL without archiving it.
-                kept::save(self.resource, kept::UNARCHIVED, &wal.unarchived())?;
+                // A rewind or a copy would delete them, and the next primary may lack them.
+                kept::save(self.resource, kept::UNARCHIVED, &wal.ready_segments())?;
+                // Beside the signal, the target of a recovery that has ended would count again (rule D14).
+                settings::write(pgdata, &Default::default())?;
                 sys::files::replace(&pgdata.join(STANDBY_SIGNAL), b"")?;
             }
+            kept::remove(&pgdata.join(RECOVERY_SIGNAL))?;
             // The recovery of a copy may have to reach a timeline whose records it has yet to stream.
             let own = log
                 .filter(|_| backup_checkpoint(pgdata).is_none())

@@ -7,6 +7,7 @@ use super::remote::Remote;
 use crate::account::Account;
 use crate::journal::log;
 use crate::resource::Resource;
+use crate::server::archiver::Mode;
 use crate::server::settings::{self, Values};
 use crate::server::sql::{Failure, PATIENCE, Session};
 use crate::server::state::{State, standbys};
@@ -36,6 +37,8 @@ pub struct Observation {
     pub replicated: Option<Position>,
     /// The end of what a receiver has flushed. It may have written more.
     pub received: Option<Lsn>,
+    /// `None` if the server was not asked.
+    pub archive_mode: Option<Mode>,
     pub is_overdue: bool,
     pub is_promoting: bool,
     pub error: Option<String>,
@@ -125,6 +128,7 @@ impl<'r> Instance<'r> {
             flushed: None,
             replicated: None,
             received: None,
+            archive_mode: None,
             is_overdue: false,
             is_promoting: matches!(self.phase, Phase::Promoting | Phase::Restarting),
             error: None,
@@ -140,6 +144,12 @@ impl<'r> Instance<'r> {
                     self.session = None;
                     self.interpret(failure, &mut seen);
                 }
+            }
+            // The action `demote` ends its server itself.
+            Some(postmaster)
+                if goal != Goal::Handover && matches!(self.phase, Phase::Stopping | Phase::Restarting) =>
+            {
+                postmaster.end_if_lingering(self.resource);
             }
             Some(_) => {}
         }
@@ -196,6 +206,7 @@ impl<'r> Instance<'r> {
         let session =
             self.session.take().map_or_else(open, Ok).map(|session| self.session.insert(session))?;
         let state = State::read(session)?;
+        seen.archive_mode = Some(state.archive_mode());
         seen.settings =
             self.written.as_ref().filter(|(_, values)| state.has(values)).map(|(it, _)| it.clone());
         let Some(Position { timeline, lsn }) = state.flushed() else {

@@ -8,7 +8,7 @@ use crate::journal::log;
 use crate::resource::Resource;
 use crate::server::control::backup_checkpoint;
 use crate::server::wal::Wal;
-use crate::server::{STANDBY_SIGNAL, free_bytes};
+use crate::server::{STANDBY_SIGNAL, archiver, free_bytes};
 use agents::native::{Error, Result};
 use model::NodeName;
 use replication::{Job, Lsn, Need, Source};
@@ -98,6 +98,8 @@ impl<'r> Jobs<'r> {
     }
 
     pub fn rewind(&mut self, remote: &Remote<'_>, node: &NodeName, from: Lsn, to: Lsn) -> Result<()> {
+        // A rewind overwrites segments in place.
+        archiver::end_command(self.resource, true);
         let save = || {
             kept::save(self.resource, &kept::dated("wal"), &Wal::list(&self.resource.pgdata)?.files(from, to))
         };

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The folder `kept`, with what a rewind, a copy or a demotion would have destroyed (rule D9). The agent never deletes from it.
+//! The folder `kept`, with what a rewind, a copy or a demotion would have destroyed (rule D9). The agent deletes from it
+//! only WAL that has reached the archive.
 
 use crate::journal::log;
 use crate::resource::Resource;
@@ -14,11 +15,16 @@ use std::process::Command;
 pub const COPY: &str = "systole-copy";
 const COMMITTED: &str = "committed";
 
-/// The folder of the WAL that a former primary has not archived.
+/// The folder of the WAL that the archive may lack.
 pub const UNARCHIVED: &str = "unarchived";
 
-pub fn has_unarchived(resource: &Resource) -> bool {
-    !is_empty(&resource.state_folder().join("kept").join(UNARCHIVED))
+pub fn unarchived(resource: &Resource) -> Vec<PathBuf> {
+    let files = content(&resource.state_folder().join("kept").join(UNARCHIVED)).unwrap_or_default();
+    // An interrupted copy leaves a hidden file.
+    files
+        .into_iter()
+        .filter(|file| !file.file_name().unwrap_or_default().as_encoded_bytes().starts_with(b"."))
+        .collect()
 }
 
 /// Returns a new name for a folder, which sorts by time.
@@ -26,7 +32,7 @@ pub fn dated(kind: &str) -> String {
     format!("{}-{kind}", jiff::Timestamp::now().strftime("%Y-%m-%dT%H%M%S%.3fZ"))
 }
 
-fn create(resource: &Resource, name: &str) -> io::Result<PathBuf> {
+pub fn create(resource: &Resource, name: &str) -> io::Result<PathBuf> {
     let folder = resource.state_folder().join("kept").join(name);
     fs::DirBuilder::new().recursive(true).mode(0o700).create(&folder)?;
     folder.ancestors().skip(1).take(2).try_for_each(sync)?;

@@ -37,18 +37,25 @@ pub fn launch(resource: &Resource, account: &Account, raised: &[String]) -> Resu
     postgres.current_dir(&resource.pgdata).process_group(0).spawn().map_err(Error::during("run postgres"))
 }
 
+fn output(command: &mut Command) -> Option<String> {
+    let output = command.env("LC_ALL", "C").output().ok().filter(|it| it.status.success())?;
+    Some(String::from_utf8_lossy(&output.stdout).trim().to_owned())
+}
+
+/// Returns a setting as the configuration files have it; `None` if PostgreSQL refuses them.
+pub fn configured(resource: &Resource, account: &Account, name: &str) -> Option<String> {
+    output(&mut postgres(resource, account, &["-C", name]).ok()?)
+}
+
 /// Returns the last primary's value of each limit that the configuration has lowered since, as `NAME=VALUE`.
 pub fn lowered_limits(resource: &Resource, account: &Account) -> Vec<String> {
-    let output =
-        |command: &mut Command| String::from_utf8(command.env("LC_ALL", "C").output().ok()?.stdout).ok();
     let control =
         program(resource, account, "pg_controldata").ok().and_then(|mut it| output(it.arg(&resource.pgdata)));
     let lowered = |(name, label): (&str, &str)| {
         let needed =
             control.as_ref()?.lines().find_map(|line| line.strip_prefix(label)?.strip_prefix(" setting:"))?;
         let needed: u32 = needed.trim().parse().ok()?;
-        let configured: u32 =
-            output(&mut postgres(resource, account, &["-C", name]).ok()?)?.trim().parse().ok()?;
+        let configured: u32 = configured(resource, account, name)?.parse().ok()?;
         (configured < needed).then(|| format!("{name}={needed}"))
     };
     LIMITS.into_iter().filter_map(lowered).collect()

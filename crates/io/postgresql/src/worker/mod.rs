@@ -3,6 +3,7 @@
 //! publishes its report, and carries out the step. All that it must remember is on the disk, so it can be killed at any time.
 
 mod access;
+mod archive;
 mod data;
 mod followers;
 mod instance;
@@ -12,8 +13,10 @@ mod launch;
 mod own_files;
 mod publisher;
 mod record;
+mod recovery;
 mod remote;
 mod slots;
+mod stamp;
 mod status;
 mod upkeep;
 
@@ -25,6 +28,7 @@ use crate::resource::Resource;
 use crate::server;
 use access::Access;
 use agents::native::{Error, Parameters, Result};
+use archive::Archive;
 use data::Folder;
 use instance::{Instance, Observation};
 use jobs::Jobs;
@@ -72,7 +76,8 @@ pub fn run(parameters: &Parameters) -> Result<()> {
         member: Member::default(),
         record: RecordFile::open(&resource),
         instance: Instance::new(&resource, &account),
-        folder: Folder::new(&resource),
+        folder: Folder::new(&resource, &account),
+        archive: Archive::new(&resource),
         jobs: Jobs::new(&resource, &account),
         upkeep: Upkeep::default(),
         access: Access::default(),
@@ -80,6 +85,7 @@ pub fn run(parameters: &Parameters) -> Result<()> {
         failure: None,
         orders: None,
         has_observed: false,
+        was_superseded: false,
         status: Status::default(),
         values: BTreeMap::new(),
         changed_at: now,
@@ -99,6 +105,7 @@ struct Worker<'r> {
     record: RecordFile,
     instance: Instance<'r>,
     folder: Folder<'r>,
+    archive: Archive<'r>,
     jobs: Jobs<'r>,
     upkeep: Upkeep,
     access: Access,
@@ -108,6 +115,8 @@ struct Worker<'r> {
     /// Those of the last decision.
     orders: Option<Orders>,
     has_observed: bool,
+    /// Whether the log says so already.
+    was_superseded: bool,
     status: Status,
     /// Each node's report as it was last read.
     values: BTreeMap<NodeName, String>,
@@ -161,6 +170,8 @@ impl Worker<'_> {
             self.listener.tell(&Status { report, ..Status::default() });
             return None;
         }
+        self.record.look_again(self.resource);
+        server::archiver::end_command(self.resource, false);
         let members = self.record.get().into_iter().flat_map(|record| &record.members.names);
         let nodes: Names = members.chain(self.values.keys()).cloned().collect();
         let mut observation = self.instance.observe(orders.goal, &nodes);
@@ -178,6 +189,7 @@ impl Worker<'_> {
             wanted: orders.hosts.as_ref().map(Hosts::names),
             accepts_loss: false,
             record: self.record.get().cloned(),
+            stamp: self.record.stamp(),
             data,
             server: observation.server.clone(),
             settings: observation.settings.clone(),
@@ -188,6 +200,12 @@ impl Worker<'_> {
         };
         view.accepts_loss = self.has_consent(&view);
         let Decision { mut report, step } = self.member.decide(&view);
+        if view.is_superseded() && !std::mem::replace(&mut self.was_superseded, true) {
+            log(
+                "This member has had a later record, so its disk is an older one; it votes again once it has caught up",
+            );
+        }
+        self.archive.run(observation.archive_mode, self.instance.session(), &view, &mut report);
         let remote = Remote {
             resource: self.resource,
             account: self.account,
@@ -234,10 +252,12 @@ impl Worker<'_> {
         // A standby that cannot write only fails to connect, and says why in its own log alone.
         let is_stuck = matches!(report.state, State::Starting | State::Connecting | State::Crashed);
         let error = error.or_else(|| is_stuck.then(|| server::full_disk(self.resource))?);
+        // An error on a standby without a primary can withdraw its score.
+        let is_settled = matches!(report.state, State::Primary(_) | State::Streaming);
+        let error = error.or(self.record.stamp_error().filter(|_| is_settled));
         report.error = error.map(|text| publisher::shortened(&text));
         (report.port, report.percent, report.redo) =
             (observation.port, self.jobs.percent(), self.folder.redo());
-        report.has_unarchived = kept::has_unarchived(self.resource);
         if let State::Primary(primary) = &mut report.state {
             (primary.oldest, primary.followers) = (self.folder.oldest(), self.instance.followers());
         }
@@ -290,6 +310,7 @@ impl Worker<'_> {
                     view.log().map(|it| it.end).unwrap_or_default()
                 ));
                 self.folder.skip_to(*timeline, view.log())?;
+                view.log().map_or(Ok(()), |log| self.archive.inherit(*timeline, log))?;
                 self.instance.promote()?;
             }
             Step::Checkpoint => self.instance.checkpoint(),

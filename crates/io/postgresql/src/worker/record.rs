@@ -3,6 +3,7 @@
 
 use super::data::SCAN_TIME;
 use super::instance::Observation;
+use super::stamp::StampFile;
 use crate::journal::log;
 use crate::resource::Resource;
 use crate::server::control::Control;
@@ -10,7 +11,7 @@ use crate::server::wal::{Scan, Wal};
 use crate::server::{self, read_text};
 use agents::native::{Error, Result};
 use model::NodeName;
-use replication::{Condition, Lsn, Record, Report, View};
+use replication::{Condition, Lsn, Record, Report, Stamp, View};
 use serde::{Deserialize, Serialize};
 use std::io::ErrorKind;
 use std::path::PathBuf;
@@ -30,6 +31,7 @@ pub struct RecordFile {
     path: PathBuf,
     /// `Err` if the file cannot be read. The member then has no vote, and keeps the file for the administrator.
     content: std::result::Result<Option<Record>, String>,
+    stamp: StampFile,
     stored_at: Instant,
 }
 
@@ -43,7 +45,23 @@ impl RecordFile {
         let remedy = "remove it and restart the resource on this node, which then joins like a new member";
         let content =
             content.map_err(|error| format!("{} cannot be read ({error}); {remedy}", path.display()));
-        RecordFile { path, content, stored_at: Instant::now() }
+        RecordFile { path, content, stamp: StampFile::open(resource), stored_at: Instant::now() }
+    }
+
+    /// Finds the record of a volume that was mounted after the start.
+    pub fn look_again(&mut self, resource: &Resource) {
+        if matches!(self.content, Ok(None)) && self.path.exists() {
+            *self = RecordFile::open(resource);
+        }
+    }
+
+    pub fn stamp(&self) -> Option<Stamp> {
+        self.stamp.get()
+    }
+
+    /// Unlike [`RecordFile::error`], this does not keep the member from anything.
+    pub fn stamp_error(&self) -> Option<String> {
+        self.stamp.error()
     }
 
     pub fn get(&self) -> Option<&Record> {
@@ -57,12 +75,17 @@ impl RecordFile {
     pub fn store(&mut self, record: &Record) -> Result<()> {
         let old = self.content.as_ref().map_err(Error::failed)?.as_ref();
         self.stored_at = Instant::now();
+        // The stamp of an earlier life would supersede a founder that is interrupted between the two files.
+        if old.is_none() && record.condition == Condition::Complete {
+            self.stamp.remove().map_err(Error::during("remove the stamp of an earlier record"))?;
+        }
         let write = || {
             let text =
                 serde_json::to_string_pretty(&Stored { version: VERSION, record: record.clone() })? + "\n";
             sys::files::replace(&self.path, text.as_bytes())
         };
         write().map_err(Error::during(format_args!("write {}", self.path.display())))?;
+        self.stamp.store(Stamp::after(self.stamp.get(), old, record));
         if let Some(pledge) =
             record.pledge.as_ref().filter(|it| old.is_none_or(|old| old.pledge.as_ref() != Some(it)))
         {
@@ -81,7 +104,7 @@ impl RecordFile {
         Ok(())
     }
 
-    /// Raises `held`, if that is due. Only a record's end that is on the disk will do.
+    /// Raises `held`, and notes what the others have reported, if that is due. Only a record's end that is on the disk will do.
     pub fn note_progress(&mut self, view: &View, report: &Report, observation: &Observation) {
         let record = self.get().filter(|_| report.has_vote && self.stored_at.elapsed() >= PROGRESS_INTERVAL);
         let held = if observation.flushed.is_some() {
@@ -89,9 +112,12 @@ impl RecordFile {
         } else {
             view.log().map(|log| log.end)
         };
-        if let Some((record, held)) = record.zip(held).filter(|(record, held)| *held > record.held) {
-            // A lower value only detects less, and a step that needs the disk reports its failure.
-            let _ = self.store(&Record { held, ..record.clone() });
+        let Some(old) = record else { return };
+        let held = held.unwrap_or_default().max(old.held);
+        let new = Record { held, witnessed: view.testimony(old), archived: report.archived, ..old.clone() };
+        if new != *old || self.stamp.get().is_none() || self.stamp.error().is_some() {
+            // Lower values only detect less, and a step that needs the disk reports its failure.
+            let _ = self.store(&new);
         }
     }
 }
@@ -106,6 +132,7 @@ pub fn note_end(resource: &Resource) -> Result<()> {
     };
     let is_sound =
         control.is_shut_down && control.system == record.system && record.condition == Condition::Complete;
+    let is_sound = is_sound && !file.stamp().is_some_and(|stamp| stamp.supersedes(record));
     let Some(mut scan) = Scan::at(&wal, control.checkpoint).filter(|_| is_sound) else { return Ok(()) };
     // Any record on the way will do.
     scan.advance(&wal, Lsn(u64::MAX), Instant::now() + SCAN_TIME);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The physical replication slots. Every member has one for each other, so that whichever is promoted has the WAL that they
 //! need. Its own keeps the WAL that its rewind would read: all since the last checkpoint that its successor has.
+//! It also keeps the WAL that the archive still lacks (rule D13).
 
 use crate::journal::log;
 use crate::resource::Resource;
@@ -49,6 +50,7 @@ impl Slots {
         resource: &Resource,
         view: &View,
         others: &Names,
+        archived: Option<Lsn>,
     ) -> Result<()> {
         let mut call = |function: &str, name: &str, rest: &str| {
             session.rows(&format!("SELECT {function}({}{rest})", escape_literal(name))).map(drop)
@@ -62,7 +64,8 @@ impl Slots {
             report => report.map_or(Lsn(0), |it| it.redo),
         };
         let of_peers = others.iter().map(|node| (slot_name(node), need(node)));
-        let needed: BTreeMap<String, Lsn> = of_peers.chain([(slot_name(&view.node), own)]).collect();
+        let kept = archived.map_or(own, |lsn| lsn.min(own));
+        let needed: BTreeMap<String, Lsn> = of_peers.chain([(slot_name(&view.node), kept)]).collect();
         let end = match &view.server {
             Server::Standby(standby) => standby.replayed.unwrap_or_default(),
             _ => view.log().map_or(Lsn(0), |log| log.end.lsn),

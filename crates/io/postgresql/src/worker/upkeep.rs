@@ -64,7 +64,8 @@ impl Upkeep {
         if is_due && view.record.is_some() {
             self.done = Some((Instant::now(), others.clone(), leads));
             self.restored.take_if(|_| self.error.is_some());
-            self.error = self.round(session, remote, view, &others, leads).err().map(|error| error.reason);
+            self.error =
+                self.round(session, remote, view, report, &others, leads).err().map(|error| error.reason);
         }
         self.restore_wal(remote.resource, view);
         // A standby is promoted, or connects to a new primary, only once it has replayed its WAL.
@@ -106,6 +107,7 @@ impl Upkeep {
         session: &mut Session,
         remote: &Remote<'_>,
         view: &View,
+        report: &Report,
         others: &Names,
         leads: bool,
     ) -> Result<()> {
@@ -119,7 +121,7 @@ impl Upkeep {
         self.unsafe_setting = session.rows(UNSAFE_SETTING)?.first().and_then(|row| row.get("setting"));
         let slots = Slots::list(session)?;
         self.foreign_slots = slots.foreign();
-        slots.keep(session, remote.resource, view, others)?;
+        slots.keep(session, remote.resource, view, others, report.archived.map(|it| it.end.lsn))?;
         check_configuration(session, remote.resource)
     }
 }

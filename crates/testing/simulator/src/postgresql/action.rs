@@ -18,7 +18,7 @@ pub enum Action {
     Decide(Id),
     /// The worker carries out the step that it has decided on.
     Perform(Id),
-    /// The worker raises `held` in its record.
+    /// The worker raises `held` in its record, and notes that of the others.
     Hold(Id),
     /// A rewind or copy ends. It fails if its source is no primary.
     EndJob(Id),
@@ -76,6 +76,8 @@ pub enum Action {
     BackUp(Id),
     /// The data folder is replaced by its backup, if that is older than the record's `held`.
     Restore(Id),
+    /// The data folder and the record are both replaced by their backup, if the node's stamp is later than that record.
+    RollBack(Id),
     PromoteByHand(Id),
 
     /// All faults end, and the cluster has to become whole. The seed orders the steps.

@@ -49,7 +49,7 @@ impl World {
     pub(super) fn back_up(&mut self, id: Id) -> Applied {
         self.node(id).wal()?;
         let node = self.node_mut(id);
-        node.backup = node.disk.folder.clone();
+        (node.backup, node.backup_record) = (node.disk.folder.clone(), node.disk.record.clone());
         Some(())
     }
 
@@ -59,6 +59,15 @@ impl World {
         self.damage(id);
         let node = self.node_mut(id);
         node.disk.folder = node.backup.clone();
+        Some(())
+    }
+
+    pub(super) fn roll_back(&mut self, id: Id) -> Applied {
+        let node = self.node(id);
+        require(node.stamp?.supersedes(node.backup_record.as_ref()?))?;
+        self.damage(id);
+        let node = self.node_mut(id);
+        (node.disk.folder, node.disk.record) = (node.backup.clone(), node.backup_record.clone());
         Some(())
     }
 

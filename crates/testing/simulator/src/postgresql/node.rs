@@ -5,8 +5,8 @@ use super::Id;
 use super::wal::{ReignId, Wal};
 use model::NodeName;
 use replication::{
-    Data, Era, Goal, Job, Lsn, Member, Obstacle, Position, Record, Report, Server, Settings, Standby, State,
-    Step, Timeline,
+    Data, Era, Goal, Job, Lsn, Member, Obstacle, Position, Record, Report, Server, Settings, Stamp, Standby,
+    State, Step, Timeline,
 };
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
@@ -133,6 +133,8 @@ pub(super) struct Node {
     pub presence: Presence,
     pub goal: Goal,
     pub disk: Disk,
+    /// It is on the system's disk.
+    pub stamp: Option<Stamp>,
     pub server: Postgres,
     pub worker: Worker,
     pub report: Option<Arc<Report>>,
@@ -143,6 +145,8 @@ pub(super) struct Node {
     pub consent: Option<Position>,
     pub delayed: Option<Arc<Report>>,
     pub backup: Option<Folder>,
+    /// The record at the time of `backup`.
+    pub backup_record: Option<Record>,
 }
 
 impl Node {
@@ -159,7 +163,14 @@ impl Node {
             consent: None,
             delayed: None,
             backup: None,
+            backup_record: None,
+            stamp: None,
         }
+    }
+
+    pub(super) fn store(&mut self, record: Record) {
+        self.stamp = Some(Stamp::after(self.stamp, self.disk.record.as_ref(), &record));
+        self.disk.record = Some(record);
     }
 
     /// Returns the WAL of a data folder that is intact.
@@ -196,7 +207,14 @@ impl Node {
     pub(super) fn observe_data(&self, can_rewind: bool) -> Option<Data> {
         let Folder { wal, is_standby, checkpointed, .. } = self.disk.folder.as_ref()?;
         let (is_standby, checkpointed) = (*is_standby, *checkpointed);
-        Some(Data { system: SYSTEM, log: Some(wal.log()), is_standby, checkpointed, can_rewind })
+        Some(Data {
+            system: SYSTEM,
+            log: Some(wal.log()),
+            is_standby,
+            checkpointed,
+            can_rewind,
+            recovery: None,
+        })
     }
 
     pub(super) fn observe_server(&self) -> Server {

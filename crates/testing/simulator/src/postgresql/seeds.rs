@@ -215,7 +215,12 @@ impl Generator {
             Trouble::LoseRecord => {
                 Action::Lose(id, *self.rng.one_of(&[Loss::Record, Loss::Both, Loss::Both]))
             }
-            Trouble::Restore => *self.rng.one_of(&[Action::BackUp(id), Action::Restore(id)]),
+            Trouble::Restore => {
+                // An older record is as forgetful of a vote as a lost one.
+                let may_forget = other.is_multiple_of(2) && !self.troubles.contains(&Trouble::Abandon);
+                let restore = if may_forget { Action::RollBack(id) } else { Action::Restore(id) };
+                *self.rng.one_of(&[Action::BackUp(id), restore])
+            }
             Trouble::ByHand => Action::PromoteByHand(id),
             Trouble::AcceptLoss => Action::AcceptLoss(id),
         }

@@ -6,7 +6,7 @@ use super::node::{Folder, Node, Presence, Process, id as id_of, name};
 use super::world::{Applied, require};
 use super::{Id, World};
 use model::NodeName;
-use replication::{Decision, Follower, Job, Report, Server, State, Step, View, score};
+use replication::{Decision, Follower, Job, Record, Report, Server, State, Step, View, score};
 use std::sync::Arc;
 
 impl World {
@@ -19,6 +19,7 @@ impl World {
             wanted: Some(self.wanted.clone()),
             accepts_loss: node.consent == Some(node.end()),
             record: node.disk.record.clone(),
+            stamp: node.stamp,
             data: node.observe_data(self.can_rewind),
             server: if is_running && !does_answer { Server::Busy } else { node.observe_server() },
             settings: (is_running && !node.server.is_foreign).then(|| node.server.settings.clone()),
@@ -76,7 +77,7 @@ impl World {
     fn attempt(&mut self, id: Id, step: Step) -> Applied {
         let node = self.node_mut(id);
         match step {
-            Step::Store(record) => node.disk.record = Some(record),
+            Step::Store(record) => node.store(record),
             Step::Start(settings) => {
                 node.worker.end_job();
                 self.start(id, settings)?;
@@ -137,8 +138,10 @@ impl World {
         let node = self.node(id);
         let end = node.end();
         require(node.presence != Presence::Off && node.worker.step.is_none())?;
-        require(node.disk.record.as_ref()?.held < end && self.has_vote(id))?;
-        self.node_mut(id).disk.record.as_mut()?.held = end;
+        let old = node.disk.record.as_ref()?;
+        let new = Record { held: end, witnessed: self.observe(id, true).testimony(old), ..old.clone() };
+        require(new != *old && self.has_vote(id))?;
+        self.node_mut(id).store(new);
         Some(())
     }
 

@@ -136,6 +136,7 @@ impl World {
             Action::Lose(id, loss) => self.lose(id, loss),
             Action::BackUp(id) => self.back_up(id),
             Action::Restore(id) => self.restore(id),
+            Action::RollBack(id) => self.roll_back(id),
             Action::PromoteByHand(id) => self.promote_by_hand(id),
             Action::Recover(_) => None,
         };

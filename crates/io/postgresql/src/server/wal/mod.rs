@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The folder `pg_wal`: its segments and history files, and the end of its last valid record (rule D4).
 
+mod marks;
 mod reader;
 #[cfg(test)]
 mod tests;
 
+pub use marks::Mark;
 pub use reader::Scan;
 
 use super::control::u32_at;
@@ -35,7 +37,7 @@ impl Wal {
         let segments = || names.iter().filter_map(|name| Some((name, segment_fields(name)?)));
         let sizes = segments().find_map(|(name, _)| sizes(&folder.join(name)));
         let (segment_bytes, page_bytes) = sizes.ok_or(io::ErrorKind::NotFound)?;
-        let number = |high: u32, low: u32| (u64::from(high) << 32) / segment_bytes + u64::from(low);
+        let number = |high, low| segment_number(high, low, segment_bytes);
         let timeline = |name: &String| u32::from_str_radix(name.strip_suffix(".history")?, 16).ok();
         Ok(Wal {
             segments: segments().map(|(_, [timeline, high, low])| (number(high, low), timeline)).collect(),
@@ -78,14 +80,6 @@ impl Wal {
             .collect()
     }
 
-    /// Lists the files that the archiver has yet to store.
-    pub fn unarchived(&self) -> Vec<PathBuf> {
-        let marks = self.folder.join("archive_status").read_dir().into_iter().flatten().flatten();
-        marks
-            .filter_map(|mark| Some(self.folder.join(mark.file_name().to_str()?.strip_suffix(".ready")?)))
-            .collect()
-    }
-
     /// Puts back the segments that a standby on one of the log's earlier timelines needs.
     ///
     /// A sender reads a timeline's last segment from the next timeline's file (`WalSndSegmentOpen` in `walsender.c`). If that timeline
@@ -96,8 +90,7 @@ impl Wal {
             let partial = file.with_extension("partial");
             if partial.exists() && !file.exists() {
                 // The archive must not get it under this name, which the timeline's own primary may have used for more.
-                let mark = self.folder.join("archive_status").join(file.file_name().unwrap_or_default());
-                sys::files::replace(&mark.with_extension("done"), b"")?;
+                sys::files::replace(&Mark::Done.file(&file), b"")?;
                 super::copy_whole(&partial, &file)?;
             }
         }
@@ -116,6 +109,10 @@ impl Wal {
         };
         super::read_text(&self.history_file(timeline)).unwrap_or_default().lines().filter_map(fork).collect()
     }
+}
+
+fn segment_number(high: u32, low: u32, segment_bytes: u64) -> u64 {
+    (u64::from(high) << 32) / segment_bytes + u64::from(low)
 }
 
 fn segment_fields(name: &str) -> Option<[u32; 3]> {

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! How far the WAL is known to be in the archive (rule D13).
+
+use crate::{Log, Lsn, Position, View};
+use serde::{Deserialize, Serialize};
+
+/// The word of a primary on its archive. The order of the fields makes the newer of two the greater.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Archived {
+    /// The archive has the history files up to this timeline, and its segments from `since` up to this LSN.
+    pub end: Position,
+    /// The start of the first segment that the agent vouches for.
+    pub since: Lsn,
+}
+
+impl Archived {
+    /// Returns the LSN up to which it speaks of the records of `log`; `None` if it is about another history.
+    pub fn reach(&self, log: &Log) -> Option<Lsn> {
+        let shared = log.forks.iter().chain([&log.end]).find(|it| it.timeline == self.end.timeline)?;
+        Some(shared.lsn.min(self.end.lsn))
+    }
+
+    /// Returns the newest that applies to the member's log, among `known`, its record's and the other members'.
+    pub fn newest(view: &View, known: Option<Archived>) -> Option<Archived> {
+        let record = view.record.as_ref()?;
+        let own = known.max(record.archived);
+        let Some(log) = view.log() else { return own };
+        let mut all = vec![known, record.archived];
+        for (_, report) in view.peers_of(record) {
+            if report.primary().is_some() && report.archived.is_none() {
+                // The primary does not archive.
+                return None;
+            }
+            all.push(report.archived);
+        }
+        all.into_iter().flatten().filter(|it| it.reach(log).is_some()).max()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::log::tests::log;
+    use crate::view::tests::{peer, standby};
+    use crate::{Primary, Report, State, Timeline};
+
+    fn up_to(timeline: Timeline, lsn: u64) -> Archived {
+        Archived { end: Position { timeline, lsn: Lsn(lsn) }, since: Lsn(0) }
+    }
+
+    #[test]
+    fn what_a_former_primary_has_archived_counts_only_up_to_the_fork() {
+        let own = log(&[(1, 10), (3, 20)]);
+        let reaches =
+            [(1, 5), (1, 15), (2, 15), (3, 15), (3, 25)].map(|(at, lsn)| up_to(at, lsn).reach(&own));
+        assert_eq!(reaches, [Some(Lsn(5)), Some(Lsn(10)), None, Some(Lsn(15)), Some(Lsn(20))]);
+    }
+
+    #[test]
+    fn a_member_takes_the_newest_word_on_its_own_history() {
+        let mut view = standby(&[(1, 10), (3, 20)]);
+        let mut hear = |state, archived| {
+            view.peers.insert("b".into(), Report { state, archived, ..peer(&[(3, 20)]) });
+            Archived::newest(&view, Some(up_to(1, 5)))
+        };
+        assert_eq!(hear(State::Waiting, Some(up_to(3, 12))), Some(up_to(3, 12)));
+        assert_eq!(hear(State::Waiting, Some(up_to(2, 12))), Some(up_to(1, 5)));
+        assert_eq!(hear(State::Waiting, None), Some(up_to(1, 5)));
+        assert_eq!(hear(State::Primary(Primary::default()), None), None);
+    }
+}

@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The evidence that a record has been superseded (rule D2). A record cannot show that itself, since an older snapshot or
+//! another volume brings data and record back together.
+
+use crate::{Condition, Era, Position, Record, Report, View};
+use model::NodeName;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// What a node notes of its last record, on another disk than the record's.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Stamp {
+    system: u64,
+    era: Era,
+    /// `None` if the data was not complete. It may have confirmed commits all the same.
+    held: Option<Position>,
+}
+
+impl Stamp {
+    /// Returns the stamp once `new` has replaced `old`. A superseded record does not become current by a further change.
+    pub fn after(stamp: Option<Stamp>, old: Option<&Record>, new: &Record) -> Stamp {
+        let (system, era) = (new.system, new.members.era);
+        let held = (new.condition == Condition::Complete).then_some(new.held);
+        let is_continued = held.is_some() && old.is_some_and(|old| old.members.era == era);
+        let is_stale = |stamp: &Stamp| is_continued && old.is_some_and(|old| stamp.supersedes(old));
+        stamp.filter(is_stale).unwrap_or(Stamp { system, era, held })
+    }
+
+    pub(crate) const fn era(&self) -> Era {
+        self.era
+    }
+
+    pub const fn is_complete(&self) -> bool {
+        self.held.is_some()
+    }
+
+    /// Whether `record` claims complete data, although its node has had a later one.
+    pub fn supersedes(&self, record: &Record) -> bool {
+        let is_later = self.held.is_none_or(|held| (self.era, held) > (record.members.era, record.held));
+        self.system == record.system && record.condition == Condition::Complete && is_later
+    }
+}
+
+impl View {
+    /// Returns the highest position that any other member knows `node` to have held.
+    pub(crate) fn witnessed(&self, record: &Record, node: &NodeName) -> Position {
+        let reported = self.peers_of(record).filter_map(|(_, report)| report.witnessed.get(node));
+        reported.chain(record.witnessed.get(node)).max().copied().unwrap_or_default()
+    }
+
+    /// Whether this member has had a later record than its present one.
+    pub fn is_superseded(&self) -> bool {
+        self.record.as_ref().is_some_and(|record| {
+            self.stamp.is_some_and(|stamp| stamp.supersedes(record))
+                || record.condition == Condition::Complete && record.held < self.witnessed(record, &self.node)
+        })
+    }
+
+    /// Whether a voter's log ends before a position that it is known to have held. It may not have heard of that yet.
+    pub(crate) fn refutes(&self, record: &Record, node: &NodeName, report: &Report) -> bool {
+        let is_same_era = report.members.as_ref().is_some_and(|it| it.era == record.members.era);
+        is_same_era && report.log.as_ref().is_some_and(|log| log.end < self.witnessed(record, node))
+    }
+
+    /// Returns the next value of [`Record::witnessed`].
+    pub fn testimony(&self, record: &Record) -> BTreeMap<NodeName, Position> {
+        let held = |node: &NodeName| {
+            let voter = self.peers_of(record).find(|(other, report)| *other == node && report.has_vote);
+            voter.map(|(_, report)| report.held).unwrap_or_default().max(self.witnessed(record, node))
+        };
+        let others = record.members.names.iter().filter(|node| **node != self.node);
+        others
+            .map(|node| (node.clone(), held(node)))
+            .filter(|(_, held)| *held != Position::default())
+            .collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::log::tests::log;
+    use crate::view::tests::{peer, standby};
+    use crate::{Goal, Member, Pledge, State, Step};
+
+    fn at(lsn: u64) -> Position {
+        log(&[(1, lsn)]).end
+    }
+
+    fn has_vote(view: &View) -> bool {
+        Member::default().decide(view).report.has_vote
+    }
+
+    #[test]
+    fn a_volume_has_no_vote_once_its_node_has_run_on_another() {
+        let mut view = standby(&[(1, 10)]);
+        let own = view.record.clone().unwrap();
+        view.stamp = Some(Stamp::after(None, None, &own));
+        assert!(has_vote(&view));
+        for condition in [Condition::CatchingUp, Condition::Complete] {
+            let other = Record { condition, held: at(20), ..own.clone() };
+            view.stamp = Some(Stamp::after(view.stamp, None, &other));
+            assert!(!has_vote(&view), "{condition:?}");
+            let changed = Record { reserved: 9, ..own.clone() };
+            assert_eq!(Some(Stamp::after(view.stamp, Some(&own), &changed)), view.stamp);
+        }
+    }
+
+    #[test]
+    fn a_restored_database_begins_with_a_new_stamp() {
+        let founded = standby(&[(1, 10)]).record.unwrap();
+        let before = Stamp::after(None, None, &Record { held: at(20), ..founded.clone() });
+        assert!(!Stamp::after(Some(before), None, &founded).supersedes(&founded));
+    }
+
+    #[test]
+    fn a_restored_machine_has_no_vote_if_another_member_remembers_more() {
+        let mut view = standby(&[(1, 10)]);
+        for (remembered, expected) in [(10, true), (11, false)] {
+            let witnessed = [("a".into(), at(remembered))].into();
+            view.peers.insert("b".into(), Report { witnessed, ..peer(&[(1, 10)]) });
+            assert_eq!(has_vote(&view), expected);
+        }
+    }
+
+    #[test]
+    fn a_candidate_does_not_count_a_voter_that_it_knows_to_have_held_more() {
+        let mut view = View { goal: Goal::Primary, ..standby(&[(1, 10)]) };
+        view.peers.insert("b".into(), Report { held: at(20), ..peer(&[(1, 20)]) });
+        let testimony = view.testimony(view.record.as_ref().unwrap());
+        assert_eq!(testimony, [("b".into(), at(20))].into());
+
+        view.peers.insert("b".into(), peer(&[(1, 10)]));
+        let Some(Step::Store(pledged)) = Member::default().decide(&view).step else { panic!() };
+        assert_eq!(pledged.pledge, Some(Pledge { timeline: 2, candidate: "a".into() }));
+        view.record.as_mut().unwrap().witnessed = testimony.clone();
+        let decision = Member::default().decide(&view);
+        assert_eq!((decision.report.state, decision.step), (State::Waiting, None));
+        assert_eq!(view.testimony(view.record.as_ref().unwrap()), testimony);
+    }
+}

@@ -1,0 +1,215 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The archive across promotions, and restores from it.
+
+use super::database::{Database, NODES};
+use super::{kill_server, standbys};
+use anyhow::{Context, Result, ensure};
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+/// Never overwrites. Files with these names in the archive change what it does.
+const COMMAND: &str = r#"to=${0%/*}; [ ! -e "$to/fails" ] || exit 1
+while [ -e "$to/hangs" ]; do sleep 0.1; done
+if [ -e "$to/$2" ]; then [ ! -e "$to/strict" ] && cmp "$1" "$to/$2"; exit; fi
+cp "$1" "$to/.$$" && mv "$to/.$$" "$to/$2""#;
+
+struct Archive<'a> {
+    database: &'a Database,
+    folder: &'a Path,
+}
+
+impl Archive<'_> {
+    /// Runs `test` on a whole cluster that has a base backup.
+    fn test(test: impl FnOnce(&Database, &Archive<'_>) -> Result<()>) {
+        let folder = tempfile::tempdir().unwrap();
+        fs::set_permissions(&folder, fs::Permissions::from_mode(0o777)).unwrap();
+        fs::write(folder.path().join("push"), COMMAND).unwrap();
+        fs::set_permissions(folder.path().join("push"), fs::Permissions::from_mode(0o644)).unwrap();
+        let settings = format!(
+            "archive_mode = on\narchive_command = 'sh {}/push %p %f'\nrecovery_target_name = ''\n",
+            folder.path().display()
+        );
+        Database::test_with(&settings, |database| {
+            let archive = Archive { database, folder: folder.path() };
+            let mut backup = database.client("pg_basebackup", database.whole()?)?;
+            dev_support::check(backup.args(["--no-sync", "-c", "fast", "-D"]).arg(archive.backup()))?;
+            test(database, &archive)
+        });
+    }
+
+    fn backup(&self) -> PathBuf {
+        self.database.pgdata("backup")
+    }
+
+    fn set(&self, fault: &str, is_on: bool) -> Result<()> {
+        let file = self.folder.join(fault);
+        Ok(if is_on { fs::write(file, "") } else { fs::remove_file(file) }?)
+    }
+
+    /// Commits a row, and ends its segment. Returns that segment's name.
+    fn write(&self, primary: &str, row: u32) -> Result<String> {
+        self.database.sql(primary, &format!("INSERT INTO t VALUES ({row})"))?;
+        self.database.sql(primary, "SELECT pg_walfile_name(pg_switch_wal() - 1)")
+    }
+
+    fn until_it_has(&self, name: &str) -> Result<()> {
+        self.database.until(&format!("{name} in the archive"), || self.folder.join(name).exists())
+    }
+
+    fn run_all(&self, is_running: bool) -> Result<()> {
+        let role = if is_running { "Started" } else { "Stopped" };
+        self.database.tool("crm_resource", &["-r", "db-clone", "--meta", "-p", "target-role", "-v", role])?;
+        self.database.tool("crm_resource", &["--wait"]).map(drop)
+    }
+
+    /// Starts or stops the server of n1 by hand.
+    fn pg_ctl(&self, action: &str) -> Result<()> {
+        let (data, config) = (self.database.pgdata("n1"), self.database.config("n1"));
+        let mut pg_ctl = self.database.postgresql.program("pg_ctl");
+        pg_ctl.args([action, "-s", "-o", &format!("--config-file={}", config.display()), "-D"]).arg(&data);
+        dev_support::check(pg_ctl.arg("-l").arg(data.with_extension("systole").join("log")))
+    }
+
+    /// Follows the manual up to the start of the recovery on n1.
+    fn restore(&self, settings: &str) -> Result<()> {
+        self.run_all(false)?;
+        for data in NODES.map(|node| self.database.pgdata(node)) {
+            fs::remove_dir_all(&data)?;
+            fs::remove_file(data.with_extension("systole").join("record"))?;
+        }
+        let data = self.database.pgdata("n1");
+        dev_support::check(Command::new("cp").arg("-a").args([&self.backup(), &data]))?;
+        let (file, folder) = (data.join("postgresql.auto.conf"), self.folder.display());
+        fs::write(
+            &file,
+            format!("{}restore_command = 'cp {folder}/%f %p'\n{settings}", fs::read_to_string(&file)?),
+        )?;
+        dev_support::check(
+            Command::new("cp").arg("-a").args(["PG_VERSION", "recovery.signal"].map(|it| data.join(it))),
+        )?;
+        self.pg_ctl("start")
+    }
+
+    fn until_n1_says(&self, question: &str, answer: &str) -> Result<()> {
+        self.database.until(question, || self.database.sql("n1", question).is_ok_and(|it| it == answer))
+    }
+}
+
+fn successor(database: &Database, old: &str) -> Result<&'static str> {
+    database.until("a successor", || database.primary().is_some_and(|node| node != old))?;
+    database.primary().context("no primary")
+}
+
+#[test]
+fn a_backup_restores_every_row_after_a_lost_primary_and_a_switchover() {
+    Archive::test(|database, archive| {
+        let lost = database.whole()?;
+        archive.set("fails", true)?;
+        (1..=3).try_for_each(|row| archive.write(lost, row).map(drop))?;
+        database.until_status_has("does not reach the archive")?;
+        database.expect("status", 1, "fails")?;
+        // The standbys must keep those segments through their restart points.
+        for row in 4..=5 {
+            database.sql(lost, "CHECKPOINT")?;
+            archive.write(lost, row)?;
+            let rows = Vec::from_iter((1..=row).map(|it| it.to_string())).join(" ");
+            database.all_have(&rows)?;
+            let slots = "SELECT count(*) > 0 FROM pg_replication_slots
+                WHERE restart_lsn = (SELECT redo_lsn FROM pg_control_checkpoint())";
+            for standby in standbys(lost) {
+                let has_moved = || database.sql(standby, "CHECKPOINT").and(database.sql(standby, slots));
+                database.until("the slots", || has_moved().is_ok_and(|it| it == "t"))?;
+                database.sql(standby, "CHECKPOINT")?;
+            }
+        }
+        kill_server(database, lost)?;
+        database.set_standby(lost, true)?;
+        let second = successor(database, lost)?;
+        fs::remove_dir_all(database.pgdata(lost))?;
+        archive.set("fails", false)?;
+        database.set_standby(lost, false)?;
+        ensure!(database.whole()? == second);
+
+        archive.set("hangs", true)?;
+        archive.write(second, 6)?;
+        database.expect(&format!("move db-clone {lost} --yes"), 0, "is promoted")?;
+        archive.set("hangs", false)?;
+        archive.until_it_has(&archive.write(lost, 7)?)?;
+        database.whole()?;
+        let kept = database.pgdata(second).with_extension("systole").join("kept/unarchived");
+        database.until("the end of the kept WAL", || kept.read_dir().is_ok_and(|it| it.count() == 0))?;
+
+        archive.restore("")?;
+        archive.until_n1_says("SELECT pg_is_in_recovery()", "f")?;
+        archive.until_n1_says("SELECT string_agg(n::text, ' ' ORDER BY n) FROM t", "1 2 3 4 5 6 7")
+    });
+}
+
+/// PostgreSQL's manual has such a command as its example.
+#[test]
+fn a_command_that_refuses_what_it_has_already_does_not_block_the_archive() {
+    Archive::test(|database, archive| {
+        let old = database.whole()?;
+        let [new, _] = standbys(old);
+        archive.set("strict", true)?;
+        archive.set("fails", true)?;
+        let twice = archive.write(old, 1)?;
+        // As if the primary had ended between the copy and its mark.
+        dev_support::check(
+            Command::new("cp")
+                .arg("-a")
+                .arg(database.pgdata(old).join("pg_wal").join(&twice))
+                .arg(archive.folder),
+        )?;
+        database.expect(&format!("move db-clone {new} --yes"), 0, "is promoted")?;
+        archive.set("fails", false)?;
+        let refused =
+            database.pgdata(new).with_extension("systole").join(format!("kept/unarchived/{twice}.refused"));
+        database.until("the refusal", || {
+            archive.write(new, 2).and_then(|it| archive.until_it_has(&it)).is_ok() && refused.exists()
+        })?;
+        database.until_status_has(&format!("{new} has files in kept/unarchived"))?;
+        fs::remove_file(refused)?;
+        database.whole().map(drop)
+    });
+}
+
+#[test]
+fn a_recovery_is_not_taken_past_its_target() {
+    Archive::test(|database, archive| {
+        let primary = database.whole()?;
+        archive.write(primary, 1)?;
+        database.sql(primary, "SELECT pg_create_restore_point('before'); DELETE FROM t")?;
+        archive.until_it_has(&archive.write(primary, 2)?)?;
+        archive.restore("recovery_target_name = 'before'\n")?;
+        let until_paused = || archive.until_n1_says("SELECT pg_get_wal_replay_pause_state()", "paused");
+        let is_refused = || {
+            archive.run_all(true)?;
+            database.until_status_has("its recovery from a backup has not ended")?;
+            ensure!(database.primary().is_none());
+            archive.run_all(false)
+        };
+        until_paused()?;
+        archive.pg_ctl("stop")?;
+        is_refused()?;
+
+        let signal = database.pgdata("n1").join("recovery.signal");
+        for name in ["standby.signal", "no signal"] {
+            let renamed = signal.with_file_name(name);
+            fs::rename(&signal, &renamed)?;
+            is_refused()?;
+            fs::rename(renamed, &signal)?;
+        }
+
+        archive.pg_ctl("start")?;
+        until_paused()?;
+        database.sql("n1", "SELECT pg_wal_replay_resume()")?;
+        archive.until_n1_says("SELECT pg_is_in_recovery()", "f")?;
+        archive.pg_ctl("stop")?;
+        archive.run_all(true)?;
+        database.whole()?;
+        database.all_have("1")
+    });
+}
