@@ -391,3 +391,6 @@ impl Message for Prediction {
         Some(Entry::of("plan", &record))
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -212,11 +212,11 @@ fn run(
         let view = View { cluster: &cluster, schedule: &schedule };
         let todo = action_keys(view);
 
-        if todo.is_empty() {
-            simulation.complete = true;
-            return cluster;
-        }
-        if simulation.rounds >= ROUNDS_MAX {
+        // A resource may start or move once its failures are cleared.
+        let clears =
+            schedule.actions.iter().any(|action| action.in_graph && *action.task == *"clear_failcount");
+        if todo.is_empty() && !clears || simulation.rounds >= ROUNDS_MAX {
+            simulation.complete = todo.is_empty();
             return cluster;
         }
         simulation.rounds += 1;
@@ -235,28 +235,7 @@ fn run(
             Some(after) => cib = after,
             None => return cluster,
         }
-        record_changed_agents(view, &mut cib);
         (cluster, schedule) = scheduled(&cib, cluster.now);
-    }
-}
-
-/// Gives each deleted history the resource's present agent. Like Pacemaker's, the simulation skips `delete` actions, so a
-/// resource whose agent has changed would be restarted in every transition.
-fn record_changed_agents(view: View<'_>, cib: &mut Element) {
-    for action in view.schedule.actions.iter().filter(|action| action.in_graph && *action.task == *"delete") {
-        let (Some(resource), Some(node)) = (action.resource, action.node) else { continue };
-        let (resource, node) = (view.cluster.resource(resource), view.cluster.node(node));
-        let state = node_state::find_mut(cib, &node.id);
-        let histories = state.and_then(|state| state.child_mut("lrm")?.child_mut("lrm_resources"));
-        let id = resource.history_id.as_ref().unwrap_or(&resource.id);
-        if let Some(history) = histories.and_then(|all| all.child_with_id_mut("lrm_resource", id)) {
-            for name in ["class", "provider", "type"] {
-                match resource.xml.attr(name) {
-                    Some(value) => history.set_attr(name, value),
-                    None => drop(history.remove_attr(name)),
-                }
-            }
-        }
     }
 }
 

@@ -8,7 +8,7 @@ use cib_client::upgrade::acceptable;
 use diagnostics::{Failure, names};
 use model::status::base_name;
 use model::{ExitCode, Role, WallTime};
-use scheduler::{Cluster, NodeId, Resource, ResourceId, Task, Variant};
+use scheduler::{Cluster, NodeId, Resource, ResourceId, Variant};
 use status::find::{NameMatch, find};
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -66,8 +66,7 @@ impl Snapshot {
         let mut cluster = scheduler::unpack(&cib, now).0;
         for _ in 0..TRANSITIONS_MAX {
             let schedule = scheduler::schedule(&cluster, &scheduler::Options::for_dc());
-            // The simulation clears no failure, so that action would be due in every transition.
-            if !schedule.actions.iter().any(|it| is_due(it) && it.task != Task::ClearFailcount) {
+            if !schedule.actions.iter().any(is_due) {
                 break;
             }
             let Some(next) = status::dry_run::executed(&cluster, schedule.graph, cib.clone(), now) else {

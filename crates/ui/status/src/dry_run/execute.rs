@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Walks a transition graph and records each action's simulated result, including injected failures, in the CIB.
 
+use super::bookkeeping;
 use super::histories::Histories;
 use super::reporter::Reporter;
 use super::status_edit::{self, AgentRef, Membership, OperationResult};
@@ -21,6 +22,15 @@ const FENCING_ORIGIN: &str = "simulate_fencing_action";
 pub struct Recording {
     pub feature_set: FeatureSet,
     pub at: WallTime,
+    pub model: Model,
+}
+
+/// Whose record of a transition is imitated.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Model {
+    /// Pacemaker's `crm_simulate`, which neither deletes a history, nor clears a failure, nor removes a cancelled operation.
+    CrmSimulate,
+    Controller,
 }
 
 /// Executes the graph. Returns the resulting CIB, and whether the transition was valid.
@@ -74,6 +84,13 @@ impl Execution<'_, '_, '_> {
         let identity = &action.identity;
         let node = identity.node.as_ref().map(|node| &*node.name);
         let shown = node.unwrap_or_default();
+        if self.recording.model == Model::Controller
+            && identity.kind != ActionKind::Pseudo
+            && let Ok(state) = status_edit::node_state(&mut self.cib, shown, None)
+            && bookkeeping::apply(state, action)
+        {
+            return Ok(Outcome::Done);
+        }
         match identity.kind {
             ActionKind::Pseudo => {
                 let on = node.map(|node| format!(" on {node}")).unwrap_or_default();

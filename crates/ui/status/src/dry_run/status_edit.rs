@@ -391,7 +391,8 @@ fn record(history: &mut Element, result: &OperationResult<'_>) {
             attributes.extend(ends.filter_map(|end| Some((end.into(), result.meta(end)?.to_owned()))));
         }
         if !result.attributes.is_empty() {
-            attributes.push(("op-digest".into(), parameter_digest(result)));
+            attributes.push(("op-digest".into(), parameter_digest(result, |_| true)));
+            attributes.extend(partial_digests(history.child_with_id("lrm_rsc_op", &id), result));
         }
         match history.child_with_id_mut("lrm_rsc_op", &id) {
             Some(op) => attributes.into_iter().for_each(|(name, value)| op.set_attr(name, value)),
@@ -404,13 +405,25 @@ fn record(history: &mut Element, result: &OperationResult<'_>) {
     }
 }
 
+/// Computes the digests of some parameters that an earlier entry has. The agent's lists stay valid, but an old digest would make the
+/// parameters look changed again.
+fn partial_digests(earlier: Option<&Element>, result: &OperationResult<'_>) -> Vec<(Name, String)> {
+    let digest = |list: &str, covers_listed: bool| {
+        let list = earlier?.attr(list)?;
+        Some(parameter_digest(result, |name| list.split(' ').any(|listed| listed == name) == covers_listed))
+    };
+    let restart = digest("op-force-restart", true).map(|digest| ("op-restart-digest".into(), digest));
+    let secure = digest("op-secure-params", false).map(|digest| ("op-secure-digest".into(), digest));
+    restart.into_iter().chain(secure).collect()
+}
+
 /// Computes the digest that detects parameter changes. It excludes attributes added by the cluster, except the timeout
 /// of a recurring operation.
-fn parameter_digest(result: &OperationResult<'_>) -> String {
+fn parameter_digest(result: &OperationResult<'_>, is_wanted: impl Fn(&str) -> bool) -> String {
     let is_covered =
         |name: &str| model::is_digested(name) || name == "CRM_meta_timeout" && !result.interval.is_zero();
     let pairs = result.attributes.iter().map(|(name, value)| (&**name, &**value));
-    let sorted = BTreeMap::from_iter(pairs.filter(|(name, _)| is_covered(name)));
+    let sorted = BTreeMap::from_iter(pairs.filter(|(name, _)| is_covered(name) && is_wanted(name)));
     xml::digest_of_parameters(sorted.into_iter(), xml::Escaping::Modern)
 }
 
@@ -560,10 +573,13 @@ mod tests {
                 .map(|(name, value)| (Arc::from(name), Arc::from(value)))
                 .into();
         // The well-known digest of an empty parameter list.
-        assert_eq!(parameter_digest(&result("start", 0, 0, &attributes)), "f2317cad3d54cec5d7d7aa7d0bf35cf8");
+        assert_eq!(
+            parameter_digest(&result("start", 0, 0, &attributes), |_| true),
+            "f2317cad3d54cec5d7d7aa7d0bf35cf8"
+        );
         // The same for a monitor with a timeout of 20 s.
         assert_eq!(
-            parameter_digest(&result("monitor", 10_000, 0, &attributes)),
+            parameter_digest(&result("monitor", 10_000, 0, &attributes), |_| true),
             "4811cef7f7f94e3a35a70be7916cb2fd"
         );
     }

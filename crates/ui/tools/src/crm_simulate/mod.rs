@@ -15,7 +15,7 @@ use output::command_line::{self, Tool};
 use output::date;
 use output::{Entry, Output, release};
 use scheduler::{Cluster, ConfigIssue, Schedule, ScoreLine, UTILIZATION_BY};
-use status::dry_run::execute::{self, Recording};
+use status::dry_run::execute::{self, Model, Recording};
 use status::dry_run::reporter::Reporter;
 use status::{Counts, Sections, Show};
 use std::collections::BTreeSet;
@@ -128,7 +128,11 @@ impl Simulation<'_, '_, '_> {
             // Detect an unwritable file before printing the results.
             source::write_cib(&path, &cib)?;
         }
-        let recording = Recording { feature_set: CompatLevel::NEWEST.feature_set(), at: self.moment.now };
+        let recording = Recording {
+            feature_set: CompatLevel::NEWEST.feature_set(),
+            at: self.moment.now,
+            model: Model::CrmSimulate,
+        };
         let mut cluster = self.unpack(&cib);
         let mut printed = self.tell_current(&cluster);
         if self.options.injects() {
