@@ -100,7 +100,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("rng", ""),
     ("fuzz_targets", "model xml cib rules rng sys"),
     ("checker", "xml rng"),
-    ("lab", "xml checker dev-support rng"),
+    ("lab", "model xml cib node-state checker dev-support rng"),
     ("bench", "model xml cib scheduler dev-support lab"),
     ("conformance", "model xml cib scheduler tools dev-support rng admin"),
     (

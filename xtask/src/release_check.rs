@@ -30,6 +30,7 @@ const CHECKS: &[(&str, &str)] = &[
     ("bench-drill", "cargo xtask bench drill"),
     ("change-over", "cargo xtask lab change-over --jobs JOBS"),
     ("procedures", "cargo xtask lab procedures --jobs JOBS"),
+    ("twin", "cargo xtask lab twin"),
     ("tour", "cargo xtask lab tour --jobs JOBS"),
     ("tour-services", "cargo xtask lab tour --services --jobs JOBS"),
     ("power", "cargo xtask lab power"),

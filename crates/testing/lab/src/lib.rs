@@ -42,6 +42,7 @@ pub mod tools;
 pub mod totem;
 pub mod tour;
 pub mod trace;
+mod twin;
 mod vm;
 mod vm_pair;
 pub mod wait;
@@ -73,7 +74,7 @@ pub struct Options {
     /// The lab's name; several labs can run at once and share images
     #[arg(long, default_value = "lab")]
     name: String,
-    /// The machines' Debian release; each has its own images [default: bookworm, and both for change-over]
+    /// The machines' Debian release; each has its own images [default: bookworm; trixie for twin; both for change-over]
     #[arg(long)]
     release: Option<Release>,
     #[command(subcommand)]
@@ -150,6 +151,8 @@ enum Action {
     Soak(Suite<soak::Options>),
     /// Make random changes and inject random faults; `systole plan` and `history` must match what happens
     DayTwo(Suite<day_two::Options>),
+    /// Make the same random edits under Pacemaker and Systole; the agents' calls must match each other and `systole plan`
+    Twin(Suite<twin::Options>),
     /// Inject faults into random configurations; the agents' trace must keep their constraints
     Constraints(Suite<constraints::Options>),
     /// Cross PostgreSQL, Galera and Redis with faults and commands; a writing client judges Systole's answers
@@ -210,6 +213,9 @@ pub fn run(options: &Options) -> Result<ExitCode> {
         Action::FalseAlarms(suite) => return suite.run("false-alarms", paths, false_alarms::run),
         Action::Soak(suite) => return suite.run("soak", paths, soak::run),
         Action::DayTwo(suite) => return suite.run("day-two", paths, day_two::run),
+        Action::Twin(suite) => {
+            return suite.run("twin", paths.with_release(release.unwrap_or(twin::RELEASE)), twin::run);
+        }
         Action::Drill(suite) => return suite.run("drill", paths, |runner, ()| drill::run(runner)),
         Action::Kernel(suite) => return suite.run("kernel", paths, |runner, ()| kernel::run(runner)),
         Action::LateStarts(suite) => {
