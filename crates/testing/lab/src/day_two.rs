@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `cargo xtask lab day-two`: compares `systole plan` with the agents' trace, and `systole history` with the injected
-//! faults and the client's outages.
+//! `cargo xtask lab day-two`: compares `systole history` with the injected faults and the client's outages.
 
-mod changes;
 mod faults;
 
 use crate::runner::{Cell, Results, Runner, Slot, verdict};
@@ -12,18 +10,15 @@ use rng::Rng;
 
 #[derive(clap::Args)]
 pub struct Options {
-    /// The number of configuration changes
-    #[arg(long, value_name = "N", default_value_t = 20)]
-    changes: u32,
     /// The number of faults
     #[arg(long, value_name = "N", default_value_t = 20)]
     faults: u32,
-    /// Selects the changes and the faults
+    /// Selects the faults
     #[arg(long, default_value_t = 1)]
     seed: u64,
 }
 
-/// The outcome of a change or a fault.
+/// The outcome of a fault.
 struct Round {
     summary: String,
     errors: Vec<String>,
@@ -37,12 +32,6 @@ pub fn run(runner: &Runner, options: &Options) -> Result<Results> {
         let violations = testbed.read_trace()?.take_violations().into_iter().map(|found| found.what);
         verdict(summary, errors.into_iter().chain(violations))
     };
-    // Each change builds on the earlier ones, so they form one cell.
-    let changes = Cell::new("changes", |slot| {
-        take(slot, &|testbed| {
-            changes::apply_and_restore(testbed, options.changes, &mut Rng::new(options.seed))
-        })
-    });
     let mut rng = Rng::new(options.seed);
     let faults = (1..=options.faults).map(|number| {
         let fault = *rng.one_of(&faults::Fault::ALL);
@@ -51,5 +40,5 @@ pub fn run(runner: &Runner, options: &Options) -> Result<Results> {
         });
         cell.about(format!("{fault:?}"))
     });
-    runner.run([changes].into_iter().chain(faults).map(|cell| cell.sharing("site")))
+    runner.run(faults.map(|cell| cell.sharing("site")))
 }

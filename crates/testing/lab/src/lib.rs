@@ -149,7 +149,7 @@ enum Action {
     FalseAlarms(Suite<false_alarms::Options>),
     /// Run CPU and disk load with the Corosync settings from `systole tune`; the membership must not change
     Soak(Suite<soak::Options>),
-    /// Make random changes and inject random faults; `systole plan` and `history` must match what happens
+    /// Inject random faults; `systole history` must match what happens
     DayTwo(Suite<day_two::Options>),
     /// Make the same random edits under Pacemaker and Systole; the agents' calls must match each other and `systole plan`
     Twin(Suite<twin::Options>),
