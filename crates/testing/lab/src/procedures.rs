@@ -9,7 +9,7 @@ mod admin;
 mod baseline;
 mod catalog;
 mod cluster;
-mod comparison;
+pub mod comparison;
 pub mod configuration;
 mod neighbours;
 mod nodes;

@@ -2,13 +2,14 @@
 //! `cargo xtask lab twin`: the same random administration under Systole and under Debian's Pacemaker. See docs/internals/twin.md.
 //!
 //! This file runs the rounds. `steps` draws their commands, with `edits` from the schema's `grammar` and with `values`. The `pair` of
-//! clusters takes them, and `comparison` judges the agents' `calls`.
+//! clusters takes them, and `comparison` judges the agents' `calls`, apart from the improvements in `instances`.
 
 mod calls;
 mod cluster;
 mod comparison;
 mod edits;
 mod grammar;
+mod instances;
 mod pair;
 mod steps;
 mod values;
@@ -17,7 +18,7 @@ use crate::release::Release;
 use crate::runner::{Cell, Results, Runner, Slot, verdict};
 use anyhow::{Context, Result, ensure};
 use grammar::Grammar;
-use pair::{Pace, Pair, Verdict};
+use pair::{Pace, Pair, Taken};
 use rng::Rng;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -59,7 +60,9 @@ pub fn run(runner: &Runner, options: &Options) -> Result<Results> {
     runner.run([Cell::new("replay", |slot| {
         let mut problems = Vec::new();
         for file in &options.replay {
-            problems.extend(replay_file(fresh_pair(runner, slot, Pace::Careful)?, file)?);
+            let round = replay_file(fresh_pair(runner, slot, Pace::Careful)?, file)?;
+            println!("{}:\n{}", file.display(), round.report());
+            problems.extend(round.differs().then(|| format!("{} differs", file.display())));
         }
         verdict(String::new(), problems)
     })])
@@ -75,95 +78,104 @@ fn fresh_pair<'a>(runner: &Runner, slot: &'a mut Slot, pace: Pace) -> Result<&'a
     slot.cluster(|paths| Pair::boot(paths, &runner.stack), set_up)
 }
 
+/// The steps of a round so far, each with its comparison.
+#[derive(Default)]
+struct Round(Vec<(String, Taken)>);
+
+impl Round {
+    fn take(&mut self, pair: &mut Pair, step: String, pace: Pace) -> Result<()> {
+        let taken = pair.take(&step, pace).with_context(|| format!("{}{step}", self.report()))?;
+        self.0.push((step, taken));
+        Ok(())
+    }
+
+    fn has_ended(&self) -> bool {
+        self.0.last().is_some_and(|(_, taken)| taken.ends_round())
+    }
+
+    fn differs(&self) -> bool {
+        self.0.last().is_some_and(|(_, taken)| !taken.differences.is_empty())
+    }
+
+    /// Returns a file for `--replay`: the steps, with what they have shown as comments.
+    fn report(&self) -> String {
+        let mut lines = Vec::new();
+        for (step, taken) in &self.0 {
+            lines.push(format!("{step}\n"));
+            lines.extend(
+                taken.improvement.map(|improvement| format!("# documented: {}\n", improvement.row())),
+            );
+            lines.extend(taken.is_restless.then(|| "# Pacemaker does not settle\n".to_owned()));
+            lines
+                .extend(taken.differences.iter().flat_map(|it| it.lines()).map(|line| format!("# {line}\n")));
+        }
+        lines.concat()
+    }
+}
+
 fn run_seed(runner: &Runner, slot: &mut Slot, options: &Options) -> Result<String> {
     let end = options.minutes.map(|minutes| Instant::now() + Duration::from_secs(60 * minutes));
-    let (mut edits, mut unrepeated, mut problems) = (0, 0, Vec::new());
-    for round in options.round.. {
-        if edits >= options.edits || end.is_some_and(|end| Instant::now() > end) {
+    let (mut all, mut unrepeated, mut problems) = (Vec::new(), 0, Vec::new());
+    for number in options.round.. {
+        if all.len() >= options.edits || end.is_some_and(|end| Instant::now() > end) {
             break;
         }
-        let (began, mut rng) = (Instant::now(), Rng::new(options.seed.rotate_left(32) ^ round));
-        let pair = fresh_pair(runner, slot, Pace::Quick)?;
-        let (steps, outcome) = draw_round(pair, &mut rng, ROUND_STEPS.min(options.edits - edits))?;
-        edits += steps.len();
-        println!("round {round}: {} steps in {} s", steps.len(), began.elapsed().as_secs());
-        let Verdict::Different(first) = outcome else { continue };
-        let (count, differences, remark) = match replay(fresh_pair(runner, slot, Pace::Careful)?, &steps)? {
-            (count, Verdict::Different(again)) => {
-                problems.push(format!("round {round} differs"));
-                (count, again, "differs")
-            }
-            _ => {
+        let (began, mut rng) = (Instant::now(), Rng::new(options.seed.rotate_left(32) ^ number));
+        let most = ROUND_STEPS.min(options.edits - all.len());
+        let round = draw_round(fresh_pair(runner, slot, Pace::Quick)?, &mut rng, most)?;
+        let file = runner.paths().evidence("twin").join(format!("seed-{}-round-{number}", options.seed));
+        std::fs::write(&file, round.report())?;
+        println!("round {number}: {} steps in {} s", round.0.len(), began.elapsed().as_secs());
+        if round.differs() {
+            let again = replay_file(fresh_pair(runner, slot, Pace::Careful)?, &file)?;
+            if again.differs() {
+                println!("round {number} differs: --replay {}\n{}", file.display(), again.report());
+                problems.push(format!("round {number} differs"));
+            } else {
+                println!("round {number} has differed, but not in its replay:\n{}", round.report());
                 unrepeated += 1;
-                (steps.len(), first, "has differed, but not in its replay")
             }
-        };
-        let report = report(&steps[..count], &differences);
-        let file = runner.paths().evidence("twin").join(format!("seed-{}-round-{round}", options.seed));
-        std::fs::write(&file, &report)?;
-        println!("round {round} {remark}: --replay {}\n{report}", file.display());
+        }
+        all.extend(round.0.into_iter().map(|(_, taken)| taken));
     }
-    let (calls, plans) = slot.inherited::<Pair>().map_or((0, 0), |pair| (pair.calls, pair.plans));
-    verdict(
-        format!("{edits} edits, {calls} calls, {plans} plans, {unrepeated} differences not repeated"),
-        problems,
+    verdict(format!("{}, {unrepeated} not repeated", summary(&all)), problems)
+}
+
+fn summary(all: &[Taken]) -> String {
+    let count = |counts: fn(&Taken) -> bool| all.iter().filter(|taken| counts(taken)).count();
+    format!(
+        "{} edits, {} calls, {} plans, {} documented, {} restless",
+        all.len(),
+        all.iter().map(|taken| taken.calls).sum::<usize>(),
+        count(|taken| taken.has_plan),
+        count(|taken| taken.improvement.is_some()),
+        count(|taken| taken.is_restless),
     )
 }
 
-/// Draws and takes steps until the clusters differ. Returns the steps, and the last one's verdict.
-fn draw_round(pair: &mut Pair, rng: &mut Rng, most: usize) -> Result<(Vec<String>, Verdict)> {
+fn draw_round(pair: &mut Pair, rng: &mut Rng, most: usize) -> Result<Round> {
     let version = pair.systole.cib().attr("validate-with").context("the CIB names no schema")?;
     let grammar = Grammar::new(version.parse()?)?;
-    let (mut steps, mut subject) = (Vec::new(), String::new());
-    while steps.len() < most {
+    let (mut round, mut subject) = (Round::default(), String::new());
+    while round.0.len() < most && !round.has_ended() {
         let configuration = pair.systole.configuration()?;
         let mut values = Values { grammar: &grammar, configuration: &configuration, rng };
         if edits::primitives(&configuration).all(|primitive| primitive.id() != Some(&subject)) {
             subject = values.id_of(&["primitive"]);
         }
-        let step = if steps.is_empty() {
-            steps::condition(&mut values, &subject)
-        } else {
-            steps::next(&mut values, &subject)
-        };
-        let verdict =
-            pair.take(&step, Pace::Quick).with_context(|| report(&steps, std::slice::from_ref(&step)))?;
-        steps.push(step);
-        if !matches!(verdict, Verdict::Same) {
-            return Ok((steps, verdict));
-        }
+        let draw = if round.0.is_empty() { steps::condition } else { steps::next };
+        round.take(pair, draw(&mut values, &subject), Pace::Quick)?;
     }
-    Ok((steps, Verdict::Same))
+    Ok(round)
 }
 
-/// Takes steps until the clusters differ. Returns how many it has taken, and the last one's verdict.
-fn replay(pair: &mut Pair, steps: &[String]) -> Result<(usize, Verdict)> {
-    for (index, step) in steps.iter().enumerate() {
-        match pair.take(step, Pace::Careful)? {
-            Verdict::Same => {}
-            verdict => return Ok((index + 1, verdict)),
-        }
-    }
-    Ok((steps.len(), Verdict::Same))
-}
-
-/// Returns the report if the clusters differ.
-fn replay_file(pair: &mut Pair, file: &Path) -> Result<Option<String>> {
+fn replay_file(pair: &mut Pair, file: &Path) -> Result<Round> {
     let text = std::fs::read_to_string(file).with_context(|| format!("cannot read {}", file.display()))?;
-    let steps = Vec::from_iter(
-        text.lines().filter(|line| !line.is_empty() && !line.starts_with('#')).map(str::to_owned),
-    );
-    Ok(match replay(pair, &steps)? {
-        (count, Verdict::Different(differences)) => {
-            Some(format!("{}:\n{}", file.display(), report(&steps[..count], &differences)))
+    let mut round = Round::default();
+    for step in text.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
+        if !round.has_ended() {
+            round.take(pair, step.to_owned(), Pace::Careful)?;
         }
-        _ => None,
-    })
-}
-
-/// Returns a file for `--replay`: the steps, and as comments the differences after the last.
-fn report(steps: &[String], differences: &[String]) -> String {
-    let comments =
-        differences.iter().flat_map(|difference| difference.lines()).map(|line| format!("# {line}\n"));
-    steps.iter().map(|step| format!("{step}\n")).chain(comments).collect()
+    }
+    Ok(round)
 }

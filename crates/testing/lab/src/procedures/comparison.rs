@@ -39,7 +39,7 @@ fn surplus<'a>(list: &'a [String], other: &[impl AsRef<str>]) -> Vec<String> {
 }
 
 /// Whether a table of the manual has a row with this first column, and text in the two that follow.
-fn has_row(manual: &str, row: &str) -> bool {
+pub fn has_row(manual: &str, row: &str) -> bool {
     manual.lines().any(|line| {
         let columns: Vec<&str> = line.split('|').map(str::trim).collect();
         matches!(columns[..], ["", when, pacemaker, systole, ..] if when == row && !pacemaker.is_empty() && !systole.is_empty())

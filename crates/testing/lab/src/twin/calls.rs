@@ -29,6 +29,9 @@ impl Call {
             environment.lines().filter_map(|line| line.strip_prefix("export OCF_RESKEY_")?.split_once('='));
         // The daemons' notes to each other, which docs/internals/protocol.md lists.
         let variables = variables.filter(|(name, _)| !name.starts_with("CRM_meta_systole_"));
+        // `crm_resource --force-start` and the like have passed more meta-attributes since Pacemaker 3.0.0.
+        let is_by_hand = !environment.contains("CRM_meta_on_node=");
+        let variables = variables.filter(|(name, _)| !(is_by_hand && model::is_meta(name)));
         let parameters =
             variables.map(|(name, value)| (name.to_owned(), value.trim_matches('\'').to_owned())).collect();
         let [node, service, agent, action, code] = [node, service, agent, action, code].map(str::to_owned);
@@ -37,6 +40,12 @@ impl Call {
 
     pub fn is_ocf(&self) -> bool {
         self.agent.starts_with("ocf:")
+    }
+
+    /// Both stacks record a reload as a start. A promoted instance is therefore promoted again, but only if the scheduler happens to run
+    /// before its next monitor.
+    pub fn is_reload(&self) -> bool {
+        matches!(&*self.action, "reload" | "reload-agent")
     }
 
     fn finds_nothing(&self) -> bool {
@@ -61,7 +70,7 @@ impl fmt::Display for Call {
 pub type Sequences<'a> = BTreeMap<(&'a str, &'a str), Vec<&'a Call>>;
 
 /// Sorts calls by service and node. How often a cluster probes or retries depends on when it learns of a result. So a repeated call
-/// or failed attempt counts once, and a probe that confirms a stop does not count.
+/// or failed attempt counts once, and neither a probe after a stop nor a promotion after a reload counts.
 pub fn sequences(calls: &[Call]) -> Sequences<'_> {
     let mut all = Sequences::new();
     for call in calls {
@@ -69,6 +78,7 @@ pub fn sequences(calls: &[Call]) -> Sequences<'_> {
         sequence.push(call);
         match sequence[..] {
             [.., stop, probe] if stop.action == "stop" && probe.finds_nothing() => drop(sequence.pop()),
+            [.., reload, next] if reload.is_reload() && next.action == "promote" => drop(sequence.pop()),
             [.., a, b] if a == b => sequence.truncate(sequence.len() - 1),
             [.., a, b, c, d] if (a, b) == (c, d) && (a.code != "0" || b.code != "0") => {
                 sequence.truncate(sequence.len() - 2)
@@ -89,8 +99,10 @@ pub mod tests {
             let words = Vec::from_iter(text.split_whitespace());
             let variables =
                 words[4..].iter().map(|pair| format!("export OCF_RESKEY_{}'\n", pair.replace('=', "='")));
-            Call::parse(&format!("1.5 node1 call {} file", words[..4].join(" ")), |_| variables.collect())
-                .unwrap()
+            Call::parse(&format!("1.5 node1 call {} file", words[..4].join(" ")), |_| {
+                variables.chain(["export OCF_RESKEY_CRM_meta_on_node='node1'".to_owned()]).collect()
+            })
+            .unwrap()
         };
         text.split_terminator(',').map(call).collect()
     }

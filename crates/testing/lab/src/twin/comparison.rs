@@ -82,7 +82,7 @@ pub fn with_plan(mut planned: Vec<Step>, calls: &[Call], configurations: [&Eleme
     // An agent that is not told its resource can stand for any, so the others choose first.
     let (named, nameless): (Vec<&Call>, Vec<&Call>) = calls.iter().partition(|call| call.is_ocf());
     for call in named.into_iter().chain(nameless) {
-        let action = if call.action == "reload" { "reload-agent" } else { &call.action };
+        let action = if call.is_reload() { "reload-agent" } else { &call.action };
         let made = Step::new(action, &call.service, &call.node);
         let fits = |step: &Step| {
             (&step.action, &step.node) == (&made.action, &made.node)
@@ -95,6 +95,12 @@ pub fn with_plan(mut planned: Vec<Step>, calls: &[Call], configurations: [&Eleme
         }
     }
     planned.retain(|step| !may_be_silent(step, configurations));
+    let follows_reload = |step: &Step| {
+        let mut reloads = calls.iter().filter(|call| call.is_reload());
+        reloads.any(|reload| Step::new("promote", &reload.service, &reload.node) == *step)
+    };
+    planned.retain(|step| !follows_reload(step));
+    unplanned.retain(|step| !follows_reload(step));
     (!planned.is_empty() || !unplanned.is_empty()).then(|| {
         format!(
             "the plan: {all}\n  only planned: {}\n  only done:    {}",

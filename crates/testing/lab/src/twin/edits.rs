@@ -52,7 +52,14 @@ pub fn draw(values: &mut Values<'_>, subject: &str) -> Option<Element> {
     sites.retain(|site| site.element.name() == name);
     let site = values.rng.pick(&sites)?;
 
-    let edited = replaced(configuration, &site.path, edit(values, site)?);
+    let element = edit(values, site)?;
+    let mut edited = replaced(configuration, &site.path, element.clone());
+    if let (Some(old), Some(new)) = (site.element.id(), element.id())
+        && old != new
+        && !grammar.accepts(&edited)
+    {
+        rename(&mut edited, old, new);
+    }
     let completed = || {
         let mut element = at(&edited, &site.path)?.clone();
         match values.rng.one_in(2) {
@@ -101,6 +108,15 @@ fn replaced(root: &Element, path: &[usize], new: Element) -> Element {
         *element = new;
     }
     root
+}
+
+/// Makes the references to an ID follow its change.
+fn rename(element: &mut Element, old: &str, new: &str) {
+    let references = element.attributes().iter().filter(|attribute| attribute.value() == old);
+    for name in Vec::from_iter(references.map(|attribute| attribute.name().clone())) {
+        element.set_attr(name, new);
+    }
+    element.elements_mut().for_each(|child| rename(child, old, new));
 }
 
 fn edit(values: &mut Values<'_>, site: &Site<'_>) -> Option<Element> {
@@ -220,12 +236,12 @@ fn suits_the_lab(old: &Element, new: &Element) -> bool {
         && BTreeSet::from_iter(&services).len() == services.len()
         && !new
             .descendants()
-            .any(|element| orders_resource_after_itself(element) || has_template_and_reference(element))
+            .any(|element| orders_resource_after_itself(element) || is_copied_with_reference(element))
 }
 
-/// Pacemaker 3.0.0 ignores such a reference, since it searches only the resource's expanded copy. 3.0.2 searches the CIB, as Systole does.
-fn has_template_and_reference(resource: &Element) -> bool {
-    (resource.name() == "template" || resource.attr("template").is_some())
+/// Pacemaker 3.0.0 ignores such a reference, since it searches only its copy of the resource. 3.0.2 searches the CIB, as Systole does.
+fn is_copied_with_reference(resource: &Element) -> bool {
+    (matches!(resource.name(), "template" | "clone") || resource.attr("template").is_some())
         && resource.descendants().any(|element| element.attr("id-ref").is_some())
 }
 

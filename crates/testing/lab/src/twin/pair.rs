@@ -3,6 +3,7 @@
 
 use super::cluster::{Cluster, Effect, first_configuration};
 use super::comparison;
+use super::instances::{self, Improvement, Instances};
 use crate::paths::LabPaths;
 use crate::plan;
 use crate::stack::Stack;
@@ -27,27 +28,38 @@ impl Pace {
     }
 }
 
-pub enum Verdict {
-    Same,
-    /// Pacemaker does not settle, so nothing further can be compared.
-    Restless,
-    Different(Vec<String>),
+/// The comparison after a step.
+#[derive(Default)]
+pub struct Taken {
+    pub differences: Vec<String>,
+    pub improvement: Option<Improvement>,
+    /// Pacemaker has not settled, so its calls were not compared.
+    pub is_restless: bool,
+    /// The number of Systole's calls.
+    pub calls: usize,
+    /// The calls were compared with a plan too.
+    pub has_plan: bool,
+}
+
+impl Taken {
+    /// Whether the clusters may be in different states now.
+    pub fn ends_round(&self) -> bool {
+        !self.differences.is_empty() || self.is_restless || self.improvement == Some(Improvement::OldInstance)
+    }
 }
 
 pub struct Pair {
     pub systole: Cluster,
     pacemaker: Cluster,
-    /// The number of Systole's calls that were compared.
-    pub calls: usize,
-    /// The number of plans that were compared.
-    pub plans: usize,
+    /// Those of Systole and of Pacemaker.
+    instances: [Instances; 2],
 }
 
 impl Pair {
     pub fn boot(paths: &LabPaths, stack: &Stack) -> Result<Pair> {
         let systole = Cluster::boot(paths, stack)?;
         let pacemaker = Cluster::boot(&paths.sibling(0)?, &stack.debian())?;
-        Ok(Pair { systole, pacemaker, calls: 0, plans: 0 })
+        Ok(Pair { systole, pacemaker, instances: Default::default() })
     }
 
     pub fn start(&mut self) -> Result<()> {
@@ -67,42 +79,53 @@ impl Pair {
     /// Brings both clusters to the state in which each round begins.
     pub fn reset(&mut self, pace: Pace) -> Result<()> {
         let (mut ours, mut theirs) = self.both(|cluster| cluster.reset(pace.quiet()))?;
-        let differences = self.compare(&mut ours, &mut theirs)?;
+        self.instances = Default::default();
+        let differences = self.compare(&mut ours, &mut theirs)?.differences;
         ensure!(differences.is_empty(), "the first configuration: {}", differences.join("\n"));
-        ensure!(
-            self.systole.configuration()? == first_configuration()?,
-            "the first configuration was not loaded"
-        );
+        let is_loaded = self.systole.configuration()? == first_configuration()?;
+        ensure!(is_loaded, "the first configuration was not loaded");
         Ok(())
     }
 
-    pub fn take(&mut self, step: &str, pace: Pace) -> Result<Verdict> {
+    pub fn take(&mut self, step: &str, pace: Pace) -> Result<Taken> {
         let (old_cib, old) = (self.systole.cib().clone(), self.systole.configuration()?);
         let (mut ours, mut theirs) = self.both(|cluster| cluster.take(step, pace.quiet()))?;
-        let mut differences = self.compare(&mut ours, &mut theirs)?;
-        self.calls += ours.calls.len();
+        let mut taken = self.compare(&mut ours, &mut theirs)?;
         let new = self.systole.configuration()?;
         if let Some(new_cib) = &ours.cib
             && new != old
             && comparison::went_as_assumed(&old_cib, new_cib, &ours.calls)
         {
-            self.plans += 1;
             let planned = plan::planned(&self.systole.plan(&old_cib, &new)?);
-            differences.extend(comparison::with_plan(planned, &ours.calls, [&old, &new]));
+            taken.differences.extend(comparison::with_plan(planned, &ours.calls, [&old, &new]));
+            taken.has_plan = true;
         }
-        Ok(match theirs.cib {
-            _ if !differences.is_empty() => Verdict::Different(differences),
-            Some(_) => Verdict::Same,
-            None => Verdict::Restless,
-        })
+        Ok(taken)
     }
 
     /// Compares the stacks. If they differ, one may only be late, so it gets more time first.
-    fn compare(&mut self, ours: &mut Effect, theirs: &mut Effect) -> Result<Vec<String>> {
-        if ours.cib.is_some() && !comparison::with_pacemaker(ours, theirs).is_empty() {
+    fn compare(&mut self, ours: &mut Effect, theirs: &mut Effect) -> Result<Taken> {
+        if ours.cib.is_some() && theirs.cib.is_some() && !comparison::with_pacemaker(ours, theirs).is_empty()
+        {
             self.systole.settle(ours, Pace::Careful.quiet())?;
             self.pacemaker.settle(theirs, Pace::Quick.quiet())?;
         }
-        Ok(comparison::with_pacemaker(ours, theirs))
+        let configuration = self.systole.configuration()?;
+        let our_calls = self.instances[0].follow(&ours.calls, &configuration);
+        let their_calls = self.instances[1].follow(&theirs.calls, &configuration);
+        let (calls, mut improvement) = instances::corrected(&our_calls, &their_calls);
+        let mut expected = Effect { calls, ..theirs.clone() };
+        let mut differences = comparison::with_pacemaker(ours, &expected);
+        if !differences.is_empty() && instances::only_we_find_an_instance(&our_calls, &their_calls) {
+            (expected.calls, improvement) = (ours.calls.clone(), Some(Improvement::OldInstance));
+            differences = comparison::with_pacemaker(ours, &expected);
+        }
+        Ok(Taken {
+            differences,
+            improvement,
+            is_restless: theirs.cib.is_none(),
+            calls: ours.calls.len(),
+            has_plan: false,
+        })
     }
 }
