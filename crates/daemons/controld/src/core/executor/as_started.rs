@@ -3,6 +3,7 @@
 //!
 //! Systole's executor has the last word. Pacemaker's, on a remote node, runs what is chosen here.
 
+use super::history::ResourceHistory;
 use super::{ActiveOp, Executor, history};
 use messages::execd::{Agent, KEEPS_INSTANCES, OpResult, Parameters};
 use model::status::PARAMETERS_LOST_META;
@@ -45,7 +46,7 @@ impl Executor {
         if known.has_lost_parameters {
             parameters.insert(format!("CRM_meta_{PARAMETERS_LOST_META}"), "true".to_owned());
         }
-        let is_corrected = known.latest.as_ref().is_some_and(|latest| corrects(parameters, latest));
+        let is_corrected = corrects(parameters, known);
         if let Some(old) = known.stop_parameters.as_ref().filter(|_| !(is_corrected && self.keeps_instances))
         {
             parameters.retain(|name, _| model::is_meta(name));
@@ -59,12 +60,17 @@ impl Executor {
     }
 }
 
-/// Whether a start or stop has failed with other parameters than these. A deleted resource has none.
-fn corrects(configured: &Parameters, latest: &OpResult) -> bool {
-    matches!(latest.action.as_str(), "start" | "stop")
-        && history::is_failure(latest)
-        && own(configured).next().is_some()
-        && !own(configured).eq(own(&latest.parameters))
+/// Whether a start or stop has failed, and the configured parameters are a better try than the last that have worked. A deleted
+/// resource has none. A name that only one side has may be the operation's own, and so proves no edit.
+fn corrects(configured: &Parameters, known: &ResourceHistory) -> bool {
+    let has_failed =
+        |it: &&OpResult| matches!(it.action.as_str(), "start" | "stop") && history::is_failure(it);
+    let Some(failed) = known.latest.as_ref().filter(has_failed).map(|latest| &latest.parameters) else {
+        return false;
+    };
+    let has_new_value = own(configured).any(|(name, value)| failed.get(name).is_some_and(|old| old != value));
+    let would_repeat = known.stop_parameters.as_ref().is_some_and(|old| own(old).eq(own(failed)));
+    has_new_value || would_repeat && own(configured).next().is_some()
 }
 
 fn own(parameters: &Parameters) -> impl Iterator<Item = (&String, &String)> {
