@@ -31,6 +31,7 @@ const CHECKS: &[(&str, &str)] = &[
     ("change-over", "cargo xtask lab change-over --jobs JOBS"),
     ("procedures", "cargo xtask lab procedures --jobs JOBS"),
     ("twin", "cargo xtask lab twin"),
+    ("storm", "cargo xtask lab storm --jobs JOBS"),
     ("tour", "cargo xtask lab tour --jobs JOBS"),
     ("tour-services", "cargo xtask lab tour --services --jobs JOBS"),
     ("power", "cargo xtask lab power"),

@@ -19,8 +19,9 @@ use std::time::{Duration, Instant};
 
 /// The timeout of a request. Stopping many machines takes longest.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
-/// The files of the shared directory that are evidence: the trace, the commands' output, and a generated configuration.
-const EVIDENCE: [&str; 3] = ["trace", "output", "configuration.xml"];
+/// The files of the shared directory that are evidence: the trace, the commands' output, a generated configuration, and
+/// a client's acknowledgements.
+const EVIDENCE: [&str; 4] = ["trace", "output", "configuration.xml", "acknowledged"];
 /// The possible mount points of the host's cgroup v2 hierarchy.
 const HIERARCHIES: [&str; 2] = ["/sys/fs/cgroup/unified", "/sys/fs/cgroup"];
 
@@ -95,6 +96,15 @@ impl Lab {
         Ok(command)
     }
 
+    /// Like [`Lab::inside`], for the namespaces of the supervisor, which have the bridge and the machines' disks.
+    pub fn outside(&self) -> Result<Command> {
+        let socket = UnixStream::connect(self.0.socket()).with_context(|| self.not_running())?;
+        let supervisor = getsockopt(&socket, PeerCredentials)?.pid().to_string();
+        let mut command = Command::new("nsenter");
+        command.args(["--mount", "--pid", "--net", "--target", &supervisor]);
+        Ok(command)
+    }
+
     /// Runs a shell script on a machine, and returns its stdout. Fails on a non-zero exit status or a timeout.
     pub fn run(&self, limit: Duration, node: &str, script: &str) -> Result<String> {
         let mut command = self.inside(node)?;
@@ -141,13 +151,23 @@ impl Lab {
     }
 
     fn first_process(&self, node: &str) -> Result<String> {
-        let group = self.0.control_group().with_context(|| self.not_running())?;
-        let scope = if Vm::of(&self.0, node).is_some() { "" } else { "payload/init.scope" };
-        let processes = Path::new(&group).join(node).join(scope).join("cgroup.procs");
-        let read = |hierarchy: &&str| std::fs::read_to_string(Path::new(hierarchy).join(&processes)).ok();
-        let text = HIERARCHIES.iter().find_map(read).unwrap_or_default();
+        let scope = if Vm::of(&self.0, node).is_some() { "" } else { "payload/init.scope/" };
+        let text = self.read_cgroup(node, &format!("{scope}cgroup.procs"))?;
         let first = text.lines().next().map(str::to_owned);
         first.with_context(|| format!("{node} is powered off, or has only just been powered on"))
+    }
+
+    /// Whether the processes of a machine stand still, since [`Request::Freeze`].
+    pub fn is_frozen(&self, node: &str) -> bool {
+        self.read_cgroup(node, "cgroup.freeze").is_ok_and(|text| text.trim_end() == "1")
+    }
+
+    /// Returns a file of a machine's cgroup, or an empty text if there is none.
+    fn read_cgroup(&self, node: &str, file: &str) -> Result<String> {
+        let group = self.0.control_group().with_context(|| self.not_running())?;
+        let path = Path::new(&group).join(node).join(file);
+        let read = |hierarchy: &&str| std::fs::read_to_string(Path::new(hierarchy).join(&path)).ok();
+        Ok(HIERARCHIES.iter().find_map(read).unwrap_or_default())
     }
 
     /// Returns a command that reads a machine's journal from its disk; a virtual machine must be running.

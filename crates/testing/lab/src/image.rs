@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Machine images, which are overlay layers on the `base` image. An image is rebuilt when its inputs change, and is
+//! Machine images, which are overlay layers on the `base` image or on another. An image is rebuilt when its inputs change, and is
 //! locked while machines run from it.
 //!
 //! A build runs in its own namespaces and under a temporary name, so an interruption leaves neither mounts nor a
@@ -15,6 +15,9 @@ use std::fs::{File, TryLockError};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
+/// Begins the line of a recipe that names the image below.
+const PARENT: &str = "on ";
+
 #[derive(clap::Args, Clone, Debug)]
 pub struct Options {
     /// The image's name
@@ -28,6 +31,9 @@ pub struct Options {
     /// A shell script to run in the image as the last step
     #[arg(long, value_name = "SCRIPT")]
     run: Option<String>,
+    /// Build on this image instead of the base
+    #[arg(long, value_name = "IMAGE")]
+    on: Option<String>,
 }
 
 /// Shared locks on the images of a running lab.
@@ -36,13 +42,19 @@ pub struct InUse(#[expect(dead_code, reason = "the locks end with the files")] V
 impl Options {
     pub fn new(name: &str, items: &[&str], script: &str) -> Options {
         let items = items.iter().map(|item| (*item).to_owned()).collect();
-        Options { name: name.to_owned(), items, recommended: false, run: Some(script.to_owned()) }
+        Options { name: name.to_owned(), items, recommended: false, run: Some(script.to_owned()), on: None }
+    }
+
+    /// Builds on another image; `None` for the base.
+    pub fn on(self, parent: Option<&str>) -> Options {
+        Options { on: parent.map(str::to_owned), ..self }
     }
 
     fn arguments(&self) -> Vec<String> {
         let mut all = vec![self.name.clone()];
         all.extend(self.recommended.then(|| "--recommended".to_owned()));
         all.extend(self.run.iter().flat_map(|script| ["--run".to_owned(), script.clone()]));
+        all.extend(self.on.iter().flat_map(|parent| ["--on".to_owned(), parent.clone()]));
         all.push("--".to_owned());
         all.extend(self.items.iter().cloned());
         all
@@ -52,6 +64,11 @@ impl Options {
     /// build time.
     fn recipe(&self, paths: &LabPaths) -> Result<String> {
         let mut text = format!("{}\n{:?}\n", base_made(paths)?, self.arguments());
+        if let Some(parent) = &self.on {
+            let made =
+                beside(paths, parent, "recipe").metadata().with_context(|| format!("no image '{parent}'"))?;
+            let _ = writeln!(text, "{PARENT}{parent} {:?}", made.modified()?);
+        }
         for item in &self.items {
             if let Some(from) = local(item) {
                 let about = from.metadata().with_context(|| format!("cannot read {}", from.display()))?;
@@ -79,6 +96,21 @@ fn local(item: &str) -> Option<&Path> {
 /// The image's layer, to be mounted over the base.
 pub fn layer(paths: &LabPaths, name: &str) -> PathBuf {
     paths.images().join(name)
+}
+
+/// Returns an image and those below it, down to the base.
+fn lineage(paths: &LabPaths, name: &str) -> Vec<String> {
+    let parent = |name: &String| {
+        let recipe = std::fs::read_to_string(beside(paths, name, "recipe")).ok()?;
+        let named = recipe.lines().find_map(|line| line.strip_prefix(PARENT)?.split(' ').next());
+        (name != base::NAME).then(|| named.unwrap_or(base::NAME).to_owned())
+    };
+    std::iter::successors(Some(name.to_owned()), parent).collect()
+}
+
+/// The layers of an image, uppermost first.
+pub fn layers(paths: &LabPaths, name: &str) -> Vec<PathBuf> {
+    lineage(paths, name).iter().map(|name| layer(paths, name)).collect()
 }
 
 fn beside(paths: &LabPaths, name: &str, what: &str) -> PathBuf {
@@ -129,14 +161,16 @@ pub fn make_here(paths: &LabPaths, options: &Options) -> Result<()> {
     let name = options.name.as_str();
     std::fs::create_dir_all(paths.images())?;
     base::ensure_made(paths)?;
-    let _base = lock(paths, base::NAME, false)?;
+    let parent = options.on.as_deref().unwrap_or(base::NAME);
+    let _below =
+        lineage(paths, parent).iter().map(|name| lock(paths, name, false)).collect::<Result<Vec<_>>>()?;
     let _mine = lock(paths, name, true)?;
     let [fresh, work, root] = ["new", "work", "root"].map(|what| beside(paths, name, what));
     for folder in [&fresh, &work, &root] {
         root::remove(folder)?;
         std::fs::create_dir(folder)?;
     }
-    root::overlay(&[&layer(paths, base::NAME)], &fresh, &work, &root)?;
+    root::overlay(&layers(paths, parent), &fresh, &work, &root)?;
     let log = beside(paths, name, "log");
     root::remove(&log)?;
     let inside = Root::open(&root, &log)?;
@@ -172,7 +206,7 @@ fn fill(root: &Root, options: &Options) -> Result<()> {
 
 /// Locks images against changes until the result is dropped. Fails if one is missing or has an outdated base.
 pub fn use_all(paths: &LabPaths, names: &[String]) -> Result<InUse> {
-    let mut locks = vec![lock(paths, base::NAME, false)?];
+    let mut locks = Vec::new();
     for name in names {
         let recipe = std::fs::read_to_string(beside(paths, name, "recipe")).ok();
         let recipe = recipe.filter(|_| name != base::NAME);
@@ -182,7 +216,9 @@ pub fn use_all(paths: &LabPaths, names: &[String]) -> Result<InUse> {
             recipe.lines().next() == Some(&base_made(paths)?),
             "the image {name} has an outdated base image: rebuild it"
         );
-        locks.push(lock(paths, name, false)?);
+        for name in lineage(paths, name) {
+            locks.push(lock(paths, &name, false)?);
+        }
     }
     Ok(InUse(locks))
 }

@@ -35,6 +35,7 @@ mod setup;
 mod sites;
 mod soak;
 pub mod stack;
+mod storm;
 mod subprocess;
 mod supervisor;
 pub mod table;
@@ -139,6 +140,8 @@ enum Action {
     Switch { mode: request::SwitchMode },
     /// Inject faults into a three-node cluster, and check that its services recover and are never active twice
     Tour(Suite<tour::Options>),
+    /// Put every recipe of the manual under random faults, and judge it from outside and beside Pacemaker or Patroni
+    Storm(Suite<storm::Options>),
     /// Repeat a fence race between two nodes; exactly one must survive
     Race(Suite<race::Options>),
     /// Run administrative procedures in every topology, and compare the effects with those under Pacemaker
@@ -205,6 +208,7 @@ pub fn run(options: &Options) -> Result<ExitCode> {
         Action::Heal => lab.ask(&Request::Heal).map(|_| ()),
         Action::Switch { mode } => lab.ask(&Request::Switch(*mode)).map(|_| ()),
         Action::Tour(suite) => return suite.run("tour", paths, tour::run),
+        Action::Storm(suite) => return suite.run("storm", paths, storm::run),
         Action::Race(suite) => return suite.run("race", paths, race::run),
         Action::Procedures(suite) => return suite.run("procedures", paths, procedures::run),
         Action::ChangeOver(suite) => {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `cargo xtask lab manual`: types the commands of the manual's guides and recipes, and tests the resulting clusters.
 
-mod bare;
+pub(crate) mod bare;
 mod booth;
 mod disaster;
 mod install;
@@ -9,7 +9,7 @@ pub(crate) mod page;
 mod recipe;
 mod site;
 mod two_nodes;
-mod virtual_machines;
+pub(crate) mod virtual_machines;
 
 use crate::runner::{Cell, Results, Runner};
 use crate::stack::Stack;

@@ -7,6 +7,7 @@ macro_rules! packaged {
     };
 }
 
+pub const WEB: &str = packaged!("web.crm");
 pub const PAF: &str = packaged!("postgresql.crm");
 pub const GALERA: &str = packaged!("galera.crm");
 

@@ -27,6 +27,15 @@ pub enum SwitchMode {
     Lying,
 }
 
+/// What becomes of the watchdog of a machine whose processes stand still.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Standstill {
+    /// It stands still too, as in a paused virtual machine.
+    Pause,
+    /// It runs on, as beside a hung kernel.
+    Hang,
+}
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
     /// Uses the power switch: action, target and requesting machine.
@@ -36,6 +45,9 @@ pub enum Request {
     /// Cuts a machine's power, without counting as fencing.
     Crash(String),
     Boot(String),
+    /// Stops all processes of a machine until it is thawed or loses its power.
+    Freeze(Standstill, String),
+    Thaw(String),
     Cut(String),
     CutLink(String, String),
     Heal,
@@ -75,6 +87,9 @@ impl fmt::Display for Request {
             Request::List => write!(out, "list"),
             Request::Crash(node) => write!(out, "crash {node}"),
             Request::Boot(node) => write!(out, "boot {node}"),
+            Request::Freeze(Standstill::Pause, node) => write!(out, "pause {node}"),
+            Request::Freeze(Standstill::Hang, node) => write!(out, "hang {node}"),
+            Request::Thaw(node) => write!(out, "thaw {node}"),
             Request::Cut(node) => write!(out, "cut {node}"),
             Request::CutLink(node, other) => write!(out, "cut {node} {other}"),
             Request::Heal => write!(out, "heal"),
@@ -97,6 +112,9 @@ pub fn parse(line: &str) -> Option<Request> {
         ["list"] => Request::List,
         ["crash", node] => Request::Crash(owned(node)),
         ["boot", node] => Request::Boot(owned(node)),
+        ["pause", node] => Request::Freeze(Standstill::Pause, owned(node)),
+        ["hang", node] => Request::Freeze(Standstill::Hang, owned(node)),
+        ["thaw", node] => Request::Thaw(owned(node)),
         ["cut", node] => Request::Cut(owned(node)),
         ["cut", node, other] => Request::CutLink(owned(node), owned(other)),
         ["heal"] => Request::Heal,
@@ -120,6 +138,9 @@ mod tests {
             Request::List,
             Request::Crash(node()),
             Request::Boot(node()),
+            Request::Freeze(Standstill::Pause, node()),
+            Request::Freeze(Standstill::Hang, node()),
+            Request::Thaw(node()),
             Request::Cut(node()),
             Request::CutLink(node(), "node3".to_owned()),
             Request::Heal,

@@ -12,7 +12,7 @@ const POLICY: &str = "usr/sbin/policy-rc.d";
 const TAIL: usize = 15;
 
 /// Mounts an overlay at `root`. `lower` lists the uppermost layer first; writes go to `upper`.
-pub fn overlay(lower: &[&Path], upper: &Path, work: &Path, root: &Path) -> Result<()> {
+pub fn overlay(lower: &[PathBuf], upper: &Path, work: &Path, root: &Path) -> Result<()> {
     let lower: Vec<String> = lower.iter().map(|path| path.display().to_string()).collect();
     let options =
         format!("lowerdir={},upperdir={},workdir={}", lower.join(":"), upper.display(), work.display());
@@ -84,7 +84,8 @@ impl Root {
         let policy = self.path.join(POLICY);
         std::fs::write(&policy, "#!/bin/sh\nexit 101\n")?;
         std::fs::set_permissions(&policy, std::os::unix::fs::PermissionsExt::from_mode(0o755))?;
-        let mut words = vec!["apt-get", "install", "--quiet", "--yes"];
+        let mut words =
+            vec!["apt-get", "install", "--quiet", "--yes", "--option=DPkg::Options::=--force-unsafe-io"];
         words.extend((!recommended).then_some("--no-install-recommends"));
         words.extend(packages.iter().map(String::as_str));
         if !self.command(&words)?.status()?.success() {

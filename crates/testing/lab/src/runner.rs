@@ -23,7 +23,7 @@ use std::fs::File;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::ExitCode;
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 type Steps<'a> = Box<dyn Fn(&mut Slot) -> Result<String> + Sync + 'a>;
 
@@ -85,6 +85,15 @@ impl Runner {
 
     /// Runs or lists the selected cells. A failed cell is a result, and no error.
     pub fn run<'a>(&self, cells: impl IntoIterator<Item = Cell<'a>>) -> Result<Results> {
+        self.run_for(Duration::MAX, cells)
+    }
+
+    /// Like [`Runner::run`], but leaves out the remaining cells of a kind of cluster once its cells have taken `budget`.
+    pub fn run_for<'a>(
+        &self,
+        budget: Duration,
+        cells: impl IntoIterator<Item = Cell<'a>>,
+    ) -> Result<Results> {
         let cells = self.arguments.select(Vec::from_iter(cells), |cell| cell.name.clone())?;
         if self.arguments.list {
             let rows = Vec::from_iter(cells.iter().map(|cell| vec![&*cell.name, &cell.about]));
@@ -99,7 +108,7 @@ impl Runner {
         if self.arguments.failed {
             results.resume()?;
         }
-        let queue = Queue::new(cells.iter().enumerate().filter(|(row, _)| !results.has_passed(*row)));
+        let queue = Queue::new(cells.iter().enumerate().filter(|(row, _)| !results.has_passed(*row)), budget);
         let (queue, results) = (Mutex::new(queue), Mutex::new(results));
         let width = cells.iter().map(|cell| cell.name.len()).max().unwrap_or_default();
         std::thread::scope(|scope| {
@@ -112,7 +121,9 @@ impl Runner {
             }
         });
         claim.unlock()?;
-        Ok(results.into_inner().unwrap_or_else(PoisonError::into_inner))
+        let mut results = results.into_inner().unwrap_or_else(PoisonError::into_inner);
+        results.leave_out(lock(&queue).beyond_budget());
+        Ok(results)
     }
 
     /// Locks the lab's name. A second run would find its labs taken, and replace this one's results with failures.
@@ -133,12 +144,13 @@ impl Runner {
                 slot.discard();
             }
             kind = &cell.cluster;
-            let failures = lock(results).begin(row)?;
+            let (failures, began) = (lock(results).begin(row)?, Instant::now());
             let entry = self.run_cell(cell, failures, &mut slot, width);
             lock(results).end(row, entry)?;
             if slot.has_failed_set_up() {
                 lock(queue).note_failed_set_up(cell);
             }
+            lock(queue).note_time(cell, began.elapsed());
         }
         Ok(())
     }
@@ -159,7 +171,7 @@ impl Runner {
             slot.keep_evidence();
         }
         if result.is_err() {
-            slot.discard();
+            slot.discard_unless_sound();
         }
         let details = Vec::from_iter(text.lines().map(str::to_owned).chain(slot.end(&text))).join("\n    ");
         println!("{:<width$} {:>4} s  {details}", cell.name, began.elapsed().as_secs());

@@ -29,6 +29,9 @@ pub struct Setup {
     /// Give each container a file system of this size for /srv, which it can fill
     #[arg(long, value_name = "MEGABYTES")]
     pub srv: Option<u32>,
+    /// Put this folder of each container on an ext4 volume, which can fail
+    #[arg(long, value_name = "FOLDER")]
+    pub volume: Option<String>,
     /// The timeout of /dev/watchdog, after which a machine is reset
     #[arg(long, value_name = "SECONDS", default_value_t = WATCHDOG_S)]
     pub watchdog: u32,
@@ -45,6 +48,7 @@ impl Setup {
             corosync: None,
             disk: None,
             srv: None,
+            volume: None,
             watchdog: WATCHDOG_S,
         }
     }
@@ -72,6 +76,7 @@ impl Setup {
         add("corosync", self.corosync.as_ref().map(|file| file.display().to_string()));
         add("disk", self.disk.map(|megabytes| megabytes.to_string()));
         add("srv", self.srv.map(|megabytes| megabytes.to_string()));
+        add("volume", self.volume.clone());
         add("watchdog", Some(self.watchdog.to_string()));
         all
     }
@@ -140,7 +145,7 @@ mod tests {
 
     #[test]
     fn arguments_say_what_the_setup_is() {
-        let all = "a b c --members 2 --token 500 --corosync /x --disk 64 --srv 32 --watchdog 9";
+        let all = "a b c --members 2 --token 500 --corosync /x --disk 64 --srv 32 --volume /v --watchdog 9";
         let setup = read(&all.split(' ').collect::<Vec<_>>());
         assert_eq!(setup.arguments().join(" "), all);
         let few = read(&["a"]);

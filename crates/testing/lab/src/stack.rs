@@ -82,10 +82,15 @@ impl Stack {
 
     /// Builds an image of the stack and further items unless it is up to date, and returns its name.
     pub fn image(&self, kind: &str, items: &[&str], script: &str) -> Result<String> {
+        self.image_on(None, kind, items, script)
+    }
+
+    /// Like [`Stack::image`], on top of another image. That one need not be built again for a new package.
+    pub fn image_on(&self, parent: Option<&str>, kind: &str, items: &[&str], script: &str) -> Result<String> {
         let (name, package) = (self.image_name(kind), self.package()?);
         let tools = self.is_debian().then_some("pacemaker-cli-utils");
         let items = [&[package.as_str()], tools.as_slice(), items].concat();
-        image::ensure_made(&self.paths, &image::Options::new(&name, &items, script)).map(|()| name)
+        image::ensure_made(&self.paths, &image::Options::new(&name, &items, script).on(parent)).map(|()| name)
     }
 }
 

@@ -13,12 +13,13 @@ mod mounts;
 mod network;
 mod requests;
 mod switch;
+mod volume;
 mod watchdog;
 
 use super::paths::{INSIDE, LabPaths};
 use super::setup::Setup;
 use super::trace::Trace;
-use super::{base, image, names, root, subprocess};
+use super::{image, names, root, subprocess};
 use crate::vm::{self, Vm};
 use anyhow::{Context, Result, bail};
 use cgroup::Cgroup;
@@ -32,6 +33,7 @@ use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
 use switch::Switch;
+use volume::Volume;
 
 /// The line printed on stdout once the lab has started.
 pub const READY: &str = "ready";
@@ -148,10 +150,13 @@ fn install(
         let shared = paths.shared();
         let binds = [(&shared, INSIDE), (&dog, "/dev/watchdog")];
         let binds = binds.iter().map(|(from, to)| format!("{}:{to}", from.display())).collect();
-        let layers = vec![image::layer(paths, image), image::layer(paths, base::NAME)];
-        let mut hardware = Hardware { vm: None, layers, binds, group: group.below(&name), files, name };
+        let layers = image::layers(paths, image);
+        let mut hardware =
+            Hardware { vm: None, volume: None, layers, binds, group: group.below(&name), files, name };
         hardware.install(&setup.hosts(), (number <= setup.members()).then_some(&corosync), disk)?;
         setup.srv.map_or(Ok(()), |megabytes| hardware.separate_srv(megabytes))?;
+        let volume = setup.volume.as_ref().filter(|_| number <= setup.members());
+        hardware.volume = volume.map(|folder| Volume::make(&hardware.files, folder)).transpose()?;
         hardware.vm = Vm::of(paths, &hardware.name);
         Ok(Arc::new(Machine::new(hardware, Arc::clone(trace))))
     };

@@ -1,20 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Three machines without cluster packages, for the pages that begin with an installation. A fourth has their BMCs, and is the client.
 
+use crate::handle::Lab;
 use crate::image;
 use crate::paths::LabPaths;
 use crate::setup::Setup;
 use crate::stack::Stack;
 use crate::tour::testbed::Testbed;
 use crate::tour::workload::UNTRACED;
-use anyhow::{Context, Result, ensure};
-use nix::sys::socket::{getsockopt, sockopt::PeerCredentials};
-use std::os::unix::net::UnixStream;
-use std::process::Command;
+use anyhow::{Result, ensure};
 
-pub(super) const CLIENT: &str = "node4";
+pub(crate) const CLIENT: &str = "node4";
 /// A sed script for a configuration. The simulated BMC does not list its ciphers, which ipmitool would wait for.
-pub(super) const CIPHER_EDIT: &str = "s/lanplus=1/& cipher=3/";
+pub(crate) const CIPHER_EDIT: &str = "s/lanplus=1/& cipher=3/";
 
 /// Builds an image that has Systole's packages in /root, and can install `packages`. Returns its name.
 pub(super) fn node_image(stack: &Stack, kind: &str, packages: &[&str], script: &str) -> Result<String> {
@@ -32,7 +30,7 @@ pub(super) fn other_image(stack: &Stack, kind: &str, packages: &[&str]) -> Resul
 }
 
 fn downloading(packages: &[&str]) -> String {
-    format!("cd /root; set -- {}\n{}", packages.join(" "), include_str!("bare.sh"))
+    format!("cd /root; set -- {}\n{}{}", packages.join(" "), include_str!("bare.sh"), include_str!("sbd.sh"))
 }
 
 fn make(stack: &Stack, kind: &str, items: &[&str], script: &str) -> Result<String> {
@@ -52,11 +50,8 @@ pub(super) fn boot(
     let setup = Setup {
         images: images.into_iter().cloned().chain([bmcs]).collect(),
         members: Some(members),
-        token: 0,
-        corosync: None,
-        disk: None,
-        srv: None,
         watchdog: watchdog_s,
+        ..Setup::new("", 0)
     };
     let testbed = Testbed::boot(paths, &setup, &UNTRACED)?;
     // The lab has written a corosync.conf.
@@ -67,10 +62,7 @@ pub(super) fn boot(
 /// Gives a machine that is off a new disk, which has its image and /etc/hosts.
 pub(super) fn replace_disk(testbed: &mut Testbed, paths: &LabPaths, node: &str) -> Result<()> {
     ensure!(!testbed.read_trace()?.has_power(node), "{node} must be off to get a new disk");
-    // The disk is mounted only in the namespaces of the lab's supervisor.
-    let socket = UnixStream::connect(paths.socket()).context("cannot reach the lab")?;
-    let supervisor = getsockopt(&socket, PeerCredentials)?.pid().to_string();
-    let mut command = Command::new("nsenter");
-    command.args(["--mount", "--pid", "--target", &supervisor, "sh", "-ec", include_str!("new_disk.sh")]);
+    let mut command = Lab::new(paths.clone()).outside()?;
+    command.args(["sh", "-ec", include_str!("new_disk.sh")]);
     dev_support::check(command.arg(paths.machine(node)))
 }

@@ -6,9 +6,9 @@ apt-get update -q
 apt-get purge -qy --autoremove corosync resource-agents 'nginx*'
 apt-get install -qy --download-only "$@"
 echo 'APT::Get::Assume-Yes "true"; DPkg::Options { "--force-unsafe-io"; };' > /etc/apt/apt.conf.d/90lab
-mkdir -p /etc/corosync /etc/systemd/system/sbd.service.d
+mkdir -p /etc/corosync
 
-# The lab's watchdog is a FIFO, which answers no ioctl. These stand in for its driver.
+# The lab's watchdog is a FIFO, which answers no ioctl. This stands in for its driver.
 dpkg-divert --local --no-rename --add /usr/sbin/sbd
 cat > /usr/sbin/sbd << 'END'
 #!/bin/sh
@@ -16,5 +16,3 @@ cat > /usr/sbin/sbd << 'END'
 printf '[1] /dev/watchdog\nIdentity: lab\nDriver: lab\n'
 END
 chmod +x /usr/sbin/sbd
-echo SBD_OPTS=-T > /etc/lab-watchdog
-printf '%s\n' '[Service]' EnvironmentFile=/etc/lab-watchdog > /etc/systemd/system/sbd.service.d/lab.conf

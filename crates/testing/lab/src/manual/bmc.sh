@@ -14,7 +14,14 @@ case "$2 $3 $4" in
         echo power:0
     fi
     ;;
-'set power 0') fence_lab -o off -n "$1" ;;
+'set power 0')
+    # A slow BMC accepts the command at once, and reports the old state until it has acted.
+    if [ -e "/lab/slow-bmc-$1" ]; then
+        (sleep "$(cat "/lab/slow-bmc-$1")" && fence_lab -o off -n "$1") > /dev/null 2>&1 &
+    else
+        fence_lab -o off -n "$1"
+    fi
+    ;;
 'set power 1') fence_lab -o on -n "$1" ;;
 esac
 END

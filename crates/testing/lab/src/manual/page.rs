@@ -107,6 +107,11 @@ impl Block {
         lines.filter_map(|line| line.strip_prefix(INSTALL_COMMAND)).flat_map(str::split_whitespace)
     }
 
+    /// Replaces a text in its commands.
+    pub fn replace(&mut self, from: &str, to: &str) {
+        self.script = self.script.replace(from, to);
+    }
+
     /// Runs it on the members that it names, one after the other.
     pub fn run(&self, testbed: &Testbed) -> Result<()> {
         let mut named = testbed.members().iter().filter(|node| self.is_for(node));

@@ -30,7 +30,8 @@ const DRAIN: &str = "Drain a node";
 const FAILED: &str = "If a migration fails";
 
 /// The lab's only changes to the page's domain: the host may lack KVM, and the guest needs little memory.
-const ADAPT_DOMAIN: &str = "sed -i \"s/type='kvm'/type='qemu'/; s/>2048</>16</\" /etc/libvirt/vm1.xml";
+pub(crate) const ADAPT_DOMAIN: &str =
+    "sed -i \"s/type='kvm'/type='qemu'/; s/>2048</>16</\" /etc/libvirt/vm1.xml";
 
 /// The guest's boot sector. It counts its boots in the disk's second sector, and beside them the ticks since the last boot,
 /// which it never reads back. It obeys the power button, at the ports of QEMU's ACPI.
@@ -66,7 +67,11 @@ fn boot(paths: &LabPaths, stack: &Stack) -> Result<Testbed> {
     let page = Page::read(PAGE)?;
     // An image gets no recommended packages anyway.
     let packages = page.packages().into_iter().filter(|word| !word.starts_with("--"));
-    let script = concat!(include_str!("../tour/agents.sh"), include_str!("virtual_machines.sh"));
+    let script = concat!(
+        include_str!("../tour/agents.sh"),
+        "trace_agents heartbeat/VirtualDomain\n",
+        include_str!("virtual_machines.sh")
+    );
     let image = stack.image(NAME, &Vec::from_iter(packages.chain(["crmsh"])), script)?;
     Testbed::boot(paths, &Setup { token: TOKEN_MS, disk: Some(DISK_MB), ..Setup::new(&image, 3) }, &UNTRACED)
 }
@@ -78,12 +83,16 @@ fn set_up(testbed: &mut Testbed) -> Result<()> {
     let fencing =
         "crm --force configure primitive power stonith:fence_lab; crm_attribute -n load-threshold -v 10000%";
     testbed.run("node1", fencing)?;
+    Ok(std::fs::write(testbed.root("node1")?.join("root/vm1.img"), guest_image())?)
+}
+
+pub(crate) fn guest_image() -> Vec<u8> {
     let mut image = PROGRAM.concat();
     image.resize(SECTOR_BYTES - 2, 0);
     // The BIOS boots only a sector with this signature.
     image.extend([0x55, 0xaa]);
     image.resize(2 * SECTOR_BYTES, 0);
-    Ok(std::fs::write(testbed.root("node1")?.join("root/vm1.img"), image)?)
+    image
 }
 
 fn test(testbed: &mut Testbed) -> Result<String> {

@@ -1,8 +1,6 @@
 # shellcheck shell=sh
 # SPDX-License-Identifier: GPL-2.0-or-later
-# Runs in the image of the recipe for virtual machines, after the tour's agents.sh.
-
-trace_agents heartbeat/VirtualDomain
+# Runs in the image of the recipe for virtual machines.
 
 # A container can give QEMU neither cgroups nor a /dev of its own.
 printf '%s\n' 'cgroup_controllers = []' 'namespaces = []' >> /etc/libvirt/qemu.conf

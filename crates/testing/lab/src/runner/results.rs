@@ -101,6 +101,12 @@ impl Results {
         self.save()
     }
 
+    /// Removes rows from the table and the summary. The file keeps them, so a rerun goes on with them.
+    pub(super) fn leave_out(&mut self, rows: &[usize]) {
+        let all = std::mem::take(&mut self.rows).into_iter().enumerate();
+        self.rows = all.filter(|(index, _)| !rows.contains(index)).map(|(_, row)| row).collect();
+    }
+
     fn save(&self) -> Result<()> {
         let line = |Row { name, failures, entry }: &Row| match entry {
             Some(entry) => format!("{name}\t{failures}\t{entry}\n"),

@@ -13,6 +13,8 @@ pub struct Slot {
     cluster: Option<Box<dyn Any>>,
     /// The cluster only remains for its evidence.
     is_discarded: bool,
+    /// The cell has checked that the cluster is sound, whatever its verdict.
+    is_sound: bool,
     is_setting_up: bool,
     folder: PathBuf,
     /// `None` until the cell's evidence is asked for.
@@ -25,6 +27,7 @@ impl Slot {
             paths,
             cluster: None,
             is_discarded: false,
+            is_sound: false,
             is_setting_up: false,
             folder: PathBuf::new(),
             evidence: None,
@@ -59,6 +62,15 @@ impl Slot {
         self.is_discarded = true;
     }
 
+    /// Lets the next cell inherit the cluster even if this one fails, unless it is discarded.
+    pub fn vouch(&mut self) {
+        self.is_sound = true;
+    }
+
+    pub(super) fn discard_unless_sound(&mut self) {
+        self.is_discarded |= !self.is_sound;
+    }
+
     /// Saves the trace, the journals and the CIB, unless this cell has done so before. The runner does it after a failure.
     pub fn keep_evidence(&mut self) {
         let keep = || {
@@ -69,7 +81,7 @@ impl Slot {
     }
 
     pub(super) fn begin(&mut self, folder: PathBuf) {
-        (self.folder, self.is_setting_up) = (folder, false);
+        (self.folder, self.is_setting_up, self.is_sound) = (folder, false, false);
         if self.is_discarded {
             self.cluster = None;
         }

@@ -55,6 +55,31 @@ fn a_second_run_with_the_same_name_is_refused() {
 }
 
 #[test]
+fn cells_beyond_the_budget_of_their_cluster_are_left_out() {
+    let folder = TempDir::new().unwrap();
+    let cells = cells("").into_iter().zip(["a", "b", "b"]).map(|(cell, cluster)| cell.sharing(cluster));
+    let (text, code) =
+        runner(&folder, "").run_for(Duration::ZERO, cells).unwrap().report("demo", Duration::ZERO);
+    assert!(code == 0 && text.contains("2 of 2 cells passed"), "{text}");
+}
+
+#[test]
+fn a_failed_cell_passes_its_cluster_on_only_if_it_vouches_for_it() {
+    for (vouches, expected) in [(true, 1), (false, 2)] {
+        let (folder, boots) = (TempDir::new().unwrap(), AtomicUsize::new(0));
+        let failing = Cell::new("first", |slot| {
+            slot.cluster(|_| Ok(boots.fetch_add(1, Relaxed)), |_| Ok(()))?;
+            if vouches {
+                slot.vouch();
+            }
+            bail!("wrong")
+        });
+        report(&folder, "", [failing.sharing("a"), booting("second", &boots).sharing("a")]);
+        assert_eq!(boots.load(Relaxed), expected);
+    }
+}
+
+#[test]
 fn a_pattern_selects_the_cells_that_have_all_its_parts() {
     assert_eq!(selected("").unwrap().split(' ').count(), 5);
     assert_eq!(selected("remote/cu").unwrap(), "remote/cut remote/cut-host");

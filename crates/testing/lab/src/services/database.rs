@@ -65,7 +65,7 @@ impl Database {
             _ => (
                 format!("postgres{kind}"),
                 vec!["postgresql", "resource-agents-paf"],
-                include_str!("postgres.sh"),
+                concat!(include_str!("native_agents.sh"), include_str!("postgres.sh")),
             ),
         };
         let agents;

@@ -2,12 +2,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # Runs in PostgreSQL's images after the tour's agents.sh. The empty table is made here, so all machines boot with the same data.
 
-# Debian's Pacemaker gets the native agents from Systole's package.
-if [ -e /root/systole.deb ]; then
-    dpkg-deb --extract /root/systole.deb /root/systole
-    mv /root/systole/usr/lib/ocf/resource.d/systole /usr/lib/ocf/resource.d/
-    rm -r /root/systole /root/systole.deb
-fi
 trace_agents heartbeat/pgsqlms heartbeat/pgsql systole/address systole/postgresql
 systemctl --quiet mask postgresql
 cd / || exit

@@ -50,6 +50,11 @@ impl Cgroup {
         std::fs::remove_dir(&self.0).with_context(|| format!("cannot remove {}", self.0.display()))
     }
 
+    /// Stops or continues all processes of the cgroup, which cannot notice that.
+    pub fn set_frozen(&self, is_frozen: bool) -> std::io::Result<()> {
+        std::fs::write(self.0.join("cgroup.freeze"), if is_frozen { "1" } else { "0" })
+    }
+
     /// Kills all processes of the cgroup at once.
     pub fn kill(&self) -> std::io::Result<()> {
         std::fs::write(self.0.join("cgroup.kill"), "1")

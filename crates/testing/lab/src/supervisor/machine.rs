@@ -3,6 +3,8 @@
 
 use super::cgroup::Cgroup;
 use super::network;
+use super::volume::Volume;
+use crate::request::Standstill;
 use crate::root;
 use crate::trace::Trace;
 use crate::vm::Vm;
@@ -29,6 +31,7 @@ pub struct Hardware {
     pub group: Cgroup,
     /// `None` for a container.
     pub vm: Option<Vm>,
+    pub volume: Option<Volume>,
 }
 
 pub struct Machine {
@@ -45,6 +48,8 @@ struct State {
     boots: u32,
     /// The reason for the power cut; `None` if there was none since the last boot.
     why: Option<&'static str>,
+    /// The machine's watchdog stands still.
+    is_paused: bool,
     /// The machine must not boot again.
     retired: bool,
 }
@@ -61,8 +66,7 @@ impl Hardware {
         for folder in [&upper, &work, &root] {
             std::fs::create_dir(folder)?;
         }
-        let layers: Vec<_> = self.layers.iter().map(PathBuf::as_path).collect();
-        root::overlay(&layers, &upper, &work, &root)?;
+        root::overlay(&self.layers, &upper, &work, &root)?;
         std::fs::write(root.join("etc/hosts"), hosts)?;
         if let Some(number) = shared.filter(|_| !Vm::boots(&root)) {
             // A separate device node: a bind mount would be treated as a use of the disk, and be unmounted.
@@ -88,6 +92,7 @@ impl Hardware {
 
     fn start(&self) -> Result<Child> {
         self.group.renew()?;
+        self.volume.as_ref().map_or(Ok(()), Volume::attach)?;
         // A power cut may have left the machine's bridge port behind.
         let _ = Command::new("ip")
             .args(["link", "delete", &network::port(&self.name)])
@@ -160,6 +165,22 @@ impl Machine {
         Some(self.state()).filter(|state| state.on).map(|state| state.boots)
     }
 
+    pub fn is_paused(&self) -> bool {
+        self.state().is_paused
+    }
+
+    pub fn freeze(&self, standstill: Standstill) -> Result<()> {
+        self.state().is_paused = standstill == Standstill::Pause;
+        Ok(self.hardware.group.set_frozen(true)?)
+    }
+
+    pub fn thaw(&self) -> Result<()> {
+        // The lock keeps a boot from replacing the cgroup meanwhile.
+        let mut state = self.state();
+        state.is_paused = false;
+        Ok(self.hardware.group.set_frozen(false)?)
+    }
+
     /// Powers the machine on, unless it is on or retired.
     pub fn boot(self: &Arc<Self>) -> Result<()> {
         // Wait for a power cut in progress to finish.
@@ -171,7 +192,7 @@ impl Machine {
         }
         let mut child = self.hardware.start()?;
         self.trace.line(&[self.name(), "power", "on"]);
-        *state = State { on: true, boots: state.boots + 1, why: None, retired: false };
+        *state = State { on: true, boots: state.boots + 1, ..State::default() };
         let machine = Arc::clone(self);
         let wait = move || machine.ended(child.wait());
         std::thread::Builder::new().name(self.name().to_owned()).spawn(wait)?;
@@ -180,7 +201,7 @@ impl Machine {
 
     fn ended(self: &Arc<Self>, status: std::io::Result<ExitStatus>) {
         let mut state = self.state();
-        state.on = false;
+        (state.on, state.is_paused) = (false, false);
         let reboot = if self.hardware.vm.is_some() { 0 } else { REBOOT };
         let again = state.why.is_none() && status.is_ok_and(|status| status.code() == Some(reboot));
         // QEMU exits alike at every reset, and no suite reboots a virtual machine except by SBD or its watchdog.
@@ -216,6 +237,7 @@ impl Machine {
             }
             // A machine that has only just been powered on has no payload cgroup yet.
             if group.kill().is_ok() {
+                self.hardware.volume.as_ref().map_or(Ok(()), Volume::release_writers)?;
                 let same = |state: &mut State| state.on && state.boots == boots;
                 state = self
                     .changed

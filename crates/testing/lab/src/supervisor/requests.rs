@@ -35,6 +35,8 @@ impl Supervisor {
             }
             Request::Crash(node) => self.machine(node)?.off("crash")?,
             Request::Boot(node) => self.machine(node)?.boot()?,
+            Request::Freeze(standstill, node) => self.machine(node)?.freeze(*standstill)?,
+            Request::Thaw(node) => self.machine(node)?.thaw()?,
             Request::Cut(node) => self.network.cut(self.machine(node)?.name(), None)?,
             Request::CutLink(node, other) => {
                 self.network.cut(self.machine(node)?.name(), Some(self.machine(other)?.name()))?;

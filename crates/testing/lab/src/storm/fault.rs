@@ -1,0 +1,235 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The kinds of fault. None knows a recipe: its scripts use the variables and functions of the service's script.
+
+use super::recipe::Recipe;
+use crate::request::Standstill;
+use Act::{AtBmc, Boot, Crash, Freeze, Inside, Outside, PowerCycle, Thaw, Wait};
+use Target::{All, Idle, Serving, Third};
+
+/// A machine by its role when the episode begins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Target {
+    Serving,
+    Idle,
+    /// The arbiter, or else the other idle node.
+    Third,
+    /// A network as a whole.
+    All,
+}
+
+/// What a fault takes from its target.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Loss {
+    Nothing,
+    /// It still votes, but cannot be expected to serve.
+    Service,
+    /// It cannot be expected to vote either.
+    Node,
+    /// Like `Node`, but it keeps its power, so any cluster manager has to reset it.
+    Machine,
+}
+
+/// A step of a fault or of its repair. A script gets the target as `$node`, another member as `$peer`, and the argument as `$n`.
+pub enum Act {
+    /// A script on the target.
+    Inside(&'static str),
+    /// A script on the machine with the BMCs.
+    AtBmc(&'static str),
+    /// A script beside the machines, with the functions of `network.sh` and `volume.sh`.
+    Outside(&'static str),
+    Crash,
+    Boot,
+    /// Cuts the power, and restores it unless the cluster does.
+    PowerCycle,
+    Freeze(Standstill),
+    Thaw,
+    /// Lets as many seconds pass as the argument says.
+    Wait,
+}
+
+pub struct Fault {
+    pub name: &'static str,
+    /// Its strengths; empty if it has none.
+    pub arguments: &'static [&'static str],
+    pub targets: &'static [Target],
+    pub loss: Loss,
+    pub strike: &'static [Act],
+    /// Empty if the fault is over once it has struck.
+    pub repair: &'static [Act],
+    /// The target on which it interrupts no client, and can lie in wait for a failover.
+    pub quiet_on: Option<Target>,
+    /// Whether it takes a whole node away, and can follow a quiet fault.
+    pub causes_failover: bool,
+    /// Whether it means nothing under Patroni.
+    pub needs_pacemaker: bool,
+    pub applies_to: fn(&Recipe) -> bool,
+}
+
+const NODES: &[Target] = &[Serving, Idle];
+const MACHINES: &[Target] = &[Serving, Idle, Third];
+const DAEMONS: &[&str] = &[
+    "corosync",
+    "pacemakerd",
+    "pacemaker-based",
+    "pacemaker-controld",
+    "pacemaker-execd",
+    "pacemaker-fenced",
+    "pacemaker-attrd",
+    "pacemaker-schedulerd",
+];
+
+const fn fault(name: &'static str, loss: Loss, strike: &'static [Act], repair: &'static [Act]) -> Fault {
+    Fault {
+        name,
+        arguments: &[],
+        targets: NODES,
+        loss,
+        strike,
+        repair,
+        quiet_on: None,
+        causes_failover: false,
+        needs_pacemaker: false,
+        applies_to: |_| true,
+    }
+}
+
+const fn network(name: &'static str, loss: Loss, strike: &'static [Act]) -> Fault {
+    fault(name, loss, strike, &[Outside("pass_all")])
+}
+
+/// A fault of the service, which nobody notices on an idle node.
+const fn service(name: &'static str, strike: &'static [Act], repair: &'static [Act]) -> Fault {
+    Fault { quiet_on: Some(Idle), ..fault(name, Loss::Service, strike, repair) }
+}
+
+const fn outage(name: &'static str, loss: Loss, strike: &'static [Act], repair: &'static [Act]) -> Fault {
+    Fault { targets: MACHINES, causes_failover: true, ..fault(name, loss, strike, repair) }
+}
+
+const BMC_OFF: Act = AtBmc("systemctl stop bmc@$node");
+const BMC_ON: Act = AtBmc("systemctl start bmc@$node");
+
+pub static ALL: [Fault; 31] = [
+    outage("cut", Loss::Machine, &[Outside("drop_both")], &[Outside("pass_all")]),
+    network("pair", Loss::Node, &[Outside("drop_pair")]),
+    Fault { arguments: &["in", "out"], ..network("one-way", Loss::Node, &[Outside("drop_$n")]) },
+    Fault {
+        arguments: &["10", "2", "30"],
+        targets: MACHINES,
+        ..network("loss", Loss::Node, &[Outside("drop_both \"numgen random mod 100 < $n\"")])
+    },
+    Fault {
+        arguments: &["250", "30", "100"],
+        targets: MACHINES,
+        ..fault("delay", Loss::Node, &[Outside("delay")], &[Outside("end_delay")])
+    },
+    Fault {
+        arguments: &["1400", "1000"],
+        ..network("mtu", Loss::Node, &[Outside("drop_both \"meta length > $n\"")])
+    },
+    Fault {
+        arguments: &["3", "1", "5", "10", "30", "60"],
+        targets: &[All],
+        ..fault("blackout", Loss::Node, &[Outside("drop_both"), Wait, Outside("pass_all")], &[])
+    },
+    Fault {
+        targets: &[Serving, All],
+        ..network("client-net", Loss::Service, &[Outside("drop_with $client")])
+    },
+    Fault {
+        targets: &[Serving, Idle, All],
+        quiet_on: Some(Idle),
+        applies_to: |recipe| recipe.service.copies > 1,
+        ..network("replication-net", Loss::Service, &[Outside("drop_replication")])
+    },
+    Fault {
+        targets: &[All, Idle],
+        quiet_on: Some(All),
+        ..network("bmc-net", Loss::Nothing, &[Outside("drop_with $bmcs")])
+    },
+    Fault {
+        targets: &[Third],
+        quiet_on: Some(Third),
+        applies_to: |recipe| recipe.has_arbiter,
+        ..network("arbiter-net", Loss::Node, &[Outside("drop_both")])
+    },
+    outage("cord", Loss::Node, &[BMC_OFF, Crash], &[BMC_ON, Boot]),
+    outage("crash", Loss::Node, &[Crash], &[Boot]),
+    Fault {
+        arguments: &["12", "2", "30"],
+        ..outage("pause", Loss::Node, &[Freeze(Standstill::Pause), Wait, Thaw], &[])
+    },
+    outage("hang", Loss::Machine, &[Freeze(Standstill::Hang)], &[Thaw]),
+    Fault {
+        arguments: &["15", "5"],
+        quiet_on: Some(Serving),
+        ..fault(
+            "slow-bmc",
+            Loss::Nothing,
+            &[AtBmc("echo $n > /lab/slow-bmc-$node")],
+            &[AtBmc("rm /lab/slow-bmc-$node")],
+        )
+    },
+    Fault { quiet_on: Some(Serving), ..fault("dead-bmc", Loss::Nothing, &[BMC_OFF], &[BMC_ON]) },
+    service("disk-full", &[Inside("fill_disk")], &[Inside("rm -f $data/filler")]),
+    service("disk-read-only", &[Outside("fail_volume")], &[PowerCycle]),
+    service("disk-hung", &[Outside("hang_volume")], &[Outside("release_writers")]),
+    service(
+        "disk-missing",
+        &[Outside("unplug_volume"), PowerCycle],
+        &[Outside("plug_in_volume"), PowerCycle],
+    ),
+    Fault {
+        arguments: &["10"],
+        ..service("disk-older", &[Outside("snapshot_volume"), Wait, PowerCycle], &[])
+    },
+    fault("kill", Loss::Service, &[Inside("signal_service KILL")], &[]),
+    service("stop", &[Inside("signal_service STOP")], &[Inside("signal_service CONT")]),
+    Fault {
+        arguments: &["1", "5"],
+        ..service("crash-loop", &[Inside("begin_crashes")], &[Inside("end_crashes")])
+    },
+    Fault {
+        arguments: DAEMONS,
+        needs_pacemaker: true,
+        ..fault(
+            "kill-daemon",
+            Loss::Node,
+            &[Inside("signal_daemon KILL")],
+            &[Inside("systemctl start pacemaker")],
+        )
+    },
+    Fault {
+        arguments: DAEMONS,
+        needs_pacemaker: true,
+        ..fault("stop-daemon", Loss::Node, &[Inside("signal_daemon STOP")], &[Inside("signal_daemon CONT")])
+    },
+    Fault {
+        targets: &[Idle],
+        ..fault("by-hand", Loss::Nothing, &[Inside("start_by_hand || :")], &[Inside("stop_by_hand || :")])
+    },
+    Fault { needs_pacemaker: true, ..fault("upgrade", Loss::Node, &[Inside("upgrade")], &[]) },
+    Fault {
+        needs_pacemaker: true,
+        ..fault(
+            "standby",
+            Loss::Service,
+            &[Inside("crm_standby --update on")],
+            &[Inside("crm_standby --delete")],
+        )
+    },
+    service("typo", &[Inside("echo typo >> $settings")], &[Inside("sed -i /^typo$/d $settings")]),
+];
+
+impl Target {
+    pub const ALL: [Target; 4] = [Serving, Idle, Third, All];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Serving => "serving",
+            Idle => "idle",
+            Third => "third",
+            All => "all",
+        }
+    }
+}

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The faults that the storm finds and that an open issue is to fix.
+
+use super::episode::Episode;
+use super::judges::{Judge, Objection};
+use super::recipe::{self, Recipe};
+use anyhow::{Context, Result, bail};
+
+pub const FILE: &str = "crates/testing/lab/storm.known";
+
+pub struct Known {
+    pub issue: u32,
+    recipes: Vec<&'static str>,
+    judges: Vec<Judge>,
+    /// Shows the fault, as does any episode that contains it.
+    pub episode: Episode,
+}
+
+pub fn all() -> Result<Vec<Known>> {
+    let lines =
+        include_str!("../../storm.known").lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
+    lines.map(|line| Known::parse(line).with_context(|| format!("{FILE}: {line}"))).collect()
+}
+
+impl Known {
+    fn parse(line: &str) -> Result<Known> {
+        let [issue, recipes, judges, episode] = line.split('|').map(str::trim).collect::<Vec<_>>()[..] else {
+            bail!("expected ISSUE | RECIPES | JUDGES | EPISODE");
+        };
+        let recipe = |name| {
+            recipe::ALL.iter().map(|recipe| recipe.name).find(|it| *it == name).context("no such recipe")
+        };
+        let judge = |name| Judge::ALL.into_iter().find(|judge| judge.name() == name).context("no such judge");
+        Ok(Known {
+            issue: issue.parse()?,
+            recipes: recipes.split(' ').map(recipe).collect::<Result<_>>()?,
+            judges: judges.split(' ').map(judge).collect::<Result<_>>()?,
+            episode: episode.parse()?,
+        })
+    }
+
+    pub fn concerns(&self, recipe: &Recipe) -> bool {
+        self.recipes.contains(&recipe.name)
+    }
+
+    pub fn excuses(&self, recipe: &Recipe, episode: &Episode, objection: &Objection) -> bool {
+        self.concerns(recipe) && self.judges.contains(&objection.judge) && episode.matches(&self.episode)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_known_fault_can_run_on_its_recipes() {
+        for known in all().unwrap() {
+            let mut recipes = recipe::ALL.iter().filter(|recipe| known.concerns(recipe));
+            assert!(recipes.all(|recipe| known.episode.applies_to(recipe)), "{}", known.episode);
+        }
+    }
+
+    #[test]
+    fn a_known_fault_excuses_only_its_judges_in_its_episodes() {
+        let known = Known::parse("1 | first-cluster | available | pause@serving").unwrap();
+        let excuses = |recipe: usize, episode: &str, judge| {
+            known.excuses(
+                &recipe::ALL[recipe],
+                &episode.parse().unwrap(),
+                &Objection { judge, reason: String::new() },
+            )
+        };
+        assert!(excuses(0, "typo@idle pause:30@serving", Judge::Available));
+        assert!(!excuses(1, "pause@serving", Judge::Available));
+        assert!(!excuses(0, "pause@idle", Judge::Available));
+        assert!(!excuses(0, "pause@serving", Judge::Safe));
+        assert!(!excuses(0, "sound", Judge::Available));
+    }
+}

@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The recipes: the manual's sections that set each up, and what the faults and the judges need to know of its service.
+
+use crate::manual::virtual_machines::ADAPT_DOMAIN;
+use std::time::Duration;
+
+/// A part of the set-up.
+pub enum Part {
+    /// The commands of a page under a heading.
+    Section(&'static str, &'static str),
+    /// What a page leaves to its reader: a script on these machines, which can call the service's functions.
+    Reader(&'static [usize], &'static str),
+}
+
+pub struct Service {
+    /// Defines the variables and functions that `common.sh` lists.
+    pub script: &'static str,
+    /// The address that only the serving node may have.
+    pub address: Option<&'static str>,
+    /// A text in the command line of a process that only the serving node may have.
+    pub process: Option<&'static str>,
+    /// A further text in that command line while the process takes over from its predecessor, which is no double run.
+    pub handover: Option<&'static str>,
+    /// The folder that is a volume of its own on each node.
+    pub data: &'static str,
+    /// The number of sound nodes that it needs to serve. Above one, it replicates its data.
+    pub copies: usize,
+    /// Whether a request stores a row.
+    pub stores: bool,
+    pub has_backup: bool,
+}
+
+pub struct Recipe {
+    pub name: &'static str,
+    /// The set-up, of which the recipes that build on another page share the beginning.
+    pub parts: &'static [&'static [Part]],
+    pub members: usize,
+    /// Whether node3 is the arbiter of two members.
+    pub has_arbiter: bool,
+    /// The watchdog timeout that the pages set.
+    pub watchdog_s: u32,
+    pub service: &'static Service,
+    /// The longest outage that a fault may cause while the service can be provided.
+    pub bound: Duration,
+    /// The same service under Patroni, whose outages are then the control.
+    pub under_patroni: Option<&'static Service>,
+}
+
+macro_rules! script {
+    ($($name:literal),+) => {
+        concat!(include_str!("services/common.sh"), $(include_str!(concat!("services/", $name, ".sh"))),+)
+    };
+}
+
+const WEB: Service = Service {
+    script: script!("web"),
+    address: Some("10.99.0.10"),
+    process: Some("nginx: master"),
+    handover: None,
+    data: "/var/www/html",
+    copies: 1,
+    stores: false,
+    has_backup: false,
+};
+const POSTGRESQL: Service = Service {
+    script: script!("postgres", "postgresql"),
+    address: Some("10.99.0.100"),
+    // A server in recovery has none (PostgreSQL's postmaster.c starts it in the state PM_RUN).
+    process: Some("walwriter"),
+    handover: None,
+    data: "/var/lib/postgresql",
+    copies: 2,
+    stores: true,
+    has_backup: true,
+};
+const PAF: Service =
+    Service { script: script!("postgres", "paf"), data: "/srv", has_backup: false, ..POSTGRESQL };
+const PATRONI: Service = Service { script: script!("postgres", "patroni"), address: None, ..PAF };
+const GALERA: Service = Service { script: script!("galera"), process: None, ..PAF };
+const GUEST: Service = Service {
+    script: concat!(
+        script!("guest"),
+        "prepare_image() {\n",
+        include_str!("../manual/virtual_machines.sh"),
+        "}\n"
+    ),
+    address: None,
+    process: Some("guest=vm1"),
+    handover: Some("-incoming"),
+    data: "/etc/libvirt",
+    ..WEB
+};
+
+const FIRST_CLUSTER: &[Part] = &[
+    Part::Section("install", "1. Install"),
+    Part::Section("install", "2. Form the cluster"),
+    Part::Reader(&[1], "save_site"),
+    Part::Section("install", "3. Configure fencing and a service"),
+];
+const TWO_SERVERS: &[Part] = &[
+    Part::Section("two-nodes", "1. Install"),
+    Part::Section("two-nodes", "2. Form the cluster"),
+    Part::Section("two-nodes", "3. Configure fencing and a service"),
+];
+const ARBITER: &[Part] =
+    &[Part::Reader(&[3], "start_arbiter"), Part::Section("two-nodes", "Add a quorum device")];
+const VIRTUAL_MACHINES: &[Part] = &[
+    Part::Section("recipe-virtual-machines", "Prepare the nodes"),
+    Part::Section("recipe-virtual-machines", "Describe the guest"),
+    Part::Reader(&[1, 2, 3], ADAPT_DOMAIN),
+    Part::Section("recipe-virtual-machines", "Add it to the cluster"),
+];
+
+/// The bound covers the web server's monitor interval of 60 s, or a BMC's timeouts, and then a recovery.
+const FIRST: Recipe = Recipe {
+    name: "first-cluster",
+    parts: &[FIRST_CLUSTER],
+    members: 3,
+    has_arbiter: false,
+    watchdog_s: 5,
+    service: &WEB,
+    bound: Duration::from_secs(90),
+    under_patroni: None,
+};
+const TWO: Recipe =
+    Recipe { name: "two-servers", parts: &[TWO_SERVERS], members: 2, watchdog_s: 35, ..FIRST };
+
+pub static ALL: [Recipe; 7] = [
+    FIRST,
+    TWO,
+    // The page's watchdog wait of 80 s follows the BMC's timeouts.
+    Recipe {
+        name: "quorum-device",
+        parts: &[TWO_SERVERS, ARBITER],
+        has_arbiter: true,
+        bound: Duration::from_secs(180),
+        ..TWO
+    },
+    Recipe {
+        name: "postgresql",
+        parts: &[FIRST_CLUSTER, &[Part::Section("recipe-postgresql", "Set it up")]],
+        service: &POSTGRESQL,
+        under_patroni: Some(&PATRONI),
+        ..FIRST
+    },
+    Recipe {
+        name: "paf",
+        parts: &[FIRST_CLUSTER, &[Part::Section("recipe-paf", "Set it up")]],
+        service: &PAF,
+        ..SLOW_AGENT
+    },
+    Recipe {
+        name: "galera",
+        parts: &[FIRST_CLUSTER, &[Part::Section("recipe-galera", "Set it up")]],
+        service: &GALERA,
+        ..SLOW_AGENT
+    },
+    Recipe {
+        name: "virtual-machines",
+        parts: &[FIRST_CLUSTER, VIRTUAL_MACHINES],
+        service: &GUEST,
+        ..SLOW_AGENT
+    },
+];
+
+/// These recipes give a monitor and a stop up to 240 s together, which a hung service uses up.
+const SLOW_AGENT: Recipe = Recipe { bound: Duration::from_secs(280), ..FIRST };
+
+impl Recipe {
+    pub fn parts(&self) -> impl Iterator<Item = &'static Part> {
+        self.parts.iter().copied().flatten()
+    }
+
+    /// The number of machines with a vote.
+    pub fn voters(&self) -> usize {
+        self.members + usize::from(self.has_arbiter)
+    }
+
+    /// The number of votes that give quorum. With `two_node`, that is one.
+    pub fn quorum(&self) -> usize {
+        if self.voters() == 2 { 1 } else { self.voters() / 2 + 1 }
+    }
+}

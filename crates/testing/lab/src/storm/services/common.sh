@@ -1,0 +1,70 @@
+# shellcheck shell=sh disable=SC2154
+# SPDX-License-Identifier: GPL-2.0-or-later
+# What the storm does on the machines. $address and $data come from recipe.rs, and $n is a fault's argument. The script of a service
+# follows this one, and defines:
+#
+#   processes      the names of its processes, as a pattern
+#   settings       its configuration file
+#   ports          the TCP ports of its replication, if it has any
+#   unit           the systemd unit that a person might start
+#   request N      succeeds if the service acknowledges request N; on the client's machine, like the next two
+#   stored         prints the number of each stored request, if it stores them
+#   restored       the same after restoring the backup, if it has one
+#
+# It may replace the first five functions below.
+
+prepare_image() { :; }
+# On the serving node, and then on the client's machine. The first may be repeated.
+admit_client() { :; }
+prepare_client() { :; }
+start_by_hand() { systemctl start "$unit"; }
+stop_by_hand() { systemctl stop "$unit"; }
+
+save_site() { cp /lab/recipes/web.crm /root/site.crm; }
+start_arbiter() { systemctl --quiet enable --now corosync-qnetd; }
+
+# Takes a name and a function, which then runs as a unit, also after a reboot.
+keep_running() {
+    printf '%s\n' '[Service]' "Environment=n=${n:-}" "ExecStart=/bin/sh -c '. /lab/service.sh; $2'" \
+        '[Install]' WantedBy=multi-user.target > "/etc/systemd/system/$1.service"
+    systemctl daemon-reload
+    systemctl --quiet enable --now "$1"
+}
+
+start_client() {
+    prepare_client
+    : > /lab/acknowledged
+    keep_running lab-client send_requests
+}
+
+send_requests() {
+    number=0
+    while number=$((number + 1)); do
+        if request $number > /dev/null 2>&1; then
+            read -r now _ < /proc/uptime
+            echo "$now $number" >> /lab/acknowledged
+        fi
+        sleep 0.4
+    done
+}
+
+fill_disk() {
+    fallocate --length "$(df -k --output=avail "$data" | tail -n 1)K" "$data/filler" || :
+    ! cat /dev/zero >> "$data/filler" 2> /dev/null
+}
+
+# An idle node may have no such process.
+signal_service() { pkill "-$1" -x "$processes" || :; }
+signal_daemon() { pkill "-$1" -f "^[^ ]*/$n( |\$)" || :; }
+
+begin_crashes() { keep_running lab-crashes crash_after_each_start; }
+end_crashes() { systemctl --quiet disable --now lab-crashes; }
+
+crash_after_each_start() {
+    while signal_service KILL; do
+        until sleep 0.3 && pgrep -x "$processes" > /dev/null; do :; done
+        sleep "$n"
+    done
+}
+
+upgrade() { DEBIAN_FRONTEND=noninteractive dpkg --force-unsafe-io --install /root/upgrade.deb; }
