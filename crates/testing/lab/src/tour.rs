@@ -38,7 +38,7 @@ pub fn run(runner: &Runner, options: &Options) -> Result<Results> {
         runner.arguments.has_patterns() || runner.arguments.list && !options.short && !options.services;
     let cases = offered((!offers_all).then_some(options), runner.stack.is_debian());
     runner.run(cases.iter().map(|case| {
-        let cluster = format!("{} {} {}", case.workload.name, case.members, case.remotes);
+        let cluster = format!("{} {}", case.workload.name, case.remotes);
         Cell::new(&case.name, |slot| take(slot, &runner.stack, case)).about(&case.about).sharing(cluster)
     }))
 }
@@ -72,8 +72,8 @@ pub(crate) fn boot(
 }
 
 fn take(slot: &mut Slot, stack: &Stack, case: &Case) -> Result<String> {
-    let testbed = slot
-        .cluster(|paths| boot(paths, stack, case.workload, case.members, case.remotes), Testbed::configure)?;
+    let testbed =
+        slot.cluster(|paths| boot(paths, stack, case.workload, 3, case.remotes), Testbed::configure)?;
     let ran = (case.run)(testbed).and_then(|()| testbed.settle());
     let checker = testbed.read_trace()?;
     let describe = |Violation { at, what }| format!("at {:.3}: {what}", at.as_secs_f64());

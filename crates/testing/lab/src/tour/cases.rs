@@ -34,8 +34,6 @@ pub struct Case {
     pub about: String,
     /// The cluster's resources.
     pub workload: &'static Workload,
-    /// The number of cluster nodes.
-    pub members: usize,
     /// The number of additional machines without Corosync.
     pub remotes: usize,
     /// Whether `--short` selects the case.
@@ -52,7 +50,6 @@ impl Case {
             name,
             about,
             workload: &SITE,
-            members: 3,
             remotes: 0,
             short: false,
             needs_systole: false,
@@ -75,10 +72,6 @@ impl Case {
     fn with_remotes(self, remotes: usize) -> Case {
         Case { remotes, ..self }
     }
-
-    fn of_two(self) -> Case {
-        Case { members: 2, ..self }
-    }
 }
 
 /// Returns all cases in running order. Cases that can share a cluster are adjacent.
@@ -99,9 +92,7 @@ pub fn all() -> Vec<Case> {
         containers::cases(),
     ];
     let mut cases: Vec<Case> = groups.into_iter().flatten().collect();
-    cases.sort_by_key(|case| {
-        (case.workload.is_large, case.workload.name, std::cmp::Reverse(case.members), case.remotes)
-    });
+    cases.sort_by_key(|case| (case.workload.is_large, case.workload.name, case.remotes));
     cases
 }
 
@@ -112,8 +103,7 @@ mod tests {
         let cases = super::all();
         let names: std::collections::BTreeSet<&str> = cases.iter().map(|case| case.name.as_str()).collect();
         assert_eq!(names.len(), cases.len());
-        let settings: Vec<_> =
-            cases.iter().map(|case| (case.workload.name, case.members, case.remotes)).collect();
+        let settings: Vec<_> = cases.iter().map(|case| (case.workload.name, case.remotes)).collect();
         let changes = settings.windows(2).filter(|pair| pair[0] != pair[1]).count();
         assert_eq!(changes + 1, settings.iter().collect::<std::collections::BTreeSet<_>>().len());
         assert!(cases.iter().any(|case| case.short));

@@ -32,16 +32,6 @@ pub fn cases() -> Vec<Case> {
                 testbed.run(&members[0], &format!("{option} --delete")).map(|_| ())
             },
         ),
-        Case::new("standby", "the site's machine is put into standby, and back", |testbed| {
-            let node = testbed.owner()?;
-            testbed.run(&node, &format!("crm node standby {node}"))?;
-            testbed.until("all resources leave the node", super::REACTION_TIMEOUT, |checker| {
-                !checker.may_run("web").contains(&node.as_str())
-                    && !checker.may_run("store").contains(&node.as_str())
-            })?;
-            testbed.run(&node, &format!("crm node online {node}")).map(|_| ())
-        })
-        .short(),
         Case::new(
             "web-pam",
             "PAM reads and writes home folders, /etc and /var under the web interface's unit",

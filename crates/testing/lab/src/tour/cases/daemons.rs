@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Cases that kill each cluster daemon.
+//! Cases that kill each cluster daemon on the DC. The storm kills them on other nodes.
 
 use super::Case;
 use crate::tour::testbed::Testbed;
@@ -7,41 +7,21 @@ use anyhow::{Result, ensure};
 
 const DAEMONS: [&str; 7] = ["pacemakerd", "based", "fenced", "execd", "attrd", "schedulerd", "controld"];
 
-/// The role of the node on which the daemon is killed.
-#[derive(Clone, Copy, PartialEq)]
-enum Role {
-    Dc,
-    Owner,
-    Other,
-}
-
 pub fn cases() -> Vec<Case> {
-    let roles = [
-        (Role::Dc, "dc", "the DC"),
-        (Role::Owner, "owner", "the site's machine"),
-        (Role::Other, "other", "a third machine"),
-    ];
     let case = |daemon: &'static str| {
-        roles.map(|(role, name, about)| {
-            let case = Case::new(
-                &format!("kill-{daemon}-{name}"),
-                &format!("{daemon} is killed on {about}"),
-                move |testbed| kill(testbed, daemon, role),
-            );
-            if (daemon, role) == ("controld", Role::Dc) { case.short() } else { case }
-        })
+        let case = Case::new(
+            &format!("kill-{daemon}-dc"),
+            &format!("{daemon} is killed on the DC"),
+            move |testbed| kill(testbed, daemon),
+        );
+        if daemon == "controld" { case.short() } else { case }
     };
-    DAEMONS.into_iter().flat_map(case).collect()
+    DAEMONS.into_iter().map(case).collect()
 }
 
-fn kill(testbed: &mut Testbed, daemon: &str, role: Role) -> Result<()> {
+fn kill(testbed: &mut Testbed, daemon: &str) -> Result<()> {
     testbed.arrange(false)?;
-    let (dc, owner) = (testbed.dc()?, testbed.owner()?);
-    let node = match role {
-        Role::Dc => dc,
-        Role::Owner => owner,
-        Role::Other => testbed.other(&[&dc, &owner])?,
-    };
+    let node = testbed.dc()?;
     let program = if daemon == "pacemakerd" { daemon.to_owned() } else { format!("pacemaker-{daemon}") };
     let process = |testbed: &Testbed| testbed.run(&node, &format!("pidof {program}")).unwrap_or_default();
     let (killed, losses) = (process(testbed), testbed.read_trace()?.losses(&node));

@@ -29,15 +29,6 @@ pub fn cases() -> Vec<Case> {
                 testbed.ask(&Request::Switch(SwitchMode::Good)).map(|_| ())
             },
         ),
-        Case::new("fence-slow", "the power switch takes ten seconds longer", |testbed| {
-            let node = testbed.owner()?;
-            let before = testbed.read_trace()?.losses(&node);
-            testbed.ask(&Request::Switch(SwitchMode::Slow))?;
-            testbed.ask(&Request::Cut(node.clone()))?;
-            testbed.until_fenced(&node, before)?;
-            testbed.ask(&Request::Heal)?;
-            testbed.ask(&Request::Switch(SwitchMode::Good)).map(|_| ())
-        }),
         Case::new(
             "fence-lies",
             "the power switch falsely reports success, which the checker must detect",

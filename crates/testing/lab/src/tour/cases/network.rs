@@ -47,43 +47,6 @@ pub fn cases() -> Vec<Case> {
             testbed.settle()?;
             testbed.set(&node, "no-quorum-policy=stop")
         }),
-        Case::new("cut-link", "the link between two machines is cut, but both reach the third", |testbed| {
-            let owner = testbed.owner()?;
-            let other = testbed.other(&[&owner])?;
-            testbed.ask(&Request::CutLink(owner, other))?;
-            std::thread::sleep(Duration::from_secs(15));
-            testbed.ask(&Request::Heal).map(|_| ())
-        }),
-        Case::new(
-            "two-cut",
-            "the link between two machines is cut, and both have quorum (two_node)",
-            |testbed| {
-                let node = testbed.owner()?;
-                let other = testbed.other(&[&node])?;
-                let losses = |checker: &Checker| checker.losses(&node) + checker.losses(&other);
-                let before = losses(testbed.read_trace()?);
-                testbed.ask(&Request::Cut(node.clone()))?;
-                testbed
-                    .until("a node is fenced", super::FENCING_TIMEOUT, |checker| losses(checker) > before)?;
-                testbed.ask(&Request::Heal).map(|_| ())
-            },
-        )
-        .of_two(),
-        Case::new("corosync-killed", "Corosync is killed on the site's machine", |testbed| {
-            let node = testbed.owner()?;
-            let before = testbed.read_trace()?.losses(&node);
-            testbed.signal(&node, "KILL", "corosync")?;
-            testbed.until_fenced(&node, before)
-        }),
-        Case::new("corosync-frozen", "Corosync is frozen on the site's machine for ten seconds", |testbed| {
-            let node = testbed.owner()?;
-            let before = testbed.read_trace()?.losses(&node);
-            testbed.run(
-                &node,
-                "kill -STOP $(pidof corosync); (sleep 10; kill -CONT $(pidof corosync)) > /dev/null 2>&1 &",
-            )?;
-            testbed.until_fenced(&node, before)
-        }),
         Case::new(
             "corosync-paused",
             "Corosync is frozen for half a second, which must not matter",

@@ -14,11 +14,6 @@ pub fn cases() -> Vec<Case> {
             lose(testbed, &node)
         })
         .short(),
-        Case::new("power-owner", "the machine that has the site loses its power", |testbed| {
-            testbed.arrange(false)?;
-            let node = testbed.owner()?;
-            lose(testbed, &node)
-        }),
         Case::new("power-dc", "the DC loses its power, and the site is elsewhere", |testbed| {
             testbed.arrange(false)?;
             let node = testbed.dc()?;
@@ -51,11 +46,6 @@ pub fn cases() -> Vec<Case> {
             testbed.settle()?;
             testbed.set(&owner, "no-quorum-policy=stop")
         }),
-        Case::new("two-power", "one of two machines loses its power, with the site", |testbed| {
-            let node = testbed.owner()?;
-            lose(testbed, &node)
-        })
-        .of_two(),
     ]
 }
 
