@@ -26,6 +26,13 @@ pub const AS_STARTED_META: &str = "systole_as_started";
 /// The meta-attribute of a deleted resource's stop whose controller does not know the parameters (rule L13).
 pub const PARAMETERS_LOST_META: &str = "systole_parameters_lost";
 
+/// The attribute of a recurring monitor's record that has the record's call ID while the resource keeps failing (rule T18). An
+/// update removes no attribute, so any other value is left over.
+pub const FAILING: &str = "systole-failing";
+
+/// The parameter of an executor's result that the controller records as [`FAILING`]. No digest covers it.
+pub const FAILING_PARAMETER: &str = "CRM_meta_systole_failing";
+
 /// The attribute of an `<lrm_resource>` with the call ID of the last cancelled operation that has failed at some time. An entry
 /// `..._last_failure_0` up to that call no longer shows that the operation runs (rule T14).
 pub const CANCELLED: &str = "systole-cancelled";

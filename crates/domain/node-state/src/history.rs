@@ -2,9 +2,12 @@
 //! Reads the resource history in a node's state.
 
 use crate::OpRecord;
-use model::status::{UNPROBED, may_run_after};
-use model::{Interval, OcfCode};
+use model::status::{FAILING, UNPROBED, may_run_after};
+use model::{Interval, OcfCode, WallTime};
 use xml::Element;
+
+/// The age in seconds up to which a failure's mark counts. Nothing revokes that one.
+const FAILURE_MARK_S: i64 = 1200;
 
 /// Iterates over a state's `<lrm_resource>` entries.
 pub fn entries(state: &Element) -> impl Iterator<Item = &Element> {
@@ -19,6 +22,24 @@ pub fn may_run<'a>(records: impl Iterator<Item = OpRecord<'a>>) -> Option<bool> 
         Interval::ZERO,
         last.rc().unwrap_or(OcfCode::UNKNOWN),
     ))
+}
+
+/// Whether the executor has marked a history entry's resource as one that keeps failing.
+pub fn is_failing(entry: &Element, now: WallTime) -> bool {
+    let mark = |op: OpRecord<'_>| op.0.attr(FAILING)?.parse::<i64>().ok().filter(|call_id| *call_id > 0);
+    if !OpRecord::all(entry).any(|op| mark(op).is_some()) {
+        return false;
+    }
+    let monitors = || OpRecord::all(entry).filter(|op| !op.interval().is_zero());
+    // After a restart, the previous run speaks for the resource until the new monitor has a result.
+    if monitors().any(OpRecord::is_pending) {
+        let is_recent =
+            |op: OpRecord<'_>| now.secs.saturating_sub(op.changed_at().unwrap_or(0)) < FAILURE_MARK_S;
+        let has_own_mark = |op: OpRecord<'_>| op.is_pending() || mark(op) == op.call_id() && is_recent(op);
+        return monitors().any(|op| mark(op).is_some() && has_own_mark(op));
+    }
+    let newest = monitors().filter(|op| !op.is_last_failure()).max_by_key(|op| op.call_id());
+    newest.is_some_and(|op| mark(op).is_some() && mark(op) == op.call_id())
 }
 
 /// Whether a history entry shows a resource that may be active, or is still waiting for its probe.

@@ -224,7 +224,8 @@ async fn what_goes_wrong_is_told() {
     assert_eq!(lab.unit("broken", "monitor").await, failed);
     let later = "systemd unit short-lived.service is failed after its start (exit-code)";
     assert_eq!(lab.unit("short-lived", "start").await, error(later));
-    assert_eq!(lab.unit("once", "start").await, ok());
+    let ended = verdict(OcfCode::OK, ExecStatus::Done, "systemd unit once.service has run to its end");
+    assert_eq!(lab.unit("once", "start").await, ended);
     assert_eq!(lab.unit("stubborn", "start").await, ok());
     let late = "systemd did not complete stop of stubborn.service within 2s";
     assert_eq!(

@@ -12,6 +12,7 @@ impl Executor {
             return Err(format!("{} timers are set for {timers} operations", self.timers.len()));
         }
         self.check_watches()?;
+        self.check_follow_ups()?;
         self.resources.iter().try_for_each(|(id, resource)| self.check_resource(id, resource))
     }
 

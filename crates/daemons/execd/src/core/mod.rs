@@ -4,23 +4,27 @@
 //! [`Executor`] handles client requests and holds the registered resources. `operation` has an operation's states,
 //! `queue` their order, and `occupied` the running agents. `instances` has what each resource runs with, and `course` the
 //! calls that an operation needs for that. `fencing` handles class stonith, and `alerts` the alert
-//! agents. `watches` runs monitors early after events. [`remoted`] wraps the executor on remote nodes.
+//! agents. `watches` runs monitors early after events, `follow_up` checks a unit after its start, and `relapses`
+//! recognizes a series of failures. [`remoted`] wraps the executor on remote nodes.
 
 mod alerts;
 mod course;
 mod fencing;
+mod follow_up;
 mod instances;
 mod invariants;
 mod occupied;
 mod operation;
 mod output;
 mod queue;
+mod relapses;
 mod remote_sbd;
 pub mod remoted;
 mod watches;
 
 use alerts::{Alerts, ShutdownPhase};
 use fencing::Fencer;
+use follow_up::FollowUps;
 pub use instances::Instances;
 use messages::core::{ClientId, Core, EffectId, Input, Level, Output, Service};
 use messages::execd::{
@@ -31,6 +35,7 @@ use messages::ids::Ids;
 use model::{ExecStatus, ExitCode, Instant, LegacyRc, Now, OcfCode, WallTime};
 use occupied::Occupant;
 use operation::{Op, OpNumber};
+use relapses::Relapses;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use triggers::Target;
 pub use watches::WatchEvent;
@@ -150,6 +155,7 @@ struct Resource {
     recurring: Vec<OpNumber>,
     /// A recurring monitor has failed, and none has succeeded for a whole interval since (rule T9).
     has_failed: bool,
+    relapses: Relapses,
     /// For class stonith: whether the device is registered, as a probe would find it.
     device: fencing::DeviceState,
 }
@@ -176,6 +182,7 @@ pub struct Executor {
     fencer: Fencer,
     alerts: Alerts,
     watches: Watches,
+    follow_ups: FollowUps,
     outputs: VecDeque<Output<Effect>>,
 }
 
@@ -198,6 +205,7 @@ impl Executor {
             fencer: Fencer::default(),
             alerts: Alerts::default(),
             watches: Watches::default(),
+            follow_ups: FollowUps::default(),
             outputs: VecDeque::new(),
         };
         for orphan in config.orphans {
@@ -262,6 +270,9 @@ impl Executor {
     /// Cancels the recurring operations and queued activations of a client (`None`: of all), for resources with
     /// `drop_recurring`.
     fn end_work_for(&mut self, client: Option<ClientId>, now: Now) {
+        for resource in self.follow_ups.resources(client) {
+            self.end_follow_up(&resource, now);
+        }
         let resources: Vec<String> = self
             .resources
             .iter()
@@ -399,6 +410,12 @@ impl Executor {
                 Answer::code(LegacyRc::OK, call_id)
             }
             Request::Watch(policy) if self.watches.is_supported => {
+                // The administrator has taken the resource over, and may stop it.
+                for resource in self.follow_ups.resources(None) {
+                    if self.watches.is_excluded_by(policy, &resource) {
+                        self.end_follow_up(&resource, now);
+                    }
+                }
                 self.set_watch_policy(Some((client, policy.clone())), now.instant);
                 Answer::code(LegacyRc::OK, call_id)
             }
@@ -426,6 +443,7 @@ impl Executor {
                 active: None,
                 recurring: Vec::new(),
                 has_failed: false,
+                relapses: Relapses::default(),
                 device: self.fencer.state_of(id, agent),
             },
         );
@@ -440,7 +458,9 @@ impl Executor {
             );
             return LegacyRc::OK;
         };
-        let rc = if resource.active.is_some() { IN_PROGRESS } else { LegacyRc::OK };
+        // The client would wait for a result, and a start's check has none.
+        let active = resource.active.and_then(|number| self.ops.get(&number));
+        let rc = if active.is_some_and(|op| !op.is_check) { IN_PROGRESS } else { LegacyRc::OK };
         self.forget(id, now);
         rc
     }
@@ -537,6 +557,7 @@ impl Core for Executor {
             | Input::ClusterLost => {}
         }
         self.fire_timers(now);
+        self.begin_checks(now);
         self.run_queues(now);
     }
 
@@ -550,7 +571,9 @@ impl Core for Executor {
 
     fn next_timeout(&self) -> Option<Instant> {
         match self.alerts.end {
-            ShutdownPhase::NotRequested => self.timers.first().map(|(at, _)| *at),
+            ShutdownPhase::NotRequested => {
+                self.timers.first().map(|(at, _)| *at).into_iter().chain(self.follow_ups.next_timeout()).min()
+            }
             ShutdownPhase::Draining(end) => Some(end),
             ShutdownPhase::Complete => None,
         }

@@ -5,8 +5,8 @@ use messages::core::{ClientId, EffectId};
 use messages::execd::{
     Exec, OPT_NOTIFY_CHANGES_ONLY, OPT_NOTIFY_ORIGIN_ONLY, OpResult, ParameterLists, Parameters,
 };
-use model::status::shows_active;
-use model::{ExecStatus, Instant, Now, OcfCode, OpKey, WallTime};
+use model::status::{FAILING_PARAMETER, shows_active};
+use model::{ExecStatus, Instant, Interval, Now, OcfCode, OpKey, WallTime};
 
 /// An operation's internal ID, in ascending order of requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -103,6 +103,25 @@ impl Ended {
     }
 }
 
+/// What a monitor's results say of a series of failures (rule T18).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Mark {
+    Never,
+    Failing,
+    /// An update of the CIB removes no attribute, so it has to be overwritten.
+    Revoked,
+}
+
+/// What is kept of the last notification, to repeat it.
+#[derive(Clone, Debug, Default)]
+struct Details {
+    /// The execution time and the queue time.
+    spans_ms: (u64, u64),
+    lists: ParameterLists,
+    /// See [`Ended::parameters`].
+    parameters: Option<Parameters>,
+}
+
 /// A pending or recurring operation.
 #[derive(Debug)]
 pub(super) struct Op {
@@ -117,6 +136,13 @@ pub(super) struct Op {
     pub timer: Option<Instant>,
     /// The arrival and the age of the event that has advanced a monitor, until a run has begun after it.
     pub trigger: Option<(Instant, std::time::Duration)>,
+    /// An event has come since the last run, and has not advanced the monitor (rule T9).
+    pub has_unheeded_event: bool,
+    /// Whether this is the executor's own check of a start, whose result no client gets (rule T17).
+    pub is_check: bool,
+    mark: Mark,
+    notified_mark: Mark,
+    notified_details: Details,
     queued_at: Instant,
     run_at: Option<Instant>,
     run_time: WallTime,
@@ -142,6 +168,11 @@ impl Op {
             cancelled: false,
             timer: None,
             trigger: None,
+            has_unheeded_event: false,
+            is_check: false,
+            mark: Mark::Never,
+            notified_mark: Mark::Never,
+            notified_details: Details::default(),
             queued_at: now.instant,
             run_at: None,
             run_time: WallTime::default(),
@@ -150,6 +181,13 @@ impl Op {
             was_active_before: false,
             last_notified: None,
         }
+    }
+
+    /// Returns the monitor that checks this start.
+    pub fn check(&self, now: Now) -> Op {
+        let (action, interval) = ("monitor".to_owned(), Interval::default());
+        let exec = Exec { action, interval, start_delay_ms: 0, ..self.exec.clone() };
+        Op { is_check: true, ..Op::new(exec, self.client, self.options, self.call_id, now) }
     }
 
     /// Merges a duplicate request, which replaces the old one. Its parameters can differ: the controller that takes over a
@@ -178,6 +216,33 @@ impl Op {
     /// Whether the last two executions have, so that the resource has lasted for an interval.
     pub fn has_stayed_active(&self) -> bool {
         self.was_active_before && self.has_found_active()
+    }
+
+    /// Whether this is a recurring monitor that expects the resource to be active.
+    pub fn is_health_monitor(&self) -> bool {
+        let role = self.exec.parameters.get("CRM_meta_role");
+        let expects_stopped = role.is_some_and(|role| role.eq_ignore_ascii_case("Stopped"));
+        self.exec.action == "monitor" && self.recurs() && !expects_stopped
+    }
+
+    /// Whether the current request has had a result.
+    pub fn has_reported(&self) -> bool {
+        self.last_notified.is_some()
+    }
+
+    /// Sets whether the next result says that the resource keeps failing.
+    pub fn mark(&mut self, is_failing: bool) {
+        self.mark = match self.mark {
+            _ if is_failing => Mark::Failing,
+            Mark::Never => Mark::Never,
+            Mark::Failing | Mark::Revoked => Mark::Revoked,
+        };
+    }
+
+    /// Returns the last result again, if it was a success and the mark has changed. A repeated failure would be counted again.
+    pub fn repeat_with_mark(&mut self) -> Option<OpResult> {
+        let (rc, status) = self.last_notified.filter(|(rc, status)| shows_active(*rc, *status))?;
+        (self.notified_mark != self.mark).then(|| self.notification(&Ended::new(rc, status, None)))
     }
 
     pub fn recurs(&self) -> bool {
@@ -223,15 +288,38 @@ impl Op {
             return None;
         }
         self.last_notified = Some(result);
-        let (exec_time_ms, queue_time_ms) = self.spans_ms(now);
-        let mut parameters = ended.parameters.as_ref().unwrap_or(&self.exec.parameters).clone();
+        self.notified_details = Details {
+            spans_ms: self.spans_ms(now),
+            lists: ended.lists.clone(),
+            parameters: ended.parameters.clone(),
+        };
+        // An operation that has never begun needs a time too: without one, its failure expires at once.
+        if self.run_time == WallTime::default() {
+            self.run_time = now.wall;
+        }
+        let mut result = OpResult { resource_deleted, ..self.notification(ended) };
         // The controller records it, for `systole history`. No digest covers a meta-attribute.
         if let Some((at, age)) = trigger.filter(|_| !self.has_found_active()) {
             let age_ms = i64::try_from((now.instant.since(at) + age).as_millis()).unwrap_or(0);
             let now_ms = now.wall.secs.saturating_mul(1000) + i64::from(now.wall.nanos / 1_000_000);
-            parameters.insert("CRM_meta_systole_triggered_ms".to_owned(), (now_ms - age_ms).to_string());
+            let triggered_ms = (now_ms - age_ms).to_string();
+            result.parameters.insert("CRM_meta_systole_triggered_ms".to_owned(), triggered_ms);
         }
-        Some(OpResult {
+        Some(result)
+    }
+
+    fn notification(&mut self, ended: &Ended) -> OpResult {
+        self.notified_mark = self.mark;
+        let mark = match self.mark {
+            Mark::Never => None,
+            Mark::Failing => Some(self.call_id),
+            Mark::Revoked => Some(0),
+        };
+        let Details { spans_ms: (exec_time_ms, queue_time_ms), lists, parameters } =
+            self.notified_details.clone();
+        let mut parameters = parameters.unwrap_or_else(|| self.exec.parameters.clone());
+        parameters.extend(mark.map(|call_id| (FAILING_PARAMETER.to_owned(), call_id.to_string())));
+        OpResult {
             call_id: self.call_id,
             resource: self.exec.resource.clone(),
             action: self.exec.action.clone(),
@@ -243,19 +331,18 @@ impl Op {
             status: ended.status,
             exit_reason: ended.reason.clone(),
             output: ended.output.clone(),
-            resource_deleted,
-            // An operation that has never begun needs a time too: without one, its failure expires at once.
-            run_time: if self.run_time == WallTime::default() { now.wall } else { self.run_time },
+            resource_deleted: false,
+            run_time: self.run_time,
             rc_change_time: self.rc_change_time,
             exec_time_ms,
             queue_time_ms,
             parameters,
-            lists: ended.lists.clone(),
-        })
+            lists,
+        }
     }
 
-    /// Whether only the requesting client is notified.
-    pub fn is_private(&self) -> bool {
-        self.options & OPT_NOTIFY_ORIGIN_ONLY != 0
+    /// Returns the only client that is notified; `None` if all are.
+    pub fn audience(&self) -> Option<ClientId> {
+        (self.options & OPT_NOTIFY_ORIGIN_ONLY != 0).then_some(self.client)
     }
 }

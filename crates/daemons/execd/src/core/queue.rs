@@ -2,10 +2,11 @@
 //! The operation queues. Each resource runs one operation at a time, in order of arrival.
 
 use super::course::Course;
+use super::follow_up::supersedes_start;
 use super::operation::{Ended, Op, OpNumber, State};
 use super::{Effect, Executor, Resource};
 use messages::core::{ClientId, Level, Output};
-use messages::execd::{Exec, Notify};
+use messages::execd::{Exec, Notify, OpResult};
 use model::status::brings_up;
 use model::{ExecStatus, Interval, LegacyRc, Now};
 use std::time::Duration;
@@ -14,6 +15,9 @@ impl Executor {
     pub(super) fn enqueue(&mut self, client: ClientId, options: u32, call_id: i32, exec: Exec, now: Now) {
         if self.merge_into_equal(&exec, call_id, now) {
             return;
+        }
+        if supersedes_start(&exec) {
+            self.end_follow_up(&exec.resource, now);
         }
         // A monitor would find the resource stopped, and report a failure.
         if exec.action == "stop" {
@@ -161,6 +165,9 @@ impl Executor {
 
     /// Reports an execution's result, and removes the operation unless it recurs.
     pub(super) fn finish(&mut self, number: OpNumber, mut ended: Ended, now: Now) {
+        if self.judge_start(number, &ended, now) {
+            return;
+        }
         let Some(op) = self.ops.get_mut(&number) else { return };
         if op.cancelled && ended.status != ExecStatus::Cancelled {
             ended = Ended { status: ExecStatus::Cancelled, ..ended };
@@ -181,38 +188,51 @@ impl Executor {
                 resource.recurring.retain(|other| *other != number);
             }
         }
+        if !deleted {
+            self.track_relapses(number, &ended, now.instant);
+        }
         self.report_result(number, &ended, deleted, now);
         if again && !deleted {
             let interval = self.ops.get(&number).map(|op| Duration::from(op.exec.interval));
             let until = now.instant + interval.unwrap_or_default();
             self.set_state(number, State::Waiting { until });
-        } else {
-            let timer = self.ops.remove(&number).and_then(|op| op.timer);
-            if let Some(at) = timer {
+            self.update_marks(&resource_id);
+        } else if let Some(op) = self.ops.remove(&number) {
+            if let Some(at) = op.timer {
                 self.timers.remove(&(at, number));
+            }
+            if !deleted {
+                self.follow_up(op, &ended, now);
             }
         }
         self.update_watch(&resource_id, Some(number), now.instant);
     }
 
-    fn report_result(&mut self, number: OpNumber, ended: &Ended, deleted: bool, now: Now) {
+    pub(super) fn report_result(&mut self, number: OpNumber, ended: &Ended, deleted: bool, now: Now) {
         let Some(op) = self.ops.get_mut(&number) else { return };
         let level = if op.exec.action == "monitor" { Level::Debug } else { Level::Info };
         let (exec_ms, queue_ms) = op.spans_ms(now);
         let text = log_text(op, ended, exec_ms, queue_ms);
-        let (client, private) = (op.client, op.is_private());
-        let result = op.ended(ended, deleted, now);
+        let audience = op.audience();
+        let result = op.ended(ended, deleted, now).filter(|_| !op.is_check);
         self.log(level, text);
-        let Some(result) = result else { return };
+        if let Some(result) = result {
+            self.notify_result(audience, result);
+        }
+    }
+
+    /// Sends a result to one client, or to all for `None`.
+    pub(super) fn notify_result(&mut self, audience: Option<ClientId>, result: OpResult) {
         let notify = Notify::Executed(Box::new(result));
-        if private {
-            self.notify_client(client, notify.to_xml());
-        } else {
-            self.notify_all(&notify);
+        match audience {
+            Some(client) => self.notify_client(client, notify.to_xml()),
+            None => self.notify_all(&notify),
         }
     }
 
     pub(super) fn cancel(&mut self, resource: &str, action: &str, interval: Interval, now: Now) -> LegacyRc {
+        // Monitors are cancelled before a stop, and for maintenance.
+        self.end_follow_up(resource, now);
         let Some(known) = self.resources.get(resource) else { return LegacyRc::ENODEV };
         let is_it = |number: &&OpNumber| {
             self.ops.get(number).is_some_and(|op| op.exec.action == action && op.exec.interval == interval)
@@ -268,6 +288,7 @@ impl Executor {
 
     /// Removes a resource, and cancels its queued and recurring operations. A running non-recurring one may finish.
     pub(super) fn forget(&mut self, id: &str, now: Now) {
+        self.end_follow_up(id, now);
         let Some(resource) = self.resources.remove(id) else { return };
         let mut numbers: Vec<OpNumber> = resource.queue.into_iter().chain(resource.recurring).collect();
         numbers.sort();

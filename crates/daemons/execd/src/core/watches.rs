@@ -5,11 +5,11 @@
 //! first event and is renewed after the next monitor, which coalesces bursts. An event only shortens the monitor's
 //! interval; the monitor then queues behind other operations as always (rule T4).
 //!
-//! After a failure, a resource is watched only once it has lasted for an interval. So a crash loop adds to the fail count
-//! no faster than with polling (rule T9).
+//! After a failure, an event advances the monitor only once the resource has lasted for an interval. So a crash loop adds to
+//! the fail count no faster than with polling (rule T9). An earlier event only dates the failure, and marks the resource (rule T18).
 
 use super::operation::{Op, OpNumber, State};
-use super::{Effect, Executor};
+use super::{Effect, Executor, Resource};
 use messages::core::{ClientId, EffectId, Level, Output};
 use messages::execd::{WatchOverride, WatchPolicy};
 use model::status::HAS_FAILED_META;
@@ -77,6 +77,20 @@ pub(super) struct Watches {
     last_fallback: Option<(String, Instant)>,
 }
 
+impl Watches {
+    pub fn has_policy(&self) -> bool {
+        self.policy.is_some()
+    }
+
+    /// Whether a new policy excludes a resource that the current one does not.
+    pub fn is_excluded_by(&self, new: &WatchPolicy, id: &str) -> bool {
+        let allows = |policy: &WatchPolicy| {
+            policy.enabled && policy.overrides.get(WatchPolicy::key(id)) != Some(&WatchOverride::Off)
+        };
+        self.policy.as_ref().is_some_and(|(_, current)| allows(current)) && !allows(new)
+    }
+}
+
 impl Executor {
     pub(super) fn set_watch_policy(&mut self, policy: Option<(ClientId, WatchPolicy)>, now: Instant) {
         self.watches.policy = policy;
@@ -99,11 +113,7 @@ impl Executor {
         let ops = resource.recurring.iter().filter_map(|number| Some((*number, self.ops.get(number)?)));
         // Only one monitor runs, because each that fails adds to the fail count.
         let (number, op) = ops.filter(|(_, op)| is_candidate(op)).min_by_key(|(_, op)| op.exec.interval)?;
-        let has_failed =
-            resource.has_failed || op.exec.parameters.contains_key(&format!("CRM_meta_{HAS_FAILED_META}"));
-        if !op.has_found_active()
-            || has_failed && !op.has_stayed_active() && !flaw::has(Flaw::EventsAfterFailure)
-        {
+        if !op.has_found_active() {
             return None;
         }
         let target = match policy.overrides.get(WatchPolicy::key(id)) {
@@ -178,6 +188,18 @@ impl Executor {
         if now.since(since) >= STABLE_AFTER {
             (watch.recent_events, watch.is_fallback_logged) = (0, false);
         }
+        let resource = self.resources.get(&id);
+        if let WatchEvent::Triggered(triggers::Trigger { text, age }) = &event
+            && let Some(monitor) = self.ops.get_mut(&watch.monitor)
+            && resource.is_some_and(|resource| must_keep_interval(resource, monitor))
+        {
+            (monitor.trigger, monitor.has_unheeded_event) = (Some((now, *age)), true);
+            self.log(
+                Level::Notice,
+                format!("Leaving {id} to its next monitor, since it has failed before: {text}"),
+            );
+            return self.update_marks(&id);
+        }
         match (event, BACKOFF.get(watch.recent_events)) {
             (WatchEvent::Triggered(triggers::Trigger { text: event, age }), Some(delay)) => {
                 if let Some(monitor) = self.ops.get_mut(&watch.monitor) {
@@ -235,9 +257,14 @@ impl Executor {
     }
 }
 
+/// Whether a resource has failed, on whichever node, and has not lasted for an interval of this monitor since (rule T9).
+fn must_keep_interval(resource: &Resource, monitor: &Op) -> bool {
+    let has_failed =
+        resource.has_failed || monitor.exec.parameters.contains_key(&format!("CRM_meta_{HAS_FAILED_META}"));
+    has_failed && !monitor.has_stayed_active() && !flaw::has(Flaw::EventsAfterFailure)
+}
+
 /// Whether an operation is a monitor of an active role that has had a result.
 fn is_candidate(op: &Op) -> bool {
-    let role = op.exec.parameters.get("CRM_meta_role");
-    let expects_stopped = role.is_some_and(|role| role.eq_ignore_ascii_case("Stopped"));
-    op.exec.action == "monitor" && !expects_stopped && !op.cancelled && op.last_rc().is_some()
+    op.is_health_monitor() && !op.cancelled && op.last_rc().is_some()
 }

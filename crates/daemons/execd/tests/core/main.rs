@@ -5,6 +5,7 @@
 mod alerts;
 mod clients;
 mod fencing;
+mod follow_up;
 mod instances;
 mod operations;
 mod stuck;

@@ -84,16 +84,28 @@ fn a_crash_loop_fails_no_more_often_than_polling_would() {
             world.exec("web:1", action, interval_ms, 0);
             world.succeed();
         }
-        world.pass(9_999);
-        assert!(world.runs.is_empty() && world.watches.is_empty());
+        // The start's check.
+        world.pass(2_000);
+        world.succeed();
+        world.pass(1_000);
+        world.trigger();
+        let died_s = world.now.wall.secs;
+        world.pass(6_999);
+        assert!(world.runs.is_empty());
         world.pass(1);
         world.end(OcfCode::NOT_RUNNING, ExecStatus::Done);
+        let failure = world.results().pop().unwrap();
+        assert_eq!(
+            failure.parameters["CRM_meta_systole_triggered_ms"].parse::<i64>().unwrap() / 1000,
+            died_s
+        );
     }
-    // It recovers by itself, and is watched again once it has lasted an interval.
-    for watches in [0, 1] {
+    // It recovers by itself, and events count again once it has lasted an interval.
+    for runs in [0, 1] {
         world.pass(10_000);
         world.succeed();
-        assert_eq!(world.watches.len(), watches);
+        world.trigger();
+        assert_eq!(world.runs.len(), runs);
     }
 }
 
@@ -104,9 +116,10 @@ fn a_resource_that_has_failed_elsewhere_is_polled_for_one_interval() {
     let mut monitor = op("web:1", "monitor", 10_000);
     monitor.parameters.insert("CRM_meta_systole_has_failed".into(), "true".into());
     world.ask_as(ME, Command::new(Request::Exec(monitor)));
-    for watches in [0, 1] {
+    for runs in [0, 1] {
         world.succeed();
-        assert_eq!(world.watches.len(), watches);
+        world.trigger();
+        assert_eq!(world.runs.len(), runs);
         world.pass(10_000);
     }
 }
@@ -118,7 +131,8 @@ fn a_clean_up_makes_the_next_failure_a_first_one() {
     world.end(OcfCode::NOT_RUNNING, ExecStatus::Done);
     world.ask(Request::UnregisterResource { resource: "web:1".into() });
     world.monitor_unit("web:1");
-    assert_eq!(world.watches.len(), 1);
+    world.trigger();
+    assert_eq!(world.runs.len(), 1);
 }
 
 #[test]

@@ -3,6 +3,7 @@
 //! hinder the next recovery. Only [`Verdict::with_stranded`] runs the scheduler.
 
 mod bans;
+mod failing;
 mod kind;
 mod nodes;
 mod postgresql;

@@ -2,6 +2,7 @@
 //! Concerns about resources. The subject of each is a top-level resource.
 
 use super::bans::Bans;
+use super::failing::Failing;
 use super::{Concern, Kind, Primary, RedisPrimary, Subject, postgresql};
 use crate::agent_attributes::published;
 use crate::blocked;
@@ -17,6 +18,7 @@ use scheduler::{Cluster, ResourceId};
 
 pub(super) fn concerns(cluster: &Cluster, health: &Health) -> Vec<Concern> {
     let (bans, withheld, mut found) = (Bans::of(cluster), Withheld::of(cluster), Vec::new());
+    let failing = Failing::of(cluster);
     for &id in &cluster.top {
         let name = &cluster.resource(id).id;
         let database = Database::of(cluster, id).map(|database| (database, Placement::of(cluster, name)));
@@ -26,6 +28,7 @@ pub(super) fn concerns(cluster: &Cluster, health: &Health) -> Vec<Concern> {
             let subject = resource.subject();
             found.extend(resource.modes());
             found.extend(resource.ticket(&withheld).filter(|_| health.of_resource(resource.name).is_none()));
+            found.extend(resource.parts.iter().filter_map(|&part| failing.concern(part, &subject)));
             found.extend(resource.parts.iter().flat_map(|&part| bans.by_failure(part, &subject)));
             found.extend(resource.parts.iter().filter_map(|&part| resource.connectivity(part)));
             found.extend(resource.replication(&bans));

@@ -325,3 +325,27 @@ fn an_agents_write_is_a_cause_only_outside_other_incidents() {
     assert_eq!(incidents(&events), ["standby n1 web:131-134"]);
     assert_eq!(incidents(&format!("{}; {}; {moved}", score(20), score(130))), ["attribute  web:131-134"]);
 }
+
+/// Returns the seconds for which `web` was down, and the number of its outages.
+fn downtime(events: &str) -> (i64, usize) {
+    let lines = journal(&format!("{START}; {events}"));
+    let timeline = Timeline::new(lines.iter().map(|text| Line::parse(text).unwrap()).collect());
+    let it = timeline.resources[0].availability(0..1_000_000, &timeline.incidents);
+    (it.down_ms / 1000, it.outages)
+}
+
+#[test]
+fn a_crash_loop_is_down_from_each_event_however_late_the_monitor_runs() {
+    let crash = |died: i64, found: i64| {
+        format!("{found} op|n1|web|monitor|60000|7|0|0|0|0|{died}000; {} start n1 web", found + 2)
+    };
+    let events = [crash(100, 100), crash(107, 162), crash(169, 224)].join("; ");
+    assert_eq!(downtime(&events), (2 + 57 + 57, 3));
+}
+
+#[test]
+fn a_start_that_fails_after_its_success_has_ended_no_outage() {
+    let events =
+        "101 monitor n1 web 7; 103 start n1 web; 105 op|n1|web|start|0|1|0|0|102|3000; 108 start n2 web";
+    assert_eq!(downtime(events), (8, 1));
+}

@@ -12,7 +12,7 @@ use std::future::Future;
 use std::time::Duration;
 
 /// The time for which a started service is watched for an early exit. systemd often reports a start as soon as the
-/// process exists.
+/// process exists. The executor finds a later exit without making the start wait (rule T17).
 const EARLY_EXIT_WINDOW: Duration = Duration::from_millis(100);
 
 /// Whether a unit's state may be reported (rule T4).
@@ -175,8 +175,10 @@ pub fn verdict(action: &str, name: &str, state: &str, kind: &str) -> Verdict {
         ("monitor" | "status", false) => {
             Verdict { rc: OcfCode::NOT_RUNNING, status: ExecStatus::Done, reason: Some(state.to_owned()) }
         }
-        // A oneshot service is inactive after it has succeeded.
-        _ if state == "inactive" && kind == "oneshot" => ok(),
+        // A oneshot service is inactive after it has succeeded. The reason keeps the executor from checking it (rule T17).
+        _ if state == "inactive" && kind == "oneshot" => {
+            Verdict { reason: Some(format!("systemd unit {name} has run to its end")), ..ok() }
+        }
         _ => failed(format!("systemd unit {name} is {state} after its {action}")),
     }
 }

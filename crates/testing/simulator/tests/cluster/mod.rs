@@ -4,6 +4,7 @@
 mod broken_premises;
 mod changes;
 mod clean_stops;
+mod crash_loops;
 mod failover;
 mod faults;
 mod leftovers;

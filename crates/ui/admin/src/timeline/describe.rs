@@ -229,7 +229,7 @@ pub fn detection(detection: Detection) -> (&'static str, String) {
             ("membership", format!("by Corosync, after its timeouts of {}", span(after_ms)))
         }
         Detection::Event { after_ms } => {
-            ("event", format!("by a monitor that an event triggered, after {}", span(after_ms)))
+            ("event", format!("by an event, which a monitor confirmed after {}", span(after_ms)))
         }
         Detection::Polling { interval_ms } => (
             "polling",

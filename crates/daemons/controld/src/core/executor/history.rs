@@ -8,7 +8,7 @@ use super::adopted::Adopted;
 use super::digests;
 use crate::core::NodeId;
 use messages::execd::{Agent, OpResult, ParameterLists, Parameters};
-use model::status::{CANCELLED, ENDING, may_run_after, shows_active};
+use model::status::{CANCELLED, ENDING, FAILING, FAILING_PARAMETER, may_run_after, shows_active};
 use model::{ExecStatus, FeatureSet, OcfCode, OpKey, TransitionKey};
 use node_state::OpRecord;
 use std::collections::BTreeMap;
@@ -119,6 +119,13 @@ impl ResourceHistory {
     /// Whether the resource may be active.
     pub fn is_active(&self) -> bool {
         self.last.as_ref().is_some_and(|last| may_run_after(&last.action, last.interval, last.rc))
+    }
+
+    /// Whether a monitor's result is its previous one again, with a new mark (rule T18).
+    pub fn is_repetition(&self, result: &OpResult) -> bool {
+        let outcome = |it: &OpResult| (it.call_id, it.rc, it.status);
+        result.parameters.contains_key(FAILING_PARAMETER)
+            && self.recurring.iter().any(|known| outcome(known) == outcome(result))
     }
 
     /// Whether the last failure is of this operation.
@@ -357,6 +364,7 @@ fn fill(
     }
     // The time of the event that has triggered a failed monitor, for `systole history`.
     entry.set_attr_opt("systole-triggered-ms", result.parameters.get("CRM_meta_systole_triggered_ms"));
+    entry.set_attr_opt(FAILING, result.parameters.get(FAILING_PARAMETER));
     if !result.parameters.is_empty() {
         digests::write(entry, result, version);
     }

@@ -230,8 +230,10 @@ impl Operations<'_> {
         if let Some(place) = place.filter(|_| over) {
             self.executor.ops.remove(place);
         }
-        self.log_result(&result, over && known.is_some());
-        self.alerter().operation(&result);
+        if !self.executor.history.get(&result.resource).is_some_and(|it| it.is_repetition(&result)) {
+            self.log_result(&result, over && known.is_some());
+            self.alerter().operation(&result);
+        }
         if ends_deletion {
             // During a shutdown the deletion writes the last result back, which has to be this one (rule L2).
             if let Some(op) = &known {

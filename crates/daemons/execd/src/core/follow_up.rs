@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Fails the start of a systemd unit that dies right afterwards, without making a healthy start wait (rule T17).
+//!
+//! systemd calls most services started as soon as their process exists. Pacemaker up to 2.1.9 and 3.0.0 withholds the start's
+//! result until a monitor has confirmed it, up to 2 s later (`action_complete` in its `daemons/execd/execd_commands.c`). We report
+//! the success at once, run the same check, and report a second result if the unit is down by then.
+
+use super::Executor;
+use super::operation::{Ended, Op, OpNumber};
+use messages::core::{ClientId, Level};
+use messages::execd::Exec;
+use model::{ExecStatus, Instant, Interval, Now, OcfCode};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// The time from a start's success to its check: the longest that Pacemaker waits.
+const CHECK_DELAY: Duration = Duration::from_secs(2);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Check {
+    Due(Instant),
+    /// A monitor that no client knows of is queued or running.
+    Begun(OpNumber),
+}
+
+#[derive(Debug)]
+struct FollowUp {
+    start: Op,
+    check: Check,
+}
+
+/// The starts that can still fail, by resource ID.
+#[derive(Debug, Default)]
+pub(super) struct FollowUps(BTreeMap<String, FollowUp>);
+
+impl FollowUps {
+    pub fn next_timeout(&self) -> Option<Instant> {
+        self.0.values().filter_map(FollowUp::due).min()
+    }
+
+    /// Returns the resources that a client (`None`: any) has just started.
+    pub fn resources(&self, client: Option<ClientId>) -> Vec<String> {
+        let own = self.0.iter().filter(|(_, it)| client.is_none_or(|client| it.start.client == client));
+        own.map(|(id, _)| id.clone()).collect()
+    }
+}
+
+impl FollowUp {
+    fn due(&self) -> Option<Instant> {
+        match self.check {
+            Check::Due(at) => Some(at),
+            Check::Begun(_) => None,
+        }
+    }
+}
+
+impl Executor {
+    /// Schedules the check of an operation that has ended, if it has started a unit.
+    pub(super) fn follow_up(&mut self, op: Op, ended: &Ended, now: Now) {
+        let Some(resource) = self.resources.get(&op.exec.resource) else { return };
+        let is_class = |class: &str| resource.agent.class.eq_ignore_ascii_case(class);
+        // A `service` that is an init script has a process, and is as reliable as under Pacemaker.
+        let is_unit = is_class("systemd") || is_class("service") && ended.pid.is_none();
+        // A success has a reason only if the unit is meant to exit.
+        let is_running = op.exec.action == "start" && ended.is_ok() && ended.reason.is_none();
+        // A DC cannot tell from the second result that it is to be ignored, and would count it.
+        let is_ignored =
+            op.exec.parameters.get("CRM_meta_on_fail").is_some_and(|it| it.eq_ignore_ascii_case("ignore"));
+        let mut queued = resource.queue.iter().filter_map(|number| self.ops.get(number));
+        if is_unit && is_running && !is_ignored && !queued.any(|next| supersedes_start(&next.exec)) {
+            let follow_up = FollowUp { start: op, check: Check::Due(now.instant + CHECK_DELAY) };
+            self.follow_ups.0.insert(follow_up.start.exec.resource.clone(), follow_up);
+        }
+    }
+
+    /// Lets a start's success stand, whatever becomes of the unit. Returns the start, if it could still have failed.
+    pub(super) fn end_follow_up(&mut self, id: &str, now: Now) -> Option<Op> {
+        let FollowUp { start, check } = self.follow_ups.0.remove(id)?;
+        if let Check::Begun(number) = check {
+            self.cancel_op(number, now);
+        }
+        Some(start)
+    }
+
+    /// Queues the checks that are due. They go first, because a monitor with a start delay blocks the queue.
+    pub(super) fn begin_checks(&mut self, now: Now) {
+        for (id, follow_up) in &mut self.follow_ups.0 {
+            let is_due = follow_up.due().is_some_and(|at| at <= now.instant);
+            let Some(resource) = self.resources.get_mut(id).filter(|_| is_due) else { continue };
+            self.last_op += 1;
+            let number = OpNumber(self.last_op);
+            self.ops.insert(number, follow_up.start.check(now));
+            resource.queue.push_front(number);
+            self.queued.insert(id.clone());
+            follow_up.check = Check::Begun(number);
+        }
+    }
+
+    /// Takes a monitor's result as the verdict on a start that is being followed up. Returns whether the start has failed, which
+    /// also ends that monitor.
+    pub(super) fn judge_start(&mut self, number: OpNumber, ended: &Ended, now: Now) -> bool {
+        let Some(op) = self.ops.get(&number).filter(|op| op.is_check || op.is_health_monitor()) else {
+            return false;
+        };
+        let id = op.exec.resource.clone();
+        let Some(follow_up) = self.follow_ups.0.get(&id) else { return false };
+        // An error, such as a timeout of D-Bus, does not show that the unit is down.
+        let is_down = !op.cancelled && ended.status == ExecStatus::Done && ended.rc == OcfCode::NOT_RUNNING;
+        let start = if follow_up.check == Check::Begun(number) {
+            self.follow_ups.0.remove(&id).map(|it| it.start)
+        } else if is_down && op.recurs() {
+            self.end_follow_up(&id, now)
+        } else {
+            None
+        };
+        let Some(start) = start.filter(|_| is_down) else { return false };
+        self.withdraw_monitors(&id, number, now);
+        self.fail_start(start, ended, now);
+        true
+    }
+
+    /// Ends the monitors, whose failure would be counted too, and be handled by their own `on-fail`. A transition waits for the
+    /// first result of each, so one that has had none repeats what the start has found.
+    fn withdraw_monitors(&mut self, id: &str, finished: OpNumber, now: Now) {
+        let monitors = self.resources.get(id).map(|resource| resource.recurring.clone()).unwrap_or_default();
+        for number in monitors {
+            if self.ops.get(&number).is_some_and(|op| !op.cancelled && !op.has_reported()) {
+                self.report_result(number, &Ended::new(OcfCode::OK, ExecStatus::Done, None), false, now);
+            }
+            if number != finished {
+                self.cancel_op(number, now);
+            }
+        }
+        self.finish(finished, Ended::cancelled(None), now);
+    }
+
+    fn fail_start(&mut self, mut start: Op, found: &Ended, now: Now) {
+        let id = start.exec.resource.clone();
+        let state = found.reason.as_deref().map(|state| format!(": {state}")).unwrap_or_default();
+        let reason = format!("The unit has ended right after its start{state}");
+        self.log(Level::Notice, format!("The start of {id} has failed after all. {reason}"));
+        self.count_failure(&id, Interval::default(), now.instant);
+        // Every DC drops a second result with the key of a confirmed action. Without a key, it is an event from outside the
+        // transition, as from `crm_resource --fail`. The new call ID sorts it after the monitors.
+        let exec = Exec { user_data: None, ..start.exec.clone() };
+        start.take_over(exec, self.next_call());
+        let failure = Ended::new(OcfCode::UNKNOWN_ERROR, ExecStatus::Done, Some(reason));
+        if let Some(result) = start.ended(&failure, false, now) {
+            self.notify_result(start.audience(), result);
+        }
+    }
+
+    pub(super) fn check_follow_ups(&self) -> Result<(), String> {
+        for (id, follow_up) in &self.follow_ups.0 {
+            if !self.resources.contains_key(id) {
+                return Err(format!("the start of {id} is followed up, but it is not registered"));
+            }
+            if matches!(follow_up.check, Check::Begun(number) if !self.ops.contains_key(&number)) {
+                return Err(format!("the start of {id} waits for a check that has ended"));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Whether an operation changes the resource's state, so that nothing found later says anything about the last start.
+pub(super) fn supersedes_start(exec: &Exec) -> bool {
+    !matches!(exec.action.as_str(), "monitor" | "status" | "notify" | "meta-data")
+}
