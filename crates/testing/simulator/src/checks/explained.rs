@@ -233,8 +233,9 @@ impl Causes {
             | Fault::LoseSbdDisk(node)
             | Fault::KillServants(node)
             | Fault::Fence(_, node) => _ = open.failed.insert(node.clone()),
-            // A stop can time out on any node.
-            Fault::Slow(..) | Fault::Unkillable(..) | Fault::LoseRings(_) => open.anything = true,
+            // Only a timeout is a cause; see `run::timeouts`.
+            Fault::Slow(..) | Fault::Unkillable(..) => return,
+            Fault::LoseRings(_) => open.anything = true,
             // These break a premise.
             Fault::FalseSwitch(_)
             | Fault::FalseStop(_)

@@ -339,8 +339,6 @@ impl Run {
             Fault::Refresh | Fault::CleanUp(..) if self.operator.ignores_monitors() => {
                 self.causes.add(self.clock(), &Fault::Moody(String::new()));
             }
-            // See `note_timeouts`.
-            Fault::Slow(..) | Fault::Unkillable(..) => {}
             _ => self.causes.add(self.clock(), fault),
         }
         let witnesses = self.witnesses();
