@@ -15,6 +15,13 @@ pub struct Foreign {
     pub has_lineage: bool,
 }
 
+/// The part of a resource's definition that is changed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Edit {
+    Agent,
+    Parameter,
+}
+
 /// A fault, repair or administrator command. Has no effect if inapplicable, such as a crash of a dead node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fault {
@@ -112,6 +119,8 @@ pub enum Fault {
     Mend,
     /// A client on this node changes the configuration.
     Change(String),
+    /// A resource's definition is changed.
+    Edit(String, Edit),
     /// A resource is moved to a node, or banned from it.
     Place(String, String, bool),
     /// A resource's moves and bans are cleared.
@@ -193,6 +202,7 @@ impl Fault {
             self,
             AddFabric
                 | Clear(_)
+                | Fault::Edit(..)
                 | LongStart(..)
                 | Maintenance(_)
                 | Moody(_)
@@ -265,6 +275,8 @@ impl fmt::Display for Fault {
             Fault::Calendar(node, seconds) => write!(f, "calendar {node} {seconds}"),
             Fault::Mend => write!(f, "mend"),
             Fault::Change(node) => write!(f, "change {node}"),
+            Fault::Edit(resource, Edit::Agent) => write!(f, "edit {resource} agent"),
+            Fault::Edit(resource, Edit::Parameter) => write!(f, "edit {resource} parameter"),
             Fault::Place(resource, node, true) => write!(f, "move {resource} {node}"),
             Fault::Place(resource, node, false) => write!(f, "ban {resource} {node}"),
             Fault::Clear(resource) => write!(f, "clear {resource}"),
@@ -364,6 +376,8 @@ impl FromStr for Fault {
             ["calendar", node, seconds] => Fault::Calendar(own(node), number(seconds)?),
             ["mend"] => Fault::Mend,
             ["change", node] => Fault::Change(own(node)),
+            ["edit", resource, "agent"] => Fault::Edit(own(resource), Edit::Agent),
+            ["edit", resource, "parameter"] => Fault::Edit(own(resource), Edit::Parameter),
             ["move", resource, node] => Fault::Place(own(resource), own(node), true),
             ["ban", resource, node] => Fault::Place(own(resource), own(node), false),
             ["clear", resource] => Fault::Clear(own(resource)),

@@ -59,6 +59,8 @@ fn search_for(flaw: Flaw) -> Option<&'static str> {
             "--operations --nodes 3"
         }
         FencingGivesUp
+        | StopFollowsEdit
+        | ProbeFollowsEdit
         | NoPauses
         | NeverParks
         | ParksNeededNode

@@ -3,6 +3,7 @@
 
 use crate::World;
 use crate::checks::{Change, NodeReport};
+use crate::fault::Edit;
 use crate::machines::{Disk, Machines};
 use crate::topology::REMOTE;
 use crate::workload::REMOTE_ATTRIBUTE;
@@ -188,6 +189,22 @@ impl Operator {
     /// Whether the status may rightly show a resource that has failed as active.
     pub fn ignores_monitors(&self) -> bool {
         !self.unheeded.is_empty()
+    }
+
+    /// Gives a resource an agent, or a parameter's value, that it has not had before.
+    pub fn edit(&mut self, world: &mut World, by: &str, resource: &str, edit: Edit) {
+        self.asked += 1;
+        let primitive = Element::new("primitive").with_attr("id", resource);
+        let primitive = match edit {
+            Edit::Agent => primitive.with_attr("type", format!("agent{}", self.asked)),
+            Edit::Parameter => {
+                let entry = pair(&format!("{resource}-version"), "version", &self.asked.to_string());
+                let set = Element::new("instance_attributes").with_attr("id", format!("{resource}-edited"));
+                primitive.with_child(set.with_child(entry))
+            }
+        };
+        let command = Command::new("cib_modify", 1, option::SYNC | option::XPATH);
+        command_to(world, by, &command.section(&format!("//primitive[@id='{resource}']")).data(primitive));
     }
 
     /// Gives a resource five minutes to start.

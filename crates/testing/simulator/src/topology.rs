@@ -60,9 +60,11 @@ pub enum Feature {
     Constraints,
     /// With `Watchdog`: `fencing-watchdog-lease` is on.
     Lease,
+    /// Agents and parameters are edited.
+    Edits,
 }
 
-const NAMES: [(Feature, &str); 21] = [
+const NAMES: [(Feature, &str); 22] = [
     (Feature::TwoNode, "two-node"),
     (Feature::QuorumDevice, "qdevice"),
     (Feature::NodeList, "node-list"),
@@ -84,6 +86,7 @@ const NAMES: [(Feature, &str); 21] = [
     (Feature::Life, "life"),
     (Feature::Constraints, "constraints"),
     (Feature::Lease, "lease"),
+    (Feature::Edits, "edits"),
 ];
 
 /// The port of a bundle's replicas. A remote node that hosts one uses the default port itself.

@@ -35,7 +35,13 @@ const SEES_IN: [(&str, Flaw, u64, &str); 7] = [
 ];
 
 /// The same for checks that only a scenario reaches.
-const SEES_WITH: [(&str, Flaw, &str); 4] = [
+const SEES_WITH: [(&str, Flaw, &str); 6] = [
+    ("active twice", Flaw::StopFollowsEdit, include_str!("../scenarios/agent-is-edited.scenario")),
+    (
+        "active twice",
+        Flaw::ProbeFollowsEdit,
+        include_str!("../scenarios/edited-and-refreshed-in-maintenance.scenario"),
+    ),
     ("no storm", Flaw::NoPauses, include_str!("../scenarios/every-start-fails-at-once.scenario")),
     ("fencing is retried", Flaw::FencingGivesUp, include_str!("../scenarios/switch-returns-late.scenario")),
     ("no reboot loop", Flaw::NeverParks, include_str!("../scenarios/probe-fails-at-every-boot.scenario")),

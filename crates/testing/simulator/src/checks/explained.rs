@@ -183,6 +183,7 @@ impl Causes {
                 open.departed.insert(node.clone());
             }
             Fault::Place(..)
+            | Fault::Edit(..)
             | Fault::AddFabric
             | Fault::Fail(_)
             | Fault::Flap(..)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Checks that no resource is active on more nodes than allowed, which could corrupt data.
+//! Checks that no resource is active on more nodes than allowed, or twice on one, which could corrupt data.
 
 use super::{Check, Evidence, Kind, allowance};
 use crate::machines::What;
@@ -25,7 +25,11 @@ impl Check for Twice {
             match &fact.what {
                 What::Started(resource) => {
                     let nodes = running.entry(resource).or_default();
-                    if nodes.insert(node) && nodes.len() > allowance(evidence.allowed, resource).copies {
+                    if !nodes.insert(node) {
+                        wrong.push(format!(
+                            "{resource} runs on {node} beside its old instance, after {at:.3?}"
+                        ));
+                    } else if nodes.len() > allowance(evidence.allowed, resource).copies {
                         wrong.push(format!("{resource} runs on {nodes:?} at once, after {at:.3?}"));
                     }
                 }

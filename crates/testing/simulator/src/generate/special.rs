@@ -2,7 +2,7 @@
 //! The faults and repairs of each feature of a topology.
 
 use super::Kind;
-use crate::fault::Fault;
+use crate::fault::{Edit, Fault};
 use crate::topology::{Feature, REMOTE, Topology};
 use crate::workload::MIGRATABLE;
 use messages::core::Service;
@@ -45,6 +45,11 @@ const FAULTS: &[(&[Feature], usize, Kind)] = &[
     (&[Feature::Remote], 1, |_, node| Some(Fault::Fence(node, remote()))),
     (&[Feature::Remote], 3, |_, _| Some(Fault::RestartRemote)),
     (&[Feature::Remote], 2, |_, _| Some(Fault::SetAttribute)),
+    (&[Feature::Edits], 6, |plan, _| Some(Fault::Edit(plan.resource(), Edit::Agent))),
+    (&[Feature::Edits], 6, |plan, _| Some(Fault::Edit(plan.resource(), Edit::Parameter))),
+    (&[Feature::Edits], 3, |_, _| Some(Fault::Refresh)),
+    (&[Feature::Edits], 2, |_, _| Some(Fault::Maintenance(true))),
+    (&[Feature::Edits], 2, |_, node| Some(Fault::Kill(Service::Execd, node, Duration::from_secs(1)))),
     (&[Feature::Services], 2, |_, _| Some(Fault::Refresh)),
     (&[Feature::Services], 2, |plan, node| plan.migration(node)),
     (&[Feature::Services], 1, |plan, node| Some(Fault::SlowBoot(node, plan.seconds(600)))),

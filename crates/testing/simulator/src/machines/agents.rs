@@ -67,6 +67,9 @@ impl Machines {
     }
 
     fn run_agent(&mut self, now: Now, node: &str, run: &Run) -> Vec<(Duration, AnyEvent)> {
+        if let Some(rc) = self.result_beside(now.instant, node, run) {
+            return vec![(AGENT, exited(results::verdict(&self.finder, run, Did::This(rc))))];
+        }
         if let Some((takes, did)) = self.await_job(now.instant, node, run) {
             return vec![(takes, exited(results::verdict(&self.finder, run, did)))];
         }
@@ -220,6 +223,7 @@ impl Machines {
     }
 
     pub(super) fn stopped(&mut self, at: Instant, node: &str, resource: String) {
+        self.definitions.remove(&(node.to_owned(), resource.clone()));
         let ran = self.running.get_mut(&resource).is_some_and(|nodes| nodes.remove(node).is_some());
         self.container_ended(node, &resource);
         self.fact(at, node, if ran { What::Stopped(resource) } else { What::Absent(resource) });

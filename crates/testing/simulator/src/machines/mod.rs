@@ -7,6 +7,7 @@
 
 mod agents;
 mod changes;
+mod definitions;
 mod disks;
 mod guests;
 mod power;
@@ -209,6 +210,8 @@ pub struct Machines {
     pub without_sbd_disk: BTreeSet<String>,
     /// Active roles, by resource and node.
     running: BTreeMap<String, BTreeMap<String, Role>>,
+    /// What the services were started with, by node and resource.
+    definitions: BTreeMap<(String, String), Vec<definitions::Definition>>,
     now: Instant,
     due: BTreeMap<(Instant, u64), Due>,
     sequence: u64,
@@ -487,6 +490,7 @@ impl Machines {
         self.attributes.retain(|(on, _), _| on != node);
         self.busy_until.remove(node);
         self.kept_instances.remove(node);
+        self.definitions.retain(|(on, _), _| on != node);
         self.switch_failed.remove(node);
         self.agents.retain(|_, (_, here, _)| here != node);
         self.fact(at, node, What::Dead);

@@ -404,6 +404,9 @@ impl Run {
                 desk.for_each(|node| self.operator.ignore_monitor(world, node, &resource, true));
                 world.physics.moody.insert(resource);
             }
+            Fault::Edit(resource, edit) => {
+                desk.for_each(|node| self.operator.edit(world, node, &resource, edit))
+            }
             Fault::Fail(resource) => world.physics.fail(&resource, None),
             Fault::Flap(resource, away) => world.physics.fail(&resource, Some(away)),
             Fault::NoStart(resource, node) => {

@@ -60,6 +60,7 @@ fn words(fault: &str) -> String {
         ["not-started", resource] => format!("the agent falsely reports that {resource} has started"),
         ["flap", resource, away] => format!("{resource} crashes, and restarts by itself after {away} s"),
         ["old-disk", node] => format!("{node} gets back the disk it had at the beginning"),
+        ["edit", resource, part] => format!("{resource} gets another {part}"),
         ["move", resource, node] => format!("{resource} is moved to {node}"),
         ["ban", resource, node] => format!("{resource} is banned from {node}"),
         ["clear", resource] => format!("{resource} may run anywhere again"),
