@@ -43,7 +43,9 @@ pub(crate) fn kernel_cell(stack: &Stack) -> Cell<'_> {
 fn end_fencer(cluster: &Cluster, script: &str) -> Result<String> {
     cluster.without_bmc(|| {
         cluster.testbed.ask(&Request::Crash(VICTIM.to_owned()))?;
-        let runs_agent = |node: &&str| cluster.run(node, "ls /run/systole-fence-agents | grep .").is_ok();
+        // The ledger may still have the entry of an earlier cell.
+        let new_entry = format!("find /run/systole-fence-agents -type f -newer /lab/dead-{VICTIM} | grep .");
+        let runs_agent = |node: &&str| cluster.run(node, &new_entry).is_ok();
         let delegate =
             eventually(|| SURVIVORS.into_iter().find(runs_agent).context("no node runs a fence agent"))?;
         cluster.run(delegate, &format!("date +%s > /run/since; {script}"))?;

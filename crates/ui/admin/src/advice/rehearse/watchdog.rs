@@ -19,6 +19,8 @@ const PROGRAM: &str = "systole-rehearse";
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The silence after which the CIB is asked whether the node is lost.
 const SILENCE: Duration = Duration::from_millis(500);
+/// The time in which reports resume if only the node's attribute manager has died.
+const RESPAWN_TIME: Duration = Duration::from_secs(15);
 /// The time for the request to reach the node's SBD.
 const REQUEST_TIME: Duration = Duration::from_secs(15);
 
@@ -60,7 +62,8 @@ fn follow(node: &str, earlier: Option<WatchdogTest>) -> Result<Outcome, Failure>
     let (mut last, mut heard_at) = (None, Instant::now());
     loop {
         std::thread::sleep(POLL_INTERVAL);
-        let news = progress(node)?.filter(|report| Some(*report) != last.or(earlier));
+        let current = progress(node)?;
+        let news = current.filter(|report| Some(*report) != last.or(earlier));
         if news.is_some() {
             (last, heard_at) = (news, Instant::now());
         }
@@ -69,6 +72,8 @@ fn follow(node: &str, earlier: Option<WatchdogTest>) -> Result<Outcome, Failure>
             None if silence > REQUEST_TIME => return Ok(Outcome::NotBegun),
             Some(test) if test.is_given_up() => return Ok(Outcome::NotFired),
             Some(test) if silence > SILENCE && !is_member(node)? => return Ok(Outcome::Fired(test)),
+            // A machine can be back before Corosync has missed it. Its attributes are erased then, and its reports do not resume.
+            Some(test) if current.is_none() && silence > RESPAWN_TIME => return Ok(Outcome::Fired(test)),
             Some(_) if silence > 2 * NOTICED => return Ok(Outcome::Interrupted),
             _ => {}
         }
