@@ -164,7 +164,7 @@ enum Action {
     Drill(Suite),
     /// Interrupt starts that systemd or podman may still complete; no service may run twice
     LateStarts(Suite),
-    /// Take the serving node away together with its BMC, in clusters with leases; no healthy node may be reset
+    /// Time a watchdog, and end fencers whose agents wait for a dead BMC
     Power(Suite),
     /// Run two clusters with booth and an arbitrator; the service must never be active at both
     Sites(Suite),
