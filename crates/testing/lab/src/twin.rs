@@ -105,6 +105,7 @@ impl Round {
             lines.extend(
                 taken.improvement.map(|improvement| format!("# documented: {}\n", improvement.row())),
             );
+            lines.extend(taken.has_raced.then(|| "# the new agent has started on another node\n".to_owned()));
             lines.extend(taken.is_restless.then(|| "# Pacemaker does not settle\n".to_owned()));
             lines
                 .extend(taken.differences.iter().flat_map(|it| it.lines()).map(|line| format!("# {line}\n")));
@@ -144,11 +145,12 @@ fn run_seed(runner: &Runner, slot: &mut Slot, options: &Options) -> Result<Strin
 fn summary(all: &[Taken]) -> String {
     let count = |counts: fn(&Taken) -> bool| all.iter().filter(|taken| counts(taken)).count();
     format!(
-        "{} edits, {} calls, {} plans, {} documented, {} restless",
+        "{} edits, {} calls, {} plans, {} documented, {} raced, {} restless",
         all.len(),
         all.iter().map(|taken| taken.calls).sum::<usize>(),
         count(|taken| taken.has_plan),
         count(|taken| taken.improvement.is_some()),
+        count(|taken| taken.has_raced),
         count(|taken| taken.is_restless),
     )
 }

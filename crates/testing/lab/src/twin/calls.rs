@@ -29,6 +29,8 @@ impl Call {
             environment.lines().filter_map(|line| line.strip_prefix("export OCF_RESKEY_")?.split_once('='));
         // The daemons' notes to each other, which docs/internals/protocol.md lists.
         let variables = variables.filter(|(name, _)| !name.starts_with("CRM_meta_systole_"));
+        // An anonymous instance's number depends on the order of results, and that of another is in its name.
+        let variables = variables.filter(|(name, _)| *name != "CRM_meta_clone");
         // `crm_resource --force-start` and the like have passed more meta-attributes since Pacemaker 3.0.0.
         let is_by_hand = !environment.contains("CRM_meta_on_node=");
         let variables = variables.filter(|(name, _)| !(is_by_hand && model::is_meta(name)));
@@ -72,12 +74,16 @@ pub type Sequences<'a> = BTreeMap<(&'a str, &'a str), Vec<&'a Call>>;
 /// Sorts calls by service and node. How often a cluster probes or retries depends on when it learns of a result. So a repeated call
 /// or failed attempt counts once, and neither a probe after a stop nor a promotion after a reload counts.
 pub fn sequences(calls: &[Call]) -> Sequences<'_> {
-    let mut all = Sequences::new();
+    let (mut all, mut has_stopped) = (Sequences::new(), false);
     for call in calls {
         let sequence = all.entry((&call.service, &call.node)).or_default();
         sequence.push(call);
+        has_stopped |= call.action == "stop";
         match sequence[..] {
             [.., stop, probe] if stop.action == "stop" && probe.finds_nothing() => drop(sequence.pop()),
+            [.., probe, next] if has_stopped && probe.finds_nothing() && next.action == "start" => {
+                drop(sequence.remove(sequence.len() - 2))
+            }
             [.., reload, next] if reload.is_reload() && next.action == "promote" => drop(sequence.pop()),
             [.., a, b] if a == b => sequence.truncate(sequence.len() - 1),
             [.., a, b, c, d] if (a, b) == (c, d) && (a.code != "0" || b.code != "0") => {
@@ -87,6 +93,16 @@ pub fn sequences(calls: &[Call]) -> Sequences<'_> {
         }
     }
     all
+}
+
+/// Returns the calls without their nodes, except for the stops, and without the probes that find nothing.
+pub fn anywhere(calls: &[Call]) -> Vec<Call> {
+    let mut calls = Vec::from_iter(calls.iter().filter(|call| !call.finds_nothing()).cloned());
+    for call in calls.iter_mut().filter(|call| call.action != "stop") {
+        call.node.clear();
+        call.parameters.retain(|name, _| !name.starts_with("CRM_meta_on_node"));
+    }
+    calls
 }
 
 #[cfg(test)]

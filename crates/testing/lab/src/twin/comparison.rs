@@ -110,6 +110,18 @@ pub fn with_plan(mut planned: Vec<Step>, calls: &[Call], configurations: [&Eleme
     })
 }
 
+/// Whether a resource gets another agent. Its history is then deleted after the stop, and that aborts the transition. If the abort
+/// overtakes the start, the resource is placed anew, without stickiness. That race exists under both stacks.
+pub fn changes_an_agent(old: &Element, new: &Element) -> bool {
+    let agent = |configuration: &Element, primitive: &Element| {
+        ["class", "provider", "type"]
+            .map(|name| definition_of(configuration, primitive).attr(name).map(str::to_owned))
+    };
+    primitives(old).any(|before| {
+        primitives(new).any(|after| after.id() == before.id() && agent(old, before) != agent(new, after))
+    })
+}
+
 /// Whether a step may succeed without a call: systemd does not stop a stopped unit, and a missing agent counts as stopped.
 fn may_be_silent(step: &Step, configurations: [&Element; 2]) -> bool {
     configurations.into_iter().any(|configuration| {

@@ -3,7 +3,7 @@
 
 use anyhow::{Result, anyhow};
 use cib::schema::{self, SchemaVersion};
-use xml::Element;
+use xml::{Element, Limits, TextPolicy};
 
 pub struct Grammar {
     version: SchemaVersion,
@@ -20,7 +20,7 @@ pub struct Kind<'a> {
 impl Grammar {
     pub fn new(version: SchemaVersion) -> Result<Grammar> {
         let text = schema::rng_file(version).map_err(|problem| anyhow!("{version}: {problem:?}"))?;
-        Ok(Grammar { version, rng: xml::parse(&text)? })
+        Ok(Grammar { version, rng: xml::parse_with(&text, TextPolicy::Keep, Limits::default())? })
     }
 
     /// Returns the kind that a `<ref>` names.

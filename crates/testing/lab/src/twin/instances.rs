@@ -10,15 +10,25 @@ use xml::Element;
 /// A difference that docs/pacemaker.md has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Improvement {
-    /// Systole makes the same calls, but with the parameters that the instance runs with.
+    /// A call has the parameters that the instance runs with.
     OldParameters,
     /// The same for the stop after a failed start.
     FailedParameters,
-    /// Pacemaker misses an instance that Systole finds, so that all which follows may differ.
+    /// A probe also looks for the instance that runs, which is then stopped before another starts.
     OldInstance,
 }
 
 impl Improvement {
+    /// Classifies a call of Pacemaker's that does not have the definition of its instance's `start`.
+    fn over(call: &Call, start: &Call) -> Improvement {
+        match &*call.action {
+            _ if start.code != "0" => Improvement::FailedParameters,
+            "monitor" if call.parameters.contains_key("CRM_meta_interval") => Improvement::OldParameters,
+            "demote" | "notify" => Improvement::OldParameters,
+            _ => Improvement::OldInstance,
+        }
+    }
+
     /// The first column of its row.
     pub const fn row(self) -> &'static str {
         match self {
@@ -103,24 +113,23 @@ pub fn corrected(ours: &[Addressed], theirs: &[Addressed]) -> (Vec<Call>, Option
         if is_made(&theirs.call) || !is_made(&call) {
             return theirs.call.clone();
         }
-        improvement =
-            Some(if start.code == "0" { Improvement::OldParameters } else { Improvement::FailedParameters });
+        improvement = Some(Improvement::over(&call, start));
         call
     };
     (theirs.iter().map(correct).collect(), improvement)
 }
 
-/// Whether Pacemaker has missed an instance in a call that Systole has made otherwise, or has repeated for the instance.
-pub fn only_we_find_an_instance(ours: &[Addressed], theirs: &[Addressed]) -> bool {
-    theirs.iter().any(|theirs| {
-        let Some((place, _)) = theirs.missed() else { return false };
+/// Returns the improvement if Pacemaker has missed an instance in a call that Systole has made for it. All that follows may differ then.
+pub fn found_only_by_us(ours: &[Addressed], theirs: &[Addressed]) -> Option<Improvement> {
+    theirs.iter().find_map(|theirs| {
+        let (place, start) = theirs.missed()?;
         let is_better = |ours: &Addressed| {
             let is_closer = ours.missed().is_none() || theirs.found().is_none();
             ours.found() == Some(place)
                 && is_closer
                 && (ours.call.action == theirs.call.action || theirs.call.action == "start")
         };
-        ours.iter().any(is_better)
+        ours.iter().any(is_better).then(|| Improvement::over(&theirs.call, start))
     })
 }
 
@@ -153,9 +162,9 @@ mod tests {
         let [old, new] =
             ["a ocf:twin:plain stop 0 place=1 colour=1", "a ocf:other:plain stop 0 place=1 colour=1"]
                 .map(after_start);
-        assert!(only_we_find_an_instance(&old, &new));
-        assert!(!only_we_find_an_instance(&new, &old));
-        assert!(!only_we_find_an_instance(&new, &new));
+        assert_eq!(found_only_by_us(&old, &new), Some(Improvement::OldInstance));
+        assert_eq!(found_only_by_us(&new, &old), None);
+        assert_eq!(found_only_by_us(&new, &new), None);
     }
 
     #[test]

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The two clusters, which take each step at the same time.
 
+use super::calls::{Call, anywhere};
 use super::cluster::{Cluster, Effect, first_configuration};
 use super::comparison;
 use super::instances::{self, Improvement, Instances};
 use crate::paths::LabPaths;
-use crate::plan;
+use crate::plan::{self, Step};
 use crate::stack::Stack;
 use anyhow::{Context, Result, anyhow, ensure};
 use std::time::Duration;
+use xml::Element;
 
 /// How long both clusters must be idle after a step.
 #[derive(Clone, Copy)]
@@ -33,6 +35,10 @@ impl Pace {
 pub struct Taken {
     pub differences: Vec<String>,
     pub improvement: Option<Improvement>,
+    /// The improvement has had further effects, so the calls were not compared.
+    pub has_diverged: bool,
+    /// A resource with a new agent has started on different nodes.
+    pub has_raced: bool,
     /// Pacemaker has not settled, so its calls were not compared.
     pub is_restless: bool,
     /// The number of Systole's calls.
@@ -44,7 +50,7 @@ pub struct Taken {
 impl Taken {
     /// Whether the clusters may be in different states now.
     pub fn ends_round(&self) -> bool {
-        !self.differences.is_empty() || self.is_restless || self.improvement == Some(Improvement::OldInstance)
+        !self.differences.is_empty() || self.is_restless || self.has_diverged || self.has_raced
     }
 }
 
@@ -92,13 +98,28 @@ impl Pair {
         let (mut ours, mut theirs) = self.both(|cluster| cluster.take(step, pace.quiet()))?;
         let mut taken = self.compare(&mut ours, &mut theirs)?;
         let new = self.systole.configuration()?;
-        if let Some(new_cib) = &ours.cib
-            && new != old
-            && comparison::went_as_assumed(&old_cib, new_cib, &ours.calls)
-        {
-            let planned = plan::planned(&self.systole.plan(&old_cib, &new)?);
-            taken.differences.extend(comparison::with_plan(planned, &ours.calls, [&old, &new]));
-            taken.has_plan = true;
+        let has_plan = |cib: &Element| new != old && comparison::went_as_assumed(&old_cib, cib, &ours.calls);
+        let mut planned = None;
+        if ours.cib.as_ref().is_some_and(has_plan) {
+            planned = Some(plan::planned(&self.systole.plan(&old_cib, &new)?));
+        }
+        let with_plan =
+            |planned: Option<Vec<Step>>, calls: &[Call]| comparison::with_plan(planned?, calls, [&old, &new]);
+        taken.has_plan = planned.is_some();
+        taken.differences.extend(with_plan(planned.clone(), &ours.calls));
+        if !taken.differences.is_empty() && comparison::changes_an_agent(&old, &new) {
+            let [ours, theirs] =
+                [ours, theirs].map(|effect| Effect { calls: anywhere(&effect.calls), ..effect });
+            planned
+                .iter_mut()
+                .flatten()
+                .filter(|step| step.action != "stop")
+                .for_each(|step| step.node.clear());
+            if comparison::with_pacemaker(&ours, &theirs).is_empty()
+                && with_plan(planned, &ours.calls).is_none()
+            {
+                (taken.differences, taken.has_raced) = (Vec::new(), true);
+            }
         }
         Ok(taken)
     }
@@ -116,16 +137,19 @@ impl Pair {
         let (calls, mut improvement) = instances::corrected(&our_calls, &their_calls);
         let mut expected = Effect { calls, ..theirs.clone() };
         let mut differences = comparison::with_pacemaker(ours, &expected);
-        if !differences.is_empty() && instances::only_we_find_an_instance(&our_calls, &their_calls) {
-            (expected.calls, improvement) = (ours.calls.clone(), Some(Improvement::OldInstance));
+        let found = instances::found_only_by_us(&our_calls, &their_calls).filter(|_| !differences.is_empty());
+        if found.is_some() {
+            (expected.calls, improvement) = (ours.calls.clone(), found);
             differences = comparison::with_pacemaker(ours, &expected);
         }
         Ok(Taken {
             differences,
             improvement,
+            has_diverged: found.is_some(),
             is_restless: theirs.cib.is_none(),
             calls: ours.calls.len(),
             has_plan: false,
+            has_raced: false,
         })
     }
 }
