@@ -82,7 +82,7 @@ pub fn sequences(calls: &[Call]) -> Sequences<'_> {
         match sequence[..] {
             [.., stop, probe] if stop.action == "stop" && probe.finds_nothing() => drop(sequence.pop()),
             [.., probe, next] if has_stopped && probe.finds_nothing() && next.action == "start" => {
-                drop(sequence.remove(sequence.len() - 2))
+                sequence.remove(sequence.len() - 2);
             }
             [.., reload, next] if reload.is_reload() && next.action == "promote" => drop(sequence.pop()),
             [.., a, b] if a == b => sequence.truncate(sequence.len() - 1),

@@ -112,14 +112,14 @@ pub fn with_plan(mut planned: Vec<Step>, calls: &[Call], configurations: [&Eleme
 
 /// Whether a resource gets another agent. Its history is then deleted after the stop, and that aborts the transition. If the abort
 /// overtakes the start, the resource is placed anew, without stickiness. That race exists under both stacks.
-pub fn changes_an_agent(old: &Element, new: &Element) -> bool {
-    let agent = |configuration: &Element, primitive: &Element| {
-        ["class", "provider", "type"]
-            .map(|name| definition_of(configuration, primitive).attr(name).map(str::to_owned))
+pub fn changes_an_agent(old_cib: &Element, new: &Element) -> bool {
+    let differs = |history: &Element, primitive: &Element| {
+        let agent = definition_of(new, primitive);
+        history.id() == primitive.id()
+            && ["class", "provider", "type"].iter().any(|name| history.attr(name) != agent.attr(name))
     };
-    primitives(old).any(|before| {
-        primitives(new).any(|after| after.id() == before.id() && agent(old, before) != agent(new, after))
-    })
+    let mut histories = node_state::all(old_cib).flat_map(node_state::history::entries);
+    histories.any(|history| primitives(new).any(|primitive| differs(history, primitive)))
 }
 
 /// Whether a step may succeed without a call: systemd does not stop a stopped unit, and a missing agent counts as stopped.

@@ -107,7 +107,7 @@ impl Pair {
             |planned: Option<Vec<Step>>, calls: &[Call]| comparison::with_plan(planned?, calls, [&old, &new]);
         taken.has_plan = planned.is_some();
         taken.differences.extend(with_plan(planned.clone(), &ours.calls));
-        if !taken.differences.is_empty() && comparison::changes_an_agent(&old, &new) {
+        if !taken.differences.is_empty() && comparison::changes_an_agent(&old_cib, &new) {
             let [ours, theirs] =
                 [ours, theirs].map(|effect| Effect { calls: anywhere(&effect.calls), ..effect });
             planned
