@@ -97,6 +97,7 @@ const UNTYPED: &[(&str, &[&str])] = &[
             "cargo xtask lab services random --minutes 60 --seed 7",
             "cargo xtask lab services --jobs 4",
             "cargo xtask lab services paf/degraded/move",
+            "cargo xtask lab twin --seed 7 --edits 100",
             "cargo xtask lab up debian debian debian --disk 200",
             "cargo xtask lab wait",
             "cargo xtask release-check --list",
