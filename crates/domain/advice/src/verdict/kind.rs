@@ -84,6 +84,7 @@ kinds! {
     Asynchronous, "asynchronous", Warning;
     LogicalSlot, "logical-slot", Warning;
     IdleSlot, "idle-slot", Warning;
+    Unarchived, "unarchived", Warning;
     Banned, "banned", Warning;
     FailureIgnored, "failure-ignored", Warning;
     NodeHealth, "node-health", Warning;
@@ -103,7 +104,6 @@ kinds! {
     Hidden, "hidden", Unknown;
     Unprobed, "unprobed", Unknown;
     Unchecked, "unchecked", Ok;
-    Unarchived, "unarchived", Ok;
     NoTicket, "no-ticket", Ok;
     Accepted, "accepted", Ok;
 }

@@ -49,13 +49,13 @@ pub(super) fn concerns(database: &Database, now: &Placement) -> Vec<Concern> {
         }
         if let Some(error) = &report.archive_error {
             let title = format!("the WAL of {name} on {node} does not reach the archive");
-            found.push(concern(Kind::Replica, title, error.clone()));
+            found.push(concern(Kind::Unarchived, title, error.clone()));
         }
         if report.has_unarchived {
             let detail = format!(
                 "{node} has files in kept/unarchived; archive that WAL or take a new base backup, and remove them"
             );
-            found.push(concern(Kind::Replica, format!("the archive of {name} may have a gap"), detail));
+            found.push(concern(Kind::Unarchived, format!("the archive of {name} may have a gap"), detail));
         }
         found.extend(report.unreachable.iter().map(|(other, error)| {
             concern(Kind::Replica, format!("{name} on {node} cannot replicate from {other}"), error.clone())
@@ -182,7 +182,8 @@ mod tests {
             reports[0].as_mut().unwrap().archive_error = Some("fails".to_owned());
             reports[1].as_mut().unwrap().has_unarchived = true;
         });
-        assert_eq!(Vec::from_iter(found.iter().map(|it| it.0)), [Kind::Replica; 2]);
+        assert_eq!(Vec::from_iter(found.iter().map(|it| it.0)), [Kind::Unarchived; 2]);
+        assert_eq!(Kind::Unarchived.level(), crate::verdict::Level::Warning);
     }
 
     #[test]
