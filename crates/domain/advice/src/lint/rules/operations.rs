@@ -84,9 +84,17 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL029",
         name: "against-advice",
         severity: Severity::Warning,
-        consequence: "with too short a timeout or interval, a healthy resource may be treated as failed",
+        consequence: "with too short a timeout, a healthy resource may be treated as failed",
         remedy: "use at least the values in the agent's metadata (crm_resource --show-metadata ocf:PROVIDER:AGENT)",
         check: against_advice,
+    },
+    Rule {
+        id: "SL046",
+        name: "frequent-monitor",
+        severity: Severity::Notice,
+        consequence: "a monitor that runs more often than its agent advises finds failures sooner, but adds load",
+        remedy: "if the load matters, use the interval in the agent's metadata",
+        check: frequent_monitor,
     },
 ];
 
@@ -111,13 +119,6 @@ fn against_advice(facts: &Facts<'_>, found: &mut Vec<Found>) {
                 if timeout < minimum {
                     found.push(at(operation.xml, less(primitive, task, timeout, minimum)));
                 }
-                let (interval, pause) = (interval(operation.xml), advised.interval_ms.unwrap_or(0));
-                if 0 < interval && interval < pause {
-                    let (every, pause) = (seconds(interval), seconds(pause));
-                    let text =
-                        format!("{}: {task} interval is {every} (recommended: {pause})", name(primitive));
-                    found.push(at(operation.xml, text));
-                }
             }
             // Start and stop run even if they are not configured.
             if !configured && matches!(&**task, "start" | "stop") && default < minimum {
@@ -125,6 +126,24 @@ fn against_advice(facts: &Facts<'_>, found: &mut Vec<Found>) {
                     primitive,
                     less(primitive, task, default, minimum) + "; the default timeout applies",
                 ));
+            }
+        }
+    }
+}
+
+fn frequent_monitor(facts: &Facts<'_>, found: &mut Vec<Found>) {
+    for primitive in facts.primitives() {
+        let operations = facts.operations(primitive);
+        for advised in facts.advised(primitive) {
+            let (task, pause) = (&advised.action, advised.interval_ms.unwrap_or(0));
+            for operation in operations.iter().filter(|operation| operation.xml.attr("name") == Some(task)) {
+                let interval = interval(operation.xml);
+                if 0 < interval && interval < pause {
+                    let (every, pause) = (seconds(interval), seconds(pause));
+                    let text =
+                        format!("{}: {task} interval is {every} (recommended: {pause})", name(primitive));
+                    found.push(at(operation.xml, text));
+                }
             }
         }
     }
