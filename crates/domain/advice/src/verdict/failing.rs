@@ -35,6 +35,7 @@ impl<'c> Failing<'c> {
         let last = failures.iter().find(|failed| *node == failed.node);
         Some(Concern {
             detail: last.map(|failed| format!("most recently, {}", failure::describe(failed))),
+            command: Some(failure::cleanup_command(name, node)),
             ..Concern::new(Kind::Failing, subject.clone(), format!("{name} does not stay up on {node}"))
         })
     }
