@@ -186,7 +186,6 @@ impl Site {
         let (victim, before) = (self.server()?, self.tally()?);
         self.testbed.ask(&Request::Crash(victim.clone()))?;
         let successor = self.server()?;
-        // The BMC switches it on, unless its lease has expired first.
         self.plug_in(&victim)?;
         self.expect_whole(check)?;
         self.expect_server(&successor)?;
