@@ -112,11 +112,6 @@ fn replace(site: &mut Site) -> Result<()> {
     site.outwait_watchdog("node3", install::WATCHDOG_S);
     let server = site.server()?;
     site.until_shown("node1", "OFFLINE: [ node3 ]")?;
-    // The lease has ended the fencing, but its device tries on, and would reset a new machine that came within a minute.
-    let no_agent = "for second in 1 2 3; do [ -z \"$(ls /run/systole-fence-agents)\" ]; sleep 1; done";
-    eventually(|| {
-        ["node1", "node2", "node1"].iter().try_for_each(|node| site.run(node, no_agent).map(drop))
-    })?;
 
     site.enter(&prepare)?;
     // The new machine's BMC has the address that the page gives it.
