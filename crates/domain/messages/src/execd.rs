@@ -31,6 +31,11 @@ pub const OPT_NOTIFY_ORIGIN_ONLY: u32 = 2;
 /// Execution option: report a recurring operation only when its result changes.
 pub const OPT_NOTIFY_CHANGES_ONLY: u32 = 4;
 
+/// The time from the success of a unit's start to its check: the longest that Pacemaker waits (rule T17).
+pub const START_CHECK_DELAY: std::time::Duration = std::time::Duration::from_secs(2);
+/// The parameter of a unit's start with the milliseconds by which Pacemaker would have begun it later (rule T17).
+pub const HEAD_START_PARAMETER: &str = "CRM_meta_systole_head_start_ms";
+
 /// An agent's parameters, sorted by name.
 pub type Parameters = BTreeMap<String, String>;
 

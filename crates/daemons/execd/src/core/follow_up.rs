@@ -4,28 +4,38 @@
 //! systemd calls most services started as soon as their process exists. Pacemaker up to 2.1.9 and 3.0.0 withholds the start's
 //! result until a monitor has confirmed it, up to 2 s later (`action_complete` in its `daemons/execd/execd_commands.c`). We report
 //! the success at once, run the same check, and report a second result if the unit is down by then.
+//!
+//! That wait also gives a unit time to get ready for the next. So a start that had a *head start* over Pacemaker's is repeated
+//! once, at Pacemaker's time, before it can fail.
 
 use super::Executor;
 use super::operation::{Ended, Op, OpNumber};
 use messages::core::{ClientId, Level};
-use messages::execd::Exec;
+use messages::execd::{Exec, START_CHECK_DELAY};
 use model::{ExecStatus, Instant, Interval, Now, OcfCode};
 use std::collections::BTreeMap;
-use std::time::Duration;
-
-/// The time from a start's success to its check: the longest that Pacemaker waits.
-const CHECK_DELAY: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Check {
     Due(Instant),
-    /// A monitor that no client knows of is queued or running.
+    /// An operation that no client knows of is queued or running.
     Begun(OpNumber),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stage {
+    /// The check is a monitor. If the unit is down, it is started again, not before this time.
+    Early(Instant),
+    /// The check is that second start.
+    Repeating,
+    /// The check is a monitor. If the unit is down, the start has failed.
+    Final,
 }
 
 #[derive(Debug)]
 struct FollowUp {
     start: Op,
+    stage: Stage,
     check: Check,
 }
 
@@ -56,7 +66,7 @@ impl FollowUp {
 
 impl Executor {
     /// Schedules the check of an operation that has ended, if it has started a unit.
-    pub(super) fn follow_up(&mut self, op: Op, ended: &Ended, now: Now) {
+    pub(super) fn follow_up(&mut self, mut op: Op, ended: &Ended, now: Now) {
         let Some(resource) = self.resources.get(&op.exec.resource) else { return };
         let is_class = |class: &str| resource.agent.class.eq_ignore_ascii_case(class);
         // A `service` that is an init script has a process, and is as reliable as under Pacemaker.
@@ -68,14 +78,16 @@ impl Executor {
             op.exec.parameters.get("CRM_meta_on_fail").is_some_and(|it| it.eq_ignore_ascii_case("ignore"));
         let mut queued = resource.queue.iter().filter_map(|number| self.ops.get(number));
         if is_unit && is_running && !is_ignored && !queued.any(|next| supersedes_start(&next.exec)) {
-            let follow_up = FollowUp { start: op, check: Check::Due(now.instant + CHECK_DELAY) };
+            let is_repetition = std::mem::take(&mut op.is_check);
+            let stage = op.end_of_head_start().filter(|_| !is_repetition).map_or(Stage::Final, Stage::Early);
+            let follow_up = FollowUp { start: op, stage, check: Check::Due(now.instant + START_CHECK_DELAY) };
             self.follow_ups.0.insert(follow_up.start.exec.resource.clone(), follow_up);
         }
     }
 
     /// Lets a start's success stand, whatever becomes of the unit. Returns the start, if it could still have failed.
     pub(super) fn end_follow_up(&mut self, id: &str, now: Now) -> Option<Op> {
-        let FollowUp { start, check } = self.follow_ups.0.remove(id)?;
+        let FollowUp { start, check, .. } = self.follow_ups.0.remove(id)?;
         if let Check::Begun(number) = check {
             self.cancel_op(number, now);
         }
@@ -89,29 +101,47 @@ impl Executor {
             let Some(resource) = self.resources.get_mut(id).filter(|_| is_due) else { continue };
             self.last_op += 1;
             let number = OpNumber(self.last_op);
-            self.ops.insert(number, follow_up.start.check(now));
+            let action = if follow_up.stage == Stage::Repeating { "start" } else { "monitor" };
+            self.ops.insert(number, follow_up.start.check(action, now));
             resource.queue.push_front(number);
             self.queued.insert(id.clone());
             follow_up.check = Check::Begun(number);
         }
     }
 
-    /// Takes a monitor's result as the verdict on a start that is being followed up. Returns whether the start has failed, which
-    /// also ends that monitor.
-    pub(super) fn judge_start(&mut self, number: OpNumber, ended: &Ended, now: Now) -> bool {
+    /// Takes a result as the verdict on a start that is being followed up. Returns whether the start has failed, which also ends
+    /// that operation. Until a start has been repeated, a monitor that finds the unit down repeats the start's success instead.
+    pub(super) fn judge_start(&mut self, number: OpNumber, ended: &mut Ended, now: Now) -> bool {
         let Some(op) = self.ops.get(&number).filter(|op| op.is_check || op.is_health_monitor()) else {
             return false;
         };
         let id = op.exec.resource.clone();
-        let Some(follow_up) = self.follow_ups.0.get(&id) else { return false };
-        // An error, such as a timeout of D-Bus, does not show that the unit is down.
-        let is_down = !op.cancelled && ended.status == ExecStatus::Done && ended.rc == OcfCode::NOT_RUNNING;
-        let start = if follow_up.check == Check::Begun(number) {
-            self.follow_ups.0.remove(&id).map(|it| it.start)
-        } else if is_down && op.recurs() {
-            self.end_follow_up(&id, now)
-        } else {
-            None
+        let Some(follow_up) = self.follow_ups.0.get_mut(&id) else { return false };
+        let is_own = follow_up.check == Check::Begun(number);
+        let is_down = match follow_up.stage {
+            _ if op.cancelled || ended.status == ExecStatus::Cancelled => false,
+            Stage::Repeating if is_own => !ended.is_ok(),
+            // An error, such as a timeout of D-Bus, does not show that the unit is down.
+            _ => ended.status == ExecStatus::Done && ended.rc == OcfCode::NOT_RUNNING,
+        };
+        let start = match follow_up.stage {
+            Stage::Early(at) if is_own && is_down => {
+                (follow_up.stage, follow_up.check) = (Stage::Repeating, Check::Due(at.max(now.instant)));
+                self.log(
+                    Level::Notice,
+                    format!(
+                        "Starting {id} again: it has ended, and the units before it may not have been ready"
+                    ),
+                );
+                None
+            }
+            _ if is_own => self.follow_ups.0.remove(&id).map(|it| it.start),
+            _ if !is_down || !op.recurs() => None,
+            Stage::Early(_) | Stage::Repeating => {
+                *ended = Ended::new(OcfCode::OK, ExecStatus::Done, None);
+                None
+            }
+            Stage::Final => self.end_follow_up(&id, now),
         };
         let Some(start) = start.filter(|_| is_down) else { return false };
         self.withdraw_monitors(&id, number, now);

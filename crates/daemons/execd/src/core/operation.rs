@@ -138,7 +138,7 @@ pub(super) struct Op {
     pub trigger: Option<(Instant, std::time::Duration)>,
     /// An event has come since the last run, and has not advanced the monitor (rule T9).
     pub has_unheeded_event: bool,
-    /// Whether this is the executor's own check of a start, whose result no client gets (rule T17).
+    /// Whether this is the executor's own check or repetition of a start, whose result no client gets (rule T17).
     pub is_check: bool,
     mark: Mark,
     notified_mark: Mark,
@@ -183,9 +183,15 @@ impl Op {
         }
     }
 
-    /// Returns the monitor that checks this start.
-    pub fn check(&self, now: Now) -> Op {
-        let (action, interval) = ("monitor".to_owned(), Interval::default());
+    /// When Pacemaker would have begun this start, if the DC has said that that is later.
+    pub fn end_of_head_start(&self) -> Option<Instant> {
+        let ms = self.exec.parameters.get(messages::execd::HEAD_START_PARAMETER)?.parse::<u16>().ok()?;
+        Some(self.queued_at + std::time::Duration::from_millis(ms.into()))
+    }
+
+    /// Returns the executor's own operation for this start: the `monitor` that checks it, or the `start` that repeats it.
+    pub fn check(&self, action: &str, now: Now) -> Op {
+        let (action, interval) = (action.to_owned(), Interval::default());
         let exec = Exec { action, interval, start_delay_ms: 0, ..self.exec.clone() };
         Op { is_check: true, ..Op::new(exec, self.client, self.options, self.call_id, now) }
     }

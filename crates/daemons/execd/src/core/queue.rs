@@ -165,7 +165,7 @@ impl Executor {
 
     /// Reports an execution's result, and removes the operation unless it recurs.
     pub(super) fn finish(&mut self, number: OpNumber, mut ended: Ended, now: Now) {
-        if self.judge_start(number, &ended, now) {
+        if self.judge_start(number, &mut ended, now) {
             return;
         }
         let Some(op) = self.ops.get_mut(&number) else { return };

@@ -76,6 +76,36 @@ fn a_first_monitor_that_finds_the_unit_down_is_answered_and_fails_the_start_inst
 }
 
 #[test]
+fn a_start_with_a_head_start_is_repeated_once_at_pacemakers_time() {
+    // The results of the second start and of its check.
+    for (codes, expected) in [
+        (&[OcfCode::OK, OcfCode::OK][..], &[][..]),
+        (&[OcfCode::OK, OcfCode::NOT_RUNNING], &["monitor cancelled", "start 1"]),
+        (&[OcfCode::UNKNOWN_ERROR], &["monitor cancelled", "start 1"]),
+    ] {
+        let mut world = started();
+        let mut start = op("web", "start", 0);
+        start.parameters.insert(messages::execd::HEAD_START_PARAMETER.into(), "4000".into());
+        world.ask(Request::Exec(start));
+        world.end(OcfCode::OK, DONE);
+        world.exec("web", "monitor", 60_000, 0);
+        world.end(OcfCode::NOT_RUNNING, DONE);
+        assert_eq!(results(&mut world), ["start 0", "monitor 0"]);
+        world.pass(2000);
+        world.end(OcfCode::NOT_RUNNING, DONE);
+        world.pass(1999);
+        assert!(world.runs.is_empty());
+        for (code, (action, ms)) in codes.iter().zip([("start", 1), ("monitor", 2000)]) {
+            world.pass(ms);
+            assert_eq!(world.end(*code, DONE).action, action);
+        }
+        world.pass(10_000);
+        assert!(world.runs.is_empty());
+        assert_eq!(results(&mut world), expected, "{codes:?}");
+    }
+}
+
+#[test]
 fn a_monitors_start_delay_does_not_hold_up_the_check() {
     let mut world = started();
     let monitor = messages::execd::Exec { start_delay_ms: 30_000, ..op("web", "monitor", 10_000) };

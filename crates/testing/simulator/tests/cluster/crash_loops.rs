@@ -101,6 +101,24 @@ fn a_group_moves_within_4_s_of_a_start_that_its_unit_outlives_by_up_to_2_s() {
 }
 
 #[test]
+fn a_unit_that_dies_before_those_before_it_are_ready_is_started_again_without_a_failure() {
+    let members =
+        ["db", "cache", "web"].map(|id| unit(id, &MONITOR.replace("'m'", &format!("'{id}-m'")))).concat();
+    let mut world = settled(&[], &format!("<group id='site'>{members}</group>"), "");
+    let first = host(&world);
+    world.physics.fail("db", None);
+    assert!(world.run_until(70 * SECOND, |world| host(world).is_empty()));
+    assert!(world.run_until(10 * SECOND, |world| !host(world).is_empty()), "{}", tail(&world));
+    world.run_for(SECOND / 2);
+    world.physics.fail("web", None);
+    world.run_for(2 * SECOND);
+    assert_eq!(host(&world), "", "Pacemaker would give the two before it 4 s");
+    world.run_for(70 * SECOND);
+    assert_eq!((host(&world), fail_counts(&mut world)), (first, Vec::new()), "{}", tail(&world));
+    assert_lawful(&world);
+}
+
+#[test]
 fn a_unit_on_a_remote_node_moves_too() {
     let remote = format!("<primitive id='{REMOTE}' class='ocf' provider='pacemaker' type='remote'/>");
     let location = format!("<rsc_location id='l' rsc='web' node='{REMOTE}' score='100'/>");

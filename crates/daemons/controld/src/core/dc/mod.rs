@@ -12,6 +12,7 @@ mod fencing_retry;
 mod guest_fencing;
 mod guest_history;
 mod handover;
+mod head_start;
 mod holds;
 mod join;
 mod migrations;
@@ -129,6 +130,7 @@ pub(super) struct Dc {
     parking: Parking,
     starvation: Starvation,
     announced: announced::Announced,
+    head_starts: head_start::HeadStarts,
     /// When to run the scheduler for newly gained quorum, unless a transition is aborted before.
     pub quorum_recheck: Option<Instant>,
     /// Action IDs of the external failures in the current CIB diff, which reports each twice.
@@ -158,6 +160,7 @@ impl Dc {
             parking: Parking::default(),
             starvation: Starvation::default(),
             announced: announced::Announced::default(),
+            head_starts: head_start::HeadStarts::default(),
             quorum_recheck: None,
             external_events: BTreeSet::new(),
         }

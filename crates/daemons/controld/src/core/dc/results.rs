@@ -314,6 +314,7 @@ impl Dc {
         let was_unprobed = action.meta(UNPROBED_META).is_some();
         if is_expected {
             self.announced.confirm(action);
+            self.head_starts.confirm(action, cx.io.now.instant);
         }
         if !seen.is_direct {
             self.migrations.supersede(&mut cx.cib(), action);

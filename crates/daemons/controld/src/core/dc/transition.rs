@@ -14,7 +14,7 @@ use graph::walk::{Ending, Limits, Next, Outcome, Output, Walk};
 use graph::{Action, ActionKind, TransitionGraph};
 use messages::controller::Envelope;
 use messages::core::Level;
-use messages::execd::{Agent, OpResult, ParameterLists, Parameters};
+use messages::execd::{Agent, HEAD_START_PARAMETER, OpResult, ParameterLists, Parameters};
 use model::{ExecStatus, Flaw, Interval, OcfCode, OpKey, TransitionKey, WallTime, flaw};
 use std::sync::Arc;
 
@@ -189,7 +189,14 @@ impl Dc {
             self.confirm(key, Outcome::Done);
             return true;
         }
-        let mut payload = action.to_xml();
+        let mut payload = match self.head_starts.send(action, cx.io.now.instant) {
+            Some(time) => {
+                let mut action = action.clone();
+                action.attributes.push((HEAD_START_PARAMETER.into(), time.as_millis().to_string().into()));
+                action.to_xml()
+            }
+            None => action.to_xml(),
+        };
         payload.set_attr("transition-key", key);
         let mut request =
             cx.io.request("lrm_invoke", "lrmd", "tengine").to_host(router).with_payload(payload);
