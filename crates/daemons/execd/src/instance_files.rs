@@ -69,7 +69,7 @@ mod tests {
     use super::*;
     use std::os::unix::fs::MetadataExt;
 
-    const RECORD: &str = r#"<instances resource="../db:0"><instance class="ocf" provider="p" type="T" proven="true">
+    const RECORD: &str = r#"<instances resource="../db:0"><instance class="ocf" provider="p" type="T" evidence="proven">
         <attributes text="a &quot;b&quot;&#10;&#9;c "><param name="9lives" value="yes"/></attributes></instance></instances>"#;
 
     #[test]

@@ -5,7 +5,7 @@
 //! can find or stop it.
 
 use super::Run;
-use super::instances::{Definition, Instances};
+use super::instances::{Definition, Evidence, Instances};
 use super::operation::Ended;
 use messages::execd::{Agent, Exec, Parameters};
 use model::status::{AS_STARTED_META, PARAMETERS_LOST_META, may_run_after};
@@ -31,7 +31,7 @@ enum Purpose {
     /// Probes a definition whose stop has failed, once the requested stop has succeeded.
     Verify {
         failure: Box<Ended>,
-        was_proven: bool,
+        evidence: Evidence,
     },
 }
 
@@ -66,6 +66,7 @@ pub(super) struct Course {
     unanswered: Vec<Definition>,
     /// The checks that can excuse the stops that have failed.
     verifications: Vec<Step>,
+    has_failed_stop: bool,
     has_tried_requested: bool,
 }
 
@@ -74,7 +75,16 @@ impl Course {
         let requested = Definition::of(agent, &exec.parameters);
         let steps = plan(&exec, &requested, instances);
         let (unanswered, verifications) = Default::default();
-        Course { exec, requested, steps, result: None, unanswered, verifications, has_tried_requested: false }
+        Course {
+            exec,
+            requested,
+            steps,
+            result: None,
+            unanswered,
+            verifications,
+            has_failed_stop: false,
+            has_tried_requested: false,
+        }
     }
 
     /// Whether the next call has another agent or other parameters than the request.
@@ -108,7 +118,7 @@ impl Course {
             parameters.insert("CRM_meta_interval".to_owned(), "0".to_owned());
         }
         if matches!(step.purpose, Purpose::Start) {
-            instances.suspect(&step.definition);
+            instances.suspect(&step.definition, Evidence::None);
         }
         Next::Run(Run {
             agent: step.definition.agent.clone(),
@@ -145,7 +155,7 @@ impl Course {
             Purpose::Probe => return self.probed(ended, instances),
             Purpose::Monitor => return self.monitored(&definition, ended, instances),
             Purpose::Stop => return self.stopped(definition, ended, instances),
-            Purpose::Verify { failure, was_proven } if may_be_left(&ended, was_proven) => {
+            Purpose::Verify { failure, evidence } if may_be_left(&ended, evidence) => {
                 return self.end_with(*failure);
             }
             Purpose::Verify { .. } => return instances.remove(&definition),
@@ -214,7 +224,7 @@ impl Course {
             instances.remove(&self.requested);
             self.result.get_or_insert(ended);
         } else if !self.result.as_ref().is_some_and(Ended::is_active) {
-            instances.suspect(&self.requested);
+            instances.suspect(&self.requested, Evidence::None);
             self.result = Some(ended);
         }
     }
@@ -226,7 +236,7 @@ impl Course {
             return;
         }
         if *definition == self.requested {
-            instances.suspect(definition);
+            instances.suspect(definition, Evidence::Seen);
         }
         self.end_with(ended);
     }
@@ -240,17 +250,23 @@ impl Course {
             instances.remove(&definition);
             self.result = Some(ended);
         } else {
-            let was_proven = instances.is_proven(&definition);
+            let evidence = instances.evidence(&definition);
             instances.doubt(&definition);
             // The stop of a deleted resource has no parameters, and the agent would stop something else.
-            let is_deleted = was_proven && self.requested.parameters.is_empty();
+            let is_deleted = evidence == Evidence::Proven && self.requested.parameters.is_empty();
             if is_requested || is_deleted || self.requested.is_device() || has_lost_parameters(&self.exec) {
                 return self.end_with(ended);
             }
-            let purpose = Purpose::Verify { failure: Box::new(ended), was_proven };
-            self.verifications.push(Step { purpose, definition });
+            self.has_failed_stop = true;
+            if evidence == Evidence::None && ended.status == ExecStatus::Timeout {
+                // Its probe would hang too, and a second timeout outlasts the DC's wait for this stop.
+                instances.remove(&definition);
+            } else {
+                let purpose = Purpose::Verify { failure: Box::new(ended), evidence };
+                self.verifications.push(Step { purpose, definition });
+            }
         }
-        if !self.steps.is_empty() || self.verifications.is_empty() {
+        if !self.steps.is_empty() || !self.has_failed_stop {
             return;
         }
         if self.has_tried_requested {
@@ -320,11 +336,13 @@ fn finds_nothing(ended: &Ended) -> bool {
     !may_run_after("monitor", Interval::ZERO, ended.rc)
 }
 
-/// Whether a probe after a failed stop leaves that failure standing. A definition that has never worked is excused by any error of
-/// its agent, or a misspelt parameter would get each node fenced that tries it.
-fn may_be_left(probe: &Ended, was_proven: bool) -> bool {
-    if was_proven {
-        return (probe.status, probe.rc) != (ExecStatus::Done, OcfCode::NOT_RUNNING);
+/// Whether a probe after a failed stop leaves that failure standing. A definition that is not proven is excused by any error of its
+/// agent, and one that has never worked by a timeout too. Otherwise a misspelt parameter would get each node fenced that tries it.
+fn may_be_left(probe: &Ended, evidence: Evidence) -> bool {
+    let is_found = probe.is_active() || probe.rc == OcfCode::FAILED_PROMOTED;
+    match evidence {
+        Evidence::Proven => (probe.status, probe.rc) != (ExecStatus::Done, OcfCode::NOT_RUNNING),
+        Evidence::Seen => is_found || probe.status == ExecStatus::Timeout,
+        Evidence::None => is_found,
     }
-    probe.is_active() || probe.rc == OcfCode::FAILED_PROMOTED || probe.status == ExecStatus::Timeout
 }

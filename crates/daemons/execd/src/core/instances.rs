@@ -26,8 +26,16 @@ impl Definition {
 
     /// Whether an agent cannot tell the two apart.
     pub fn is_like(&self, other: &Definition) -> bool {
-        let has_parameters = Standard::named(&self.agent.class).is_none_or(Standard::has_parameters);
-        self.agent == other.agent && (self.parameters == other.parameters || !has_parameters)
+        self.agent == other.agent && (self.parameters == other.parameters || !self.takes_parameters())
+    }
+
+    fn takes_parameters(&self) -> bool {
+        Standard::named(&self.agent.class).is_none_or(Standard::has_parameters)
+    }
+
+    /// Whether it names a service by itself. An agent without any parameter may go by the resource's ID.
+    fn names_service(&self) -> bool {
+        !self.parameters.is_empty() || !self.takes_parameters()
     }
 
     pub fn is_device(&self) -> bool {
@@ -35,11 +43,41 @@ impl Definition {
     }
 }
 
+/// What the agent has shown of a definition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Evidence {
+    /// Nothing has ever found the resource under it. It may be a typing mistake.
+    None,
+    /// The resource has been active under it.
+    Seen,
+    /// It works. It has not failed to stop since, and no later one has found the service too.
+    Proven,
+}
+
+impl Evidence {
+    const ALL: [Evidence; 3] = [Evidence::None, Evidence::Seen, Evidence::Proven];
+
+    fn as_str(self) -> &'static str {
+        match self {
+            Evidence::None => "none",
+            Evidence::Seen => "seen",
+            Evidence::Proven => "proven",
+        }
+    }
+}
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Instance {
     definition: Definition,
-    /// The agent has shown that the definition works. It has not failed to stop since, and no later one has found the service too.
-    is_proven: bool,
+    evidence: Evidence,
+}
+
+impl Instance {
+    fn doubt(&mut self) {
+        if self.evidence == Evidence::Proven {
+            self.evidence = Evidence::Seen;
+        }
+    }
 }
 
 /// The definitions under which one resource may be active, oldest first.
@@ -63,21 +101,36 @@ impl Instances {
     }
 
     pub(super) fn is_proven(&self, definition: &Definition) -> bool {
-        self.0.iter().any(|known| known.is_proven && known.definition.is_like(definition))
+        self.evidence(definition) == Evidence::Proven
+    }
+
+    pub(super) fn evidence(&self, definition: &Definition) -> Evidence {
+        self.0
+            .iter()
+            .find(|known| known.definition.is_like(definition))
+            .map_or(Evidence::None, |known| known.evidence)
+    }
+
+    /// Returns the definitions that a later, proven one has replaced, and that another resource may have taken over.
+    pub(super) fn replaced(&self) -> impl Iterator<Item = &Definition> {
+        let proven = self.0.iter().position(|known| known.evidence == Evidence::Proven).unwrap_or(0);
+        self.definitions().take(proven).filter(|old| old.names_service())
     }
 
     /// Notes that the resource may be active under a definition.
-    pub(super) fn suspect(&mut self, definition: &Definition) {
-        if !self.contains(definition) {
-            self.push(Instance { definition: definition.clone(), is_proven: false });
+    pub(super) fn suspect(&mut self, definition: &Definition, evidence: Evidence) {
+        match self.0.iter_mut().find(|known| known.definition.is_like(definition)) {
+            Some(known) if known.evidence == Evidence::None => known.evidence = evidence,
+            Some(_) => {}
+            None => self.push(Instance { definition: definition.clone(), evidence }),
         }
     }
 
     /// Notes that the resource is active under a definition.
     pub(super) fn confirm(&mut self, definition: &Definition) {
         self.remove(definition);
-        self.0.iter_mut().for_each(|older| older.is_proven = false);
-        self.push(Instance { definition: definition.clone(), is_proven: true });
+        self.0.iter_mut().for_each(Instance::doubt);
+        self.push(Instance { definition: definition.clone(), evidence: Evidence::Proven });
     }
 
     /// Notes that the agent has applied other parameters to the newest instance.
@@ -89,7 +142,7 @@ impl Instances {
     /// Notes that a definition has failed to stop the resource.
     pub(super) fn doubt(&mut self, definition: &Definition) {
         let same = self.0.iter_mut().filter(|known| known.definition.is_like(definition));
-        same.for_each(|known| known.is_proven = false);
+        same.for_each(Instance::doubt);
     }
 
     pub(super) fn remove(&mut self, definition: &Definition) {
@@ -106,10 +159,10 @@ impl Instances {
     /// Returns the record that the next executor reads.
     pub fn to_xml(&self, resource: &str) -> Element {
         let mut record = Element::new("instances").with_attr("resource", resource);
-        for Instance { definition: Definition { agent, parameters }, is_proven } in &self.0 {
+        for Instance { definition: Definition { agent, parameters }, evidence } in &self.0 {
             let mut instance = Element::new("instance").with_attr("class", &agent.class);
             instance.set_attr_opt("provider", agent.provider.as_ref());
-            let instance = instance.with_attr("type", &agent.kind).with_attr("proven", is_proven);
+            let instance = instance.with_attr("type", &agent.kind).with_attr("evidence", evidence.as_str());
             record.push(instance.with_child(parameters_to_xml(parameters)));
         }
         record
@@ -126,5 +179,6 @@ fn read_instance(instance: &Element) -> Option<Instance> {
     let text = |name| instance.attr(name).map(str::to_owned);
     let agent = Agent { class: text("class")?, provider: text("provider"), kind: text("type")? };
     let definition = Definition { agent, parameters: parameters_from_xml(instance) };
-    Some(Instance { definition, is_proven: model::parse_bool(instance.attr("proven")?)? })
+    let evidence = Evidence::ALL.into_iter().find(|it| instance.attr("evidence") == Some(it.as_str()))?;
+    Some(Instance { definition, evidence })
 }

@@ -22,6 +22,17 @@ pub(super) struct Occupant {
 }
 
 impl Executor {
+    /// Forgets the former definitions of a resource under which another one runs by now: they are that one's to stop.
+    pub(super) fn cede_definitions(&mut self, resource: &str) {
+        let is_taken = |old: &&super::instances::Definition| {
+            self.instances.iter().any(|(other, instances)| other != resource && instances.is_proven(old))
+        };
+        let replaced = self.instances.get(resource).into_iter().flat_map(Instances::replaced);
+        for old in replaced.filter(is_taken).cloned().collect::<Vec<_>>() {
+            self.with_instances_of(resource, |instances| instances.remove(&old));
+        }
+    }
+
     /// Reads or changes what a resource runs with, and has a change kept.
     pub(super) fn with_instances_of<T>(
         &mut self,

@@ -141,6 +141,7 @@ impl Executor {
             return;
         };
         let resource = exec.resource.clone();
+        self.cede_definitions(&resource);
         let course = self.with_instances_of(&resource, |instances| Course::new(exec, agent, instances));
         self.proceed(number, &resource, course, now);
     }

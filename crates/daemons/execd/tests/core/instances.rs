@@ -192,6 +192,37 @@ fn a_mistake_that_fails_a_start_does_not_fail_the_stop() {
 }
 
 #[test]
+fn a_mistake_that_makes_the_agent_hang_costs_one_timeout_and_does_not_fail_the_stop() {
+    let (hangs, fails, works) =
+        ((FAILED, ExecStatus::Timeout), (FAILED, ExecStatus::Done), (OK, ExecStatus::Done));
+    for calls in
+        [&[("stop", hangs), ("stop", works)][..], &[("stop", fails), ("stop", works), ("monitor", hangs)]]
+    {
+        let mut world = World::new();
+        run(&mut world, "start ocf:A ip=typo", &[("start ocf:A ip=typo", FAILED)]);
+        send(&mut world, "stop ocf:A ip=1");
+        for (action, (rc, status)) in calls {
+            assert_eq!(world.end(*rc, *status).action, *action);
+        }
+        let [result] = world.results().try_into().unwrap();
+        assert_eq!((result.rc, result.status), works);
+    }
+}
+
+#[test]
+fn a_former_definition_that_another_resource_has_taken_over_is_not_stopped() {
+    let mut world = running("ocf:A x=1");
+    run(&mut world, "monitor ocf:A x=2", &[("monitor ocf:A x=1", OK), ("monitor ocf:A x=2", OK)]);
+    let agent = Agent { class: "ocf".into(), provider: None, kind: "A".into() };
+    world.ask(Request::RegisterResource { resource: "legacy".into(), agent });
+    let mut probe = op("legacy", "monitor", 0);
+    probe.parameters = [("x".to_owned(), "1".to_owned())].into_iter().collect();
+    world.ask(Request::Exec(probe));
+    world.end(OK, ExecStatus::Done);
+    run(&mut world, "stop ocf:A x=2", &[("stop ocf:A x=2", OK)]);
+}
+
+#[test]
 fn a_failed_stop_of_a_working_instance_stands_unless_that_is_gone() {
     for (probe, expected) in [(STOPPED, OK), (FAILED, FAILED), (OK, FAILED)] {
         let calls = [("stop ocf:A ip=1", FAILED), ("stop ocf:A ip=2", OK), ("monitor ocf:A ip=1", probe)];
