@@ -159,11 +159,11 @@ impl<'r> Archive<'r> {
     }
 
     fn postpone(&mut self, wal: &Wal, file: &Path, archiver: &Archiver) -> io::Result<()> {
-        let (successes, refusals) = self.postponed.get(file).map_or((0, 0), |it| (it.successes, it.refusals));
+        let (successes, refusals) =
+            self.postponed.get(file).map_or((archiver.successes, 0), |it| (it.successes, it.refusals));
         let refusals = refusals + u32::from(archiver.successes > successes);
-        let is_segment = wal.start_of(file).is_some();
         // No recovery reads a file `.partial` or `.backup`.
-        let is_needed = is_segment || file.extension().is_some_and(|it| it == "history");
+        let is_needed = wal.start_of(file).is_some() || file.extension().is_some_and(|it| it == "history");
         if is_needed && refusals < REFUSALS_MAX {
             let postponed = Postponed { at: Instant::now(), successes: archiver.successes, refusals };
             self.postponed.insert(file.to_owned(), postponed);
@@ -173,8 +173,8 @@ impl<'r> Archive<'r> {
             "Giving up {}, an earlier primary's file that the archive does not take",
             name(file)
         ));
-        // The archive may have a segment only in part. A history file is written at once, and any of its number will do.
-        if is_segment {
+        // The archive may have the file only in part, or not at all.
+        if is_needed {
             let copy = kept::create(self.resource, kept::UNARCHIVED)?.join(name(file) + ".refused");
             copy_whole(file, &copy)?;
         }
