@@ -31,6 +31,7 @@ pub(super) const ALL: &[&[Rule]] = &[
     operations::RULES,
     temporary::RULES,
     instances::RULES,
+    operations::FURTHER_RULES,
     constraints::RULES,
     references::RULES,
     roles::RULES,

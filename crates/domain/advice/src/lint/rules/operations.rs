@@ -88,15 +88,17 @@ pub(super) const RULES: &[Rule] = &[
         remedy: "use at least the values in the agent's metadata (crm_resource --show-metadata ocf:PROVIDER:AGENT)",
         check: against_advice,
     },
-    Rule {
-        id: "SL046",
-        name: "frequent-monitor",
-        severity: Severity::Notice,
-        consequence: "a monitor that runs more often than its agent advises finds failures sooner, but adds load",
-        remedy: "if the load matters, use the interval in the agent's metadata",
-        check: frequent_monitor,
-    },
 ];
+
+/// The rules that came when the IDs of those above had run out.
+pub(super) const FURTHER_RULES: &[Rule] = &[Rule {
+    id: "SL046",
+    name: "frequent-monitor",
+    severity: Severity::Notice,
+    consequence: "a monitor that runs more often than its agent advises finds failures sooner, but adds load",
+    remedy: "if the load matters, use the interval in the agent's metadata",
+    check: frequent_monitor,
+}];
 
 /// The timeout of an operation that has none configured.
 const DEFAULT_TIMEOUT_MS: i64 = 20_000;
