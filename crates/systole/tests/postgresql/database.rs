@@ -162,7 +162,8 @@ impl Database {
         wait_for("a whole database", TIMEOUT, || {
             let primary =
                 self.primary().filter(|node| self.sql(node, STANDBYS).is_ok_and(|count| count == "2"));
-            Ok(primary.filter(|_| self.systole("status").is_ok_and(|(code, _)| code == 0)))
+            // A test may have killed one server twice, which is a series.
+            Ok(primary.filter(|_| self.systole("status --ignore failing").is_ok_and(|(code, _)| code == 0)))
         })
     }
 

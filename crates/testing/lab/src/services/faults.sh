@@ -80,7 +80,8 @@ release)
     [ "$(crm_attribute --quiet --name maintenance-mode --query --default false)" = false ] ||
         crm_attribute --name maintenance-mode --delete
     ;;
-is-well) ! command -v systole > /dev/null || systole status >&2 ;;
+# Scenarios kill a server again and again, which is a series of failures.
+is-well) ! command -v systole > /dev/null || systole status --ignore failing >&2 ;;
 backup) cibadmin --query > /lab/backup.xml ;;
 restore)
     sed -i '1s/admin_epoch="[0-9]*"/admin_epoch="'"$(date +%s)"'"/' /lab/backup.xml
