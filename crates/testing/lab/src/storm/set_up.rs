@@ -137,7 +137,9 @@ impl Cluster {
             // All machines see the host's load, which must not throttle them.
             self.testbed.run("node1", "crm_attribute --name load-threshold --update 10000%")?;
             // Its start would take more CPU time than the rest of a reboot.
-            self.testbed.run_all(&[1, 2, 3], |_| "systemctl --quiet disable --now pcsd".to_owned())?;
+            self.testbed.run_all(&[1, 2, 3], |_| {
+                "systemctl --quiet disable pcsd; systemctl stop --no-block pcsd".to_owned()
+            })?;
         }
         wait::retry(STEP_TIMEOUT, Duration::from_secs(2), || {
             self.call(STEP_TIMEOUT, &self.watcher.server().context("no node serves")?, "admit_client")
