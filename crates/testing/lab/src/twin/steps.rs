@@ -109,7 +109,7 @@ fn cibadmin(configuration: &Element, old: &Element, new: &Element) -> Option<Str
             Some(change("--modify", &new.without_children()))
         }
         ([gone], []) if is_unique(gone) => Some(change("--delete", &gone.without_children())),
-        ([], [added]) if is_section && new.elements().last() == Some(added) => {
+        ([], [added]) if is_section && new.elements().next_back() == Some(added) => {
             Some(change(&format!("--create --scope {}", old.name()), added))
         }
         ([before], [after]) => cibadmin(configuration, before, after),
