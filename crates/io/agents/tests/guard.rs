@@ -6,6 +6,7 @@ use agents::Standard;
 use model::{ExecStatus, OcfCode};
 use std::fs;
 use std::path::Path;
+use std::time::Duration;
 
 async fn packaged() -> Option<Lab> {
     let lab = Lab::new().await?;
@@ -107,6 +108,25 @@ async fn a_unit_that_was_started_during_a_start_is_stopped_unless_that_needs_it(
             tokio::task::yield_now().await;
         }
         assert_eq!(lab.systemd.asked().replace("reload", "").trim(), stops);
+    }
+}
+
+#[tokio::test]
+async fn a_stray_that_survives_its_stop_is_stopped_again() {
+    let Some(lab) = packaged().await else { return };
+    lab.guard(&["good", "short-lived"]).await;
+    lab.unit("short-lived", "monitor").await;
+    assert_eq!(lab.unit("good", "start").await, ok());
+    lab.set_state("short-lived.service", "active").await;
+    lab.systemd.note_start();
+    let mut asked = String::new();
+    for stops in 1..=2 {
+        let round = tokio::time::timeout(Duration::from_secs(60), lab.finder.units.stop_next_strays());
+        round.await.expect("a further round");
+        while asked.matches("stop:short-lived.service").count() < stops {
+            tokio::task::yield_now().await;
+            asked += &lab.systemd.asked();
+        }
     }
 }
 

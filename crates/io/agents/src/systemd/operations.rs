@@ -154,18 +154,25 @@ impl Units {
             self.release_drop_in(name).await;
         }
         let unit = self.bus.unit(name).await?;
-        let verdict = self.stop_unit(&unit).await?;
+        let verdict = self.stop_with_jobs(&unit).await?;
+        if verdict.rc == OcfCode::OK {
+            self.revoke(&unit).await?;
+        }
+        Ok(verdict)
+    }
+
+    /// systemd leaves a trigger's services running, and the trigger would start them on the next node too.
+    pub(super) async fn stop_with_jobs(&self, unit: &Unit) -> zbus::Result<Verdict> {
+        let verdict = self.stop_unit(unit).await?;
         if verdict.rc != OcfCode::OK {
             return Ok(verdict);
         }
-        // systemd leaves a trigger's services running, and the trigger would start them on the next node too.
-        for job in self.jobs_of(&unit).await? {
+        for job in self.jobs_of(unit).await? {
             let verdict = self.stop_unit(&self.bus.unit(&job).await?).await?;
             if verdict.rc != OcfCode::OK {
                 return Ok(verdict);
             }
         }
-        self.revoke(&unit).await?;
         Ok(verdict)
     }
 

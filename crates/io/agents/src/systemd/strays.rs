@@ -4,6 +4,7 @@
 use super::bus::{self, Unit};
 use super::{Units, with_timeout};
 use crate::Boxed;
+use model::OcfCode;
 use model::unit::Presence;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -20,12 +21,12 @@ impl Units {
     pub fn stop_next_strays(&self) -> Boxed<'_, ()> {
         Box::pin(async move {
             let since = self.guard.closed_for(QUIET_TIME).await;
-            let mut stops = tokio::task::JoinSet::new();
             for name in self.guard.without_permit() {
                 match with_timeout(self.stray(&name, since)).await {
                     Ok(None) => {}
+                    // A unit that is slow to stop must not hold up the next round.
                     Ok(Some(unit)) if !self.guard.is_open() => {
-                        drop(stops.spawn(self.clone().stop_stray(unit)))
+                        tokio::spawn(self.clone().stop_stray(unit, since));
                     }
                     // The new start may be this unit's.
                     Ok(Some(_)) => self.guard.look_again(since),
@@ -35,12 +36,9 @@ impl Units {
                             bus::error_text(&error)
                         );
                         self.guard.look_again(since);
-                        break;
                     }
                 }
             }
-            // A unit that is slow to stop must not hold up the next round.
-            stops.detach_all();
         })
     }
 
@@ -70,20 +68,18 @@ impl Units {
         Ok(false)
     }
 
-    async fn stop_stray(self, unit: Unit) {
+    /// A stop that fails is repeated in the next round.
+    async fn stop_stray(self, unit: Unit, since: Duration) {
         let name = unit.name();
         tracing::warn!(
             "Stopping systemd unit {name}: it was started on this node, where the cluster does not run it"
         );
-        let stopped = async {
-            unit.job("stop", None).await?;
-            for job in self.jobs_of(&unit).await? {
-                self.bus.unit(&job).await?.job("stop", None).await?;
-            }
-            zbus::Result::Ok(())
+        let problem = match self.stop_with_jobs(&unit).await {
+            Ok(verdict) if verdict.rc == OcfCode::OK => return,
+            Ok(verdict) => verdict.reason.unwrap_or_default(),
+            Err(error) => bus::error_text(&error),
         };
-        if let Err(error) = stopped.await {
-            tracing::error!("Cannot stop systemd unit {name}: {}", bus::error_text(&error));
-        }
+        tracing::error!("Cannot stop systemd unit {name}: {problem}");
+        self.guard.look_again(since);
     }
 }
