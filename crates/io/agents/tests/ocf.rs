@@ -268,7 +268,8 @@ async fn an_agent_outlives_who_runs_it() {
 /// An orphaned agent must not start a service after a probe has found it stopped.
 #[tokio::test]
 async fn what_a_daemon_has_left_is_ended_by_the_next_one() {
-    let lab = Lab::with_agent("Slow", "#!/bin/sh\nsleep 0.5\ntouch \"$OCF_RESKEY_state\"\n", 0o755);
+    let script = "#!/bin/sh\nuntil [ -e \"$OCF_RESKEY_state.due\" ]; do sleep 0.1; done\ntouch \"$OCF_RESKEY_state\"\n";
+    let lab = Lab::with_agent("Slow", script, 0o755);
     let parameters = BTreeMap::from([("state".to_owned(), lab.path("state").display().to_string())]);
     let (provider, agent, resource, action) = ("test", "Slow", "a disk", "start");
     let call = Call { provider, agent, resource, action, parameters: &parameters, timeout_ms: 0 };
@@ -286,6 +287,7 @@ async fn what_a_daemon_has_left_is_ended_by_the_next_one() {
     orphans[0].remains.wait().await;
     assert!(open().kill_orphans().is_empty());
     assert!(!lab.path("ledger").join(orphans[0].pid.to_string()).exists());
+    std::fs::write(lab.path("state.due"), "").unwrap();
     tokio::time::sleep(Duration::from_millis(600)).await;
     assert!(!lab.path("state").exists());
     // An agent that exits normally leaves no orphan.
