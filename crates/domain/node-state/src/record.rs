@@ -14,7 +14,7 @@ pub struct OpRecord<'a>(pub &'a Element);
 impl<'a> OpRecord<'a> {
     /// Iterates over the records of an `<lrm_resource>`, which are in no particular order.
     #[inline]
-    pub fn all(resource: &'a Element) -> impl Iterator<Item = OpRecord<'a>> {
+    pub fn all(resource: &'a Element) -> impl Iterator<Item = OpRecord<'a>> + Clone {
         resource.elements_named("lrm_rsc_op").map(OpRecord)
     }
 
@@ -85,6 +85,14 @@ impl<'a> OpRecord<'a> {
     /// Whether this is the record that keeps a resource's last failure.
     pub fn is_last_failure(self) -> bool {
         self.0.id().is_some_and(|id| id.ends_with("_last_failure_0"))
+    }
+
+    /// Returns the stop or demotion that was in progress when the node joined, unless a later call has a result (rule J2).
+    pub fn ending(records: impl Iterator<Item = OpRecord<'a>> + Clone) -> Option<&'a str> {
+        let once = records.clone().filter(|it| it.interval().is_zero());
+        let is_last = |call: &str| call.parse().ok() >= once.clone().filter_map(OpRecord::call_id).max();
+        let mut marks = records.filter_map(|it| it.0.attr(model::status::ENDING)?.split_once(' '));
+        marks.find(|(_, call)| is_last(call)).map(|(action, _)| action)
     }
 
     #[inline]

@@ -96,14 +96,6 @@ pub(crate) fn active_range(operations: &[Element]) -> (Option<usize>, Option<usi
     (start.or(by_role).or(by_monitor), stop)
 }
 
-/// Returns the stop or demotion that was in progress when the node joined, unless a later call has a result (rule J2).
-fn ending(operations: &[Element]) -> Option<Task> {
-    let mut marks = operations.iter().filter_map(|op| op.attr(model::status::ENDING)?.split_once(' '));
-    let once = operations.iter().map(OpRecord).filter(|op| op.interval().is_zero());
-    let is_last = |call: &str| call.parse().ok() >= once.clone().filter_map(OpRecord::call_id).max();
-    marks.find(|(_, call)| is_last(call)).map(|(action, _)| Task::from(action))
-}
-
 impl StatusReader<'_> {
     pub(super) fn unpack_resource_history(&mut self, node: NodeId, entry: &Element) {
         let Some(history_id) = entry.id() else { return };
@@ -129,7 +121,7 @@ impl StatusReader<'_> {
         }
         let state = self.status.resource_mut(resource);
         if state.role > Role::Stopped
-            && let Some(task) = ending(&operations)
+            && let Some(task) = OpRecord::ending(operations.iter().map(OpRecord)).map(Task::from)
         {
             state.is_demoting |= task == Task::Demote;
             state.must_restart |= task == Task::Stop;

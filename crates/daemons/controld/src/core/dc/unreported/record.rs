@@ -4,7 +4,7 @@
 use crate::core::context::CibClient;
 use crate::core::daemons::Purpose;
 use graph::InstanceChange;
-use model::status::{ENDING, INCARNATION, Incarnation};
+use model::status::{INCARNATION, Incarnation};
 use model::{OcfCode, TransitionKey};
 use node_state::history::{entries, may_be_active};
 use node_state::{Entry, OpRecord};
@@ -74,12 +74,7 @@ pub(super) fn fate(cib: &Element, change: &InstanceChange, key: Option<&Transiti
     let is_an_end = matches!(change.operation.as_str(), "stop" | "demote");
     let is_member = Entry::read(state).is_member();
     // A join shows a stop or demotion in progress only as a mark (rule J2).
-    let is_mark = |it: OpRecord<'_>| {
-        it.0.attr(ENDING)
-            .and_then(|mark| mark.split_once(' '))
-            .is_some_and(|(action, _)| action == change.operation)
-    };
-    let is_marked = entry.into_iter().flat_map(OpRecord::all).any(is_mark);
+    let is_marked = entry.and_then(|it| OpRecord::ending(OpRecord::all(it))) == Some(&change.operation);
     match record {
         Some(record) if record.is_pending() && is_member => Fate::Pending,
         Some(record) if !record.is_pending() && (is_an_end || is_member) => Fate::TakenPlace,
