@@ -5,7 +5,7 @@ use super::StatusReader;
 use super::history::compare_operations;
 use super::outcome::Outcome;
 use crate::{NodeId, ResourceId};
-use model::{ExecStatus, NodeName, OcfCode, Role};
+use model::{ExecStatus, NodeName, OcfCode, Role, TransitionKey};
 use node_state::OpRecord;
 use node_state::history::has_migrated;
 use xml::Element;
@@ -43,19 +43,42 @@ impl StatusReader<'_> {
         !self.history_of(resource, node).is_some_and(|entry| entry.elements_named("lrm_rsc_op").any(known))
     }
 
+    /// Orders the operations of two nodes by their transitions where that is possible, because the nodes' clocks may differ.
+    fn is_later(&self, resource: &str, one: &Element, other: &Element) -> bool {
+        let key = |op: &Element| {
+            op.attr("transition-key")?.parse::<TransitionKey>().ok().filter(|it| it.transition >= 0)
+        };
+        // Another DC is the later one if it has requested something on the other node since.
+        let has_taken_over = |uuid: &str| {
+            let history = other.attr("on_node").and_then(|node| self.history_of(resource, node));
+            let mut later = history
+                .into_iter()
+                .flat_map(OpRecord::all)
+                .filter(|op| op.call_id() > OpRecord(other).call_id());
+            !OpRecord(other).is_pending() && later.any(|op| key(op.0).is_some_and(|key| *key.uuid == *uuid))
+        };
+        match key(one).zip(key(other)).filter(|_| one.attr("on_node") != other.attr("on_node")) {
+            Some((one, other)) if one.uuid == other.uuid && one.transition != other.transition => {
+                one.transition > other.transition
+            }
+            Some((one, other)) if one.uuid != other.uuid && has_taken_over(&one.uuid) => true,
+            _ => compare_operations(one, other).is_gt(),
+        }
+    }
+
     /// Whether the resource was started, stopped or migrated on the node after an operation.
     fn changed_after(&self, resource: &str, node: &str, operation: &Element) -> bool {
         let Some(entry) = self.history_of(resource, node) else { return false };
         entry.elements_named("lrm_rsc_op").any(|op| {
             !op.ptr_eq(operation)
                 && matches!(OpRecord(op).action(), Some("start" | "stop" | "migrate_to" | "migrate_from"))
-                && compare_operations(op, operation).is_gt()
+                && self.is_later(resource, op, operation)
         })
     }
 
     fn found_stopped_after(&self, resource: &str, node: &str, operation: &Element) -> bool {
         self.find_operation(resource, "monitor", node, None, Some(OcfCode::NOT_RUNNING))
-            .is_some_and(|monitor| compare_operations(monitor, operation).is_gt())
+            .is_some_and(|monitor| self.is_later(resource, monitor, operation))
     }
 
     /// Returns whether a result newer than the migration determines the resource's state on a node.
