@@ -79,12 +79,19 @@ impl Cluster {
         self.seal(Plan { status, placement, actions, cache, report })
     }
 
-    /// Returns the timeout of a non-recurring operation.
-    pub fn timeout_ms_of(&self, id: ResourceId, task: &str) -> u64 {
+    /// Returns the meta-attributes of a non-recurring operation, with their defaults.
+    pub fn meta_of(&self, id: ResourceId, task: &str) -> Parameters {
         let task = &Task::from(task);
         let config = self.operation_config(id, task, 0, true);
-        let meta = self.with_resolver(|resolver| resolver.action_meta(id, None, task, 0, config.as_ref()));
-        meta.get(MetaKey::Timeout.name()).and_then(|timeout| timeout.parse().ok()).unwrap_or_default()
+        self.with_resolver(|resolver| resolver.action_meta(id, None, task, 0, config.as_ref()))
+    }
+
+    /// Returns the timeout of a non-recurring operation.
+    pub fn timeout_ms_of(&self, id: ResourceId, task: &str) -> u64 {
+        self.meta_of(id, task)
+            .get(MetaKey::Timeout.name())
+            .and_then(|timeout| timeout.parse().ok())
+            .unwrap_or_default()
     }
 
     /// Computes an operation's digests on a node from the configuration and `overrides`.

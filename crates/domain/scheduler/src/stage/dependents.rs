@@ -10,11 +10,20 @@ use model::options::meta;
 use model::status::base_name;
 use std::collections::{BTreeMap, BTreeSet};
 
+/// Returns the primitives of a resource. Its containers stand for a bundle.
+fn primitives(cluster: &Cluster, id: ResourceId) -> Vec<ResourceId> {
+    match cluster.resource(id).variant {
+        Variant::Bundle => cluster.containers(id),
+        _ => cluster.primitives_of(id),
+    }
+}
+
 /// Returns the primitives of a resource, with the instances of each member together.
 fn members(cluster: &Cluster, id: ResourceId) -> impl Iterator<Item = Vec<ResourceId>> {
     let mut by_name: BTreeMap<&str, Vec<ResourceId>> = BTreeMap::new();
-    for primitive in cluster.primitives_of(id) {
-        by_name.entry(base_name(&cluster.resource(primitive).id)).or_default().push(primitive);
+    for primitive in primitives(cluster, id) {
+        let member = if cluster.is_container(primitive) { id } else { primitive };
+        by_name.entry(base_name(&cluster.resource(member).id)).or_default().push(primitive);
     }
     by_name.into_values()
 }
@@ -100,7 +109,7 @@ pub(super) fn dependencies(cluster: &Cluster) -> Vec<Dependency> {
     let initial = &cluster.initial.actions;
     let variant = |id| cluster.resource(id).variant;
     let side = |side: &Side| {
-        let id = side.resource.filter(|&id| variant(id) != Variant::Bundle)?;
+        let id = side.resource?;
         match side.task(initial)? {
             Task::Stop | Task::Stopped => Some((id, [Task::Stop, Task::Start])),
             Task::Demote | Task::Demoted => Some((id, [Task::Demote, Task::Promote])),
@@ -114,10 +123,12 @@ pub(super) fn dependencies(cluster: &Cluster) -> Vec<Dependency> {
     let dependency = |((dependent, [end, _]), (provider, changes)): ((_, [Task; 2]), _)| {
         let is_interleaved = [dependent, provider].map(variant) == [Variant::Clone; 2]
             && cluster.resource(dependent).interleave;
+        // A bundle's primitive provides its service, and only that is promoted. Its restart is that of its container.
+        let inner = |id| cluster.bundled_clone(id).unwrap_or(id);
         Dependency {
-            dependent,
+            dependent: if end == Task::Demote { inner(dependent) } else { dependent },
             end,
-            provider,
+            provider: inner(provider),
             changes,
             is_interleaved,
             alternatives: if gated.contains(&dependent) {
@@ -180,18 +191,18 @@ pub(super) fn unseen_restarts(
         let changes_role = |&id: &ResourceId| changes.iter().any(|task| has(actions, id, task));
         if *end == Task::Stop {
             let stranded =
-                cluster.primitives_of(*dependent).into_iter().filter(|&id| is_stranded(status, actions, id));
+                primitives(cluster, *dependent).into_iter().filter(|&id| is_stranded(status, actions, id));
             found.extend(stranded.map(|id| Correction::Restart { dependent: id, after: *provider }));
         }
         let staying =
-            cluster.primitives_of(*dependent).into_iter().filter(|&id| stays(status, actions, id, end));
+            primitives(cluster, *dependent).into_iter().filter(|&id| stays(status, actions, id, end));
         let (migrating, running): (Vec<_>, Vec<_>) = staying.partition(|&id| migrates(actions, id));
         let is_lost = |all: Vec<ResourceId>| all.iter().all(|&id| status.resource(id).active_on.is_empty());
         if !migrating.is_empty() && changes[0] == Task::Stop && members(cluster, *provider).any(is_lost) {
             found.extend(migrating.iter().map(|&id| Correction::Restart { dependent: id, after: *provider }));
         }
         if running.is_empty() && migrating.is_empty()
-            || !cluster.primitives_of(*provider).iter().any(changes_role)
+            || !primitives(cluster, *provider).iter().any(changes_role)
         {
             continue;
         }
@@ -206,7 +217,7 @@ pub(super) fn unseen_restarts(
         let loses_partner = |&id: &ResourceId| {
             let shares_node =
                 |&other: &ResourceId| status.resource(other).active_on == status.resource(id).active_on;
-            let mut partners = cluster.primitives_of(*provider).into_iter().filter(shares_node);
+            let mut partners = primitives(cluster, *provider).into_iter().filter(shares_node);
             partners.any(|other| {
                 has_role(status, other, &changes[0]) && !stays(status, actions, other, &changes[0])
             })
@@ -263,11 +274,11 @@ pub(super) fn block_unpaired_instances(
     for ((provider, first), (dependent, then)) in pairs {
         let needed = if first == Task::Start { Role::Started } else { Role::Promoted };
         let is_provided =
-            cluster.primitives_of(provider).iter().any(|&id| status.resource(id).next_role >= needed);
+            primitives(cluster, provider).iter().any(|&id| status.resource(id).next_role >= needed);
         if is_provided || !cluster.resource(dependent).interleave {
             continue;
         }
-        for id in cluster.primitives_of(dependent) {
+        for id in primitives(cluster, dependent) {
             if has(actions, id, &then) {
                 actions.order(
                     cluster,
@@ -320,7 +331,7 @@ pub(super) fn release_fulfilled(
             Some(Task::Demote | Task::Demoted) => Task::Demote,
             _ => continue,
         };
-        if !cluster.primitives_of(first_id).into_iter().any(|id| has_role(status, id, &end)) {
+        if !primitives(cluster, first_id).into_iter().any(|id| has_role(status, id, &end)) {
             possible.extend(then.resource.map(|then| Correction::Release { then }));
             actions.orderings[index].flags = relation::ORDERED;
         }
@@ -341,7 +352,7 @@ pub(super) fn order_ends_first(
     let mut by_dependent: BTreeMap<ResourceId, Vec<&Dependency>> = BTreeMap::new();
     all.iter().for_each(|it| by_dependent.entry(it.dependent).or_default().push(it));
     for direct in all {
-        let ending = cluster.primitives_of(direct.dependent).into_iter().filter(|&id| !migrates(actions, id));
+        let ending = primitives(cluster, direct.dependent).into_iter().filter(|&id| !migrates(actions, id));
         let ends = Vec::from_iter(ending.flat_map(|id| in_graph(id, &direct.end)));
         let (mut open, mut seen) = (Vec::from_iter((!ends.is_empty()).then_some(direct)), BTreeSet::new());
         while let Some(Dependency { provider, changes, is_interleaved, .. }) = open.pop() {
@@ -364,7 +375,7 @@ pub(super) fn order_ends_first(
             }
             // A provider that is stopped already has no action to pass the ordering on.
             let is_stopped =
-                cluster.primitives_of(*provider).iter().all(|&id| status.resource(id).active_on.is_empty());
+                primitives(cluster, *provider).iter().all(|&id| status.resource(id).active_on.is_empty());
             if is_stopped && seen.insert(provider) {
                 open.extend(by_dependent.get(provider).into_iter().flatten());
             }
@@ -385,9 +396,9 @@ pub(super) fn order_after_unprobed_guests(
         let stop = cluster.launcher_of(node).and_then(|id| executed(actions, id, &Task::Stop).next());
         let Some(stop) = stop else { continue };
         for Dependency { dependent, provider, changes: [end, _], .. } in all {
-            if cluster.primitives_of(*dependent).iter().any(|&id| status.is_unprobed_on(cluster, id, node)) {
+            if primitives(cluster, *dependent).iter().any(|&id| status.is_unprobed_on(cluster, id, node)) {
                 let ends =
-                    cluster.primitives_of(*provider).into_iter().flat_map(|id| executed(actions, id, end));
+                    primitives(cluster, *provider).into_iter().flat_map(|id| executed(actions, id, end));
                 edges.extend(ends.map(|then| (stop, then)));
             }
         }
@@ -418,7 +429,7 @@ pub(super) fn order_after_connections(
         for instances in members(cluster, *provider) {
             let nodes = instances.iter().flat_map(|&id| &status.resource(id).active_on);
             for first in nodes.map(connecting).collect::<Option<Vec<_>>>().into_iter().flatten() {
-                let begins = cluster.primitives_of(*dependent).into_iter().flat_map(|id| in_graph(id, begin));
+                let begins = primitives(cluster, *dependent).into_iter().flat_map(|id| in_graph(id, begin));
                 edges.extend(begins.map(|then| (first, then)));
             }
         }

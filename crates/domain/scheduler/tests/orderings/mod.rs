@@ -114,6 +114,20 @@ fn an_asymmetrical_ordering_also_blocks_interleaved_instances() {
 }
 
 #[test]
+fn a_dependent_stops_before_its_lost_provider_starts_if_either_is_a_bundle() {
+    for (provider, dependent) in [("a", "b-podman-0"), ("a-podman-0", "b")] {
+        let mut scene = Scene::new(&order("a", Step::Start, "b", Step::Start, ""));
+        for (id, name, state) in [("a", provider, State::Begins), ("b", dependent, State::Steady)] {
+            if id == name { scene.add(id, Kind::Primitive, state) } else { scene.add_bundle(id, state) }
+        }
+        let plan = scheduler::plan(&scene.cluster(), &Options::default());
+        let stop_first = format!("{dependent}_stop_0 on n1 precedes {provider}_start_0");
+        let mut texts = plan.corrections.iter().map(|it| it.text(&scene.cluster(), &plan.actions));
+        assert!(texts.any(|text| text.starts_with(&stop_first)), "{:?}", plan.corrections);
+    }
+}
+
+#[test]
 fn the_check_finds_a_missing_edge_and_a_missing_provider() {
     let mut scene = Scene::new(&order("a", Step::Start, "b", Step::Start, ""));
     scene.add("a", Kind::Primitive, State::Begins);

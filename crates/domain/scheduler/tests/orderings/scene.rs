@@ -106,6 +106,12 @@ impl Scene {
         members.iter().for_each(|member| self.add_history(member, kind, state));
     }
 
+    /// Adds a bundle with one container and no primitive, which is `Steady` or `Begins`.
+    pub fn add_bundle(&mut self, id: &str, state: State) {
+        self.resources += &format!("<bundle id='{id}'><podman image='i' replicas='1'/></bundle>");
+        self.add_history(&format!("{id}-podman-0"), Kind::Primitive, state);
+    }
+
     fn add_history(&mut self, id: &str, kind: Kind, state: State) {
         let home = if state == State::Lost { 2 } else { 0 };
         for (node, history) in self.histories.iter_mut().enumerate() {
