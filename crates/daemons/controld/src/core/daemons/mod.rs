@@ -133,7 +133,14 @@ impl Controld {
 
     fn fencing_answered(&mut self, id: i32, call: &FenceCall, result: &ActionResult) {
         match self.state.dc() {
-            Some(dc) => dc.fencing_answered(&mut self.cx.node_recorder(), id, call, result),
+            Some(dc) => {
+                let is_unanswered = result.status == ExecStatus::Timeout && dc.is_action(call, "on");
+                dc.fencing_answered(&mut self.cx.node_recorder(), id, call, result);
+                // A node takes part in its own unfencing, and nothing else may be asked of it before that (rule L4).
+                if is_unanswered {
+                    dc.suspect(&mut self.cx.roster(), &call.target);
+                }
+            }
             None => {
                 let text = format!("Result of fence operation {id}: {} | key={}", describe(result), call.key);
                 self.cx.io.log(Level::Notice, text);

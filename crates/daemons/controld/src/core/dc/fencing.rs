@@ -116,11 +116,15 @@ impl Dc {
         self.confirm(key, Outcome::Incomplete);
     }
 
+    /// Whether a call of a current transition has asked for this action.
+    pub fn is_action(&self, call: &FenceCall, name: &str) -> bool {
+        let action = self.transitions.walk(&call.key).and_then(|walk| walk.action(call.key.action));
+        action.is_some_and(|action| action.meta("stonith_action") == Some(name))
+    }
+
     /// Whether a failed call was a reboot, and its target is not known to be up.
     fn may_be_booting(&self, view: &View, call: &FenceCall) -> bool {
-        let action = self.transitions.walk(&call.key).and_then(|walk| walk.action(call.key.action));
-        action.is_some_and(|action| action.meta("stonith_action") == Some("reboot"))
-            && !view.peers.by_name(&call.target).is_some_and(Peer::is_member)
+        self.is_action(call, "reboot") && !view.peers.by_name(&call.target).is_some_and(Peer::is_member)
     }
 
     /// Fails the calls that were open when the fencer exited.
