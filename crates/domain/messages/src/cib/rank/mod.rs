@@ -59,7 +59,7 @@ impl Stage {
             Stage::Cluster => Merit::Standing(cib.standing(rivals)?),
             Stage::Descent => Merit::Passes(!rivals.iter().any(|rival| cib.is_ancestor_of(rival))),
             Stage::Term => Merit::Term(cib.term(rivals)?),
-            Stage::Epoch => Merit::Epochs(cib.epochs),
+            Stage::Epoch => Merit::Epochs(cib.epochs(rivals)),
             Stage::Status => Merit::Passes(!rivals.iter().any(|rival| rival.has_newer_status_than(cib))),
             Stage::Updates => Merit::Updates(cib.updates),
         })
@@ -236,9 +236,9 @@ impl CibSummary {
         self.provenances(other).is_some_and(|(ours, theirs)| ours.lineage.is_ancestor_of(&theirs.lineage))
     }
 
-    /// Whether the other lacks a change that a majority has written. A later term implies such changes, so a node of
-    /// that majority has lost its disk, or the node list has changed.
-    fn refutes_term_of(&self, other: &CibSummary) -> bool {
+    /// Whether the other lacks a change that a majority has written. A later quorum implies such changes, so a node of
+    /// that majority has lost its disk, or the node list has changed, and that quorum is no evidence against this CIB.
+    fn refutes(&self, other: &CibSummary) -> bool {
         !flaw::has(Flaw::DisjointQuorumsCompared)
             && self.provenances(other).is_some_and(|(ours, theirs)| {
                 ours.lineage
@@ -248,8 +248,16 @@ impl CibSummary {
     }
 
     fn term(&self, rivals: &[&CibSummary]) -> Option<u64> {
-        let refuted = rivals.iter().filter(|rival| self.refutes_term_of(rival));
+        let refuted = rivals.iter().filter(|rival| self.refutes(rival));
         Some(refuted.filter_map(|rival| rival.config_term).fold(self.config_term?, u64::max))
+    }
+
+    fn epochs(&self, rivals: &[&CibSummary]) -> Epochs {
+        let refuted = rivals.iter().filter(|rival| self.refutes(rival) && !rival.refutes(self));
+        Epochs {
+            agreed: refuted.map(|rival| rival.epochs.agreed).fold(self.epochs.agreed, Ord::max),
+            ..self.epochs
+        }
     }
 }
 
