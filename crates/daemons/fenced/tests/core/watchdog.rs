@@ -135,6 +135,20 @@ fn nodes_whose_watchdog_would_not_do_leave_the_cluster() {
     assert!(own.answer("n1", client, call).unwrap().is_ok());
 }
 
+#[test]
+fn an_automatic_wait_also_works_with_the_default_of_sbd() {
+    let mut world = World::new(3, configuration("-1", "", ""));
+    world.machine("n1").lacks_sbd_variable = true;
+    let mut world = world.with_sbd(SbdState::Armed { timeout_s: 5 }).start();
+    let client = world.connect("n1", 1, true);
+    world.kill("n2");
+    let call = world.fence("n1", client, "n2", "off");
+    world.pass(9_900);
+    assert_eq!(world.answer("n1", client, call), None);
+    world.pass(200);
+    assert!(world.answer("n1", client, call).unwrap().is_ok());
+}
+
 /// A BMC without power does not answer, so its agent runs into the timeout.
 #[test]
 fn the_watchdog_level_follows_a_device_that_has_lost_power_with_its_node() {

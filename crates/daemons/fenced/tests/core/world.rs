@@ -31,6 +31,8 @@ pub struct Node {
 pub struct Machine {
     /// The state of its SBD, if that runs. `SBD_WATCHDOG_TIMEOUT` is five seconds.
     pub sbd: Option<SbdState>,
+    /// The fencer's environment has no `SBD_WATCHDOG_TIMEOUT`.
+    pub lacks_sbd_variable: bool,
     pub timeouts: Timeouts,
     pub boot: u64,
     /// Whether its Corosync runs without a fencer.
@@ -161,7 +163,9 @@ impl World {
             .with_saved_watchdogs(Ok(machine.saved_watchdogs.clone()))
             .with_boot(Some(machine.boot), false);
         match machine.sbd {
-            Some(state) => core.with_sbd(Duration::from_secs(5), state),
+            Some(state) => {
+                core.with_sbd(Duration::from_secs(if machine.lacks_sbd_variable { 0 } else { 5 }), state)
+            }
             None => core,
         }
     }

@@ -156,7 +156,9 @@ impl Announcer<'_> {
     pub fn configure_watchdog(&mut self, option: Option<&str>, uses_leases: bool) {
         self.watchdog.uses_leases = uses_leases;
         let ms = option.and_then(lenient::timeout_ms).unwrap_or(0);
-        let own = self.watchdog.own.unwrap_or_default();
+        // Zero stands for a variable that is not set, and SBD then has its default.
+        let default = Duration::from_secs(model::sbd::watchdog_s("").into());
+        let own = self.watchdog.own.map_or(Duration::ZERO, |own| if own.is_zero() { default } else { own });
         let timeout = match u64::try_from(ms) {
             Ok(ms) => Duration::from_millis(ms),
             Err(_) => own * 2,
