@@ -92,9 +92,10 @@ impl SbdFiles {
         pids.find(|pid| self.is_sbd(*pid) && !self.parent(*pid).is_some_and(|parent| self.is_sbd(parent)))
     }
 
-    /// Whether a process with this ID runs, and is one of SBD's.
+    /// Whether a process with this ID runs, and is one of SBD's. If its name is hidden, root's file that has the ID decides.
     pub fn is_sbd(&self, pid: u32) -> bool {
-        pid > 1 && self.process(pid).name().is_ok_and(|name| name == NAME)
+        let process = self.process(pid);
+        pid > 1 && process.name().map_or_else(|_| process.is_hidden(), |name| name == NAME)
     }
 
     fn parent(&self, pid: u32) -> Option<u32> {

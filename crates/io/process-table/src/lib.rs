@@ -3,7 +3,10 @@
 //!
 //! Names, arguments and paths may hold any bytes, on which most of those parsers fail. So they get the text with such bytes replaced.
 
+use nix::errno::Errno;
 use nix::libc::{ENOENT, ESRCH};
+use nix::sys::signal::kill;
+use nix::unistd::Pid;
 pub use procfs_core::process::{MMapPath, MemoryMaps, Stat, Status};
 use procfs_core::{ExplicitSystemInfo, FromRead, FromReadSI};
 pub use procfs_core::{KernelStats, LoadAverage, ProcessCGroups, Uptime, VmStat, net};
@@ -106,7 +109,15 @@ impl Process {
 
     /// Whether the process has certainly ended.
     pub fn has_ended(&self) -> bool {
-        self.stat().map_or_else(|error| matches!(error, Error::Gone), |stat| is_dead(&stat))
+        self.stat()
+            .map_or_else(|error| matches!(error, Error::Gone) && !self.is_hidden(), |stat| is_dead(&stat))
+    }
+
+    /// Whether the process exists, but the mount option `hidepid` keeps this user from reading it.
+    pub fn is_hidden(&self) -> bool {
+        self.folder.starts_with(ROOT)
+            && self.name().is_err()
+            && kill(Pid::from_raw(self.pid), None) == Err(Errno::EPERM)
     }
 }
 
