@@ -40,7 +40,9 @@ pub fn lossy(bytes: &[u8]) -> String {
 /// to report.
 pub fn to_utf8(bytes: Vec<u8>) -> io::Result<Vec<u8>> {
     let start = lossy(&bytes[..bytes.len().min(100)]);
-    let label = declared(&start).and_then(|(_, name)| Encoding::for_label(name.as_bytes()));
+    // The library would read ASCII as windows-1252, and so misread a file that has since been saved in UTF-8.
+    let named = declared(&start).filter(|(_, name)| !name.to_ascii_lowercase().contains("ascii"));
+    let label = named.and_then(|(_, name)| Encoding::for_label(name.as_bytes()));
     // A declaration that could be read without a byte order mark is not in UTF-16, whatever it says.
     let encoding = label.map_or(UTF_8, Encoding::output_encoding);
     if encoding == UTF_8 && Utf16::of(&bytes).is_none() || bytes.starts_with(&UTF_32) {
@@ -80,4 +82,13 @@ fn declared(text: &str) -> Option<(std::ops::Range<usize>, &str)> {
     let mut parts = declaration[start..].splitn(3, ['"', '\'']);
     let (key, name, _rest) = (parts.next()?, parts.next()?, parts.next()?);
     Some((start..start + key.len() + name.len() + 2, name))
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_file_that_declares_ascii_is_read_as_utf_8() {
+        let text = "<?xml version='1.0' encoding='US-ASCII'?><a b='Zürich'/>";
+        assert_eq!(super::to_utf8(text.into()).unwrap(), text.as_bytes());
+    }
 }
