@@ -18,13 +18,17 @@ const INTERVAL: Duration = Duration::from_millis(500);
 const IDLE_INTERVAL: Duration = Duration::from_secs(3);
 const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Returns when the configuration names a witness.
+/// Returns when the configuration names a witness, or a node reports on one. That node needs this one's consent to drop its pact (rule W6).
 pub fn await_witness() {
-    let is_named = |section: Element| section.descendants().any(|it| it.attr("name") == Some(WITNESS.name()));
+    let signs = [
+        format!("/cib/configuration/crm_config/cluster_property_set/nvpair[@name='{}']", WITNESS.name()),
+        format!("/cib/status/node_state/transient_attributes/instance_attributes/nvpair[@name='{REPORT_ATTRIBUTE}']"),
+    ]
+    .join("|");
     loop {
         if let Ok(mut cib) = CibSession::open(CLIENT_NAME) {
-            while let Ok(section) = cib.query_section("crm_config") {
-                if is_named(section) {
+            while let Ok(found) = cib.read_xpath(&signs) {
+                if found.is_ok() {
                     return;
                 }
                 std::thread::sleep(IDLE_INTERVAL);

@@ -349,9 +349,9 @@ impl Arbiter {
 
     fn request(&mut self, now: Instant) -> Option<Action> {
         let place = self.protocol.pact().filter(|_| self.contact.is_free(now))?.place.clone();
-        // A node that has waited has probably lost, and has to know. The serving one saves that round trip.
+        // A node that can send but not receive would take the record from its peer, and never learn that it has won. So a read comes first.
         let is_outdated = matches!(self.company, Company::Alone { since, .. }
-            if !self.serves && now.since(since) >= self.head_start() && !self.contact.has_read_since(since + self.head_start()));
+            if now.since(since) >= self.head_start() && !self.contact.has_read_since(since + self.head_start()));
         let swap = self.aim(now).filter(|_| !is_outdated).and_then(|aim| self.protocol.write(aim));
         if swap.is_none() && self.protocol.has_sight() && !is_outdated {
             self.contact.forget_write();

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! What the CIB tells the arbiter. None of it matters to safety: it only decides what is tried.
 
-use model::Role;
+use model::status::base_name;
 use model::witness::{OVERRIDE_ATTRIBUTE, Place, REPORT_ATTRIBUTE, Report};
-use scheduler::{Cluster, Node, NodeId, NodeKind};
+use model::{Role, Score};
+use scheduler::{Cluster, Node, NodeId, NodeKind, Resource};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Situation {
@@ -28,7 +29,11 @@ impl Situation {
             cluster.dc.is_some() && node.state.online && !node.state.unclean && !node.state.pending
         };
         let rank = |&(index, node): &(usize, &Node)| {
-            (weight(cluster, NodeId::new(index)), std::cmp::Reverse(node.id.parse::<u32>().ok()))
+            (
+                irreplaceable(cluster, NodeId::new(index)),
+                weight(cluster, NodeId::new(index)),
+                std::cmp::Reverse(node.id.parse::<u32>().ok()),
+            )
         };
         let attribute = |name: &str| own.first()?.1.attributes.get(name);
         let peer = others.iter().find(is_online);
@@ -45,6 +50,22 @@ impl Situation {
     pub fn are_both_online(&self) -> bool {
         self.is_online && self.is_peer_online
     }
+}
+
+/// Counts a node's promoted instances that their agents have ruled out on the other node. Those services would end with it.
+fn irreplaceable(cluster: &Cluster, node: NodeId) -> usize {
+    let promoted = cluster
+        .resources
+        .iter()
+        .filter(|it| it.state.role == Role::Promoted && it.state.active_on.contains(&node));
+    let is_ruled_out = |resource: &&Resource| {
+        let attribute = format!("master-{}", base_name(&resource.id));
+        let others = cluster.nodes.iter().filter(|other| other.name != cluster.node(node).name);
+        let mut scores =
+            others.filter_map(|other| other.attributes.get(&*attribute)?.parse::<Score>().ok()).peekable();
+        scores.peek().is_some() && scores.all(|score| score < Score::ZERO)
+    };
+    promoted.filter(is_ruled_out).count()
 }
 
 /// Ranks what a node's loss would interrupt: by priority, by promoted instances, and then by the number of resources.

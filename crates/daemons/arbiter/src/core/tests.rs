@@ -18,6 +18,8 @@ struct Pair {
     disks: [Option<Pact>; 2],
     records: std::collections::BTreeMap<String, Record>,
     is_reachable: [bool; 2],
+    /// The node's requests arrive, but their answers do not.
+    is_deaf: [bool; 2],
     is_read_only: bool,
     is_disk_full: [bool; 2],
     latency: Duration,
@@ -38,6 +40,7 @@ impl Pair {
             disks: [None, None],
             records: Default::default(),
             is_reachable: [true; 2],
+            is_deaf: [false; 2],
             is_read_only: false,
             is_disk_full: [false; 2],
             latency: STEP,
@@ -173,6 +176,7 @@ impl Pair {
             for (_, node, place, swap) in Vec::from_iter(self.requests.extract_if(.., |(at, ..)| *at <= now))
             {
                 let answer = self.serve(node, place.url, swap);
+                let answer = if self.is_deaf[node] { Answer::Failed("timed out".to_owned()) } else { answer };
                 self.inputs.push((now + self.latency / 2, node, Input::Answer(answer)));
             }
             for (_, node, input) in Vec::from_iter(self.inputs.extract_if(.., |(at, ..)| *at <= now)) {
@@ -211,6 +215,14 @@ fn the_serving_node_wins_a_split_also_with_a_slow_witness() {
             pair.cut(false);
         }
     }
+}
+
+#[test]
+fn a_serving_node_that_receives_nothing_leaves_the_record_to_its_peer() {
+    let mut pair = Pair::ready();
+    pair.is_deaf[0] = true;
+    pair.cut(true);
+    assert_eq!(pair.verdicts_after(5), [Some(Verdict::Lost), Some(Verdict::Won)]);
 }
 
 #[test]
