@@ -28,6 +28,9 @@ pub fn run(is_confirmed: bool, timeout: Interval, out: &mut Output<'_>) -> Resul
     if is_holding(&before) {
         return out.emit(&before);
     }
+    if condition(&before).is_none() {
+        return Err(refusal(format_args!("systole-arbiter.service does not run on {local}; start it first")));
+    }
     if !is_confirmed {
         let peer = &peer.node.name;
         let verb = if condition(&before) == Some(Condition::Outrun) { "has" } else { "may have" };

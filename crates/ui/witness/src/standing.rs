@@ -83,7 +83,7 @@ impl Node {
         let fact = match self.condition() {
             None if !self.is_online => "is offline",
             None if place.is_none() => "uses no witness",
-            None => "has not reported on the witness, which needs Systole 0.4.0 or later",
+            None => "has not reported on the witness; start systole-arbiter.service there",
             Some(Condition::Ready) => "is ready: the witness would decide a split",
             Some(Condition::Pairing) => "waits until both nodes have agreed on the witness",
             Some(Condition::Unreachable) => "cannot use the witness",
