@@ -41,6 +41,7 @@ impl Examiner {
         let sbd = if self.has_sbd { self.sbd_timeouts().await } else { None };
         Checkup {
             sbd_settings_problem: sbd.and_then(driver_problem),
+            is_diskless_pair: self.is_diskless_pair(sbd).await,
             foreign_sbd_name: self.foreign_sbd_name(),
             cloud_problem: self.cloud_problem(sbd).await,
             disk_problem: self.disk_problem().await,
@@ -57,6 +58,14 @@ impl Examiner {
     async fn cloud_problem(&self, sbd: Option<SbdTimeouts>) -> Option<String> {
         self.cloud?
             .problem(runtime::token_timeout_ms(self.cluster.as_deref()).await?, sbd.map(|sbd| sbd.watchdog_s))
+    }
+
+    async fn is_diskless_pair(&self, sbd: Option<SbdTimeouts>) -> Option<bool> {
+        Some(
+            self.has_sbd
+                && sbd?.msgwait_s.is_none()
+                && runtime::has_two_node(self.cluster.as_deref()).await?,
+        )
     }
 
     fn foreign_sbd_name(&self) -> Option<String> {

@@ -29,6 +29,9 @@ pub const HYPERVISOR_PROBLEM: &str = "#hypervisor-problem";
 /// SBD's settings do not suit the node or its watchdog's driver.
 pub const SBD_SETTINGS_PROBLEM: &str = "#sbd-settings-problem";
 
+/// SBD runs without a disk beside `two_node`. That is no trouble with a witness.
+pub const SBD_PAIR_PROBLEM: &str = "#sbd-pair-problem";
+
 /// The node's timeouts are too short for the cloud in which it runs.
 pub const CLOUD_PROBLEM: &str = "#cloud-problem";
 

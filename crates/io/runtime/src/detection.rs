@@ -51,6 +51,13 @@ pub async fn lacks_device_vote(cluster: Option<&str>) -> Option<bool> {
     tokio::time::timeout(TIMEOUT, read).await.ok()?
 }
 
+/// Whether Corosync has `two_node`; `None` if it does not answer, or is not in use.
+pub async fn has_two_node(cluster: Option<&str>) -> Option<bool> {
+    let Address::Corosync = cluster.unwrap_or_default().parse().ok()? else { return None };
+    let read = async { Map::open().await.ok()?.get("quorum.two_node").await.ok() };
+    Some(tokio::time::timeout(TIMEOUT, read).await.ok()??.is_some_and(|value| value != "0"))
+}
+
 /// Returns Corosync's token timeout in effect; `None` if it does not answer, or is not in use.
 pub async fn token_timeout_ms(cluster: Option<&str>) -> Option<u64> {
     let Address::Corosync = cluster.unwrap_or_default().parse().ok()? else { return None };

@@ -39,8 +39,8 @@ pub use burst::Burst;
 pub use command_line::{answer, command_line, flag};
 pub use core_clock::CoreClock;
 pub use detection::{
-    DEFAULT_SYNC_TIMEOUT_MS, Pauses, detection_time, lacks_device_vote, quorum_uncertainty, ring_change_time,
-    token_timeout_ms,
+    DEFAULT_SYNC_TIMEOUT_MS, Pauses, detection_time, has_two_node, lacks_device_vote, quorum_uncertainty,
+    ring_change_time, token_timeout_ms,
 };
 pub use environment::{Clock, Environment, LogOptions, Paths};
 pub use log::Log;

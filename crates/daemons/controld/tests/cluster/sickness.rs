@@ -168,3 +168,19 @@ fn an_sbd_that_watches_another_node_is_reported() {
         );
     }
 }
+
+#[test]
+fn diskless_sbd_on_two_nodes_is_reported_until_it_is_known_to_be_gone() {
+    let mut world = idle_cluster();
+    let reports = [Some(true), None, Some(false)].map(|is_diskless_pair| {
+        world.attributes.clear();
+        let event = Event::Checkup(Checkup { is_diskless_pair, ..Checkup::default() });
+        world.input(0, Input::Done { effect: EffectId(1), event });
+        world
+            .attributes
+            .iter()
+            .find(|(_, name, _)| name == "#sbd-pair-problem")
+            .map(|(.., value)| !value.is_empty())
+    });
+    assert_eq!(reports, [Some(true), None, Some(false)]);
+}

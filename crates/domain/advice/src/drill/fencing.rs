@@ -22,6 +22,14 @@ pub struct FenceTests {
     pub silent: Vec<String>,
 }
 
+fn obstacle(drill: &Drill<'_>, step: risks::Step, target: &str) -> Option<Finding> {
+    drill.hazards_of_node(step, target).into_iter().find(|it| it.readiness == Readiness::NotReady)
+}
+
+fn uses(step: &Step, device: &str) -> bool {
+    step.devices.iter().any(|it| it.id == device)
+}
+
 /// Returns the time that the fencing of a node should take, or the obstacle. The `lost` nodes have no power.
 pub(super) fn judge(drill: &Drill<'_>, target: &str, lost: &[&str]) -> Result<u64, Finding> {
     let cluster = drill.cluster;
@@ -32,13 +40,11 @@ pub(super) fn judge(drill: &Drill<'_>, target: &str, lost: &[&str]) -> Result<u6
             "configure one",
         ));
     };
-    let obstacle =
-        |step| drill.hazards_of_node(step, target).into_iter().find(|it| it.readiness == Readiness::NotReady);
-    if let Some(obstacle) = obstacle(risks::Step::Fencing) {
+    if let Some(obstacle) = obstacle(drill, risks::Step::Fencing, target) {
         return Err(obstacle);
     }
-    if let Some(obstacle) = obstacle(risks::Step::Watchdog) {
-        plan.steps.retain(|step| !step.devices.iter().any(|device| device.id == WATCHDOG));
+    if let Some(obstacle) = obstacle(drill, risks::Step::Watchdog, target) {
+        plan.steps.retain(|step| !uses(step, WATCHDOG));
         if plan.steps.is_empty() {
             return Err(obstacle);
         }
@@ -161,9 +167,13 @@ fn duration_ms(drill: &Drill<'_>, step: &Step, trials: &[Trial]) -> u64 {
 }
 
 /// The failure of a device stops no service. Notes the nodes that depend on it.
-pub(super) fn without_device(plans: &[TargetPlan], device: &str) -> Option<Finding> {
-    let needs = |step: &Step| step.devices.iter().any(|it| it.id == device);
-    let exposed = plans.iter().filter(|plan| !plan.steps.is_empty() && plan.steps.iter().all(needs));
+pub(super) fn without_device(drill: &Drill<'_>, device: &str) -> Option<Finding> {
+    let exposed = drill.fence_plans.iter().filter(|plan| {
+        let lacks_watchdog = obstacle(drill, risks::Step::Watchdog, &plan.target).is_some();
+        let mut others = plan.steps.iter().filter(|step| !uses(step, device));
+        plan.steps.iter().any(|step| uses(step, device))
+            && others.all(|step| lacks_watchdog && uses(step, WATCHDOG))
+    });
     let nodes = Vec::from_iter(exposed.map(|plan| &*plan.target)).join(", ");
     (!nodes.is_empty()).then(|| {
         Finding::note(format!("no service stops if {device} fails, but {nodes} cannot be fenced meanwhile"))

@@ -160,7 +160,7 @@ impl<'a> Drill<'a> {
         let prediction = match fault {
             Fault::Nodes { nodes, .. } => recovery::from_loss(self, nodes, execute),
             Fault::Crash { resource, node } => recovery::from_crash(self, *resource, *node, execute),
-            Fault::FenceDevice(device) => only(fencing::without_device(&self.fence_plans, device)),
+            Fault::FenceDevice(device) => only(fencing::without_device(self, device)),
             Fault::Link(number) => {
                 let finding = ring.and_then(|it| it.without_link(*number, &self.evidence.inspections));
                 only(finding.map(|it| it.with_risk("link", &number.to_string())))

@@ -27,6 +27,19 @@ pub(super) struct Tunable<'a> {
     pub command: Box<dyn Fn(i32) -> String + 'a>,
 }
 
+/// Limits a node's location constraints that are tried. Each costs some plans, and further ones would only repeat the advice.
+const LOCATIONS_MAX: usize = 2;
+
+/// Leaves out the plain location constraints beyond the highest scores.
+fn strongest(mut terms: Vec<Term>) -> Vec<Term> {
+    let is_location = |term: &Term| matches!(term.cause, Cause::Location { rule: None, .. });
+    let mut ranked = Vec::from_iter(terms.iter().filter(|it| is_location(it)).cloned());
+    ranked.sort_by_key(|term| std::cmp::Reverse(term.value));
+    ranked.truncate(LOCATIONS_MAX);
+    terms.retain(|term| !is_location(term) || ranked.contains(term));
+    terms
+}
+
 impl<'a> Goal<'a> {
     /// Proposes a change that lifts a ban.
     pub(super) fn removal(&self, term: &Term, node: NodeId) -> Option<Candidate> {
@@ -51,7 +64,7 @@ impl<'a> Goal<'a> {
         let own = scheduler::sum(&self.terms(node));
         // Add one, because ties are not decided by scores.
         let lacking = best.saturating_sub(own).saturating_add(1).max(1);
-        for term in self.terms(node) {
+        for term in strongest(self.terms(node)) {
             if let Cause::Location { id, rule: None } = &term.cause {
                 tunables.extend(self.tunable_score(
                     id,
@@ -68,7 +81,7 @@ impl<'a> Goal<'a> {
             let now = own.sum();
             tunables.push(self.tunable_stickiness(now, now.saturating_add(lacking), INFINITY));
         }
-        for term in here.map(|here| self.terms(here)).unwrap_or_default() {
+        for term in strongest(here.map(|here| self.terms(here)).unwrap_or_default()) {
             let lowered = term.value.saturating_sub(lacking);
             match &term.cause {
                 Cause::Location { id, rule: None } if term.value > 0 => {

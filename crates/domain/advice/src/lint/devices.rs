@@ -31,7 +31,10 @@ pub(crate) fn fence_targets(cib: &Element, now: WallTime) -> Vec<FenceTargets> {
     };
     let devices = facts.devices().map(|device| {
         let (id, agent) = described(device);
-        let targets = targets(&facts, device);
+        let is_unchecked =
+            facts.parameter(device, model::options::fencing::PCMK_HOST_CHECK.name()) == Some("none");
+        let all = || facts.cluster.nodes.iter().map(|node| node.name.to_string()).collect();
+        let targets = if is_unchecked { Some(all()) } else { targets(&facts, device) };
         let small = |targets: BTreeSet<String>| targets.iter().map(|name| name.to_lowercase()).collect();
         FenceTargets { id, agent, targets: targets.map(small) }
     });

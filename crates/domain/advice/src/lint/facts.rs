@@ -179,7 +179,8 @@ impl<'a> Facts<'a> {
     pub fn value(&self, resource: &'a Element, set: &str, name: &str) -> Option<&'a Element> {
         std::iter::once(resource).chain(self.template(resource)).find_map(|holder| {
             let sets = holder.elements().filter(move |element| element.name() == set);
-            sets.flat_map(Element::elements).find(|pair| pair.attr("name") == Some(name))
+            let pairs = sets.flat_map(|set| self.referent(set).elements());
+            pairs.map(|pair| self.referent(pair)).find(|pair| pair.attr("name") == Some(name))
         })
     }
 

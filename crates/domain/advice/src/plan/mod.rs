@@ -122,6 +122,7 @@ pub fn plan_masking(
     let (cluster, schedule) = scheduled(new, now);
     plan.blockers = blockers(&cluster);
     let first = action_keys(View { cluster: &cluster, schedule: &schedule });
+    plan.uncertain.extend(uncertainty::of_omissions(&cluster, &schedule));
     let causes = causes(new, now, &mut plan, &first);
     let (with, after) = simulation(new, (cluster, schedule), &causes, execute);
     let present = scheduled(old, now);

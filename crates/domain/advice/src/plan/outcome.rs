@@ -197,7 +197,10 @@ fn effects(from: &NodeRoles, to: &NodeRoles, action_keys: &[&ActionKey]) -> BTre
         let next = to.get(node).copied().unwrap_or_default();
         let effect = if did("stop", node) || did("start", node) {
             Effect::Restarted
-        } else if *role == Role::Promoted && next < Role::Promoted {
+        } else if *role == Role::Promoted && (next < Role::Promoted || did("demote", node)) {
+            if next == Role::Promoted {
+                add(Effect::Promoted, Some(node), Some(node));
+            }
             Effect::Demoted
         } else if next == Role::Promoted && *role < Role::Promoted {
             Effect::Promoted
@@ -212,4 +215,17 @@ fn effects(from: &NodeRoles, to: &NodeRoles, action_keys: &[&ActionKey]) -> BTre
         add(Effect::Promoted, None, Some(node));
     }
     effects
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_demotion_counts_although_the_role_returns() {
+        let roles = NodeRoles::from([("n1".to_owned(), Role::Promoted)]);
+        let keys = ["demote", "promote"].map(|task| ("db".to_owned(), task.to_owned(), "n1".to_owned()));
+        let found = Vec::from_iter(effects(&roles, &roles, &keys.each_ref()).into_keys());
+        assert!(found.contains(&Effect::Demoted) && found.contains(&Effect::Promoted), "{found:?}");
+    }
 }

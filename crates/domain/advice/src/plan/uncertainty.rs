@@ -6,7 +6,7 @@ use super::{Effect, Outcome, Plan};
 use crate::agent_attributes::published;
 use crate::replicas::{Fitness, replicas};
 use crate::{edit, health};
-use scheduler::{Cluster, ResourceId};
+use scheduler::{Cluster, Correction, ResourceId, Schedule};
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
@@ -154,4 +154,11 @@ fn of_unknown_origin<'c>(cluster: &'c Cluster, tested: &BTreeSet<&str>) -> BTree
         names.remove(&*known.name);
     }
     names
+}
+
+/// Describes the corrections that the scheduler has had to leave out.
+pub(super) fn of_omissions(cluster: &Cluster, schedule: &Schedule) -> impl Iterator<Item = String> {
+    let is_omitted =
+        |it: &&Correction| matches!(it, Correction::OrderOmitted(_) | Correction::RestartOmitted { .. });
+    schedule.corrections.iter().filter(is_omitted).map(|it| it.text(cluster, &schedule.actions))
 }

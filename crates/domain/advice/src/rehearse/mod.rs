@@ -58,8 +58,16 @@ impl Step {
 pub struct Device {
     pub id: String,
     pub agent: String,
-    /// Whether the device has no static targets and must be queried with `list`.
-    pub must_list: bool,
+    pub targeting: Targeting,
+}
+
+/// What a device's parameters say of one node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Targeting {
+    Included,
+    Excluded,
+    /// The device has no static targets and must be queried with `list`.
+    MustList,
 }
 
 /// The result of a device test.
@@ -100,10 +108,21 @@ pub fn target_plans(cib: &Element, now: WallTime, only: Option<&str>) -> Vec<Tar
     let topology = topology(cib, now);
     let has_watchdog = lint::waits_for_watchdogs(cib, now);
     let part = |node: &scheduler::Node| {
+        let name = node.name.to_lowercase();
+        let may = |targets: &Option<BTreeSet<String>>| targets.as_ref().is_none_or(|all| all.contains(&name));
         let prop = |id: &str| {
             let known = devices.iter().find(|device| device.id == id);
-            let agent = known.map_or("", |device| device.agent.as_str());
-            Device { id: id.to_owned(), agent: agent.to_owned(), must_list: false }
+            // The fencer applies a device's targets within a level too.
+            let targeting = match known.filter(|_| id != WATCHDOG).map(|device| &device.targets) {
+                Some(None) => Targeting::MustList,
+                Some(targets) if !may(targets) => Targeting::Excluded,
+                _ => Targeting::Included,
+            };
+            Device {
+                id: id.to_owned(),
+                agent: known.map(|it| it.agent.clone()).unwrap_or_default(),
+                targeting,
+            }
         };
         let levels = topology.levels_for(&node.name);
         let mut steps: Vec<Step> = levels
@@ -114,14 +133,9 @@ pub fn target_plans(cib: &Element, now: WallTime, only: Option<&str>) -> Vec<Tar
                 devices: ids.iter().map(|id| prop(id)).collect(),
             })
             .collect();
-        let name = node.name.to_lowercase();
-        let may = |targets: &Option<BTreeSet<String>>| targets.as_ref().is_none_or(|all| all.contains(&name));
         if steps.is_empty() {
             let able = devices.iter().filter(|device| device.id != WATCHDOG && may(&device.targets));
-            steps.extend(able.map(|device| {
-                let must_list = device.targets.is_none();
-                Step { level: None, devices: vec![Device { must_list, ..prop(&device.id) }] }
-            }));
+            steps.extend(able.map(|device| Step { level: None, devices: vec![prop(&device.id)] }));
             steps.extend(has_watchdog.then(|| Step { level: None, devices: vec![prop(WATCHDOG)] }));
         }
         // The host list of the watchdog device excludes nodes from fencing by watchdog.
@@ -133,7 +147,7 @@ pub fn target_plans(cib: &Element, now: WallTime, only: Option<&str>) -> Vec<Tar
     wanted.map(part).collect()
 }
 
-fn topology(cib: &Element, now: WallTime) -> Topology {
+pub(crate) fn topology(cib: &Element, now: WallTime) -> Topology {
     let levels =
         cib.child("configuration").map(|configuration| fencing_topology::configured(configuration).0);
     let attributes = scheduler::fence_devices(cib, now, "").attributes.into_iter().map(|(node, own)| {

@@ -150,6 +150,10 @@ catalogue! {
             "its watchdog does not count as fencing, so its resources are recovered only if a device works",
             "correct SBD_WATCHDOG_DEV or SBD_WATCHDOG_TIMEOUT there, and repeat systole rehearse --for-real --watchdog"] }
     WatchdogUnusable { status: Some(Kind::Unfenceable), drill: Defeats(Watchdog), migration: Note, proof: Presence, lint: [] }
+    SbdWithoutWitness { status: Some(Kind::Danger), drill: Defeats(Fencing), migration: Warning, proof: Absence,
+        lint: [Danger, "SL196", "sbd-without-witness",
+            "the node is reset whenever it loses the other, even by a clean stop, and then no service runs",
+            "add a witness with systole witness add, or give SBD a disk"] }
     SbdSettings { status: Some(Kind::NodeHealth), drill: Unrelated, migration: Note, proof: Presence,
         lint: [Warning, "SL198", "sbd-settings-unfit",
             "a healthy node can be reset, or its SBD may fail to start",
@@ -165,6 +169,8 @@ catalogue! {
     QuorumDevice { status: Some(Kind::QuorumDevice), drill: Defeats(Quorum), migration: Warning, proof: Presence, lint: [] }
     /// The nodes then do without it, and count on no watchdog.
     Witness { status: Some(Kind::Witness), drill: Defeats(Watchdog), migration: Note, proof: Presence, lint: [] }
+    /// A node of two that has no arbiter cannot win the witness. The hazard's node is its peer, which it may then not fence.
+    NoArbiter { status: Some(Kind::Witness), drill: Defeats(Fencing), migration: Note, proof: Presence, lint: [] }
     SplitQuorum { status: Some(Kind::SplitQuorum), drill: Unrelated, migration: Note, proof: Presence, lint: [] }
     DeadLink { status: Some(Kind::Link), drill: Simulated, migration: Note, proof: Presence, lint: [] }
 

@@ -2,7 +2,8 @@
 //! Detects cycles among start actions, through ordering constraints (including sets) and the order of group members.
 
 use super::{Hazard, Risk, Subject};
-use crate::lint::facts::{Facts, at, is_resource};
+use crate::lint::facts::{Facts, at, is_false, is_resource};
+use model::options::meta;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
@@ -40,7 +41,9 @@ fn starts(element: &Element, action: &str) -> bool {
 
 fn steps<'a>(facts: &Facts<'a>) -> Steps<'a> {
     let mut steps = Steps::new();
-    for group in facts.resources().filter(|resource| resource.name() == "group") {
+    let is_ordered =
+        |it: &&'a Element| it.name() == "group" && !is_false(facts.meta(it, meta::GROUP_ORDERED.name()));
+    for group in facts.resources().filter(is_ordered) {
         let members: Vec<&str> = group.elements_named("primitive").filter_map(Element::id).collect();
         for pair in members.windows(2) {
             steps.entry(pair[0]).or_default().push(Step { to: pair[1], by: None, names: (None, None) });
@@ -73,7 +76,8 @@ fn steps<'a>(facts: &Facts<'a>) -> Steps<'a> {
             if in_turn && is_mandatory(set) {
                 members.windows(2).for_each(|pair| add(pair[0], pair[1], (Some(pair[0]), Some(pair[1]))));
             }
-            before = last;
+            // Any one member will do for the next set.
+            before = if is_false(set.attr("require-all")) && members.len() > 1 { Vec::new() } else { last };
         }
     }
     steps

@@ -1,14 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Finds the settings with which a lost node is not fenced, or not safely.
 
-use super::{Hazard, Risk, Subject, plugs};
-use crate::health::is_disabled;
-use crate::lint::Found;
-use crate::lint::facts::{Facts, at, is_true, overall};
+use super::{Hazard, Risk, Subject, plugs, unfenceable};
+use crate::lint::facts::{Facts, at, overall};
 use model::options::cluster as option;
-use model::options::fencing::PCMK_HOST_CHECK;
 use model::status::base_name;
-use scheduler::{Cluster, NodeKind, ResourceId};
 use std::collections::BTreeSet;
 use xml::Element;
 
@@ -19,7 +15,7 @@ pub(super) fn find(facts: &Facts<'_>, found: &mut Vec<Hazard>) {
         let detail = "if a node is lost, its resources may run twice and corrupt their data";
         found.push(Risk::FencingDisabled.at(Subject::Cluster, place).with_detail(detail));
     } else if facts.devices().next().is_some() {
-        nodes_without_device(&facts.cluster, found);
+        unfenceable::find(&facts.cluster, found);
     } else if !facts.waits_for_watchdogs() {
         found.push(no_device(facts));
     }
@@ -36,40 +32,6 @@ fn no_device(facts: &Facts<'_>) -> Hazard {
         true => hazard,
         false => hazard.with_detail("fencing is enabled, so nothing is started, stopped or moved"),
     }
-}
-
-fn nodes_without_device(cluster: &Cluster, found: &mut Vec<Hazard>) {
-    let Some(targets) = fence_targets(cluster) else { return };
-    let nodes = cluster.nodes.iter().filter(|node| node.kind == NodeKind::Cluster).map(|node| &node.name);
-    let has_disabled = devices(cluster).any(|id| is_disabled(cluster, id));
-    found.extend(nodes.filter(|node| !targets.contains(&node.to_lowercase())).map(|node| {
-        let text = |which| format!("no {which}fence device has {node} among its targets");
-        let place = Found::at_node(node, text(if has_disabled { "enabled " } else { "" }));
-        let hazard = Risk::NodeWithoutDevice.about(Subject::Cluster, text("enabled ")).found_as(place);
-        hazard.on([node.clone()]).with_detail("if it is lost, its resources are not recovered")
-    }));
-}
-
-fn devices(cluster: &Cluster) -> impl Iterator<Item = ResourceId> {
-    let all = (0..).map(ResourceId::new).zip(&cluster.resources);
-    all.filter(|(_, it)| it.agent.is_some() && it.state.fence_device && !it.state.removed).map(|(id, _)| id)
-}
-
-/// Returns the lowercase names of the nodes that can be fenced; `None` if that may be any node.
-fn fence_targets(cluster: &Cluster) -> Option<BTreeSet<String>> {
-    if cluster.watchdog_timeout().is_some() {
-        return None;
-    }
-    let mut targets = BTreeSet::new();
-    for id in devices(cluster).filter(|&id| !is_disabled(cluster, id)) {
-        let parameters = cluster.parameters_on(id, cluster.node_of(id));
-        let parameter = |name: &str| parameters.get(name).map(|value| &**value);
-        if parameter(PCMK_HOST_CHECK.name()) == Some("none") {
-            return None;
-        }
-        targets.extend(scheduler::static_targets(parameter)?);
-    }
-    Some(targets)
 }
 
 fn dead_levels(facts: &Facts<'_>, found: &mut Vec<Hazard>) {
@@ -97,7 +59,7 @@ fn dead_levels(facts: &Facts<'_>, found: &mut Vec<Hazard>) {
 
 fn no_startup_fencing(facts: &Facts<'_>, found: &mut Vec<Hazard>) {
     if let Some(pair) = facts.property(option::STARTUP_FENCING.name())
-        && !is_true(pair.attr("value"))
+        && !option::STARTUP_FENCING.get(&facts.cluster.options)
     {
         found.push(
             Risk::StartupFencingOff
@@ -108,7 +70,12 @@ fn no_startup_fencing(facts: &Facts<'_>, found: &mut Vec<Hazard>) {
 
 fn quorum_ignored(facts: &Facts<'_>, found: &mut Vec<Hazard>) {
     let Some(pair) = facts.property(option::NO_QUORUM_POLICY.name()) else { return };
-    if !pair.attr("value").is_some_and(|value| value.eq_ignore_ascii_case("ignore")) {
+    let is_ignored = match pair.attr("value").unwrap_or_default() {
+        "ignore" => option::NO_QUORUM_POLICY.text(&facts.cluster.options) == "ignore",
+        // The scheduler rejects another spelling, but its author means the same.
+        other => other.eq_ignore_ascii_case("ignore"),
+    };
+    if !is_ignored {
         return;
     }
     let nodes = facts.node_names().len();

@@ -13,6 +13,7 @@ pub(crate) mod plugs;
 pub mod quorum;
 mod replicas;
 mod resources;
+mod unfenceable;
 mod watchdogs;
 pub(crate) mod witness;
 

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use xml::Element;
 
 pub(super) fn find(facts: &Facts<'_>, found: &mut Vec<Hazard>) {
-    for find in [duplicate_monitor, unsafe_on_fail, not_notified, local_cloned] {
+    for find in [duplicate_monitor, ignored_stops, fence_without_fencing, not_notified, local_cloned] {
         find(facts, found);
     }
     let invalid = values::violations(facts, Typing::Strict).into_iter();
@@ -39,20 +39,44 @@ fn duplicate_monitor(facts: &Facts<'_>, found: &mut Vec<Hazard>) {
     }
 }
 
-fn unsafe_on_fail(facts: &Facts<'_>, found: &mut Vec<Hazard>) {
-    for Operation { resource, xml } in with_on_fail(facts, "ignore") {
-        // The fencer's registration is all that runs of a fence device.
-        if xml.attr("name") == Some("stop") && facts.class(resource) != "stonith" {
-            let text = format!("{}: stop with on-fail=ignore", name(resource));
-            found.push(Risk::FailedStopIgnored.at(facts.subject(resource), at(xml, text)));
+/// Asks the scheduler, since the setting can come from the operation, its meta-attributes, or `op_defaults` under a rule.
+fn ignored_stops(facts: &Facts<'_>, found: &mut Vec<Hazard>) {
+    let is_ignore = |value: Option<&str>| value.is_some_and(|it| it.eq_ignore_ascii_case("ignore"));
+    let sets_it = |it: &&Element| {
+        is_ignore(it.attr("on-fail")) || it.attr("name") == Some("on-fail") && is_ignore(it.attr("value"))
+    };
+    let default = facts.section("op_defaults").and_then(|section| section.descendants().find(sets_it));
+    if default.is_none()
+        && !facts.section("resources").is_some_and(|all| all.descendants().any(|it| sets_it(&it)))
+    {
+        return;
+    }
+    let (cluster, mut inherited) = (&facts.cluster, None);
+    // The fencer's registration is all that runs of a fence device.
+    for primitive in facts.primitives().filter(|it| facts.class(it) != "stonith") {
+        let Some(id) = cluster.resource_known_as(name(primitive)) else { continue };
+        if !is_ignore(cluster.meta_of(id, "stop").get("on-fail").map(|it| &**it)) {
+            continue;
+        }
+        let stop = facts
+            .operations(primitive)
+            .into_iter()
+            .map(|it| it.xml)
+            .find(|it| it.attr("name") == Some("stop"));
+        match stop.filter(|xml| default.is_none() || sets_it(xml) || xml.descendants().any(|it| sets_it(&it)))
+        {
+            Some(xml) => {
+                let text = format!("{}: stop with on-fail=ignore", name(primitive));
+                found.push(Risk::FailedStopIgnored.at(facts.subject(primitive), at(xml, text)));
+            }
+            None => inherited = default,
         }
     }
-    if let Some(pair) = facts.default_in("op_defaults", "on-fail")
-        && pair.attr("value").is_some_and(|value| value.eq_ignore_ascii_case("ignore"))
-    {
-        let place = at(pair, "op_defaults has on-fail=ignore, which also applies to stops");
-        found.push(Risk::FailedStopIgnored.at(Subject::Cluster, place));
-    }
+    let text = "op_defaults has on-fail=ignore, which also applies to stops";
+    found.extend(inherited.map(|pair| Risk::FailedStopIgnored.at(Subject::Cluster, at(pair, text))));
+}
+
+fn fence_without_fencing(facts: &Facts<'_>, found: &mut Vec<Hazard>) {
     if !facts.is_fencing_enabled() {
         for Operation { resource, xml } in with_on_fail(facts, "fence") {
             let task = xml.attr("name").unwrap_or_default();

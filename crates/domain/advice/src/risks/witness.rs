@@ -3,8 +3,10 @@
 
 use super::{Hazard, Risk, Subject};
 use crate::failure::one_line;
+use crate::lint::Found;
 use crate::lint::facts::Facts;
 use model::NodeName;
+use model::sickness::SBD_PAIR_PROBLEM;
 use model::witness::{Condition, Place, REPORT_ATTRIBUTE, Report};
 use scheduler::{Cluster, Node, NodeKind};
 use std::collections::BTreeMap;
@@ -14,7 +16,18 @@ const WITHOUT: &str = "until then, only a fence device can fence a lost node";
 /// Returns the configured witness, unless it is idle because the cluster is no pair.
 pub(crate) fn place(cluster: &Cluster) -> Option<Place> {
     let is_pair = cluster.nodes.iter().filter(|node| node.kind == NodeKind::Cluster).count() == 2;
-    Place::read(|name| cluster.options.values.get(name).map(|value| &**value)).filter(|_| is_pair)
+    configured(cluster).filter(|_| is_pair)
+}
+
+fn configured(cluster: &Cluster) -> Option<Place> {
+    Place::read(|name| cluster.options.values.get(name).map(|value| &**value))
+}
+
+fn without_witness(node: &Node) -> Option<Hazard> {
+    let problem = format!("{}, but there is no witness", one_line(node.attributes.get(SBD_PAIR_PROBLEM)?));
+    let title = format!("{} is reset when it loses the other node", node.name);
+    let hazard = Risk::SbdWithoutWitness.of_node(&node.name, title);
+    Some(hazard.found_as(Found::at_node(&node.name, &problem)).with_detail(problem))
 }
 
 fn report(node: &Node) -> Option<Report> {
@@ -48,7 +61,11 @@ pub(crate) fn quorum_remedy(cluster: &Cluster, alone: &Node, peer: &NodeName) ->
             format!("the witness cannot be used ({})", one_line(&error))
         }
         Some(_) => "the witness has not decided yet".to_owned(),
-        None => "systole-arbiter.service has not asked the witness".to_owned(),
+        None => {
+            return Some(
+                "nothing has asked the witness; start systole-arbiter.service on this node".to_owned(),
+            );
+        }
     };
     Some(format!(
         "{reason}; start {peer} or repair the network, or if it is off for good, run: systole witness override"
@@ -57,11 +74,23 @@ pub(crate) fn quorum_remedy(cluster: &Cluster, alone: &Node, peer: &NodeName) ->
 
 pub(super) fn find(facts: &Facts<'_>, found: &mut Vec<Hazard>) {
     let cluster = &*facts.cluster;
+    if configured(cluster).is_none() {
+        found.extend(cluster.nodes.iter().filter_map(without_witness));
+    }
     // Without quorum, the concern about that says all.
     let Some(place) = place(cluster).filter(|_| cluster.quorate) else { return };
     let mut cases = BTreeMap::<_, Vec<_>>::new();
-    for node in cluster.nodes.iter().filter(|node| node.kind == NodeKind::Cluster && node.state.online) {
-        if let Some(trouble) = trouble(report(node), &place) {
+    let members = || cluster.nodes.iter().filter(|node| node.kind == NodeKind::Cluster);
+    for node in members().filter(|node| node.state.online) {
+        let Some(report) = report(node) else {
+            let peers = members().map(|it| it.name.clone()).filter(|name| *name != node.name);
+            let hazard =
+                Risk::NoArbiter.about(Subject::Cluster, format!("the witness is not used by {}", node.name));
+            let detail = "start systole-arbiter.service there; until then, the loss of the other node stops all services";
+            found.push(hazard.on(peers).with_detail(detail));
+            continue;
+        };
+        if let Some(trouble) = trouble(report, &place) {
             cases.entry(trouble).or_default().push(&node.name);
         }
     }
@@ -73,13 +102,7 @@ pub(super) fn find(facts: &Facts<'_>, found: &mut Vec<Hazard>) {
 }
 
 /// Returns the words before the nodes' names, and the detail.
-fn trouble(report: Option<Report>, place: &Place) -> Option<(&'static str, String)> {
-    let Some(Report { condition, place: id, error }) = report else {
-        return Some((
-            "is not used by",
-            format!("start systole-arbiter.service there, which needs release 0.4.0; {WITHOUT}"),
-        ));
-    };
+fn trouble(Report { condition, place: id, error }: Report, place: &Place) -> Option<(&'static str, String)> {
     Some(match condition {
         Condition::Ready if id == place.id() => return None,
         Condition::Holding => return None,

@@ -2,7 +2,7 @@
 //! Tests the planning and evaluation of fencing rehearsals.
 
 use crate::lint::Severity;
-use crate::rehearse::{Outcome, Problem, TargetPlan, Trial, real_test_blocker, target_plans};
+use crate::rehearse::{Outcome, Problem, TargetPlan, Targeting, Trial, real_test_blocker, target_plans};
 use model::WallTime;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
@@ -47,7 +47,16 @@ fn topology_levels_take_precedence_over_device_targets() {
     let plain = target_plans(&cib(&devices, ""), NOW, None);
     assert_eq!(names(&plain[0]), [(None, vec!["a"]), (None, vec!["b"]), (None, vec!["c"])]);
     assert_eq!(names(&plain[1]), [(None, vec!["a"]), (None, vec!["c"])]);
-    assert!(plain[1].steps[1].devices[0].must_list && !plain[1].steps[0].devices[0].must_list);
+    assert_eq!(
+        [0, 1].map(|step| plain[1].steps[step].devices[0].targeting),
+        [Targeting::Included, Targeting::MustList]
+    );
+    let wrong =
+        "<fencing-topology><fencing-level id='x' index='1' target='n2' devices='b'/></fencing-topology>";
+    assert_eq!(
+        target_plans(&cib(&devices, wrong), NOW, None)[1].steps[0].devices[0].targeting,
+        Targeting::Excluded
+    );
     let topology = "<fencing-topology><fencing-level id='x' index='2' target='n1' devices='b'/>
         <fencing-level id='y' index='1' target='n1' devices='a,c'/>
         <fencing-level id='z' index='1' target-pattern='n.' devices='c'/>

@@ -97,7 +97,7 @@ fn restrictions(node: &Node) -> Vec<Concern> {
         let concern = about(node, Kind::Banned, "is in standby after a failure");
         let command = Some(blocked::end_standby_command(node));
         found.push(Concern { command, ..concern.with_detail("the operation has on-fail=standby") });
-    } else if state.standby && state.watchdog_problem.is_none() {
+    } else if state.standby && state.watchdog_problem.is_none() && !state.pending {
         found.push(about(node, Kind::Standby, "is in standby"));
     }
     if state.maintenance {

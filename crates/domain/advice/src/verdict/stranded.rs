@@ -8,7 +8,7 @@ use crate::names::listed;
 use crate::risks::{Risk, acceptance};
 use model::Role;
 use scheduler::{Cluster, NodeId, NodeKind, Options, ResourceId, Variant};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Limits the product of nodes and resources, since every change of the CIB is judged. In a larger cluster, only each
 /// resource's own constraints and failures count.
@@ -29,10 +29,11 @@ impl Verdict {
         if sight != Sight::Whole || is_blocked || usable.count() < 2 {
             return self;
         }
-        let is_explained = |id: ResourceId| {
-            let subject = Subject::Resource(cluster.resource(id).id.to_string());
-            self.concerns.iter().any(|it| it.subject == subject && it.kind < Kind::Banned)
-        };
+        let explained = BTreeSet::from_iter(
+            self.concerns.iter().filter(|it| it.kind < Kind::Banned).map(|it| &it.subject),
+        );
+        let is_explained =
+            |id: ResourceId| explained.contains(&Subject::Resource(cluster.resource(id).id.to_string()));
         let mut by_node: BTreeMap<NodeId, Vec<ResourceId>> = BTreeMap::new();
         for &id in cluster.top.iter().filter(|&&id| !is_explained(id)) {
             if let Some(node) = only_node(cluster, id) {

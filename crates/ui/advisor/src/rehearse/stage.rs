@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Queries fence devices on any node through the local fencer.
 
-use ::advice::rehearse::{Device, Outcome, WATCHDOG};
+use ::advice::rehearse::{Device, Outcome, Targeting, WATCHDOG};
 use agents::{Catalogue, Finder, Standard, fence};
 use diagnostics::Failure;
 use ipc::ClientOptions;
@@ -55,7 +55,10 @@ impl Stage {
         device: &Device,
         target: &str,
     ) -> Result<(Outcome, u64), Failure> {
-        if device.must_list {
+        if device.targeting == Targeting::Excluded {
+            return Ok((Outcome::Absent, 0));
+        }
+        if device.targeting == Targeting::MustList {
             let listed = self.ask(host, &device.id, "list", target)?;
             let targets = fence::targets(listed.output.as_deref().unwrap_or_default());
             if listed.is_ok() && !targets.iter().any(|known| NodeName::same(known, target)) {

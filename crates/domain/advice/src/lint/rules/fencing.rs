@@ -79,7 +79,8 @@ fn symmetric_delays(facts: &Facts<'_>, found: &mut Vec<Found>) {
     let has_tie_breaker = crate::risks::witness::place(&facts.cluster).is_none()
         && facts.waits_for_watchdogs()
         && devices.iter().any(|it| it.attr("type") == Some("fence_watchdog"));
-    if has_tie_breaker || facts.cluster.options.priority_fencing_delay_ms > 0 {
+    let has_priority = facts.cluster.resources.iter().any(|resource| resource.state.priority != 0);
+    if has_tie_breaker || facts.cluster.options.priority_fencing_delay_ms > 0 && has_priority {
         return;
     }
     let delay = |device: &&Element, parameter: &str| {

@@ -7,8 +7,8 @@ use crate::core::daemons::Attribute;
 use messages::core::Level;
 use model::lease::{STANDING_ATTRIBUTE, Standing};
 use model::sickness::{
-    CLOUD_PROBLEM, DISK_PROBLEM, HYPERVISOR_PROBLEM, MEMORY_PROBLEM, QUORUM_DEVICE_PROBLEM, SBD_PROBLEM,
-    SBD_SETTINGS_PROBLEM, SOFTDOG_PROBLEM, TOKEN_PROBLEM,
+    CLOUD_PROBLEM, DISK_PROBLEM, HYPERVISOR_PROBLEM, MEMORY_PROBLEM, QUORUM_DEVICE_PROBLEM, SBD_PAIR_PROBLEM,
+    SBD_PROBLEM, SBD_SETTINGS_PROBLEM, SOFTDOG_PROBLEM, TOKEN_PROBLEM,
 };
 
 impl SicknessReporter<'_> {
@@ -51,6 +51,13 @@ impl SicknessReporter<'_> {
             format!("its sbd watches {name}, and resets this node when that one fails; correct -n in SBD_OPTS, and restart Corosync")
         });
         self.publish(SBD_SETTINGS_PROBLEM, misnamed.or(checkup.sbd_settings_problem));
+        if let Some(is_pair) = checkup.is_diskless_pair {
+            // Not logged, since a witness makes it harmless.
+            self.set(
+                SBD_PAIR_PROBLEM,
+                is_pair.then(|| "SBD has no disk, and Corosync has two_node".to_owned()),
+            );
+        }
         self.publish(CLOUD_PROBLEM, checkup.cloud_problem);
         self.report_node_list();
         self.compare_clocks();
