@@ -87,7 +87,7 @@ impl Execution<'_, '_, '_> {
         if self.recording.model == Model::Controller
             && identity.kind != ActionKind::Pseudo
             && let Ok(state) = status_edit::node_state(&mut self.cib, shown, None)
-            && bookkeeping::apply(state, action)
+            && bookkeeping::apply(state, action, &mut self.histories)
         {
             return Ok(Outcome::Done);
         }

@@ -65,6 +65,18 @@ impl Histories {
         once(name).or_else(|| once(other_name))
     }
 
+    /// Changes the records of a resource's history, and keeps the index current.
+    pub fn edit(&mut self, state: &mut Element, resource: &str, change: impl FnOnce(&mut Element)) {
+        let Some(at) = self.find(state, resource, resource) else { return };
+        let index = self.take(state);
+        if let Some(history) =
+            state.child_mut("lrm").and_then(|lrm| lrm.child_mut("lrm_resources")?.element_at_mut(at))
+        {
+            change(history);
+        }
+        self.put(state, index);
+    }
+
     /// Takes the index built by [`Histories::find`], before the list is modified.
     pub fn take(&mut self, state: &Element) -> Index {
         let node = state.attr("uname").unwrap_or_default();
