@@ -13,6 +13,8 @@ const FAULT_TIME: Duration = Duration::from_secs(7);
 const SILENCE_TIME: Duration = Duration::from_secs(17);
 /// The time without new WAL on any standby that goes with that. They report their positions every 2 s.
 const STANDSTILL_TIME: Duration = Duration::from_secs(14);
+/// No disk that is only slow needs this long for one block. New WAL proves nothing of a tablespace's disk.
+const HANG_TIME: Duration = Duration::from_secs(45);
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -61,6 +63,7 @@ pub fn diagnose(
     standstill: Option<Duration>,
 ) -> Option<Ailment> {
     let is_proved = |(ailment, lasted): &Symptom| match ailment {
+        Ailment::DiskHangs(_) if *lasted >= HANG_TIME => true,
         Ailment::DiskHangs(_) | Ailment::WalStalls => {
             *lasted >= SILENCE_TIME && standstill.is_none_or(|time| time >= STANDSTILL_TIME)
         }
@@ -106,7 +109,7 @@ mod tests {
             diagnose([(ailment, Duration::from_secs(lasted))], standstill.map(Duration::from_secs)).is_some()
         };
         let (hangs, fails) = (|| Ailment::DiskHangs("/a".into()), || Ailment::DiskFails("full".into()));
-        assert!(!found(hangs(), 16, Some(60)) && !found(hangs(), 600, Some(5)));
+        assert!(!found(hangs(), 16, Some(60)) && !found(hangs(), 44, Some(5)) && found(hangs(), 45, Some(0)));
         assert!(found(hangs(), 17, Some(14)) && found(hangs(), 17, None));
         assert!(!found(fails(), 6, Some(60)) && found(fails(), 7, Some(0)));
     }

@@ -13,9 +13,7 @@ pub fn describe(report: &Report) -> String {
             Stage::Confirmed => "it is the primary".to_owned(),
             Stage::Leaving => "it is being demoted".to_owned(),
         },
-        State::Candidate => {
-            format!("it asks for votes for timeline {}", report.pledge.as_ref().map_or(0, |it| it.timeline))
-        }
+        State::Candidate => "it asks for votes".to_owned(),
         State::Streaming if report.is_paused => "its replay is paused; end that with pg_wal_replay_resume()".to_owned(),
         State::Streaming if report.has_vote => "it streams from the primary".to_owned(),
         State::Streaming => "it is catching up with the primary".to_owned(),

@@ -51,8 +51,7 @@ impl Replicas {
         let mut replicas = BTreeMap::new();
         for entry in entries(text) {
             let (entry, delay) = entry.split_once('+').unwrap_or((entry, "0"));
-            // The limit of `recovery_min_apply_delay`.
-            let delay_ms = i32::try_from(model::lenient::exact_interval(delay)?.as_ms()).ok()?.unsigned_abs();
+            let delay_ms = delay_ms(delay)?;
             let (node, host) = node_and_host(entry).filter(|(node, _)| !members.contains(node))?;
             if replicas.insert(node, (host, delay_ms)).is_some() {
                 return None;
@@ -69,9 +68,20 @@ impl Replicas {
         self.0.get(node).map(|(host, _)| host.as_str())
     }
 
-    pub fn delay_ms(&self, node: &NodeName) -> u32 {
-        self.0.get(node).map_or(0, |(_, delay_ms)| *delay_ms)
+    pub fn delay_ms(&self, node: &NodeName) -> Option<u32> {
+        self.0.get(node).map(|(_, delay_ms)| *delay_ms)
     }
+}
+
+/// Also takes PostgreSQL's unit `d`. The cluster's own times count the days of ISO 8601 from 1, so `P1D` would be no delay at all.
+fn delay_ms(text: &str) -> Option<u32> {
+    let ms = match text.strip_suffix('d') {
+        Some(days) => days.parse::<u64>().ok()?.checked_mul(86_400_000)?,
+        None if text.starts_with('P') && !text.starts_with("PT") => return None,
+        None => model::lenient::exact_interval(text)?.as_ms(),
+    };
+    // The limit of `recovery_min_apply_delay`.
+    Some(i32::try_from(ms).ok()?.unsigned_abs())
 }
 
 fn entries(text: &str) -> impl Iterator<Item = &str> {
@@ -96,10 +106,13 @@ mod tests {
     #[test]
     fn replicas_are_other_nodes_with_optional_delays() {
         let members = Names::from(["a".into()]);
-        let replicas = Replicas::parse("d e=10.0.0.5+1h", &members).unwrap();
-        assert_eq!(["d", "e"].map(|node| replicas.delay_ms(&node.into())), [0, 3_600_000]);
+        let replicas = Replicas::parse("d e=10.0.0.5+1h f+1d", &members).unwrap();
+        assert_eq!(
+            ["d", "e", "f", "g"].map(|node| replicas.delay_ms(&node.into())),
+            [Some(0), Some(3_600_000), Some(86_400_000), None]
+        );
         assert_eq!(replicas.host(&"e".into()), Some("10.0.0.5"));
-        for invalid in ["A", "d d", "d+soon", "d+", "d+1000h", "d=/tmp"] {
+        for invalid in ["A", "d d", "d+soon", "d+", "d+1000h", "d+P1D", "d=/tmp"] {
             assert_eq!(Replicas::parse(invalid, &members), None, "{invalid}");
         }
     }

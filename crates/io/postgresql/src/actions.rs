@@ -91,7 +91,8 @@ impl Action<'_> {
     /// A clean shutdown of a server that hangs would only use up the timeout.
     fn stop_server(&self) -> Result<()> {
         if !self.hangs() {
-            server::shut_down(&self.resource, self.deadline);
+            let has_successor = !Attributes::new(&self.resource).other_reports().is_empty();
+            server::shut_down(&self.resource, has_successor, self.deadline);
         }
         server::terminate(&self.resource, self.deadline).inspect(|()| self.channel.note(Note::Hangs, false))
     }
@@ -101,7 +102,8 @@ impl Action<'_> {
         self.channel.kill_worker(self.deadline)?;
         self.channel.remove_orders();
         let parting = Parting::begin(&self.resource);
-        let stopped = self.stop_server().inspect(|()| parting.end());
+        let stopped = self.stop_server().and_then(|()| parting.end());
+        self.channel.note(Note::CannotWaive, false);
         if !self.channel.has_former_worker() {
             tolerate(worker::note_end(&self.resource));
         }
@@ -115,7 +117,7 @@ impl Action<'_> {
         self.channel.note(Note::NotPromoted, true);
         self.channel.kill_worker(self.deadline)?;
         server::kill(&self.resource, self.deadline)?;
-        Parting::begin(&self.resource).end();
+        Parting::begin(&self.resource).end()?;
         tolerate(Attributes::new(&self.resource).withdraw());
         self.order(Goal::Standby)?;
         // Without a worker, the next monitor reports a failure.

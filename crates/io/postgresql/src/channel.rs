@@ -47,6 +47,8 @@ pub enum Note {
     NotPromoted,
     /// The last monitor has found the server hanging.
     Hangs,
+    /// The other member of a pair waits for a waiver that this node's disk does not take.
+    CannotWaive,
 }
 
 impl Note {
@@ -54,6 +56,7 @@ impl Note {
         match self {
             Note::NotPromoted => "not-promoted",
             Note::Hangs => "hangs",
+            Note::CannotWaive => "cannot-waive",
         }
     }
 }

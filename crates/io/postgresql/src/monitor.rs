@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The action `monitor`. The worker proves that the disks take writes, and withdraws the score of a primary that cannot commit
-//! (rule D15). The monitor fails only if the server is gone or does not answer.
+//! (rule D15). The monitor fails only if the server is gone or does not answer, or if the member holds the other one of a pair up.
 
 use crate::actions::{Action, GLANCE, SILENCE_MAX, unless_absent};
 use crate::attributes::Attributes;
@@ -15,6 +15,8 @@ use std::time::{Duration, Instant};
 
 /// A worker has reported a server that hangs by then.
 const REPORT_TIME: Duration = Duration::from_secs(6);
+/// The time for which a waiver may fail to reach the disk.
+const WAIVER_TIME: Duration = Duration::from_secs(3);
 
 pub fn monitor(parameters: &Parameters) -> Result<OcfCode> {
     let action = unless_absent(parameters, Action::new(parameters))?;
@@ -27,6 +29,14 @@ pub fn monitor_with(action: &Action<'_>) -> Result<OcfCode> {
     // The scheduler does not reload an instance whose last action was a demotion, but it does restart its monitor.
     if let Some(goal) = goal.filter(|&goal| channel.orders() != Some(Orders::new(goal, action.parameters))) {
         tolerate(action.order(goal));
+    }
+    // The stop that follows fails too, and the fencing then frees the other member (rule D20).
+    if goal.is_some() && channel.age(Note::CannotWaive).is_some_and(|age| age > WAIVER_TIME) {
+        let file = action.resource.mandate_file();
+        return Err(Error::failed(format!(
+            "The other member cannot go on, because {} cannot be written",
+            file.display()
+        )));
     }
     let answer = ask_role(action)?;
     channel.note(Note::Hangs, matches!(answer, Answer::Silent));
@@ -73,10 +83,16 @@ fn without_server(action: &Action<'_>, goal: Option<Goal>) -> Result<OcfCode> {
 
 /// A server that is only busy gets the whole timeout. One that is known to be unable to work does not.
 fn ask_role(action: &Action<'_>) -> Result<Answer> {
-    let (resource, deadline, begun) = (action.resource.clone(), action.deadline, Instant::now());
+    let (deadline, begun) = (action.deadline, Instant::now());
     let (sender, answer) = mpsc::channel();
-    let ask = move || sender.send(server::ask_role(&resource, deadline)).is_ok();
-    std::thread::Builder::new().spawn(ask).map_err(Error::during("start a thread"))?;
+    let ask = |database: &'static str| {
+        let (resource, sender) = (action.resource.clone(), sender.clone());
+        let ask = move || sender.send(server::ask_role(&resource, database, deadline)).is_ok();
+        std::thread::Builder::new().spawn(ask).map(drop).map_err(Error::during("start a thread"))
+    };
+    ask(server::sql::DATABASE)?;
+    // A lock on a catalog holds up the logins to one database only.
+    let mut other_database = Some("template1");
     let (patience, mut attributes) =
         (REPORT_TIME.min(deadline.saturating_duration_since(begun) / 4), Attributes::new(&action.resource));
     loop {
@@ -85,6 +101,7 @@ fn ask_role(action: &Action<'_>) -> Result<Answer> {
             Err(RecvTimeoutError::Timeout) if Instant::now() < deadline => {}
             Err(_) => return Ok(Answer::Silent),
         }
+        other_database.take_if(|_| begun.elapsed() >= patience).map_or(Ok(()), &ask)?;
         if begun.elapsed() >= patience && !action.channel.has_worker() {
             withdraw_summary(action);
         }

@@ -9,6 +9,7 @@ use hyper::header::{CONTENT_TYPE, HeaderValue};
 use hyper::service::service_fn;
 use hyper::{Method, Response, StatusCode, Uri};
 use hyper_util::rt::{TokioIo, TokioTimer};
+use process_table::Process;
 use replication::Standing;
 use replication::tuning::parse_bytes;
 use std::collections::VecDeque;
@@ -27,13 +28,25 @@ const HEAD_BYTES_MAX: usize = 8192;
 /// Each further connection ends the oldest, so idle ones cannot keep a load balancer out.
 const CONNECTIONS_MAX: usize = 256;
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+/// The pause between two looks at the postmaster, while there is no worker.
+const ORPHAN_INTERVAL: Duration = Duration::from_millis(50);
+
+/// A line of the input: the answer, and the postmaster to which it applies.
+pub type Update = (Standing, Option<i32>);
 
 pub fn serve(arguments: &[String]) -> Result<()> {
     let address = arguments.first().ok_or_else(|| Error::configuration("An address is required"))?;
     let (sender, standing) = watch::channel(Standing::default());
     let follow = move || {
+        let mut postmaster = None;
         for line in std::io::stdin().lines().map_while(std::io::Result::ok) {
-            sender.send_replace(serde_json::from_str(&line).unwrap_or_default());
+            let (standing, pid): Update = serde_json::from_str(&line).unwrap_or_default();
+            sender.send_replace(standing);
+            postmaster = pid.map(Process::new);
+        }
+        // The worker has died, and its server keeps its role. A load balancer would end all sessions if nobody answered.
+        while postmaster.as_ref().is_some_and(|it| !it.has_ended()) {
+            std::thread::sleep(ORPHAN_INTERVAL);
         }
     };
     let listen = async {

@@ -4,6 +4,8 @@
 use super::database::{Database, NODES, REPLICA};
 use super::{kill_server, standbys};
 use anyhow::{Context, Result, ensure};
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt as _;
@@ -33,6 +35,19 @@ fn role_checks_and_ratings_follow_the_primary() {
         ensure!(answers("/restart") == [404; 2] && answers("/replica?lag=some") == [400; 2]);
         database.expect(&format!("move db-clone {new} --yes"), 0, "is promoted")?;
         database.until("the new roles", || answers("/") == [503, 200] && answers("/sync") == [200, 503])?;
+
+        // No monitor replaces the worker meanwhile.
+        let maintain =
+            |value| database.tool("crm_attribute", &["--name", "maintenance-mode", "--update", value]);
+        maintain("true").and_then(|_| database.tool("crm_resource", &["--wait"]))?;
+        let file =
+            database.town.cluster.layout().node(new).join("run/resource-agents/postgresql-db/worker.pid");
+        let worker = process_table::Process::new(std::fs::read_to_string(file)?.trim().parse()?);
+        kill(Pid::from_raw(worker.pid), Signal::SIGKILL)?;
+        database.until("the worker's end", || worker.has_ended())?;
+        ensure!((0..50).all(|_| answers("/") == [503, 200]));
+        maintain("false")?;
+        database.until_status_has("no problems")?;
 
         database.sql(other, "SELECT pg_wal_replay_pause()")?;
         let rating = |node| {
@@ -90,6 +105,10 @@ fn members_verify_each_others_certificates() {
         database.whole()?;
         database.set("tls_authority", &foreign.to_string_lossy())?;
         database.until_status_has("certificate verify failed")?;
+        ensure!(
+            database.sql(primary, "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'")?
+                == "2"
+        );
         database.set("tls_authority", &own.to_string_lossy())?;
         ensure!(database.whole()? == primary);
         Ok(())
@@ -111,6 +130,12 @@ fn a_replica_follows_each_primary_but_neither_confirms_nor_wins() {
         database.until_says(REPLICA, "SHOW recovery_min_apply_delay", "1h")?;
         database.sql(new, "DELETE FROM t")?;
         database.until_status_has("n4 delayed")?;
+        database.set("replicas", "n4=127.0.0.1+soon")?;
+        database.until_says(REPLICA, "SHOW primary_conninfo", "")?;
+        ensure!(database.sql(REPLICA, "SHOW recovery_min_apply_delay")? == "1h");
+        database.set("replicas", "n4=127.0.0.1+1d")?;
+        database.until_says(REPLICA, "SHOW recovery_min_apply_delay", "1d")?;
+        database.tool("crm_resource", &["--wait"]).and_then(|_| database.whole())?;
         database.expect(&format!("move db-clone {old} --yes"), 0, "is promoted")?;
         database.whole()?;
         ensure!(database.sql(REPLICA, "TABLE t")? == "1");

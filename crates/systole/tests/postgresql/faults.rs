@@ -48,20 +48,55 @@ fn no_stopped_process_holds_a_failover_up() {
     });
 }
 
+/// Begins a transaction with too many subtransactions for a server that recovers from this checkpoint to open.
+fn overflow_checkpoint(database: &Database, primary: &str) -> anyhow::Result<std::process::Child> {
+    let savepoints = "SAVEPOINT s; INSERT INTO t VALUES (0);".repeat(100);
+    let mut client = database.client("psql", primary)?;
+    client.args(["-Xq", "postgres", "-c", &format!("BEGIN; {savepoints} SELECT pg_sleep(600)")]);
+    let client = client.stderr(Stdio::null()).spawn()?;
+    database.until_says(
+        primary,
+        "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'",
+        "1",
+    )?;
+    database.sql(primary, "CHECKPOINT").map(|_| client)
+}
+
+#[test]
+fn a_former_primary_that_never_opens_for_sql_is_rewound() {
+    Database::test(|database| {
+        let old = database.whole()?;
+        let mut client = overflow_checkpoint(database, old)?;
+        database.sql(old, "INSERT INTO t VALUES (1)")?;
+        standbys(old).into_iter().try_for_each(|standby| database.stall(old, standby))?;
+        database.sql(old, "SET synchronous_commit = local; INSERT INTO t VALUES (2)")?;
+        database.tool("crm_resource", &["--resource", "db-clone", "--ban", "--promoted", "--node", old])?;
+        kill_server(database, old)?;
+        client.kill().and_then(|()| client.wait())?;
+        database.successor(old)?;
+        database.tool("crm_resource", &["--resource", "db-clone", "--clear"])?;
+        database.whole()?;
+        database.all_have("1")
+    });
+}
+
+#[test]
+fn a_lock_on_a_catalog_of_the_agents_database_is_no_failure() {
+    Database::test(|database| {
+        let primary = database.whole()?;
+        let mut client = database.client("psql", primary)?;
+        let lock = "BEGIN; LOCK pg_proc; SELECT pg_sleep(45)";
+        dev_support::check(client.args(["-Xq", "postgres", "-c", lock]))?;
+        ensure!(database.whole()? == primary);
+        Ok(())
+    });
+}
+
 #[test]
 fn members_that_never_open_for_sql_elect_a_primary() {
     Database::test(|database| {
         let old = database.whole()?;
-        let savepoints = "SAVEPOINT s; INSERT INTO t VALUES (0);".repeat(100);
-        let mut client = database.client("psql", old)?;
-        client.args(["-Xq", "postgres", "-c", &format!("BEGIN; {savepoints} SELECT pg_sleep(600)")]);
-        let mut client = client.stderr(Stdio::null()).spawn()?;
-        database.until_says(
-            old,
-            "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'",
-            "1",
-        )?;
-        database.sql(old, "CHECKPOINT")?;
+        let mut client = overflow_checkpoint(database, old)?;
         database.sql(old, "INSERT INTO t VALUES (1)")?;
         database.all_have("1")?;
         standbys(old).into_iter().try_for_each(|node| database.sql(node, "CHECKPOINT").map(drop))?;
@@ -147,5 +182,48 @@ fn a_server_starts_although_its_old_pid_belongs_to_another_process() {
         database.whole()?;
         ensure!(other.try_wait()?.is_none(), "the other process has ended too soon");
         Ok(other.wait().map(drop)?)
+    });
+}
+
+/// Opening a pipe without a writer stands for a hung mount, or a loop in an extension.
+#[test]
+fn a_session_that_ignores_the_shutdown_does_not_hold_a_switchover_up() {
+    Database::test(|database| {
+        let old = database.whole()?;
+        let ([new, _], pipe) = (standbys(old), database.pgdata("pipe"));
+        nix::unistd::mkfifo(&pipe, nix::sys::stat::Mode::S_IRWXU)?;
+        database.postgresql.take(&pipe)?;
+        let copy = format!("COPY t FROM '{}'", pipe.display());
+        let mut client = database
+            .client("psql", old)?
+            .args(["-Xq", "postgres", "-c", &copy])
+            .stderr(Stdio::null())
+            .spawn()?;
+        database.until_says(old, "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'COPY%'", "1")?;
+        database.expect(&format!("move db-clone {new} --yes"), 0, "is promoted")?;
+        client.wait()?;
+        ensure!(
+            std::fs::read_to_string(database.town.cluster.layout().log(old))?
+                .contains("A session does not end")
+        );
+        Ok(())
+    });
+}
+
+#[test]
+fn a_backup_of_a_standby_cannot_log_in_as_that_member() {
+    Database::test(|database| {
+        let ([standby, _], copy) = (standbys(database.whole()?), database.pgdata("copy"));
+        dev_support::check(
+            database.client("pg_basebackup", standby)?.args(["--no-sync", "-cfast", "-D"]).arg(&copy),
+        )?;
+        let conninfo = database.sql(standby, "SHOW primary_conninfo")?;
+        let file = conninfo
+            .split("passfile='")
+            .nth(1)
+            .and_then(|rest| rest.split('\'').next())
+            .context("no passfile")?;
+        ensure!(database.pgdata(standby).join(file).exists() && !copy.join(file).exists(), "{conninfo}");
+        Ok(())
     });
 }

@@ -167,6 +167,9 @@ fn an_administrators_mistakes_are_reported() {
         database.sql(primary, "ALTER SYSTEM SET synchronous_standby_names = ''")?;
         database.sql(primary, "SELECT pg_reload_conf()")?;
         database.until("the warning", || database.log(primary).contains("which was emptied"))?;
+        database.sql(primary, "ALTER SYSTEM RESET ALL")?;
+        let in_file = "SELECT count(*) FROM pg_file_settings WHERE name = 'synchronous_standby_names' AND setting LIKE 'ANY 1%'";
+        database.until_says(primary, in_file, "1")?;
         database.whole()?;
 
         let sound = std::fs::read_to_string(database.config(standby))?;

@@ -46,6 +46,27 @@ fn cut_power(database: &Database, node: &str) -> Result<()> {
 }
 
 #[test]
+fn a_standby_that_cannot_store_its_waiver_is_fenced() {
+    Database::test_pair(
+        |_| Ok(()),
+        |database| {
+            let primary = database.whole()?;
+            database.tool("crm_attribute", &["--name", "stonith-action", "--update", "off"])?;
+            let folder = database.town.cluster.layout().node(other(primary)).join("var/lib/systole");
+            let mut files = std::fs::read_dir(&folder)?
+                .flatten()
+                .map(|entry| entry.file_name().to_string_lossy().into_owned());
+            let mandate = files.find(|name| name.ends_with(".mandate")).context("no mandate")?;
+            // This is in the way of the file's next version.
+            std::fs::create_dir_all(folder.join(format!(".{mandate}.new/x")))?;
+            kill(database.process(other(primary), "walreceiver")?, Signal::SIGSTOP)?;
+            insert(database, primary, 1)?;
+            database.until_status_has(&format!("{} is offline", other(primary)))
+        },
+    );
+}
+
+#[test]
 fn one_of_a_pair_goes_on_when_the_other_hangs_crashes_is_drained_or_is_fenced() {
     Database::test_pair(
         |_| Ok(()),

@@ -4,6 +4,7 @@
 use super::database::{Database, NODES};
 use super::standbys;
 use anyhow::ensure;
+use std::os::unix::fs::OpenOptionsExt as _;
 
 #[test]
 fn settings_and_rules_reach_all_members_and_mistakes_reach_none() {
@@ -52,7 +53,10 @@ fn a_limit_can_be_raised_and_lowered_in_any_order() {
         database.until_status_has("wait for a restart")?;
         database.whole()?;
         database.expect("restart db-clone --rolling --yes", 0, "")?;
-        database.until_says(database.whole()?, "SHOW max_connections", "25")
+        database.until_says(database.whole()?, "SHOW max_connections", "25")?;
+        database.until("the end of the note", || {
+            database.systole("status").is_ok_and(|it| !it.1.contains("wait for a restart"))
+        })
     });
 }
 
@@ -78,6 +82,7 @@ fn settings_with_which_no_server_would_start_reach_no_member() {
     Database::test(|database| {
         for (settings, message) in [
             ("shared_preload_libraries=pg_stat_statments", "could not access file"),
+            ("session_preload_libraries=auto_explian", "\"auto_explian\""),
             ("wal_level=minimal", "WAL streaming"),
             ("max_connections=2", "must be less than"),
         ] {
@@ -88,5 +93,39 @@ fn settings_with_which_no_server_would_start_reach_no_member() {
         database.set("settings", "shared_preload_libraries=pg_stat_statments")?;
         database.run_all(true)?;
         database.until("a primary", || database.primary().is_some())
+    });
+}
+
+#[test]
+fn what_would_fail_the_next_start_or_copy_is_reported_now() {
+    Database::test(|database| {
+        let primary = database.whole()?;
+        let [standby, _] = standbys(primary);
+        let sound = std::fs::read_to_string(database.config(standby))?;
+        std::fs::write(database.config(standby), format!("{sound}work_mem = 64mb\n"))?;
+        database.until_status_has("would not start: invalid value for parameter \"work_mem\"")?;
+        std::fs::write(database.config(standby), sound)?;
+
+        let backup = database.pgdata(standby).join("backup.conf");
+        std::fs::File::options().create_new(true).write(true).mode(0).open(&backup)?;
+        database.until_status_has("no member could be copied from it")?;
+        std::fs::remove_file(backup)?;
+
+        database.set("access", "host postgres replicator 127.0.0.1/32 reject")?;
+        database.until_status_has("could be neither rewound nor copied")?;
+
+        database.sql(
+            primary,
+            "CREATE SUBSCRIPTION s CONNECTION 'host=/none' PUBLICATION p WITH (connect = false)",
+        )?;
+        database.sql(primary, "ALTER SUBSCRIPTION s ENABLE")?;
+        database.until_status_has("synchronous_commit=off in the subscription s")?;
+
+        // None of these is a problem.
+        database.sql(primary, "ALTER SUBSCRIPTION s SET (synchronous_commit = on)")?;
+        database.sql(primary, "REVOKE CONNECT ON DATABASE postgres FROM PUBLIC")?;
+        database.set("access", "hostssl all all 192.0.2.0/24 reject")?;
+        database.until_says(standby, "SELECT count(*) FROM pg_hba_file_rules WHERE type = 'hostssl'", "1")?;
+        database.until_status_has("no problems")
     });
 }

@@ -145,7 +145,9 @@ impl Member {
                 Some(Step::Store(leader.record(Some(record), Condition::Unusable)))
             }
             Server::Standby(standby)
-                if is_due && view.is_frozen() && standby.replayed >= Some(log.end.lsn) =>
+                if is_due
+                    && view.is_frozen()
+                    && (standby.replayed >= Some(log.end.lsn) || standby.is_closed) =>
             {
                 // The question shows that the primary admits this member, before the data is put at risk.
                 ask(view, leader).or_else(|| {

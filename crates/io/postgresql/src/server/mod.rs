@@ -11,7 +11,7 @@ pub mod state;
 pub mod wal;
 
 pub use postmaster::{Postmaster, shut_down, terminate};
-pub use processes::{has_processes, is_stopped, kill, kill_processes, resume_processes, startup_sleeps};
+pub use processes::{has_processes, is_stopped, kill, kill_processes, resume_processes, startup_state};
 
 use crate::resource::Resource;
 use agents::native::{Error, Result};
@@ -103,10 +103,10 @@ pub enum Answer {
 }
 
 /// Opens a new connection, as a client would. A server that refuses it is alive: a failover would not cure too many clients.
-pub fn ask_role(resource: &Resource, deadline: Instant) -> Answer {
+pub fn ask_role(resource: &Resource, database: &str, deadline: Instant) -> Answer {
     loop {
         let Some(postmaster) = Postmaster::find(resource) else { return Answer::Absent };
-        let session = Session::open(resource, &postmaster, deadline);
+        let session = Session::open_in(database, resource, &postmaster, deadline);
         match session.and_then(|mut session| session.value("SELECT pg_is_in_recovery()", deadline)) {
             Ok(answer) => return Answer::Role { is_primary: answer.as_deref() == Some("f") },
             // A primary that is stopping or has crashed is awaited, to report its end.

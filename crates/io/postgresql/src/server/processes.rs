@@ -84,16 +84,12 @@ pub fn resume_processes(resource: &Resource) {
     }
 }
 
-/// Whether the process that replays the WAL neither computes nor waits for the disk at this moment.
-pub fn startup_sleeps(resource: &Resource) -> bool {
+/// Returns the state of the process that replays the WAL, as in proc_pid_stat(5).
+pub fn startup_state(resource: &Resource) -> Option<char> {
     // Its title is "postgres: [CLUSTER: ]startup [ACTIVITY]" (`ps_status.c`).
     let is_startup =
         |process: &&Process| process.arguments().is_ok_and(|words| words.concat().contains(": startup"));
-    processes(resource)
-        .0
-        .iter()
-        .find(is_startup)
-        .is_some_and(|it| it.stat().is_ok_and(|stat| stat.state == 'S'))
+    Some(processes(resource).0.iter().find(is_startup)?.stat().ok()?.state)
 }
 
 /// Kills all of the server's processes, and returns whether there may have been any. A backend can still commit after its

@@ -82,6 +82,13 @@ pub fn write(pgdata: &Path, values: &Values) -> io::Result<()> {
     if new == old { Ok(()) } else { sys::files::replace(&pgdata.join(FILE), &new) }
 }
 
+/// Writes `values` if the file has another `synchronous_standby_names`, and returns whether it has.
+pub fn restore_standbys(pgdata: &Path, values: &Values) -> io::Result<bool> {
+    let (name, Some(value)) = (NAMES[3], &values[3]) else { return Ok(false) };
+    let is_lost = last_line(&read(pgdata)?, name) != Some(format!("{name} = {}", quoted(value)).as_bytes());
+    if is_lost { write(pgdata, values).map(|()| true) } else { Ok(false) }
+}
+
 pub fn read(pgdata: &Path) -> io::Result<Vec<u8>> {
     match super::read_bytes(&pgdata.join(FILE)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),

@@ -92,6 +92,9 @@ impl Row {
     }
 }
 
+/// The agent works in this one.
+pub const DATABASE: &str = "postgres";
+
 pub struct Session {
     client: Client,
     runtime: Runtime,
@@ -99,10 +102,19 @@ pub struct Session {
 
 impl Session {
     pub fn open(resource: &Resource, postmaster: &Postmaster, deadline: Instant) -> Result<Session, Failure> {
+        Session::open_in(DATABASE, resource, postmaster, deadline)
+    }
+
+    pub fn open_in(
+        database: &str,
+        resource: &Resource,
+        postmaster: &Postmaster,
+        deadline: Instant,
+    ) -> Result<Session, Failure> {
         let disconnected = |error: std::io::Error| Failure::Disconnected(error.to_string());
         let runtime = Builder::new_current_thread().enable_all().build().map_err(disconnected)?;
         let mut config = Config::new();
-        config.user(&resource.system_user).dbname("postgres").application_name("systole").options(OPTIONS);
+        config.user(&resource.system_user).dbname(database).application_name("systole").options(OPTIONS);
         let client = within(&runtime, deadline, async {
             let stream = tokio::net::UnixStream::connect(postmaster.socket()).await.map_err(disconnected)?;
             // The socket may be in /tmp, where anyone could take the name of a server that has just ended.

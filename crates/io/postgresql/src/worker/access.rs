@@ -20,6 +20,9 @@ const ATTEMPT_TIME: Duration = Duration::from_secs(15);
 /// network has returned.
 const GRACE: Duration = Duration::from_secs(3);
 
+/// A rewind and a copy also connect to the database `postgres`. This does so without one of the clients' connections.
+const TO_DATABASE: &str = "\\connect -reuse-previous=on replication=database";
+
 struct Peer {
     /// The attempt runs beside the worker's loop, because a silent server takes seconds.
     running: Option<Child>,
@@ -28,6 +31,8 @@ struct Peer {
     reached_at: Option<Instant>,
     failures: u32,
     error: String,
+    /// The attempts in a row that could replicate, but not connect to a database.
+    refusals: u32,
 }
 
 #[derive(Default)]
@@ -47,8 +52,14 @@ impl Access {
         let has_server = |node: &NodeName| remote.peers.get(node).is_some_and(|report| report.port != 0);
         self.peers.retain(|node, peer| peer.running.is_some() || has_server(node));
         for (node, _) in remote.peers.iter().filter(|(node, report)| is_serving(node, report)) {
-            let new =
-                || Peer { running: None, begun_at: now, reached_at: None, failures: 0, error: String::new() };
+            let new = || Peer {
+                running: None,
+                begun_at: now,
+                reached_at: None,
+                failures: 0,
+                error: String::new(),
+                refusals: 0,
+            };
             let peer = self.peers.entry(node.clone()).or_insert_with(new);
             let interval = if peer.reached_at.is_some() && !is_ailing { INTERVAL } else { RETRY_INTERVAL };
             let is_asked = self.alarm.is_some_and(|alarm| (peer.begun_at..now).contains(&alarm));
@@ -70,6 +81,17 @@ impl Access {
         Some(reached.map(|(node, _)| node.clone()).collect())
     }
 
+    /// Whether the last attempt began after this time, and has succeeded.
+    pub fn has_reached(&self, node: &NodeName, since: Instant) -> bool {
+        self.peers.get(node).is_some_and(|peer| peer.reached_at >= Some(since))
+    }
+
+    /// Names a member that admits this one's replication, but not its rewind or copy.
+    pub fn error(&self) -> Option<String> {
+        let (node, peer) = self.peers.iter().find(|(_, peer)| peer.refusals > 1)?;
+        Some(format!("it could be neither rewound nor copied from {node}: {}", peer.error))
+    }
+
     /// Returns the members that this one cannot connect to, with the errors.
     pub fn unreachable(&self) -> BTreeMap<NodeName, String> {
         let failing = self.peers.iter().filter(|(_, peer)| peer.failures > 1);
@@ -82,7 +104,11 @@ impl Peer {
         self.begun_at = Instant::now();
         let psql = remote.conninfo(node).and_then(|conninfo| remote.question(&conninfo));
         let spawn = |mut psql: std::process::Command| {
-            psql.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().map_err(|it| format!("psql: {it}"))
+            psql.args(["-q", "-c", TO_DATABASE])
+                .stdout(Stdio::piped())
+                .stderr(Stdio::piped())
+                .spawn()
+                .map_err(|it| format!("psql: {it}"))
         };
         match psql.map_err(|error| error.reason).and_then(spawn) {
             Ok(child) => self.running = Some(child),
@@ -95,8 +121,11 @@ impl Peer {
         let has_ended = |child: &mut Child| is_late || !child.try_wait().is_ok_and(|status| status.is_none());
         let Some(mut child) = self.running.take_if(has_ended) else { return };
         match child.kill().and_then(|()| child.wait_with_output()) {
-            Ok(output) if output.status.success() => {
-                (self.failures, self.reached_at) = (0, Some(self.begun_at))
+            Ok(output) if !output.stdout.is_empty() => {
+                (self.failures, self.reached_at) = (0, Some(self.begun_at));
+                self.refusals = if output.status.success() { 0 } else { self.refusals.saturating_add(1) };
+                self.error =
+                    shortened(String::from_utf8_lossy(&output.stderr).trim_start_matches("\\connect: "));
             }
             Ok(output) if output.stderr.is_empty() => self.fail("the server does not answer"),
             Ok(output) => {

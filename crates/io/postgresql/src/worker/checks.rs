@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Runs the process that answers [role checks](crate::role_checks).
 
-use crate::role_checks::ACTION;
-use replication::Standing;
+use crate::role_checks::{ACTION, Update};
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 use std::io::{self, Write as _};
 use std::net::SocketAddr;
 use std::os::unix::net::UnixStream;
@@ -17,7 +18,7 @@ struct Server {
     child: Child,
     /// Never blocks. A process that does not read is replaced.
     input: UnixStream,
-    told: Option<Standing>,
+    told: Option<Update>,
     started_at: Instant,
 }
 
@@ -29,7 +30,7 @@ pub struct Checks {
 }
 
 impl Checks {
-    pub fn tell(&mut self, address: Option<SocketAddr>, standing: Standing) {
+    pub fn tell(&mut self, address: Option<SocketAddr>, update: Update) {
         if let Some(server) = self.server.take_if(|server| Some(server.address) != address) {
             server.end();
         }
@@ -38,7 +39,7 @@ impl Checks {
             return;
         }
         let server = self.server.take().map_or_else(|| Server::start(address), Ok);
-        match server.and_then(|server| server.tell(standing)) {
+        match server.and_then(|server| server.tell(update)) {
             Ok(server) => {
                 self.failure.take_if(|_| server.started_at.elapsed() > RETRY_PAUSE);
                 self.server = Some(server);
@@ -54,8 +55,25 @@ impl Checks {
     }
 }
 
+/// Ends the process that a dead worker has left on this address.
+fn end_orphan(address: SocketAddr) -> io::Result<()> {
+    let (arguments, begun) = ([crate::NAME, ACTION, &address.to_string()].map(str::to_owned), Instant::now());
+    let mut all = process_table::all()?;
+    all.retain(|it| it.arguments().is_ok_and(|its| its == arguments) && it.is_in_own_namespace("net"));
+    for orphan in all {
+        while kill(Pid::from_raw(orphan.pid), Signal::SIGKILL).is_ok()
+            && !orphan.has_ended()
+            && begun.elapsed() < RETRY_PAUSE
+        {
+            std::thread::sleep(Duration::from_millis(1));
+        }
+    }
+    Ok(())
+}
+
 impl Server {
     fn start(address: SocketAddr) -> io::Result<Server> {
+        end_orphan(address)?;
         let (input, theirs) = UnixStream::pair()?;
         input.set_nonblocking(true)?;
         let mut command = Command::new("/proc/self/exe");
@@ -68,9 +86,9 @@ impl Server {
         Ok(Server { address, child, input, told: None, started_at: Instant::now() })
     }
 
-    fn tell(mut self, standing: Standing) -> io::Result<Server> {
-        let line = (self.told.replace(standing) != Some(standing))
-            .then(|| serde_json::to_string(&standing))
+    fn tell(mut self, update: Update) -> io::Result<Server> {
+        let line = (self.told.replace(update) != Some(update))
+            .then(|| serde_json::to_string(&update))
             .transpose()?;
         let is_told = line.is_none_or(|line| self.input.write_all((line + "\n").as_bytes()).is_ok());
         if is_told && self.child.try_wait()?.is_none() { Ok(self) } else { Err(io::Error::other(self.end())) }

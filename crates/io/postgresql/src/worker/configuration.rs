@@ -2,7 +2,9 @@
 //! Puts the parameters `settings` and `access` into PostgreSQL's files. Both are checked first: they reach all members at
 //! once, and a file with a mistake can be neither reloaded for an election nor started with.
 
+use super::inspection::HBA_ERRORS;
 use super::launch::validate;
+use super::outside_slots::Outside;
 use super::remote::Remote;
 use crate::journal::log;
 use crate::server::settings::{self, last_line};
@@ -24,7 +26,6 @@ const WARNING_TIME: Duration = Duration::from_secs(600);
 
 const BEGIN: &str = "# Begin of the rules from the cluster's parameter access";
 const END: &str = "# End of the rules from the cluster's parameter access";
-const HBA_ERROR: &str = "SELECT error FROM pg_hba_file_rules WHERE error IS NOT NULL";
 
 #[derive(Default)]
 pub struct Configuration {
@@ -46,14 +47,17 @@ impl Configuration {
     }
 
     /// Also has a running server reload them.
-    pub fn write_settings(&mut self, remote: &Remote<'_>) -> Result<()> {
+    pub fn write_settings(&mut self, remote: &Remote<'_>, own: &Outside) -> Result<()> {
         let pgdata = &remote.resource.pgdata;
         let old = settings::read(pgdata).map_err(Error::during("read postgresql.auto.conf"))?;
         let listed = String::from_utf8_lossy(last_line(&old, LIST).unwrap_or_default()).into_owned();
         let listed: Vec<&str> = listed.split('\'').nth(1).unwrap_or_default().split_whitespace().collect();
         let mut wanted = remote.orders.options.tuning()?;
         let known = remote.primary().filter(|it| it.physical_slots.is_some());
-        if known.map_or(listed.contains(&FOR_FAILOVER_SLOTS[0]), |it: &Report| it.has_failover_slots) {
+        // A replica never takes over, and its feedback would hold the primary's vacuum back by its whole delay.
+        let is_replica = remote.orders.options.replicas.host(&remote.resource.node).is_some();
+        let is_needed = |primary: &Report| primary.has_failover_slots && !is_replica || own.has_obsolete_copy;
+        if known.map_or(listed.contains(&FOR_FAILOVER_SLOTS[0]), is_needed) {
             for name in FOR_FAILOVER_SLOTS {
                 wanted.0.entry(name.to_owned()).or_insert_with(|| "on".to_owned());
             }
@@ -100,7 +104,7 @@ impl Configuration {
             sys::files::replace(&trial.with_extension("old"), &old)
                 .and_then(|()| replace(&file, &new))
                 .map_err(failed())?;
-            let error = session.rows(HBA_ERROR)?.first().map(|row| row.text("error"));
+            let error = session.rows(HBA_ERRORS)?.first().map(|row| row.text("error"));
             self.refused = error.map(|error| (new, error));
             if self.refused.is_none() {
                 super::kept::remove(&trial.with_extension("old")).map_err(failed())?;

@@ -151,8 +151,7 @@ impl<'r> Folder<'r> {
                 was_primary && backup_checkpoint(pgdata).is_none(),
             )?;
             if was_primary {
-                // A rewind or a copy would delete them, and the next primary may lack them.
-                kept::save(self.resource, kept::UNARCHIVED, &wal.ready_segments())?;
+                kept::save_unarchived(self.resource, &wal.ready_segments())?;
                 // Beside the signal, the target of a recovery that has ended would count again (rule D14).
                 settings::write(pgdata, &Default::default())?;
                 sys::files::replace(&pgdata.join(STANDBY_SIGNAL), b"")?;

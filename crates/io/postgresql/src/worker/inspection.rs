@@ -1,29 +1,41 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Reads what a running server's configuration means for a failover.
 
+use super::launch;
+use crate::account::Account;
 use crate::resource::Resource;
 use crate::server::Postmaster;
 use crate::server::sql::{Failure, PATIENCE, Session};
 use agents::native::{Error, Result};
+use nix::errno::Errno;
+use nix::unistd::{AccessFlags, access};
 use replication::tuning::{Fingerprints, is_owned, is_shared};
+use std::path::PathBuf;
 use std::time::Instant;
 
 /// Limits the settings that a report has.
 const NAMES_MAX: usize = 400;
 
-/// The session's own `synchronous_commit` is `local`, so that comes from the files.
+/// The session's own `synchronous_commit` is `local`, so that comes from the files. A subscription has its own, which is `off` by
+/// default: its publisher then forgets what only the primary has.
 const UNSAFE_SETTING: &str = "SELECT 'fsync=off' AS setting WHERE NOT current_setting('fsync')::boolean UNION ALL
     SELECT 'synchronous_commit=' || setting FROM (
         SELECT lower(setting) AS setting FROM pg_file_settings WHERE lower(name) = 'synchronous_commit' ORDER BY seqno DESC LIMIT 1
-    ) AS last WHERE setting IN ('local', 'remote_write', 'off', 'false', 'no', '0')";
+    ) AS last WHERE setting IN ('local', 'remote_write', 'off', 'false', 'no', '0') UNION ALL
+    SELECT 'synchronous_commit=' || subsynccommit || ' in the subscription ' || subname FROM pg_subscription
+    WHERE subenabled AND lower(subsynccommit) IN ('local', 'remote_write', 'off', 'false', 'no', '0')";
 
 /// A setting that needs a restart has the error "could not be applied" too, and does not hinder a reload.
 const FILE_ERRORS: &str =
     "SELECT concat_ws(': ', sourcefile || ':' || sourceline, error) AS text FROM pg_file_settings
     WHERE error NOT LIKE '%could not be applied' AND error NOT LIKE '%without restarting%'";
 
-const HBA_ERRORS: &str =
-    "SELECT 'line ' || line_number || ': ' || error AS text FROM pg_hba_file_rules WHERE error IS NOT NULL";
+/// An invalid value has the same error as one that only waits for a restart (`ProcessConfigFileInternal` in `guc.c`).
+const UNAPPLIED: &str = "SELECT 1 FROM pg_file_settings WHERE error IS NOT NULL LIMIT 1";
+
+/// A line that has a type was accepted despite its error, as `hostssl` is while `ssl` is off (`parse_hba_line` in `hba.c`).
+pub const HBA_ERRORS: &str =
+    "SELECT line_number, error FROM pg_hba_file_rules WHERE error IS NOT NULL AND type IS NULL";
 
 /// The files show an `ALTER SYSTEM` before it is reloaded. Rules for replication alone may name the other members.
 const FILE_SETTINGS: &str = "(SELECT DISTINCT ON (lower(name)) lower(name) AS name, setting FROM pg_file_settings
@@ -69,12 +81,22 @@ pub fn check_reload(session: &mut Session) -> Result<Option<String>> {
     }))
 }
 
-/// Finds what would stop the next start, or the next worker.
-pub fn check_start(session: &mut Session, resource: &Resource) -> Result<()> {
+/// Finds what would stop the next start, the next worker, or a copy from this member.
+pub fn check_start(session: &mut Session, resource: &Resource, account: &Account) -> Result<()> {
     if let Some(row) = session.rows(HBA_ERRORS)?.first() {
+        let [line, error] = ["line_number", "error"].map(|column| row.text(column));
         return Err(Error::failed(format!(
-            "its server would not start with its pg_hba.conf: {}",
-            row.text("text")
+            "its server would not start with its pg_hba.conf: line {line}: {error}"
+        )));
+    }
+    if !session.rows(UNAPPLIED)?.is_empty() {
+        let refused = |error: Error| Error::failed(format!("its server would not start: {}", error.reason));
+        launch::check_files(resource, account).map_err(refused)?;
+    }
+    if let Some(path) = unreadable_entry(resource) {
+        let (path, user) = (path.display(), &resource.system_user);
+        return Err(Error::failed(format!(
+            "no member could be copied from it, because {user} cannot read {path}"
         )));
     }
     match Postmaster::find(resource).map(|it| Session::open(resource, &it, Instant::now() + PATIENCE)) {
@@ -83,4 +105,13 @@ pub fn check_start(session: &mut Session, resource: &Resource) -> Result<()> {
         }
         _ => Ok(()),
     }
+}
+
+/// `pg_basebackup` and `pg_rewind` fail on such an entry, like an editor's backup that root has left, or `lost+found`.
+fn unreadable_entry(resource: &Resource) -> Option<PathBuf> {
+    let mut entries =
+        std::fs::read_dir(&resource.pgdata).ok()?.flatten().filter(|entry| !entry.path().is_symlink());
+    entries
+        .find(|entry| access(&entry.path(), AccessFlags::R_OK) == Err(Errno::EACCES))
+        .map(|entry| entry.path())
 }

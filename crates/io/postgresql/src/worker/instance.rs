@@ -292,7 +292,10 @@ impl<'r> Instance<'r> {
         let is_closed = match &failure {
             Failure::Disconnected(_) => return,
             _ if is_transient && !is_standby => return,
-            _ if is_transient => !has_primary && self.unanswered.is_idle(self.resource),
+            // A diverged member has no source either, and its rewind waits for the end of its replay.
+            _ if is_transient => {
+                (!has_primary || self.is_untouched) && self.unanswered.is_idle(self.resource)
+            }
             // The restart that detaches it may cure that.
             _ if is_standby && !has_primary && !self.is_untouched => true,
             _ => {
@@ -319,9 +322,30 @@ impl<'r> Instance<'r> {
         Ok(())
     }
 
-    /// Forgets the settings if their source now has another host, or another way to log in.
-    pub fn recheck(&mut self, remote: &Remote<'_>) {
-        self.written.take_if(|(settings, values)| remote.values(settings).is_ok_and(|new| new != *values));
+    /// Forgets the settings if their source now has another host, or another way to log in. Returns false if that has to wait,
+    /// because the new way is not known to work.
+    pub fn recheck(&mut self, remote: &Remote<'_>, may_connect: impl Fn(&NodeName) -> bool) -> bool {
+        let Some((settings, old)) = &self.written else { return true };
+        let Some(new) = remote.values(settings).ok().filter(|new| new != old) else { return true };
+        let is_due =
+            new[0] == old[0] || settings.source.as_ref().is_none_or(|source| may_connect(&source.node));
+        self.written.take_if(|_| is_due).is_some()
+    }
+
+    /// Puts the primary's setting for standbys back into the file, as after `ALTER SYSTEM RESET ALL`. Any reload would let it commit alone.
+    pub fn keep_synchrony(&self) -> Result<()> {
+        let (Some((_, values)), Phase::Primary(_)) = (&self.written, self.phase) else { return Ok(()) };
+        if settings::restore_standbys(&self.resource.pgdata, values)
+            .map_err(Error::during("write postgresql.auto.conf"))?
+        {
+            log("Restoring synchronous_standby_names, which was emptied or changed in postgresql.auto.conf");
+        }
+        Ok(())
+    }
+
+    /// Whether the server runs with a higher value of this setting than its own, because the primary has that.
+    pub fn has_raised(&self, name: &str) -> bool {
+        self.raised.iter().any(|setting| setting.split_once('=').is_some_and(|(raised, _)| raised == name))
     }
 
     fn write(&self, settings: &Settings, remote: &Remote<'_>) -> Result<Values> {

@@ -91,6 +91,17 @@ pub fn save(resource: &Resource, name: &str, files: &[PathBuf]) -> io::Result<()
     sync(&folder)
 }
 
+/// Saves a former primary's backlog, which a rewind or a copy would delete. A backlog is what usually fills a disk, and must not keep
+/// the member down. So it takes half of the free space at most; the next primary reports any segment that it lacks (rule D13).
+pub fn save_unarchived(resource: &Resource, segments: &[PathBuf]) -> io::Result<()> {
+    let bytes: u64 = segments.iter().filter_map(|file| Some(file.metadata().ok()?.len())).sum();
+    if bytes > crate::server::free_bytes(&resource.state_folder()) / 2 {
+        log(format_args!("There is no room for a copy of {} segments that are not archived", segments.len()));
+        return Ok(());
+    }
+    save(resource, UNARCHIVED, segments)
+}
+
 /// Decides that a complete copy replaces the data. Its name then tells how far [`replace_data`] has got.
 pub fn commit_copy(copy: &Path) -> io::Result<()> {
     rename(copy, &copy.with_extension(COMMITTED))

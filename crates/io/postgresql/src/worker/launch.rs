@@ -74,11 +74,24 @@ pub fn validate(resource: &Resource, account: &Account, tuning: &Tuning, file: &
     let mut postgres = postgres(resource, account, &["-C", "shared_memory_size"])?;
     postgres.arg(format!("--data_directory={}", folder.display()));
     postgres.args(tuning.0.iter().map(|(name, value)| format!("--{name}={value}")));
+    succeeds(&mut postgres, "FATAL:")?;
+    // Only a session would load these, and no client could log in without them.
+    let Some(libraries) = tuning.0.get("session_preload_libraries") else { return Ok(()) };
+    succeeds(postgres.arg(format!("--shared_preload_libraries={libraries}")), "FATAL:")
+}
+
+/// Has PostgreSQL read its configuration files, as it would at a start. Its first message names the value.
+pub fn check_files(resource: &Resource, account: &Account) -> Result<()> {
+    succeeds(&mut postgres(resource, account, &["-C", "port"])?, "LOG:")
+}
+
+/// The error has PostgreSQL's messages from the first one of this level on.
+fn succeeds(postgres: &mut Command, level: &str) -> Result<()> {
     let output = postgres.env("LC_ALL", "C").output().map_err(Error::during("run postgres"))?;
     let text = String::from_utf8_lossy(&output.stderr);
     match output.status.success() {
         true => Ok(()),
-        false => Err(Error::failed(text.split_once("FATAL:").map_or(&*text, |(_, message)| message).trim())),
+        false => Err(Error::failed(text.split_once(level).map_or(&*text, |(_, message)| message).trim())),
     }
 }
 

@@ -24,6 +24,7 @@ mod publisher;
 mod record;
 mod recovery;
 mod remote;
+mod replay;
 mod slots;
 mod stall;
 mod stamp;
@@ -57,6 +58,7 @@ use pruning::Pruning;
 use record::RecordFile;
 pub use record::note_end;
 use remote::Remote;
+use replay::Replay;
 use replication::{
     Ailment, Attribute, Data, Decision, Goal, Hosts, Job, Mandate, Member, Names, Obstacle, Pair, Report,
     Reports, Server, State, Step, View,
@@ -138,7 +140,10 @@ struct Worker<'r> {
     /// The last step, if it has failed, with the time and the reason.
     failure: Option<(Step, Instant, String)>,
     /// The orders and the delay of the last decision.
-    orders: Option<(Orders, u32)>,
+    orders: Option<(Orders, Option<u32>)>,
+    /// When those have changed, until the server's connection has followed.
+    reordered_at: Option<Instant>,
+    replay: Replay,
     has_observed: bool,
     /// The worker's start, unless its server has been a primary since.
     cold_since: Option<Instant>,
@@ -188,6 +193,8 @@ impl<'r> Worker<'r> {
             explanation: Explanation::default(),
             failure: None,
             orders: None,
+            reordered_at: None,
+            replay: Replay::default(),
             has_observed: false,
             cold_since: Some(Instant::now()),
             was_superseded: false,
@@ -264,20 +271,16 @@ impl<'r> Worker<'r> {
         }
         // A member's replay is never delayed, since a failover would wait for it.
         let may_delay = orders.goal != Goal::Primary && !report.is_member(&view.node);
-        let delay_ms = if may_delay { orders.options.replicas.delay_ms(&view.node) } else { 0 };
-        (report.is_delayed, report.is_paused) = (delay_ms > 0, seen.is_paused);
+        let is_wanted = view.wanted.as_ref().is_some_and(|wanted| wanted.contains(&view.node));
+        let delay_ms =
+            if may_delay && !is_wanted { orders.options.replicas.delay_ms(&view.node) } else { Some(0) };
+        (report.is_delayed, report.is_paused) = (delay_ms > Some(0), seen.is_paused);
         let (resource, account, channel) = (self.resource, self.account, self.channel);
         let remote = Remote { resource, account, channel, orders, peers: &view.peers, delay_ms };
-        if self.orders.as_ref().is_none_or(|(old, delay)| (old, *delay) != (orders, delay_ms)) {
-            let old = self.orders.replace((orders.clone(), delay_ms));
-            self.parts.instance.recheck(&remote);
-            if old.is_some_and(|(old, _)| old.options != orders.options) {
-                self.parts.upkeep.reload();
-            }
-        }
+        self.follow_orders(&remote, &view);
         self.parts.archive.run(seen.archive_mode, self.parts.instance.session(), &view, &mut report);
         self.failure = self.failure.take().filter(|(failed, ..)| Some(failed) == step.as_ref());
-        self.tend(&remote, &view, &mut report);
+        self.tend(&remote, &view, &seen, &mut report);
         self.complete(&remote, &view, &seen, &mut report);
         self.publish(orders, &view, &seen, report);
         if !matches!(step, Some(Step::Copy(..))) {
@@ -291,6 +294,25 @@ impl<'r> Worker<'r> {
         let result = self.parts.carry_out(&step, &view, &self.status.report, &remote);
         self.failure = result.err().map(|error| (step.clone(), Instant::now(), error.reason));
         self.failure.is_none().then_some(step)
+    }
+
+    /// Applies changed parameters. A standby keeps a working connection until the new host or TLS has been tried: a mistake reaches
+    /// all standbys at once, and would stop the commits.
+    fn follow_orders(&mut self, remote: &Remote<'_>, view: &View) {
+        let (orders, delay_ms) = (remote.orders, remote.delay_ms);
+        if self.orders.as_ref().is_none_or(|(old, delay)| (old, *delay) != (orders, delay_ms)) {
+            let old = self.orders.replace((orders.clone(), delay_ms));
+            self.reordered_at = Some(Instant::now());
+            if old.is_some_and(|(old, _)| old.options != orders.options) {
+                self.parts.upkeep.reload();
+            }
+        }
+        let is_detached = matches!(&view.server, Server::Standby(standby) if !standby.is_streaming);
+        self.reordered_at.take_if(|since| {
+            self.parts
+                .instance
+                .recheck(remote, |source| is_detached || self.access.has_reached(source, *since))
+        });
     }
 
     /// Returns `None` if the data folder cannot be judged yet.
@@ -387,14 +409,17 @@ impl<'r> Worker<'r> {
     }
 
     /// Does the work that no decision asks for.
-    fn tend(&mut self, remote: &Remote<'_>, view: &View, report: &mut Report) {
+    fn tend(&mut self, remote: &Remote<'_>, view: &View, seen: &Observation, report: &mut Report) {
         if matches!(view.server, Server::Primary(_)) {
             self.cold_since = None;
             let released = unlogged::release(self.resource).map_err(Error::during("put the init forks back"));
-            report.trouble = released.err().map(|error| error.reason);
+            report.trouble =
+                released.and(self.parts.instance.keep_synchrony()).err().map(|error| error.reason);
         }
-        if let Some(session) = self.parts.instance.session() {
-            self.parts.upkeep.run(session, remote, view, report);
+        match self.parts.instance.session() {
+            Some(session) => self.parts.upkeep.run(session, remote, view, report),
+            None if seen.error.is_some() => self.parts.upkeep.run_without_session(remote),
+            None => {}
         }
         self.access.poll(remote);
         if report.state == State::Streaming {
@@ -424,8 +449,14 @@ impl<'r> Worker<'r> {
         ];
         report.error = errors.iter().flatten().next().map(|text| publisher::shortened(text));
         let mistake = remote.orders.options.mistake.clone();
-        let troubles =
-            [record.write_error(), report.trouble.take(), mistake, upkeep.error(), self.pruning.error()];
+        let troubles = [
+            record.write_error(),
+            report.trouble.take(),
+            mistake,
+            upkeep.error(),
+            self.pruning.error(),
+            self.access.error(),
+        ];
         report.trouble = troubles.iter().flatten().next().map(|text| publisher::shortened(text));
         (report.port, report.percent, report.redo) = (seen.port, jobs.percent(), folder.redo());
         if let State::Primary(primary) = &mut report.state {
@@ -440,6 +471,8 @@ impl<'r> Worker<'r> {
         let is_in_time = |since: Instant| report.state != State::Starting || since.elapsed() < UNLOGGED_TIME;
         report.keeps_unlogged = self.cold_since.is_some_and(is_in_time) && unlogged::are_kept(self.resource);
         upkeep.complete(report, remote.primary().filter(|_| !view.is_replica));
+        // No restart changes those before the primary has its own.
+        report.pending_restart.retain(|name| !instance.has_raised(name));
     }
 
     fn publish(&mut self, orders: &Orders, view: &View, seen: &Observation, report: Report) {
@@ -479,7 +512,8 @@ impl<'r> Worker<'r> {
         if view.restorer.as_ref() == Some(&view.node) && !is_open {
             self.attributes.set(Attribute::Restore, None).unwrap_or_else(|error| log(error.reason));
         }
-        self.status = status::of(view, &reports, report, seen.is_promoting);
+        let is_replaying = !report.is_closed && self.replay.is_under_way(self.resource, view);
+        self.status = status::of(view, &reports, report, seen.is_promoting || is_replaying);
         self.listener.tell(&self.status);
     }
 }

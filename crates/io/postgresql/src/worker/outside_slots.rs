@@ -16,13 +16,16 @@ use std::path::PathBuf;
 /// Limits the slots that a report names.
 const NAMES_MAX: usize = 100;
 
-/// The parts of a [`Report`] with the same names.
+/// Mostly the parts of a [`Report`] with the same names.
 #[derive(Default)]
 pub struct Outside {
     pub physical_slots: Option<BTreeMap<String, Lsn>>,
     pub logical_slots: Vec<String>,
     pub idle_slots: Vec<String>,
     pub has_failover_slots: bool,
+    /// A standby still has its copy of a failover slot that the primary has dropped. Only PostgreSQL's synchronization can drop
+    /// that (`drop_local_obsolete_slots` in `slotsync.c`), and it naps for up to 30 s.
+    pub has_obsolete_copy: bool,
 }
 
 fn outside(slots: &Slots) -> impl Iterator<Item = (&String, &Slot)> {
@@ -49,6 +52,7 @@ impl Outside {
             logical_slots: logical().map(|(name, _)| name.clone()).collect(),
             idle_slots: Vec::new(),
             has_failover_slots: logical().any(|(_, slot)| slot.is_for_failover),
+            has_obsolete_copy: false,
         }
     }
 
@@ -72,6 +76,9 @@ impl Outside {
             logical_slots: synced.map(|(name, _)| name.clone()).collect(),
             idle_slots: outside(slots).filter(is_idle).map(|(name, _)| name.clone()).collect(),
             has_failover_slots: false,
+            has_obsolete_copy: outside(slots).any(|(name, slot)| {
+                slot.is_synced && primary.is_some_and(|it| !it.logical_slots.contains(name))
+            }),
         }
     }
 }

@@ -9,8 +9,16 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 /// The beginnings of the names that PostgreSQL uses ("Database File Layout" in its manual).
-const DATABASE: [&str; 7] =
-    ["pg_", "PG_VERSION", "backup_", "tablespace_map", "postmaster.", "standby.signal", "recovery.signal"];
+const DATABASE: [&str; 8] = [
+    "pg_",
+    "pgsql_tmp",
+    "PG_VERSION",
+    "backup_",
+    "tablespace_map",
+    "postmaster.",
+    "standby.signal",
+    "recovery.signal",
+];
 const LOGS: [&str; 2] = ["log", "pg_log"];
 
 fn is_own(path: &Path) -> bool {

@@ -21,14 +21,18 @@ const TIMEOUTS: &str =
 /// Longer than a jumbo frame, so that a link which drops large packets fails the question too.
 const QUESTION_BYTES: usize = 10_000;
 
+/// Leads from the data folder to the password. A backup of a standby has its name and its slot, and could confirm commits in its
+/// place. It lacks this link, since backups leave out what begins with `pgsql_tmp` ("Making a Base Backup" in PostgreSQL's manual).
+const PASSWORD_LINK: &str = "pgsql_tmp.password";
+
 pub struct Remote<'a> {
     pub resource: &'a Resource,
     pub account: &'a Account,
     pub channel: &'a Channel,
     pub orders: &'a Orders,
     pub peers: &'a Reports,
-    /// The time by which this node delays its replay.
-    pub delay_ms: u32,
+    /// The time by which this node delays its replay. `None` keeps the present one: a mistake in `replicas` must not end a delay.
+    pub delay_ms: Option<u32>,
 }
 
 /// Returns a command for one of PostgreSQL's programs, with the environment of a service.
@@ -69,6 +73,10 @@ impl Remote<'_> {
 
     /// Returns the connection string for a member, after writing the password file that it names.
     pub fn conninfo(&self, node: &NodeName) -> Result<String> {
+        Ok(self.conninfo_with(node, self.write_password()?.as_deref()))
+    }
+
+    fn conninfo_with(&self, node: &NodeName, password_file: Option<&str>) -> String {
         let host = self.orders.host(node);
         let authority = self.orders.options.tls_authority.as_deref();
         let tls = authority
@@ -76,9 +84,19 @@ impl Remote<'_> {
             .unwrap_or_default();
         let port = self.peers.get(node).map_or(0, |report| report.port);
         let user = quoted(&self.resource.replication_user);
-        let file =
-            self.write_password()?.map(|file| format!(" passfile={}", quoted(&file))).unwrap_or_default();
-        Ok(format!("host={} port={port} user={user} dbname=postgres{file}{tls} {TIMEOUTS}", quoted(host)))
+        let file = password_file.map(|file| format!(" passfile={}", quoted(file))).unwrap_or_default();
+        format!("host={} port={port} user={user} dbname=postgres{file}{tls} {TIMEOUTS}", quoted(host))
+    }
+
+    /// Returns the connection string of the server's own receiver.
+    fn receiver_conninfo(&self, node: &NodeName) -> Result<String> {
+        let (file, link) = (self.write_password()?, self.resource.pgdata.join(PASSWORD_LINK));
+        if let Some(file) = file.as_ref().filter(|file| link.read_link().ok().is_none_or(|old| old != **file))
+        {
+            let linked = super::kept::remove(&link).and_then(|()| std::os::unix::fs::symlink(file, &link));
+            linked.map_err(Error::during(format_args!("create {}", link.display())))?;
+        }
+        Ok(self.conninfo_with(node, file.and(Some(PASSWORD_LINK))))
     }
 
     /// Like [`Remote::conninfo`], for a server that must still be a primary. A report may be outdated.
@@ -107,12 +125,18 @@ impl Remote<'_> {
                 let name = settings::application_name(node, source.timeline);
                 // A voter may not have created its slots yet.
                 let slot = source.timeline.map(|_| settings::slot_name(node)).unwrap_or_default();
-                (format!("{} application_name={name}", self.conninfo(&source.node)?), slot)
+                (format!("{} application_name={name}", self.receiver_conninfo(&source.node)?), slot)
             }
             None => Default::default(),
         };
         let standbys = quorum.as_ref().map(settings::standby_names);
-        Ok([Some(conninfo), Some(slot), Some(String::new()), standbys, Some(self.delay_ms.to_string())])
+        Ok([
+            Some(conninfo),
+            Some(slot),
+            Some(String::new()),
+            standbys,
+            self.delay_ms.map(|ms| ms.to_string()),
+        ])
     }
 
     /// Returns the command that asks a server for its position, over a replication connection.

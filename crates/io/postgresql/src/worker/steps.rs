@@ -13,7 +13,7 @@ use super::upkeep::Upkeep;
 use crate::journal::log;
 use crate::resource::Resource;
 use agents::native::{Error, Result};
-use replication::{Need, Position, Report, Step, View};
+use replication::{Need, Position, Report, State, Step, View};
 
 /// The parts of the worker that steps change.
 pub struct Parts<'r> {
@@ -60,7 +60,13 @@ impl Parts<'_> {
                 self.instance.promote()?;
             }
             Step::Checkpoint => self.instance.checkpoint(),
-            Step::AskPosition(node) => self.target = Some(remote.position(node)?),
+            Step::AskPosition(node) => {
+                // The rewind that follows needs more than replication, and the data is given up before it begins.
+                if report.state == State::Diverged {
+                    remote.tablespaces(node)?;
+                }
+                self.target = Some(remote.position(node)?);
+            }
             Step::Rewind(node, from) => {
                 self.forget_data();
                 let to = view.log().map_or(*from, |it| it.end.lsn);

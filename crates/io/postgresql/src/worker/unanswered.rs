@@ -3,7 +3,7 @@
 //! transaction with over 64 subtransactions was running at its last checkpoint (`ProcArrayApplyRecoveryInfo` in `procarray.c`).
 
 use crate::resource::Resource;
-use crate::server::startup_sleeps;
+use crate::server::startup_state;
 use std::time::{Duration, Instant};
 
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
@@ -22,7 +22,8 @@ impl Unanswered {
     pub fn is_idle(&mut self, resource: &Resource) -> bool {
         if !self.is_idle && self.sampled_at.get_or_insert_with(Instant::now).elapsed() >= SAMPLE_INTERVAL {
             self.sampled_at = Some(Instant::now());
-            self.asleep_at = startup_sleeps(resource).then(|| self.asleep_at.unwrap_or_else(Instant::now));
+            self.asleep_at =
+                (startup_state(resource) == Some('S')).then(|| self.asleep_at.unwrap_or_else(Instant::now));
             self.is_idle = self.asleep_at.is_some_and(|at| at.elapsed() >= IDLE_TIME);
         }
         self.is_idle

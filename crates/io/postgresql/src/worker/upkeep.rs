@@ -39,6 +39,8 @@ struct Occasion {
 #[derive(Default)]
 pub struct Upkeep {
     done: Option<(Instant, Occasion)>,
+    /// The last round without a session.
+    tried_at: Option<Instant>,
     /// The timeline for which the WAL was made complete, and whether the server was then a primary.
     restored: Option<(Timeline, bool)>,
     /// The password that the role was given, and the result of [`read_role`] after that.
@@ -88,6 +90,15 @@ impl Upkeep {
         }
     }
 
+    /// Applies a change of the parameter `settings`, which may be what keeps the agent from logging in.
+    pub fn run_without_session(&mut self, remote: &Remote<'_>) {
+        if self.tried_at.is_none_or(|at| at.elapsed() >= INTERVAL) {
+            self.tried_at = Some(Instant::now());
+            let written = self.configuration.write_settings(remote, &self.outside.0);
+            self.note(written);
+        }
+    }
+
     fn note(&mut self, result: Result<()>) {
         let new = result.err().map(|error| error.reason).filter(|reason| !self.errors.contains(reason));
         self.errors.extend(new);
@@ -108,7 +119,7 @@ impl Upkeep {
     pub fn restart(&mut self, remote: &Remote<'_>) {
         (self.done, self.restored, self.obstacle, self.inspection) = Default::default();
         self.note(undo_trial(&remote.resource.state_folder()).map_err(Error::during("put pg_hba.conf back")));
-        let written = self.configuration.write_settings(remote);
+        let written = self.configuration.write_settings(remote, &self.outside.0);
         self.note(written);
     }
 
@@ -163,10 +174,10 @@ impl Upkeep {
             undo_trial(&remote.resource.state_folder()).map_err(Error::during("put pg_hba.conf back")),
             self.keep_role(session, remote, now.leads),
             self.keep_slots(session, remote, view, report, &now.others),
-            self.configuration.write_settings(remote),
+            self.configuration.write_settings(remote, &self.outside.0),
             self.configuration.write_access(session, remote),
             Inspection::read(session, self.configuration.names()).map(|found| self.inspection = found),
-            inspection::check_start(session, remote.resource),
+            inspection::check_start(session, remote.resource, remote.account),
         ];
         results.into_iter().for_each(|result| self.note(result));
     }
@@ -221,6 +232,10 @@ fn create_role(session: &mut Session, name: &str, password: Option<&str>) -> Res
         .map(|it| format!("PASSWORD {} VALID UNTIL 'infinity'", escape_literal(&it)))
         .unwrap_or_default();
     let (verb, role) = (if exists { "ALTER" } else { "CREATE" }, escape_identifier(name));
-    session.rows(&format!("{verb} ROLE {role} LOGIN REPLICATION {password}; GRANT EXECUTE ON FUNCTION {REWIND_FUNCTIONS} TO {role}"))?;
+    // Hardened servers take CONNECT from PUBLIC.
+    let grants = format!(
+        "GRANT CONNECT ON DATABASE postgres TO {role}; GRANT EXECUTE ON FUNCTION {REWIND_FUNCTIONS} TO {role}"
+    );
+    session.rows(&format!("{verb} ROLE {role} LOGIN REPLICATION {password}; {grants}"))?;
     Ok(())
 }

@@ -51,6 +51,8 @@ struct Speaker {
     publisher: Publisher,
     disks: Disks,
     checks: Checks,
+    /// Whether a waiver is due and cannot be stored, as the note says.
+    holds_peer_up: Option<bool>,
     stopped_at: Option<Instant>,
     /// The time since which a tablespace is gone.
     missing_at: Option<Instant>,
@@ -138,8 +140,11 @@ impl Speaker {
         report.reaches.take_if(|_| report.ailment.is_some() || !self.disks.are_prompt());
         let mut mandate = voice.mandate_file();
         let is_standby = findings.goal.is_none_or(|goal| goal == Goal::Standby);
-        if let Some(waiver) = waiver(node, &report, mandate.get(), &reports, false).filter(|_| is_standby) {
-            mandate.store(waiver);
+        let due = waiver(node, &report, mandate.get(), &reports, false).filter(|_| is_standby);
+        due.into_iter().for_each(|waiver| mandate.store(waiver));
+        let holds_peer_up = due.is_some() && mandate.error().is_some();
+        if self.holds_peer_up.replace(holds_peer_up) != Some(holds_peer_up) {
+            Channel::of(resource).note(Note::CannotWaive, holds_peer_up);
         }
         let (waiver, error) = (mandate.waiver(), mandate.error());
         drop(mandate);
@@ -159,7 +164,7 @@ impl Speaker {
             false => replication::score(node, &reports, findings.accepts_loss),
         };
         let standing = Standing::of(node, &reports, findings.replayed);
-        self.checks.tell(findings.role_checks, standing);
+        self.checks.tell(findings.role_checks, (standing, findings.postmaster.map(Pid::as_raw)));
         // The scheduler needs the scores at once only while it has a primary to choose.
         self.publisher.publish(attributes, &report, (score, !has_primary), standing, waiver);
         reports
