@@ -111,6 +111,10 @@ impl Configuration {
         self.resources.iter()
     }
 
+    pub(crate) fn cluster_nodes(&self) -> impl Iterator<Item = &String> {
+        self.nodes.keys()
+    }
+
     pub(crate) fn is_cluster_node(&self, node: &str) -> bool {
         self.nodes.contains_key(node)
     }

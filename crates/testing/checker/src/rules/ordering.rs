@@ -73,6 +73,16 @@ pub(super) struct Restarts {
 impl Restarts {
     pub fn judge(&mut self, evidence: &Evidence<'_>, event: &Event) -> Vec<String> {
         self.lost.extend(evidence.lost_roles(event));
+        // The status does not outlast the last cluster node, so nothing then knows of a dependent on a remote node.
+        if let Event::Off { node, .. } = event
+            && evidence.configuration.is_cluster_node(node)
+            && evidence
+                .configuration
+                .cluster_nodes()
+                .all(|other| other == node || !evidence.activity.has_power(other))
+        {
+            self.lost.clear();
+        }
         let Event::Begin(call) = event else { return Vec::new() };
         let is_same =
             |lost: &mut Placed| lost.resource == call.resource && Some(lost.role) == call.action.begins();
