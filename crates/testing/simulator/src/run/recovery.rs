@@ -5,7 +5,7 @@
 use super::{Run, are_together};
 use crate::checks::{Kind, Violation};
 use crate::fault::Fault;
-use crate::machines::{Allowed, What};
+use crate::machines::{Allowed, Fact, What};
 use crate::topology::{Feature, REMOTE, REPLICAS};
 use std::time::Duration;
 use xml::Element;
@@ -60,8 +60,13 @@ impl Run {
             return;
         }
         for (_, node) in &self.world.physics.probe_fails {
-            let fencings = recent.clone().filter(|fact| fact.what == What::Fenced && fact.node == *node);
-            let times: Vec<_> = fencings.map(|fact| fact.at).collect();
+            let is_relevant =
+                |fact: &&Fact| matches!(fact.what, What::Fenced | What::Booted) && fact.node == *node;
+            let mut facts = Vec::from_iter(recent.clone().filter(is_relevant));
+            // A node that its watchdog has reset is fenced once more before it boots, which is one reboot.
+            facts.dedup_by(|one, other| one.what == other.what);
+            let times =
+                Vec::from_iter(facts.iter().filter(|fact| fact.what == What::Fenced).map(|fact| fact.at));
             if times.windows(REBOOTS_MAX + 1).any(|run| run[REBOOTS_MAX].since(run[0]) < REBOOT_WINDOW) {
                 let text = format!("{node} is fenced more than {REBOOTS_MAX} times in {REBOOT_WINDOW:?}");
                 self.stalled.push(Violation { kind: Kind::Liveness, check: "no reboot loop", text });
