@@ -12,6 +12,8 @@ use std::path::{Path, PathBuf};
 const FACTOR: usize = 10;
 /// The goal for the ratio of their CPU times.
 const GROWTH_MAX: f64 = 15.0;
+/// The dimension whose plan has a quadratic number of orderings, so that no command can grow less.
+const QUADRATIC: &str = "unprobed";
 /// The command that makes one plan, which is the floor of an explanation.
 const FLOOR: &str = "crm_simulate --simulate --xml-file new.xml";
 /// The rows that explain, each with its goal for the large input as a multiple of the floor.
@@ -141,7 +143,8 @@ impl Bench {
             text = format!("{growth:.0}x ({large_s:.2})");
             if floors_max.is_some_and(|most| floors > most) {
                 text += &format!(", {floors:.0} plans");
-            } else if growth <= GROWTH_MAX {
+            } else if growth <= if inputs.dimension == QUADRATIC { FACTOR.pow(2) as f64 } else { GROWTH_MAX }
+            {
                 return Ok(text);
             }
         }
