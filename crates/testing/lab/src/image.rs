@@ -126,6 +126,10 @@ pub fn ensure_made(paths: &LabPaths, options: &Options) -> Result<()> {
         ensure!(is_made, "the image {} could not be built", options.name);
         return Ok(());
     }
+    // Another suite may be building the same image.
+    std::fs::create_dir_all(paths.images())?;
+    let turn = File::create(beside(paths, &options.name, "turn"))?;
+    turn.lock()?;
     let result = match std::fs::read_to_string(beside(paths, &options.name, "recipe")) {
         Ok(made) if options.recipe(paths).is_ok_and(|recipe| recipe == made) => Ok(()),
         _ => make(paths, options),

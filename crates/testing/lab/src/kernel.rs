@@ -39,7 +39,13 @@ fn pair<'a>(slot: &'a mut Slot, stack: &Stack, fencing: Fencing) -> Result<&'a m
     let boot = |paths: &LabPaths| {
         let items = ["socat", "dmsetup", "open-iscsi", "fence-agents", "sg3-utils"];
         let script = concat!(include_str!("tour/agents.sh"), include_str!("kernel/image.sh"));
-        vm_pair::boot(paths, &vm_pair::image(stack, "kernel", &items, script)?, fencing.quorum(), &UNTRACED)
+        vm_pair::boot(
+            paths,
+            stack,
+            &vm_pair::image(stack, "kernel", &items, script)?,
+            fencing.quorum(),
+            &UNTRACED,
+        )
     };
     let testbed = slot.cluster(boot, |testbed| ledger::set_up(testbed, fencing))?;
     manual::until_online(testbed).map(|()| testbed)

@@ -39,7 +39,7 @@ pub fn run(runner: &Runner) -> Result<Results> {
 
 /// The recipes that need virtual machines.
 pub(crate) fn kernel_cells(stack: &Stack) -> impl Iterator<Item = Cell<'_>> {
-    recipe::ALL.iter().filter(|recipe| recipe.needs_kernel).map(|recipe| recipe.cell(stack))
+    recipe::ALL.iter().filter(|recipe| recipe.on_kernels.is_some()).map(|recipe| recipe.cell(stack))
 }
 
 /// Repeats an attempt until it succeeds.

@@ -5,7 +5,7 @@ use super::fencing::Fencing;
 use crate::manual::{STEP_TIMEOUT, eventually, host_of, until_online};
 use crate::tour::testbed::Testbed;
 use crate::trace;
-use crate::vm_pair::WITNESS;
+use crate::vm_pair::THIRD;
 use anyhow::{Result, ensure};
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -46,7 +46,7 @@ pub(super) fn set_up(testbed: &mut Testbed, fencing: Fencing) -> Result<()> {
     let load =
         "crm_attribute -n load-threshold -v 10000%; cibadmin -Mc -o configuration -x /lab/configuration.xml";
     run(testbed, "node1", &format!("mkfs.ext4 -q {device}; {load}"))?;
-    run(testbed, WITNESS, "for node in 1 2; do systemd-run sh /lab/client.sh $node; done").map(drop)
+    run(testbed, THIRD, "for node in 1 2; do systemd-run sh /lab/client.sh $node; done").map(drop)
 }
 
 pub(super) fn run(testbed: &Testbed, node: &str, script: &str) -> Result<String> {

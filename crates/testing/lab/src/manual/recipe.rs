@@ -11,7 +11,7 @@ use crate::setup::Setup;
 use crate::stack::Stack;
 use crate::tour::testbed::Testbed;
 use crate::tour::workload::UNTRACED;
-use crate::vm_pair::{self, Quorum, TOKEN_MS, WITNESS};
+use crate::vm_pair::{self, Quorum, THIRD, TOKEN_MS};
 use anyhow::{Result, ensure};
 use std::time::Duration;
 
@@ -20,7 +20,8 @@ pub(super) struct Recipe {
     page: &'static str,
     /// The section with the set-up; `None` if the page has no other commands.
     section: Option<&'static str>,
-    pub needs_kernel: bool,
+    /// The quorum of two virtual machines; `None` for three containers.
+    pub on_kernels: Option<Quorum>,
     /// The resource whose node serves the clients.
     front: &'static str,
     /// `None` for the serving node.
@@ -39,7 +40,7 @@ const PAF: Recipe = Recipe {
     name: "paf",
     page: "internals/paf",
     section: None,
-    needs_kernel: false,
+    on_kernels: None,
     front: "vip",
     client: None,
     write: "runuser -u postgres -- psql -c \"CREATE TABLE IF NOT EXISTS t (n int); INSERT INTO t VALUES ($n)\"",
@@ -51,7 +52,40 @@ const PAF: Recipe = Recipe {
 const POSTGRESQL: Recipe =
     Recipe { name: "postgresql", page: "recipe-postgresql", section: Some("Set it up"), ..PAF };
 
-pub(super) static ALL: [Recipe; 5] = [
+const NFS: Recipe = Recipe {
+    name: "nfs",
+    page: "recipe-nfs",
+    section: None,
+    on_kernels: Some(Quorum::Device),
+    front: "vip",
+    client: Some(THIRD),
+    write: "timeout 20 nfs-cp /etc/hosts nfs://10.99.0.100/srv/nfs/data/$$=$n",
+    read: "timeout 20 nfs-ls nfs://10.99.0.100/srv/nfs/data | sed -n 's/.*=//p'",
+    is_replica: Some(
+        "grep UpToDate/UpToDate /proc/drbd; cibadmin -Q > /tmp/cib; ! grep drbd-fence-by /tmp/cib",
+    ),
+    operations: &[
+        "systole move --yes nfs",
+        "systole node drain --yes $here; systole node undrain --yes $here",
+        "systole restart --yes --rolling mirror",
+        "crm_resource -r vip -p arp_count -v 4; crm_resource --wait; systole config undo --yes",
+    ],
+};
+
+const GFS2: Recipe = Recipe {
+    name: "gfs2",
+    page: "recipe-gfs2",
+    section: None,
+    on_kernels: Some(Quorum::Device),
+    front: "files",
+    client: None,
+    write: "mountpoint /srv/shared; echo $n >> /srv/shared/t; sync /srv/shared/t",
+    read: "cat /srv/shared/t",
+    is_replica: None,
+    operations: &[],
+};
+
+pub(super) static ALL: [Recipe; 7] = [
     Recipe {
         operations: &[
             "systole move --yes db-clone",
@@ -65,7 +99,7 @@ pub(super) static ALL: [Recipe; 5] = [
         name: "galera",
         page: "recipe-galera",
         section: None,
-        needs_kernel: false,
+        on_kernels: None,
         front: "vip",
         client: None,
         write: "mariadb -e \"CREATE DATABASE IF NOT EXISTS d; CREATE TABLE IF NOT EXISTS d.t (n int PRIMARY KEY); REPLACE d.t VALUES ($n)\"",
@@ -73,37 +107,10 @@ pub(super) static ALL: [Recipe; 5] = [
         is_replica: None,
         operations: &[],
     },
-    Recipe {
-        name: "nfs",
-        page: "recipe-nfs",
-        section: None,
-        needs_kernel: true,
-        front: "vip",
-        client: Some(WITNESS),
-        write: "timeout 20 nfs-cp /etc/hosts nfs://10.99.0.100/srv/nfs/data/$$=$n",
-        read: "timeout 20 nfs-ls nfs://10.99.0.100/srv/nfs/data | sed -n 's/.*=//p'",
-        is_replica: Some(
-            "grep UpToDate/UpToDate /proc/drbd; cibadmin -Q > /tmp/cib; ! grep drbd-fence-by /tmp/cib",
-        ),
-        operations: &[
-            "systole move --yes nfs",
-            "systole node drain --yes $here; systole node undrain --yes $here",
-            "systole restart --yes --rolling mirror",
-            "crm_resource -r vip -p arp_count -v 4; crm_resource --wait; systole config undo --yes",
-        ],
-    },
-    Recipe {
-        name: "gfs2",
-        page: "recipe-gfs2",
-        section: None,
-        needs_kernel: true,
-        front: "files",
-        client: None,
-        write: "mountpoint /srv/shared; echo $n >> /srv/shared/t; sync /srv/shared/t",
-        read: "cat /srv/shared/t",
-        is_replica: None,
-        operations: &[],
-    },
+    NFS,
+    Recipe { name: "witness-nfs", on_kernels: Some(Quorum::Witness), ..NFS },
+    GFS2,
+    Recipe { name: "witness-gfs2", on_kernels: Some(Quorum::Witness), ..GFS2 },
 ];
 
 /// A node whose crashed database cannot be stopped is fenced again after it has joined, until it is parked.
@@ -136,11 +143,12 @@ impl Recipe {
         let script =
             [include_str!("../tour/agents.sh"), include_str!("recipe.sh"), &recipes::adapt_installed(), "\n"]
                 .concat();
-        if self.needs_kernel {
+        if let Some(quorum) = self.on_kernels {
             return vm_pair::boot(
                 paths,
-                &vm_pair::image(stack, self.name, &items, &script)?,
-                Quorum::Device,
+                stack,
+                &vm_pair::image(stack, self.page, &items, &script)?,
+                quorum,
                 &UNTRACED,
             );
         }
@@ -156,6 +164,9 @@ impl Recipe {
             "cibadmin -C -o resources -X '<primitive id=\"power\" class=\"stonith\" type=\"fence_lab\"/>'
                        crm_attribute -n load-threshold -v 10000%";
         testbed.run("node1", fencing)?;
+        if self.on_kernels == Some(Quorum::Witness) {
+            vm_pair::add_witness(testbed)?;
+        }
         page.setup.iter().try_for_each(|block| block.run(testbed))?;
         let mut written = 0;
         let mut here = self.write_to_all(testbed, &mut written)?;

@@ -207,7 +207,10 @@ pub static ALL: [Fault; 48] = [
         applies_to: |recipe| recipe.has_arbiter,
         ..network("arbiter-net", Loss::Node, &[Outside("drop_both")])
     },
-    of_witness("witness-stopped", &[Inside("witness_service stop")], &[Inside("witness_service start")]),
+    Fault {
+        loss: Loss::Node,
+        ..of_witness("witness-stopped", &[Inside("witness_service stop")], &[Inside("witness_service start")])
+    },
     of_witness("witness-emptied", &[Inside("empty_witness")], &[]),
     Fault {
         arguments: &["KILL", "STOP"],
