@@ -77,6 +77,10 @@ impl Operations<'_> {
             None => op.key() == key,
         });
         match found {
+            // The first request has timed out. In maintenance, no monitor would ever notice that a remote executor is gone (rule T8).
+            Some(op) if op.cancelled && op.remove => {
+                self.nothing_to_cancel(id, &task, &key, call_id, requester, action)
+            }
             Some(op) if op.cancelled => op.remove = true,
             Some(op) => {
                 let call = op.call;
