@@ -57,6 +57,8 @@ pub(super) struct ActiveOp {
     remove: bool,
     /// The time of the resource's shutdown lock, in seconds since the epoch.
     lock: Option<i64>,
+    /// The further migrations that were requested during this one, and are refused when it has ended.
+    rivals: Vec<OpResult>,
 }
 
 impl ActiveOp {

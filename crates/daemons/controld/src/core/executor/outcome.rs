@@ -242,7 +242,9 @@ impl Operations<'_> {
         let cancelled = result.status == ExecStatus::Cancelled;
         let over = result.interval.is_zero() || cancelled;
         if let Some(place) = place.filter(|_| over) {
-            self.executor.ops.remove(place);
+            for rival in self.executor.ops.remove(place).rivals {
+                self.refuse_operation(rival, "Another migration has just ended");
+            }
         }
         if !self.executor.history.get(&result.resource).is_some_and(|it| it.is_repetition(&result)) {
             self.log_result(&result, over && known.is_some());

@@ -23,18 +23,18 @@ impl Operations<'_> {
             // The resource's state will change, and its monitors must not report that as a failure.
             self.cancel_recurring(|known| known.result.resource == id);
         }
-        let readable = readable_action(&op);
-        if let Some(reason) = self.reason_to_refuse(operation) {
-            let text = format!(
-                "Not requesting local execution of {readable} operation for {id} on {} in state {}: {reason}",
-                self.executor.site.name, self.view.state
-            );
-            self.io.log(Level::Notice, text);
-            (op.status, op.rc, op.exit_reason) =
-                (ExecStatus::Invalid, OcfCode::UNKNOWN_ERROR, Some(reason.to_owned()));
-            self.acknowledge(None, "tengine", &op);
-            return;
+        if let Some(reason) = self.reason_to_refuse(id, operation) {
+            return self.refuse_operation(op, reason);
         }
+        // A new DC plans again while a migration runs. A second one would fail, and its result would hide where the first has
+        // taken the resource (rule L9). If it were refused now, it would be requested again at once.
+        let is_rival = |it: &&mut ActiveOp| it.result.resource == id && it.result.action == "migrate_to";
+        if operation == "migrate_to"
+            && let Some(first) = self.executor.ops.iter_mut().find(is_rival)
+        {
+            return first.rivals.push(op);
+        }
+        let readable = readable_action(&op);
         if self.executor.cannot_stop(&op) {
             self.synthesize(
                 &mut op,
@@ -81,7 +81,16 @@ impl Operations<'_> {
             Command { options: execd::OPT_NOTIFY_CHANGES_ONLY, ..Command::new(Request::Exec(exec)) };
         let call = self.call(command, Call::Exec);
         let agent = agent.clone();
-        let op = ActiveOp { call, call_id: None, agent, result: op, cancelled: false, remove: false, lock };
+        let op = ActiveOp {
+            call,
+            call_id: None,
+            agent,
+            result: op,
+            cancelled: false,
+            remove: false,
+            lock,
+            rivals: Vec::new(),
+        };
         self.executor.ops.push(op);
     }
 
@@ -96,8 +105,26 @@ impl Operations<'_> {
         self.call(command, Call::Resource { resource: id.to_owned() });
     }
 
+    pub(super) fn refuse_operation(&mut self, mut op: OpResult, reason: &str) {
+        let text = format!(
+            "Not requesting local execution of {} operation for {} on {} in state {}: {reason}",
+            readable_action(&op),
+            op.resource,
+            self.executor.site.name,
+            self.view.state
+        );
+        self.io.log(Level::Notice, text);
+        (op.status, op.rc, op.exit_reason) =
+            (ExecStatus::Invalid, OcfCode::UNKNOWN_ERROR, Some(reason.to_owned()));
+        self.acknowledge(None, "tengine", &op);
+    }
+
     /// Returns why the operation must not run now.
-    fn reason_to_refuse(&self, operation: &str) -> Option<&'static str> {
+    fn reason_to_refuse(&self, id: &str, operation: &str) -> Option<&'static str> {
+        let last = self.executor.history.get(id).and_then(|known| known.last.as_ref());
+        if operation == "migrate_to" && last.is_some_and(|last| last.action == operation) {
+            return Some("The resource has migrated away already");
+        }
         if self.view.shutting_down && operation == "start" {
             return Some("Not attempting start due to shutdown in progress");
         }
@@ -112,7 +139,9 @@ impl Operations<'_> {
             );
         }
         // A controller without an executor has not joined, so the request was meant for its predecessor.
-        let is_able = self.executor.connected && (self.view.state.allows_operations() || operation == "stop");
+        // A stop is always accepted, and so is the notification that has to precede it.
+        let is_able = self.executor.connected
+            && (self.view.state.allows_operations() || matches!(operation, "stop" | "notify"));
         (!is_able).then_some("Controller cannot attempt actions at this time")
     }
 
