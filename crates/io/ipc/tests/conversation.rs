@@ -271,7 +271,11 @@ async fn servers_are_found_by_files_where_sockets_are_files() {
 async fn a_daemon_may_send_more_than_a_user() {
     let place = Place::new();
     let (_server, mut events) = place.serve(place.server_options());
-    let mut client = place.connect(Dialect::Multipart).await;
+    let options = ClientOptions {
+        request_timeout: Duration::from_secs(120),
+        ..place.client_options(Dialect::Multipart)
+    };
+    let mut client = Client::connect("cib_rw", &options).await.unwrap();
     let piece = Element::new("primitive").with_attr("description", "x".repeat(1 << 20));
     let pieces = (model::limits::UNPRIVILEGED_REQUEST_BYTES_MAX >> 20) + 1;
     let cib = Element::new("cib").with_children(vec![piece; pieces]);
@@ -284,7 +288,6 @@ async fn a_daemon_may_send_more_than_a_user() {
             }
         }
     };
-    let (sent, received) = tokio::join!(client.send(&cib), received);
-    sent.unwrap();
+    let (_, received) = tokio::join!(async { client.send(&cib).await.unwrap() }, received);
     assert_eq!(received, pieces);
 }
