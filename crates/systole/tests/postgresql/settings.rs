@@ -107,7 +107,7 @@ fn what_would_fail_the_next_start_or_copy_is_reported_now() {
         std::fs::write(database.config(standby), sound)?;
 
         let backup = database.pgdata(standby).join("backup.conf");
-        std::fs::File::options().create_new(true).write(true).mode(0).open(&backup)?;
+        std::fs::File::options().create_new(true).write(true).mode(0o0).open(&backup)?;
         database.until_status_has("no member could be copied from it")?;
         std::fs::remove_file(backup)?;
 
