@@ -372,11 +372,14 @@ impl Acyclic {
                 return false;
             }
             let (from, to) = (self.rank[then], self.rank[first]);
-            let forwards = self.reached(then, true, |rank| rank <= to);
+            let mut forwards = self.reached(then, true, |rank| rank <= to);
             if forwards.contains(&first) {
                 return false;
             }
-            let backwards = self.reached(first, false, |rank| rank >= from);
+            let mut backwards = self.reached(first, false, |rank| rank >= from);
+            for found in [&mut backwards, &mut forwards] {
+                found.sort_unstable_by_key(|&at| self.rank[at]);
+            }
             // Reassign the affected ranks so that the edge's ancestors precede its descendants.
             let mut places: Vec<usize> = backwards.iter().chain(&forwards).map(|&at| self.rank[at]).collect();
             places.sort_unstable();
@@ -397,7 +400,7 @@ impl Acyclic {
                 && self.reached(first, true, |rank| rank <= last).contains(&then)
     }
 
-    /// Returns the vertices reachable from `from` within a range of ranks, including itself, sorted by rank.
+    /// Returns the vertices reachable from `from` within a range of ranks, including itself.
     fn reached(&mut self, from: usize, forwards: bool, within: impl Fn(usize) -> bool) -> Vec<usize> {
         self.searches += 1;
         self.seen[from] = self.searches;
@@ -413,7 +416,6 @@ impl Acyclic {
                 }
             }
         }
-        found.sort_unstable_by_key(|&at| self.rank[at]);
         found
     }
 }
