@@ -121,11 +121,30 @@ impl Conf {
     }
 
     pub fn with_address(&self, id: u32, link: u8, address: Option<&str>) -> Conf {
-        self.with_node_setting(id, &format!("ring{link}_addr"), address)
+        let mark = mark_of(link);
+        let text = if address.is_some() { self.0.replace(&mark, "") } else { self.0.clone() };
+        Conf(text).with_node_setting(id, &format!("ring{link}_addr"), address)
     }
 
+    /// Corosync counts an `interface` section as a link (`totem_config_validate` in its `exec/totemconfig.c`), so this link's becomes
+    /// a comment until the link has an address again.
     pub fn without_link(&self, link: u8) -> Conf {
-        self.entries().iter().fold(self.clone(), |conf, entry| conf.with_address(entry.id, link, None))
+        let conf =
+            self.entries().iter().fold(self.clone(), |conf, entry| conf.with_address(entry.id, link, None));
+        let all = sections(&conf.0);
+        let own =
+            Vec::from_iter(all.iter().filter(|it| it.is_for(Some(link))).flat_map(|it| it.start..=it.end));
+        if own.is_empty() {
+            return conf;
+        }
+        let mut lines = conf.lines();
+        own.into_iter().for_each(|at| lines[at].insert_str(0, &mark_of(link)));
+        Conf::of_lines(&lines)
+    }
+
+    /// Makes `corosync -t` print its objections.
+    pub fn logging_to_stderr(&self) -> Conf {
+        self.with(|it| it.path == ["logging"], "to_stderr", Some("yes"))
     }
 
     /// Appends an entry unless its ID is listed, and adapts the quorum settings.
@@ -200,6 +219,10 @@ impl Conf {
     fn of_lines(lines: &[String]) -> Conf {
         Conf(lines.join("\n") + "\n")
     }
+}
+
+fn mark_of(link: u8) -> String {
+    format!("# while link {link} is absent: ")
 }
 
 fn entry_of(section: &Section<'_>) -> Entry {

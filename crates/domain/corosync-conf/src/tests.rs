@@ -49,6 +49,16 @@ fn addresses_are_replaced_added_and_deleted() {
 }
 
 #[test]
+fn a_link_loses_its_section_while_it_has_no_address() {
+    let tuned = conf(
+        "totem {| interface {|  mcastport: 7000| }|}|nodelist {| node {|  nodeid: 1|  ring0_addr: a| }|}|",
+    );
+    let absent = tuned.without_link(0);
+    assert_eq!((tuned.port(0), absent.port(0), tuned.without_link(1).port(0)), (7000, 5405, 7000));
+    assert_eq!(absent.without_link(0).with_address(1, 0, Some("a")), tuned);
+}
+
+#[test]
 fn layout_and_version_make_no_difference() {
     let next = conf(&PAIR.replace(" # first|", "")).with_next_version();
     assert!(next.version() == 5 && next.is_like(&conf(PAIR)));
