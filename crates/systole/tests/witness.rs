@@ -123,10 +123,14 @@ fn a_witness_is_added_replaced_and_removed() -> Result<()> {
     pair.prints(&replace, 113, "use add")?;
     pair.prints(&add.replacen("echo ", "echo 0", 1), 69, "the key is wrong")?;
     pair.prints(add.split_once("| ").context("no pipe")?.1, 64, "expected the key")?;
+    pair.prints(&add.replace(" add ", " test "), 0, "refuses stale writes")?;
+    pair.prints(&add.replace(" add ", " test ").replacen("echo ", "echo 0", 1), 69, "the key is wrong")?;
+    pair.prints("systole witness test", 113, "has no witness")?;
     ensure!(pair.place()?.is_none());
 
     let adding = pair.begin(&add)?;
     let place = pair.next_place(None)?;
+    pair.prints("systole witness test", 0, "refuses stale writes")?;
     pair.get_ready(&first, &place)?;
     ends(adding, 0, "n2 is ready")?;
     pair.prints(&add, 113, "has a witness already")?;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `add`, `replace` and `remove`: they change the cluster's options, and wait for the arbiters' reports.
+//! `test`, which changes nothing, and `add`, `replace` and `remove`: they change the cluster's options, and wait for the arbiters' reports.
 //!
 //! The arbiters keep the order that makes a change safe, so a command may end at any moment. A record is deleted only when every node
 //! is known to have left it.
@@ -30,6 +30,21 @@ pub enum Intent {
     Replace,
 }
 
+/// Tests the witness at a URL, or else that of the cluster, even if it is idle.
+pub fn test(folder: Option<&String>, access: &Access, out: &mut Output<'_>) -> Result<(), Failure> {
+    prove(&match folder {
+        Some(folder) => access.place(&Address::fresh(folder, "test").map_err(Failure::usage)?)?,
+        None => Standing::read()?.place.ok_or_else(|| refusal("the cluster has no witness"))?,
+    })?;
+    out.info("The witness answers, and refuses stale writes")
+}
+
+fn prove(place: &Place) -> Result<(), Failure> {
+    let mut store = Store::new(place).map_err(Failure::usage)?;
+    block_on(store.prove())?
+        .map_err(|error| Failure::new(ExitCode::UNAVAILABLE, format_args!("{error}; nothing was changed")))
+}
+
 pub fn adopt(
     intent: Intent,
     folder: &str,
@@ -39,9 +54,7 @@ pub fn adopt(
 ) -> Result<(), Failure> {
     let (old, ring) = check(intent)?;
     let new = access.place(&Address::fresh(folder, &ring.cluster_name).map_err(Failure::usage)?)?;
-    let mut store = Store::new(&new).map_err(Failure::usage)?;
-    block_on(store.prove())?
-        .map_err(|error| Failure::new(ExitCode::UNAVAILABLE, format_args!("{error}; nothing was changed")))?;
+    prove(&new)?;
     out.info("The witness refuses stale writes. Waiting for both nodes ...")?;
     out.flush()?;
     // Typing the key and the proof take time.

@@ -21,8 +21,8 @@ use std::path::PathBuf;
 /// On a node, as root: 'add URL' tests the witness, and makes both nodes use it. The URL is that of an invitation, or
 /// https://HOST/BUCKET. The key is read from standard input by default; that of a bucket has the form
 /// ACCESS_KEY_ID:SECRET_ACCESS_KEY. 'replace URL' changes to another witness or key, and 'remove' does without one.
-/// No service is stopped. 'override' lets a lone node go on although the witness does not; use it only if the other
-/// node is switched off.
+/// No service is stopped. 'test [URL]' only tests a witness from this machine. 'override' lets a lone node go on
+/// although the witness does not; use it only if the other node is switched off.
 ///
 /// On the witness's machine: 'serve' is what systole-witness.service runs. 'invite NAME' makes a key for one cluster,
 /// and prints the line to run on one of its nodes. 'list' shows the invited clusters, and 'revoke NAME' deletes one's
@@ -63,7 +63,7 @@ struct Options {
     folder: PathBuf,
     /// The subcommand
     #[arg(value_name = "SUBCOMMAND",
-          value_parser = ["add", "replace", "remove", "override", "serve", "invite", "list", "revoke"])]
+          value_parser = ["add", "replace", "remove", "test", "override", "serve", "invite", "list", "revoke"])]
     subcommand: Option<String>,
     /// The witness's URL, or the name of an invited cluster
     #[arg(value_name = "ARGUMENT")]
@@ -86,12 +86,15 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
         (Some("add"), [url]) => change::adopt(Intent::Add, url, access, *timeout, out),
         (Some("replace"), [url]) => change::adopt(Intent::Replace, url, access, *timeout, out),
         (Some("remove"), []) => change::remove(*timeout, out),
+        (Some("test"), urls @ ([] | [_])) => change::test(urls.first(), access, out),
         (Some("override"), []) => overrule::run(*yes, *timeout, out),
         (Some("serve"), []) => host::serve(folder, options.listen, out),
         (Some("invite"), [name]) => host::invite(folder, name, options.address.as_deref(), out),
         (Some("list"), []) => host::list(folder, out),
         (Some("revoke"), [name]) => host::revoke(folder, name, *yes, out),
-        (Some(word @ ("add" | "replace")), _) => Err(Failure::usage(format_args!("{word} takes one URL"))),
+        (Some(word @ ("add" | "replace" | "test")), _) => {
+            Err(Failure::usage(format_args!("{word} takes one URL")))
+        }
         (Some(word @ ("invite" | "revoke")), _) => Err(Failure::usage(format_args!("{word} takes one name"))),
         (Some(word), _) => Err(Failure::usage(format_args!("{word} takes no argument"))),
     }?;
