@@ -10,6 +10,7 @@ mod command;
 mod course;
 mod decide;
 mod fleet;
+mod wire;
 
 pub use agent::{AGENT, agent};
 pub use command::{command, main};

@@ -14,6 +14,7 @@ use std::net::{IpAddr, ToSocketAddrs as _};
 use std::path::Path;
 
 const STORED_CIB: &str = "/var/lib/pacemaker/cib/cib.xml";
+const REMOTE_UNIT: &str = "pacemaker_remote";
 const ADDRESSES_MAX: usize = 32;
 
 pub fn all(nodes: &[NodeName], hosts: &[String], paths: &[String]) -> Result<Facts, String> {
@@ -45,6 +46,8 @@ pub fn all(nodes: &[NodeName], hosts: &[String], paths: &[String]) -> Result<Fac
         has_stored_resources: live.view.as_ref().is_some_and(|view| view.has_resources)
             || has_stored_resources()?,
         starts_at_boot: units::is_enabled("pacemaker"),
+        is_remote_node: units::is_enabled(REMOTE_UNIT)
+            || programs::succeeds(&["systemctl", "is-active", REMOTE_UNIT]),
         sbd: has_sbd
             .then(|| files::read_text(files::sbd_file(), FILE_BYTES_MAX))
             .transpose()?

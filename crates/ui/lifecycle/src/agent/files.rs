@@ -127,8 +127,9 @@ pub fn write_conf(text: &str) -> Result<(), Fault> {
     let new = File::of_root(FILE, "root", if has_key { 0o600 } else { 0o644 }, None);
     let file = if Path::new(FILE).is_file() { describe(Path::new(FILE))? } else { new };
     let unwritable = |error| format!("cannot write {FILE}: {error}");
+    let trial = beside(&file, Conf::new(text).logging_to_stderr().text().as_bytes()).map_err(unwritable)?;
+    programs::run(&["corosync", "-t", "-c", &trial.path().to_string_lossy()])?;
     let copy = beside(&file, text.as_bytes()).map_err(unwritable)?;
-    programs::run(&["corosync", "-t", "-c", &copy.path().to_string_lossy()])?;
     Ok(replace(copy, Path::new(FILE)).map_err(unwritable)?)
 }
 

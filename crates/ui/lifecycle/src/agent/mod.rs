@@ -1,33 +1,35 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A node's part of `systole cluster`: it answers each line of JSON on its standard input with one on its standard output.
 //!
-//! It finishes the request that it has begun even if the command is killed, and holds the node's lock until then.
+//! It finishes the request that it has begun even if the command is killed, and holds the node's lock until then. A command that
+//! has lost its machine closes no connection, so the agent also ends when the command's heartbeats do.
 
 mod facts;
 pub(crate) mod files;
+mod join;
 mod orders;
 mod programs;
 mod ring;
 mod udp;
 mod units;
 
-use crate::decide::request::Request;
+use crate::decide::request::{Join, Request};
+use crate::wire::{self, SILENCE_MAX};
 use diagnostics::Failure;
 use model::ExitCode;
 pub(crate) use programs::PATH;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::ffi::OsString;
-use std::io::{self, BufRead, Read as _, Write as _};
+use std::io::{self, Write};
 use std::os::unix::process::CommandExt as _;
 use std::process::Command;
+use std::time::Duration;
 
 /// The name of this program.
 pub const AGENT: &str = "cluster-agent";
 /// The first line. Its number changes whenever an older agent would misunderstand a request.
 pub(crate) const GREETING: &str = "systole-cluster-agent 1";
-/// JSON needs up to four characters for each byte of a bundle of files.
-pub(crate) const LINE_BYTES_MAX: u64 = 40 << 20;
 const LOCK_FILE: &str = "/run/systole-cluster.lock";
 
 /// Why a request has failed.
@@ -47,6 +49,8 @@ impl From<String> for Fault {
 struct Agent {
     lock: Option<std::fs::File>,
     ports: udp::Ports,
+    /// Set while this node runs Corosync for it, and not yet Pacemaker.
+    joining: Option<Join>,
 }
 
 /// Serves requests. With an argument, it carries out the steps in that instead: see `Request::Detach`.
@@ -76,33 +80,35 @@ fn as_root() -> io::Error {
 }
 
 fn serve() -> io::Result<()> {
-    let (mut agent, mut input, mut output) = (Agent::default(), io::stdin().lock(), io::stdout().lock());
-    // A login script's output may lack its newline.
-    writeln!(output, "\n{GREETING}")?;
-    while let Some(line) = read_line(&mut input)? {
-        let request = serde_json::from_slice(&line).map_err(|_| {
-            Fault::from("the request is not understood: install the same release of Systole".to_owned())
-        });
-        let reply = serde_json::to_string(&request.and_then(|request| agent.handle(request)))?;
-        writeln!(output, "{reply}")?;
-    }
-    Ok(())
-}
-
-/// Returns `None` at the end, also for a line that the sender's death has cut short.
-pub(crate) fn read_line(input: &mut impl BufRead) -> io::Result<Option<Vec<u8>>> {
-    let mut line = Vec::new();
-    let length = input.take(LINE_BYTES_MAX).read_until(b'\n', &mut line)?;
-    match line.pop() {
-        Some(b'\n') => Ok(Some(line)),
-        _ if length as u64 == LINE_BYTES_MAX => {
-            Err(io::Error::other(format!("a message has more than {LINE_BYTES_MAX} bytes")))
-        }
-        _ => Ok(None),
-    }
+    let mut agent = Agent::default();
+    let ended = agent.converse(&wire::lines(io::stdin())?, &mut io::stdout(), SILENCE_MAX);
+    let finished = agent.joining.take().map_or(Ok(()), |join| join::finish_alone(&join));
+    ended.and(finished.map_err(|fault| io::Error::other(fault.text)))
 }
 
 impl Agent {
+    fn converse(
+        &mut self,
+        input: &wire::Lines,
+        output: &mut impl Write,
+        patience: Duration,
+    ) -> io::Result<()> {
+        // A login script's output may lack its newline.
+        writeln!(output, "\n{GREETING}")?;
+        while let Ok(line) = input.recv_timeout(patience) {
+            let line = line?;
+            if line.is_empty() {
+                continue;
+            }
+            let request = serde_json::from_slice(&line).map_err(|_| {
+                Fault::from("the request is not understood: install the same release of Systole".to_owned())
+            });
+            let reply = serde_json::to_string(&request.and_then(|request| self.handle(request)))?;
+            writeln!(output, "{reply}")?;
+        }
+        Ok(())
+    }
+
     fn handle(&mut self, request: Request) -> Result<Value, Fault> {
         match request {
             Request::Lock => reply(self.lock().map_err(|error| format!("cannot lock {LOCK_FILE}: {error}"))),
@@ -120,14 +126,22 @@ impl Agent {
             Request::Install { files, sbd, conf } => reply(units::install(&files, sbd.as_deref(), &conf)),
             Request::Retire => reply(units::retire()),
             Request::Configure(conf) => reply(files::write_conf(&conf)),
-            Request::Reload => reply(programs::run(&["corosync-cfgtool", "-R"]).map(drop)),
+            Request::Reload => reply(units::reload()),
             Request::StartCorosync { has_quorum_device } => reply(units::start_corosync(has_quorum_device)),
-            Request::StartPacemaker { at_boot } => reply(units::start_pacemaker(at_boot)),
+            Request::BeginJoin(join) => {
+                reply(units::start_corosync(self.joining.insert(join).has_quorum_device))
+            }
+            Request::StartPacemaker { at_boot } => {
+                self.joining = None;
+                reply(units::start_pacemaker(at_boot))
+            }
             Request::StopPacemaker => reply(units::stop_pacemaker()),
             Request::StopCorosync => reply(units::stop_corosync()),
             Request::RestartWithoutSbd => reply(units::restart_without_sbd()),
             Request::SetOption { name, value } => reply(orders::set_option(&name, &value)),
-            Request::AddWitness(invitation) => reply(orders::add_witness(&invitation)),
+            Request::TestWitness(invitation) => reply(orders::test_witness(invitation.as_ref())),
+            Request::AddWitness(invitation) => reply(orders::use_witness("add", &invitation)),
+            Request::ReplaceWitness(invitation) => reply(orders::use_witness("replace", &invitation)),
             Request::Hold(node, purpose) => reply(orders::hold(&node, purpose)),
             Request::Release(node) => reply(orders::release(&node)),
             Request::Forget(node) => {
@@ -159,4 +173,19 @@ impl Agent {
 
 fn reply(result: Result<impl Serialize, impl Into<Fault>>) -> Result<Value, Fault> {
     serde_json::to_value(result.map_err(Into::into)?).map_err(|error| error.to_string().into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn heartbeats_get_no_answer_and_silence_ends_the_session() {
+        // The sender stays, like a connection to a machine without power.
+        let ((sender, lines), mut output) = (std::sync::mpsc::channel(), Vec::new());
+        ["", "\"Clock\"", ""].into_iter().for_each(|line| sender.send(Ok(line.into())).unwrap());
+        Agent::default().converse(&lines, &mut output, Duration::from_millis(10)).unwrap();
+        let output = String::from_utf8(output).unwrap();
+        assert!(matches!(Vec::from_iter(output.lines())[..], ["", GREETING, clock] if clock.contains("Ok")));
+    }
 }

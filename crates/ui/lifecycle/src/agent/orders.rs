@@ -32,8 +32,12 @@ pub fn set_option(name: &str, value: &str) -> Result<(), Fault> {
     run(&["crm_attribute", "--type", "crm_config", "--name", name, "--update", value]).map(drop)
 }
 
-pub fn add_witness(invitation: &Invitation) -> Result<String, Fault> {
-    let mut words = vec!["systole", "witness", "add", &invitation.url];
+pub fn test_witness(invitation: Option<&Invitation>) -> Result<(), Fault> {
+    invitation.map_or_else(|| run(&["systole", "witness", "test"]), |it| use_witness("test", it)).map(drop)
+}
+
+pub fn use_witness(subcommand: &str, invitation: &Invitation) -> Result<String, Fault> {
+    let mut words = vec!["systole", "witness", subcommand, &invitation.url];
     words.extend(invitation.certificate.iter().flat_map(|certificate| ["--certificate", certificate]));
     feed(&words, &format!("{}\n", invitation.key))
 }

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 /// Corosync defers requests for up to a quorum device's `sync_timeout`.
 const PATIENCE: Duration = Duration::from_secs(45);
+const CS_OK: &str = "1";
 
 /// Returns `None` unless Corosync answers.
 pub fn read() -> Option<Ring> {
@@ -22,6 +23,7 @@ async fn ask() -> Result<Ring, JoinError> {
             ring.loaded.extend(map.get(&key).await?.map(|value| (key, value)));
         }
     }
+    ring.has_refused_reload = map.get("config.reload_status").await?.is_some_and(|status| status != CS_OK);
     for key in map.keys("runtime.members.").await? {
         if let Some(id) = member_of(&key)
             && map.get(&key).await?.as_deref() == Some("joined")

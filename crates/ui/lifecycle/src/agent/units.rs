@@ -4,6 +4,7 @@
 use super::Fault;
 use super::files::{self, DEVICE_CERTIFICATES, SECRETS};
 use super::programs::{run, succeeds};
+use crate::decide::plan::RELOAD_HINT;
 use crate::decide::request::{FILE_BYTES_MAX, File};
 use corosync_conf::{FILE, KEY_FILE};
 use std::os::unix::fs::DirBuilderExt as _;
@@ -58,6 +59,12 @@ fn start(unit: &str) -> Result<(), Fault> {
         fault.text = format!("{}\n{}", fault.text, log.unwrap_or_default().trim_end());
         fault
     })
+}
+
+pub fn reload() -> Result<(), Fault> {
+    run(&["corosync-cfgtool", "-R"])
+        .map(drop)
+        .map_err(|fault| format!("{}\n{RELOAD_HINT}", fault.text).into())
 }
 
 pub fn start_corosync(has_quorum_device: bool) -> Result<(), Fault> {

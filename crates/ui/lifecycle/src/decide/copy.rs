@@ -34,7 +34,7 @@ pub fn plan(bundles: &[Vec<File>], stamps: &BTreeMap<NodeName, Vec<Option<Stamp>
         }
     }
     if is_lossy {
-        plan.risk = "the files that are replaced are lost".to_owned();
+        plan.risk = "this overwrites files that differ, and keeps no copy of them".to_owned();
     }
     if bundles.iter().flatten().any(|file| file.path == corosync_conf::FILE) {
         plan.afterwards.push("To bring corosync.conf into effect, run: corosync-cfgtool -R".to_owned());

@@ -42,7 +42,7 @@ pub fn plan(wish: &Wish, survey: &Survey) -> Result<Plan, Obstacles> {
     let mut plan =
         Plan { risk: format!("this sets up {} as a cluster", NodeName::list(&names)), ..Plan::default() };
     if machines.iter().any(|it| it.facts.has_stored_resources) && !complete.is_empty() {
-        return established(wish, &bare);
+        return established(wish, machines[0], &bare);
     }
     let design = match complete.first() {
         Some(pattern) => adopted(pattern, &complete, &mut plan),
@@ -92,7 +92,11 @@ pub fn plan(wish: &Wish, survey: &Survey) -> Result<Plan, Obstacles> {
         ));
     }
     if let Some(invitation) = wish.witness.clone().filter(|_| !view.is_some_and(|it| it.has_witness)) {
-        plan.add(Step::new("add the witness").ask([&names[0]], Request::AddWitness(invitation)));
+        plan.steps.insert(
+            0,
+            Step::new("test the witness").ask(&names, Request::TestWitness(Some(invitation.clone()))),
+        );
+        plan.add(add_witness(&names[0], invitation));
     }
     plan.afterwards.push(
         "Next, apply a configuration with fence devices, and then run: systole cluster prove".to_owned(),
@@ -130,16 +134,26 @@ fn is_wanted(conf: &Conf, wish: &Wish, entries: &[Entry], survey: &Survey) -> bo
     conf.cluster_name() == wish.name && listed.len() == entries.len() && entries.iter().all(has)
 }
 
-/// A cluster with resources is left as it is: a node that it has not fenced may still run them.
-fn established(wish: &Wish, bare: &[&Machine]) -> Result<Plan, Obstacles> {
+/// A cluster with resources is left as it is, but for a missing witness: a node that it has not fenced may still run them.
+fn established(wish: &Wish, first: &Machine, bare: &[&Machine]) -> Result<Plan, Obstacles> {
     let fact = format!("the cluster '{}' exists, and has resources", wish.name);
+    let missing =
+        wish.witness.clone().filter(|_| first.facts.live.view.as_ref().is_some_and(|it| !it.has_witness));
     match bare {
-        [] => Ok(Plan { summary: vec![fact], ..Plan::default() }),
+        [] => Ok(Plan {
+            summary: vec![fact],
+            steps: Vec::from_iter(missing.map(|it| add_witness(&first.name, it))),
+            ..Plan::default()
+        }),
         _ => Err(bare
             .iter()
             .map(|it| format!("{fact}: to bring {0} back into it, run: systole cluster replace {0}", it.name))
             .collect()),
     }
+}
+
+pub fn add_witness(asked: &NodeName, invitation: Invitation) -> Step {
+    Step::new("add the witness").ask([asked], Request::AddWitness(invitation))
 }
 
 fn adopted(pattern: &Machine, complete: &[&Machine], plan: &mut Plan) -> Design {

@@ -32,6 +32,8 @@ pub struct Facts {
     /// Whether the CIB on its disk has resources.
     pub has_stored_resources: bool,
     pub starts_at_boot: bool,
+    /// Whether `pacemaker_remote` runs or is enabled.
+    pub is_remote_node: bool,
     /// The text of SBD's settings, if SBD runs or is enabled.
     pub sbd: Option<String>,
     /// Whether the SBD that runs is Systole's.
@@ -73,6 +75,9 @@ pub struct Live {
 pub struct Ring {
     /// The keys of `totem`, `quorum` and `nodelist` in its map.
     pub loaded: BTreeMap<String, String>,
+    /// The last reload has failed. Its deletions are in the map all the same (`message_handler_req_exec_cfg_reload_config` in
+    /// Corosync's `exec/cfg.c`), and `corosync-cfgtool -R` reports only its own node's result.
+    pub has_refused_reload: bool,
     pub members: BTreeSet<u32>,
     /// The node's ID and the link's number of each connection that is up.
     pub connections: BTreeSet<(u32, u8)>,

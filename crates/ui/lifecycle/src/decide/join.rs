@@ -9,7 +9,7 @@ use super::members::Members;
 use super::newcomers;
 use super::plan::{Action, Goal, Obstacles, Plan, Step};
 use super::prove::{self, Tests};
-use super::request::Request;
+use super::request::{Join, Request};
 use super::sbd;
 use super::spec::Spec;
 use super::view::{Presence, Purpose};
@@ -181,8 +181,13 @@ fn start(wish: &Wish, machine: &Machine, id: u32, members: &Members<'_>, plan: &
     let has_watchdog = first.facts.sbd.as_deref().is_some_and(|settings| sbd::disks(settings).is_empty());
     let tests = Tests::of(name, view, has_watchdog).filter(|_| wish.wants_proof);
     if !has_joined {
+        let join = Join {
+            has_quorum_device: members.conf.has_quorum_device(),
+            at_boot: first.facts.starts_at_boot,
+            held: tests.as_ref().map(|_| name.clone()),
+        };
         let step = Step::new(format!("start {name}{}", if tests.is_some() { ", in standby" } else { "" }))
-            .ask([name], Request::StartCorosync { has_quorum_device: members.conf.has_quorum_device() })
+            .ask([name], Request::BeginJoin(join))
             .until([&first.name], Goal::InRing(vec![id]))
             .until([&first.name], Goal::Known(name.clone()))
             .ask(tests.as_ref().map(|_| &first.name), Request::Hold(name.clone(), Purpose::Proof))

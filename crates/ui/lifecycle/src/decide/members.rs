@@ -103,11 +103,12 @@ impl<'s> Members<'s> {
             .collect()
     }
 
-    /// Demands that a node that is not online is known to run nothing.
+    /// Demands that a node is known to run nothing, or can be emptied.
     pub fn check_accounted(&self, name: &NodeName) -> Option<String> {
-        (self.view.presence(name) == Some(Presence::Unclean)).then(|| {
+        let lost = (self.view.presence(name) == Some(Presence::Unclean)).then(|| {
             format!("{name} is lost, and not yet fenced: make sure that it is off, and then run: stonith_admin --confirm {name}")
-        })
+        });
+        lost.or_else(|| self.view.check_stoppable(name))
     }
 
     /// Demands that the nodes' files are alike and in effect, since a reload activates all of a file. An interrupted run leaves

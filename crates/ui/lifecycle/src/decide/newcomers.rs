@@ -28,8 +28,15 @@ fn former_cluster(machine: &Machine) -> Option<String> {
 /// Refuses to overwrite another cluster unless that was asked for.
 pub fn check_unused(machine: &Machine, overwrites: bool, plan: &mut Plan) {
     let name = &machine.name;
+    if machine.facts.is_remote_node {
+        return plan.obstacles.push(format!(
+            "{name} is a remote node: stop and delete its connection in its cluster, and then run there: systemctl disable --now pacemaker_remote"
+        ));
+    }
     match former_cluster(machine) {
         Some(fact) if overwrites => {
+            plan.obstacles
+                .extend(machine.facts.live.view.as_ref().and_then(|view| view.check_stoppable(name)));
             plan.warnings.push(format!("{name} {fact}; its services there will stop"))
         }
         Some(fact) => plan.obstacles.push(format!("{name} {fact}: use --overwrite to take it out of that")),

@@ -8,6 +8,8 @@ use corosync_conf::Conf;
 use model::NodeName;
 use serde::{Deserialize, Serialize};
 
+pub const RELOAD_HINT: &str = "see journalctl -u corosync, and make sure that each name in the list still resolves to the address that Corosync uses";
+
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Plan {
     /// What was found and chosen.
@@ -89,6 +91,11 @@ impl Step {
         self.then(nodes, Action::Await(goal))
     }
 
+    /// Ends the command unless these nodes are still online. The plan may be old by now, and the next action takes a vote away.
+    pub fn while_online(self, nodes: &[NodeName]) -> Step {
+        self.then(nodes.first(), Action::Demand(Goal::Online(nodes.to_vec())))
+    }
+
     /// Stops the cluster software. All nodes stop their resources before the first takes its vote away.
     pub fn stop(self, nodes: &[NodeName]) -> Step {
         self.ask(nodes, Request::StopPacemaker).ask(nodes, Request::StopCorosync)
@@ -99,6 +106,8 @@ impl Step {
 pub enum Action {
     Ask(Request),
     Await(Goal),
+    /// Like `Await`, but fails at once.
+    Demand(Goal),
     /// `Request::Install` with the shared files of a node; without one, with the new keys of this run.
     Install {
         source: Option<NodeName>,
@@ -120,13 +129,16 @@ pub enum Goal {
     Known(NodeName),
     /// The cluster has quorum, and these nodes have joined.
     Online(Vec<NodeName>),
+    /// The witness would decide a split between these nodes.
+    WitnessReady(Vec<NodeName>),
 }
 
 impl Goal {
     pub fn is_reached(&self, live: &Live) -> bool {
         let (ring, view) = (live.ring.as_ref(), live.view.as_ref());
         match self {
-            Goal::Loaded(text) => ring.is_some_and(|ring| ring.entries() == Conf::new(text).entries()),
+            Goal::Loaded(text) => ring
+                .is_some_and(|ring| !ring.has_refused_reload && ring.entries() == Conf::new(text).entries()),
             Goal::InRing(ids) => ring.is_some_and(|ring| ids.iter().all(|id| ring.members.contains(id))),
             Goal::Connected(link, ids) => ring.is_some_and(|ring| {
                 ids.iter().all(|id| ring.local_id() == Some(*id) || ring.connections.contains(&(*id, *link)))
@@ -135,6 +147,7 @@ impl Goal {
             Goal::Online(names) => {
                 view.is_some_and(|view| view.is_quorate && names.iter().all(|it| view.is_online(it)))
             }
+            Goal::WitnessReady(names) => view.is_some_and(|view| view.is_witness_ready(names)),
         }
     }
 
@@ -142,7 +155,7 @@ impl Goal {
     pub fn failure(&self) -> String {
         match self {
             Goal::Loaded(_) => {
-                "Corosync has not loaded the new node list; see journalctl -u corosync".to_owned()
+                format!("Corosync has not loaded the new node list; {RELOAD_HINT}")
             }
             Goal::InRing(_) => {
                 "Corosync does not reach all nodes; check the firewalls, and see journalctl -u corosync"
@@ -153,7 +166,10 @@ impl Goal {
             }
             Goal::Known(name) => format!("the cluster has not noticed {name}; see journalctl -u pacemaker"),
             Goal::Online(names) => {
-                format!("the cluster does not show {} as online; see crm_mon", NodeName::list(names))
+                format!("the cluster does not show all of {} as online; see crm_mon", NodeName::list(names))
+            }
+            Goal::WitnessReady(_) => {
+                "the witness is not ready; see systole witness, and repair it or add --witness".to_owned()
             }
         }
     }

@@ -148,7 +148,8 @@ pub fn add_tests(
     plan.afterwards.push(format!(
         "{name} is about to be reset. Follow its tests on {tester} with: journalctl -f -u {UNIT}"
     ));
-    plan.afterwards.push("For the result, log in again and run: systole cluster prove".to_owned());
+    let back = if tests.watchdog && tests.device.is_some() { "back from its second reset" } else { "back" };
+    plan.afterwards.push(format!("For the result, log in when it is {back}, and run: systole cluster prove"));
 }
 
 pub fn release(name: &NodeName, asked: &NodeName) -> Step {

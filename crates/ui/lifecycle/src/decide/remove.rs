@@ -54,6 +54,13 @@ pub fn plan(wish: &Wish, survey: &Survey) -> Result<Plan, Obstacles> {
             "{name} does not answer, and keeps the cluster's key: erase its disk before it starts again"
         ));
     }
+    let witness = witness_step(wish, &members).filter(|_| target.has_quorum_flag("two_node") && id.is_some());
+    if witness.is_some() {
+        // Once the pair exists, its SBD depends on the witness.
+        plan.add(
+            Step::new("test the witness").ask(&members.names(), Request::TestWitness(wish.witness.clone())),
+        );
+    }
     keep_watchdogs_safe(wish, &target, &members, &mut plan);
     if view.is_online(name) {
         plan.add(
@@ -62,12 +69,14 @@ pub fn plan(wish: &Wish, survey: &Survey) -> Result<Plan, Obstacles> {
         );
     }
     if has_files {
-        plan.add(Step::new(format!("stop the cluster on {name}")).stop(subjects));
+        let step = Step::new(format!("stop the cluster on {name}"))
+            .while_online(&members.names())
+            .ask(subjects, Request::StopPacemaker)
+            .while_online(&members.names());
+        plan.add(step.ask(subjects, Request::StopCorosync));
     }
     plan.add(members.configure(format!("take {name} off Corosync's node list"), &target, &[]).0);
-    if let Some(invitation) = wish.witness.clone().filter(|_| !view.has_witness) {
-        plan.add(Step::new("add the witness").ask([first], Request::AddWitness(invitation)));
-    }
+    plan.steps.extend(witness);
     if view.nodes.contains_key(name) {
         let step = Step::new(format!("delete {name} from the cluster's configuration"));
         plan.add(step.ask([first], Request::Settle).ask([first], Request::Forget(name.clone())));
@@ -80,9 +89,21 @@ pub fn plan(wish: &Wish, survey: &Survey) -> Result<Plan, Obstacles> {
     }
     if let Some(ids) = view.references.get(name).filter(|ids| !ids.is_empty()) {
         plan.afterwards
-            .push(format!("These parts of the configuration still name {name}: {}", ids.join(", ")));
+            .push(format!("These parts of the configuration still name {name}: {}. Take it out of them with: crm configure edit", ids.join(", ")));
     }
     Ok(plan)
+}
+
+/// A witness that has been idle beside three nodes may have died unnoticed.
+fn witness_step(wish: &Wish, members: &Members<'_>) -> Option<Step> {
+    let (first, view) = ([&members.first().name], members.view);
+    Some(match (wish.witness.clone(), view.has_witness) {
+        (None, false) => return None,
+        (Some(new), false) => super::create::add_witness(first[0], new),
+        _ if view.is_witness_ready(&members.names()) => return None,
+        (Some(new), true) => Step::new("replace the witness").ask(first, Request::ReplaceWitness(new)),
+        (None, true) => Step::new("wait for the witness").until(first, Goal::WitnessReady(members.names())),
+    })
 }
 
 /// Whether the nodes of `after` have quorum under the votes of `before`. A quorum device gives at least one vote.
@@ -120,7 +141,11 @@ fn keep_watchdogs_safe(wish: &Wish, target: &Conf, members: &Members<'_>, plan: 
             return plan.obstacles.push(format!(
                 "the cluster fences by watchdog, which the remaining nodes cannot do by themselves: {}remove \
                  stonith-watchdog-timeout and the watchdog's device and levels from the configuration",
-                if is_pair { "use --witness, or " } else { "" }
+                if is_pair {
+                    "use --witness with the line that systole witness invite prints, or "
+                } else {
+                    ""
+                }
             ));
         } else if is_unsafe && is_diskless {
             // A node can be restarted only while the others have quorum without it.
@@ -132,6 +157,7 @@ fn keep_watchdogs_safe(wish: &Wish, target: &Conf, members: &Members<'_>, plan: 
             }
             let step = Step::new(format!("empty {name}, and restart its cluster software without SBD"))
                 .ask([asked], Request::Hold(name.clone(), Purpose::Restart))
+                .while_online(&[members.names(), vec![wish.node.clone()]].concat())
                 .ask([name], Request::RestartWithoutSbd)
                 .until([asked, name], Goal::Online(vec![name.clone()]));
             plan.steps.extend([step, release(name, asked)]);

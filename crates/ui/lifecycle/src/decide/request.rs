@@ -51,6 +51,8 @@ pub enum Request {
     StartCorosync {
         has_quorum_device: bool,
     },
+    /// Starts Corosync. If the session ends before `StartPacemaker`, the agent finishes the join by itself.
+    BeginJoin(Join),
     StartPacemaker {
         at_boot: bool,
     },
@@ -62,7 +64,10 @@ pub enum Request {
         name: String,
         value: String,
     },
+    /// Tests the invitation's witness, or else the cluster's.
+    TestWitness(Option<Invitation>),
     AddWitness(Invitation),
+    ReplaceWitness(Invitation),
     /// Empties a node, and keeps it in standby.
     Hold(NodeName, Purpose),
     /// Ends a standby that `Hold` has begun.
@@ -80,6 +85,15 @@ pub enum Request {
     },
     /// Carries out steps in a unit that outlives the session.
     Detach(Vec<Step>),
+}
+
+/// The start of a machine that joins a running cluster.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Join {
+    pub has_quorum_device: bool,
+    pub at_boot: bool,
+    /// Its name, if it has to wait in standby for its tests.
+    pub held: Option<NodeName>,
 }
 
 /// A file or folder. Its owners are names, since their numbers differ between machines.

@@ -3,6 +3,7 @@
 
 use advice::rehearse::{self, LAST_TEST_ATTRIBUTE};
 use model::options::cluster::{FENCING_ENABLED, WITNESS};
+use model::witness::{Condition, REPORT_ATTRIBUTE, Report};
 use model::{NodeName, WallTime, lease};
 use scheduler::NodeKind;
 use serde::{Deserialize, Serialize};
@@ -59,6 +60,9 @@ pub struct Node {
     pub presence: Presence,
     pub is_standby: bool,
     pub held_for: Option<Purpose>,
+    /// The resources that are active on it, and that the cluster will not stop.
+    pub left_running: Vec<String>,
+    pub is_witness_ready: bool,
     /// When its fence device and its watchdog have last passed their tests.
     pub device_proved_s: Option<i64>,
     pub watchdog_proved_s: Option<i64>,
@@ -76,7 +80,7 @@ impl View {
     pub fn read(cib: &Element, now: WallTime, strangers: &[NodeName]) -> View {
         let (cluster, _) = scheduler::unpack(cib, now);
         let members = cluster.nodes.iter().filter(|node| node.kind == NodeKind::Cluster);
-        let nodes = BTreeMap::from_iter(members.map(|node| (node.name.clone(), Node::of(node))));
+        let nodes = BTreeMap::from_iter(members.map(|node| (node.name.clone(), Node::of(node, &cluster))));
         let mut widened = cib.clone();
         for name in strangers.iter().filter(|name| !nodes.contains_key(name)) {
             let entry = Element::new("node").with_attr("id", format!("new-{name}")).with_attr("uname", name);
@@ -103,13 +107,28 @@ impl View {
         self.presence(name) == Some(Presence::Online)
     }
 
+    /// Whether the witness would decide a split between these nodes.
+    pub fn is_witness_ready(&self, names: &[NodeName]) -> bool {
+        names.iter().all(|name| self.nodes.get(name).is_some_and(|node| node.is_witness_ready))
+    }
+
+    /// Returns the obstacle to taking a node out of the cluster, if services would go on there unknown to it.
+    pub fn check_stoppable(&self, name: &NodeName) -> Option<String> {
+        let node = self.nodes.get(name).filter(|node| !node.left_running.is_empty())?;
+        let remedy = match node.presence {
+            Presence::Online => "end their maintenance first".to_owned(),
+            _ => format!("start the cluster there, or power it off and run: stonith_admin --confirm {name}"),
+        };
+        Some(format!("{} would go on running on {name}: {remedy}", node.left_running.join(", ")))
+    }
+
     pub fn is_held(&self, name: &NodeName, purpose: Purpose) -> bool {
         self.nodes.get(name).is_some_and(|node| node.held_for == Some(purpose))
     }
 }
 
 impl Node {
-    fn of(node: &scheduler::Node) -> Node {
+    fn of(node: &scheduler::Node, cluster: &scheduler::Cluster) -> Node {
         let attribute = |name: &str| node.attributes.get(name).map(|value| &**value);
         // A failed test leaves a 0.
         let date = |name| attribute(name)?.parse().ok().filter(|secs| *secs > 0);
@@ -119,7 +138,13 @@ impl Node {
             state if state.online => Presence::Online,
             _ => Presence::Offline,
         };
+        let active = node.state.running.iter().map(|&id| cluster.resource(id));
+        let is_out_of_reach = presence == Presence::Offline || node.state.maintenance;
+        let left = active.filter(|it| !it.state.fence_device && (is_out_of_reach || !it.state.managed));
+        let report = attribute(REPORT_ATTRIBUTE).and_then(Report::parse);
         Node {
+            left_running: left.map(|it| it.id.to_string()).collect(),
+            is_witness_ready: report.is_some_and(|it| it.condition == Condition::Ready),
             id: node.id.parse().unwrap_or(0),
             presence,
             // The scheduler's own flag is also set for a node that is pending or parked.
@@ -164,6 +189,28 @@ fn references(cib: &Element, node: &NodeName) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn services_in_maintenance_are_left_running_also_on_a_stopped_node() {
+        let left = |maintenance: bool, state: &str| {
+            let cib = xml::parse(&format!(
+                "<cib have-quorum='1'><configuration><crm_config><cluster_property_set id='o'>\
+                 <nvpair id='m' name='maintenance-mode' value='{maintenance}'/></cluster_property_set></crm_config>\
+                 <nodes><node id='1' uname='a'/></nodes>\
+                 <resources><primitive id='web' class='systemd' type='nginx'/></resources><constraints/></configuration>\
+                 <status><node_state id='1' uname='a' {state}><lrm><lrm_resources>\
+                 <lrm_resource id='web' class='systemd' type='nginx'><lrm_rsc_op id='web_last_0' operation='start' \
+                 call-id='1' rc-code='0' op-status='0' interval='0' transition-key='1:1:0:x' transition-magic='0:0;1:1:0:x'/>\
+                 </lrm_resource></lrm_resources></lrm></node_state></status></cib>"
+            ));
+            View::read(&cib.unwrap(), WallTime::from_secs(10), &[]).check_stoppable(&"a".into())
+        };
+        let online = "in_ccm='true' crmd='online' join='member' expected='member'";
+        assert_eq!(left(false, online), None);
+        assert_eq!(left(true, online).unwrap(), "web would go on running on a: end their maintenance first");
+        let stopped = left(true, "in_ccm='false' crmd='offline' join='down' expected='down'");
+        assert!(stopped.unwrap().ends_with("stonith_admin --confirm a"));
+    }
 
     #[test]
     fn a_machine_outside_the_cib_has_its_devices_and_references() {

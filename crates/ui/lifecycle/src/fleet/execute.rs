@@ -25,8 +25,13 @@ impl Fleet {
         let mut remarks = Vec::new();
         for (nodes, action) in &step.parts {
             let request = match action {
-                Action::Await(goal) => {
-                    nodes.iter().try_for_each(|node| self.wait(node, goal))?;
+                Action::Await(goal) | Action::Demand(goal) => {
+                    let timeout = match action {
+                        Action::Demand(_) => Duration::ZERO,
+                        Action::Await(Goal::Online(_)) => BOOT_TIMEOUT,
+                        _ => RING_TIMEOUT,
+                    };
+                    nodes.iter().try_for_each(|node| self.wait(node, goal, timeout))?;
                     continue;
                 }
                 Action::Install { source, sbd, conf } => Request::Install {
@@ -48,12 +53,16 @@ impl Fleet {
         Ok(remarks)
     }
 
-    fn wait(&mut self, node: &NodeName, goal: &Goal) -> Result<(), Failure> {
-        let timeout = if matches!(goal, Goal::Online(_)) { BOOT_TIMEOUT } else { RING_TIMEOUT };
+    fn wait(&mut self, node: &NodeName, goal: &Goal, timeout: Duration) -> Result<(), Failure> {
         let end = Instant::now() + timeout;
         while !goal.is_reached(&self.ask::<Live>(node, &Request::Live)?) {
             if Instant::now() > end {
-                let text = format!("on {node}, after {} s, {}", timeout.as_secs(), goal.failure());
+                let after = if timeout.is_zero() {
+                    String::new()
+                } else {
+                    format!("after {} s, ", timeout.as_secs())
+                };
+                let text = format!("on {node}, {after}{}", goal.failure());
                 return Err(Failure::new(ExitCode::TIMEOUT, text));
             }
             std::thread::sleep(POLL_INTERVAL);

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The connection to one node's agent.
 
-use crate::agent::{AGENT, Fault, GREETING, PATH, read_line};
+use crate::agent::{AGENT, Fault, GREETING, PATH};
 use crate::decide::request::Request;
+use crate::wire::{self, HEARTBEAT_INTERVAL};
 use serde::de::DeserializeOwned;
-use std::io::{self, BufReader, Read as _, Seek as _, Write as _};
+use std::io::{self, Read as _, Seek as _, Write as _};
 use std::os::unix::process::CommandExt as _;
 use std::process::{Child, ChildStdin, Command, Stdio};
-use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::time::Duration;
 
 /// The time to type a password, or to check a host key.
@@ -21,8 +22,8 @@ const SSH_OPTIONS: [&str; 7] =
 
 pub struct Session {
     child: Child,
-    input: ChildStdin,
-    lines: Receiver<io::Result<Vec<u8>>>,
+    requests: Sender<String>,
+    lines: wire::Lines,
     /// The standard error of ssh and of the agent. ssh asks its questions on the terminal.
     errors: std::fs::File,
 }
@@ -62,21 +63,14 @@ impl Session {
             command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(errors.try_clone()?).spawn()?;
         let (input, output) =
             child.stdin.take().zip(child.stdout.take()).ok_or_else(|| io::Error::other("no pipes"))?;
-        let ((sender, lines), mut output) = (mpsc::sync_channel(0), BufReader::new(output));
-        std::thread::Builder::new().spawn(move || {
-            while let Some(line) = read_line(&mut output).transpose() {
-                let is_last = line.is_err();
-                if sender.send(line).is_err() || is_last {
-                    break;
-                }
-            }
-        })?;
-        Ok(Session { child, input, lines, errors })
+        let (requests, queue) = mpsc::channel();
+        std::thread::Builder::new().spawn(move || forward(&queue, input))?;
+        Ok(Session { child, requests, lines: wire::lines(output)?, errors })
     }
 
     pub fn send(&mut self, request: &Request) -> Result<(), String> {
-        let line = serde_json::to_string(request).map_err(|error| error.to_string())? + "\n";
-        self.input.write_all(line.as_bytes()).map_err(|_| self.last_words())
+        let line = serde_json::to_string(request).map_err(|error| error.to_string())?;
+        self.requests.send(line).map_err(|_| self.last_words())
     }
 
     /// The outer error means that the session is of no further use.
@@ -113,6 +107,18 @@ impl Session {
     }
 }
 
+/// Writes the requests, and heartbeats between them. The session learns of a failed write from the end of the agent's output.
+fn forward(queue: &Receiver<String>, mut input: ChildStdin) -> io::Result<()> {
+    loop {
+        let line = match queue.recv_timeout(HEARTBEAT_INTERVAL) {
+            Ok(request) => request,
+            Err(RecvTimeoutError::Timeout) => String::new(),
+            Err(RecvTimeoutError::Disconnected) => return Ok(()),
+        };
+        input.write_all((line + "\n").as_bytes())?;
+    }
+}
+
 /// The remote command is the same for every node and request, and means the same to every shell.
 fn ssh(host: &str) -> Command {
     let mut command = Command::new("ssh");
@@ -138,6 +144,12 @@ mod tests {
         session.send(&Request::Clock).unwrap();
         assert_eq!(session.receive::<i64>(LOGIN_TIMEOUT).unwrap().unwrap(), 7);
         assert_eq!(session.receive::<i64>(LOGIN_TIMEOUT).unwrap_err(), "gone");
+    }
+
+    #[test]
+    fn an_idle_command_sends_heartbeats() {
+        let script = format!("echo '{GREETING}'; read -r line; echo '{{\"Ok\":'${{#line}}'}}'");
+        assert_eq!(session(&script).unwrap().receive::<i64>(LOGIN_TIMEOUT).unwrap().unwrap(), 0);
     }
 
     #[test]

@@ -3,7 +3,7 @@
 
 use super::world::{World, creation, invitation, joining, new_host, specs};
 use crate::decide::facts::{Facts, Survey};
-use crate::decide::plan::{Action, Plan};
+use crate::decide::plan::{Action, Goal, Plan};
 use crate::decide::request::{File, Request};
 use crate::decide::timeouts::Platform;
 use crate::decide::view::Presence;
@@ -30,7 +30,8 @@ fn three() -> World {
 fn an_unfit_machine_is_an_obstacle() {
     let sound = creation_with(|_| {});
     assert!(sound.obstacles.is_empty() && sound.warnings.is_empty(), "{sound:#?}");
-    let cases: [(Edit, &str); 8] = [
+    let cases: [(Edit, &str); 9] = [
+        (|it| it.is_remote_node = true, "n2 is a remote node"),
         (|it| it.host_name = "n1".into(), "answers as n2 has the host name n1"),
         (|it| it.addresses.clear(), "resolves to none"),
         (|it| it.version = "9".into(), "install the same release"),
@@ -126,6 +127,34 @@ fn a_node_that_may_still_run_is_neither_replaced_nor_removed() {
     );
     assert_has(&world.plan(&|survey| remove::plan(&wish, survey)).obstacles, "stonith_admin --confirm n3");
     assert_has(&world.plan(&|survey| join::add(&joining("n3"), survey)).obstacles, "cluster replace n3");
+    let node = world.cib.nodes.get_mut(&"n3".into()).unwrap();
+    (node.presence, node.left_running) = (Presence::Offline, vec!["web".into()]);
+    assert_has(&world.plan(&|survey| remove::plan(&wish, survey)).obstacles, "web would go on running");
+    assert_has(
+        &world.plan(&|survey| join::replace(&joining("n3"), survey)).obstacles,
+        "web would go on running",
+    );
+}
+
+#[test]
+fn a_node_is_stopped_only_while_the_others_are_still_online() {
+    let wish = remove::Wish { node: "n3".into(), witness: invitation() };
+    let plan = three().plan(&|survey| remove::plan(&wish, survey));
+    let actions = Vec::from_iter(plan.steps.iter().flat_map(|step| &step.parts).map(|(_, action)| action));
+    let demand = Action::Demand(Goal::Online(vec!["n1".into(), "n2".into()]));
+    for stop in [Request::StopPacemaker, Request::StopCorosync].map(Action::Ask) {
+        assert!(actions.windows(2).any(|pair| pair == [&demand, &stop]), "{actions:#?}");
+    }
+}
+
+#[test]
+fn a_refused_reload_does_not_count_whatever_the_map_shows() {
+    let world = three();
+    let (goal, mut live) =
+        (Goal::Loaded(world.conf("n1").text().into()), world.survey().machines.remove(0).facts.live);
+    assert!(goal.is_reached(&live));
+    live.ring.as_mut().unwrap().has_refused_reload = true;
+    assert!(!goal.is_reached(&live));
 }
 
 #[test]

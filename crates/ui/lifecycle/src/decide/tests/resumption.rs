@@ -101,6 +101,19 @@ fn a_node_is_removed_with_a_witness_or_without_sbd() {
 }
 
 #[test]
+fn an_idle_witness_is_awaited_or_replaced() {
+    let mut start = World::cluster(&creation("n1 n2 n3"));
+    start.cib.has_witness = true;
+    let plan = start.plan(&|survey| remove::plan(&removal("n1"), survey));
+    assert_eq!(plan.steps[0].title, "test the witness");
+    assert!(plan.steps.iter().any(|step| step.title == "wait for the witness"), "{plan:#?}");
+    resumed_and_done(&start, &|survey| remove::plan(&removal("n1"), survey));
+    start.is_witness_dead = true;
+    let wish = remove::Wish { witness: invitation(), ..removal("n1") };
+    assert!(!resumed_and_done(&start, &|survey| remove::plan(&wish, survey)).is_witness_dead);
+}
+
+#[test]
 fn links_change_while_one_stays_up() {
     let created = World::cluster(&creation("n1 n2"));
     for start in [created.clone(), in_other_style(created)] {

@@ -28,6 +28,7 @@ pub struct Host {
 pub struct World {
     pub hosts: BTreeMap<NodeName, Host>,
     pub cib: View,
+    pub is_witness_dead: bool,
     /// Each run has keys of its own.
     runs: u32,
 }
@@ -87,6 +88,7 @@ impl World {
                 ..View::default()
             },
             hosts,
+            is_witness_dead: false,
             runs: 0,
         }
     }
@@ -137,10 +139,14 @@ impl World {
                 loaded,
                 connections: connections.filter(|(id, _)| members.contains(id)).collect(),
                 members,
+                has_refused_reload: false,
             }
         });
         let mut view = self.cib.clone();
         for (name, node) in &mut view.nodes {
+            let is_pair =
+                self.hosts[name].loaded.as_ref().is_some_and(|conf| conf.has_quorum_flag("two_node"));
+            node.is_witness_ready = is_pair && view.has_witness && !self.is_witness_dead;
             node.presence = match &self.hosts[name] {
                 host if host.runs_pacemaker => Presence::Online,
                 host if host.loaded.is_some() => Presence::Pending,
@@ -182,7 +188,7 @@ impl World {
 
     fn act(&mut self, name: &NodeName, action: &Action) {
         match action {
-            Action::Await(goal) => {
+            Action::Await(goal) | Action::Demand(goal) => {
                 assert!(goal.is_reached(&self.live(name)), "{name} waits in vain for {goal:?}")
             }
             Action::Install { source, sbd, conf } => {
@@ -201,7 +207,7 @@ impl World {
     fn answer(&mut self, name: &NodeName, request: &Request) {
         match request {
             Request::Configure(text) => self.host(name).facts.conf = Some(text.clone()),
-            Request::StartCorosync { .. } => self.start_corosync(name),
+            Request::StartCorosync { .. } | Request::BeginJoin(_) => self.start_corosync(name),
             Request::StartPacemaker { at_boot } => {
                 (self.host(name).runs_pacemaker, self.host(name).facts.starts_at_boot) = (true, *at_boot)
             }
@@ -209,6 +215,7 @@ impl World {
             Request::StopCorosync => {
                 (self.host(name).loaded, self.host(name).facts.starts_at_boot) = (None, false)
             }
+            Request::TestWitness(new) => assert!(new.is_some() || !self.is_witness_dead),
             Request::RestartWithoutSbd => self.host(name).facts.sbd = None,
             Request::Retire => (self.host(name).facts.conf, self.host(name).facts.key_digest) = (None, None),
             _ => {
@@ -256,6 +263,7 @@ impl World {
                 self.cib.waits_for_watchdogs |= name == "stonith-watchdog-timeout"
             }
             Request::AddWitness(_) => self.cib.has_witness = true,
+            Request::ReplaceWitness(_) => self.is_witness_dead = false,
             Request::Reload => self.reload(),
             _ => {}
         }

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Ends a join whose command has died. While a new member runs only Corosync, the cluster starts no resource anywhere (rule L9).
+
+use super::{Fault, facts, orders, ring, units};
+use crate::decide::request::Join;
+use crate::decide::view::Purpose;
+use std::time::{Duration, Instant};
+
+/// Covers the time in which a ring forms, with the longest `token` that `create` writes.
+const RING_PATIENCE: Duration = Duration::from_secs(70);
+const JOIN_PATIENCE: Duration = Duration::from_secs(300);
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
+
+/// Goes forward if it can, since the others may need this node's vote by now.
+pub fn finish_alone(join: &Join) -> Result<(), Fault> {
+    if !is_met_within(RING_PATIENCE, || ring::read().is_some_and(|ring| ring.members.len() > 1)) {
+        return units::stop_corosync();
+    }
+    units::start_pacemaker(join.at_boot)?;
+    let Some(node) = &join.held else { return Ok(()) };
+    if !is_met_within(JOIN_PATIENCE, || facts::view(&[]).is_ok_and(|it| it.is_quorate && it.is_online(node)))
+    {
+        return Err(format!("{node} has not joined, and so is not in standby").into());
+    }
+    orders::hold(node, Purpose::Proof)
+}
+
+fn is_met_within(patience: Duration, condition: impl Fn() -> bool) -> bool {
+    let end = Instant::now() + patience;
+    while !condition() {
+        if Instant::now() > end {
+            return false;
+        }
+        std::thread::sleep(POLL_INTERVAL);
+    }
+    true
+}
