@@ -127,6 +127,7 @@ rm -f /run/systole-schemas
 
 %preun
 [ "$1" = 0 ] || exit 0
+/usr/lib/systole/check-removal || exit
 corosync_was_stopped=false
 if [ -d /run/systemd/system ]; then
     systemctl stop %{shared_units} systole-notify.service systole-web.service systole-witness.service || :
@@ -141,10 +142,12 @@ if [ -e %{sbd_drop_in} ]; then
     mv %{sbd_drop_in} %{sbd_drop_in}.removed
     [ ! -d /run/systemd/system ] || systemctl daemon-reload || :
 fi
-for link in /etc/systemd/system/*.requires/systole-sbd*.service; do
+# The other nodes go on counting this one's watchdog as fencing, so it must not join without SBD.
+for link in /etc/systemd/system/pacemaker*.requires/systole-sbd*.service; do
     [ -L "$link" ] || continue
-    echo "Disabling ${link##*/}. If the cluster relies on SBD, install and enable sbd before this node rejoins." >&2
-    break
+    case $link in *-remote.service) theirs=sbd_remote ;; *) theirs=sbd ;; esac
+    ln -sf /usr/lib/systemd/system/$theirs.service "${link%%/*}"
+    echo "Disabling ${link##*/}. Pacemaker will not start without $theirs: install and enable that." >&2
 done
 # Anyone may start the cluster's units again.
 for link in /etc/systemd/system/*.d/40-systole-guard.conf; do

@@ -61,11 +61,16 @@ inside /var/lib/dpkg/info/systole.prerm upgrade 0.3.0
 add_guard
 drop_in=$root/etc/systemd/system/sbd.service.d/systole-sbd.conf
 install -D "$root/usr/lib/systemd/system/systole-sbd.conf" "$drop_in"
+pact=$root/var/lib/systole-arbiter/pact
+install -D /dev/null "$pact"
+! (dpkg_inside --remove systole) 2>/dev/null || fail "a node with a witness and SBD was left to Debian's sbd"
+[ -e "$drop_in" ] || fail "a refused removal has taken the drop-in for sbd.service"
+rm "$pact"
 dpkg_inside --remove systole
 [ ! -e "$drop_in" ] || fail "the removal left sbd.service with a program that is gone"
 [ ! -L "$root$guard" ] || fail "the removal left a unit's guard"
 [ ! -L "$root/etc/systemd/system/sbd.service" ] || fail "the removal left the alias sbd.service"
-units_are "the removal" "pacemaker systole-web"
+units_are "the removal" "pacemaker sbd sbd_remote systole-web"
 install_ours
 [ ! -e "$chosen" ] || fail "an upgrade or a reinstallation changed the output"
 units_are "a reinstallation" "pacemaker systole-sbd systole-sbd-remote systole-web"

@@ -114,7 +114,8 @@ drop_in=$root/etc/systemd/system/sbd.service.d/systole-sbd.conf
 install -D "$root/usr/lib/systemd/system/systole-sbd.conf" "$drop_in"
 rpm_inside --erase systole
 [ ! -e "$drop_in" ] || fail "the removal left sbd.service with a program that is gone"
-units_are "the removal" ""
+units_are "the removal" sbd
+rm "$root/etc/systemd/system/pacemaker.service.requires/sbd.service"
 [ ! -e "$root$daemons" ] || fail "the removal left $daemons"
 
 rpm_inside --install "$work"/{pacemaker,neighbours}.rpm
