@@ -135,7 +135,7 @@ impl Status {
         };
         let counts = (sight != Sight::NoStatus && !sight.hides_status(cib)).then(|| Counts {
             nodes: nodes().count(),
-            online: nodes().filter(|node| node.state.online).count(),
+            online: nodes().filter(|node| node.state.online && !node.state.pending).count(),
             resources: resources().count(),
             active: resources().filter(|&&id| runs(id)).count(),
             services: advice::drill::count_services(&cluster),

@@ -145,12 +145,12 @@ impl Ring {
             )
         } else if self.votes.needed <= self.votes.device.unwrap_or(0).saturating_add(1) {
             Finding::unknown(
-                "this is the only link; a node survives if it reaches its quorum and fence devices without that network",
+                "this is the only link; a node survives if it reaches its witness or quorum device, and its fence devices, without that network",
             )
         } else {
             Finding::not_ready(
                 "this is the only link, so all nodes lose quorum",
-                "add a link to corosync.conf, or use '--skip link' if the network itself is redundant",
+                "add a link with 'systole cluster add-link', or use '--skip link' if the network itself is redundant",
             )
         })
     }

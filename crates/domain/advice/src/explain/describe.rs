@@ -127,7 +127,10 @@ impl View<'_> {
                 let code = OcfCode::new(rc);
                 let reason = recorded.and_then(failure::exit_reason).map(|reason| format!(": {reason}"));
                 let reason = reason.unwrap_or_default();
-                let text = format!("{task} of {} here returned {rc} ({code}{reason}): {what}", own(*failed));
+                let place =
+                    if recorded.is_none() && *kind == FailureKind::Fatal { "elsewhere" } else { "here" };
+                let text =
+                    format!("{task} of {} {place} returned {rc} ({code}{reason}): {what}", own(*failed));
                 ("failure", Some(name(*failed)), text)
             }
             Cause::FailedThere { of: failed } => {

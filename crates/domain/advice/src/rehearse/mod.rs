@@ -175,11 +175,16 @@ pub fn real_test_blocker(cib: &Element, now: WallTime, node: &str) -> Option<Str
     if !runs.is_empty() {
         return Some(format!("{node} still runs {}", runs.join(", ")));
     }
-    let others = cluster.nodes.iter().filter(|other| other.kind == NodeKind::Cluster && other.state.online);
-    if others.count() < 2 || !cluster.quorate {
+    let voters = cluster.nodes.iter().filter(|other| other.kind == NodeKind::Cluster);
+    let (online, absent): (Vec<_>, Vec<_>) = voters.partition(|other| other.state.online);
+    if online.len() < 2 || !cluster.quorate {
         return Some(
             "another online node with quorum is required to fence it and confirm the result".to_owned(),
         );
     }
-    None
+    // A complete pair keeps quorum by `two_node` or by its quorum device.
+    let is_needed = cluster.node(id).kind == NodeKind::Cluster && online.len() - 1 <= absent.len() + 1;
+    absent.first().filter(|_| is_needed).map(|other| {
+        format!("the others would have no majority while {} is offline: start that first", other.name)
+    })
 }

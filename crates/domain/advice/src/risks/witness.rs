@@ -68,7 +68,7 @@ pub(crate) fn quorum_remedy(cluster: &Cluster, alone: &Node, peer: &NodeName) ->
         }
     };
     Some(format!(
-        "{reason}; start {peer} or repair the network, or if it is off for good, run: systole witness override"
+        "{reason}; {peer} may be running the services, so start it or repair the network; only if you have made sure that {peer} is off, run: systole witness override"
     ))
 }
 

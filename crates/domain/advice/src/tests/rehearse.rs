@@ -126,3 +126,11 @@ fn only_a_node_that_runs_nothing_is_fenced_for_real() {
     assert!(real_test_blocker(&cib, NOW, "n1").unwrap().contains("is not in standby"));
     assert_eq!(real_test_blocker(&cib, NOW, "n9").unwrap(), "there is no node n9");
 }
+
+#[test]
+fn a_node_whose_vote_is_needed_is_not_fenced_for_real() {
+    let mut cib = cib("", "");
+    let absent = Element::new("node").with_attr("id", "3").with_attr("uname", "n3");
+    cib.child_or_insert("configuration").child_or_insert("nodes").push(absent);
+    assert!(real_test_blocker(&cib, NOW, "n2").unwrap().contains("no majority while n3 is offline"));
+}

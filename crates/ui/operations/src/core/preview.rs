@@ -75,10 +75,12 @@ pub fn preview(job: &Job, environment: &mut dyn Environment) -> Result<Preview, 
                 node_restart::check_quorum(environment, &snapshot, &node.into(), *force).err()
             });
             preview.refusal = preview.refusal.take().or_else(|| obstacles.next());
-            preview.notes.push(format!(
-                "the order is {}; a resource may move again when its new node is drained",
-                nodes.join(", ")
-            ));
+            preview.notes.extend((nodes.len() > 1).then(|| {
+                format!(
+                    "the order is {}; a resource may move again when its new node is drained",
+                    nodes.join(", ")
+                )
+            }));
             preview.notes.extend(local.filter(|local| nodes.contains(local)).map(|local| {
                 format!("a reboot of {local} ends this command; {local} then stays in standby until 'systole node undrain {local}'")
             }));

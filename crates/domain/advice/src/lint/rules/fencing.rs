@@ -22,7 +22,7 @@ pub(super) const RULES: &[Rule] = &[
         name: "two-nodes-without-delay",
         severity: Severity::Warning,
         consequence: "in a split brain, the nodes can fence each other simultaneously (fence race), and both go down",
-        remedy: "set priority-fencing-delay with resource priorities, or a different pcmk_delay_base for each node; a quorum device makes that needless",
+        remedy: "set priority-fencing-delay with resource priorities, or a different pcmk_delay_base for each node; a quorum device makes that needless, and a witness for as long as it works",
         check: symmetric_delays,
     },
     Rule {
