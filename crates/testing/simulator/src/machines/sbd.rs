@@ -15,10 +15,14 @@ impl Machines {
         !self.without_sbd_disk.contains(node)
     }
 
-    /// Whether a node's fencer has stored that the target was stopped with resources active.
+    /// Whether a node's fencer has stored that the target's SBD was stopped, or not yet armed, while resources may be active.
     pub(crate) fn knows_disarmed(&self, node: &str, target: &str) -> bool {
         let mut saved = self.saved_watchdogs.get(node).into_iter().flatten();
-        saved.any(|last| last.node == target && last.state == SbdState::Stopped && !last.is_idle)
+        saved.any(|last| {
+            last.node == target
+                && matches!(last.state, SbdState::Stopped | SbdState::Starting)
+                && !last.is_idle
+        })
     }
 
     pub(crate) fn sbd_state(&self, node: &str) -> SbdState {

@@ -74,8 +74,8 @@ impl Run {
         }
     }
 
-    /// Powers the remote node off and confirms that, if its watchdog is its only fencing and it has withdrawn its announcement
-    /// with resources active. The cluster cannot recover those by itself (rule F4).
+    /// Powers the remote node off and confirms that, if its watchdog is its only fencing and it was not armed while resources
+    /// may have been active. The cluster cannot recover those by itself (rule F4).
     pub(super) fn confirm_disarmed_remote(&mut self) {
         let physics = &self.world.physics;
         let by = self.names.iter().find(|node| self.is_whole(node) && physics.knows_disarmed(node, REMOTE));
