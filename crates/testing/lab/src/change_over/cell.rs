@@ -3,13 +3,15 @@
 
 use crate::release::Release;
 
-/// The fencing and the nodes of a cluster. Each has three members.
+/// The fencing and the nodes of a cluster, and what it adopts under Systole. Each has three members.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Topology {
     Switch,
     SbdDiskless,
     SbdDisk,
+    SbdOwn,
     Remote,
+    Raised,
 }
 
 impl Topology {
@@ -18,7 +20,9 @@ impl Topology {
             Topology::Switch => "switch",
             Topology::SbdDiskless => "sbd-diskless",
             Topology::SbdDisk => "sbd-disk",
+            Topology::SbdOwn => "sbd-own",
             Topology::Remote => "remote",
+            Topology::Raised => "raised",
         }
     }
 
@@ -27,12 +31,14 @@ impl Topology {
             Topology::Switch => "a power switch",
             Topology::SbdDiskless => "Debian's sbd, with watchdogs alone",
             Topology::SbdDisk => "Debian's sbd, with a disk and fence_sbd",
+            Topology::SbdOwn => "watchdogs alone, and Systole's SBD in place of Debian's while Systole runs",
             Topology::Remote => "a power switch, and a remote node that changes over too",
+            Topology::Raised => "a power switch; the level is raised, so all nodes go back at once",
         }
     }
 
     pub fn has_sbd(self) -> bool {
-        matches!(self, Topology::SbdDiskless | Topology::SbdDisk)
+        matches!(self, Topology::SbdDiskless | Topology::SbdDisk | Topology::SbdOwn)
     }
 }
 
@@ -60,14 +66,16 @@ pub struct Cell {
 }
 
 /// The cells of each release.
-const ROWS: [(Topology, Order); 7] = [
+const ROWS: [(Topology, Order); 9] = [
     (Topology::Switch, Order::DcFirst),
     (Topology::Switch, Order::DcLast),
     (Topology::SbdDiskless, Order::DcFirst),
     (Topology::SbdDiskless, Order::DcLast),
     (Topology::SbdDisk, Order::DcLast),
+    (Topology::SbdOwn, Order::DcLast),
     (Topology::Remote, Order::DcFirst),
     (Topology::Remote, Order::DcLast),
+    (Topology::Raised, Order::DcLast),
 ];
 
 impl Cell {

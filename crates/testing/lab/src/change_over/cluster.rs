@@ -85,17 +85,22 @@ impl Cluster {
             self.install(&remote, "pacemaker-remote")?;
             self.testbed.run(&remote, "systemctl --quiet enable --now pacemaker_remote")?;
         }
-        // Pacemaker starts after Corosync's membership is complete: otherwise a slow node would be fenced.
+        let install = "install -o hacluster -g haclient -m 600 /lab/cib.xml /var/lib/pacemaker/cib
+             systemctl --quiet enable corosync pacemaker";
+        self.testbed.run_all(&MEMBERS, |_| install.to_owned())?;
+        self.testbed.ask(&Request::Watch(SocketAddr::from(ADDRESS)))?;
+        self.step("start", Allowed::AnyStop, |cluster| cluster.start())
+    }
+
+    /// Starts Pacemaker on all members once Corosync's membership is complete: otherwise a slow node would be fenced.
+    pub fn start(&self) -> Result<()> {
         let start = format!(
-            "install -o hacluster -g haclient -m 600 /lab/cib.xml /var/lib/pacemaker/cib
-             systemctl --quiet enable corosync pacemaker
-             systemctl start corosync
+            "systemctl start corosync
              until [ $(corosync-cmapctl runtime.members | grep -c 'status.*joined') = {} ]; do sleep 0.5; done
              systemctl start pacemaker",
             MEMBERS.len()
         );
-        self.testbed.ask(&Request::Watch(SocketAddr::from(ADDRESS)))?;
-        self.step("start", Allowed::AnyStop, |cluster| cluster.testbed.run_all(&MEMBERS, |_| start.clone()))
+        self.testbed.run_all(&MEMBERS, |_| start.clone())
     }
 
     fn arm_sbd(&self) -> Result<()> {
@@ -196,6 +201,9 @@ impl Cluster {
     /// Returns a fault for each feature set or schema that a member has, and that no member had before.
     fn new_versions(&mut self) -> Result<Vec<String>> {
         let mut faults = Vec::new();
+        if self.topology == Topology::Raised {
+            return Ok(faults);
+        }
         for node in self.testbed.members() {
             for version in self.testbed.run(node, VERSIONS)?.lines() {
                 let name = version.split('=').next().unwrap_or_default();

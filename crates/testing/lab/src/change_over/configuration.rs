@@ -56,7 +56,9 @@ pub fn configuration(topology: Topology, machines: &[usize]) -> Element {
     let watchdog_timeout = format!("{}s", 2 * WATCHDOG_S);
     let mut options = vec![("dc-deadtime", "5s"), ("stonith-timeout", "90s")];
     match topology {
-        Topology::SbdDiskless => options.push(("stonith-watchdog-timeout", &watchdog_timeout)),
+        Topology::SbdDiskless | Topology::SbdOwn => {
+            options.push(("stonith-watchdog-timeout", &watchdog_timeout));
+        }
         // The agent's power_timeout has to exceed the disk's msgwait.
         Topology::SbdDisk => {
             resources.push(stonith(
@@ -65,7 +67,7 @@ pub fn configuration(topology: Topology, machines: &[usize]) -> Element {
                 &[("devices", SBD_DEVICE), ("power_timeout", "60")],
             ));
         }
-        Topology::Switch | Topology::Remote => {
+        Topology::Switch | Topology::Remote | Topology::Raised => {
             let hosts = machines.iter().copied().map(names::node).collect::<Vec<_>>().join(" ");
             resources.push(stonith("power", "fence_lab", &[("pcmk_host_list", &hosts)]));
         }

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The steps of a change-over, with the commands of docs/pacemaker.md, and the power cuts half way.
+//! The steps of a change-over, with the commands of docs/pacemaker.md, the power cuts half way, and the reboots at the end.
 
-use super::cell::Order;
+use super::cell::{Order, Topology};
 use super::cluster::Cluster;
+use super::configuration::MEMBERS;
 use super::verdict::Allowed;
 use crate::procedures::configuration::{MONITOR_INTERVAL_S, WATCHDOG_S};
 use crate::request::Request;
@@ -10,8 +11,13 @@ use crate::tour::testbed::SETTLE_TIMEOUT;
 use anyhow::{Context, Result, ensure};
 use std::time::Duration;
 
+const MEMBER_PACKAGES: &str = "--reinstall pacemaker pacemaker-cli-utils";
+const USE_OWN_SBD: &str =
+    "install -D -m 644 -t /etc/systemd/system/sbd.service.d /usr/lib/systemd/system/systole-sbd.conf
+     systemctl daemon-reload";
+
 /// The packages that a node changes to.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 enum Stack {
     Systole,
     Debian,
@@ -29,7 +35,17 @@ pub fn there_and_back(cluster: &mut Cluster, order: Order, has_package: bool) ->
     let half_way = if order == Order::DcFirst { 2 } else { 1 };
     let there =
         pass(cluster, order, if has_package { Stack::Systole } else { Stack::Debian }, Some(half_way))?;
-    let back = pass(cluster, order, Stack::Debian, None)?;
+    let back = if has_package && cluster.topology == Topology::Raised {
+        raise_and_go_back(cluster).map(|()| "all at once".to_owned())?
+    } else {
+        pass(cluster, order, Stack::Debian, None)?
+    };
+    // A file that the rollback has left behind may do its harm only at the next boot.
+    let member = next(cluster, order, cluster.testbed.members())?;
+    power_cut(cluster, &member)?;
+    if let Some(remote) = cluster.testbed.remotes().first().cloned() {
+        reboot_remote(cluster, &remote)?;
+    }
     // A failing monitor or a starved watchdog shows only after its interval.
     let quiet_s = if cluster.topology.has_sbd() { WATCHDOG_S.into() } else { MONITOR_INTERVAL_S };
     cluster.step("end", Allowed::Nothing, |_| {
@@ -66,6 +82,22 @@ fn pass(cluster: &mut Cluster, order: Order, stack: Stack, cuts_after: Option<us
     Ok(turns.join(", "))
 }
 
+fn raise_and_go_back(cluster: &mut Cluster) -> Result<()> {
+    cluster.step("raise", Allowed::Nothing, |cluster| {
+        cluster
+            .testbed
+            .run("node1", "systole compat-level --raise 3.0.2; cibadmin --upgrade --force")
+            .map(drop)
+    })?;
+    cluster.step("all to Pacemaker", Allowed::AnyStop, |cluster| {
+        let members = cluster.testbed.members();
+        cluster.testbed.run_all(&MEMBERS, |_| "systemctl stop pacemaker".to_owned())?;
+        members.iter().try_for_each(|node| cluster.install(node, MEMBER_PACKAGES))?;
+        cluster.start()?;
+        members.iter().try_for_each(|node| check_daemon(cluster, node, "pacemaker", "pacemaker"))
+    })
+}
+
 fn next(cluster: &Cluster, order: Order, candidates: &[String]) -> Result<String> {
     let node = choose(order, candidates, &cluster.testbed.dc()?, cluster.testbed.remotes());
     node.cloned().context("no node is left")
@@ -85,37 +117,39 @@ fn change(cluster: &mut Cluster, node: &str, stack: Stack) -> Result<()> {
     let is_remote = cluster.testbed.remotes().iter().any(|remote| remote == node);
     let (name, package, arguments) = match (stack, is_remote) {
         (Stack::Systole, _) => ("Systole", "systole", "/lab/*.deb"),
-        (Stack::Debian, false) => ("Pacemaker", "pacemaker", "--reinstall pacemaker pacemaker-cli-utils"),
+        (Stack::Debian, false) => ("Pacemaker", "pacemaker", MEMBER_PACKAGES),
         (Stack::Debian, true) => {
             ("Pacemaker", "pacemaker-remote", "--reinstall pacemaker-remote pacemaker-cli-utils")
         }
     };
     cluster.step(&format!("{node} to {name}"), Allowed::Standby(node), |cluster| {
-        let (unit, daemon) = if is_remote {
-            change_remote(cluster, node, arguments)?;
-            ("pacemaker_remote", "pacemaker-remoted")
+        if is_remote {
+            while_disconnected(cluster, node, |cluster| change_remote(cluster, node, arguments))?;
+            check_daemon(cluster, node, "pacemaker_remote", package)
         } else {
-            change_member(cluster, node, arguments)?;
-            ("pacemaker", "pacemakerd")
-        };
-        // A daemon that was not restarted runs a deleted file, which belongs to no package.
-        let owner =
-            format!("dpkg-query --search \"$(readlink /proc/$(systemctl show -P MainPID {unit})/exe)\"");
-        let owner = cluster.testbed.run(node, &owner)?;
-        ensure!(
-            owner.starts_with(&format!("{package}:")),
-            "{daemon} is not from {package}: {}",
-            owner.trim()
-        );
-        let enabled = cluster.testbed.run(node, &format!("systemctl is-enabled {unit}"));
-        enabled.map(drop).with_context(|| format!("{unit} would not start at boot"))
+            change_member(cluster, node, stack, arguments)?;
+            check_daemon(cluster, node, "pacemaker", package)
+        }
     })
 }
 
-fn change_member(cluster: &mut Cluster, node: &str, arguments: &str) -> Result<()> {
+/// Fails unless the unit runs a program of this package, and is enabled.
+fn check_daemon(cluster: &Cluster, node: &str, unit: &str, package: &str) -> Result<()> {
+    // A daemon that was not restarted runs a deleted file, which belongs to no package.
+    let owner = format!("dpkg-query --search \"$(readlink /proc/$(systemctl show -P MainPID {unit})/exe)\"");
+    let owner = cluster.testbed.run(node, &owner)?;
+    ensure!(owner.starts_with(&format!("{package}:")), "{unit} is not from {package}: {}", owner.trim());
+    let enabled = cluster.testbed.run(node, &format!("systemctl is-enabled {unit}"));
+    enabled.map(drop).with_context(|| format!("{unit} would not start at boot"))
+}
+
+fn change_member(cluster: &mut Cluster, node: &str, stack: Stack, arguments: &str) -> Result<()> {
     cluster.testbed.run_within(SETTLE_TIMEOUT, node, "crm -w node standby")?;
     cluster.testbed.run_within(SETTLE_TIMEOUT, node, "systemctl stop pacemaker corosync")?;
     cluster.install(node, arguments)?;
+    if cluster.topology == Topology::SbdOwn && stack == Stack::Systole {
+        cluster.testbed.run(node, USE_OWN_SBD)?;
+    }
     cluster.testbed.run(node, "systemctl start pacemaker")?;
     // A change to the CIB of a node that has not joined yet may be overwritten by the DC's.
     cluster.wait(|testbed| {
@@ -138,7 +172,31 @@ fn change_member(cluster: &mut Cluster, node: &str, arguments: &str) -> Result<(
     })
 }
 
-fn change_remote(cluster: &mut Cluster, node: &str, arguments: &str) -> Result<()> {
+fn change_remote(cluster: &Cluster, node: &str, arguments: &str) -> Result<()> {
+    cluster.testbed.run(node, "systemctl stop pacemaker_remote")?;
+    cluster.install(node, arguments)?;
+    cluster.testbed.run(node, "systemctl start pacemaker_remote")?;
+    let as_member = cluster.testbed.run(node, "systemctl is-enabled pacemaker || true")?;
+    ensure!(as_member.trim() != "enabled", "the remote node would start as a cluster node at boot");
+    Ok(())
+}
+
+fn reboot_remote(cluster: &mut Cluster, node: &str) -> Result<()> {
+    cluster.step(&format!("reboot of {node}"), Allowed::PowerCut(node), |cluster| {
+        while_disconnected(cluster, node, |cluster| {
+            cluster.cut_power(node)?;
+            cluster.testbed.ask(&Request::Boot(node.to_owned()))?;
+            cluster.wait(|testbed| testbed.run(node, "systemctl is-active pacemaker_remote").map(drop))
+        })
+    })
+}
+
+/// Runs `act` while a remote node is in standby and its connection is stopped.
+fn while_disconnected(
+    cluster: &mut Cluster,
+    node: &str,
+    act: impl FnOnce(&mut Cluster) -> Result<()>,
+) -> Result<()> {
     let administer = |cluster: &Cluster, command: String| {
         cluster
             .testbed
@@ -150,11 +208,7 @@ fn change_remote(cluster: &mut Cluster, node: &str, arguments: &str) -> Result<(
     // Debian 12's pacemaker-remoted exits without waiting for the cluster, which fences a node that it is still
     // connected to.
     administer(cluster, format!("crm resource stop {node}"))?;
-    cluster.testbed.run(node, "systemctl stop pacemaker_remote")?;
-    cluster.install(node, arguments)?;
-    cluster.testbed.run(node, "systemctl start pacemaker_remote")?;
-    let as_member = cluster.testbed.run(node, "systemctl is-enabled pacemaker || true")?;
-    ensure!(as_member.trim() != "enabled", "the remote node would start as a cluster node at boot");
+    act(cluster)?;
     administer(cluster, format!("crm resource start {node}"))?;
     administer(cluster, format!("crm_standby --node {node} --update off"))
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 /// The effects that a step may have. Each instance that is active at its start may end once at most.
 #[derive(Clone, Copy)]
 pub enum Allowed<'a> {
-    /// The first start of the cluster, in which resources may move to nodes that join later.
+    /// A start of the whole cluster, in which resources may move to nodes that join later.
     AnyStop,
     Nothing,
     /// The site stops.

@@ -37,16 +37,17 @@ const PROOF_TIMEOUT: Duration = Duration::from_secs(1200);
 
 type Test = fn(&mut Site) -> Result<String>;
 
-const CELLS: [(&str, Test); 6] = [
+const CELLS: [(&str, Test); 7] = [
     ("cluster-three", proved::three),
     ("cluster-two", proved::two),
     ("cluster-pcs", proved::by_pcs),
     ("killed-create", killed::create),
     ("killed-add", killed::add),
+    ("orphaned-add", killed::orphaned_add),
     ("killed-replace", killed::replace),
 ];
 
-pub(super) fn cells(stack: &Stack) -> [Cell<'_>; 6] {
+pub(super) fn cells(stack: &Stack) -> [Cell<'_>; 7] {
     let set_up = |site: &mut Site| NODES.iter().try_for_each(|node| renew(site, node));
     CELLS.map(|(name, test)| {
         Cell::new(name, move |slot: &mut Slot| test(slot.cluster(|paths| boot(paths, stack), set_up)?))

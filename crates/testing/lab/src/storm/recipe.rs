@@ -45,6 +45,8 @@ pub struct Recipe {
     pub is_physical: bool,
     /// The watchdog timeout that the pages set.
     pub watchdog_s: u32,
+    /// Replacements in its pages' commands.
+    pub edits: &'static [(&'static str, &'static str)],
     pub service: &'static Service,
     /// The longest outage that a fault may cause while the service can be provided.
     pub bound: Duration,
@@ -169,6 +171,7 @@ const FIRST: Recipe = Recipe {
     without_witness: None,
     is_physical: true,
     watchdog_s: 5,
+    edits: &[],
     service: &WEB,
     bound: Duration::from_secs(90),
     under_patroni: None,
@@ -191,12 +194,23 @@ const QUORUM_DEVICE: Recipe = Recipe {
     bound: Duration::from_secs(180),
     ..TWO
 };
+/// The witness's control has the same watchdog. With the page's 35 s, a node that has hung would be reset only after its episode.
+const TUNED_QUORUM_DEVICE: Recipe = Recipe {
+    name: "tuned-quorum-device",
+    watchdog_s: FIRST.watchdog_s,
+    edits: &[
+        ("device add model net", "device add timeout=2000 sync_timeout=3000 model net"),
+        ("SBD_WATCHDOG_TIMEOUT=35", "SBD_WATCHDOG_TIMEOUT=5"),
+        ("stonith-watchdog-timeout=80s", "stonith-watchdog-timeout=20s"),
+    ],
+    ..QUORUM_DEVICE
+};
 const WITH_WITNESS: Recipe = Recipe {
     name: "witness",
     parts: &[TWO_SERVERS, WITNESS],
     members: 2,
     has_arbiter: true,
-    without_witness: Some(&QUORUM_DEVICE),
+    without_witness: Some(&TUNED_QUORUM_DEVICE),
     ..FIRST
 };
 
@@ -217,7 +231,7 @@ pub static ALL: [Recipe; 14] = [
             service: &POSTGRESQL_PAIR,
             // Gives Pacemaker's image Systole's agents.
             under_patroni: Some(&PATRONI),
-            ..QUORUM_DEVICE
+            ..TUNED_QUORUM_DEVICE
         }),
         ..WITH_WITNESS
     },

@@ -260,7 +260,8 @@ impl Cluster {
 
     fn edits(&self) -> impl Iterator<Item = (&'static str, String)> {
         let own: &[_] = if self.manager == Manager::Pacemaker { &PACEMAKER_EDITS } else { &[] };
-        let fixed = EDITS.iter().chain(own).map(|(from, to)| (*from, (*to).to_owned()));
+        let fixed =
+            EDITS.iter().chain(own).chain(self.recipe.edits).map(|(from, to)| (*from, (*to).to_owned()));
         further_members(self.recipe).into_iter().chain(fixed)
     }
 

@@ -35,9 +35,13 @@ pub fn grow(site: &mut Site) -> Result<()> {
 pub fn rewire(site: &mut Site) -> Result<()> {
     site.server()?;
     let (before, ring) = (site.tally()?, site.run("node1", RING)?);
-    site.run("node3", "ip address add 10.99.0.33/24 dev host0")?;
+    // `systole tune`, pcs and crmsh write such a section, which Corosync counts as a link.
+    let section = r"sed -i 's/^totem {/&\ninterface {\nlinknumber: 0\nknet_link_priority: 5\n}/' /etc/corosync/corosync.conf";
+    site.testbed.run_all(&[1, 2, 3], |_| section.to_owned())?;
+    site.run("node3", "corosync-cfgtool -R; ip address add 10.99.0.33/24 dev host0")?;
     enter(site, ADDRESS)?;
     site.run("node2", "corosync-cmapctl nodelist | grep -q 'ring0_addr.* 10.99.0.33$'; ! grep ring7 /etc/corosync/corosync.conf")?;
+    site.run("node2", "grep -qx 'knet_link_priority: 5' /etc/corosync/corosync.conf")?;
     site.testbed.run_all(&[1, 2, 3], |number| format!("ip address add 10.99.1.{number}/24 dev host0"))?;
     enter(site, ADD_LINK)?;
     site.run("node2", "[ $(corosync-cmapctl -m stats | grep -c 'node[13].link[01].connected.* 1$') = 4 ]")?;
@@ -61,6 +65,9 @@ pub fn rewire(site: &mut Site) -> Result<()> {
 pub fn shrink(site: &mut Site) -> Result<()> {
     site.serve_on("node3")?;
     let before = site.tally()?;
+    site.run("node1", "crm_attribute --name maintenance-mode --update true")?;
+    expect(site, "node1", "remove node3 --yes", 113, "would go on running on node3")?;
+    site.run("node1", "crm_attribute --name maintenance-mode --delete; crm_resource --wait")?;
     enter(site, REMOVE)?;
     expect_pair(site)?;
     site.expect_since(&before, &[], 1)

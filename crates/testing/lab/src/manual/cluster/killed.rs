@@ -3,6 +3,8 @@
 
 use super::{CREATE, NODES, REPLACE, TWO_SERVERS, configure, enter, expect, pull_cord, renew};
 use crate::manual::site::Site;
+use crate::manual::until_online;
+use crate::request::Request;
 use anyhow::{Context, Result, ensure};
 use rng::Rng;
 use std::time::Instant;
@@ -34,6 +36,31 @@ pub fn add(site: &mut Site) -> Result<String> {
         expect(site, "node1", "remove node3 --yes", 0, "")?;
         renew(site, "node3")
     })
+}
+
+/// The serving node runs `add`, and loses its power while the new one has only Corosync. No connection is closed.
+pub fn orphaned_add(site: &mut Site) -> Result<String> {
+    enter(site, TWO_SERVERS)?;
+    configure(site, &["watchdog"])?;
+    site.serve_on("node2")?;
+    site.run(
+        "node2",
+        "systole cluster add node3 --yes > /tmp/said 2>&1 < /dev/null &
+         until grep -q '^Step.*start node3' /tmp/said; do kill -0 $!; sleep 0.02; done; sleep 0.1; kill -STOP $!",
+    )?;
+    site.run("node3", "! systemctl is-active pacemaker").context("the command was stopped too late")?;
+    let began = Instant::now();
+    site.testbed.ask(&Request::Cut("node2".to_owned()))?;
+    site.testbed.ask(&Request::Crash("node2".to_owned()))?;
+    site.until_shown("node1", "node3: standby")?;
+    site.expect_server("node1")?;
+    let outage_s = began.elapsed().as_secs();
+    site.testbed.ask(&Request::Heal)?;
+    site.plug_in("node2")?;
+    site.until_shown("node1", "Online: [ node1 node2 ]")?;
+    expect(site, "node1", "add node3 --yes", 0, "fence node3 by")?;
+    until_online(&site.testbed)?;
+    Ok(format!("served again within {outage_s} s; the command goes on from another node"))
 }
 
 pub fn replace(site: &mut Site) -> Result<String> {
