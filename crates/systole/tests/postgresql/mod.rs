@@ -35,6 +35,11 @@ fn a_primary_with_unsent_records_is_rewound_and_an_emptied_standby_is_copied() {
         database.sql(old, "SET synchronous_commit = local; INSERT INTO t VALUES (2)")?;
         let note = database.pgdata(old).join("note");
         std::os::unix::fs::symlink("only here", &note)?;
+        // It has this link if it has ever been a standby.
+        let link = |node| database.pgdata(node).join("pgsql_tmp.password");
+        if !link(old).is_symlink() {
+            std::os::unix::fs::symlink(link(standbys(old)[0]).read_link()?, link(old))?;
+        }
         // With this ban, the old primary cannot win although it has the most.
         database.tool("crm_resource", &["--resource", "db-clone", "--ban", "--promoted", "--node", old])?;
         kill_server(database, old)?;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Rewinds, copies and recoveries, which run beside the worker's loop (rules D9 and D16).
 
-use super::remote::{Remote, program, shell};
+use super::remote::{PASSWORD_LINK, Remote, program, shell};
 use super::{kept, launch, own_files, tablespaces, unlogged};
 use crate::account::Account;
 use crate::journal::log;
@@ -176,6 +176,10 @@ impl<'r> Jobs<'r> {
         };
         save().map_err(Error::during("save the diverged WAL"))?;
         own_files::take_out(self.resource).map_err(Error::during("move this node's own files aside"))?;
+        // `pg_rewind` gets the primary's link as a regular file, and refuses a target that has another type (`decide_file_action`
+        // in its `filemap.c`).
+        kept::remove(&self.resource.pgdata.join(PASSWORD_LINK))
+            .map_err(Error::during("remove the link to the password"))?;
         log(format_args!("Rewinding from {to} to {from}, for {node}"));
         let mut command = program(self.resource, self.account, "pg_rewind")?;
         command

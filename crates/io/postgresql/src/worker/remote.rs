@@ -23,7 +23,7 @@ const QUESTION_BYTES: usize = 10_000;
 
 /// Leads from the data folder to the password. A backup of a standby has its name and its slot, and could confirm commits in its
 /// place. It lacks this link, since backups leave out what begins with `pgsql_tmp` ("Making a Base Backup" in PostgreSQL's manual).
-const PASSWORD_LINK: &str = "pgsql_tmp.password";
+pub const PASSWORD_LINK: &str = "pgsql_tmp.password";
 
 pub struct Remote<'a> {
     pub resource: &'a Resource,
