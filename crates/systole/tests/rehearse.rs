@@ -3,6 +3,7 @@
 
 use crate::common::Town;
 use demo::cluster::wait_for;
+use std::os::unix::fs::PermissionsExt;
 use std::time::Duration;
 
 #[test]
@@ -49,7 +50,6 @@ fn fencing_is_rehearsed() {
 
 #[test]
 fn a_device_that_is_slower_than_the_cluster_layer_passes() {
-    use std::os::unix::fs::PermissionsExt;
     let town = Town::new("").expect("a whole cluster");
     let cluster = &town.cluster;
     // It confirms `off` only when the DC has requested a reboot, after which the power is on.
@@ -61,12 +61,40 @@ case $options in *action=off*)
     until "$bin/stonith_admin" --history n3 --verbose | grep -q reboot; do sleep 1; done; sleep 2;;
 esac
 "#;
+    prepare_n3(&town, script);
+    let report = cluster.tool_stdout("n1", "systole", &["rehearse", "--for-real", "n3"]).unwrap();
+    assert!(report.starts_with("n3 was off after "), "{report}");
+}
+
+#[test]
+fn a_device_that_switches_another_machine_fails_and_switches_it_on_again() {
+    let town = Town::new("").expect("a whole cluster");
+    let cluster = &town.cluster;
+    let script = r#"#!/bin/sh
+options=$(cat) bin=${0%/*}
+case $options in
+*action=off*) touch "$0.off";;
+*action=on*) rm -f "$0.off";;
+*action=status*) [ ! -e "$0.off" ] || exit 2;;
+*) echo "$options" | "$bin/systole" fence_lab "$@";;
+esac
+"#;
+    prepare_n3(&town, script);
+    let output = cluster.tool("n1", "systole", &["rehearse", "--for-real", "n3"]).unwrap();
+    let error = String::from_utf8_lossy(&output.stderr);
+    assert!(error.contains("it is still in the cluster"), "{error}\n{}", town.logs());
+    assert!(!cluster.layout().bin().join("fence_lab.off").exists());
+    assert!(cluster.tool_stdout("n3", "crm_attribute", &["-N", "n3", "-n", "standby", "-G"]).is_ok());
+    assert!(cluster.tool_stdout("n1", "crm_attribute", &["-N", "n3", "-n", "fencing-proof", "-G"]).is_err());
+}
+
+/// Replaces the fence agent, and puts n3 in standby.
+fn prepare_n3(town: &Town, script: &str) {
+    let cluster = &town.cluster;
     let (agent, new) = (cluster.layout().bin().join("fence_lab"), town.root().join("agent"));
     std::fs::write(&new, script).unwrap();
     std::fs::set_permissions(&new, std::fs::Permissions::from_mode(0o755)).unwrap();
     std::fs::rename(new, agent).unwrap();
     cluster.tool_stdout("n1", "crm_standby", &["--node", "n3", "--update", "on"]).unwrap();
     cluster.settle(Duration::from_secs(60)).unwrap();
-    let report = cluster.tool_stdout("n1", "systole", &["rehearse", "--for-real", "n3"]).unwrap();
-    assert!(report.starts_with("n3 was off after "), "{report}");
 }

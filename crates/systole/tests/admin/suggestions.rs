@@ -27,6 +27,7 @@ const COMPLETIONS: [(&str, &str); 14] = [
     ("crm_mon --include=attributes", "-1"),
     ("crm_node --remove", "ghost --force"),
     ("crm_resource --move", "--resource db"),
+    ("systole cluster add-link", "--help"),
     ("systole config restore", "saved.xml"),
     ("systole drill", "|| [ $? -eq 2 ]"),
     // An ordinary user's cluster cannot isolate agents, so the result is "unknown".

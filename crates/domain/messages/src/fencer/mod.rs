@@ -25,6 +25,9 @@ pub use watchdog::{Announcement, Bulletin, RemoteReport, SbdState};
 /// The element that wraps the payload of a request or reply.
 pub(crate) const CALLDATA: &str = "st_calldata";
 
+/// The name of a client that switches a node off as a test, and then watches whether it is lost (rule L3).
+pub const POWER_TEST_CLIENT: &str = "systole-power-test";
+
 /// Call option bits (`st_callopt`).
 pub mod options {
     /// The target may fence itself.

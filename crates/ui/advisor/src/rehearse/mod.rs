@@ -29,7 +29,7 @@ const WARNINGS: ExitCode = ExitCode::new(1);
 const DANGERS: ExitCode = ExitCode::new(2);
 
 /// Cluster-wide fencing lint rules. The device tests cover the other fencing rules.
-const RULES: [&str; 6] = ["SL001", "SL002", "SL005", "SL007", "SL008", "SL009"];
+const RULES: [&str; 7] = ["SL001", "SL002", "SL005", "SL007", "SL008", "SL009", "SL019"];
 
 /// Test whether nodes can be fenced
 ///
@@ -94,7 +94,6 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     if let (Some(node), true) = (&options.node, parts.is_empty()) {
         return Err(Failure::new(ExitCode::NOSUCH, format_args!("unknown node {node}")));
     }
-    let mut stage = Stage::open(options.timeout)?;
     if options.for_real {
         let node = options.node.as_ref();
         let node = node.ok_or_else(|| Failure::usage("--for-real requires NODE"))?;
@@ -103,9 +102,9 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
         if options.watchdog || has_only_watchdog && watchdog::is_default(&cib, now, &parts) {
             return watchdog::test(&cib, now, node, out);
         }
-        return real::fence(&mut stage, &cib, now, node, &parts, out);
+        return real::fence(options.timeout, &cib, now, node, &parts, out);
     }
-    let trials = try_all(&mut stage, &parts, &rehearse::hosts(&cib, now))?;
+    let trials = try_all(&mut Stage::open(options.timeout)?, &parts, &rehearse::hosts(&cib, now))?;
     let report = judged(&cib, now, parts, trials, style(out, options.common.is_to_file()));
     let code = match report.worst() {
         Some(Severity::Danger) => DANGERS,

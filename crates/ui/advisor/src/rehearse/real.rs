@@ -3,19 +3,20 @@
 //! or, if none can, the cluster layer must lose the node. Neither may contradict the other.
 
 use super::report::count;
-use super::stage::Stage;
+use super::stage::{Stage, is_fabric};
 use ::advice::rehearse::{self, LAST_TEST_ATTRIBUTE, TargetPlan, seconds};
 use cib_client::CibSession;
 use cib_client::live;
 use diagnostics::Failure;
+use messages::fencer::POWER_TEST_CLIENT;
 use model::{ExitCode, NodeName, WallTime};
 use output::{Entry, Message, Output};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 use xml::Element;
 
-/// Timeout for the cluster layer to detect the loss of a fenced node.
-pub(super) const NOTICED: Duration = Duration::from_secs(30);
+/// Timeout for the cluster layer to detect the loss of a fenced node. With a cloud's `token` of 30 s, that takes 66 s.
+pub(super) const NOTICED: Duration = Duration::from_secs(75);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The result of a real fencing test.
@@ -44,13 +45,18 @@ pub(super) fn check_target(cib: &Element, now: WallTime, node: &NodeName) -> Res
 }
 
 pub(super) fn fence(
-    stage: &mut Stage,
+    timeout_s: u32,
     cib: &Element,
     now: WallTime,
     node: &NodeName,
     parts: &[TargetPlan],
     out: &mut Output<'_>,
 ) -> Result<ExitCode, Failure> {
+    // A node that hears of its own fencing leaves the cluster, which would look like a loss of power. For this client, it stays.
+    let stage = &mut match cuts_power(cib, now, parts) {
+        true => Stage::open_as(POWER_TEST_CLIENT, timeout_s)?,
+        false => Stage::open(timeout_s)?,
+    };
     let (reboots, begin) = (stage.reboots(node)?, Instant::now());
     let (result, was_lost) = watch_for_loss(node, || stage.fence(node, "off"));
     let result = result?;
@@ -61,14 +67,26 @@ pub(super) fn fence(
     }
     let witness = match witness(stage, cib, now, node, parts) {
         // The device was slower than the cluster layer, so the DC has fenced the node too, which turns it on.
-        Err(_) if was_lost && stage.reboots(node)? > reboots => "the cluster layer".to_owned(),
-        witness => witness?,
+        Err(_) if was_lost && stage.reboots(node)? > reboots => Ok("the cluster layer".to_owned()),
+        witness => witness,
     };
-    let on = stage.fence(node, "on")?;
+    // After a failure too, since the device may have switched another machine off.
+    let on = stage.fence(node, "on");
+    let (witness, on) = (witness?, on?);
     let stays_off = (!on.is_ok()).then(|| on.reason.unwrap_or_else(|| on.status.as_str().to_owned()));
     keep(cib, node, &[(LAST_TEST_ATTRIBUTE, now.secs)])?;
     out.emit(&Proof { node: node.clone(), took_ms, witness, stays_off })?;
     Ok(ExitCode::OK)
+}
+
+/// Whether all of the node's devices do, as opposed to cutting it off.
+fn cuts_power(cib: &Element, now: WallTime, parts: &[TargetPlan]) -> bool {
+    let (cluster, _) = scheduler::unpack(cib, now);
+    let unfences = |id: &str| {
+        cluster.resource_named(id).is_some_and(|it| cluster.resource(it).meta.contains_key("provides"))
+    };
+    let mut devices = parts.iter().flat_map(|part| &part.steps).flat_map(|step| &step.devices);
+    !devices.any(|device| unfences(&device.id) || is_fabric(&device.agent))
 }
 
 /// Runs an action. Also returns whether the cluster layer has lost the node meanwhile.
@@ -123,7 +141,7 @@ fn witness(
     let end = Instant::now() + NOTICED;
     while is_member(node)? {
         if Instant::now() > end {
-            return lied("it is still in the cluster");
+            return lied("it is still in the cluster, so another machine may have been switched");
         }
         std::thread::sleep(POLL_INTERVAL);
     }

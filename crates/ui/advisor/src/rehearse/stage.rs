@@ -29,10 +29,14 @@ pub(super) struct Stage {
 
 impl Stage {
     pub fn open(timeout_s: u32) -> Result<Stage, Failure> {
+        Stage::open_as("systole-rehearse", timeout_s)
+    }
+
+    pub fn open_as(client_name: &str, timeout_s: u32) -> Result<Stage, Failure> {
         let client = Client::connect("stonith-ng", &ClientOptions::from_environment())
             .map_err(|error| Failure::connection_failed("the fencer", &error))?;
         let mut stage = Stage { client, timeout_s, last_call: 0, has_status: BTreeMap::new() };
-        let hello = Command::new(Request::Register { client_name: "systole-rehearse".into() }, 0, 0, 0);
+        let hello = Command::new(Request::Register { client_name: client_name.into() }, 0, 0, 0);
         stage.client.request(&hello.to_xml(), None).map_err(lost)?;
         Ok(stage)
     }
@@ -96,12 +100,7 @@ impl Stage {
         if let Some(known) = self.has_status.get(agent) {
             return *known;
         }
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-        let catalogue = Catalogue::new(Finder::from_environment());
-        let described = runtime
-            .ok()
-            .and_then(|runtime| runtime.block_on(catalogue.agent(Standard::Stonith, "", agent)).ok());
-        let has_status = described.is_none_or(|agent| agent.action("status").is_some());
+        let has_status = action_of(agent, "status", |_| true).unwrap_or(true);
         self.has_status.insert(agent.to_owned(), has_status);
         has_status
     }
@@ -144,6 +143,19 @@ impl Stage {
             }
         }
     }
+}
+
+/// Whether an agent cuts a node off from its storage or network, and so leaves it running. Such agents unfence by themselves.
+pub(super) fn is_fabric(agent: &str) -> bool {
+    action_of(agent, "on", |is_automatic| is_automatic).unwrap_or(false)
+}
+
+/// Whether an agent has an action whose `automatic` passes a test; `None` if it is not installed locally.
+fn action_of(agent: &str, name: &str, test: fn(bool) -> bool) -> Option<bool> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
+    let catalogue = Catalogue::new(Finder::from_environment());
+    let described = runtime.block_on(catalogue.agent(Standard::Stonith, "", agent)).ok()?;
+    Some(described.action(name).is_some_and(|action| test(action.automatic)))
 }
 
 fn says_off(result: &ActionResult) -> bool {

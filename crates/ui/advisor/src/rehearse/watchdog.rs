@@ -75,7 +75,7 @@ fn follow(node: &NodeName, earlier: Option<WatchdogTest>) -> Result<Outcome, Fai
             Some(test) if silence > SILENCE && !is_member(node)? => return Ok(Outcome::Fired(test)),
             // A machine can be back before Corosync has missed it. Its attributes are erased then, and its reports do not resume.
             Some(test) if current.is_none() && silence > RESPAWN_TIME => return Ok(Outcome::Fired(test)),
-            Some(_) if silence > 2 * NOTICED => return Ok(Outcome::Interrupted),
+            Some(_) if silence > NOTICED => return Ok(Outcome::Interrupted),
             _ => {}
         }
     }

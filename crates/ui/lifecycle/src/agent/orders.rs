@@ -96,6 +96,8 @@ pub fn test_watchdog(node: &NodeName) -> Result<String, Fault> {
 }
 
 pub fn test_device(node: &NodeName) -> Result<String, Fault> {
+    // An earlier success must not outlast a failure.
+    attribute(node, LAST_TEST_ATTRIBUTE, None)?;
     let text = run(&["systole", "rehearse", "--for-real", node])?;
     let history = xml::parse(&run(&["stonith_admin", "--history", node, "--verbose", "--output-as=xml"])?);
     if history.is_ok_and(|history| was_self_fenced(&history, node)) {

@@ -11,7 +11,7 @@ use crate::core::dc::{Dc, Unplanned};
 use crate::core::liveness::{Entry, Event, Expected, Fields, Join, JoinPhase, Peer, Since};
 use crate::core::signal::Signal;
 use messages::core::Level;
-use messages::fencer::{ActionResult, FenceNotice};
+use messages::fencer::{ActionResult, FenceNotice, POWER_TEST_CLIENT};
 use model::{ExitCode, Instant};
 use std::time::Duration;
 
@@ -184,9 +184,16 @@ impl Context {
             return self.io.log(Level::Notice, text);
         }
         self.io.log(Level::Critical, format!("We were allegedly just fenced by {by} for {origin}!"));
+        let may_have_resources = view.config.respawned || self.executor.active_resources() > 0;
+        // The tester would take this node's departure for proof that the device has cut its power.
+        let is_test = notice.client_name.as_deref().is_some_and(|name| name.starts_with(POWER_TEST_CLIENT));
+        if is_test && !may_have_resources {
+            return self
+                .io
+                .log(Level::Error, "This node still has power, so its fence device has failed the test");
+        }
         self.io.inhibit_respawn();
         // A node that has lost its SBD disk misses the message there, and a clean exit would disarm its watchdog (rule F5).
-        let may_have_resources = view.config.respawned || self.executor.active_resources() > 0;
         let owes_reset = view.config.have_watchdog && may_have_resources;
         let code =
             if view.options.panic_when_fenced || owes_reset { ExitCode::PANIC } else { ExitCode::FATAL };
