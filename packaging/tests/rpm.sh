@@ -26,7 +26,7 @@ ln -s usr/bin usr/sbin usr/lib usr/lib64 "$root"
 echo 'root:x:0:0::/:/bin/sh' >"$root/etc/passwd"
 echo 'root:x:0:' >"$root/etc/group"
 touch "$root/dev/null"
-mapfile -t tools < <(type -P sh getent groupadd useradd chmod find install mkdir mv rm sed sort tail touch systemctl)
+mapfile -t tools < <(type -P sh getent groupadd useradd chmod find install ln mkdir mv rm sed sort tail touch systemctl)
 cp "${tools[@]}" "$root/usr/bin"
 ldd "${tools[@]}" | grep -o '/[^ ]*\.so[^ ]*' | sort -u | xargs cp --parents --target-directory "$root"
 
