@@ -18,6 +18,10 @@ use std::process::{Command, Stdio};
 const TIMEOUTS: &str =
     "connect_timeout=5 keepalives_idle=4 keepalives_interval=2 keepalives_count=3 tcp_user_timeout=10000";
 
+/// The same for the server's end. A question that the network has cut short would keep one of its `max_wal_senders` for two hours.
+const SERVER_TIMEOUTS: &str =
+    "options='-ctcp_keepalives_idle=4 -ctcp_keepalives_interval=2 -ctcp_keepalives_count=3'";
+
 /// Longer than a jumbo frame, so that a link which drops large packets fails the question too.
 const QUESTION_BYTES: usize = 10_000;
 
@@ -143,7 +147,13 @@ impl Remote<'_> {
     pub fn question(&self, conninfo: &str) -> Result<Command> {
         let mut psql = program(self.resource, self.account, "psql")?;
         let question = format!("{:QUESTION_BYTES$}", "IDENTIFY_SYSTEM");
-        psql.args(["-XAtw", "-c", &question, "-d", &format!("{conninfo} replication=true")]);
+        psql.args([
+            "-XAtw",
+            "-c",
+            &question,
+            "-d",
+            &format!("{conninfo} replication=true {SERVER_TIMEOUTS}"),
+        ]);
         Ok(psql)
     }
 
