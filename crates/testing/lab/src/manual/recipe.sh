@@ -4,3 +4,5 @@
 
 trace_agents heartbeat/pgsqlms heartbeat/galera heartbeat/nfsserver heartbeat/exportfs linbit/drbd pacemaker/controld \
     systole/address systole/postgresql
+# DRBD's agent reads this file from its own folder.
+[ ! -d /usr/lib/ocf/told/linbit ] || ln -s /usr/lib/ocf/resource.d/linbit/drbd.shellfuncs.sh /usr/lib/ocf/told/linbit
