@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A node's part of `systole cluster`: it answers each line of JSON on its standard input with one on its standard output.
 //!
-//! It finishes the request that it has begun even if the command is killed, and holds the node's lock until then. A command that
+//! The agent finishes the request that it has begun even if the command is killed, and holds the node's lock until then. A command that
 //! has lost its machine closes no connection, so the agent also ends when the command's heartbeats do.
 
 mod facts;

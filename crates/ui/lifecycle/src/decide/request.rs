@@ -92,7 +92,7 @@ pub enum Request {
 pub struct Join {
     pub has_quorum_device: bool,
     pub at_boot: bool,
-    /// Its name, if it has to wait in standby for its tests.
+    /// The machine's node name, if it has to wait in standby for its tests.
     pub held: Option<NodeName>,
 }
 
