@@ -21,7 +21,7 @@ const VALUES: [(&[&str], &str); 6] = [
 ];
 
 /// The rest of each command that a message only names, or that would ask a question.
-const COMPLETIONS: [(&str, &str); 14] = [
+const COMPLETIONS: [(&str, &str); 15] = [
     ("cibadmin --modify", "--xml-text '<cib admin_epoch=\"0\"/>'"),
     ("cibadmin --upgrade", "--force"),
     ("crm_mon --include=attributes", "-1"),
