@@ -4,5 +4,7 @@
 
 trace_agents heartbeat/pgsqlms heartbeat/galera heartbeat/nfsserver heartbeat/exportfs linbit/drbd pacemaker/controld \
     systole/address systole/postgresql
-# DRBD's agent reads this file from its own folder.
-[ ! -d /usr/lib/ocf/told/linbit ] || ln -s /usr/lib/ocf/resource.d/linbit/drbd.shellfuncs.sh /usr/lib/ocf/told/linbit
+# These agents read a file from their own folder.
+for helper in linbit/drbd.shellfuncs.sh pacemaker/.common.sh; do
+    [ ! -d "/usr/lib/ocf/told/${helper%/*}" ] || ln -s "/usr/lib/ocf/resource.d/$helper" "/usr/lib/ocf/told/$helper"
+done
