@@ -21,8 +21,8 @@ use std::path::PathBuf;
 /// On a node, as root: 'add URL' tests the witness, and makes both nodes use it. The URL is that of an invitation, or
 /// https://HOST/BUCKET. The key is read from standard input by default; that of a bucket has the form
 /// ACCESS_KEY_ID:SECRET_ACCESS_KEY. 'replace URL' changes to another witness or key, and 'remove' does without one.
-/// No service is stopped. 'test [URL]' only tests a witness from this machine. 'override' lets a lone node go on
-/// although the witness does not; use it only if the other node is switched off.
+/// No service is stopped. 'test' only tests the cluster's witness, and 'test URL' another one. 'override' lets a lone
+/// node go on although the witness does not; use it only if the other node is switched off.
 ///
 /// On the witness's machine: 'serve' is what systole-witness.service runs. 'invite NAME' makes a key for one cluster,
 /// and prints the line to run on one of its nodes. 'list' shows the invited clusters, and 'revoke NAME' deletes one's
