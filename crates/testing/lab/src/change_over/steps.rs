@@ -83,10 +83,11 @@ fn pass(cluster: &mut Cluster, order: Order, stack: Stack, cuts_after: Option<us
 }
 
 fn raise_and_go_back(cluster: &mut Cluster) -> Result<()> {
+    // Debian 12's crmsh is too old for that level.
     cluster.step("raise", Allowed::Nothing, |cluster| {
         cluster
             .testbed
-            .run("node1", "systole compat-level --raise 3.0.2; cibadmin --upgrade --force")
+            .run("node1", "systole compat-level --raise 3.0.2 --force; cibadmin --upgrade --force")
             .map(drop)
     })?;
     cluster.step("all to Pacemaker", Allowed::AnyStop, |cluster| {
