@@ -46,7 +46,7 @@ const UNTYPED: &[(&str, &[&str])] = &[
     (
         "needs a third machine or a bucket; tests/witness.rs does the same on loopback",
         &[
-            "cargo xtask bench witness",
+            "cargo xtask bench witness --seconds 30",
             "systemctl disable --now corosync pacemaker",
             "systemctl enable --now systole-witness",
             "systole witness",
