@@ -291,17 +291,27 @@ impl Arbiter {
         self.protocol.pact().is_some_and(|pact| peer.generation + 1 < pact.generation)
     }
 
+    /// Whether this node has yet to win, and Corosync has not seen the peer since its start. It then gives no quorum (`wait_for_all` in
+    /// votequorum(5)).
+    fn is_new(&self) -> bool {
+        matches!(self.company, Company::Alone { is_quorate: false, .. })
+            && self.protocol.verdict() != Some(Verdict::Won)
+    }
+
+    /// The lead that this node leaves to its peer. After a quick restart, that peer may still serve, and not yet have missed it.
     fn head_start(&self) -> Duration {
-        if self.serves {
-            Duration::ZERO
-        } else {
-            (self.settings.detection / 3).clamp(HEAD_START.0, HEAD_START.1)
+        let skew = (self.settings.detection / 3).clamp(HEAD_START.0, HEAD_START.1);
+        match (self.is_new(), self.serves) {
+            (true, _) => self.settings.detection + skew,
+            (false, true) => Duration::ZERO,
+            (false, false) => skew,
         }
     }
 
+    /// Only a node that has had quorum needs its verdict in a hurry.
     fn claim_timeout(&self) -> Duration {
-        (self.head_start() + CLAIM_PATIENCE.max(self.contact.latency() * CLAIM_ROUND_TRIPS))
-            .min(VERDICT_TIMEOUT)
+        let whole = self.head_start() + CLAIM_PATIENCE.max(self.contact.latency() * CLAIM_ROUND_TRIPS);
+        if self.is_new() { whole } else { whole.min(VERDICT_TIMEOUT) }
     }
 
     /// Decides on the present ring, if that is possible.

@@ -28,6 +28,8 @@ struct Pair {
     inputs: Vec<(Instant, usize, Input)>,
     ring: u64,
     is_cut: bool,
+    /// Its Corosync has not seen the peer since its start, and so gives no quorum by `wait_for_all`.
+    is_new: [bool; 2],
     wanted: Option<Place>,
     serving: usize,
 }
@@ -48,6 +50,7 @@ impl Pair {
             inputs: Vec::new(),
             ring: 0,
             is_cut: false,
+            is_new: [true; 2],
             wanted: Some(place("a")),
             serving: 0,
         };
@@ -58,6 +61,7 @@ impl Pair {
     }
 
     fn boot(&mut self, node: usize) {
+        self.is_new[node] = true;
         self.nodes[node] =
             Some(Arbiter::new(node as u32 + 1, self.ring * 10, self.disks[node].clone(), self.now));
         self.tell(
@@ -97,6 +101,7 @@ impl Pair {
         self.ring += 4;
         self.inputs.retain(|(_, _, input)| !matches!(input, Input::Statement(..)));
         for node in 0..2 {
+            self.is_new[node] &= !self.are_together();
             let member = |other: usize| {
                 let is_there = other == node || self.are_together();
                 Member::new(ClusterNode { id: other as u32 + 1, name: "n".into() }, is_there, is_there)
@@ -107,7 +112,7 @@ impl Pair {
                 Input::Membership(Membership {
                     generation: 0,
                     ring: self.ring,
-                    quorate: true,
+                    quorate: !self.is_new[node],
                     basis: Basis::Votes,
                     nodes,
                 }),
@@ -226,6 +231,18 @@ fn a_serving_node_that_receives_nothing_leaves_the_record_to_its_peer() {
 }
 
 #[test]
+fn a_node_that_has_just_started_leaves_the_record_until_its_peer_can_have_missed_it() {
+    let mut pair = Pair::ready();
+    // Node 1 still has the old ring, and node 2's links are not up yet.
+    let unaware = pair.nodes[0].take();
+    pair.boot(1);
+    assert_eq!(pair.after(2)[1], Some(Condition::Pairing));
+    pair.nodes[0] = unaware;
+    pair.cut(true);
+    assert_eq!(pair.verdicts_after(5), [Some(Verdict::Won), Some(Verdict::Lost)]);
+}
+
+#[test]
 fn a_survivor_needs_the_witness_only_once() {
     let mut pair = Pair::ready();
     pair.crash(0);
@@ -244,7 +261,7 @@ fn after_a_blackout_only_a_node_that_has_missed_nothing_starts() {
     pair.crash(0);
     pair.crash(1);
     pair.boot(1);
-    assert_eq!(pair.after(2), [None, Some(Condition::Holding)]);
+    assert_eq!(pair.after(4), [None, Some(Condition::Holding)]);
     pair.crash(1);
     pair.boot(0);
     assert_eq!(pair.after(2), [Some(Condition::Outrun), None]);
