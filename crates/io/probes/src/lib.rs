@@ -5,7 +5,7 @@ use advice::drill::{Ring, Votes};
 use advice::failure::one_line;
 use advice::replicated::{Outside, Question};
 use advice::verdict::{DeadLink, Links, Probes, QuorumRule};
-use cluster::corosync::{Map, Tally, configured_links, tally};
+use cluster::corosync::{Map, Tally, await_delivery, configured_links, tally};
 use ipc::ClientOptions;
 use ipc::blocking::block_on;
 use model::NodeName;
@@ -48,7 +48,8 @@ pub async fn probe(ipc: &ClientOptions, questions: Vec<Question>) -> Probes {
         ),
         Err(why) => (Links::Unknown(why), None),
     };
-    Probes { links, quorum, answers: asked.join_all().await.into_iter().collect() }
+    let is_undelivered = quorum.is_some() && timeout(TIMEOUT, await_delivery()).await.is_err();
+    Probes { links, quorum, is_undelivered, answers: asked.join_all().await.into_iter().collect() }
 }
 
 async fn quorum_rule() -> Result<QuorumRule, cluster::JoinError> {

@@ -173,6 +173,8 @@ catalogue! {
     NoArbiter { status: Some(Kind::Witness), drill: Defeats(Fencing), migration: Note, proof: Presence, lint: [] }
     SplitQuorum { status: Some(Kind::SplitQuorum), drill: Unrelated, migration: Note, proof: Presence, lint: [] }
     DeadLink { status: Some(Kind::Link), drill: Simulated, migration: Note, proof: Presence, lint: [] }
+    /// A drill's own requests to the other nodes then time out.
+    Undelivered { status: Some(Kind::Link), drill: Simulated, migration: Warning, proof: Presence, lint: [] }
 
     // Machines
     SickDisk { status: Some(Kind::NodeHealth), drill: Noted(Start), migration: Note, proof: Presence, lint: [] }

@@ -74,7 +74,7 @@ fn explain(standing: Standing) -> Option<(Risk, &'static str, String)> {
         ),
         Standing::TooFewPeers => (
             "too few other nodes take part or answer",
-            "start the other nodes, with Systole's SBD of release 0.4.0 or later; they need half of all votes",
+            "start the other nodes, with the same release of Systole's SBD; they need half of all votes",
         ),
     };
     Some((Risk::NoLease, reason, remedy.to_owned()))

@@ -14,6 +14,8 @@ pub struct Probes {
     pub links: Links,
     /// `None` if Corosync was not asked or has not answered, which `links` then shows.
     pub quorum: Option<QuorumRule>,
+    /// Corosync answers, but has not delivered a message in time.
+    pub is_undelivered: bool,
     pub answers: BTreeMap<Question, Answer>,
 }
 
@@ -79,6 +81,12 @@ impl DeadLink {
     }
 }
 
+fn undelivered() -> Hazard {
+    Risk::Undelivered.about(Subject::Cluster, "Corosync delivers no messages").with_detail(
+        "this status may be out of date, and nothing can be recovered; if it lasts, check that the links pass large packets",
+    )
+}
+
 /// Returns the concerns that last until these questions are answered.
 pub(super) fn unchecked(questions: impl Iterator<Item = Question>) -> impl Iterator<Item = Concern> {
     questions
@@ -111,6 +119,7 @@ impl Verdict {
         let mut found = Vec::from_iter(
             probes.quorum.iter().flat_map(|rule| rule.hazards(shows_names)).filter_map(Concern::of),
         );
+        found.extend(probes.is_undelivered.then(undelivered).and_then(Concern::of));
         match &probes.links {
             Links::NotAsked => {}
             Links::Unknown(why) => found.push(

@@ -241,6 +241,12 @@ fn nothing_is_concluded_from_what_acls_hide() {
 }
 
 #[test]
+fn a_ring_that_delivers_nothing_is_no_sound_cluster() {
+    let verdict = Verdict::default().with_probes(&Probes { is_undelivered: true, ..Probes::default() });
+    assert_eq!((kinds(&verdict), verdict.level()), (vec![Kind::Link], Level::Warning));
+}
+
+#[test]
 fn a_quorum_of_half_the_votes_needs_wait_for_all() {
     for (total, needed, waits_for_all, is_reported) in [
         (2, 1, true, false),

@@ -8,6 +8,7 @@
 //! Corosync would queue the events of a busy daemon (`msg_send_or_queue` in `exec/ipc_glue.c`), and sharing the daemon's thread
 //! would save a wake-up for each message. But a large transition then costs Corosync a third more CPU time.
 
+mod delivery;
 mod engine;
 mod envelope;
 mod link;
@@ -22,6 +23,7 @@ mod tracker;
 mod view;
 mod votes;
 
+pub use delivery::await_delivery;
 pub use link::Group;
 pub use map::Map;
 pub use names::{DuplicateName, Listed};

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The engine against a real Corosync.
 
-use crate::corosync::{Group, Map, Shutdown};
+use crate::corosync::{Group, Map, Shutdown, await_delivery};
 use crate::{Cluster, ClusterEvent};
 use std::time::Duration;
 use xml::Element;
@@ -59,6 +59,10 @@ async fn converse() {
     group.release();
     for sent in batch {
         assert!(matches!(group.next().await, ClusterEvent::Message { message, .. } if message == sent));
+    }
+
+    for _ in 0..3 {
+        await_delivery().await.unwrap();
     }
 
     Shutdown::force().await.unwrap();
