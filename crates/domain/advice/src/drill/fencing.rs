@@ -115,16 +115,10 @@ pub(super) fn proofs(drill: &Drill<'_>, target: &str) -> Vec<Finding> {
         steps.flat_map(|step| &step.devices).filter(|it| it.id != WATCHDOG && it.agent != "fence_watchdog");
     let booted_s =
         drill.evidence.inspections.iter().find_map(|all| all.0.get(target)?.as_ref().ok()?.booted_s);
-    let cuts_power = |id: &str| {
-        drill
-            .cluster
-            .resource_named(id)
-            .is_some_and(|id| !drill.cluster.resource(id).meta.contains_key("provides"))
-    };
-    let note = |Device { id, .. }: &Device| {
+    let note = |Device { id, unfences, .. }: &Device| {
         if let Some(&(at_s, false)) = past.fenced.get(&(id.clone(), target.to_owned()))
             && booted_s.is_some_and(|booted_s| booted_s + REPORT_DELAY_MAX_S < at_s)
-            && cuts_power(id)
+            && !unfences
         {
             let text = format!("did not restart when {id} reported that it had fenced it, on {}", day(at_s));
             let remedy = Some("see which machine that device switches".to_owned());

@@ -41,7 +41,7 @@ impl Votes {
     }
 
     /// `None` if quorum is kept without these nodes.
-    pub(super) fn without_nodes(&self, cluster: &Cluster, lost: &[NodeId]) -> Option<Finding> {
+    pub(crate) fn without_nodes(&self, cluster: &Cluster, lost: &[NodeId]) -> Option<Finding> {
         let voters = lost.iter().map(|&id| cluster.node(id)).filter(|node| node.kind == NodeKind::Cluster);
         let is_aided = |(id, node): (NodeId, &Node)| {
             node.kind == NodeKind::Cluster

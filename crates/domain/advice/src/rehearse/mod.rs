@@ -4,6 +4,7 @@
 
 mod evaluate;
 
+use crate::drill::Votes;
 use crate::lint;
 pub(crate) use evaluate::STATUS_PER_ACTION;
 pub use evaluate::{Problem, evaluate, seconds};
@@ -59,6 +60,8 @@ pub struct Device {
     pub id: String,
     pub agent: String,
     pub targeting: Targeting,
+    /// It is configured to cut a node off from its storage or network, which leaves the node running.
+    pub unfences: bool,
 }
 
 /// What a device's parameters say of one node.
@@ -122,6 +125,9 @@ pub fn target_plans(cib: &Element, now: WallTime, only: Option<&str>) -> Vec<Tar
                 id: id.to_owned(),
                 agent: known.map(|it| it.agent.clone()).unwrap_or_default(),
                 targeting,
+                unfences: cluster
+                    .resource_named(id)
+                    .is_some_and(|it| cluster.resource(it).meta.contains_key("provides")),
             }
         };
         let levels = topology.levels_for(&node.name);
@@ -161,8 +167,7 @@ pub(crate) fn topology(cib: &Element, now: WallTime) -> Topology {
 }
 
 /// Returns the reason why a real fencing test of `node` is unsafe or impossible; `None` if it may proceed.
-pub fn real_test_blocker(cib: &Element, now: WallTime, node: &str) -> Option<String> {
-    let (cluster, _) = scheduler::unpack(cib, now);
+pub fn real_test_blocker(cluster: &scheduler::Cluster, votes: &Votes, node: &str) -> Option<String> {
     let Some(id) = cluster.node_named(node) else { return Some(format!("there is no node {node}")) };
     let state = &cluster.node(id).state;
     if !state.online {
@@ -175,16 +180,12 @@ pub fn real_test_blocker(cib: &Element, now: WallTime, node: &str) -> Option<Str
     if !runs.is_empty() {
         return Some(format!("{node} still runs {}", runs.join(", ")));
     }
-    let voters = cluster.nodes.iter().filter(|other| other.kind == NodeKind::Cluster);
-    let (online, absent): (Vec<_>, Vec<_>) = voters.partition(|other| other.state.online);
-    if online.len() < 2 || !cluster.quorate {
+    let online = cluster.nodes.iter().filter(|other| other.kind == NodeKind::Cluster && other.state.online);
+    if online.count() < 2 || !cluster.quorate {
         return Some(
             "another online node with quorum is required to fence it and confirm the result".to_owned(),
         );
     }
-    // A complete pair keeps quorum by `two_node` or by its quorum device.
-    let is_needed = cluster.node(id).kind == NodeKind::Cluster && online.len() - 1 <= absent.len() + 1;
-    absent.first().filter(|_| is_needed).map(|other| {
-        format!("the others would have no majority while {} is offline: start that first", other.name)
-    })
+    let loss = votes.without_nodes(cluster, &[id])?;
+    Some(format!("without it, {}{}", loss.text, loss.remedy.map(|it| format!(": {it}")).unwrap_or_default()))
 }

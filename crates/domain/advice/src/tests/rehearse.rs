@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Tests the planning and evaluation of fencing rehearsals.
 
+use crate::drill::Votes;
 use crate::lint::Severity;
 use crate::rehearse::{Outcome, Problem, TargetPlan, Targeting, Trial, real_test_blocker, target_plans};
 use model::WallTime;
@@ -121,16 +122,21 @@ fn fencing_problems_are_reported() {
 
 #[test]
 fn only_a_node_that_runs_nothing_is_fenced_for_real() {
-    let cib = cib("", "");
-    assert_eq!(real_test_blocker(&cib, NOW, "n2"), None);
-    assert!(real_test_blocker(&cib, NOW, "n1").unwrap().contains("is not in standby"));
-    assert_eq!(real_test_blocker(&cib, NOW, "n9").unwrap(), "there is no node n9");
+    let cluster = scheduler::unpack(&cib("", ""), NOW).0;
+    let blocker =
+        |node| real_test_blocker(&cluster, &Votes { present: 2, needed: 1, ..Votes::default() }, node);
+    assert_eq!(blocker("n2"), None);
+    assert!(blocker("n1").unwrap().contains("is not in standby"));
+    assert_eq!(blocker("n9").unwrap(), "there is no node n9");
 }
 
 #[test]
-fn a_node_whose_vote_is_needed_is_not_fenced_for_real() {
-    let mut cib = cib("", "");
-    let absent = Element::new("node").with_attr("id", "3").with_attr("uname", "n3");
-    cib.child_or_insert("configuration").child_or_insert("nodes").push(absent);
-    assert!(real_test_blocker(&cib, NOW, "n2").unwrap().contains("no majority while n3 is offline"));
+fn a_node_whose_votes_are_needed_is_not_fenced_for_real() {
+    let cluster = scheduler::unpack(&cib("", ""), NOW).0;
+    let third_is_absent = Votes { present: 2, needed: 2, ..Votes::default() };
+    let has_two = Votes { of_nodes: [("2".into(), 2)].into(), present: 4, needed: 3, ..Votes::default() };
+    let device_is_dead = Votes { device: Some(0), ..third_is_absent.clone() };
+    for votes in [third_is_absent, has_two, device_is_dead] {
+        assert!(real_test_blocker(&cluster, &votes, "n2").unwrap().starts_with("without it, quorum is lost"));
+    }
 }

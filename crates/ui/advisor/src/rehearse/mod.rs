@@ -97,12 +97,12 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     if options.for_real {
         let node = options.node.as_ref();
         let node = node.ok_or_else(|| Failure::usage("--for-real requires NODE"))?;
-        real::check_target(&cib, now, node)?;
+        let target = real::check_target(&cib, now, node)?;
         let has_only_watchdog = parts.iter().flat_map(|part| &part.steps).all(rehearse::Step::is_watchdog);
         if options.watchdog || has_only_watchdog && watchdog::is_default(&cib, now, &parts) {
-            return watchdog::test(&cib, now, node, out);
+            return watchdog::test(&cib, now, &target, out);
         }
-        return real::fence(options.timeout, &cib, now, node, &parts, out);
+        return real::fence(options.timeout, &cib, now, &target, &parts, out);
     }
     let trials = try_all(&mut Stage::open(options.timeout)?, &parts, &rehearse::hosts(&cib, now))?;
     let report = judged(&cib, now, parts, trials, style(out, options.common.is_to_file()));

@@ -15,8 +15,8 @@ use std::sync::mpsc;
 use std::time::{Duration, Instant};
 use xml::Element;
 
-/// Timeout for the cluster layer to detect the loss of a fenced node. With a cloud's `token` of 30 s, that takes 66 s.
-pub(super) const NOTICED: Duration = Duration::from_secs(75);
+/// Added to Corosync's detection time. It covers a quorum device's default `sync_timeout` of 30 s, and an election.
+const NOTICE_MARGIN: Duration = Duration::from_secs(45);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The result of a real fencing test.
@@ -29,10 +29,24 @@ struct Proof {
     stays_off: Option<String>,
 }
 
-/// Fails unless the node may be taken down.
-pub(super) fn check_target(cib: &Element, now: WallTime, node: &NodeName) -> Result<(), Failure> {
-    if let Some(why) = rehearse::real_test_blocker(cib, now, node) {
-        return Err(Failure::new(ExitCode::UNSAFE, format_args!("not fencing {node}: {why}")));
+/// A node that may be taken down.
+pub(super) struct Target<'n> {
+    pub node: &'n NodeName,
+    /// The time within which the CIB shows its loss.
+    pub noticed: Duration,
+}
+
+pub(super) fn check_target<'n>(
+    cib: &Element,
+    now: WallTime,
+    node: &'n NodeName,
+) -> Result<Target<'n>, Failure> {
+    let refusal = |why: String| Failure::new(ExitCode::UNSAFE, format_args!("not fencing {node}: {why}"));
+    let (cluster, _) = scheduler::unpack(cib, now);
+    let ring = reports::probe::local_ring(&cluster)
+        .map_err(|why| refusal(format!("cannot read Corosync's votes: {why}")))?;
+    if let Some(why) = rehearse::real_test_blocker(&cluster, &ring.votes, node) {
+        return Err(refusal(why));
     }
     let local = live::query_daemons(now).node_name;
     if local.is_some_and(|local| *node == local) {
@@ -41,19 +55,20 @@ pub(super) fn check_target(cib: &Element, now: WallTime, node: &NodeName) -> Res
             format_args!("{node} is the local node; run this command on another node"),
         ));
     }
-    Ok(())
+    Ok(Target { node, noticed: Duration::from_millis(ring.detection_ms) + NOTICE_MARGIN })
 }
 
 pub(super) fn fence(
     timeout_s: u32,
     cib: &Element,
     now: WallTime,
-    node: &NodeName,
+    target: &Target<'_>,
     parts: &[TargetPlan],
     out: &mut Output<'_>,
 ) -> Result<ExitCode, Failure> {
+    let node = target.node;
     // A node that hears of its own fencing leaves the cluster, which would look like a loss of power. For this client, it stays.
-    let stage = &mut match cuts_power(cib, now, parts) {
+    let stage = &mut match cuts_power(parts) {
         true => Stage::open_as(POWER_TEST_CLIENT, timeout_s)?,
         false => Stage::open(timeout_s)?,
     };
@@ -65,7 +80,7 @@ pub(super) fn fence(
         let why = result.reason.unwrap_or_else(|| result.status.as_str().to_owned());
         return Err(Failure::new(ExitCode::ERROR, format_args!("{node} could not be fenced: {why}")));
     }
-    let witness = match witness(stage, cib, now, node, parts) {
+    let witness = match witness(stage, cib, now, target, parts) {
         // The device was slower than the cluster layer, so the DC has fenced the node too, which turns it on.
         Err(_) if was_lost && stage.reboots(node)? > reboots => Ok("the cluster layer".to_owned()),
         witness => witness,
@@ -80,13 +95,9 @@ pub(super) fn fence(
 }
 
 /// Whether all of the node's devices do, as opposed to cutting it off.
-fn cuts_power(cib: &Element, now: WallTime, parts: &[TargetPlan]) -> bool {
-    let (cluster, _) = scheduler::unpack(cib, now);
-    let unfences = |id: &str| {
-        cluster.resource_named(id).is_some_and(|it| cluster.resource(it).meta.contains_key("provides"))
-    };
+fn cuts_power(parts: &[TargetPlan]) -> bool {
     let mut devices = parts.iter().flat_map(|part| &part.steps).flat_map(|step| &step.devices);
-    !devices.any(|device| unfences(&device.id) || is_fabric(&device.agent))
+    !devices.any(|device| device.unfences || is_fabric(&device.agent))
 }
 
 /// Runs an action. Also returns whether the cluster layer has lost the node meanwhile.
@@ -115,7 +126,7 @@ fn witness(
     stage: &mut Stage,
     cib: &Element,
     now: WallTime,
-    node: &NodeName,
+    &Target { node, noticed }: &Target<'_>,
     parts: &[TargetPlan],
 ) -> Result<String, Failure> {
     let lied = |who: &str| {
@@ -138,7 +149,7 @@ fn witness(
             None => {}
         }
     }
-    let end = Instant::now() + NOTICED;
+    let end = Instant::now() + noticed;
     while is_member(node)? {
         if Instant::now() > end {
             return lied("it is still in the cluster, so another machine may have been switched");

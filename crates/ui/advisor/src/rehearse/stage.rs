@@ -2,7 +2,7 @@
 //! Queries fence devices on any node through the local fencer.
 
 use ::advice::rehearse::{Device, Outcome, Targeting, WATCHDOG};
-use agents::{Catalogue, Finder, Standard, fence};
+use agents::{Catalogue, Description, Finder, Standard, fence};
 use diagnostics::Failure;
 use ipc::ClientOptions;
 use ipc::blocking::Client;
@@ -11,6 +11,7 @@ use messages::fencer::{
 };
 use model::{ExecStatus, ExitCode, NodeName};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// A fence agent's `status` exit code for a plug that is off.
@@ -100,7 +101,7 @@ impl Stage {
         if let Some(known) = self.has_status.get(agent) {
             return *known;
         }
-        let has_status = action_of(agent, "status", |_| true).unwrap_or(true);
+        let has_status = describe(agent).is_none_or(|it| it.action("status").is_some());
         self.has_status.insert(agent.to_owned(), has_status);
         has_status
     }
@@ -147,15 +148,14 @@ impl Stage {
 
 /// Whether an agent cuts a node off from its storage or network, and so leaves it running. Such agents unfence by themselves.
 pub(super) fn is_fabric(agent: &str) -> bool {
-    action_of(agent, "on", |is_automatic| is_automatic).unwrap_or(false)
+    describe(agent).is_some_and(|it| it.action("on").is_some_and(|action| action.automatic))
 }
 
-/// Whether an agent has an action whose `automatic` passes a test; `None` if it is not installed locally.
-fn action_of(agent: &str, name: &str, test: fn(bool) -> bool) -> Option<bool> {
+/// `None` if the agent is not installed locally.
+fn describe(agent: &str) -> Option<Arc<Description>> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
     let catalogue = Catalogue::new(Finder::from_environment());
-    let described = runtime.block_on(catalogue.agent(Standard::Stonith, "", agent)).ok()?;
-    Some(described.action(name).is_some_and(|action| test(action.automatic)))
+    runtime.block_on(catalogue.agent(Standard::Stonith, "", agent)).ok()
 }
 
 fn says_off(result: &ActionResult) -> bool {

@@ -2,7 +2,7 @@
 //! `--for-real --watchdog`: has an idle node's SBD stop feeding its watchdog. That SBD reports for how long the node has lived on,
 //! and the last report before the node's loss is the result.
 
-use super::real::{NOTICED, is_member, keep};
+use super::real::{Target, is_member, keep};
 use super::report::count;
 use ::advice::rehearse::{TargetPlan, seconds};
 use cib_client::attributes;
@@ -59,7 +59,7 @@ fn progress(node: &NodeName) -> Result<Option<WatchdogTest>, Failure> {
 }
 
 /// Follows the node's reports. `earlier` is the last one of a former test.
-fn follow(node: &NodeName, earlier: Option<WatchdogTest>) -> Result<Outcome, Failure> {
+fn follow(&Target { node, noticed }: &Target<'_>, earlier: Option<WatchdogTest>) -> Result<Outcome, Failure> {
     let (mut last, mut heard_at) = (None, Instant::now());
     loop {
         std::thread::sleep(POLL_INTERVAL);
@@ -75,7 +75,7 @@ fn follow(node: &NodeName, earlier: Option<WatchdogTest>) -> Result<Outcome, Fai
             Some(test) if silence > SILENCE && !is_member(node)? => return Ok(Outcome::Fired(test)),
             // A machine can be back before Corosync has missed it. Its attributes are erased then, and its reports do not resume.
             Some(test) if current.is_none() && silence > RESPAWN_TIME => return Ok(Outcome::Fired(test)),
-            Some(_) if silence > NOTICED => return Ok(Outcome::Interrupted),
+            Some(_) if silence > noticed => return Ok(Outcome::Interrupted),
             _ => {}
         }
     }
@@ -84,12 +84,13 @@ fn follow(node: &NodeName, earlier: Option<WatchdogTest>) -> Result<Outcome, Fai
 pub(super) fn test(
     cib: &Element,
     now: WallTime,
-    node: &NodeName,
+    target: &Target<'_>,
     out: &mut Output<'_>,
 ) -> Result<ExitCode, Failure> {
+    let node = target.node;
     let earlier = progress(node)?;
     update(node, Update::set(TEST_ATTRIBUTE, &now.secs.to_string()))?;
-    let outcome = follow(node, earlier);
+    let outcome = follow(target, earlier);
     update(node, Update::unset(TEST_ATTRIBUTE))?;
     let untimed =
         |why: &str| Failure::new(ExitCode::UNAVAILABLE, format!("cannot time the watchdog of {node}: {why}"));
