@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The course of every subcommand: findings, plan, question, progress and result.
 
-use crate::decide::plan::{Action, Plan, Step};
+use crate::decide::plan::{Plan, Step};
 use crate::decide::request::Request;
 use crate::fleet::Fleet;
 use diagnostics::Failure;
@@ -61,18 +61,17 @@ fn carry_out(
         out.info(format_args!("Step {number} of {}: {}", plan.steps.len(), step.title))?;
         out.flush()?;
         let remarks = fleet.execute(step).map_err(|failure| {
-            let text = format!("stopped in step {number}; correct that, and run the same command again");
+            let text = match step.has(|it| matches!(it, Request::Drill { .. })) {
+                true => "the fencing tests have passed, but the drill has not".to_owned(),
+                false => format!("stopped in step {number}; correct that, and run the same command again"),
+            };
             Failure::new(failure.code, text).with_detail(failure.text.unwrap_or_default())
         })?;
         remarks.iter().try_for_each(|line| out.info(format_args!("{}", format!("  {line}").trim_end())))?;
         out.add(remarks.iter().map(|line| Entry::new("remark").attr("step", number).text(line)));
         *done += 1;
     }
-    let is_detached = plan
-        .steps
-        .iter()
-        .flat_map(|step| &step.parts)
-        .any(|(_, it)| matches!(it, Action::Ask(Request::Detach(_))));
+    let is_detached = plan.steps.iter().any(|step| step.has(|it| matches!(it, Request::Detach(_))));
     if !is_detached {
         out.info("Done")?;
     }

@@ -10,6 +10,7 @@ use super::page::{Block, Page};
 use super::site::Site;
 use super::{STEP_TIMEOUT, install};
 use crate::paths::LabPaths;
+use crate::request::Request;
 use crate::runner::{Cell, Slot};
 use crate::stack::Stack;
 use crate::{image, power, recipes};
@@ -37,17 +38,18 @@ const PROOF_TIMEOUT: Duration = Duration::from_secs(1200);
 
 type Test = fn(&mut Site) -> Result<String>;
 
-const CELLS: [(&str, Test); 7] = [
+const CELLS: [(&str, Test); 8] = [
     ("cluster-three", proved::three),
     ("cluster-two", proved::two),
     ("cluster-pcs", proved::by_pcs),
     ("killed-create", killed::create),
     ("killed-add", killed::add),
     ("orphaned-add", killed::orphaned_add),
+    ("listed-add", killed::listed_add),
     ("killed-replace", killed::replace),
 ];
 
-pub(super) fn cells(stack: &Stack) -> [Cell<'_>; 7] {
+pub(super) fn cells(stack: &Stack) -> [Cell<'_>; 8] {
     let set_up = |site: &mut Site| NODES.iter().try_for_each(|node| renew(site, node));
     CELLS.map(|(name, test)| {
         Cell::new(name, move |slot: &mut Slot| test(slot.cluster(|paths| boot(paths, stack), set_up)?))
@@ -134,8 +136,10 @@ fn pull_cord(site: &mut Site, victim: &str) -> Result<()> {
     // The checker cannot know of a lease, which ends after the watchdog's timeout at the earliest.
     site.note_off("watchdog", victim);
     site.server()?;
-    site.plug_in(victim)?;
+    // The fence agent goes on until the node has returned, and would reset it during its boot.
+    site.testbed.ask(&Request::Boot(victim.to_owned()))?;
     super::until_online(&site.testbed)?;
+    site.switch_bmc(victim, "start")?;
     site.testbed.run_within(STEP_TIMEOUT, CLIENT, "curl -sSf -m 5 10.99.0.10")?;
     site.expect_since(&before, &[victim], 1)
 }

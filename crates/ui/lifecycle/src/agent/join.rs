@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Ends a join whose command has died. While a new member runs only Corosync, the cluster starts no resource anywhere (rule L9).
+//! Ends a join whose command has died. Quorum counts the vote of a node that is listed, so two others would not survive a loss without
+//! it. And while it runs only Corosync, the cluster starts no resource anywhere (rule L9).
 
 use super::{Fault, facts, orders, ring, units};
 use crate::decide::request::Join;
@@ -13,16 +14,17 @@ const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
 /// Goes forward if it can, since the others may need this node's vote by now.
 pub fn finish_alone(join: &Join) -> Result<(), Fault> {
+    units::start_corosync(join.has_quorum_device)?;
     if !is_met_within(RING_PATIENCE, || ring::read().is_some_and(|ring| ring.members.len() > 1)) {
         return units::stop_corosync();
     }
-    units::start_pacemaker(join.at_boot)?;
-    let Some(node) = &join.held else { return Ok(()) };
+    let Some(node) = &join.held else { return units::start_pacemaker(join.at_boot) };
+    units::start_pacemaker_in_standby(join.at_boot)?;
     if !is_met_within(JOIN_PATIENCE, || facts::view(&[]).is_ok_and(|it| it.is_quorate && it.is_online(node)))
     {
-        return Err(format!("{node} has not joined, and so is not in standby").into());
+        return Err(format!("{node} has not joined").into());
     }
-    orders::hold(node, Purpose::Proof)
+    orders::mark_standby(node, Purpose::Proof)
 }
 
 fn is_met_within(patience: Duration, condition: impl Fn() -> bool) -> bool {

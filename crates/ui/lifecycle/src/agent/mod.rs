@@ -49,7 +49,7 @@ impl From<String> for Fault {
 struct Agent {
     lock: Option<std::fs::File>,
     ports: udp::Ports,
-    /// Set while this node runs Corosync for it, and not yet Pacemaker.
+    /// Set from the time when the others may count its vote until this node runs Pacemaker.
     joining: Option<Join>,
 }
 
@@ -128,8 +128,9 @@ impl Agent {
             Request::Configure(conf) => reply(files::write_conf(&conf)),
             Request::Reload => reply(units::reload()),
             Request::StartCorosync { has_quorum_device } => reply(units::start_corosync(has_quorum_device)),
-            Request::BeginJoin(join) => {
-                reply(units::start_corosync(self.joining.insert(join).has_quorum_device))
+            Request::ExpectJoin(join) => {
+                self.joining = Some(join);
+                Ok(Value::Null)
             }
             Request::StartPacemaker { at_boot } => {
                 self.joining = None;

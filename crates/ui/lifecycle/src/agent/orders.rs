@@ -42,10 +42,14 @@ pub fn use_witness(subcommand: &str, invitation: &Invitation) -> Result<String, 
     feed(&words, &format!("{}\n", invitation.key))
 }
 
+pub fn mark_standby(node: &NodeName, purpose: Purpose) -> Result<(), Fault> {
+    attribute(node, STANDBY_MARK, Some(purpose.word()))
+}
+
 pub fn hold(node: &NodeName, purpose: Purpose) -> Result<(), Fault> {
     let before = state(node)?;
     if !before.is_standby || before.held_for.is_some() {
-        attribute(node, STANDBY_MARK, Some(purpose.word()))?;
+        mark_standby(node, purpose)?;
     }
     if before.presence != Presence::Online {
         return attribute(node, "standby", Some("on"));

@@ -92,10 +92,7 @@ pub fn plan(wish: &Wish, survey: &Survey) -> Result<Plan, Obstacles> {
         ));
     }
     if let Some(invitation) = wish.witness.clone().filter(|_| !view.is_some_and(|it| it.has_witness)) {
-        plan.steps.insert(
-            0,
-            Step::new("test the witness").ask(&names, Request::TestWitness(Some(invitation.clone()))),
-        );
+        plan.steps.insert(0, test_witness(&names, Some(invitation.clone())));
         plan.add(add_witness(&names[0], invitation));
     }
     plan.afterwards.push(
@@ -142,6 +139,7 @@ fn established(wish: &Wish, first: &Machine, bare: &[&Machine]) -> Result<Plan, 
     match bare {
         [] => Ok(Plan {
             summary: vec![fact],
+            risk: format!("this gives the cluster '{}' a witness", wish.name),
             steps: Vec::from_iter(missing.map(|it| add_witness(&first.name, it))),
             ..Plan::default()
         }),
@@ -150,6 +148,11 @@ fn established(wish: &Wish, first: &Machine, bare: &[&Machine]) -> Result<Plan, 
             .map(|it| format!("{fact}: to bring {0} back into it, run: systole cluster replace {0}", it.name))
             .collect()),
     }
+}
+
+/// Without an invitation, it tests the cluster's own.
+pub fn test_witness(nodes: &[NodeName], invitation: Option<Invitation>) -> Step {
+    Step::new("test the witness").ask(nodes, Request::TestWitness(invitation))
 }
 
 pub fn add_witness(asked: &NodeName, invitation: Invitation) -> Step {

@@ -12,8 +12,9 @@ use super::prove::{self, Tests};
 use super::request::{Join, Request};
 use super::sbd;
 use super::spec::Spec;
-use super::view::{Presence, Purpose};
+use super::view::Purpose;
 use corosync_conf::{Conf, Entry};
+use model::NodeName;
 use std::slice;
 
 pub struct Wish {
@@ -51,13 +52,17 @@ pub fn add(wish: &Wish, survey: &Survey) -> Result<Plan, Obstacles> {
     if !is_installed {
         install(wish, machine, &conf, &members, &mut plan);
     }
-    plan.add(listing);
+    let tests = tests_of(wish, &members);
+    plan.add(match members.view.is_online(name) || listing.parts.is_empty() {
+        true => listing,
+        false => listing.after([name], expectation(name, tests.is_some(), &members)),
+    });
     if members.conf.has_quorum_flag("two_node") {
         plan.summary
             .push("three nodes decide by their majority: two_node ends, and a witness falls idle".to_owned());
     }
     plan.risk = format!("this makes {name} a node of the cluster '{}'", conf.cluster_name());
-    start(wish, machine, entry.id, &members, &mut plan);
+    start(name, entry.id, tests, &members, &mut plan);
     Ok(plan)
 }
 
@@ -88,7 +93,7 @@ pub fn replace(wish: &Wish, survey: &Survey) -> Result<Plan, Obstacles> {
         );
     }
     plan.risk = format!("the old {name} has the cluster's key, and must never start again");
-    start(wish, machine, entry.id, &members, &mut plan);
+    start(name, entry.id, tests_of(wish, &members), &members, &mut plan);
     Ok(plan)
 }
 
@@ -173,21 +178,30 @@ fn install(wish: &Wish, machine: &Machine, conf: &Conf, members: &Members<'_>, p
     plan.add(step.stop(slice::from_ref(name)).then([name], action));
 }
 
-/// Starts the machine, proves it, and ends its standby.
-fn start(wish: &Wish, machine: &Machine, id: u32, members: &Members<'_>, plan: &mut Plan) {
-    let (name, first, view) = (&machine.name, members.first(), members.view);
-    let has_joined = view.presence(name) == Some(Presence::Online);
+fn tests_of(wish: &Wish, members: &Members<'_>) -> Option<Tests> {
     // The machine gets Systole's SBD, with the settings of the others.
-    let has_watchdog = first.facts.sbd.as_deref().is_some_and(|settings| sbd::disks(settings).is_empty());
-    let tests = Tests::of(name, view, has_watchdog).filter(|_| wish.wants_proof);
+    let has_watchdog = members.first().facts.sbd.as_deref().is_some_and(|it| sbd::disks(it).is_empty());
+    Tests::of(&wish.node.name, members.view, has_watchdog).filter(|_| wish.wants_proof)
+}
+
+fn expectation(name: &NodeName, is_tested: bool, members: &Members<'_>) -> Request {
+    let is_users_standby =
+        members.view.nodes.get(name).is_some_and(|node| node.is_standby && node.held_for.is_none());
+    Request::ExpectJoin(Join {
+        has_quorum_device: members.conf.has_quorum_device(),
+        at_boot: members.first().facts.starts_at_boot,
+        held: (is_tested && !is_users_standby).then(|| name.clone()),
+    })
+}
+
+/// Starts the machine, proves it, and ends its standby.
+fn start(name: &NodeName, id: u32, tests: Option<Tests>, members: &Members<'_>, plan: &mut Plan) {
+    let (first, view) = (members.first(), members.view);
+    let has_joined = view.is_online(name);
     if !has_joined {
-        let join = Join {
-            has_quorum_device: members.conf.has_quorum_device(),
-            at_boot: first.facts.starts_at_boot,
-            held: tests.as_ref().map(|_| name.clone()),
-        };
         let step = Step::new(format!("start {name}{}", if tests.is_some() { ", in standby" } else { "" }))
-            .ask([name], Request::BeginJoin(join))
+            .ask([name], expectation(name, tests.is_some(), members))
+            .ask([name], Request::StartCorosync { has_quorum_device: members.conf.has_quorum_device() })
             .until([&first.name], Goal::InRing(vec![id]))
             .until([&first.name], Goal::Known(name.clone()))
             .ask(tests.as_ref().map(|_| &first.name), Request::Hold(name.clone(), Purpose::Proof))
@@ -203,7 +217,8 @@ fn start(wish: &Wish, machine: &Machine, id: u32, members: &Members<'_>, plan: &
             plan.risk += &format!(", and {name} is reset as a test");
             prove::add_tests(name, &first.name, &tests, members.survey, None, plan);
         }
-        None if is_held => plan.add(prove::release(name, &first.name)),
+        // An interrupted `remove` leaves its standby too.
+        _ if is_held || view.is_held(name, Purpose::Restart) => plan.add(prove::release(name, &first.name)),
         _ => {}
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The plan of `remove`. The node stops before it leaves the list: one that still runs would count as lost, and be fenced.
 
+use super::create::{add_witness, test_witness};
 use super::facts::Survey;
 use super::invitation::Invitation;
 use super::members::Members;
@@ -57,9 +58,7 @@ pub fn plan(wish: &Wish, survey: &Survey) -> Result<Plan, Obstacles> {
     let witness = witness_step(wish, &members).filter(|_| target.has_quorum_flag("two_node") && id.is_some());
     if witness.is_some() {
         // Once the pair exists, its SBD depends on the witness.
-        plan.add(
-            Step::new("test the witness").ask(&members.names(), Request::TestWitness(wish.witness.clone())),
-        );
+        plan.add(test_witness(&members.names(), wish.witness.clone()));
     }
     keep_watchdogs_safe(wish, &target, &members, &mut plan);
     if view.is_online(name) {
@@ -99,9 +98,9 @@ fn witness_step(wish: &Wish, members: &Members<'_>) -> Option<Step> {
     let (first, view) = ([&members.first().name], members.view);
     Some(match (wish.witness.clone(), view.has_witness) {
         (None, false) => return None,
-        (Some(new), false) => super::create::add_witness(first[0], new),
-        _ if view.is_witness_ready(&members.names()) => return None,
+        (Some(new), false) => add_witness(first[0], new),
         (Some(new), true) => Step::new("replace the witness").ask(first, Request::ReplaceWitness(new)),
+        (None, true) if view.is_witness_ready(&members.names()) => return None,
         (None, true) => Step::new("wait for the witness").until(first, Goal::WitnessReady(members.names())),
     })
 }

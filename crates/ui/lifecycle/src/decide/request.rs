@@ -51,8 +51,8 @@ pub enum Request {
     StartCorosync {
         has_quorum_device: bool,
     },
-    /// Starts Corosync. If the session ends before `StartPacemaker`, the agent finishes the join by itself.
-    BeginJoin(Join),
+    /// If the session ends before `StartPacemaker`, the agent finishes this join by itself.
+    ExpectJoin(Join),
     StartPacemaker {
         at_boot: bool,
     },
@@ -92,7 +92,7 @@ pub enum Request {
 pub struct Join {
     pub has_quorum_device: bool,
     pub at_boot: bool,
-    /// The machine's node name, if it has to wait in standby for its tests.
+    /// The machine's node name, if it has to be put in standby for its tests.
     pub held: Option<NodeName>,
 }
 

@@ -63,6 +63,27 @@ pub fn orphaned_add(site: &mut Site) -> Result<String> {
     Ok(format!("served again within {outage_s} s; the command goes on from another node"))
 }
 
+/// `add` is killed as soon as the pair counts the vote of a third node, which does not run yet.
+pub fn listed_add(site: &mut Site) -> Result<String> {
+    enter(site, TWO_SERVERS)?;
+    configure(site, &["watchdog"])?;
+    site.serve_on("node2")?;
+    let said = site.run(
+        "node1",
+        "systole cluster add node3 --yes > /tmp/said 2>&1 < /dev/null &
+         until corosync-cmapctl -g nodelist.node.2.nodeid &> /dev/null; do kill -0 $!; done; kill -KILL $!; cat /tmp/said",
+    )?;
+    ensure!(!said.contains("Step 3"), "the command was killed too late:\n{said}");
+    site.until_shown("node1", "node3: standby")?;
+    site.run("node3", "! journalctl -u pacemaker | grep 'start operation'").context("node3 is not proved")?;
+    site.testbed.ask(&Request::Crash("node2".to_owned()))?;
+    site.expect_server("node1")?;
+    site.until_shown("node1", "Online: [ node1 node2 ]")?;
+    expect(site, "node1", "add node3 --yes", 0, "fence node3 by")?;
+    until_online(&site.testbed)?;
+    Ok("node3 has joined by itself, in standby; the others survive a loss".to_owned())
+}
+
 pub fn replace(site: &mut Site) -> Result<String> {
     enter(site, CREATE)?;
     configure(site, &[])?;

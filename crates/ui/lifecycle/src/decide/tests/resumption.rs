@@ -2,6 +2,8 @@
 //! Each command, interrupted after every action and run again, ends in the same cluster.
 
 use super::world::{Planner, World, creation, invitation, joining, new_host, specs};
+use crate::decide::plan::Action;
+use crate::decide::request::Request;
 use crate::decide::{create, join, links, prove, remove};
 use corosync_conf::Conf;
 
@@ -71,6 +73,22 @@ fn a_third_node_is_added_and_proved() {
         assert!(!world.conf("n1").has_quorum_flag("two_node"));
         assert!(world.host("n3").facts.sbd.as_ref().unwrap().contains("\"-n n3\""));
     }
+}
+
+#[test]
+fn a_new_machine_expects_its_join_before_any_node_lists_it() {
+    let plan = World::cluster(&creation("n1 n2")).plan(&|survey| join::add(&joining("n3"), survey));
+    let listing = plan.steps.iter().find(|step| step.has(|it| matches!(it, Request::Configure(_)))).unwrap();
+    assert!(matches!(&listing.parts[0], (nodes, Action::Ask(Request::ExpectJoin(_))) if nodes[0] == "n3"));
+}
+
+#[test]
+fn an_interrupted_removal_is_taken_back_by_add() {
+    let mut start = World::cluster(&creation("n1 n2 n3 n4"));
+    start.run(&|survey| remove::plan(&removal("n4"), survey), 1);
+    assert!(start.cib.nodes[&"n4".into()].is_standby);
+    start.complete(&|survey| join::add(&joining("n4"), survey));
+    assert!(!start.cib.nodes[&"n4".into()].is_standby);
 }
 
 #[test]

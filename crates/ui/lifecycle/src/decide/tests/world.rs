@@ -207,7 +207,8 @@ impl World {
     fn answer(&mut self, name: &NodeName, request: &Request) {
         match request {
             Request::Configure(text) => self.host(name).facts.conf = Some(text.clone()),
-            Request::StartCorosync { .. } | Request::BeginJoin(_) => self.start_corosync(name),
+            Request::StartCorosync { .. } => self.start_corosync(name),
+            Request::ExpectJoin(_) => assert!(self.hosts[name].facts.conf.is_some()),
             Request::StartPacemaker { at_boot } => {
                 (self.host(name).runs_pacemaker, self.host(name).facts.starts_at_boot) = (true, *at_boot)
             }
