@@ -5,7 +5,7 @@ use advice::drill::{Ring, Votes};
 use advice::failure::one_line;
 use advice::replicated::{Outside, Question};
 use advice::verdict::{DeadLink, Links, Probes, QuorumRule};
-use cluster::corosync::{Map, Tally, await_delivery, configured_links, tally};
+use cluster::corosync::{Map, Tally, await_delivery, configured_links, dead_links, tally};
 use ipc::ClientOptions;
 use ipc::blocking::block_on;
 use model::NodeName;
@@ -39,16 +39,18 @@ pub async fn probe(ipc: &ClientOptions, questions: Vec<Question>) -> Probes {
             (question, answer.flatten())
         });
     }
-    let answers =
-        async { Ok::<_, cluster::JoinError>((cluster::corosync::dead_links().await?, quorum_rule().await?)) };
-    let (links, quorum) = match limited(TIMEOUT, answers).await {
-        Ok((dead, quorum)) => (
+    // A stalled ring delivers for a moment when it breaks up, so the other questions come last.
+    let delivery = timeout(TIMEOUT, await_delivery()).await;
+    let answers = timeout(TIMEOUT, async { Ok((dead_links().await?, quorum_rule().await?)) }).await;
+    let is_undelivered = delivery.is_err() || answers.is_err();
+    let (links, quorum) = match answers.map(|answers| delivery.unwrap_or(Ok(())).and(answers)) {
+        Ok(Ok((dead, quorum))) => (
             Links::Known(dead.into_iter().map(|(number, peer)| DeadLink { number, peer }).collect()),
             Some(quorum),
         ),
-        Err(why) => (Links::Unknown(why), None),
+        Ok(Err(error)) => (Links::Unknown(one_line(&error.to_string())), None),
+        Err(_) => (Links::Unknown(NO_ANSWER.to_owned()), None),
     };
-    let is_undelivered = quorum.is_some() && timeout(TIMEOUT, await_delivery()).await.is_err();
     Probes { links, quorum, is_undelivered, answers: asked.join_all().await.into_iter().collect() }
 }
 

@@ -14,7 +14,7 @@ pub struct Probes {
     pub links: Links,
     /// `None` if Corosync was not asked or has not answered, which `links` then shows.
     pub quorum: Option<QuorumRule>,
-    /// Corosync answers, but has not delivered a message in time.
+    /// Corosync runs, but has not delivered a message to all members in time.
     pub is_undelivered: bool,
     pub answers: BTreeMap<Question, Answer>,
 }
