@@ -81,6 +81,8 @@ pub struct Arbiter {
     deserted_since: Option<Instant>,
     /// This node has had quorum in a cluster that was no pair, and has met no peer since.
     has_led_others: bool,
+    /// The peer has been in this node's ring since the arbiter started.
+    has_seen_peer: bool,
     unsaved_since: Option<Instant>,
     is_disk_failing: bool,
     written_at: Instant,
@@ -107,6 +109,7 @@ impl Arbiter {
             serves: false,
             deserted_since: None,
             has_led_others: false,
+            has_seen_peer: false,
             unsaved_since: None,
             is_disk_failing: false,
             written_at: now,
@@ -219,6 +222,7 @@ impl Arbiter {
             Company::Alone { .. } => self.has_led_others,
             Company::Together { .. } | Company::Unknown => false,
         };
+        self.has_seen_peer |= matches!(company, Company::Together { .. });
         (self.company, self.deserted_since) = (company, None);
     }
 
@@ -291,10 +295,11 @@ impl Arbiter {
         self.protocol.pact().is_some_and(|pact| peer.generation + 1 < pact.generation)
     }
 
-    /// Whether this node has yet to win, and Corosync has not seen the peer since its start. It then gives no quorum (`wait_for_all` in
-    /// votequorum(5)).
+    /// Whether this node has yet to win, and has not seen its peer since Corosync's start. An arbiter that has restarted by itself
+    /// learns that from Corosync's quorum, which `two_node` gives only after a meeting (`wait_for_all` in votequorum(5)).
     fn is_new(&self) -> bool {
-        matches!(self.company, Company::Alone { is_quorate: false, .. })
+        !self.has_seen_peer
+            && matches!(self.company, Company::Alone { is_quorate: false, .. })
             && self.protocol.verdict() != Some(Verdict::Won)
     }
 

@@ -28,8 +28,9 @@ struct Pair {
     inputs: Vec<(Instant, usize, Input)>,
     ring: u64,
     is_cut: bool,
-    /// Its Corosync has not seen the peer since its start, and so gives no quorum by `wait_for_all`.
+    /// By node: whether Corosync has had no membership with the peer since it started. `wait_for_all` then withholds quorum.
     is_new: [bool; 2],
+    has_two_node: bool,
     wanted: Option<Place>,
     serving: usize,
 }
@@ -51,6 +52,7 @@ impl Pair {
             ring: 0,
             is_cut: false,
             is_new: [true; 2],
+            has_two_node: true,
             wanted: Some(place("a")),
             serving: 0,
         };
@@ -112,7 +114,7 @@ impl Pair {
                 Input::Membership(Membership {
                     generation: 0,
                     ring: self.ring,
-                    quorate: !self.is_new[node],
+                    quorate: self.are_together() || self.has_two_node && !self.is_new[node],
                     basis: Basis::Votes,
                     nodes,
                 }),
@@ -240,6 +242,14 @@ fn a_node_that_has_just_started_leaves_the_record_until_its_peer_can_have_missed
     pair.nodes[0] = unaware;
     pair.cut(true);
     assert_eq!(pair.verdicts_after(5), [Some(Verdict::Won), Some(Verdict::Lost)]);
+}
+
+#[test]
+fn the_serving_node_wins_at_once_also_without_two_node() {
+    let mut pair = Pair::ready();
+    pair.has_two_node = false;
+    pair.cut(true);
+    assert_eq!(pair.verdicts_after(1)[0], Some(Verdict::Won));
 }
 
 #[test]

@@ -60,6 +60,11 @@ pub(crate) fn quorum_remedy(cluster: &Cluster, alone: &Node, peer: &NodeName) ->
         Some(Report { condition: Condition::Unreachable, error, .. }) => {
             format!("the witness cannot be used ({})", one_line(&error))
         }
+        Some(Report { condition: Condition::Pairing, .. }) => {
+            return Some(
+                "wait: this node claims the witness once Corosync's detection time has passed".to_owned(),
+            );
+        }
         Some(_) => "the witness has not decided yet".to_owned(),
         None => {
             return Some(
