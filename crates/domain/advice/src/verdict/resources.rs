@@ -67,6 +67,12 @@ impl Judged<'_> {
         let is_device = self.parts.iter().all(|&part| self.cluster.resource(part).state.fence_device);
         let concern = if is_device && detail.is_some() && kind != Kind::Incomplete {
             self.concern(Kind::FenceDevice, format!("{}, a fence device, has failed", self.name))
+        } else if kind == Kind::Stopped
+            && self.cluster.dc.is_none()
+            && self.cluster.nodes.iter().all(|node| node.state.unclean)
+        {
+            // The daemons have just started, perhaps beside services that still run.
+            self.concern(kind, format!("{} is not known to run", self.name))
         } else {
             self.concern(kind, problem.to_string())
         };
