@@ -80,12 +80,16 @@ case $options in
 esac
 "#;
     prepare_n3(&town, script);
+    cluster
+        .tool_stdout("n1", "crm_attribute", &["-N", "n3", "-n", "fencing-proof", "-v", "1700000000"])
+        .unwrap();
     let output = cluster.tool("n1", "systole", &["rehearse", "--for-real", "n3"]).unwrap();
     let error = String::from_utf8_lossy(&output.stderr);
     assert!(error.contains("it is still in the cluster"), "{error}\n{}", town.logs());
     assert!(!cluster.layout().bin().join("fence_lab.off").exists());
     assert!(cluster.tool_stdout("n3", "crm_attribute", &["-N", "n3", "-n", "standby", "-G"]).is_ok());
-    assert!(cluster.tool_stdout("n1", "crm_attribute", &["-N", "n3", "-n", "fencing-proof", "-G"]).is_err());
+    let proof = cluster.tool_stdout("n1", "crm_attribute", &["-N", "n3", "-n", "fencing-proof", "-Gq"]);
+    assert_eq!(proof.unwrap().trim(), "0");
 }
 
 /// Replaces the fence agent, and puts n3 in standby.

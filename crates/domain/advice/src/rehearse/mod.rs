@@ -16,7 +16,7 @@ use xml::Element;
 
 /// The device ID for watchdog self-fencing.
 pub const WATCHDOG: &str = "watchdog";
-/// The node attribute with the time of the last real fencing test, in seconds since the epoch.
+/// The node attribute with the time of the last real fencing test, in seconds since the epoch; 0 if that has not passed.
 pub const LAST_TEST_ATTRIBUTE: &str = "fencing-proof";
 
 /// All ways to fence one node.
@@ -60,7 +60,7 @@ pub struct Device {
     pub id: String,
     pub agent: String,
     pub targeting: Targeting,
-    /// It is configured to cut a node off from its storage or network, which leaves the node running.
+    /// Whether the device has `provides=unfencing`. That marks fabric fencing, which leaves the node running.
     pub unfences: bool,
 }
 

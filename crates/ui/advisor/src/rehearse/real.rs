@@ -72,6 +72,8 @@ pub(super) fn fence(
         true => Stage::open_as(POWER_TEST_CLIENT, timeout_s)?,
         false => Stage::open(timeout_s)?,
     };
+    // An earlier success must not outlast a failure.
+    keep(cib, node, &[(LAST_TEST_ATTRIBUTE, 0)])?;
     let (reboots, begin) = (stage.reboots(node)?, Instant::now());
     let (result, was_lost) = watch_for_loss(node, || stage.fence(node, "off"));
     let result = result?;
@@ -85,6 +87,12 @@ pub(super) fn fence(
         Err(_) if was_lost && stage.reboots(node)? > reboots => Ok("the cluster layer".to_owned()),
         witness => witness,
     };
+    let has_device = parts.iter().flat_map(|part| &part.steps).any(|step| !step.is_watchdog());
+    if has_device && stage.was_self_fenced(node)? {
+        let text =
+            format!("no device has fenced {node}, only its watchdog; see: stonith_admin --history {node}");
+        return Err(Failure::new(ExitCode::ERROR, text));
+    }
     // After a failure too, since the device may have switched another machine off.
     let on = stage.fence(node, "on");
     let (witness, on) = (witness?, on?);

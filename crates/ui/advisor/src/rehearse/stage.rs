@@ -7,7 +7,7 @@ use diagnostics::Failure;
 use ipc::ClientOptions;
 use ipc::blocking::Client;
 use messages::fencer::{
-    ActionResult, Command, Event, Fence, OpState, Reply, Request, history_from_xml, options,
+    ActionResult, Command, Event, Fence, HistoryEntry, OpState, Reply, Request, history_from_xml, options,
 };
 use model::{ExecStatus, ExitCode, NodeName};
 use std::collections::BTreeMap;
@@ -106,16 +106,27 @@ impl Stage {
         has_status
     }
 
-    /// Counts the reboots of the target that have succeeded or are pending.
-    pub fn reboots(&mut self, target: &str) -> Result<usize, Failure> {
+    fn history(&mut self, target: &str) -> Result<Vec<HistoryEntry>, Failure> {
         self.last_call += 1;
         let request = Request::History { target: Some(target.to_owned()), known: None };
         let command = Command::new(request, self.last_call, options::SYNC, self.timeout_s);
         let answer = self.client.request(&command.to_xml(), Some(GRACE)).map_err(lost)?;
         let list = Reply::from_xml(&answer).and_then(|reply| reply.data);
-        let (entries, _) = list.as_ref().map(history_from_xml).unwrap_or_default();
+        Ok(list.as_ref().map(history_from_xml).unwrap_or_default().0)
+    }
+
+    /// Whether the latest successful `off` names its target as the delegate, as fencing by watchdog does.
+    pub fn was_self_fenced(&mut self, target: &NodeName) -> Result<bool, Failure> {
+        let offs =
+            self.history(target)?.into_iter().filter(|it| it.state == OpState::Done && it.action == "off");
+        Ok(offs.max_by_key(|it| it.completed).and_then(|it| it.delegate).is_some_and(|name| *target == name))
+    }
+
+    /// Counts the reboots of the target that have succeeded or are pending.
+    pub fn reboots(&mut self, target: &str) -> Result<usize, Failure> {
         // A pending reboot with several devices shows its current half.
-        Ok(entries
+        Ok(self
+            .history(target)?
             .iter()
             .filter(|entry| {
                 entry.state.is_pending() || (entry.state == OpState::Done && entry.action == "reboot")

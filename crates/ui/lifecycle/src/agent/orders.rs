@@ -100,29 +100,9 @@ pub fn test_watchdog(node: &NodeName) -> Result<String, Fault> {
 }
 
 pub fn test_device(node: &NodeName) -> Result<String, Fault> {
-    // An earlier success must not outlast a failure.
-    attribute(node, LAST_TEST_ATTRIBUTE, None)?;
     let text = run(&["systole", "rehearse", "--for-real", node])?;
-    let history = xml::parse(&run(&["stonith_admin", "--history", node, "--verbose", "--output-as=xml"])?);
-    if history.is_ok_and(|history| was_self_fenced(&history, node)) {
-        attribute(node, LAST_TEST_ATTRIBUTE, None)?;
-        return Err(format!(
-            "no device has fenced {node}, only its watchdog; see: stonith_admin --history {node}"
-        )
-        .into());
-    }
     // The second line says how to end the standby, unless the power is still off.
     Ok(text.lines().filter(|line| !line.contains("crm_standby")).collect::<Vec<_>>().join("\n"))
-}
-
-/// Whether the latest successful `off` names its target as the delegate, as fencing by watchdog does.
-fn was_self_fenced(history: &xml::Element, node: &NodeName) -> bool {
-    let offs = history
-        .descendants()
-        .filter(|it| it.attr("action") == Some("off") && it.attr("status") == Some("success"));
-    offs.max_by_key(|it| it.attr("completed"))
-        .and_then(|it| it.attr("delegate"))
-        .is_some_and(|delegate| *node == delegate)
 }
 
 /// The rest says how to end the standby.
@@ -150,23 +130,4 @@ pub fn detach(steps: &[Step]) -> Result<(), Fault> {
         &steps,
     ])
     .map(drop)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_the_latest_power_off_tells_who_has_fenced() {
-        let verdict = |delegates: [&str; 2]| {
-            let event = |(time, delegate)| {
-                format!(
-                    "<fence_event action='off' status='success' completed='{time}' delegate='{delegate}'/>"
-                )
-            };
-            let events = String::from_iter([2, 1].into_iter().zip(delegates).map(event));
-            was_self_fenced(&xml::parse(&format!("<result>{events}</result>")).unwrap(), &"a".into())
-        };
-        assert_eq!([["a", "b"], ["b", "a"]].map(verdict), [true, false]);
-    }
 }

@@ -154,7 +154,11 @@ const DAYS_MAX: i64 = 182;
 
 fn old_proof(facts: &Facts<'_>, found: &mut Vec<Found>) {
     for node in &facts.cluster.nodes {
-        let proven = node.attributes.get(LAST_TEST_ATTRIBUTE).and_then(|when| when.parse::<i64>().ok());
+        let proven = node
+            .attributes
+            .get(LAST_TEST_ATTRIBUTE)
+            .and_then(|when| when.parse::<i64>().ok())
+            .filter(|when| *when > 0);
         let days = proven.map(|proven| facts.now.secs.saturating_sub(proven) / DAY_S);
         if let Some(days) = days.filter(|days| *days > DAYS_MAX) {
             found.push(Found::at_node(

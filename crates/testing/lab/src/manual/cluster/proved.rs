@@ -37,7 +37,22 @@ pub fn three(site: &mut Site) -> Result<String> {
         site.testbed.until_run(node, "cat /run/sbd.lease", |report| report.contains("wait="))?;
     }
     pull_cord(site, "node2")?;
+    broken_device(site).context("a broken device before a watchdog")?;
     Ok(format!("3 commands: created in {} s, proved after {} s", created.as_secs(), proved.as_secs()))
+}
+
+/// The watchdog's level then fences the node, which must not prove the device.
+fn broken_device(site: &Site) -> Result<()> {
+    site.run(
+        "node1",
+        "crm_resource -r power3 -p pcmk_off_timeout -v 8s; crm_resource -r power3 -p password -v wrong
+         crm_standby --node node3 --update on; crm_resource --wait",
+    )?;
+    let script =
+        "! systole rehearse --for-real node3 2>&1; [ $(crm_attribute -N node3 -n fencing-proof -Gq) = 0 ]";
+    let said = site.testbed.run_within(PROOF_TIMEOUT, "node1", script)?;
+    ensure!(said.contains("only its watchdog"), "the test has printed:\n{said}");
+    Ok(())
 }
 
 /// Each of these ends before any change.
