@@ -12,6 +12,7 @@ use model::options::Reader;
 use model::status::Incarnation;
 use runtime::{Daemon, Effects, Environment, Outcomes, command_line};
 use std::ffi::OsString;
+use std::path::Path;
 use std::sync::Arc;
 use tokio::sync::Mutex;
 
@@ -84,6 +85,9 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
         infrastructure: "corosync".to_owned(),
         have_watchdog: runtime::sbd::locate(&environment.paths).is_some(),
         start_in_standby: match start_state.as_deref() {
+            _ if Path::new("/").join(&environment.paths.root).join(model::JOIN_IN_STANDBY_FILE).exists() => {
+                Some(true)
+            }
             Some("standby") => Some(true),
             Some("online") => Some(false),
             _ => None,

@@ -99,3 +99,6 @@ pub fn parse_bool(text: &str) -> Option<bool> {
 pub fn is_privileged(user: &str) -> bool {
     matches!(user, "root" | "hacluster")
 }
+
+/// A controller that finds this file at its start joins in standby. Unlike `PCMK_node_start_state`, it can be taken back while the daemons run.
+pub const JOIN_IN_STANDBY_FILE: &str = "run/systole-join-in-standby";

@@ -5,6 +5,8 @@
 use super::{Fault, facts, orders, ring, units};
 use crate::decide::request::Join;
 use crate::decide::view::Purpose;
+use model::{JOIN_IN_STANDBY_FILE, NodeName};
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 /// Covers the time in which a ring forms, with the longest `token` that `create` writes.
@@ -19,7 +21,15 @@ pub fn finish_alone(join: &Join) -> Result<(), Fault> {
         return units::stop_corosync();
     }
     let Some(node) = &join.held else { return units::start_pacemaker(join.at_boot) };
-    units::start_pacemaker_in_standby(join.at_boot)?;
+    let request = Path::new("/").join(JOIN_IN_STANDBY_FILE);
+    let failed = |error| format!("cannot change {}: {error}", request.display());
+    std::fs::write(&request, "").map_err(failed)?;
+    let joined = start_held(node, join.at_boot);
+    joined.and(std::fs::remove_file(&request).map_err(|error| failed(error).into()))
+}
+
+fn start_held(node: &NodeName, at_boot: bool) -> Result<(), Fault> {
+    units::start_pacemaker(at_boot)?;
     if !is_met_within(JOIN_PATIENCE, || facts::view(&[]).is_ok_and(|it| it.is_quorate && it.is_online(node)))
     {
         return Err(format!("{node} has not joined").into());

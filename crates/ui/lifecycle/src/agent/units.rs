@@ -82,13 +82,6 @@ pub fn start_pacemaker(at_boot: bool) -> Result<(), Fault> {
     start("pacemaker")
 }
 
-/// A unit gets the manager's environment when it is spawned (systemd.exec(5)), so the setting lasts only for this start.
-pub fn start_pacemaker_in_standby(at_boot: bool) -> Result<(), Fault> {
-    systemctl(&["set-environment", "PCMK_node_start_state=standby"])?;
-    let started = start_pacemaker(at_boot);
-    started.and(systemctl(&["unset-environment", "PCMK_node_start_state"]))
-}
-
 pub fn stop_pacemaker() -> Result<(), Fault> {
     systemctl(&["stop", "pacemaker"])
 }

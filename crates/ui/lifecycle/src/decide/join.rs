@@ -48,15 +48,20 @@ pub fn add(wish: &Wish, survey: &Survey) -> Result<Plan, Obstacles> {
         }
     }
     let others = Vec::from_iter(is_installed.then_some(machine));
-    let (listing, conf) = members.configure(format!("add {name} to Corosync's node list"), &target, &others);
+    let (mut listing, conf) =
+        members.configure(format!("add {name} to Corosync's node list"), &target, &others);
     if !is_installed {
         install(wish, machine, &conf, &members, &mut plan);
     }
     let tests = tests_of(wish, &members);
-    plan.add(match members.view.is_online(name) || listing.parts.is_empty() {
-        true => listing,
-        false => listing.after([name], expectation(name, tests.is_some(), &members)),
-    });
+    // From the reload on, the others count the machine's vote.
+    let reload = listing.parts.iter().position(|(_, action)| *action == Action::Ask(Request::Reload));
+    if let Some(at) = reload.filter(|_| !members.view.is_online(name)) {
+        listing
+            .parts
+            .insert(at, (vec![name.clone()], Action::Ask(expectation(name, tests.is_some(), &members))));
+    }
+    plan.add(listing);
     if members.conf.has_quorum_flag("two_node") {
         plan.summary
             .push("three nodes decide by their majority: two_node ends, and a witness falls idle".to_owned());

@@ -91,13 +91,6 @@ impl Step {
         self.parts.iter().any(|(_, action)| matches!(action, Action::Ask(request) if is_wanted(request)))
     }
 
-    /// Puts a request before all other actions.
-    pub fn after<'n>(self, nodes: impl IntoIterator<Item = &'n NodeName>, request: Request) -> Step {
-        let mut step = Step::new(self.title).ask(nodes, request);
-        step.parts.extend(self.parts);
-        step
-    }
-
     pub fn until<'n>(self, nodes: impl IntoIterator<Item = &'n NodeName>, goal: Goal) -> Step {
         self.then(nodes, Action::Await(goal))
     }

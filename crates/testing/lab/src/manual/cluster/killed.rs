@@ -68,6 +68,7 @@ pub fn listed_add(site: &mut Site) -> Result<String> {
     enter(site, TWO_SERVERS)?;
     configure(site, &["watchdog"])?;
     site.serve_on("node2")?;
+    site.run("node1", "echo PCMK_node_start_state=default >> /etc/default/pacemaker")?;
     let said = site.run(
         "node1",
         "systole cluster add node3 --yes > /tmp/said 2>&1 < /dev/null &

@@ -76,10 +76,11 @@ fn a_third_node_is_added_and_proved() {
 }
 
 #[test]
-fn a_new_machine_expects_its_join_before_any_node_lists_it() {
+fn a_new_machine_expects_its_join_before_any_node_counts_its_vote() {
     let plan = World::cluster(&creation("n1 n2")).plan(&|survey| join::add(&joining("n3"), survey));
     let listing = plan.steps.iter().find(|step| step.has(|it| matches!(it, Request::Configure(_)))).unwrap();
-    assert!(matches!(&listing.parts[0], (nodes, Action::Ask(Request::ExpectJoin(_))) if nodes[0] == "n3"));
+    assert!(matches!(&listing.parts[1], (nodes, Action::Ask(Request::ExpectJoin(_))) if nodes[0] == "n3"));
+    assert_eq!(listing.parts[2].1, Action::Ask(Request::Reload));
 }
 
 #[test]
