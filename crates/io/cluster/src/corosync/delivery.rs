@@ -2,8 +2,8 @@
 //! Tests whether Corosync delivers messages. The token can circle while one message is lost again and again, as on a link that drops
 //! large packets. The membership then looks sound, but all later messages wait until `fail_recv_const` has passed.
 
-use super::packet::{self, GroupEvent, Packet};
-use super::{CONNECT_TIMEOUT, Map, call, connect, error_of};
+use super::packet::{GroupEvent, Packet};
+use super::{CONNECT_TIMEOUT, Map, connect, error_of, join};
 use crate::JoinError;
 use ipc::Incoming;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -37,10 +37,7 @@ async fn join_group() -> Result<(), JoinError> {
     let pid = std::process::id();
     let name = format!("systole-test-{pid}-{}", TESTS.fetch_add(1, Ordering::Relaxed));
     let mut group = connect("cpg", CONNECT_TIMEOUT).await?;
-    let answer = call(&mut group, &packet::join(&name, pid)).await?;
-    if let Some(error) = Packet::new(&answer).error().filter(|error| *error != packet::OK) {
-        return Err(JoinError::Corosync { reason: format!("cannot join group '{name}' (error {error})") });
-    }
+    join(&mut group, &name).await?;
     loop {
         if let Incoming::Event(bytes) = group.receive().await.map_err(error_of)?
             && let Some(GroupEvent::Processes { .. }) = Packet::new(&bytes).group_event()

@@ -9,7 +9,7 @@ use super::map::Map;
 use super::packet::{self, GroupEvent, Packet, Part};
 use super::pieces::Assembly;
 use super::tracker::{QUORUM_LATE, Tracker};
-use super::{CONNECT_TIMEOUT, call, connect};
+use super::{CONNECT_TIMEOUT, call, connect, join};
 use crate::{ClusterEvent, JoinError};
 use ipc::{Incoming, Link};
 use messages::core::ClusterNode;
@@ -128,12 +128,7 @@ impl Engine {
         } else {
             tracker.quorum(u64::MAX, false);
         }
-        let answer = call(&mut group, &packet::join(group_name, std::process::id())).await?;
-        let error = Packet::new(&answer).error().unwrap_or_default();
-        if error != packet::OK {
-            let reason = format!("cannot join group '{group_name}' (error {error})");
-            return Err(JoinError::Corosync { reason });
-        }
+        join(&mut group, group_name).await?;
         let local = ClusterNode { id, name };
         let _ = events.send(ClusterEvent::Joined { local: local.clone() }).await;
         if let Some(name) = cluster_name {

@@ -85,6 +85,15 @@ async fn call(link: &mut Link, request: &[u8]) -> Result<Vec<u8>, JoinError> {
     }
 }
 
+/// Asks CPG to add this process to a group.
+async fn join(link: &mut Link, group: &str) -> Result<(), JoinError> {
+    let answer = call(link, &packet::join(group, std::process::id())).await?;
+    match Packet::new(&answer).error().unwrap_or_default() {
+        packet::OK => Ok(()),
+        error => Err(JoinError::Corosync { reason: format!("cannot join group '{group}' (error {error})") }),
+    }
+}
+
 fn is_deferred(response: &[u8]) -> bool {
     matches!(Packet::new(response).error(), Some(packet::TRY_AGAIN | packet::BUSY))
 }
