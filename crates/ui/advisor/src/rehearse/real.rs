@@ -87,14 +87,14 @@ pub(super) fn fence(
         Err(_) if was_lost && stage.reboots(node)? > reboots => Ok("the cluster layer".to_owned()),
         witness => witness,
     };
+    // After a failure too, since the device may have switched another machine off.
+    let on = stage.fence(node, "on");
     let has_device = parts.iter().flat_map(|part| &part.steps).any(|step| !step.is_watchdog());
     if has_device && stage.was_self_fenced(node)? {
         let text =
             format!("no device has fenced {node}, only its watchdog; see: stonith_admin --history {node}");
         return Err(Failure::new(ExitCode::ERROR, text));
     }
-    // After a failure too, since the device may have switched another machine off.
-    let on = stage.fence(node, "on");
     let (witness, on) = (witness?, on?);
     let stays_off = (!on.is_ok()).then(|| on.reason.unwrap_or_else(|| on.status.as_str().to_owned()));
     keep(cib, node, &[(LAST_TEST_ATTRIBUTE, now.secs)])?;
