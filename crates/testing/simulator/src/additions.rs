@@ -5,7 +5,7 @@
 use xml::Element;
 
 /// Attributes, on any element of a message outside a CIB.
-const ATTRIBUTES: [&str; 29] = [
+const ATTRIBUTES: [&str; 30] = [
     "cib_agreed",
     "cib_partial",
     "cib_census",
@@ -30,6 +30,7 @@ const ATTRIBUTES: [&str; 29] = [
     "leave-unsure",
     "st_lasted_ms",
     "systole_config",
+    "systole_evidence",
     "systole_overtaken",
     "systole_reason",
     "systole_doubts",

@@ -52,7 +52,7 @@ impl Event {
     pub fn exited(invocation: &Invocation, outcome: Outcome) -> Event {
         let Verdict { rc, status, reason } = fence::verdict(invocation, &outcome);
         let output = (!outcome.stdout.is_empty()).then_some(outcome.stdout);
-        let result = ActionResult { exit: ExitCode::new(rc.value()), status, reason, output };
+        let result = ActionResult { exit: ExitCode::new(rc.value()), status, reason, output, evidence: None };
         Event::Exited { pid: outcome.pid, result }
     }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The result of a fencing action or other fencer request.
 
-use model::{ExecStatus, ExitCode, LegacyRc};
+use model::{ExecStatus, ExitCode, LegacyRc, OffEvidence};
 use xml::Element;
 
 /// An exit code and execution status, with details.
@@ -15,26 +15,34 @@ pub struct ActionResult {
     pub reason: Option<String>,
     /// The agent's standard output.
     pub output: Option<String>,
+    /// Why the target of a successful `off` or `reboot` counts as off. Pacemaker's fencer does not say.
+    pub evidence: Option<OffEvidence>,
 }
 
 impl ActionResult {
     pub const fn ok() -> ActionResult {
-        ActionResult { exit: ExitCode::OK, status: ExecStatus::Done, reason: None, output: None }
+        ActionResult {
+            exit: ExitCode::OK,
+            status: ExecStatus::Done,
+            reason: None,
+            output: None,
+            evidence: None,
+        }
+    }
+
+    /// The result of a fencing whose target is off.
+    pub fn fenced(evidence: OffEvidence) -> ActionResult {
+        ActionResult { evidence: Some(evidence), ..ActionResult::ok() }
     }
 
     /// The result of an action that was not executed.
     pub fn not_done(status: ExecStatus, reason: impl Into<String>) -> ActionResult {
-        ActionResult { exit: ExitCode::ERROR, status, reason: Some(reason.into()), output: None }
+        ActionResult { exit: ExitCode::ERROR, status, reason: Some(reason.into()), ..ActionResult::ok() }
     }
 
     /// The result of a malformed request.
     pub fn bad_request(reason: impl Into<String>) -> ActionResult {
-        ActionResult {
-            exit: ExitCode::PROTOCOL,
-            status: ExecStatus::Invalid,
-            reason: Some(reason.into()),
-            output: None,
-        }
+        ActionResult { exit: ExitCode::PROTOCOL, ..ActionResult::not_done(ExecStatus::Invalid, reason) }
     }
 
     /// The result of a request with an invalid parameter.
@@ -85,6 +93,7 @@ impl ActionResult {
         element.set_attr("rc-code", self.exit.value());
         element.set_attr_opt("exit-reason", self.reason.as_ref());
         element.set_attr_opt("st_output", self.output.as_ref());
+        element.set_attr_opt("systole_evidence", self.evidence.map(OffEvidence::word));
         element.set_attr("st_rc", self.legacy().value());
     }
 
@@ -98,6 +107,7 @@ impl ActionResult {
                 status: ExecStatus::from_value(status),
                 reason: text("exit-reason"),
                 output: text("st_output"),
+                evidence: element.attr("systole_evidence").and_then(OffEvidence::parse),
             },
             // Fencers before 2.1.3 send only the legacy code.
             _ => match number("st_rc") {

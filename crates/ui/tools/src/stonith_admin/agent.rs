@@ -34,7 +34,7 @@ fn result_of(invocation: &Invocation, outcome: &Outcome) -> ActionResult {
         exit: ExitCode::new(verdict.rc.value()),
         status: verdict.status,
         reason: verdict.reason,
-        output: None,
+        ..ActionResult::ok()
     }
 }
 
