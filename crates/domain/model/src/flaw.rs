@@ -105,6 +105,14 @@ flaws! {
     WitnessTrustsOldRecord, "witness-trusts-old-record", "a node claims a record that is older than one it has seen";
     WitnessFreesFirst, "witness-frees-first", "a node frees the witness before its disk has that";
     WitnessPlacesDiffer, "witness-places-differ", "two nodes rely on different witnesses";
+    WaitOutlivesReturn, "wait-outlives-return", "the wait beside the devices goes on although the target has been back";
+    GuardsBeforeHealth, "guards-before-health", "SBD is announced as armed before it would reset its node";
+    StartsUnadmitted, "starts-unadmitted", "a node starts resources before its peers know the state of its SBD";
+    WitnessTrustsDisk, "witness-trusts-disk", "a node that has booted goes on alone by its disk";
+    WitnessTrustsSnapshot, "witness-trusts-snapshot", "a node claims the witness although its disk has missed generations";
+    WitnessContestForOne, "witness-contest-for-one", "two nodes do without their witness although one of them reaches it";
+    WitnessNeverSlow, "witness-never-slow", "the wait for a verdict is the same for a slow witness";
+    WitnessSlowUnheard, "witness-slow-unheard", "the wait for a watchdog ignores that its node may wait longer for a verdict";
     PgAloneUnproven, "pg-alone-unproven", "a PostgreSQL primary goes on alone while its only standby can still be promoted";
     PgSurvivorUnproven, "pg-survivor-unproven", "the only PostgreSQL standby is promoted although its primary may have gone on alone";
     PgMinorityElects, "pg-minority-elects", "PostgreSQL is promoted with one vote less than a majority";

@@ -32,6 +32,9 @@ pub const SBD_SETTINGS_PROBLEM: &str = "#sbd-settings-problem";
 /// SBD runs without a disk beside `two_node`. That is no trouble with a witness.
 pub const SBD_PAIR_PROBLEM: &str = "#sbd-pair-problem";
 
+/// That SBD is ClusterLabs', which knows no witness.
+pub const FOREIGN_SBD_PAIR_PROBLEM: &str = "#foreign-sbd-pair-problem";
+
 /// The node's timeouts are too short for the cloud in which it runs.
 pub const CLOUD_PROBLEM: &str = "#cloud-problem";
 

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The shared definitions of the witness of two nodes (rules W1 to W7): where it is, and what a node's arbiter publishes.
 
-use crate::fnv;
 use crate::options::cluster::{WITNESS, WITNESS_CERTIFICATE, WITNESS_SECRET};
+use crate::{Flaw, flaw, fnv};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::time::Duration;
 
 /// The longest time for which a node that has lost its peer leaves quorum unknown. It may still win later.
 pub const VERDICT_TIMEOUT: Duration = Duration::from_secs(4);
+/// The same with a slow witness. It is the default of a quorum device's `sync_timeout` (corosync-qdevice(8)).
+pub const SLOW_VERDICT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The arbiter's durable state, below the root. The node has a witness if this file or [`RULING_FILE`] exists.
 pub const PACT_FILE: &str = "var/lib/systole-arbiter/pact";
@@ -61,6 +63,8 @@ pub enum Basis {
     Votes,
     /// The witness, so at most one of the two has quorum.
     Witness,
+    /// The same while both nodes are members, if the verdict could come too late for a lease (rule W7).
+    SlowWitness,
     /// Corosync, since the nodes have agreed to do without their witness. Both may have quorum, and only a device can fence (rule W4).
     Contest,
 }
@@ -86,9 +90,28 @@ pub struct Ruling {
     pub is_contest: bool,
     /// Counts this node's meetings with its peer, durably. If this node has won, its peer has not won since the number last changed.
     pub meeting: u64,
+    /// The witness or the peer has confirmed the pact in this boot (rule W2).
+    #[serde(default)]
+    pub is_confirmed: bool,
+    /// This node waits longer for its verdict, and (below) its peer may (rule W1).
+    #[serde(default)]
+    pub is_slow: bool,
+    #[serde(default)]
+    pub is_peer_slow: bool,
 }
 
 impl Ruling {
+    /// Returns the longest time for which this node waits for its verdict.
+    pub const fn verdict_timeout(&self) -> Duration {
+        if self.is_slow { SLOW_VERDICT_TIMEOUT } else { VERDICT_TIMEOUT }
+    }
+
+    /// Returns the longest time for which its peer may, which every wait for a watchdog has to cover (rule F9).
+    pub fn uncertainty(&self) -> Duration {
+        let is_peer_slow = self.is_peer_slow && !flaw::has(Flaw::WitnessSlowUnheard);
+        if is_peer_slow { SLOW_VERDICT_TIMEOUT } else { VERDICT_TIMEOUT }
+    }
+
     /// Returns the verdict on the present ring; `None` if that has both nodes, or is undecided.
     pub fn verdict(&self) -> Option<Verdict> {
         self.alone.filter(|_| self.is_current).map(|(_, verdict)| verdict)
@@ -100,6 +123,8 @@ impl Ruling {
 pub enum Condition {
     /// The witness would decide a split.
     Ready,
+    /// The witness would decide a split, but later than usual.
+    Slow,
     /// The nodes are agreeing on the witness, or wait for the peer to do so.
     Pairing,
     /// This node cannot use the witness.
@@ -120,8 +145,9 @@ pub enum Condition {
     Unfit,
 }
 
-const WORDS: [(Condition, &str); 10] = [
+const WORDS: [(Condition, &str); 11] = [
     (Condition::Ready, "ready"),
+    (Condition::Slow, "slow"),
     (Condition::Pairing, "pairing"),
     (Condition::Unreachable, "unreachable"),
     (Condition::Damaged, "damaged"),

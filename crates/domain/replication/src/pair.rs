@@ -165,8 +165,8 @@ pub(crate) mod tests {
         Witness::Ruled(Ruling {
             alone: verdict.map(|it| (4, it)),
             is_current: true,
-            is_contest: false,
             meeting,
+            ..Ruling::default()
         })
     }
 

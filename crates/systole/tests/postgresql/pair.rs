@@ -28,7 +28,7 @@ fn insert(database: &Database, node: &str, row: u32) -> Result<()> {
 }
 
 fn rule(database: &Database, node: &str, verdict: Option<Verdict>, meeting: u64) -> Result<()> {
-    let ruling = Ruling { alone: verdict.map(|it| (1, it)), is_current: true, is_contest: false, meeting };
+    let ruling = Ruling { alone: verdict.map(|it| (1, it)), is_current: true, meeting, ..Ruling::default() };
     let path = database.town.cluster.layout().node(node).join(RULING_FILE);
     let new = path.with_extension("new");
     std::fs::create_dir_all(path.parent().context("no folder")?)?;

@@ -85,6 +85,9 @@ impl Node {
             None if place.is_none() => "uses no witness",
             None => "has not reported on the witness; start systole-arbiter.service there",
             Some(Condition::Ready) => "is ready: the witness would decide a split",
+            Some(Condition::Slow) => {
+                "gets slow answers from the witness, so a split would take longer to decide"
+            }
             Some(Condition::Pairing) => "waits for the other node, or for its turn to claim the witness",
             Some(Condition::Unreachable) => "cannot use the witness",
             Some(Condition::Damaged) => "finds the record missing, unreadable or outdated",

@@ -149,7 +149,7 @@ impl Arbiter {
         let is_current = matches!(self.company, Company::Alone { ring, .. } if self.alone.is_some_and(|(it, _)| it == ring));
         let is_contest =
             pact.bound == Concession::Contest || self.protocol.verdict() == Some(Verdict::Contested);
-        Some(Ruling { alone: self.alone, is_current, is_contest, meeting: pact.meeting })
+        Some(Ruling { alone: self.alone, is_current, is_contest, meeting: pact.meeting, ..Ruling::default() })
     }
 
     /// Returns the next time at which an [`Input::Tick`] can change anything.

@@ -69,6 +69,9 @@ impl Arbiter {
         };
         let (level, text) = match condition {
             Condition::Ready => (Level::Notice, "The witness is ready to decide a split".to_owned()),
+            Condition::Slow => {
+                (Level::Warning, "The witness is slow: a split will take longer to decide".to_owned())
+            }
             Condition::Pairing => (Level::Info, "Waiting for the other node or the witness".to_owned()),
             Condition::Unreachable => (Level::Warning, format!("Cannot use the witness: {error}")),
             Condition::Damaged => (Level::Warning, "The witness's record is missing or outdated".to_owned()),

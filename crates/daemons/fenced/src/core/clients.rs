@@ -2,9 +2,9 @@
 //! The fencer's IPC clients: their requests, privileges and notifications.
 
 use super::admission::Incoming;
+use super::evidence::Requester;
 use super::io::{Io, ReplyTo};
 use super::nodes::Nodes;
-use super::watchdog::Requester;
 use messages::core::{ClientId, Credentials, Level, Output};
 use messages::fencer::{
     ActionResult, Command, Event as News, FencerMessageError, Reply, Request, Topic, options, registered,

@@ -6,7 +6,8 @@
 //!
 //! - `devices` runs the actions of this node's devices.
 //! - `coordinator` has the table of cluster-wide operations, and reports events to the state machine of each `operation`.
-//! - `watchdog` keeps the evidence for fencing without a device.
+//! - `watchdog` keeps the nodes' announcements, for fencing without a device.
+//! - `evidence` decides whether a node counts as off.
 //!
 //! All messages between fencers go through the cluster layer, even those to this node, so all nodes record the same.
 
@@ -17,6 +18,7 @@ mod clients;
 mod configuration;
 mod coordinator;
 mod devices;
+mod evidence;
 mod io;
 mod nodes;
 mod operation;

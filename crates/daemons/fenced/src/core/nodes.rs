@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The cluster's nodes, as the cluster layer and the configuration report them.
 
+use super::evidence::{Presence, Quorum};
 use messages::core::{Incarnation, Member, Membership};
 use model::NodeName;
 use model::lease::LeaseReport;
@@ -134,15 +135,29 @@ impl Nodes {
         self.is_quorate
     }
 
-    /// Whether the absent nodes lack quorum, as far as their watchdogs are concerned (rule W4).
-    pub fn has_sole_quorum(&self) -> bool {
-        self.is_quorate && self.basis != Basis::Contest
+    pub fn quorum(&self) -> Quorum {
+        match self.basis {
+            _ if !self.is_quorate => Quorum::Lost,
+            Basis::Contest => Quorum::Contested,
+            Basis::Votes | Basis::Witness | Basis::SlowWitness => Quorum::Sole,
+        }
+    }
+
+    pub fn presence(&self, node: &str) -> Presence {
+        if self.is_active(node) {
+            Presence::Active
+        } else if self.sighting(node).is_some() {
+            Presence::WithoutFencer
+        } else if self.listed().any(|listed| listed == node) {
+            Presence::Absent
+        } else {
+            Presence::Remote
+        }
     }
 
     /// Returns whether this node has won the witness against that one; `None` if no witness has decided between them (rule W1).
     pub fn has_won_against(&self, node: &str) -> Option<bool> {
-        let is_lost_peer = self.sighting(node).is_none() && self.listed().any(|listed| listed == node);
-        (self.basis == Basis::Witness && is_lost_peer).then_some(self.is_quorate)
+        (self.basis == Basis::Witness && self.presence(node) == Presence::Absent).then_some(self.is_quorate)
     }
 
     /// Returns the nodes that a report of the local SBD shows as reset. One from another ring is outdated.

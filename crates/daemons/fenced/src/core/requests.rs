@@ -96,6 +96,7 @@ impl Fencer {
             Request::Register { .. }
             | Request::Subscribe { .. }
             | Request::Relay(_)
+            | Request::Admit { .. }
             | Request::TimeoutUpdate
             | Request::Watchdogs(_)
             | Request::Other { .. } => {

@@ -49,8 +49,6 @@ pub(super) enum Deadline {
     Peer,
     /// The target's watchdog must have fired.
     Watchdog,
-    /// The same, counted beside the devices from the target's loss (rule F10).
-    WatchdogBeside,
     /// The operation has taken too long.
     Total,
 }

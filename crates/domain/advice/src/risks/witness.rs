@@ -114,6 +114,10 @@ fn trouble(Report { condition, place: id, error }: Report, place: &Place) -> Opt
         Condition::Unreachable => {
             ("cannot be used by", format!("{}; repair or replace it; {WITHOUT}", one_line(&error)))
         }
+        Condition::Slow => (
+            "answers slowly to",
+            "repair its network, or replace it; until then, there are no leases, and a failover takes up to a minute longer".to_owned(),
+        ),
         Condition::Damaged => (
             "has a missing or outdated record for",
             format!("the nodes repair it when both reach it; {WITHOUT}"),

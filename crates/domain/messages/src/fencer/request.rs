@@ -95,6 +95,10 @@ pub enum Request {
         node: String,
         report: RemoteReport,
     },
+    /// The controller's request to make the state of the local SBD known in this ring. The reply follows when it is (rule F4).
+    Admit {
+        ring: u64,
+    },
     /// An unrecognized request.
     Other {
         op: String,
@@ -120,6 +124,7 @@ impl Request {
             Request::TimeoutUpdate => "st_timeout_update",
             Request::Watchdogs(_) => "poke",
             Request::RemoteWatchdog { .. } => "systole_remote_watchdog",
+            Request::Admit { .. } => "systole_admit",
             Request::Other { op } => op,
         }
     }
@@ -166,6 +171,7 @@ impl Request {
             }
             Request::Watchdogs(bulletin) => Some(bulletin.to_xml()),
             Request::RemoteWatchdog { node, report } => Some(report.to_xml(node)),
+            Request::Admit { ring } => Some(Element::new("admit").with_attr("ring", ring)),
             Request::RemoveDevice { id } => Some(Element::new("st_device_id").with_attr("id", id)),
             Request::AddLevel(level) | Request::RemoveLevel(level) => Some(level.to_xml()),
             Request::History { target, known } => {
@@ -291,6 +297,10 @@ impl Request {
                 let data = with("node").ok_or_else(|| missing("node"))?;
                 let node = text(data, "node").unwrap_or_default();
                 Request::RemoteWatchdog { node, report: RemoteReport::from_xml(data) }
+            }
+            "systole_admit" => {
+                let ring = with("ring").and_then(|data| data.attr("ring")?.parse().ok());
+                Request::Admit { ring: ring.ok_or_else(|| missing("ring"))? }
             }
             other => Request::Other { op: other.to_owned() },
         })

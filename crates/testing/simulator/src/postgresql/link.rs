@@ -111,7 +111,13 @@ impl World {
         let ruled = |link: &Link| {
             let Side { verdict, meeting, .. } = link.sides[id];
             let (alone, is_current) = (verdict.map(|it| (0, it)), verdict.is_some());
-            Witness::Ruled(Ruling { alone, is_current, is_contest: link.is_contest, meeting })
+            Witness::Ruled(Ruling {
+                alone,
+                is_current,
+                is_contest: link.is_contest,
+                meeting,
+                ..Ruling::default()
+            })
         };
         let is_behind = |lsn| {
             node.writer().is_some_and(|it| {

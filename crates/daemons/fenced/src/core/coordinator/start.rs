@@ -6,7 +6,7 @@ use crate::core::io::ReplyTo;
 use crate::core::operation::{FenceAction, Operation, Order};
 use messages::core::{ClientId, Level};
 use messages::fencer::{ActionResult, Command, Fence, Request, is_fencing_action, options};
-use model::ExecStatus;
+use model::{ExecStatus, OffEvidence};
 
 /// The timeout for requests that specify none.
 const DEFAULT_TIMEOUT_S: u32 = 60;
@@ -66,7 +66,9 @@ impl Coordinator<'_> {
         let text = format!("Received manual confirmation that {} has been fenced", fence.target);
         self.io.log(Level::Notice, text);
         let (id, delegate) = (self.create(command, fence, None), Some("a human".to_owned()));
-        self.end_if(&id, |operation, around| operation.decide(ActionResult::ok(), delegate, around.io.now));
+        self.end_if(&id, |operation, around| {
+            operation.decide(ActionResult::fenced(OffEvidence::Confirmed), delegate, around.io.now)
+        });
     }
 
     fn was_just_fenced(&mut self, fence: &Fence) -> bool {

@@ -7,7 +7,7 @@ use crate::core::io::ReplyTo;
 use crate::core::timers::Timer;
 use messages::core::Level;
 use messages::fencer::{ActionResult, Command, FenceNotice, FenceReply, OpState, Reply, is_fencing_action};
-use model::{ExecStatus, NodeName};
+use model::{ExecStatus, NodeName, OffEvidence};
 
 impl Runner<'_> {
     pub(super) fn answer_job(
@@ -30,7 +30,9 @@ impl Runner<'_> {
                 .is_some_and(|(o, t)| NodeName::same(o, t));
         if is_suicide && !self.needs_further_device(job) {
             // The owner was the target, and cannot broadcast the result.
-            let notice = self.notice_for_origin(id, job, command, result);
+            let evidence = result.is_ok().then_some(OffEvidence::Device);
+            let notice =
+                self.notice_for_origin(id, job, command, &ActionResult { evidence, ..result.clone() });
             self.io.broadcast_result(&notice, merged);
             return;
         }

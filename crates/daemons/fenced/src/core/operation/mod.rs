@@ -24,7 +24,7 @@ use super::io::Io;
 use super::nodes::Nodes;
 use attempt::{Attempt, Driver, with_margin};
 use messages::fencer::{ActionResult, ClientStamp, HistoryEntry, OpState};
-use model::{ExecStatus, Flaw, Now, WallTime, flaw};
+use model::{ExecStatus, Flaw, Now, OffEvidence, WallTime, flaw};
 
 /// The reasons in a result by which every fencer knows that an `on` may be outstanding (rule F1). Their wording is protocol.
 const OWNER_LOST: &str = "Originator is dead";
@@ -228,7 +228,11 @@ impl Operation {
     /// Sets the result, which must be broadcast. Returns false if there is one already.
     #[must_use]
     pub fn decide(&mut self, result: ActionResult, delegate: Option<String>, now: Now) -> bool {
-        let result = if flaw::has(Flaw::FailedFencingIsSuccess) { ActionResult::ok() } else { result };
+        let result = if flaw::has(Flaw::FailedFencingIsSuccess) {
+            ActionResult::fenced(OffEvidence::Device)
+        } else {
+            result
+        };
         let is_open = self.record().is_none();
         if is_open {
             self.progress = Progress::Announced(Record::new(result, delegate, now));
@@ -260,6 +264,10 @@ impl Operation {
         self.has_target_returned = true;
     }
 
+    fn lacks_evidence(&self, result: &ActionResult) -> bool {
+        self.order.action.is_fencing() && result.is_ok() && result.evidence.is_none()
+    }
+
     pub fn validate(&self, io: &Io, nodes: &Nodes) -> Result<(), String> {
         let Order { id, origin, .. } = &self.order;
         if let Remainder::Driven(attempt) = &self.remainder {
@@ -270,6 +278,9 @@ impl Operation {
                 Err(format!("operation {id} is owned here, but its origin is {origin}"))
             }
             Progress::Driven(attempt) => attempt.validate(id, io),
+            Progress::Announced(Record { result, .. }) if self.lacks_evidence(result) => {
+                Err(format!("operation {id} has succeeded without evidence"))
+            }
             _ => Ok(()),
         }
     }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A client's fencing request.
 
+use crate::core::evidence::Requester;
 use crate::core::io::Io;
 use crate::core::nodes::Nodes;
-use crate::core::watchdog::Requester;
 use messages::fencer::{ClientStamp, Command, ConfigVersion, Request, options};
 use model::{Instant, NodeName, Now};
 use std::fmt;

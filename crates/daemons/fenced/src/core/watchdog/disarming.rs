@@ -45,16 +45,6 @@ impl Watchdog {
         matches!(self.disarming.phase, Phase::Suspended { .. })
     }
 
-    /// Returns why the node may outlive a message on its disks, if that is for `fencing-disarmed`.
-    pub fn disarmed_problem(&self, node: &str) -> Option<&'static str> {
-        self.exchange
-            .evidence
-            .get(node)
-            .filter(|last| last.state.is_suspended() && !last.is_idle)?
-            .state
-            .problem()
-    }
-
     /// Whether a state must not be announced now, since an SBD that has just started may disarm without waiting (rule N2).
     pub(super) fn withholds(&self, state: SbdState) -> bool {
         match self.disarming.phase {
@@ -127,7 +117,7 @@ impl Announcer<'_> {
             Some((NodeName::from(last.node.as_str()), (stage, last.sequence)))
         };
         let mut report =
-            Report { request, nodes: self.watchdog.exchange.evidence.all().filter_map(entry).collect() };
+            Report { request, nodes: self.watchdog.exchange.announcements.all().filter_map(entry).collect() };
         // The local state may have been withheld.
         if stage_of(self.watchdog.sbd) == Some(Stage::Armed) && request.is_some() {
             report.nodes.insert(self.nodes.local_name().into(), (Stage::Armed, 0));

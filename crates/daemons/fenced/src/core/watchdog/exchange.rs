@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Keeps the [`Evidence`] equal on all fencers, and on disk.
+//! Keeps the [`Announcements`] equal on all fencers, and on disk.
 //!
 //! A fencer announces its own node's state, and that of the remote nodes whose connections its controller hosts. It broadcasts
 //! all it knows when a peer joins. A cluster without SBD and without remote nodes exchanges nothing.
 
 use super::Announcer;
-use super::evidence::Evidence;
+use super::announcements::Announcements;
 use crate::core::Effect;
 use crate::core::io::Purpose;
 use crate::core::nodes::Names;
@@ -35,7 +35,7 @@ enum Saving {
 /// The state of the exchange.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Exchange {
-    pub evidence: Evidence,
+    pub announcements: Announcements,
     /// The ID of this machine's boot, and (below) that in each peer's last bulletin.
     pub boot: Option<u64>,
     pub boots: BTreeMap<NodeName, u64>,
@@ -77,7 +77,7 @@ impl Exchange {
 
     /// Whether resources were left active when the cluster software last stopped on the local node.
     pub fn inherited_resources(&mut self, local: &str) -> bool {
-        let last = self.evidence.get(local);
+        let last = self.announcements.get(local);
         let were_left = last.is_some_and(|last| last.state == SbdState::Stopped && !last.is_idle);
         *self.inherited_resources.get_or_insert(were_left)
     }
@@ -91,14 +91,14 @@ impl Announcer<'_> {
             self.io.log(Level::Error, text);
         }
         for announcement in saved.unwrap_or_default() {
-            self.watchdog.exchange.evidence.merge(announcement);
+            self.watchdog.exchange.announcements.merge(announcement);
         }
     }
 
     /// Whether other fencers need to know the state of the local SBD.
     pub(super) fn announces_itself(&self) -> bool {
         let local = self.nodes.local_name();
-        let is_known = self.watchdog.exchange.evidence.get(local).is_some();
+        let is_known = self.watchdog.exchange.announcements.get(local).is_some();
         self.nodes.has_joined()
             && (self.watchdog.sbd != SbdState::Absent || self.watchdog.is_for(local) || is_known)
     }
@@ -111,13 +111,13 @@ impl Announcer<'_> {
             let local = self.nodes.local_name().to_owned();
             self.watchdog.exchange.inherited_resources(&local);
             let reset_s = self.watchdog.own_reset_s();
-            let new = self.watchdog.exchange.evidence.announce_with(&local, state, is_idle, reset_s);
+            let new = self.watchdog.exchange.announcements.announce_with(&local, state, is_idle, reset_s);
             self.publish(new);
         }
     }
 
     pub(super) fn announce(&mut self, node: &str, state: SbdState, is_idle: bool) {
-        let new = self.watchdog.exchange.evidence.announce(node, state, is_idle);
+        let new = self.watchdog.exchange.announcements.announce(node, state, is_idle);
         self.publish(new);
     }
 
@@ -138,7 +138,7 @@ impl Announcer<'_> {
     }
 
     pub(super) fn broadcast_evidence(&mut self, wants_receipt: bool) {
-        let announcements = self.watchdog.exchange.evidence.all().cloned().collect();
+        let announcements = self.watchdog.exchange.announcements.all().cloned().collect();
         self.send_bulletin(None, Bulletin { announcements, wants_receipt, ..Bulletin::default() });
     }
 
@@ -150,7 +150,7 @@ impl Announcer<'_> {
         new.iter().for_each(|peer| self.watchdog.witnesses.joined(peer));
         self.watchdog.exchange.announcers.retain(|peer| self.nodes.peers().contains(peer));
         self.watchdog.exchange.aborters.retain(|peer| self.nodes.peers().contains(peer));
-        if !new.is_empty() && (self.announces_itself() || !self.watchdog.exchange.evidence.is_empty()) {
+        if !new.is_empty() && (self.announces_itself() || !self.watchdog.exchange.announcements.is_empty()) {
             self.announce_local();
             self.broadcast_evidence(false);
             for peer in new.iter().cloned() {
@@ -175,7 +175,7 @@ impl Announcer<'_> {
                 self.watchdog.witnesses.became_wary(from);
             }
             if !self.watchdog.withdrawal.ignores(&announcement) {
-                is_changed |= self.watchdog.exchange.evidence.merge(announcement);
+                is_changed |= self.watchdog.exchange.announcements.merge(announcement);
             }
         }
         if is_changed {
@@ -207,7 +207,7 @@ impl Announcer<'_> {
 
     /// Records that a device or an administrator has ended whatever an unarmed node had left active.
     pub fn record_fenced(&mut self, node: &str) {
-        let state = self.watchdog.exchange.evidence.get(node).map(|last| last.state);
+        let state = self.watchdog.exchange.announcements.get(node).map(|last| last.state);
         if let Some(
             state @ (SbdState::Stopped | SbdState::Unobserved | SbdState::Disarming | SbdState::Disarmed),
         ) = state
@@ -243,7 +243,7 @@ impl Announcer<'_> {
             return;
         }
         exchange.saving = Saving::Running;
-        let saved = exchange.evidence.to_xml();
+        let saved = exchange.announcements.to_xml();
         self.io.start_effect(Purpose::Watchdog, Effect::SaveWatchdogs(saved));
     }
 

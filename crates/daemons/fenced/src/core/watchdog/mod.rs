@@ -1,24 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Fencing without a device (`fencing-watchdog-timeout`). A reachable target resets itself on request; an unreachable one is
-//! reset by its watchdog, which SBD no longer feeds. The other nodes wait for that, but only with `evidence` that it
-//! must happen. Fencers `exchange` that evidence, and a clean stop ends with its `withdrawal`.
+//! reset by its watchdog, which SBD no longer feeds. The other nodes wait for that, but only if the target's
+//! `announcements` show that it must happen. Fencers `exchange` those, and a clean stop ends with a `withdrawal`.
 //!
 //! The device `watchdog` represents this method and runs no agent. Each node has one that targets only itself,
 //! unless the configuration restricts it to certain nodes.
 
+mod announcements;
 mod disarming;
-mod evidence;
 mod exchange;
 mod timing;
 mod withdrawal;
 mod witnesses;
 
-pub(super) use evidence::Requester;
-
 use super::cib::Link;
+use super::evidence::TargetWatchdog;
 use super::io::Io;
 use super::nodes::{NO_NODE_NAME, Nodes};
-use evidence::Timeout;
 use exchange::Exchange;
 use messages::core::Level;
 use messages::fencer::{ActionResult, Device, SbdState, WATCHDOG_ID};
@@ -27,6 +25,7 @@ use model::reset_time::Timeouts;
 use model::{ExecStatus, ExitCode, Instant, NodeName, lenient};
 use std::collections::BTreeSet;
 use std::time::Duration;
+use timing::Timeout;
 use withdrawal::Withdrawal;
 
 /// The watchdog device's agent name, and the internal name that Pacemaker's fencers use.
@@ -95,31 +94,25 @@ impl Watchdog {
         (self.own, self.sbd) = (Some(watchdog), state);
     }
 
-    pub fn is_armed(&self, node: &str) -> bool {
-        self.exchange.evidence.is_armed(node)
-    }
-
     /// Whether the node runs software that announces its SBD.
     pub fn is_announced(&self, node: &str) -> bool {
-        self.exchange.evidence.get(node).is_some_and(|last| last.state != SbdState::Unannounced)
+        self.exchange.announcements.get(node).is_some_and(|last| last.state != SbdState::Unannounced)
     }
 
-    /// Returns how many seconds to wait until the node counts as fenced, or why no wait is long enough.
-    pub fn wait_s(&self, node: &str, requester: Requester) -> Result<u32, &'static str> {
-        if self.is_disproved(node) {
-            return Err("it has failed its last test (repeat systole rehearse --for-real --watchdog)");
+    /// Returns what is known of a node's watchdog.
+    pub fn of(&self, node: &str) -> TargetWatchdog {
+        let last = self.exchange.announcements.get(node);
+        TargetWatchdog {
+            state: last.map_or(SbdState::Unannounced, |last| last.state),
+            is_idle: last.is_some_and(|last| last.is_idle),
+            has_failed_test: self.failed.contains(&node.into()),
+            wait: Duration::from_secs(self.wait_s(node).into()),
+            wait_beyond_msgwait: Duration::from_secs(self.beyond_msgwait_s(node).into()),
         }
-        let wait_s = self.exchange.evidence.wait_s(node, self.timeout, requester)?;
-        Ok(wait_s.max(self.reset_s(node)))
     }
 
     pub fn set_failed(&mut self, nodes: BTreeSet<NodeName>) {
         self.failed = nodes;
-    }
-
-    /// Whether a wait would rest on a watchdog that has failed its test (rule F13). That for a stopped, idle node does not.
-    fn is_disproved(&self, node: &str) -> bool {
-        self.failed.contains(&node.into()) && (self.is_armed(node) || !self.is_announced(node))
     }
 
     pub fn set_boot(&mut self, id: Option<u64>, has_stood_down: bool) {

@@ -13,11 +13,29 @@ use std::time::Duration;
 /// How soon a reload of Corosync is noticed. Each reading costs a connection to it.
 const READING_INTERVAL: Duration = Duration::from_secs(5);
 
+/// The value of `fencing-watchdog-timeout`.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Timeout {
+    /// Zero if no node is fenced by its watchdog.
+    pub seconds: u32,
+    /// The option is negative: twice the watchdog's timeout. `seconds` is based on the local watchdog then.
+    pub is_automatic: bool,
+}
+
 impl Watchdog {
+    /// Returns the wait for a node's watchdog: the configured one, unless that is too short.
+    pub(super) fn wait_s(&self, node: &str) -> u32 {
+        let configured_s = match self.exchange.announcements.get(node).map(|last| last.state) {
+            Some(SbdState::Armed { timeout_s }) if self.timeout.is_automatic => timeout_s.saturating_mul(2),
+            _ => self.timeout.seconds,
+        };
+        configured_s.max(self.reset_s(node))
+    }
+
     /// Returns the time from a cut to the node's reset. The node's own word counts, and so does the local Corosync's, since a
     /// reload may have reached only one of the two. A node that has not said is taken to be set up like this one.
-    pub(super) fn reset_s(&self, node: &str) -> u32 {
-        let last = self.exchange.evidence.get(node);
+    fn reset_s(&self, node: &str) -> u32 {
+        let last = self.exchange.announcements.get(node);
         let announced_s = last.map_or(0, |last| last.reset_s);
         let by_local_values = match (last.map(|last| last.state), self.timeouts.disk) {
             (Some(SbdState::Armed { timeout_s }), _) => {
@@ -42,10 +60,7 @@ impl Watchdog {
     }
 
     /// Returns how much longer than `msgwait` the node may run after a message was written to its slot.
-    pub fn beyond_msgwait_s(&self, node: &str) -> u32 {
-        if self.exchange.evidence.get(node).is_some_and(|last| last.is_idle) {
-            return 0;
-        }
+    pub(super) fn beyond_msgwait_s(&self, node: &str) -> u32 {
         self.reset_s(node).saturating_sub(self.timeouts.disk.map_or(0, |disk| disk.msgwait_s))
     }
 
@@ -74,5 +89,21 @@ impl Announcer<'_> {
         self.watchdog.timeouts = timeouts;
         self.announce_local();
         self.io.set_timer(Timer::ReadTimeouts, READING_INTERVAL);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_wait_covers_the_targets_own_watchdog() {
+        let mut watchdog = Watchdog::new(model::Instant::default());
+        watchdog.exchange.announcements.announce("N1", SbdState::Armed { timeout_s: 30 }, false);
+        let mut wait_s = |seconds, is_automatic| {
+            watchdog.timeout = Timeout { seconds, is_automatic };
+            watchdog.wait_s("n1")
+        };
+        assert_eq!((wait_s(10, true), wait_s(10, false), wait_s(90, false)), (60, 35, 90));
     }
 }

@@ -106,8 +106,8 @@ impl Announcer<'_> {
 
     /// Handles the end of a remote node's connection. An armed node whose connection has failed is about to be reset.
     pub(super) fn withdraw_remote(&mut self, node: &str, was_stopped: bool) {
-        let Some(last) = self.watchdog.exchange.evidence.get(node) else { return };
-        let is_armed = self.watchdog.exchange.evidence.is_armed(node);
+        let Some(last) = self.watchdog.exchange.announcements.get(node) else { return };
+        let is_armed = self.watchdog.exchange.announcements.is_armed(node);
         if last.state != SbdState::Unannounced && (was_stopped || !is_armed) {
             self.watchdog.withdrawal.remotes.insert(last.node.clone(), last.sequence);
             self.cib.read_status(self.io);
@@ -120,7 +120,7 @@ impl Announcer<'_> {
         for (node, sequence) in std::mem::take(&mut self.watchdog.withdrawal.remotes) {
             let is_idle = activity.as_ref().is_some_and(|activity| activity.any_on(&node) != Some(true));
             let unchanged =
-                self.watchdog.exchange.evidence.get(&node).filter(|last| last.sequence == sequence);
+                self.watchdog.exchange.announcements.get(&node).filter(|last| last.sequence == sequence);
             if let Some(state) = unchanged.map(|last| after_stop(last.state)).filter(|_| is_idle) {
                 self.announce(&node, state, true);
             }
@@ -137,7 +137,7 @@ impl Announcer<'_> {
         let mut awaited = self.watchdog.exchange.announcers().clone();
         awaited.remove(&local.into());
         let may_leave_resources = |peer: &&NodeName| {
-            self.watchdog.exchange.evidence.is_armed(peer)
+            self.watchdog.exchange.announcements.is_armed(peer)
                 && activity.is_some_and(|activity| activity.any_unmanaged_on(peer))
         };
         let unobserved: BTreeSet<NodeName> = awaited.iter().filter(may_leave_resources).cloned().collect();
@@ -209,7 +209,7 @@ impl Announcer<'_> {
             !last.is_idle && !matches!(last.state, SbdState::Stopped | SbdState::Unannounced)
         };
         let mut gone = self.nodes.listed().filter(|node| !self.nodes.is_active(node));
-        gone.find(|node| self.watchdog.exchange.evidence.get(node).is_some_and(was_running))
+        gone.find(|node| self.watchdog.exchange.announcements.get(node).is_some_and(was_running))
     }
 }
 

@@ -159,7 +159,7 @@ impl Lease {
         Some(match self.ring.basis {
             Basis::Votes => !has_small_quorums && !is_lowered,
             Basis::Witness => true,
-            Basis::Contest => false,
+            Basis::SlowWitness | Basis::Contest => false,
         })
     }
 

@@ -67,7 +67,7 @@ impl Ring {
     pub fn may_count_on_leases(&self) -> bool {
         match self.basis {
             Basis::Votes => true,
-            Basis::Witness => self.is_quorate,
+            Basis::Witness | Basis::SlowWitness => self.is_quorate,
             Basis::Contest => false,
         }
     }

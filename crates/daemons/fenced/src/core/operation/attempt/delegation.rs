@@ -126,9 +126,9 @@ impl Driver<'_> {
             self.set_total(total_s, total_s);
         }
         let wait_s = with_margin(delay_s).saturating_add(with_margin(step_s));
-        if self.attempt.has_delegated && !self.attempt.plan.has_levels() && self.is_watched() {
+        if self.attempt.has_delegated && !self.attempt.plan.has_levels() && self.uses_leases() {
             // The watchdog's turn comes only after the last peer, so that gets its time too (rule F10).
-            let age_s = u32::try_from(order.age(self.around.io.now).as_secs()).unwrap_or(u32::MAX);
+            let age_s = self.age_s();
             let left_s = wait_s.saturating_add(1);
             self.set_total(age_s.saturating_add(left_s), left_s);
         }

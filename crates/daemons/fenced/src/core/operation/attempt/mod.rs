@@ -2,7 +2,7 @@
 //! The owner's side of an operation: it queries all fencers, and then tries peers, devices and levels in turn.
 
 mod delegation;
-mod disks;
+mod observing;
 mod overtaking;
 mod watchdog;
 
@@ -10,6 +10,7 @@ use super::plan::{Phase, Plan};
 use super::survey::Survey;
 use super::{FenceAction, ON_UNCONFIRMED, Order};
 use crate::core::devices::Devices;
+use crate::core::evidence::Occasion;
 use crate::core::io::Io;
 use crate::core::nodes::{Names, Nodes};
 use crate::core::timers::{Deadline, Timer};
@@ -17,7 +18,7 @@ use crate::core::watchdog::Watchdog;
 use fencing_topology::Topology;
 use messages::core::Level;
 use messages::fencer::{ActionResult, Command, FenceReply, OpState, PeerDevice, Request, options};
-use model::{ExecStatus, MachineState};
+use model::{ExecStatus, Instant, MachineState, OffEvidence};
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::Duration;
 
@@ -70,7 +71,7 @@ enum Step {
     Watchdog(watchdog::Wait),
     /// The end of a wait that follows the success of a device with SBD's disks.
     BeyondMsgwait {
-        wait_s: u32,
+        since: Instant,
     },
 }
 
@@ -94,8 +95,10 @@ pub(super) struct Attempt {
     delegate: Option<String>,
     /// The target's lease or its return has decided the operation, and the devices only finish their work (rule F11).
     is_overtaken: bool,
-    /// The target has been absent for as long as its watchdog needs.
-    has_waited_beside: bool,
+    /// Why the target counts as off, by the steps of the present level so far.
+    evidence: Option<OffEvidence>,
+    /// The beginning of the wait beside the devices (rule F10).
+    absent_since: Option<Instant>,
     /// The target has been absent during the attempt.
     has_target_left: bool,
     /// The ID of the target's boot when the attempt began.
@@ -115,7 +118,8 @@ impl Attempt {
             result: ActionResult::ok(),
             delegate: None,
             is_overtaken: false,
-            has_waited_beside: false,
+            evidence: None,
+            absent_since: None,
             has_target_left: false,
             target_boot: None,
         }
@@ -210,23 +214,22 @@ impl Driver<'_> {
             self.set_deadline(Deadline::TargetReply, TARGET_REPLY_S);
         }
         self.attempt.target_boot = self.around.watchdog.boot_of(target);
-        self.watch_beside();
+        self.note_membership();
     }
 
     pub fn apply(&mut self, event: Event<'_>) -> Flow {
         let was_overtaken = self.attempt.is_overtaken;
         if matches!(event, Event::MembershipChanged { .. }) {
-            self.watch_beside();
+            self.note_membership();
         }
         let flow = match (event, &self.attempt.step) {
             (Event::MembershipChanged { .. }, _) if self.must_abort() => self.abort(),
-            (Event::TargetAnnounced { .. }, Step::BeyondMsgwait { .. }) if self.has_target_booted() => {
-                self.step_ended(ActionResult::ok())
+            (Event::TargetAnnounced { .. }, &Step::BeyondMsgwait { since }) if self.has_target_booted() => {
+                self.await_reset(since)
             }
-            (Event::Expired(Deadline::Watchdog), &Step::BeyondMsgwait { wait_s }) => self.await_reset(wait_s),
+            (Event::Expired(Deadline::Watchdog), &Step::BeyondMsgwait { since }) => self.await_reset(since),
             (Event::TargetAnnounced { stood_down }, _) => self.target_announced(stood_down),
             (Event::LeaseExpired, _) => self.lease_expired(),
-            (Event::Expired(Deadline::WatchdogBeside), _) => self.wait_beside_ended(),
             (Event::QueryAnswered { from, devices }, _) => self.query_answered(from, devices),
             (Event::StepAnswered { from, reply }, _) => self.step_answered(from, reply),
             (Event::Expired(Deadline::Query), Step::Querying | Step::Choosing) => self.query_timed_out(),
@@ -251,7 +254,14 @@ impl Driver<'_> {
         let may_turn_on =
             self.attempt.open_ons > 0 || goes_on && self.attempt.plan.phase() != Phase::Requested;
         let caveat = may_turn_on.then(|| ON_UNCONFIRMED.to_owned());
-        flow.map_break(|result| ActionResult { reason: caveat.or(result.reason), ..result })
+        flow.map_break(|result| {
+            let evidence = self.attempt.evidence.filter(|_| result.is_ok());
+            ActionResult { reason: caveat.or(result.reason), evidence, ..result }
+        })
+    }
+
+    fn age_s(&self) -> u32 {
+        u32::try_from(self.order.age(self.around.io.now).as_secs()).unwrap_or(u32::MAX)
     }
 
     fn enter(&mut self, step: Step) {
@@ -318,16 +328,20 @@ impl Driver<'_> {
         }
         let (level, text) = step_text(order, &attempt.plan, reply);
         around.io.log(level, text);
-        if self.has_written_message(reply) {
-            self.await_reset(0)
-        } else {
+        if !reply.result.is_ok() || !self.attempt.action().is_fencing() {
             self.step_ended(reply.result.clone())
+        } else if reply.device.as_deref().is_some_and(|device| self.around.watchdog.is_disk_device(device)) {
+            self.await_reset(self.around.io.now.instant)
+        } else {
+            let evidence = self.judge(Occasion::DeviceReported).ok();
+            self.step_ended(ActionResult { evidence, ..reply.result.clone() })
         }
     }
 
     /// Goes on to the next device, level or peer (rule F1).
     fn step_ended(&mut self, result: ActionResult) -> Flow {
         self.attempt.result = result.clone();
+        self.attempt.evidence = result.evidence.or(self.attempt.evidence);
         if !self.attempt.plan.has_levels() {
             // A timeout leaves no time for other peers.
             if result.is_ok() || result.status == ExecStatus::Timeout {
@@ -367,6 +381,7 @@ impl Driver<'_> {
         }
         self.log_end_of_remapping();
         self.attempt.overdue.clear();
+        self.attempt.evidence = None;
         let target = &self.order.target;
         let has_advanced = self.attempt.plan.next_level(self.around.topology, target);
         if self.attempt.plan.phase() == Phase::Off {

@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Waits for a target's watchdog (rule F4). The evidence is checked before and after the wait, since the target may withdraw it
-//! meanwhile.
+//! The steps in which an attempt waits for its target's SBD: the watchdog's turn (rule F4), and the time beyond `msgwait` after a message
+//! on its disks (rule F9). The evidence is judged before and after a wait, since the target may withdraw it meanwhile.
 
-use super::overtaking::HAS_HAD_ITS_TIME;
-use super::{Attempt, Driver, Flow, Step, Surroundings, with_margin};
+use super::{Attempt, Driver, Flow, Step, with_margin};
+use crate::core::evidence::{Missing, Occasion, Turn};
 use crate::core::nodes::Sighting;
 use crate::core::timers::Deadline;
-use crate::core::watchdog::Requester;
 use messages::core::Level;
 use messages::fencer::{ActionResult, WATCHDOG_ID};
-use model::{ExecStatus, NodeName};
+use model::{ExecStatus, Instant, OffEvidence};
 use std::ops::ControlFlow::{Break, Continue};
 use std::time::Duration;
 
@@ -18,18 +17,21 @@ const LINGER_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Wait {
+    since: Instant,
     /// The target was asked to reset itself. It cannot report success, so the wait decides all the same.
     was_target_asked: bool,
     /// The target, for as long as the membership shows that it has not been reset since the wait began.
     lingering: Option<Sighting>,
-    /// The length of the wait.
-    seconds: u32,
 }
 
 impl Wait {
     pub fn was_target_asked(self) -> bool {
         self.was_target_asked
     }
+}
+
+fn whole_seconds(span: Duration) -> u32 {
+    u32::try_from(span.as_millis().div_ceil(1000)).unwrap_or(u32::MAX)
 }
 
 impl Driver<'_> {
@@ -54,65 +56,41 @@ impl Driver<'_> {
             && (!plan.has_levels() || plan.device() == Some(WATCHDOG_ID))
     }
 
-    /// Returns how many seconds to wait for the target's watchdog, or why it may not fire.
-    pub(super) fn evidence(&self, was_target_asked: bool) -> Result<u32, &'static str> {
-        let (nodes, watchdog, target) = (self.around.nodes, self.around.watchdog, &self.order.target);
-        let wait_s = watchdog.wait_s(target, self.order.requester())?;
-        let is_remote = !nodes.listed().any(|node| node == target);
-        if is_remote && watchdog.is_armed(target) && self.order.requester() == Requester::Other {
-            return Err(
-                "a remote node resets itself only when it is cut off, or the DC has found it unclean",
-            );
-        }
-        let may_have_quorum = !(nodes.has_sole_quorum() || nodes.is_active(target) || was_target_asked);
-        if may_have_quorum && watchdog.is_armed(target) {
-            return Err("its partition may be the one with quorum");
-        }
-        Ok(wait_s)
+    fn judge_turn(&self, wait: Wait) -> Result<OffEvidence, Missing> {
+        self.judge(Occasion::WatchdogTurn(Turn {
+            lasted: self.around.io.now.instant.since(wait.since),
+            was_target_asked: wait.was_target_asked,
+            has_target_stayed: wait.lingering.is_some(),
+        }))
     }
 
-    fn fail_without_evidence(&mut self, problem: &str) -> Flow {
-        let target = &self.order.target;
-        let text = format!(
-            "Cannot fence {target} by watchdog: {problem}. Start the cluster there, or power it off and run \
-             'stonith_admin --confirm {target}'"
-        );
-        self.around.io.log(Level::Warning, text);
-        let earlier =
-            self.attempt.result.reason.as_ref().map(|reason| format!("{reason}; ")).unwrap_or_default();
-        let reason = format!("{earlier}The watchdog of {target} may not fire: {problem}");
-        let result = ActionResult::not_done(ExecStatus::Error, reason);
-        if self.attempt.plan.has_levels() { self.step_ended(result) } else { Break(result) }
-    }
-
-    /// Starts the wait. `reachable_as` is the name of the target's fencer, if that is to reset its node at once.
+    /// Begins the watchdog's turn. `reachable_as` is the name of the target's fencer, if that is to reset its node at once.
     pub(super) fn await_watchdog(&mut self, reachable_as: Option<&str>) -> Flow {
         if self.attempt.is_overtaken {
             return Break(ActionResult::ok());
         }
-        if reachable_as.is_none() && self.has_had_its_time() {
-            return self.complete_by_watchdog(HAS_HAD_ITS_TIME);
-        }
         if let Some(peer) = reachable_as {
             self.attempt.survey.mark_tried(peer, &self.attempt.plan);
         }
-        let wait_s = match self.evidence(false) {
-            Ok(wait_s) => wait_s,
-            Err(problem) => return self.fail_without_evidence(problem),
+        let wait = Wait {
+            since: self.around.io.now.instant,
+            was_target_asked: reachable_as.is_some(),
+            lingering: self.around.nodes.sighting(&self.order.target),
         };
+        let left = match self.judge_turn(wait) {
+            Ok(evidence) => return self.complete_by_watchdog(evidence),
+            Err(Missing::Time(left)) => left,
+            Err(missing) => return self.fail_without_evidence(missing),
+        };
+        let wait_s = whole_seconds(left);
         let (action, target, client) = (self.attempt.action(), &self.order.target, self.order.client_name());
         self.log(
             Level::Notice,
             format!("Waiting {wait_s}s for {target} to self-fence ({action}) for client {client}"),
         );
-        let lingering = self.around.nodes.sighting(target);
-        self.enter(Step::Watchdog(Wait {
-            was_target_asked: reachable_as.is_some(),
-            lingering,
-            seconds: wait_s,
-        }));
-        self.set_deadline(Deadline::Watchdog, wait_s);
-        let age_s = u32::try_from(self.order.age(self.around.io.now).as_secs()).unwrap_or(u32::MAX);
+        self.enter(Step::Watchdog(wait));
+        self.around.io.set_timer(self.timer(Deadline::Watchdog), left);
+        let age_s = self.age_s();
         // Later levels keep their time.
         let left_s = with_margin(wait_s)
             .saturating_add(1)
@@ -143,46 +121,77 @@ impl Driver<'_> {
         self.await_watchdog(Some(peer))
     }
 
-    /// Returns why a wait that has ended proves nothing.
-    pub(super) fn doubt(&self, was_target_asked: bool) -> Option<&'static str> {
-        if let Err(problem) = self.evidence(was_target_asked) {
-            return Some(problem);
+    pub(super) fn wait_ended(&mut self, wait: Wait) -> Flow {
+        match self.judge_turn(wait) {
+            Ok(evidence) => return self.complete_by_watchdog(evidence),
+            // Corosync's timeouts may have been raised just before the wait.
+            Err(Missing::Time(left)) => self.prolong(left),
+            // Corosync may only be late to report the reset. Otherwise the operation times out.
+            Err(Missing::Departure) => {
+                self.around.io.set_timer(self.timer(Deadline::Watchdog), LINGER_CHECK_INTERVAL);
+            }
+            Err(missing) => return self.fail_without_evidence(missing),
         }
-        let (Surroundings { nodes, watchdog, .. }, target) = (&self.around, &self.order.target);
-        // A node that has never had a fencer, and only votes, is nobody's witness.
-        let is_silent_witness = |node: &NodeName| {
-            nodes.sighting(node).is_some() && !nodes.is_active(node) && watchdog.is_announced(node)
-        };
-        if !(nodes.is_quorate() && nodes.is_unobserved(target) && watchdog.is_announced(target)) {
-            None
-        } else if nodes.listed().any(is_silent_witness) {
-            Some("the nodes that would know of its stop run only Corosync")
-        } else {
-            nodes
-                .is_minority()
-                .then_some("this partition has less than half of the votes, and may have missed its stop")
-        }
+        Continue(())
     }
 
-    /// Ends the wait, unless the target is visibly still up: it may have been stopped cleanly while this node was cut off.
-    pub(super) fn wait_ended(&mut self, wait: Wait) -> Flow {
-        if let Some(problem) = self.doubt(wait.was_target_asked) {
-            return self.fail_without_evidence(problem);
-        }
-        // Corosync's timeouts may have been raised just before the wait.
-        if let Some(seconds) = self.evidence(wait.was_target_asked).ok().filter(|now| *now > wait.seconds) {
-            self.attempt.step = Step::Watchdog(Wait { seconds, ..wait });
-            self.prolong(seconds - wait.seconds);
-            return Continue(());
-        }
+    /// Ends the watchdog's turn with success.
+    pub(super) fn complete_by_watchdog(&mut self, evidence: OffEvidence) -> Flow {
+        self.record_self_fencing(evidence);
+        self.step_ended(ActionResult::fenced(evidence))
+    }
+
+    /// Logs the result in Pacemaker's words, if it rests on a wait.
+    pub(super) fn record_self_fencing(&mut self, evidence: OffEvidence) {
         let (action, target, client) = (self.attempt.action(), &self.order.target, self.order.client_name());
-        if wait.lingering.is_some() && self.around.watchdog.is_armed(target) {
-            // Corosync may only be late to report the reset. Otherwise the operation times out.
-            self.around.io.set_timer(self.timer(Deadline::Watchdog), LINGER_CHECK_INTERVAL);
-            return Continue(());
-        }
-        self.log(Level::Notice, format!("Self-fencing ({action}) by {target} for {client} assumed complete"));
+        let outcome = match evidence {
+            OffEvidence::WatchdogWaited | OffEvidence::StoppedIdle => "assumed complete".to_owned(),
+            _ => format!("is complete: {evidence}"),
+        };
+        self.log(Level::Notice, format!("Self-fencing ({action}) by {target} for {client} {outcome}"));
         self.attempt.delegate = Some(target.to_string());
-        self.step_ended(ActionResult::ok())
+    }
+
+    fn fail_without_evidence(&mut self, missing: Missing) -> Flow {
+        let target = &self.order.target;
+        let text = format!(
+            "Cannot fence {target} by watchdog: {missing}. Start the cluster there, or power it off and run \
+             'stonith_admin --confirm {target}'"
+        );
+        self.around.io.log(Level::Warning, text);
+        let earlier =
+            self.attempt.result.reason.as_ref().map(|reason| format!("{reason}; ")).unwrap_or_default();
+        let reason = format!("{earlier}The watchdog of {target} may not fire: {missing}");
+        let result = ActionResult::not_done(ExecStatus::Error, reason);
+        if self.attempt.plan.has_levels() { self.step_ended(result) } else { Break(result) }
+    }
+
+    /// Goes on after a device has reported a message on the target's disks at that time, and again whenever the answer may have changed.
+    pub(super) fn await_reset(&mut self, since: Instant) -> Flow {
+        let target = &self.order.target;
+        let left = match self.judge(Occasion::MessageWritten(self.around.io.now.instant.since(since))) {
+            Ok(evidence) => return self.step_ended(ActionResult::fenced(evidence)),
+            Err(Missing::Time(left)) => left,
+            Err(missing) => {
+                let reason = format!("The watchdog of {target} may not fire: {missing}");
+                return self.step_ended(ActionResult::not_done(ExecStatus::Error, reason));
+            }
+        };
+        let left_s = whole_seconds(left);
+        self.log(Level::Notice, format!("Waiting {left_s}s beyond msgwait for the watchdog of {target}"));
+        // No other peer's late reply may end the step.
+        self.attempt.overdue.clear();
+        self.enter(Step::BeyondMsgwait { since });
+        self.prolong(left);
+        Continue(())
+    }
+
+    /// Waits so much longer for the target's watchdog. Later levels keep their time.
+    fn prolong(&mut self, left: Duration) {
+        self.around.io.set_timer(self.timer(Deadline::Watchdog), left);
+        let age_s = self.age_s();
+        let others_s = self.total_timeout_s.unwrap_or(0).saturating_sub(age_s).max(1);
+        let total_left_s = others_s.saturating_add(with_margin(whole_seconds(left)));
+        self.set_total(age_s.saturating_add(total_left_s), total_left_s);
     }
 }

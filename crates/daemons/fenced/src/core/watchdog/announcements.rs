@@ -1,47 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The last announcement of every node's SBD state, and the rule for when a timeout counts as fencing.
+//! The last announcement of every node's SBD state.
 
 use messages::fencer::{Announcement, SbdState};
-use model::{Flaw, flaw};
 use std::collections::BTreeMap;
 use xml::Element;
 
 /// Limits the table. Cluster nodes and remote nodes together stay far below.
 const NODES_MAX: usize = 10_000;
 
-/// The value of `fencing-watchdog-timeout`.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Timeout {
-    /// Zero if no node is fenced by its watchdog.
-    pub seconds: u32,
-    /// The option is negative: twice the watchdog's timeout. `seconds` is based on the local watchdog then.
-    pub is_automatic: bool,
-}
-
-/// The origin of a fencing request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::core) enum Requester {
-    /// The controller, which needs the target's resources to be inactive.
-    Controller,
-    /// An administrator or DLM, which need the target to be reset.
-    Other,
-}
-
-impl Requester {
-    /// Classifies a client's `NAME.PID`. Pacemaker 2's controller registers as `crmd`.
-    pub fn named(client: &str) -> Requester {
-        match client.split('.').next() {
-            Some("pacemaker-controld" | "crmd") => Requester::Controller,
-            _ => Requester::Other,
-        }
-    }
-}
-
 /// Announcements by node name.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Evidence(BTreeMap<String, Announcement>);
+pub(super) struct Announcements(BTreeMap<String, Announcement>);
 
-impl Evidence {
+impl Announcements {
     pub fn get(&self, node: &str) -> Option<&Announcement> {
         self.0.get(&node.to_ascii_lowercase())
     }
@@ -94,42 +65,11 @@ impl Evidence {
         }
         wins
     }
-
-    /// Returns how many seconds to wait until the node counts as fenced.
-    ///
-    /// # Errors
-    ///
-    /// The reason why no wait is long enough.
-    pub fn wait_s(&self, node: &str, timeout: Timeout, requester: Requester) -> Result<u32, &'static str> {
-        let last = self.get(node).filter(|_| !flaw::has(Flaw::WatchdogWithoutEvidence));
-        let Some(last) = last else { return Ok(timeout.seconds) };
-        match last.state {
-            SbdState::Unannounced => Ok(timeout.seconds),
-            SbdState::Armed { timeout_s } => {
-                let configured_s =
-                    if timeout.is_automatic { timeout_s.saturating_mul(2) } else { timeout.seconds };
-                Ok(configured_s.max(model::sbd::reset_within_s(timeout_s, 0)))
-            }
-            // To run a resource again, the node has to rejoin and announce that. The wait covers a node that is just doing so.
-            _ if last.is_idle && requester == Requester::Controller => Ok(timeout.seconds),
-            state => Err(state.problem().unwrap_or_default()),
-        }
-    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_wait_covers_the_targets_own_watchdog() {
-        let mut evidence = Evidence::default();
-        evidence.announce("N1", SbdState::Armed { timeout_s: 30 }, false);
-        let wait_s = |seconds, is_automatic| {
-            evidence.wait_s("n1", Timeout { seconds, is_automatic }, Requester::Other)
-        };
-        assert_eq!((wait_s(10, true), wait_s(10, false), wait_s(90, false)), (Ok(60), Ok(35), Ok(90)));
-    }
 
     #[test]
     fn the_order_of_merges_does_not_matter() {
@@ -148,7 +88,7 @@ mod tests {
         ];
         for _ in 0..entries.len() {
             entries.rotate_left(1);
-            let mut evidence = Evidence::default();
+            let mut evidence = Announcements::default();
             for entry in entries.clone() {
                 evidence.merge(entry);
             }
