@@ -189,6 +189,10 @@ impl Core for Controld {
             self.consider_standing_down();
             self.stored_witness.update(&mut self.cx.attrd());
             self.cx.view.state = self.state.name();
+            if self.cx.operations().review_admission() {
+                self.settle();
+                self.cx.view.state = self.state.name();
+            }
         }
     }
 

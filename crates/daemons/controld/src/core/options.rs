@@ -27,6 +27,8 @@ pub(super) struct Options {
     pub fencing_retry_interval: Option<Duration>,
     /// `no-quorum-policy=freeze`.
     pub freezes_without_quorum: bool,
+    /// `fencing-disarmed`.
+    pub is_disarmed: bool,
     /// `no-quorum-policy=ignore`, or the cluster is disarmed.
     pub ignores_quorum: bool,
     /// `no-quorum-policy=fence`, or `suicide`, unless the cluster is disarmed.
@@ -106,6 +108,7 @@ impl Options {
             ))
             .filter(|span| !span.is_zero()),
             freezes_without_quorum: value(option::NO_QUORUM_POLICY.name()) == Some("freeze"),
+            is_disarmed: cluster.options.disarmed.is_some(),
             ignores_quorum: value(option::NO_QUORUM_POLICY.name()) == Some("ignore")
                 || cluster.options.disarmed.is_some(),
             fences_without_quorum: matches!(

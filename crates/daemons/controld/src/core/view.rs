@@ -32,6 +32,8 @@ pub(super) struct View {
     pub dc: Option<KnownDc>,
     /// The last quorate term that this node was in, including before a restart.
     pub quorate_term: u64,
+    /// The number of the present ring.
+    pub ring: u64,
     pub state: StateName,
     /// A shutdown was requested.
     pub shutting_down: bool,
@@ -54,6 +56,7 @@ impl View {
             remote_nodes: RemoteTable::default(),
             dc: None,
             quorate_term: 0,
+            ring: 0,
             state: StateName::Starting,
             shutting_down: false,
             has_joined: false,

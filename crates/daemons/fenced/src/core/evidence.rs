@@ -94,9 +94,9 @@ pub(super) struct Observations {
     pub hearsay: Option<Missing>,
     /// The target's fencer reports another boot than before the operation.
     pub has_booted: bool,
-    /// `fencing-watchdog-lease` applies to the target (rules F10 and F11).
+    /// `fencing-watchdog-lease` applies to the target (rules F1 and F11).
     pub uses_leases: bool,
-    /// For how long the target has been absent from a partition with quorum, while its watchdog could count (rule F10).
+    /// For how long the target has been absent from a partition with quorum, while its watchdog could count (rule F1).
     pub absent_for: Option<Duration>,
 }
 
@@ -163,7 +163,7 @@ impl Observations {
         matches!(self.watchdog.state, SbdState::Armed { .. })
     }
 
-    /// Whether the time from now on counts towards the wait for the watchdog, although its turn has not come (rule F10).
+    /// Whether the time from now on counts towards the wait for the watchdog, although its turn has not come (rule F1).
     pub fn may_wait_beside(&self) -> bool {
         self.uses_leases && self.presence == Presence::Absent && self.check_watchdog(false).is_ok()
     }
@@ -216,8 +216,12 @@ impl Observations {
             }
             SbdState::Armed { .. } => Err(Missing::SoleQuorum),
             _ if flaw::has(Flaw::WatchdogWithoutEvidence) => Ok(OffEvidence::WatchdogWaited),
-            _ if is_idle && self.requester == Requester::Controller => Ok(OffEvidence::StoppedIdle),
-            _ => Err(Missing::Unarmed(state)),
+            _ if !is_idle || self.requester == Requester::Other => Err(Missing::Unarmed(state)),
+            // The announcement may be outdated, as on a restored disk. The wait covers that only if the node has lost quorum.
+            _ if self.quorum == Quorum::Contested && self.presence == Presence::Absent => {
+                Err(Missing::SoleQuorum)
+            }
+            _ => Ok(OffEvidence::StoppedIdle),
         }
     }
 }

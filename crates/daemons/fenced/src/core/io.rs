@@ -27,6 +27,7 @@ pub(super) enum ReplyTo {
 pub(super) enum Purpose {
     Job(u64),
     Describe(String),
+    Sbd,
     Watchdog,
     Timeouts,
 }

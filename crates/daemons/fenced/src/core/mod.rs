@@ -231,7 +231,7 @@ impl Fencer {
             (Some(Purpose::Describe(agent)), Event::Described(described)) => {
                 self.runner().agent_described(&agent, described);
             }
-            (Some(Purpose::Watchdog), Event::SbdInspected(state)) => self.announcer().sbd_inspected(state),
+            (Some(Purpose::Sbd), Event::SbdInspected(state)) => self.announcer().sbd_inspected(state),
             (Some(Purpose::Timeouts), Event::TimeoutsRead(timeouts)) => {
                 self.announcer().timeouts_read(timeouts)
             }

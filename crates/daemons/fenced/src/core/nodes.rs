@@ -131,6 +131,10 @@ impl Nodes {
         self.members.get(&node.into()).copied()
     }
 
+    pub fn ring(&self) -> u64 {
+        self.ring
+    }
+
     pub fn is_quorate(&self) -> bool {
         self.is_quorate
     }

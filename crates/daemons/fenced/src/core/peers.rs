@@ -14,6 +14,7 @@ impl Fencer {
         if !self.nodes.has_joined() {
             return;
         }
+        self.announcer().heard_from(&from.name);
         if message.name() == "st-reply" {
             if let Some(reply) = QueryReply::from_xml(message) {
                 self.coordinator().query_answered(&from.name, reply);

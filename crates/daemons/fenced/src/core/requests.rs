@@ -89,6 +89,11 @@ impl Fencer {
                 };
                 self.io.reply(&reply_to, &command, result);
             }
+            Request::Admit { ring } if privileged => self.announcer().admit(reply_to, command, ring),
+            Request::Admit { .. } => {
+                let result = ActionResult::not_permitted("Only the controller asks for its node's admission");
+                self.io.reply(&reply_to, &command, result);
+            }
             // Nothing is kept of nodes that the cluster layer does not report any more.
             Request::Other { op } if op == "rm_node_cache" => {
                 self.io.reply(&reply_to, &command, ActionResult::ok());
@@ -96,7 +101,6 @@ impl Fencer {
             Request::Register { .. }
             | Request::Subscribe { .. }
             | Request::Relay(_)
-            | Request::Admit { .. }
             | Request::TimeoutUpdate
             | Request::Watchdogs(_)
             | Request::Other { .. } => {

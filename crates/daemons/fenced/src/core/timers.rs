@@ -33,7 +33,7 @@ pub(super) enum Timer {
     InspectLeases,
     /// The progress and the time of `fencing-disarmed` are checked.
     Disarming,
-    /// A peer that has joined should have sent a bulletin.
+    /// A peer that has sent other messages should have sent a bulletin.
     Bulletin(NodeName),
     /// The fencer's stop has waited too long for the CIB or for receipts.
     Withdrawal,

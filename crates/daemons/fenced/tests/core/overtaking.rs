@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Rules F10 to F13: the wait for a lost node's watchdog runs beside its devices, and only its lease or its return overtakes them.
+//! Rules F1 and F11 to F13: the wait for a lost node's watchdog runs beside its devices, and only its lease or its return overtakes them.
 
 use crate::world::{World, device, failed};
 use messages::core::ClientId;

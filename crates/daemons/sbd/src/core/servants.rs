@@ -134,6 +134,11 @@ impl PacemakerServant {
         }
     }
 
+    /// Whether the node has had quorum.
+    pub fn is_formed(&self) -> bool {
+        self.past.had_quorum
+    }
+
     /// Whether having no connection to the CIB manager is a clean stop, which ends the servant.
     pub fn disconnect_is_clean(&self, stack: Stack) -> bool {
         self.stopped_cleanly && !(self.terms.syncs_startup && stack == Stack::Cluster)

@@ -21,6 +21,9 @@ const CIB_QUERY_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause between pings once the CIB manager has stopped. A node that stands down has only seconds left (rule F14).
 const ENDING_INTERVAL: Duration = Duration::from_millis(50);
 
+/// The pause between reports until the first that guards the node. Its resources wait for that one (rule F4).
+const STARTING_INTERVAL: Duration = Duration::from_millis(100);
+
 /// The connection to the CIB manager, and the local copy of the CIB.
 struct Source {
     client: Client,
@@ -60,14 +63,19 @@ pub fn watch(context: &Context, reporter: &Reporter<'_>, had_quorum: bool) -> ! 
         clock: runtime::Clock::default(),
     };
     let every = Duration::from_secs(settings.timeouts.every.into());
+    let mut is_guarding = false;
     loop {
         let (began, reply) = (Instant::now(), servant.ping());
         if reply.as_ref().is_some_and(|reply| servant.core.pinged(servant.clock.now(), reply)) {
             reporter.end(ServantExit::CleanStop);
         }
-        let is_ending = servant.source.is_none() && reply.is_some_and(|it| it.state == State::ShuttingDown);
-        let (mut next, had_cib) =
-            (began + if is_ending { ENDING_INTERVAL } else { every }, servant.source.is_some());
+        let had_cib = servant.source.is_some();
+        let mut next = began
+            + match reply.map(|reply| reply.state) {
+                Some(State::ShuttingDown) if !had_cib => ENDING_INTERVAL,
+                Some(_) if !is_guarding => STARTING_INTERVAL,
+                _ => every,
+            };
         servant.follow_cib(next, reporter);
         if had_cib && servant.source.is_none() {
             next = next.min(Instant::now() + ENDING_INTERVAL);
@@ -80,7 +88,9 @@ pub fn watch(context: &Context, reporter: &Reporter<'_>, had_quorum: bool) -> ! 
         // The query can block, so it is made only if its reply can change the report or the connection.
         let matters = stack != Stack::Cluster || servant.core.health(now, stack, true) != Health::Undecided;
         let has_replied = matters && servant.cib_answers(stack);
-        reporter.report(servant.core.health(now, stack, has_replied));
+        let health = servant.core.health(now, stack, has_replied);
+        is_guarding |= health == Health::Healthy && servant.core.is_formed();
+        reporter.report(health);
         std::thread::sleep(next.saturating_duration_since(Instant::now()));
     }
 }

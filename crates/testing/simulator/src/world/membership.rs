@@ -36,7 +36,10 @@ impl World {
         self.witness(from.0, || Event::Sent(Message::read(from.1, message, receivers.clone())));
         for id in receivers {
             let is_plain = |id| self.physics.is_pacemaker_peer(id);
-            let stripped = (is_plain(id) || is_plain(from.0)).then(|| additions::strip(message));
+            // The stand-in for a Pacemaker node has Systole's controller, which waits for the fencer to hear itself (rule F4).
+            let is_echo = id == from.0 && message.attr("st_op") == Some("poke");
+            let stripped =
+                (!is_echo && (is_plain(id) || is_plain(from.0))).then(|| additions::strip(message));
             let message = stripped.as_ref().unwrap_or(message);
             let Some(corosync) = &mut self.corosync else {
                 let input = Input::ClusterMessage { from: source.clone(), message: message.clone() };

@@ -32,6 +32,7 @@ impl Controld {
             Service::Execd => self.cx.operations().connect(),
             Service::Fenced => {
                 self.cx.fencer.connect(&mut self.cx.io);
+                self.cx.operations().ask_for_admission();
                 self.cx.remote_watchdogs().publish_all();
                 self.daemon_returned();
             }
@@ -110,7 +111,9 @@ impl Controld {
             Some(Event::Reply(reply)) => {
                 if let Some(call) = self.cx.fencer.take_call(reply.call_id) {
                     self.fencing_answered(reply.call_id, &call, &reply.result);
-                } else if let Some(dc) = self.state.dc() {
+                } else if !self.cx.operations().admission_answered(&reply)
+                    && let Some(dc) = self.state.dc()
+                {
                     dc.device_checks.answered(&mut self.cx.io, &self.cx.view, &reply, message);
                 }
             }

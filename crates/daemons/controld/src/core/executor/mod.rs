@@ -2,6 +2,7 @@
 //! Resource operations on this node and on the remote nodes that it hosts: requests to the executor, and the recording of
 //! results.
 
+mod admission;
 mod adopted;
 mod as_started;
 mod cancel;
@@ -151,6 +152,7 @@ pub(super) struct Executor {
     inspection: Option<Box<Envelope>>,
     last_inspections: messages::inspection::Kept,
     pub possibly_active: PossiblyActive,
+    pub admission: admission::Admission,
 }
 
 impl Executor {

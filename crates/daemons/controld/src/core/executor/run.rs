@@ -15,6 +15,9 @@ impl Operations<'_> {
     pub(super) fn run_operation(&mut self, id: &str, agent: Agent, operation: &str, action: &Element) {
         let operation = if operation == "reload" { "reload-agent" } else { operation };
         let mut op = self.new_operation(action, id, operation);
+        if self.reason_to_refuse(id, operation).is_none() && self.hold_for_admission(&op, &agent, action) {
+            return;
+        }
         let agent = self.executor.agent_for(&op, agent);
         // A connection's monitor must still notice a loss during the migration.
         let keeps_monitors =
@@ -131,7 +134,7 @@ impl Operations<'_> {
         // A fenced node may reboot into a frozen minority. The majority treats it as down, and would not fence it again (rule
         // T4).
         if operation == "start"
-            && !(self.view.peers.is_quorate() || self.view.peers.is_witness())
+            && !(self.view.peers.is_quorate() || self.view.peers.is_witness() && !self.may_be_misjudged())
             && self.view.options.freezes_without_quorum
         {
             return Some(

@@ -12,6 +12,7 @@ use model::ExitCode;
 impl Controld {
     pub(in crate::core) fn membership(&mut self, membership: &Membership) {
         let had_quorum = self.cx.view.peers.is_quorate();
+        self.cx.view.ring = membership.ring;
         if membership.quorate {
             let known = self.cx.view.quorate_term;
             self.cx.view.quorate_term = messages::cib::term::in_series_of(known, membership.ring);

@@ -15,6 +15,7 @@ enum Timer {
     TicketExpiry,
     FencingHistorySync,
     FencingCall,
+    Admission,
     /// A rule on watching may select other resources by now, or a failed query is repeated.
     WatchPolicy,
     RemoteConnection,
@@ -43,13 +44,14 @@ enum Timer {
 }
 
 impl Timer {
-    const ALL: [Timer; 27] = [
+    const ALL: [Timer; 28] = [
         Timer::Election,
         Timer::SyncBackoff,
         Timer::CibCall,
         Timer::TicketExpiry,
         Timer::FencingHistorySync,
         Timer::FencingCall,
+        Timer::Admission,
         Timer::WatchPolicy,
         Timer::RemoteConnection,
         Timer::WatchdogProblems,
@@ -86,6 +88,7 @@ impl Controld {
             Timer::TicketExpiry => cx.tickets.deadline(),
             Timer::FencingHistorySync => cx.fencer.history_sync_deadline(),
             Timer::FencingCall => cx.fencer.call_deadline(),
+            Timer::Admission => cx.executor.admission.deadline(),
             Timer::WatchPolicy => cx.watch_policies.next_timeout(),
             Timer::RemoteConnection => cx.remotes.next_timeout(),
             Timer::WatchdogProblems => cx.remotes.watchdog_problems.deadline(),
@@ -151,8 +154,8 @@ impl Controld {
             }),
             Timer::DcPhase => self.phase_timed_out(),
             Timer::TransitionDrain => self.as_dc(|dc, _| dc.transitions.reset_drain_deadline(now.instant)),
-            // The transitions are polled after every input.
-            Timer::Action => {}
+            // The transitions and the admission are reviewed after every input.
+            Timer::Action | Timer::Admission => {}
         }
     }
 

@@ -37,6 +37,8 @@ pub(super) const FAIL_COUNT_TIMEOUT: Duration = Duration::from_millis(250);
 pub(super) const STARTUP_GRACE: Duration = Duration::from_secs(5);
 /// The wait for the DC when a node stands down (rule F14). A DC that left at once would delay the stops of the others.
 pub(super) const STAND_DOWN_APPROVAL_TIMEOUT: Duration = Duration::from_secs(2);
+/// The wait for the fencer to admit this node (rule F4), which itself waits 10 s for SBD. The DC then plans the held actions again.
+pub(super) const ADMISSION_TIMEOUT: Duration = Duration::from_secs(15);
 /// The wait for a controller to be respawned. Fencing its node would interrupt every resource there.
 pub(super) const CONTROLLER_RESTART_GRACE: Duration = Duration::from_secs(3);
 /// A controller that exits again within this time is in a crash loop, and gets no grace.

@@ -16,10 +16,12 @@ use model::{Instant, NodeName};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// How often the local SBD's state is read. Equal to SBD's loop timeout, so that arming is announced about as soon as it happens.
+/// How often the local SBD's state is read. Equal to SBD's loop timeout.
 const INSPECTION_INTERVAL: Duration = Duration::from_secs(1);
+/// The same while the node's resources wait for it.
+const URGENT_INSPECTION_INTERVAL: Duration = Duration::from_millis(20);
 
-/// A peer that has sent no bulletin this long after it joined is treated as a Pacemaker node. Ours send one at once.
+/// A peer that has sent no bulletin this long after its first other message is treated as a Pacemaker node. Ours send one at once.
 const BULLETIN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Progress of writing the evidence to disk.
@@ -106,14 +108,18 @@ impl Announcer<'_> {
     /// Announces the local state, unless the evidence has it already. A running node overrides what others say about it.
     pub fn announce_local(&mut self) {
         let (state, is_idle) = self.watchdog.withdrawal.announced().unwrap_or((self.watchdog.sbd, false));
-        // A node starts no resource before it is online, so its last announcement still holds.
+        // A node starts no resource before its admission, so its last announcement still holds.
         if self.announces_itself() && state != SbdState::Starting && !self.watchdog.withholds(state) {
-            let local = self.nodes.local_name().to_owned();
-            self.watchdog.exchange.inherited_resources(&local);
-            let reset_s = self.watchdog.own_reset_s();
-            let new = self.watchdog.exchange.announcements.announce_with(&local, state, is_idle, reset_s);
-            self.publish(new);
+            self.announce_own(state, is_idle);
         }
+    }
+
+    pub(super) fn announce_own(&mut self, state: SbdState, is_idle: bool) {
+        let local = self.nodes.local_name().to_owned();
+        self.watchdog.exchange.inherited_resources(&local);
+        let reset_s = self.watchdog.own_reset_s();
+        let new = self.watchdog.exchange.announcements.announce_with(&local, state, is_idle, reset_s);
+        self.publish(new);
     }
 
     pub(super) fn announce(&mut self, node: &str, state: SbdState, is_idle: bool) {
@@ -147,24 +153,25 @@ impl Announcer<'_> {
         for peer in self.watchdog.exchange.announcers.difference(self.nodes.peers()) {
             self.watchdog.witnesses.left(peer);
         }
-        new.iter().for_each(|peer| self.watchdog.witnesses.joined(peer));
+        for peer in new.iter() {
+            self.watchdog.witnesses.joined(peer);
+            self.io.timers.clear(&Timer::Bulletin(peer.clone()));
+        }
         self.watchdog.exchange.announcers.retain(|peer| self.nodes.peers().contains(peer));
         self.watchdog.exchange.aborters.retain(|peer| self.nodes.peers().contains(peer));
         if !new.is_empty() && (self.announces_itself() || !self.watchdog.exchange.announcements.is_empty()) {
             self.announce_local();
             self.broadcast_evidence(false);
-            for peer in new.iter().cloned() {
-                self.io.set_timer(Timer::Bulletin(peer), BULLETIN_TIMEOUT);
-            }
         }
         self.continue_withdrawal();
     }
 
     pub fn bulletin_received(&mut self, from: &str, bulletin: Bulletin) {
         self.watchdog.exchange.announcers.insert(from.into());
+        self.io.timers.clear(&Timer::Bulletin(from.into()));
         self.watchdog.exchange.aborters.extend(bulletin.can_abort.then(|| from.into()));
         if self.nodes.is_local(from) {
-            return;
+            return self.own_bulletin_delivered(&bulletin);
         }
         self.watchdog.exchange.boots.extend(bulletin.boot.map(|id| (from.into(), id)));
         let mut is_changed = false;
@@ -188,6 +195,17 @@ impl Announcer<'_> {
         }
         if bulletin.is_receipt {
             self.receipt_received(from);
+        }
+    }
+
+    /// Notes any message of a peer. Silence shows nothing, since a fencer of ours may hang. Pacemaker's sends a `poke` whenever it sees a
+    /// node come or go (`st_peer_update_callback` in its fencer).
+    pub fn heard_from(&mut self, peer: &NodeName) {
+        let timer = Timer::Bulletin(peer.clone());
+        let is_doubtful =
+            self.watchdog.is_announced(peer) && !self.watchdog.exchange.announcers.contains(peer);
+        if is_doubtful && !self.io.timers.is_set(&timer) {
+            self.io.set_timer(timer, BULLETIN_TIMEOUT);
         }
     }
 
@@ -225,15 +243,23 @@ impl Announcer<'_> {
     }
 
     pub fn inspect_sbd(&mut self) {
-        if self.watchdog.sbd != SbdState::Absent {
-            self.io.start_effect(Purpose::Watchdog, Effect::InspectSbd);
+        if self.watchdog.sbd != SbdState::Absent || self.awaits_sbd() {
+            self.request_inspection();
+        }
+    }
+
+    pub(super) fn request_inspection(&mut self) {
+        if !self.io.has_effect(&Purpose::Sbd) {
+            self.io.start_effect(Purpose::Sbd, Effect::InspectSbd);
         }
     }
 
     pub fn sbd_inspected(&mut self, state: SbdState) {
         self.watchdog.sbd = state;
         self.announce_local();
-        self.io.set_timer(Timer::InspectSbd, INSPECTION_INTERVAL);
+        self.continue_admitting();
+        let interval = if self.awaits_sbd() { URGENT_INSPECTION_INTERVAL } else { INSPECTION_INTERVAL };
+        self.io.set_timer(Timer::InspectSbd, interval);
     }
 
     fn save_evidence(&mut self) {

@@ -6,6 +6,7 @@
 //! The device `watchdog` represents this method and runs no agent. Each node has one that targets only itself,
 //! unless the configuration restricts it to certain nodes.
 
+mod admitting;
 mod announcements;
 mod disarming;
 mod exchange;
@@ -49,6 +50,7 @@ pub(super) struct Watchdog {
     /// The nodes whose watchdogs have failed their last test.
     failed: BTreeSet<NodeName>,
     exchange: Exchange,
+    admitting: Option<admitting::Admitting>,
     disarming: disarming::Disarming,
     withdrawal: Withdrawal,
     witnesses: witnesses::Witnesses,
@@ -74,6 +76,7 @@ impl Watchdog {
             targets: None,
             failed: BTreeSet::new(),
             exchange: Exchange::new(now),
+            admitting: None,
             disarming: disarming::Disarming::default(),
             withdrawal: Withdrawal::default(),
             witnesses: witnesses::Witnesses::default(),

@@ -90,6 +90,10 @@ impl Leasing {
         self.lease.release();
     }
 
+    pub fn check_invariants(&self) -> Result<(), String> {
+        self.lease.check_invariants()
+    }
+
     pub fn is_release_unknown(&self) -> bool {
         self.lease.is_release_unknown()
     }

@@ -21,7 +21,7 @@ use leasing::{Leasing, Tenure};
 use messages::fencer::SbdState;
 use model::lease::LeaseReport;
 use model::sbd::WatchdogTest;
-use model::{Instant, Level};
+use model::{Flaw, Instant, Level, flaw};
 use std::time::Duration;
 
 /// The number of healthy reports that show contact with the cluster after a stop request. The first may rest on an earlier reply.
@@ -251,13 +251,19 @@ impl Inquisitor {
             _ if has_disks && self.terms.disks_decide => SbdState::UsesDisks,
             None => SbdState::IgnoresPacemaker,
             Some(_) if self.leasing.is_release_unknown() => SbdState::Starting,
-            Some(servant) if self.is_armed && servant.was_healthy && (self.has_cluster || !has_disks) => {
+            Some(servant) if self.is_armed && self.is_guarded_by(servant) => {
                 let timeout = self.patience() + self.leasing.lateness(self.terms.watchdog);
                 SbdState::Armed { timeout_s: millis(timeout).div_ceil(1000) }
             }
             Some(_) if self.is_unknown_node => SbdState::UnknownNode,
             Some(_) => SbdState::Starting,
         }
+    }
+
+    /// Whether the Pacemaker servant's silence, and a loss of quorum, would lead to a reset. A remote node loses its connection instead.
+    fn is_guarded_by(&self, pacemaker: &Servant) -> bool {
+        let is_strict = self.has_cluster && (pacemaker.was_formed || self.is_remote_node);
+        pacemaker.was_healthy && (is_strict || flaw::has(Flaw::GuardsBeforeHealth))
     }
 
     /// Returns the state for the fencer to announce, which withdraws a promise before [`Inquisitor::state`] ends it (rule N2).
@@ -289,7 +295,7 @@ impl Inquisitor {
                 return Err(format!("servant {} is neither running nor blocked, or both", subject.name()));
             }
         }
-        Ok(())
+        self.leasing.check_invariants()
     }
 
     fn pacemaker_servant(&self) -> Option<&Servant> {

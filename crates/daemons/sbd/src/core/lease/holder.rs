@@ -33,6 +33,15 @@ impl Holder {
         self.promises.iter().map(|promise| promise.ends_at).min()
     }
 
+    pub fn check_invariants(&self) -> Result<(), String> {
+        let numbers = self.promises.iter().map(|promise| promise.number);
+        if numbers.chain([self.last]).is_sorted() {
+            Ok(())
+        } else {
+            Err("the open promises are not in the order of their beacons".to_owned())
+        }
+    }
+
     pub fn last_number(&self) -> u64 {
         self.last
     }

@@ -148,6 +148,30 @@ impl Lease {
         self.deadline().is_none_or(|deadline| now + self.watchdog <= deadline)
     }
 
+    /// Checks the relations between the fields.
+    ///
+    /// # Errors
+    /// The first invariant that does not hold.
+    pub fn check_invariants(&self) -> Result<(), String> {
+        let expired = self.testimonies.expired();
+        if self.ring.is_survivor() && self.deadline().is_some() {
+            return Err("the survivor of two nodes has an open promise".to_owned());
+        }
+        if let Some(node) = expired.iter().find(|node| self.ring.is_member(**node)) {
+            return Err(format!("the lease of member {node} counts as expired"));
+        }
+        if !expired.is_empty() && !self.ring.may_count_on_leases() {
+            return Err("a lease counts as expired although its node may have been released".to_owned());
+        }
+        if self.released_after.is_some_and(|number| number > self.holder.last_number()) {
+            return Err("a release follows a beacon that was never sent".to_owned());
+        }
+        if self.peers.len() > PEERS_MAX {
+            return Err(format!("there are more than {PEERS_MAX} peers"));
+        }
+        self.holder.check_invariants()
+    }
+
     fn times(&self) -> LeaseTimes {
         LeaseTimes::new(self.settings.map(|it| it.detection).unwrap_or_default(), self.watchdog)
     }

@@ -127,7 +127,7 @@ impl Driver<'_> {
         }
         let wait_s = with_margin(delay_s).saturating_add(with_margin(step_s));
         if self.attempt.has_delegated && !self.attempt.plan.has_levels() && self.uses_leases() {
-            // The watchdog's turn comes only after the last peer, so that gets its time too (rule F10).
+            // The watchdog's turn comes only after the last peer, so that gets its time too (rule F1).
             let age_s = self.age_s();
             let left_s = wait_s.saturating_add(1);
             self.set_total(age_s.saturating_add(left_s), left_s);

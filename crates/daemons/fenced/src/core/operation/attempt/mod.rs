@@ -97,7 +97,7 @@ pub(super) struct Attempt {
     is_overtaken: bool,
     /// Why the target counts as off, by the steps of the present level so far.
     evidence: Option<OffEvidence>,
-    /// The beginning of the wait beside the devices (rule F10).
+    /// The beginning of the wait beside the devices (rule F1).
     absent_since: Option<Instant>,
     /// The target has been absent during the attempt.
     has_target_left: bool,

@@ -26,7 +26,7 @@ impl Driver<'_> {
         }
     }
 
-    /// Whether `fencing-watchdog-lease` applies: the target is a cluster node, and this partition has quorum (rules F10 and F11).
+    /// Whether `fencing-watchdog-lease` applies: the target is a cluster node, and this partition has quorum (rules F1 and F11).
     pub(super) fn uses_leases(&self) -> bool {
         let (Surroundings { nodes, watchdog, .. }, target) = (&self.around, &self.order.target);
         watchdog.uses_leases()
@@ -59,7 +59,7 @@ impl Driver<'_> {
         }
     }
 
-    /// Notes the target's absence in a new membership. Its return, or a loss of quorum, discards the time so far (rule F10).
+    /// Notes the target's absence in a new membership. Its return, or a loss of quorum, discards the time so far (rule F1).
     pub(super) fn note_membership(&mut self) {
         let seen = self.observations();
         if seen.presence == Presence::Absent {
