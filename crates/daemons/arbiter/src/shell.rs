@@ -22,8 +22,6 @@ const PROGRAM: &str = "systole-arbiter";
 const JOIN_PAUSE: Duration = Duration::from_millis(200);
 const SAVE_PAUSE: Duration = Duration::from_secs(1);
 const SETTINGS_INTERVAL: Duration = Duration::from_secs(10);
-/// Enough for a new connection at a latency of 600 ms.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 
 type Inputs = mpsc::UnboundedSender<Input>;
 
@@ -98,12 +96,19 @@ async fn serve(environment: &Environment, log: &Log, files: Files, pact: Option<
     let (requests, asked) = mpsc::unbounded_channel();
     tokio::spawn(attend_witness(asked, inputs.clone()));
     let (clock, (high, low)) = (Clock::default(), uuid::Uuid::new_v4().as_u64_pair());
-    let mut core = Arbiter::new(local, high ^ low, pact, clock.now().instant);
+    let last = cluster::arbitration::read_ruling(&environment.paths.root);
+    let mut core = Arbiter::new(local, high ^ low, pact, last, clock.now().instant);
     let mut pulse = Pulse::start();
+    let mut broken = None;
     let (mut input, mut published) = (Input::Settings(settings), None::<Option<Ruling>>);
     loop {
         let now = clock.now().instant;
         let actions = core.handle(now, input);
+        let problem = core.check_invariants().err();
+        if let Some(problem) = problem.filter(|_| problem != broken) {
+            log.write("arbiter", Level::Error, &format!("Internal error: {problem}"));
+        }
+        broken = problem;
         // The peer must not learn of a change before this node's daemons can.
         if published.replace(core.ruling()) != Some(core.ruling()) {
             files
@@ -123,8 +128,8 @@ async fn serve(environment: &Environment, log: &Log, files: Files, pact: Option<
                 Action::Save(pact) => {
                     drop(tokio::spawn(save(files.clone(), pact, log.clone(), inputs.clone())))
                 }
-                Action::Ask(place, swap) => {
-                    requests.send((place, swap)).map_err(|error| error.to_string())?
+                Action::Ask(place, swap, limit) => {
+                    requests.send((place, swap, limit)).map_err(|error| error.to_string())?
                 }
                 Action::CancelWaitForAll => drop(tokio::spawn(cancel_wait_for_all(log.clone()))),
                 Action::Log(level, text) => log.write("arbiter", level, &text),
@@ -204,14 +209,14 @@ async fn cancel_wait_for_all(log: Log) {
 }
 
 /// Makes the requests one after the other, on one connection.
-async fn attend_witness(mut asked: mpsc::UnboundedReceiver<(Place, Option<Swap>)>, inputs: Inputs) {
+async fn attend_witness(mut asked: mpsc::UnboundedReceiver<(Place, Option<Swap>, Duration)>, inputs: Inputs) {
     let mut open = None;
-    while let Some((place, swap)) = asked.recv().await {
-        let answer = match timeout(REQUEST_TIMEOUT, ask(&mut open, place, swap)).await {
+    while let Some((place, swap, limit)) = asked.recv().await {
+        let answer = match timeout(limit, ask(&mut open, place, swap, limit)).await {
             Ok(Ok(answer)) => answer,
             Ok(Err(Error::Conflict)) => Answer::Conflict,
             Ok(Err(error)) => Answer::Failed(error.to_string()),
-            Err(_) => Answer::Failed(format!("no answer within {} s", REQUEST_TIMEOUT.as_secs())),
+            Err(_) => Answer::Failed(format!("no answer within {} s", limit.as_secs())),
         };
         if inputs.send(Input::Answer(answer)).is_err() {
             return;
@@ -219,11 +224,18 @@ async fn attend_witness(mut asked: mpsc::UnboundedReceiver<(Place, Option<Swap>)
     }
 }
 
-async fn ask(open: &mut Option<(Place, Store)>, place: Place, swap: Option<Swap>) -> Result<Answer, Error> {
+async fn ask(
+    open: &mut Option<(Place, Store)>,
+    place: Place,
+    swap: Option<Swap>,
+    limit: Duration,
+) -> Result<Answer, Error> {
     let (_, store) = match open.take().filter(|(known, _)| *known == place) {
         Some(known) => open.insert(known),
         None => open.insert((place.clone(), Store::new(&place)?)),
     };
+    // That leaves time to repeat the request on a new connection.
+    store.set_silence(limit * 2 / 3);
     Ok(match swap {
         Some(swap) => Answer::Written(
             store.write(&swap.record.to_bytes(), swap.expected.map(Version).as_ref()).await?.0,

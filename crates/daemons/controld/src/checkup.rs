@@ -42,6 +42,7 @@ impl Examiner {
         Checkup {
             sbd_settings_problem: sbd.and_then(driver_problem),
             is_diskless_pair: self.is_diskless_pair(sbd).await,
+            has_foreign_sbd: self.has_sbd && runtime::sbd::is_foreign(&self.paths),
             foreign_sbd_name: self.foreign_sbd_name(),
             cloud_problem: self.cloud_problem(sbd).await,
             disk_problem: self.disk_problem().await,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! SBD's settings, and the formulas for its timeouts (rules F9 and F10).
+//! SBD's settings, and the formulas for its timeouts (rules F5 and F9).
 
 use crate::lease::WATCHDOG_MARGIN;
 use std::fmt;
@@ -78,7 +78,7 @@ impl fmt::Display for WatchdogTest {
     }
 }
 
-/// Returns for how long SBD bears with unhealthy daemons (rule F10). With `fencing-watchdog-lease`, the watchdog's timeout may be
+/// Returns for how long SBD bears with unhealthy daemons (rule F5). With `fencing-watchdog-lease`, the watchdog's timeout may be
 /// shorter than an election or a respawn.
 pub fn patience_s(watchdog_s: u32, uses_leases: bool) -> u32 {
     if uses_leases { watchdog_s.max(WATCHDOG_DEFAULT_S) } else { watchdog_s }

@@ -33,8 +33,8 @@ pub async fn quorum_uncertainty(paths: &crate::Paths, cluster: Option<&str>) -> 
             let configured = map.get("quorum.device.sync_timeout").await.ok()?.and_then(|ms| ms.parse().ok());
             total += Duration::from_millis(configured.unwrap_or(DEFAULT_SYNC_TIMEOUT_MS));
         }
-        if cluster::arbitration::read_ruling(&paths.root).is_some() {
-            total += model::witness::VERDICT_TIMEOUT;
+        if let Some(ruling) = cluster::arbitration::read_ruling(&paths.root) {
+            total += ruling.uncertainty();
         }
         Some(total)
     };

@@ -38,10 +38,14 @@ pub fn state(paths: &Paths) -> SbdState {
     }
 }
 
+/// Whether ClusterLabs' sbd runs.
+pub fn is_foreign(paths: &Paths) -> bool {
+    files(paths).running() == Some(RunningSbd::ClusterLabs)
+}
+
 /// Returns the node name in `SBD_OPTS`, if ClusterLabs' sbd runs. That takes it on trust.
 pub fn foreign_name(paths: &Paths) -> Option<String> {
-    let options =
-        std::env::var("SBD_OPTS").ok().filter(|_| files(paths).running() == Some(RunningSbd::ClusterLabs))?;
+    let options = std::env::var("SBD_OPTS").ok().filter(|_| is_foreign(paths))?;
     crate::reset_time::option(&options, "-n").map(str::to_owned)
 }
 

@@ -14,7 +14,6 @@ use tokio_rustls::rustls::pki_types::ServerName;
 /// The head start of each address over the next (RFC 8305, section 5).
 const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 const ADDRESSES_MAX: usize = 8;
-/// A connection whose data stays unacknowledged for this long is broken: see `TCP_USER_TIMEOUT` in tcp(7). A firewall may have forgotten it.
 const SILENCE_MS: u32 = 2000;
 
 type Stream = TlsStream<TcpStream>;
@@ -24,13 +23,19 @@ pub(crate) struct Dialer {
     port: u16,
     connector: TlsConnector,
     known: Vec<SocketAddr>,
+    /// A connection whose data stays unacknowledged for this long is broken: see `TCP_USER_TIMEOUT` in tcp(7). A firewall may have forgotten it.
+    silence_ms: u32,
     /// At most one, since a lookup cannot be cancelled. It may outlast the call that has begun it.
     lookup: JoinSet<io::Result<Vec<SocketAddr>>>,
 }
 
 impl Dialer {
     pub(crate) fn new(name: ServerName<'static>, port: u16, connector: TlsConnector) -> Dialer {
-        Dialer { name, port, connector, known: Vec::new(), lookup: JoinSet::new() }
+        Dialer { name, port, connector, known: Vec::new(), silence_ms: SILENCE_MS, lookup: JoinSet::new() }
+    }
+
+    pub(crate) fn set_silence(&mut self, silence: Duration) {
+        self.silence_ms = u32::try_from(silence.as_millis()).unwrap_or(u32::MAX);
     }
 
     pub(crate) fn another(&self) -> Dialer {
@@ -77,12 +82,12 @@ impl Dialer {
         attempts: &mut JoinSet<io::Result<Stream>>,
     ) {
         for (&address, position) in addresses.zip(0..) {
-            let (connector, name) = (self.connector.clone(), self.name.clone());
+            let (connector, name, silence_ms) = (self.connector.clone(), self.name.clone(), self.silence_ms);
             attempts.spawn(async move {
                 tokio::time::sleep(ATTEMPT_DELAY * position).await;
                 let stream = TcpStream::connect(address).await?;
                 stream.set_nodelay(true)?;
-                setsockopt(&stream, sockopt::TcpUserTimeout, &SILENCE_MS)?;
+                setsockopt(&stream, sockopt::TcpUserTimeout, &silence_ms)?;
                 connector.connect(name, stream).await
             });
         }

@@ -84,6 +84,11 @@ impl Store {
         Ok(Store { address, backend, secret: place.secret.clone(), link })
     }
 
+    /// Sets the time without an acknowledgement after which a later connection counts as broken. It must exceed a round trip.
+    pub fn set_silence(&mut self, silence: Duration) {
+        self.link.set_silence(silence);
+    }
+
     /// Returns `None` if the store says that there is no record.
     pub async fn read(&mut self) -> Result<Option<(Vec<u8>, Version)>, Error> {
         let answer = self.call(Method::GET, None, &[]).await?;

@@ -69,6 +69,10 @@ impl Link {
         Link { authority: self.authority.clone(), dialer: self.dialer.another(), idle: None }
     }
 
+    pub(crate) fn set_silence(&mut self, silence: std::time::Duration) {
+        self.dialer.set_silence(silence);
+    }
+
     pub(crate) fn unreachable(&self, reason: impl Display) -> Error {
         Error::Unreachable { server: self.authority.clone(), reason: reason.to_string() }
     }

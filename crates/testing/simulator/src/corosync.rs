@@ -10,7 +10,7 @@ use cluster::arbitration::{Filter, Item};
 use cluster::corosync::{Listed, NODE_DOWN, NODE_UP, Process, QUORUM_LATE, Tracker};
 use messages::core::{ClusterNode, Input};
 use model::NodeName;
-use model::witness::{Basis, Ruling, VERDICT_TIMEOUT, Verdict};
+use model::witness::{Basis, Ruling, Verdict};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -211,7 +211,8 @@ impl Corosync {
             Some(Verdict::Contested) => (self.is_quorate(node), Basis::Contest),
             Some(verdict) => (verdict == Verdict::Won, Basis::Witness),
             None => (
-                self.is_quorate(node) && (ring.members.len() > 1 || now < ring.formed_at + VERDICT_TIMEOUT),
+                self.is_quorate(node)
+                    && (ring.members.len() > 1 || now < ring.formed_at + ruling.verdict_timeout()),
                 Basis::Witness,
             ),
         }
@@ -337,7 +338,7 @@ impl Client {
         }
         let next = || {
             if !self.filter.is_waiting() {
-                self.waits_until = now + VERDICT_TIMEOUT;
+                self.waits_until = now + ruling.unwrap_or_default().verdict_timeout();
             }
             self.filter.pop(ruling, self.waits_until <= now).or_else(|| self.filter.review(ruling))
         };

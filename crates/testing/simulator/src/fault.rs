@@ -31,6 +31,34 @@ pub enum WitnessFault {
     KillArbiter(String),
 }
 
+/// A part of a node whose word can be late by itself.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Part {
+    /// The reports of these servants to SBD's inquisitor.
+    PacemakerServant,
+    ClusterServant,
+    /// What the fencer reads of SBD's state, the leases and the timeouts, and so its announcements.
+    Readings,
+    /// All inputs of the arbiter, and so its statements and verdicts.
+    Arbiter,
+}
+
+impl Part {
+    pub const ALL: [Part; 4] = [Part::PacemakerServant, Part::ClusterServant, Part::Readings, Part::Arbiter];
+
+    /// The most that seeds draw. A loaded host shows 2 s; from 3 s on, SBD takes a servant for dead.
+    pub const LATENESS_MAX: Duration = Duration::from_millis(2800);
+
+    const fn name(self) -> &'static str {
+        match self {
+            Part::PacemakerServant => "pacemaker-servant",
+            Part::ClusterServant => "cluster-servant",
+            Part::Readings => "readings",
+            Part::Arbiter => "arbiter",
+        }
+    }
+}
+
 /// The part of a resource's definition that is changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Edit {
@@ -129,6 +157,10 @@ pub enum Fault {
     Drift(String, i8),
     /// A node receives messages and memberships with this delay.
     Lag(String, Duration),
+    /// A part of a node is late by this time.
+    Late(String, Part, Duration),
+    /// No fault: the earlier ones last, and a side that could serve has to do so within this time.
+    AwaitService(Duration),
     /// A node's wall clock is offset, in seconds.
     Calendar(String, i64),
     /// Daemons, agents, switches, disks and clocks are repaired.
@@ -289,6 +321,8 @@ impl fmt::Display for Fault {
             Fault::Burst(node, after) => write!(f, "burst {node} {}", Seconds(*after)),
             Fault::Drift(node, gain) => write!(f, "drift {node} {gain}"),
             Fault::Lag(node, lag) => write!(f, "lag {node} {}", Seconds(*lag)),
+            Fault::Late(node, part, delay) => write!(f, "late {node} {} {}", part.name(), Seconds(*delay)),
+            Fault::AwaitService(bound) => write!(f, "await-service {}", Seconds(*bound)),
             Fault::Calendar(node, seconds) => write!(f, "calendar {node} {seconds}"),
             Fault::Mend => write!(f, "mend"),
             Fault::Change(node) => write!(f, "change {node}"),
@@ -397,6 +431,15 @@ impl FromStr for Fault {
             ["burst", node, after] => Fault::Burst(own(node), span(after)?),
             ["drift", node, gain] => Fault::Drift(own(node), number(gain)?),
             ["lag", node, lag] => Fault::Lag(own(node), span(lag)?),
+            ["late", node, name, delay] => {
+                let part = Part::ALL.into_iter().find(|part| part.name() == *name);
+                Fault::Late(
+                    own(node),
+                    part.ok_or(format!("no part of a node is called '{name}'"))?,
+                    span(delay)?,
+                )
+            }
+            ["await-service", bound] => Fault::AwaitService(span(bound)?),
             ["calendar", node, seconds] => Fault::Calendar(own(node), number(seconds)?),
             ["mend"] => Fault::Mend,
             ["change", node] => Fault::Change(own(node)),

@@ -58,6 +58,13 @@ fn search_for(flaw: Flaw) -> Option<&'static str> {
         HoldsEndByDate | PlanEndsWithHolds | DoneUnobserved | FailedUpdateUndrains => {
             "--operations --nodes 3"
         }
+        GuardsBeforeHealth
+        | StartsUnadmitted
+        | WitnessTrustsDisk
+        | WitnessTrustsSnapshot
+        | WitnessContestForOne
+        | WitnessNeverSlow
+        | WitnessSlowUnheard => "--aimed",
         PgAloneUnproven | PgSurvivorUnproven => "--postgresql",
         FencingGivesUp
         | StopFollowsEdit
@@ -67,6 +74,7 @@ fn search_for(flaw: Flaw) -> Option<&'static str> {
         | ParksNeededNode
         | OverlapStarvesShutdown
         | MergesAfterReturn
+        | WaitOutlivesReturn
         | RingOutranksEpoch
         | CyclicRank
         | MutualLoss

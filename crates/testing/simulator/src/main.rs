@@ -67,10 +67,16 @@ struct Options {
     /// Give each seed restarts, moves, drains and updates of nodes, with faults in their course
     #[arg(long, conflicts_with_all = ["faults", "near", "scenario", "replay", "differential", "topology"])]
     operations: bool,
+    /// Give each seed one change, such as a join, and one fault after one of its steps
+    #[arg(long, conflicts_with_all = ["faults", "near", "scenario", "replay", "differential", "operations", "topology", "nodes"])]
+    aimed: bool,
+    /// Run the change of each seed with every fault after every step
+    #[arg(long, requires = "aimed", conflicts_with_all = ["plan", "hours"])]
+    sweep: bool,
     /// Simulate the members of a PostgreSQL database instead of the daemons
     #[arg(long, conflicts_with_all = [
         "plan", "hours", "scenario", "replay", "nodes", "faults", "level", "topology", "differential", "operations", "near",
-        "jobs", "html", "inputs", "coverage", "digest",
+        "aimed", "jobs", "html", "inputs", "coverage", "digest",
     ])]
     postgresql: bool,
     /// Generate variations of the scenarios in a file or directory
@@ -112,11 +118,23 @@ impl Options {
         }
         let nodes = usize::try_from(self.nodes).unwrap_or(5);
         let scenario = match self.differential {
+            _ if self.aimed => generate::Aim::new(seed).any(),
             _ if self.operations => generate::operations(seed, nodes),
             true => generate::differential(&self.topology, seed, nodes),
             false => generate::scenario_in(&self.topology, seed, nodes, self.faults),
         };
         Scenario { level: self.level, ..scenario }
+    }
+
+    fn scenarios_of(&self, seed: u64) -> Vec<Scenario> {
+        if self.sweep {
+            generate::Aim::new(seed)
+                .all()
+                .map(|scenario| Scenario { level: self.level, ..scenario })
+                .collect()
+        } else {
+            vec![self.scenario_of(seed)]
+        }
     }
 }
 

@@ -57,25 +57,26 @@ pub(crate) fn many(seeds: Range<u64>, options: &Options) -> Verdict {
             let next =
                 lock().seeds.next().filter(|_| options.hours.is_none_or(|limit| now.elapsed() < limit));
             let Some(seed) = next else { return };
-            let mut coverage = Coverage::default();
-            let scenario = options.scenario_of(seed);
-            let (verdict, span) = report(&scenario, options, &mut coverage);
-            let is_mixed =
-                !matches!(verdict, Verdict::Well | Verdict::Crashed) && needs_pacemaker_peers(&scenario);
-            if is_mixed {
-                print(format_args!("Seed {seed} passes if all nodes run Systole.\n"));
-            }
-            let verdict = if is_mixed { Verdict::Well } else { verdict };
-            let mut tally = lock();
-            tally.runs += 1;
-            tally.wrong += u64::from(verdict != Verdict::Well);
-            tally.mixed += u64::from(is_mixed);
-            tally.worst = tally.worst.max(verdict);
-            tally.lasted += span;
-            tally.coverage.merge(&coverage);
-            if tally.told.elapsed() > EVERY {
-                tally.told = Instant::now();
-                tally.tell(jobs);
+            for scenario in options.scenarios_of(seed) {
+                let mut coverage = Coverage::default();
+                let (verdict, span) = report(&scenario, options, &mut coverage);
+                let is_mixed =
+                    !matches!(verdict, Verdict::Well | Verdict::Crashed) && needs_pacemaker_peers(&scenario);
+                if is_mixed {
+                    print(format_args!("Seed {seed} passes if all nodes run Systole.\n"));
+                }
+                let verdict = if is_mixed { Verdict::Well } else { verdict };
+                let mut tally = lock();
+                tally.runs += 1;
+                tally.wrong += u64::from(verdict != Verdict::Well);
+                tally.mixed += u64::from(is_mixed);
+                tally.worst = tally.worst.max(verdict);
+                tally.lasted += span;
+                tally.coverage.merge(&coverage);
+                if tally.told.elapsed() > EVERY {
+                    tally.told = Instant::now();
+                    tally.tell(jobs);
+                }
             }
         }
     };

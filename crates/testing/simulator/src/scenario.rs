@@ -58,6 +58,22 @@ pub struct Scenario {
 }
 
 impl Scenario {
+    /// Creates the scenario of a plain cluster without faults.
+    pub fn new(guards: String, nodes: usize, seed: u64) -> Scenario {
+        Scenario {
+            guards,
+            nodes,
+            seed,
+            level: CompatLevel::NEWEST,
+            topology: Topology::default(),
+            absent: Vec::new(),
+            agents_take: None,
+            is_differential: false,
+            expected: Vec::new(),
+            faults: Vec::new(),
+        }
+    }
+
     /// The nodes' names.
     pub fn names(&self) -> Vec<String> {
         (1..=self.nodes).map(|number| format!("n{number}")).collect()
@@ -97,18 +113,7 @@ impl FromStr for Scenario {
         let first = text.lines().next().and_then(|line| line.strip_prefix('#')).map(str::trim);
         let guards = first.filter(|line| !line.is_empty());
         let guards = guards.ok_or("line 1: should be '# ' and what the scenario guards")?.to_owned();
-        let mut scenario = Scenario {
-            guards,
-            nodes: 3,
-            seed: 0,
-            level: CompatLevel::NEWEST,
-            topology: Topology::default(),
-            absent: Vec::new(),
-            agents_take: None,
-            is_differential: false,
-            expected: Vec::new(),
-            faults: Vec::new(),
-        };
+        let mut scenario = Scenario::new(guards, 3, 0);
         for (number, line) in (1..).zip(text.lines()) {
             let said = line.split('#').next().unwrap_or_default().trim();
             if !said.is_empty() {

@@ -105,6 +105,17 @@ fn check(intent: Intent) -> Result<(Option<Place>, Ring), Failure> {
     if let Some(obstacle) = ring.obstacle() {
         return Err(refusal(obstacle));
     }
+    // A witness that is replaced may be dead, and the new one makes nothing worse.
+    if let Some(node) = standing.nodes.iter().find(|node| node.has_foreign_sbd)
+        && standing.fences_by_watchdog
+        && intent == Intent::Add
+    {
+        return Err(refusal(format_args!(
+            "{} runs the distribution's sbd without a disk, which knows no witness, and resets the node that should go on. Use \
+             systole-sbd.service in its place",
+            node.name
+        )));
+    }
     let is_online = |name| standing.node(name).is_some_and(|node| node.is_online);
     match ring.membership.nodes.iter().find(|member| !member.is_member() || !is_online(&member.node.name)) {
         Some(absent) => {

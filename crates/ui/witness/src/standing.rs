@@ -3,6 +3,7 @@
 
 use cib_client::live;
 use diagnostics::Failure;
+use model::sickness::FOREIGN_SBD_PAIR_PROBLEM;
 use model::witness::{Condition, Place, REPORT_ATTRIBUTE, Report};
 use model::{Interval, NodeName};
 use output::{Entry, Message};
@@ -15,12 +16,15 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 pub struct Standing {
     pub place: Option<Place>,
     pub nodes: Vec<Node>,
+    pub fences_by_watchdog: bool,
 }
 
 pub struct Node {
     pub name: NodeName,
     pub is_online: bool,
     pub report: Option<Report>,
+    /// See [`FOREIGN_SBD_PAIR_PROBLEM`].
+    pub has_foreign_sbd: bool,
 }
 
 impl Standing {
@@ -31,10 +35,12 @@ impl Standing {
             name: node.name.clone(),
             is_online: node.state.online,
             report: node.attributes.get(REPORT_ATTRIBUTE).and_then(|text| Report::parse(text)),
+            has_foreign_sbd: node.attributes.contains_key(FOREIGN_SBD_PAIR_PROBLEM),
         };
         Ok(Standing {
             place: Place::read(|name| cluster.options.values.get(name).map(|value| &**value)),
             nodes: cluster.nodes.iter().filter(|node| node.kind == NodeKind::Cluster).map(node).collect(),
+            fences_by_watchdog: cluster.watchdog_timeout().is_some(),
         })
     }
 
@@ -92,7 +98,9 @@ impl Node {
             Some(Condition::Unreachable) => "cannot use the witness",
             Some(Condition::Damaged) => "finds the record missing, unreadable or outdated",
             Some(Condition::Unsaved) => "cannot write to /var/lib/systole-arbiter",
-            Some(Condition::Holding) => "goes on alone, and needs no witness until the other node returns",
+            Some(Condition::Holding) => {
+                "goes on alone, and needs no witness until it reboots or the other node returns"
+            }
             Some(Condition::Outrun) => "waits, because the other node has gone on without it",
             Some(Condition::Unproven) => {
                 "waits, because the witness cannot show that the other node has not gone on"

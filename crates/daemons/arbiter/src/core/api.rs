@@ -51,8 +51,8 @@ pub enum Action {
     Send(Statement),
     /// Replace the pact durably, or delete it. A failure is retried.
     Save(Option<Pact>),
-    /// Read the record, or write it.
-    Ask(Place, Option<Swap>),
+    /// Read the record, or write it, within this time.
+    Ask(Place, Option<Swap>, Duration),
     /// Have Corosync give quorum to this lone node, for the programs that ask it directly.
     CancelWaitForAll,
     Log(Level, String),

@@ -9,8 +9,14 @@ use std::time::Duration;
 const READ_INTERVAL: Duration = Duration::from_secs(3);
 /// The pause after a failure, which grows from the first to the second: a claim may be waiting.
 const RETRY_PAUSES: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(1));
-/// The time without a usable witness after which the nodes do without it. Until then, the loss of one stops the other.
+/// The time without a usable witness after which the nodes do without it, if both lack it. Until then, the loss of one stops the other.
 const PATIENCE: Duration = Duration::from_secs(8);
+/// The latency above which a verdict may not fit into its usual time: the head start, an open request, a read and a write.
+const SLOW_LATENCY: Duration = Duration::from_millis(600);
+/// Enough for a new connection, which takes three round trips, at that latency.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
+/// The timeout after a slow answer or a failure, which may only show that the witness is slower still.
+const SLOW_REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Contact {
@@ -19,8 +25,8 @@ pub(super) struct Contact {
     read_at: Option<Instant>,
     /// No request begins before this time.
     paused_until: Instant,
-    /// The duration of the last request that was answered.
-    latency: Duration,
+    /// The durations of the last requests that were answered, the latest first.
+    latencies: [Duration; 3],
     unusable_since: Option<Instant>,
     /// The error of the last read, and (below) of the last write. A store can refuse only one of the two.
     read_error: Option<String>,
@@ -55,7 +61,7 @@ impl Contact {
             let failing_for = self.unusable_since.map_or(Duration::ZERO, |since| now.since(since));
             self.paused_until = now + failing_for.clamp(RETRY_PAUSES.0, RETRY_PAUSES.1);
         } else {
-            self.latency = now.since(began);
+            self.latencies = [now.since(began), self.latencies[0], self.latencies[1]];
         }
         if is_write {
             self.write_error = error;
@@ -83,7 +89,21 @@ impl Contact {
     }
 
     pub fn latency(&self) -> Duration {
-        self.latency
+        self.latencies[0]
+    }
+
+    /// One late answer, as on a new connection, does not count.
+    pub fn is_slow(&self) -> bool {
+        self.latencies.iter().filter(|latency| **latency > SLOW_LATENCY).count() > 1
+    }
+
+    pub fn request_timeout(&self) -> Duration {
+        let is_late = self.error().is_some() || self.latency() > SLOW_LATENCY || self.is_slow();
+        if is_late { SLOW_REQUEST_TIMEOUT } else { REQUEST_TIMEOUT }
+    }
+
+    pub fn is_open(&self) -> bool {
+        self.open.is_some()
     }
 
     pub fn judge(&mut self, now: Instant, sees_damage: bool) -> Access {

@@ -19,8 +19,8 @@ pub use situation::Situation;
 
 use contact::Contact;
 use messages::core::{Incarnation, Membership};
-use model::Instant;
-use model::witness::{Condition, Place, Ruling, VERDICT_TIMEOUT, Verdict};
+use model::witness::{Condition, Place, Ruling, SLOW_VERDICT_TIMEOUT, VERDICT_TIMEOUT, Verdict};
+use model::{Flaw, Instant, flaw};
 use std::time::Duration;
 
 /// The arbiters' process group.
@@ -94,11 +94,11 @@ pub struct Arbiter {
 }
 
 impl Arbiter {
-    /// `session` is random.
-    pub fn new(local: u32, session: u64, saved: Option<Pact>, now: Instant) -> Arbiter {
+    /// `session` is random. `last` is the ruling of an earlier arbiter in this boot.
+    pub fn new(local: u32, session: u64, saved: Option<Pact>, last: Option<Ruling>, now: Instant) -> Arbiter {
         Arbiter {
             local,
-            protocol: Protocol::new(local, session, saved),
+            protocol: Protocol::new(local, session, saved, last),
             contact: Contact::default(),
             access: Access::Doubtful,
             asked: None,
@@ -149,7 +149,38 @@ impl Arbiter {
         let is_current = matches!(self.company, Company::Alone { ring, .. } if self.alone.is_some_and(|(it, _)| it == ring));
         let is_contest =
             pact.bound == Concession::Contest || self.protocol.verdict() == Some(Verdict::Contested);
-        Some(Ruling { alone: self.alone, is_current, is_contest, meeting: pact.meeting, ..Ruling::default() })
+        Some(Ruling {
+            alone: self.alone,
+            is_current,
+            is_contest,
+            meeting: pact.meeting,
+            is_confirmed: self.protocol.is_confirmed(),
+            is_slow: self.protocol.may_wait_longer(),
+            is_peer_slow: pact.is_peer_slow,
+        })
+    }
+
+    /// Checks the relations between the fields, after an input.
+    ///
+    /// # Errors
+    /// The first invariant that does not hold.
+    pub fn check_invariants(&self) -> Result<(), &'static str> {
+        if self.protocol.is_meeting()
+            != matches!(self.company, Company::Together { arbiters: (_, Some(_)), .. })
+        {
+            return Err("the meeting does not follow the membership");
+        }
+        if self.asked.is_some() != self.contact.is_open() {
+            return Err("the open request has no place, or a place no request");
+        }
+        if self.company == Company::Unfit && self.protocol.pact().is_some() {
+            return Err("the cluster is no pair, and the node has a pact");
+        }
+        let has_won = self.ruling().is_some_and(|ruling| ruling.verdict() == Some(Verdict::Won));
+        if has_won && !self.protocol.is_confirmed() {
+            return Err("the node has won by its disk alone");
+        }
+        self.protocol.check_invariants()
     }
 
     /// Returns the next time at which an [`Input::Tick`] can change anything.
@@ -261,6 +292,7 @@ impl Arbiter {
 
     fn negotiate(&mut self, now: Instant, peer: u32) {
         let is_deserted = !self.is_whole() && self.present().is_some_and(|it| it.is_online);
+        self.protocol.set_slow(self.contact.is_slow() && !flaw::has(Flaw::WitnessNeverSlow));
         self.deserted_since = is_deserted.then(|| self.deserted_since.unwrap_or(now));
         if self.stops_at.is_some() {
             // A restart of this service alone concedes nothing, and the last node to stop has the newer data.
@@ -281,7 +313,9 @@ impl Arbiter {
         let place = self.protocol.pact().map(|pact| pact.place.id());
         let partner =
             self.protocol.peer().filter(|peer| peer.place == place && wanted.map(Place::id) == place);
-        match partner.map_or(Access::Bad, |peer| peer.access.max(self.access)) {
+        // A node that alone lacks the witness cannot claim it, and so loses a split (rule W4).
+        let shared = if flaw::has(Flaw::WitnessContestForOne) { Access::max } else { Access::min };
+        match partner.map_or(Access::Bad, |peer| shared(peer.access, self.access)) {
             Access::Good => Concession::Nothing,
             Access::Bad if !self.is_disk_failing && !partner.is_some_and(|peer| self.is_mute(peer)) => {
                 Concession::Contest
@@ -315,6 +349,9 @@ impl Arbiter {
 
     /// Only a node that has had quorum needs its verdict in a hurry.
     fn claim_timeout(&self) -> Duration {
+        if self.protocol.may_wait_longer() {
+            return SLOW_VERDICT_TIMEOUT;
+        }
         let whole = self.head_start() + CLAIM_PATIENCE.max(self.contact.latency() * CLAIM_ROUND_TRIPS);
         if self.is_new() { whole } else { whole.min(VERDICT_TIMEOUT) }
     }
@@ -351,7 +388,10 @@ impl Arbiter {
                 (!is_settled && now.since(since) >= self.head_start()).then_some(Aim::Take)
             }
             Company::Together { .. } if self.is_whole() => {
-                (holder != Some(None) || is_due && self.serves).then_some(Aim::Free)
+                // Only its own write shows a node that the witness takes none.
+                let renews =
+                    self.serves || self.protocol.peer().is_some_and(|peer| peer.access != Access::Good);
+                (holder != Some(None) || is_due && renews).then_some(Aim::Free)
             }
             // A node whose disk fails could neither free the record nor yield.
             Company::Together { .. } => (!is_settled
@@ -376,7 +416,7 @@ impl Arbiter {
         }
         self.contact.begin(now, swap.is_some());
         self.asked = Some(place.id());
-        Some(Action::Ask(place, swap))
+        Some(Action::Ask(place, swap, self.contact.request_timeout()))
     }
 
     fn may_exit(&self, now: Instant) -> bool {

@@ -2,6 +2,7 @@
 //! What a node has agreed with its peer: the pact on its disk, and the statements by which the two change theirs (rule W2).
 
 use model::witness::Place;
+use model::{Flaw, flaw};
 use serde::{Deserialize, Serialize};
 
 /// What a node lets its peer do without asking the witness. A later variant restricts the node more.
@@ -10,7 +11,7 @@ pub enum Concession {
     Nothing,
     /// The peer may go on as without a witness, so this node claims none (rule W4).
     Contest,
-    /// The peer may go on alone, and this node may not (rule W5).
+    /// The peer may go on alone, and this node may not (rule W2).
     Yield,
 }
 
@@ -30,6 +31,24 @@ pub struct Pact {
     pub holds: bool,
     /// See [`model::witness::Ruling::meeting`].
     pub meeting: u64,
+    /// The peer may wait longer for its verdict (rule W1).
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_peer_slow: bool,
+}
+
+impl Pact {
+    /// Whether the record has been written since in a way that this disk would know of, unless it was restored. One write may have been
+    /// under way when the node ended.
+    pub(super) fn has_missed(&self, generation: u64) -> bool {
+        generation > self.generation + 1 && !flaw::has(Flaw::WitnessTrustsSnapshot)
+    }
+
+    /// Leaves the node no way to go on alone before its next meeting. It may have conceded anything since this pact.
+    pub(super) fn drop_rights(&mut self) {
+        self.bound = self.bound.max(Concession::Contest);
+        self.granted = Concession::Nothing;
+        self.holds = false;
+    }
 }
 
 /// Identifies a node's terms: its place and its concession, in one meeting.
@@ -63,4 +82,9 @@ pub struct Statement {
     /// The sender has found the record missing, unreadable or outdated.
     pub sees_damage: bool,
     pub access: Access,
+    /// The sender asks to wait longer for its verdict, and (below) has stored that the receiver may.
+    #[serde(default)]
+    pub is_slow: bool,
+    #[serde(default)]
+    pub is_peer_slow: bool,
 }

@@ -2,11 +2,12 @@
 //! The rules that keep two nodes from both going on alone (W1 to W6). They hold whatever their caller tries, and whenever.
 //!
 //! A right counts as soon as it is gained, and so does a restriction. But the peer and the witness learn of a restriction only when it is on
-//! disk, so no crash brings back a right that they count as given up.
+//! disk, so no crash brings back a right that they count as given up. A restored disk may, so after a boot the pact gives no right until the
+//! witness or the peer has confirmed it.
 
 use super::pact::{Access, Concession, Pact, Serial, Statement};
 use super::record::{Record, Sight, Swap};
-use model::witness::{Place, Verdict};
+use model::witness::{Place, Ruling, Verdict};
 use model::{Flaw, flaw};
 
 /// The purpose of a write.
@@ -27,6 +28,15 @@ struct Meeting {
     told: Option<Statement>,
 }
 
+/// How long this node may wait for its verdict (rule W1).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Pace {
+    Usual,
+    SlowAsked,
+    /// The peer has stored that, and lengthens its wait for this node's watchdog.
+    SlowGranted,
+}
+
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Protocol {
     local: u32,
@@ -34,6 +44,8 @@ pub struct Protocol {
     saved: Option<Pact>,
     /// The pact that is on its way to the disk.
     saving: Option<Option<Pact>>,
+    is_confirmed: bool,
+    pace: Pace,
     serial: Serial,
     concession: Concession,
     meeting: Option<Meeting>,
@@ -43,9 +55,14 @@ pub struct Protocol {
 }
 
 impl Protocol {
-    pub fn new(local: u32, session: u64, saved: Option<Pact>) -> Protocol {
+    /// `last` is the ruling of an earlier arbiter in this boot.
+    pub fn new(local: u32, session: u64, saved: Option<Pact>, last: Option<Ruling>) -> Protocol {
+        let is_inherited = |(pact, last): (&Pact, Ruling)| last.is_confirmed && last.meeting == pact.meeting;
         Protocol {
             local,
+            is_confirmed: saved.as_ref().zip(last).is_some_and(is_inherited)
+                || flaw::has(Flaw::WitnessTrustsDisk),
+            pace: Pace::Usual,
             concession: saved.as_ref().map_or(Concession::Contest, |pact| pact.bound),
             pact: saved.clone(),
             saved,
@@ -65,8 +82,24 @@ impl Protocol {
         self.concession
     }
 
+    pub fn is_confirmed(&self) -> bool {
+        self.is_confirmed
+    }
+
+    pub fn may_wait_longer(&self) -> bool {
+        self.pace == Pace::SlowGranted
+    }
+
     /// Returns what this node may do without its peer; `None` if that depends on a claim.
     pub fn verdict(&self) -> Option<Verdict> {
+        match self.verdict_by_pact() {
+            verdict if self.is_confirmed || self.pact.is_none() => verdict,
+            Some(Verdict::Won) | None => None,
+            Some(Verdict::Contested | Verdict::Lost) => Some(Verdict::Lost),
+        }
+    }
+
+    fn verdict_by_pact(&self) -> Option<Verdict> {
         let Some(pact) = &self.pact else { return Some(Verdict::Contested) };
         Some(match (pact.bound, pact.granted) {
             // Both have stopped at once.
@@ -109,7 +142,11 @@ impl Protocol {
         let Some(meeting) = &mut self.meeting else { return };
         if let Some(pact) = &mut self.pact {
             let is_same_place = statement.place == Some(pact.place.id());
+            if !self.is_confirmed && (!is_same_place || pact.has_missed(statement.generation)) {
+                pact.drop_rights();
+            }
             pact.granted = statement.concession;
+            pact.is_peer_slow = statement.is_slow;
             if is_same_place && statement.generation > pact.generation {
                 (pact.generation, self.sight) = (statement.generation, None);
             }
@@ -119,7 +156,26 @@ impl Protocol {
                     if is_shared { self.concession } else { self.concession.max(Concession::Contest) };
             }
         }
+        if self.pace != Pace::Usual {
+            // An earlier answer holds until the peer has heard otherwise, which resets the pace.
+            let is_granted = statement.answers == Some(self.serial) || self.pace == Pace::SlowGranted;
+            self.pace =
+                if is_granted && statement.is_peer_slow { Pace::SlowGranted } else { Pace::SlowAsked };
+        }
         meeting.heard = Some(statement);
+        if !self.is_confirmed && self.peer().is_some() {
+            // The peer's word does not show who holds the record.
+            self.let_go();
+            self.is_confirmed = true;
+        }
+    }
+
+    /// Asks the peer for a longer wait for the verdict, or gives that up.
+    pub fn set_slow(&mut self, is_slow: bool) {
+        if is_slow != (self.pace != Pace::Usual) && self.peer().is_some() {
+            self.serial.number += 1;
+            self.pace = if is_slow { Pace::SlowAsked } else { Pace::Usual };
+        }
     }
 
     /// Changes the concession. A smaller one frees this node only when the peer has answered.
@@ -169,11 +225,23 @@ impl Protocol {
         let overruled = self.new_pact(&pact.place, pact.peer, Concession::Nothing, Concession::Yield);
         // The skipped generation tells the peer that this node's claim is no late write from before its yield.
         self.replace(Some(Pact { generation: pact.generation + 1, ..overruled }));
+        self.is_confirmed = true;
     }
 
     fn new_pact(&self, place: &Place, peer: u32, bound: Concession, granted: Concession) -> Pact {
         let meeting = self.pact.as_ref().map_or(self.serial.session / 2, |pact| pact.meeting).wrapping_add(1);
-        Pact { place: place.clone(), peer, generation: 0, bound, granted, holds: false, meeting }
+        let is_peer_slow = self.peer().is_some_and(|statement| statement.is_slow)
+            || self.pact.as_ref().is_some_and(|pact| pact.is_peer_slow);
+        Pact {
+            place: place.clone(),
+            peer,
+            generation: 0,
+            bound,
+            granted,
+            holds: false,
+            meeting,
+            is_peer_slow,
+        }
     }
 
     fn replace(&mut self, pact: Option<Pact>) {
@@ -207,6 +275,9 @@ impl Protocol {
     pub fn saw(&mut self, sight: Option<Sight>) {
         (self.sight, self.writing) = (sight, None);
         let Some((record, pact)) = self.record().zip(self.pact.as_mut()) else { return };
+        if !self.is_confirmed && pact.has_missed(record.generation) {
+            pact.drop_rights();
+        }
         if record.holder == Some(pact.peer) {
             let is_overruled = pact.holds || record.generation > pact.generation + 1;
             if is_overruled && pact.granted == Concession::Yield && self.meeting.is_none() {
@@ -222,6 +293,7 @@ impl Protocol {
     /// Takes the success of the last [`Protocol::write`]. Only that wins: an earlier write may still be on its way (rule W3).
     pub fn wrote(&mut self, version: String) {
         let Some(record) = self.writing.take() else { return };
+        self.is_confirmed = true;
         if let Some(pact) = self.pact.as_mut().filter(|pact| pact.bound != Concession::Yield) {
             pact.holds = record.holder.is_some();
         }
@@ -249,7 +321,8 @@ impl Protocol {
 
     fn may_take(&self, pact: &Pact) -> bool {
         let is_unbound = pact.bound == Concession::Nothing || flaw::has(Flaw::WitnessClaimsWhileBound);
-        self.verdict() == Some(Verdict::Won) || is_unbound && self.is_open(pact)
+        let is_entitled = self.verdict_by_pact() == Some(Verdict::Won);
+        is_entitled && self.is_confirmed || (is_entitled || is_unbound) && self.is_open(pact)
     }
 
     fn may_free(&self, pact: &Pact) -> bool {
@@ -258,6 +331,30 @@ impl Protocol {
         let is_released = self.peer().filter(is_partner).is_some() && is_stored && !pact.holds;
         let may_repair = |peer: &Statement| peer.sees_damage && !peer.holds && self.local < pact.peer;
         is_released && (self.is_open(pact) || self.sees_damage() && self.answer().is_some_and(may_repair))
+    }
+
+    /// Returns the first relation between the fields that does not hold.
+    pub fn check_invariants(&self) -> Result<(), &'static str> {
+        let Some(pact) = &self.pact else {
+            return if self.writing.is_none() { Ok(()) } else { Err("a write is open without a pact") };
+        };
+        if pact.bound < self.concession {
+            return Err("the node is bound by less than it has conceded");
+        }
+        if pact.holds && pact.bound == Concession::Yield {
+            return Err("the node holds the record although it has yielded");
+        }
+        if self.peer().is_some() && !self.is_confirmed {
+            return Err("the peer has answered, and the pact is not confirmed");
+        }
+        if self.meeting.as_ref().is_some_and(|meeting| meeting.first > self.serial.number) {
+            return Err("the meeting begins with terms that the node has not had");
+        }
+        Ok(())
+    }
+
+    pub fn is_meeting(&self) -> bool {
+        self.meeting.is_some()
     }
 
     pub fn is_saved(&self) -> bool {
@@ -290,6 +387,8 @@ impl Protocol {
             holds: pact.is_some_and(|pact| pact.holds),
             sees_damage,
             access,
+            is_slow: self.pace != Pace::Usual,
+            is_peer_slow: pact.is_some_and(|pact| pact.is_peer_slow),
         };
         (meeting.told.replace(statement.clone()).as_ref() != Some(&statement)).then_some(statement)
     }

@@ -40,11 +40,15 @@ impl Arbiter {
             let is_agreed =
                 [pact.bound, pact.granted] == [Concession::Nothing; 2] && !pact.holds && self.is_whole();
             // The record is read again after each renewal, and the node is no less ready meanwhile.
-            let is_free = holder.map_or(self.logged == Some(Condition::Ready), |holder| holder.is_none());
+            let is_free = holder
+                .map_or(matches!(self.logged, Some(Condition::Ready | Condition::Slow)), |holder| {
+                    holder.is_none()
+                });
             return Some(match trouble {
                 _ if self.is_disk_failing => Condition::Unsaved,
                 _ if !self.is_whole() && self.protocol.verdict() == Some(Verdict::Won) => Condition::Holding,
                 Some(trouble) => trouble,
+                None if is_agreed && is_free && self.contact.is_slow() => Condition::Slow,
                 None if is_agreed && is_free => Condition::Ready,
                 None => Condition::Pairing,
             });
@@ -78,7 +82,7 @@ impl Arbiter {
             Condition::Unsaved => (Level::Warning, "The pact does not reach this node's disk".to_owned()),
             Condition::Holding => (
                 Level::Notice,
-                "This node goes on without the other, and needs no witness for that".to_owned(),
+                "This node goes on without the other, and needs no witness until it reboots".to_owned(),
             ),
             Condition::Outrun => (Level::Warning, "The other node has gone on without this one".to_owned()),
             Condition::Unproven => {

@@ -65,7 +65,7 @@ impl Pair {
     fn boot(&mut self, node: usize) {
         self.is_new[node] = true;
         self.nodes[node] =
-            Some(Arbiter::new(node as u32 + 1, self.ring * 10, self.disks[node].clone(), self.now));
+            Some(Arbiter::new(node as u32 + 1, self.ring * 10, self.disks[node].clone(), None, self.now));
         self.tell(
             node,
             Input::Settings(RingSettings {
@@ -142,7 +142,9 @@ impl Pair {
 
     fn tell(&mut self, node: usize, input: Input) {
         let Some(arbiter) = &mut self.nodes[node] else { return };
-        for action in arbiter.handle(self.now, input) {
+        let actions = arbiter.handle(self.now, input);
+        arbiter.check_invariants().unwrap();
+        for action in actions {
             match action {
                 Action::Send(statement) if self.are_together() => {
                     self.inputs.push((self.now, 1 - node, Input::Statement(node as u32 + 1, statement)))
@@ -152,7 +154,7 @@ impl Pair {
                     self.disks[node] = pact;
                     self.inputs.push((self.now, node, Input::Saved));
                 }
-                Action::Ask(place, swap) => {
+                Action::Ask(place, swap, _) => {
                     self.requests.push((self.now + self.latency / 2, node, place, swap))
                 }
                 Action::Exit => self.nodes[node] = None,
@@ -253,15 +255,77 @@ fn the_serving_node_wins_at_once_also_without_two_node() {
 }
 
 #[test]
-fn a_survivor_needs_the_witness_only_once() {
+fn a_survivor_needs_the_witness_once_in_each_boot() {
     let mut pair = Pair::ready();
     pair.crash(0);
     assert_eq!(pair.verdicts_after(1), [None, Some(Verdict::Won)]);
     pair.is_reachable = [false; 2];
     assert_eq!(pair.verdicts_after(100), [None, Some(Verdict::Won)]);
+    let last = pair.nodes[1].as_ref().unwrap().ruling();
+    pair.nodes[1] = Some(Arbiter::new(2, 1, pair.disks[1].clone(), last, pair.now));
+    pair.form_rings();
+    assert_eq!(pair.verdicts_after(1), [None, Some(Verdict::Won)], "only the arbiter has restarted");
     pair.crash(1);
     pair.boot(1);
-    assert_eq!(pair.verdicts_after(1), [None, Some(Verdict::Won)]);
+    assert_eq!(pair.verdicts_after(10), [None, Some(Verdict::Lost)]);
+    pair.is_reachable = [true; 2];
+    assert_eq!(pair.verdicts_after(3), [None, Some(Verdict::Won)]);
+}
+
+#[test]
+fn a_restored_disk_wins_nothing_even_if_the_peer_cannot_write_the_record() {
+    for has_stopped_last in [true, false] {
+        let mut pair = Pair::ready();
+        if has_stopped_last {
+            pair.stop(0);
+            pair.after(2);
+        }
+        let snapshot = pair.disks[1].clone();
+        pair.boot(0);
+        assert_eq!(pair.after(40), [Some(Condition::Ready); 2]);
+        pair.is_reachable[0] = false;
+        pair.stop(1);
+        (pair.disks[1], pair.is_cut) = (snapshot, true);
+        pair.boot(1);
+        assert_eq!(pair.verdicts_after(30), [Some(Verdict::Won), Some(Verdict::Lost)]);
+        pair.is_reachable[0] = true;
+        pair.cut(false);
+        assert_eq!(pair.after(10), [Some(Condition::Ready); 2]);
+    }
+}
+
+#[test]
+fn a_node_that_alone_lacks_the_witness_loses_a_split() {
+    for lacking in [0, 1] {
+        let mut pair = Pair::ready();
+        pair.is_reachable[lacking] = false;
+        let conditions = pair.after(60);
+        assert_eq!(
+            [conditions[lacking], conditions[1 - lacking]],
+            [Some(Condition::Unreachable), Some(Condition::Ready)]
+        );
+        pair.cut(true);
+        let verdicts = pair.verdicts_after(5);
+        assert_eq!([verdicts[lacking], verdicts[1 - lacking]], [Some(Verdict::Lost), Some(Verdict::Won)]);
+    }
+}
+
+#[test]
+fn a_slow_witness_gets_the_time_that_the_peer_has_granted() {
+    let mut pair = Pair::ready();
+    let paces = |pair: &Pair| {
+        pair.nodes.each_ref().map(|node| node.as_ref()?.ruling().map(|it| (it.is_slow, it.is_peer_slow)))
+    };
+    pair.latency = Duration::from_millis(2200);
+    assert_eq!((pair.after(15), paces(&pair)), ([Some(Condition::Slow); 2], [Some((true, true)); 2]));
+    pair.latency = STEP;
+    assert_eq!((pair.after(15), paces(&pair)), ([Some(Condition::Ready); 2], [Some((false, false)); 2]));
+    pair.latency = Duration::from_millis(2200);
+    pair.after(15);
+    pair.crash(1);
+    assert_eq!(pair.verdicts_after(4), [None; 2]);
+    assert_eq!(pair.verdicts_after(5), [Some(Verdict::Won), None]);
+    assert!(pair.disks[0].as_ref().unwrap().is_peer_slow);
 }
 
 #[test]
@@ -360,7 +424,7 @@ fn a_clean_stop_needs_no_witness_and_a_restart_of_the_service_concedes_nothing()
 
 #[test]
 fn without_a_usable_witness_both_do_as_without_one() {
-    for (is_reachable, is_read_only) in [([false; 2], false), ([true, false], false), ([true; 2], true)] {
+    for (is_reachable, is_read_only) in [([false; 2], false), ([true; 2], true)] {
         let mut pair = Pair::ready();
         (pair.is_reachable, pair.is_read_only) = (is_reachable, is_read_only);
         pair.after(if is_read_only { 25 } else { 12 });

@@ -183,4 +183,10 @@ fn diskless_sbd_on_two_nodes_is_reported_until_it_is_known_to_be_gone() {
             .map(|(.., value)| !value.is_empty())
     });
     assert_eq!(reports, [Some(true), None, Some(false)]);
+    let is_reported =
+        |world: &World| world.attributes.iter().any(|(_, name, _)| name == "#foreign-sbd-pair-problem");
+    assert!(!is_reported(&world));
+    let checkup = Checkup { is_diskless_pair: Some(true), has_foreign_sbd: true, ..Checkup::default() };
+    world.input(0, Input::Done { effect: EffectId(1), event: Event::Checkup(checkup) });
+    assert!(is_reported(&world));
 }

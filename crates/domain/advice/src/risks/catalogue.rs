@@ -153,7 +153,7 @@ catalogue! {
     SbdWithoutWitness { status: Some(Kind::Danger), drill: Defeats(Fencing), migration: Warning, proof: Absence,
         lint: [Danger, "SL196", "sbd-without-witness",
             "the node is reset whenever it loses the other, even by a clean stop, and then no service runs",
-            "add a witness with systole witness add, or give SBD a disk"] }
+            "use systole-sbd.service and add a witness with systole witness add, or give SBD a disk"] }
     SbdSettings { status: Some(Kind::NodeHealth), drill: Unrelated, migration: Note, proof: Presence,
         lint: [Warning, "SL198", "sbd-settings-unfit",
             "a healthy node can be reset, or its SBD may fail to start",

@@ -6,12 +6,13 @@ use crate::failure::one_line;
 use crate::lint::Found;
 use crate::lint::facts::Facts;
 use model::NodeName;
-use model::sickness::SBD_PAIR_PROBLEM;
+use model::sickness::{FOREIGN_SBD_PAIR_PROBLEM, SBD_PAIR_PROBLEM};
 use model::witness::{Condition, Place, REPORT_ATTRIBUTE, Report};
 use scheduler::{Cluster, Node, NodeKind};
 use std::collections::BTreeMap;
 
 const WITHOUT: &str = "until then, only a fence device can fence a lost node";
+const ALONE: &str = "until then, that node stops its services if it loses the other";
 
 /// Returns the configured witness, unless it is idle because the cluster is no pair.
 pub(crate) fn place(cluster: &Cluster) -> Option<Place> {
@@ -23,8 +24,15 @@ fn configured(cluster: &Cluster) -> Option<Place> {
     Place::read(|name| cluster.options.values.get(name).map(|value| &**value))
 }
 
-fn without_witness(node: &Node) -> Option<Hazard> {
-    let problem = format!("{}, but there is no witness", one_line(node.attributes.get(SBD_PAIR_PROBLEM)?));
+/// Finds an SBD that resets its node when that loses the other.
+fn resets_survivor(node: &Node, has_witness: bool) -> Option<Hazard> {
+    let problem = match node.attributes.get(FOREIGN_SBD_PAIR_PROBLEM) {
+        Some(problem) => {
+            format!("{}, even with a witness; use systole-sbd.service in its place", one_line(problem))
+        }
+        None if has_witness => return None,
+        None => format!("{}, but there is no witness", one_line(node.attributes.get(SBD_PAIR_PROBLEM)?)),
+    };
     let title = format!("{} is reset when it loses the other node", node.name);
     let hazard = Risk::SbdWithoutWitness.of_node(&node.name, title);
     Some(hazard.found_as(Found::at_node(&node.name, &problem)).with_detail(problem))
@@ -40,7 +48,8 @@ pub(crate) fn decides_loss(cluster: &Cluster) -> bool {
         .nodes
         .iter()
         .filter(|node| node.kind == NodeKind::Cluster && node.state.online && !node.state.unclean);
-    let is_ready = |node| report(node).is_some_and(|it| it.condition == Condition::Ready);
+    let is_ready =
+        |node| report(node).is_some_and(|it| matches!(it.condition, Condition::Ready | Condition::Slow));
     place(cluster).is_some() && matches!(Vec::from_iter(members)[..], [survivor] if is_ready(survivor))
 }
 
@@ -52,7 +61,9 @@ pub(crate) fn quorum_remedy(cluster: &Cluster, alone: &Node, peer: &NodeName) ->
             format!("{peer} has gone on without this node, and may have newer data")
         }
         Some(Report { condition: Condition::Unproven, .. }) => {
-            format!("the witness was not in use, so it cannot tell whether {peer} has gone on alone")
+            format!(
+                "the witness was not in use, or this node's disk is outdated, so {peer} may have gone on alone"
+            )
         }
         Some(Report { condition: Condition::Damaged, .. }) => {
             "the witness's record is missing or outdated".to_owned()
@@ -79,9 +90,8 @@ pub(crate) fn quorum_remedy(cluster: &Cluster, alone: &Node, peer: &NodeName) ->
 
 pub(super) fn find(facts: &Facts<'_>, found: &mut Vec<Hazard>) {
     let cluster = &*facts.cluster;
-    if configured(cluster).is_none() {
-        found.extend(cluster.nodes.iter().filter_map(without_witness));
-    }
+    let has_witness = configured(cluster).is_some();
+    found.extend(cluster.nodes.iter().filter_map(|node| resets_survivor(node, has_witness)));
     // Without quorum, the concern about that says all.
     let Some(place) = place(cluster).filter(|_| cluster.quorate) else { return };
     let mut cases = BTreeMap::<_, Vec<_>>::new();
@@ -95,7 +105,8 @@ pub(super) fn find(facts: &Facts<'_>, found: &mut Vec<Hazard>) {
             found.push(hazard.on(peers).with_detail(detail));
             continue;
         };
-        if let Some(trouble) = trouble(report, &place) {
+        let peer = members().find(|other| other.name != node.name);
+        if let Some(trouble) = trouble(report, &place, peer) {
             cases.entry(trouble).or_default().push(&node.name);
         }
     }
@@ -107,12 +118,18 @@ pub(super) fn find(facts: &Facts<'_>, found: &mut Vec<Hazard>) {
 }
 
 /// Returns the words before the nodes' names, and the detail.
-fn trouble(Report { condition, place: id, error }: Report, place: &Place) -> Option<(&'static str, String)> {
+fn trouble(
+    Report { condition, place: id, error }: Report,
+    place: &Place,
+    peer: Option<&Node>,
+) -> Option<(&'static str, String)> {
+    let has_access = |it: Report| !matches!(it.condition, Condition::Unreachable | Condition::Damaged);
+    let consequence = if peer.and_then(report).is_some_and(has_access) { ALONE } else { WITHOUT };
     Some(match condition {
         Condition::Ready if id == place.id() => return None,
         Condition::Holding => return None,
         Condition::Unreachable => {
-            ("cannot be used by", format!("{}; repair or replace it; {WITHOUT}", one_line(&error)))
+            ("cannot be used by", format!("{}; repair or replace it; {consequence}", one_line(&error)))
         }
         Condition::Slow => (
             "answers slowly to",
@@ -130,7 +147,9 @@ fn trouble(Report { condition, place: id, error }: Report, place: &Place) -> Opt
             ("is idle on", "it needs two nodes with equal votes, and no quorum device".to_owned())
         }
         Condition::Contesting => {
-            ("was not in use at the split for", format!("it returns with the other node; {WITHOUT}"))
+            let peer = &peer?.name;
+            let remedy = format!("if none can, make sure that {peer} is off, and run: stonith_admin --confirm {peer}");
+            ("was not in use at the split for", format!("it returns with the other node; {WITHOUT}; {remedy}"))
         }
         Condition::Ready | Condition::Pairing | Condition::Outrun | Condition::Unproven => (
             "is not ready on",

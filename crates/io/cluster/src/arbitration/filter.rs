@@ -132,6 +132,7 @@ impl<E> Filter<E> {
             (Some(Verdict::Contested), _) | (None, Some(Ruling { is_contest: true, .. })) => {
                 (reported.quorate, Basis::Contest)
             }
+            (None, Some(Ruling { is_slow: true, .. })) => (reported.quorate, Basis::SlowWitness),
             (None, Some(_)) => (reported.quorate, Basis::Witness),
             (None, None) => (reported.quorate, Basis::Votes),
         };

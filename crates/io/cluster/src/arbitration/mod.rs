@@ -6,7 +6,7 @@ mod filter;
 pub use filter::{Filter, Item, peer_in};
 
 use crate::{Cluster, ClusterEvent, Pending, SendError};
-use model::witness::{PACT_FILE, RULING_FILE, Ruling, VERDICT_TIMEOUT};
+use model::witness::{PACT_FILE, RULING_FILE, Ruling};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
@@ -62,7 +62,7 @@ impl Arbitrated {
         let was_waiting = self.filter.is_waiting();
         let item = self.filter.pop(ruling, was_waiting && self.waits_until <= Instant::now());
         if !was_waiting && self.filter.is_waiting() {
-            self.waits_until = Instant::now() + VERDICT_TIMEOUT;
+            self.waits_until = Instant::now() + ruling.unwrap_or_default().verdict_timeout();
         }
         item
     }

@@ -6,7 +6,7 @@
 //! (rule L6). A loss of quorum does not explain the fencing of a node that a running peer saw stop.
 
 use super::{Kind, Violation};
-use crate::fault::Fault;
+use crate::fault::{Fault, Part};
 use crate::machines::{Fact, What};
 use crate::topology::{Feature, REMOTE, Topology};
 use crate::workload::{WITH_ATTRIBUTE, WITH_TICKET};
@@ -173,6 +173,8 @@ impl Causes {
             | Fault::SlowQuorumDevice(_)
             | Fault::Witness(_)
             | Fault::Drift(..)
+            | Fault::Late(_, Part::PacemakerServant | Part::ClusterServant | Part::Readings, _)
+            | Fault::AwaitService(_)
             | Fault::Calendar(..)
             | Fault::Operate(..)
             | Fault::Cancel
@@ -249,6 +251,7 @@ impl Causes {
             | Fault::Replace(node, _)
             | Fault::Burst(node, _)
             | Fault::Lag(node, _)
+            | Fault::Late(node, Part::Arbiter, _)
             | Fault::LoseSbdDisk(node)
             | Fault::KillServants(node)
             | Fault::Fence(_, node) => _ = open.failed.insert(node.clone()),

@@ -2,15 +2,17 @@
 //! Generates a fault plan from a seed. Faults arrive at random times, including during elections, joins, transitions
 //! and fencing. Faults mask each other, so most seeds use only a subset of the kinds (swarm testing).
 
+mod aimed;
 mod calm;
 mod life;
 mod operating;
 mod special;
 mod stories;
 
+pub use aimed::Aim;
 pub use operating::operations;
 
-use crate::fault::Fault;
+use crate::fault::{Fault, Part};
 use crate::scenario::{Moment, Scenario};
 use crate::topology::{Feature, Topology};
 use crate::workload::Workload;
@@ -204,18 +206,8 @@ fn plan(topology: Topology, seed: u64, nodes: usize, faults: Option<usize>) -> S
     let extent = faults.map_or("a differential run".to_owned(), |count| format!("{count} faults"));
     let guards = format!("Seed {seed}: {extent} on {nodes} nodes.");
     let guards = if topology.is_plain() { guards } else { format!("{guards} Topology: {topology}.") };
-    let mut scenario = Scenario {
-        guards,
-        nodes,
-        seed,
-        level: model::CompatLevel::NEWEST,
-        topology,
-        absent: Vec::new(),
-        agents_take: None,
-        is_differential: faults.is_none(),
-        expected: Vec::new(),
-        faults: Vec::new(),
-    };
+    let mut scenario =
+        Scenario { topology, is_differential: faults.is_none(), ..Scenario::new(guards, nodes, seed) };
     let mut planner = Planner::new(&scenario, Rng::new(seed));
     // All kinds, half of them, or a third.
     let share = 1 + planner.rng.roll(3);
@@ -334,6 +326,10 @@ impl Planner {
         let service = self.service();
         let back = self.rng.roll(2) * 1_000;
         Fault::Kill(service, node, Duration::from_millis(back))
+    }
+
+    fn late(&mut self, node: String, part: Part) -> Option<Fault> {
+        Some(Fault::Late(node, part, self.rng.span(Part::LATENESS_MAX)))
     }
 
     fn service(&mut self) -> Service {

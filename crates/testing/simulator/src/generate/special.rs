@@ -2,7 +2,7 @@
 //! The faults and repairs of each feature of a topology.
 
 use super::Kind;
-use crate::fault::{Edit, Fault, WitnessFault};
+use crate::fault::{Edit, Fault, Part, WitnessFault};
 use crate::topology::{Feature, REMOTE, Topology};
 use crate::workload::MIGRATABLE;
 use messages::core::Service;
@@ -23,6 +23,12 @@ const FAULTS: &[(&[Feature], usize, Kind)] = &[
     (&[Feature::Witness], 1, |_, _| Some(Fault::Witness(WitnessFault::Replaced))),
     (&[Feature::Witness], 1, |_, _| Some(Fault::Witness(WitnessFault::Removed))),
     (&[Feature::Witness], 2, |_, node| Some(Fault::Witness(WitnessFault::KillArbiter(node)))),
+    (&[Feature::Witness], 1, |plan, node| plan.late(node, Part::Arbiter)),
+    (&[Feature::Witness], 2, |_, node| Some(Fault::Snapshot(node))),
+    (&[Feature::Witness], 3, |plan, _| plan.off.first().cloned().map(Fault::Restore)),
+    (&[Feature::Watchdog, Feature::SbdDisk], 1, |plan, node| plan.late(node, Part::PacemakerServant)),
+    (&[Feature::Watchdog, Feature::SbdDisk], 1, |plan, node| plan.late(node, Part::ClusterServant)),
+    (&[Feature::Watchdog, Feature::SbdDisk], 1, |plan, node| plan.late(node, Part::Readings)),
     (&[Feature::NodeList], 3, |_, node| Some(Fault::RemoveNode(node))),
     (&[Feature::NodeList], 4, |_, node| Some(Fault::AddNode(node))),
     (&[Feature::NodeList], 3, |_, node| Some(Fault::RenameNode(node))),

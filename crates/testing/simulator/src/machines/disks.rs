@@ -30,7 +30,7 @@ pub(crate) struct Image {
     disk: Disk,
     set_aside: BTreeMap<String, Element>,
     watchdogs: Option<Vec<Announcement>>,
-    pact: Option<arbiter::core::Pact>,
+    pub pact: Option<arbiter::core::Pact>,
 }
 
 impl From<Disk> for Image {

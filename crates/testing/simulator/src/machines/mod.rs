@@ -23,6 +23,7 @@ pub(crate) use disks::Image;
 pub use programs::boot;
 
 use crate::checks;
+use crate::fault::Part;
 use crate::topology::Topology;
 use ::agents::Finder;
 use cib::store::{AsideWrite, StoredMetadata};
@@ -206,6 +207,12 @@ pub struct Machines {
     pub(crate) lease_reports: BTreeMap<String, model::lease::LeaseReport>,
     /// The content of each node's `watchdogs.xml`.
     saved_watchdogs: BTreeMap<String, Vec<Announcement>>,
+    /// The time that each node's ruling adds to its fencer's waits.
+    pub(crate) verdict_waits: BTreeMap<String, Duration>,
+    /// The parts that are late.
+    pub(crate) late: BTreeMap<(String, Part), Duration>,
+    /// The arrival of the last late word of each part, which no later one overtakes.
+    late_until: BTreeMap<(String, Part), Duration>,
     /// The pact on each node's disk.
     pub(crate) pacts: BTreeMap<String, arbiter::core::Pact>,
     /// Nodes whose slot on the SBD disk tells them to reset.
@@ -369,6 +376,7 @@ impl Machines {
         self.surroundings = services::Surroundings::default();
         self.slow_boots.clear();
         self.slow.clear();
+        self.late.clear();
         self.moody.clear();
         self.unkillable.clear();
         self.queued.clear();
@@ -403,6 +411,18 @@ impl Machines {
             && self.misreporting_switch.is_empty()
             && self.due.values().all(|due| matches!(due, Due::Exit(..) | Due::Attribute { .. }))
             && self.agents.values().all(|(end, ..)| end.since(self.now) <= agents::AGENT)
+    }
+
+    /// Returns the delay of a part's word that is given `now`; `None` if it is in time.
+    pub(crate) fn lateness(&mut self, node: &str, part: Part, now: Duration) -> Option<Duration> {
+        if self.late.is_empty() && self.late_until.is_empty() {
+            return None;
+        }
+        let key = (node.to_owned(), part);
+        let earlier = self.late_until.remove(&key).filter(|until| *until >= now);
+        let arrival = self.late.get(&key).map(|delay| now + *delay).max(earlier)?;
+        self.late_until.insert(key, arrival);
+        Some(arrival - now)
     }
 
     /// The name by which the cluster knows a machine.

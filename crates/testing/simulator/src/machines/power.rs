@@ -4,6 +4,7 @@
 use super::agents::AGENT;
 use super::{Due, Machines, What};
 use crate::AnyEvent;
+use crate::fault::Part;
 use crate::topology::{Feature, RENAMED};
 use crate::workload::{FABRIC_AGENT, STRIPS};
 use crate::world::WATCHDOG_S;
@@ -11,6 +12,7 @@ use ::agents::{Description, End, Outcome, fence, fence_lab};
 use fenced::core::{Capabilities, Effect, Event, Run};
 use messages::fencer::{ActionResult, Announcement};
 use model::reset_time::{DiskTimeouts, Timeouts};
+use model::witness::VERDICT_TIMEOUT;
 use model::{ExecStatus, Instant, Now};
 use std::time::Duration;
 
@@ -28,6 +30,10 @@ const FABRIC_METADATA: &str = r#"<resource-agent name="fence_fabric"><parameters
 
 impl Machines {
     pub(super) fn fence_agent(&mut self, now: Now, node: &str, effect: Effect) -> Vec<(Duration, AnyEvent)> {
+        let is_reading =
+            matches!(effect, Effect::InspectSbd | Effect::ReadTimeouts(_) | Effect::InspectLeases);
+        let late = if is_reading { self.lateness(node, Part::Readings, now.instant.elapsed()) } else { None };
+        let late = late.unwrap_or_default();
         match effect {
             Effect::Describe { agent } => {
                 let metadata = if agent == FABRIC_AGENT { FABRIC_METADATA } else { fence_lab::METADATA };
@@ -36,20 +42,20 @@ impl Machines {
                 vec![(AGENT, Box::new(Event::Described(known)))]
             }
             Effect::Run(run) => self.run_device(now.instant, node, &run),
-            Effect::InspectSbd => vec![(AGENT, Box::new(Event::SbdInspected(self.sbd_state(node))))],
+            Effect::InspectSbd => vec![(AGENT + late, Box::new(Event::SbdInspected(self.sbd_state(node))))],
             Effect::ReadTimeouts(_) => {
                 let disk = DiskTimeouts { watchdog_s: WATCHDOG_S, msgwait_s: 2 * WATCHDOG_S };
                 let disk = self.topology.has(Feature::SbdDisk).then_some(disk);
-                let timeouts = Timeouts { uncertainty_s: UNCERTAINTY_S, disk, ..Timeouts::default() };
-                vec![(AGENT, Box::new(Event::TimeoutsRead(timeouts)))]
+                let longer = self.verdict_waits.get(node).map(|wait| wait.saturating_sub(VERDICT_TIMEOUT));
+                let uncertainty_s =
+                    UNCERTAINTY_S + u32::try_from(longer.unwrap_or_default().as_secs()).unwrap_or(0);
+                let timeouts = Timeouts { uncertainty_s, disk, ..Timeouts::default() };
+                vec![(AGENT + late, Box::new(Event::TimeoutsRead(timeouts)))]
             }
             // The world knows which action the agent has begun.
             Effect::Kill(_) => Vec::new(),
             Effect::InspectLeases => {
-                vec![(
-                    Duration::ZERO,
-                    Box::new(Event::LeasesInspected(self.lease_reports.get(node).cloned())),
-                )]
+                vec![(late, Box::new(Event::LeasesInspected(self.lease_reports.get(node).cloned())))]
             }
             Effect::SaveWatchdogs(list) => {
                 let saved = if self.full_disks.contains(node) {

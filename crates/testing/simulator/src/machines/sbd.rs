@@ -25,6 +25,16 @@ impl Machines {
         })
     }
 
+    /// Whether it has stored that an administrator has stopped or disarmed that SBD while resources may be active.
+    pub(crate) fn knows_unarmed(&self, node: &str, target: &str) -> bool {
+        let mut saved = self.saved_watchdogs.get(node).into_iter().flatten();
+        saved.any(|last| {
+            last.node == target
+                && (last.state.is_suspended() || last.state == SbdState::Stopped)
+                && !last.is_idle
+        })
+    }
+
     pub(crate) fn sbd_state(&self, node: &str) -> SbdState {
         self.sbd_states.get(node).copied().unwrap_or(SbdState::Absent)
     }

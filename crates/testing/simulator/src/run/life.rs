@@ -98,7 +98,14 @@ impl Run {
 
     pub(super) fn restore_snapshot(&mut self, node: &str) {
         let Some((image, ring)) = self.snapshots.get(node).cloned() else { return };
-        if !self.world.physics.has_power(node) && self.is_configured_besides(node) && self.remove_disk(node) {
+        let present = self.world.physics.pacts.get(node);
+        let is_covered =
+            image.pact.as_ref().is_none_or(|pact| Some(pact) == present || self.world.is_exposed(pact));
+        if is_covered
+            && !self.world.physics.has_power(node)
+            && self.is_configured_besides(node)
+            && self.remove_disk(node)
+        {
             self.world.physics.install(node, image);
             self.world.set_ring_number(node, ring);
         }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Runs a scenario: starts the cluster, injects the faults, waits until it settles, and runs the checks.
 
+mod availability;
 mod differential;
 mod life;
 mod operating;
@@ -90,6 +91,7 @@ struct Run {
     snapshots: BTreeMap<String, (Image, Option<u64>)>,
     /// Whether the plan changes the configuration by nothing but `change`.
     are_all_changes_known: bool,
+    circumstances: availability::Circumstances,
 }
 
 /// The next state of a flapping link.
@@ -120,6 +122,19 @@ pub fn digest(scenario: &Scenario) -> u64 {
     run.world.digest = Some(Digest::default());
     run.play(scenario);
     run.world.digest.as_ref().map_or(0, Digest::finish)
+}
+
+/// Runs a scenario without its repair, and returns each millisecond of this time that follows something worth a log message.
+pub(crate) fn steps(scenario: &Scenario, time: std::ops::Range<Duration>) -> Vec<Duration> {
+    let mut run = Run::new(scenario, None, Additions::On);
+    run.world.keeps_record = true;
+    run.inject(scenario);
+    run.pass_to(time.end);
+    let round_up =
+        |at: &Duration| Duration::from_millis(u64::try_from(at.as_micros().div_ceil(1000)).unwrap_or(0));
+    let mut steps = Vec::from_iter(run.world.noted_at.iter().filter(|at| time.contains(*at)).map(round_up));
+    steps.dedup();
+    steps
 }
 
 fn carry_out(scenario: &Scenario, journal: Option<Journal>, keeps_inputs: bool) -> Outcome {
@@ -232,6 +247,7 @@ impl Run {
             troubled_at: BTreeMap::new(),
             maintenance_at: None,
             snapshots: BTreeMap::new(),
+            circumstances: availability::Circumstances::default(),
             are_all_changes_known: !scenario.faults.iter().any(|moment| moment.fault.is_unmarked_change()),
         }
     }
@@ -346,6 +362,7 @@ impl Run {
             }
             _ => self.causes.add(self.clock(), fault),
         }
+        self.circumstances.note(self.clock(), fault);
         let witnesses = self.witnesses();
         let world = &mut self.world;
         // The node on which cluster-wide commands run.
@@ -471,6 +488,8 @@ impl Run {
             Fault::Burst(node, after) => world.hold_back(&node, after),
             Fault::Drift(node, gain) => world.set_drift(&node, gain),
             Fault::Lag(node, lag) => world.set_lag(&node, lag),
+            Fault::Late(node, part, delay) => _ = world.physics.late.insert((node, part), delay),
+            Fault::AwaitService(bound) => self.await_service(bound),
             Fault::Calendar(node, seconds) => world.set_calendar(&node, seconds),
             Fault::Mend => {
                 world.physics.mend();

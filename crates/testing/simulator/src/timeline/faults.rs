@@ -94,6 +94,8 @@ fn words(fault: &str) -> String {
         }
         ["burst", node, after] => format!("messages to {node} are held for {after} s, then delivered"),
         ["drift", node, gain] => format!("the clocks of {node} drift by {gain} ms a second"),
+        ["late", node, part, delay] => format!("on {node}, the {part} is {delay} s late"),
+        ["await-service", bound] => format!("the services have {bound} s to run"),
         ["lag", node, lag] => format!("{node} receives messages {lag} s late"),
         ["calendar", node, seconds] => format!("the clock of {node} is {seconds} s off"),
         ["mend"] => "agents, switches and disks work again".to_owned(),

@@ -145,6 +145,8 @@ enum Delivery {
     },
     /// A request reaches the witness.
     Witness(witness::Request),
+    /// A request that was lost is sent again.
+    Retransmission(witness::Request),
 }
 
 /// Nodes, their daemons, and messages in flight.
@@ -208,6 +210,8 @@ pub struct World {
     heard: Vec<(String, Element)>,
     next_call: i32,
     record: Vec<String>,
+    /// The times of the record's lines.
+    pub(crate) noted_at: Vec<Duration>,
     inputs: Rate,
     plans: Rate,
     storm: Option<String>,
@@ -267,6 +271,7 @@ impl World {
             heard: Vec::new(),
             next_call: 1,
             record: Vec::new(),
+            noted_at: Vec::new(),
             inputs: Rate::default(),
             plans: Rate::default(),
             storm: None,
@@ -425,6 +430,7 @@ impl World {
             Delivery::Sbd { node, life, input } => self.sbd_input(node, life, input),
             Delivery::Arbiter { node, life, event } => self.arbiter_event(node, life, event),
             Delivery::Witness(request) => self.serve_witness(request),
+            Delivery::Retransmission(request) => self.send_to_witness(request),
         }
     }
 
@@ -527,6 +533,7 @@ impl World {
             return;
         }
         let at = self.clock;
+        self.noted_at.push(at);
         self.record.push(format!("{:>6}.{:06} {node} {text}", at.as_secs(), at.subsec_micros()));
     }
 }
@@ -553,6 +560,7 @@ impl Delivery {
             Delivery::Detected { .. }
             | Delivery::Announce
             | Delivery::Witness(_)
+            | Delivery::Retransmission(_)
             | Delivery::PowerOn { .. }
             | Delivery::KeepaliveExpired { .. } => None,
             // SBD has real-time priority, so it also runs on a starved node.

@@ -6,6 +6,7 @@
 
 use super::leases::{self, LeaseLink};
 use super::{Caller, Delivery, IPC_DELAY, Place, World};
+use crate::fault::Part;
 use crate::topology::Feature;
 use ::sbd::core::health::{Health, QuorumSettings};
 use ::sbd::core::inquisitor::{
@@ -40,6 +41,8 @@ pub(super) enum SbdInput {
     /// A beacon is due, or the watchdog.
     Wake,
     Lease(::sbd::core::lease::Input),
+    /// A servant's report that is late.
+    Report(Event),
     /// The size of the node's ring.
     Members(usize),
     Response(Service, i32, Element),
@@ -63,6 +66,8 @@ pub(super) struct Sbd {
     pub has_had_quorum: bool,
     /// A start was requested after the last stop; systemd runs it when this process has exited.
     is_start_queued: bool,
+    /// The late reports that have arrived while the machine stands still.
+    unread: Vec<Event>,
     cluster: Option<ClusterServant>,
     pacemaker: Option<PacemakerProcess>,
 }
@@ -109,6 +114,7 @@ impl World {
             watches_disk: false,
             has_had_quorum: false,
             is_start_queued: false,
+            unread: Vec::new(),
             cluster: None,
             pacemaker: None,
         };
@@ -179,9 +185,15 @@ impl World {
             let lease_input = if let SbdInput::Lease(input) = &input { Some(input.clone()) } else { None };
             self.tend_lease(node, lease_input);
         }
+        if let SbdInput::Report(event) = &input {
+            self.sbds.entry(node).and_modify(|sbd| sbd.unread.push(event.clone()));
+        }
+        if let Some(sbd) = self.sbds.get_mut(&node).filter(|_| !stands_still) {
+            std::mem::take(&mut sbd.unread).into_iter().for_each(|event| self.inquire(node, event));
+        }
         match input {
             _ if stands_still => {}
-            SbdInput::Lease(_) => {}
+            SbdInput::Lease(_) | SbdInput::Report(_) => {}
             SbdInput::Wake => self.inquire(node, Event::Tick),
             SbdInput::Members(members) => self.count_members(node, members),
             SbdInput::Loop => {
@@ -266,10 +278,25 @@ impl World {
         self.publish_leases(node);
     }
 
+    /// Passes a servant's report to the inquisitor.
+    fn relay(&mut self, node: u32, subject: &Subject, event: Event) {
+        let lateness = match subject {
+            Subject::Pacemaker => self.physics.lateness(&self.name(node), Part::PacemakerServant, self.clock),
+            Subject::Cluster => self.physics.lateness(&self.name(node), Part::ClusterServant, self.clock),
+            Subject::Disk(_) => None,
+        };
+        match lateness.zip(self.sbds.get(&node)) {
+            Some((delay, &Sbd { life, .. })) => {
+                self.schedule(delay, Delivery::Sbd { node, life, input: SbdInput::Report(event) });
+            }
+            None => self.inquire(node, event),
+        }
+    }
+
     fn report(&mut self, node: u32, subject: &Subject, event: impl FnOnce(usize) -> Event) {
         let is_it = |other: &Subject| std::mem::discriminant(other) == std::mem::discriminant(subject);
         if let Some(index) = self.sbds.get(&node).and_then(|sbd| sbd.subjects.iter().position(is_it)) {
-            self.inquire(node, event(index));
+            self.relay(node, subject, event(index));
         }
     }
 
@@ -361,7 +388,7 @@ impl World {
         let health = servant
             .health_report(Some(layer), WATCHDOG_S)
             .map_or(Health::Undecided, |(_, opinion)| opinion.0);
-        self.inquire(node, Event::Quorum(is_quorate));
+        self.relay(node, &Subject::Cluster, Event::Quorum(is_quorate));
         if is_formed {
             self.report(node, &Subject::Cluster, Event::Formed);
         }
@@ -498,21 +525,25 @@ impl World {
         if let Some(findings) = findings {
             self.sbds.entry(node).and_modify(|sbd| sbd.has_had_quorum = findings.is_formed);
             if !self.physics.is_pacemaker_peer(node) {
-                self.inquire(node, Event::Disarming(findings.disarming));
+                self.relay(node, &Subject::Pacemaker, Event::Disarming(findings.disarming));
             }
             if findings.is_formed {
                 self.report(node, &Subject::Pacemaker, Event::Formed);
             }
             if findings.is_unknown_node {
-                self.inquire(node, Event::UnknownNode);
+                self.relay(node, &Subject::Pacemaker, Event::UnknownNode);
             }
             if findings.is_remote_node {
-                self.inquire(node, Event::RemoteNode);
+                self.relay(node, &Subject::Pacemaker, Event::RemoteNode);
             }
-            self.inquire(node, Event::Active(findings.has_resources));
+            self.relay(node, &Subject::Pacemaker, Event::Active(findings.has_resources));
             if self.knows_leases(node) {
-                self.inquire(node, Event::UsesLeases(findings.uses_leases));
-                self.inquire(node, Event::Lease(::sbd::core::lease::Input::Condemned(findings.condemned)));
+                self.relay(node, &Subject::Pacemaker, Event::UsesLeases(findings.uses_leases));
+                self.relay(
+                    node,
+                    &Subject::Pacemaker,
+                    Event::Lease(::sbd::core::lease::Input::Condemned(findings.condemned)),
+                );
             }
             if let Some((_, why)) = findings.new_opinion {
                 self.note(&self.name(node), format_args!("sbd Notice: Node state: {why}"));

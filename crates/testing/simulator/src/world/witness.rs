@@ -2,7 +2,7 @@
 //! The witness of two nodes, and the real arbiter on each. An arbiter reads its CIB manager's copy directly.
 
 use super::{Delivery, IPC_DELAY, World};
-use crate::fault::WitnessFault;
+use crate::fault::{Part, WitnessFault};
 use crate::topology::Feature;
 use arbiter::core::{
     Action, Answer, Arbiter, GROUP, Input, Pact, Record, RingSettings, Sight, Situation, Swap,
@@ -16,13 +16,20 @@ use xml::Element;
 
 /// The time for each way to a sound witness.
 const LATENCY: Duration = Duration::from_millis(20);
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
+/// The pause before TCP repeats a lost packet; a real one doubles from a second.
+const RETRANSMISSION: Duration = Duration::from_secs(2);
+/// The longest delay at which a witness counts as reachable: a real one needs three round trips for a new connection.
+const LATENCY_MAX: Duration = Duration::from_secs(3);
 const LOOP: Duration = Duration::from_secs(1);
 const SETTINGS: RingSettings = RingSettings { detection: super::DETECTION_DELAY, has_quorum_device: false };
 
 pub(super) enum Event {
     Loop,
     Input(Input),
+    /// An input that has waited for a slow process.
+    Late(Input),
+    /// The end of the request with this number, unless it has ended already.
+    Answer(u64, Answer),
     /// The disk has this pact, or (below) has failed to take it.
     Saved(Option<Pact>),
     SaveFailed(Option<Pact>),
@@ -30,8 +37,8 @@ pub(super) enum Event {
 
 pub(super) struct Request {
     node: u32,
-    /// The process that awaits the answer; `None` if it has given up.
-    life: Option<u64>,
+    life: u64,
+    number: u64,
     url: String,
     swap: Option<Swap>,
 }
@@ -43,6 +50,8 @@ struct Process {
     /// The last CIB that it has read, and its conclusions.
     seen: Option<(Element, Situation)>,
     wakes_at: Option<Duration>,
+    /// The number of the request that awaits its answer.
+    open: Option<u64>,
 }
 
 #[derive(Default)]
@@ -55,6 +64,7 @@ pub(super) struct Witness {
     is_removed: bool,
     away_from: BTreeSet<String>,
     delay: Option<Duration>,
+    requests: u64,
     /// The time of the last announcement that was scheduled to end a wait for a verdict.
     announces_at: Duration,
 }
@@ -70,10 +80,11 @@ impl World {
         if pact.is_none() || self.corosync.as_ref().is_some_and(|it| !it.rulings.contains_key(&node)) {
             self.publish_ruling(node, None);
         }
-        let core = Arbiter::new(node, life << 20, pact, self.now_on(node).instant);
+        let last = self.corosync.as_ref().and_then(|it| it.rulings.get(&node).copied());
+        let core = Arbiter::new(node, life << 20, pact, last, self.now_on(node).instant);
         self.witness
             .arbiters
-            .insert(node, Process { life, core, has_joined: false, seen: None, wakes_at: None });
+            .insert(node, Process { life, core, has_joined: false, seen: None, wakes_at: None, open: None });
         self.schedule(delay + LATENCY, Delivery::Arbiter { node, life, event: Event::Loop });
     }
 
@@ -115,6 +126,24 @@ impl World {
                 }
             }
         }
+    }
+
+    /// Whether a node's requests to the witness are answered, however slowly, within the longest time that it waits for one.
+    pub(crate) fn reaches_witness(&self, node: &str) -> bool {
+        !self.witness.away_from.contains(node) && self.witness.delay.is_none_or(|delay| delay < LATENCY_MAX)
+    }
+
+    /// Returns the node that holds the record.
+    pub(crate) fn witness_holder(&self) -> Option<String> {
+        Some(self.name(self.witness.records.get(&self.witness.place.to_string())?.holder?))
+    }
+
+    /// Whether the record would expose a disk with this pact as restored. Rule W2 assumes that of one that lacks a concession.
+    pub(crate) fn is_exposed(&self, pact: &Pact) -> bool {
+        self.witness
+            .records
+            .get(&pact.place.url)
+            .is_none_or(|record| record.holder == Some(pact.peer) || record.generation > pact.generation + 1)
     }
 
     pub fn mend_witness(&mut self) {
@@ -160,9 +189,21 @@ impl World {
                 self.schedule(LOOP, Delivery::Arbiter { node, life, event: Event::Loop });
                 self.join_arbiters(node);
                 let situation = self.situation(node);
-                self.tell_arbiter(node, Input::Situation(situation));
+                self.arbiter_event(node, life, Event::Input(Input::Situation(situation)));
             }
-            Event::Input(input) => self.tell_arbiter(node, input),
+            Event::Input(input) => match self.physics.lateness(&self.name(node), Part::Arbiter, self.clock) {
+                Some(delay) => {
+                    self.schedule(delay, Delivery::Arbiter { node, life, event: Event::Late(input) })
+                }
+                None => self.tell_arbiter(node, input),
+            },
+            Event::Late(input) => self.tell_arbiter(node, input),
+            Event::Answer(number, answer) => {
+                let process = self.witness.arbiters.get_mut(&node);
+                if process.is_some_and(|process| process.open.take_if(|open| *open == number).is_some()) {
+                    self.arbiter_event(node, life, Event::Input(Input::Answer(answer)));
+                }
+            }
             Event::SaveFailed(pact) => self.save_pact(node, life, pact),
             Event::Saved(pact) => {
                 let name = self.name(node);
@@ -209,6 +250,7 @@ impl World {
         let (now, clock) = (self.now_on(node).instant, self.clock_of(node));
         let Some(process) = self.witness.arbiters.get_mut(&node) else { return };
         let (actions, life, ruling) = (process.core.handle(now, input), process.life, process.core.ruling());
+        let broken = process.core.check_invariants().err();
         let due = process.core.next_timeout(now).map(|at| clock.reaches(at).max(self.clock + IPC_DELAY));
         if let Some(due) = due.filter(|due| process.wakes_at.is_none_or(|at| at <= self.clock || *due < at)) {
             process.wakes_at = Some(due);
@@ -216,6 +258,10 @@ impl World {
                 due - self.clock,
                 Delivery::Arbiter { node, life, event: Event::Input(Input::Tick) },
             );
+        }
+        if let Some(text) = broken {
+            let text = format!("arbiter on {}, at {:.3?}: {text}", self.name(node), self.clock);
+            self.broken_invariant.get_or_insert(text);
         }
         self.publish_ruling(node, ruling);
         for action in actions {
@@ -225,8 +271,10 @@ impl World {
                 }
                 Action::Send(_) => {}
                 Action::Save(pact) => self.save_pact(node, life, pact),
-                Action::Ask(place, swap) => {
-                    self.ask_witness(Request { node, life: Some(life), url: place.url, swap })
+                Action::Ask(place, swap, timeout) => {
+                    self.witness.requests += 1;
+                    let number = self.witness.requests;
+                    self.ask_witness(Request { node, life, number, url: place.url, swap }, timeout)
                 }
                 Action::CancelWaitForAll => {
                     self.corosync.iter_mut().for_each(|corosync| corosync.cancel_wait_for_all(node));
@@ -242,33 +290,38 @@ impl World {
 
     fn publish_ruling(&mut self, node: u32, ruling: Option<Ruling>) {
         let ruling = ruling.or(self.physics.pacts.contains_key(&self.name(node)).then(Ruling::default));
+        self.physics.verdict_waits.insert(self.name(node), ruling.unwrap_or_default().uncertainty());
         let Some(corosync) = &mut self.corosync else { return };
         let before = corosync.rulings.remove(&node);
         corosync.rulings.extend(ruling.map(|ruling| (node, ruling)));
-        if before.map(|it| (it.alone, it.is_contest)) != ruling.map(|it| (it.alone, it.is_contest)) {
+        let news = |ruling: Ruling| (ruling.alone, ruling.is_contest, ruling.is_slow);
+        if before.map(news) != ruling.map(news) {
             self.schedule(IPC_DELAY, Delivery::Announce);
         }
     }
 
-    fn ask_witness(&mut self, request: Request) {
-        let (is_away, delay) = (
-            self.witness.away_from.contains(&self.name(request.node)),
-            self.witness.delay.unwrap_or(LATENCY),
-        );
-        let is_answered = !is_away && delay + LATENCY < REQUEST_TIMEOUT;
-        if let Some(life) = request.life.filter(|_| !is_answered) {
-            let event = Event::Input(Input::Answer(Answer::Failed("no answer".to_owned())));
-            self.schedule(REQUEST_TIMEOUT, Delivery::Arbiter { node: request.node, life, event });
+    fn ask_witness(&mut self, request: Request, timeout: Duration) {
+        let Request { node, life, number, .. } = request;
+        self.witness.arbiters.entry(node).and_modify(|process| process.open = Some(number));
+        let event = Event::Answer(number, Answer::Failed("no answer".to_owned()));
+        self.schedule(timeout, Delivery::Arbiter { node, life, event });
+        self.send_to_witness(request);
+    }
+
+    /// A request that has been sent arrives, even after its node has given up.
+    pub(super) fn send_to_witness(&mut self, request: Request) {
+        if self.witness.arbiters.get(&request.node).is_none_or(|process| process.open != Some(request.number))
+        {
+            return;
         }
-        if !is_away {
-            self.schedule(
-                delay,
-                Delivery::Witness(Request { life: request.life.filter(|_| is_answered), ..request }),
-            );
+        if self.witness.away_from.contains(&self.name(request.node)) {
+            self.schedule(RETRANSMISSION, Delivery::Retransmission(request));
+        } else {
+            self.schedule(self.witness.delay.unwrap_or(LATENCY), Delivery::Witness(request));
         }
     }
 
-    pub(super) fn serve_witness(&mut self, Request { node, life, url, swap }: Request) {
+    pub(super) fn serve_witness(&mut self, Request { node, life, number, url, swap }: Request) {
         let version = |record: Record| format!("{record:?}");
         let record = self.witness.records.get(&url).copied();
         let answer = match swap {
@@ -279,11 +332,6 @@ impl World {
                 Answer::Written(version(swap.record))
             }
         };
-        if let Some(life) = life {
-            self.schedule(
-                LATENCY,
-                Delivery::Arbiter { node, life, event: Event::Input(Input::Answer(answer)) },
-            );
-        }
+        self.schedule(LATENCY, Delivery::Arbiter { node, life, event: Event::Answer(number, answer) });
     }
 }

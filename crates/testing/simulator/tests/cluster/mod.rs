@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Tests of whole clusters in virtual time.
 
+mod aimed;
 mod broken_premises;
 mod changes;
 mod clean_stops;

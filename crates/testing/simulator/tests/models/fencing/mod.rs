@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Rules F1, F2, F4 and F7: three fencers, and two clients that each request the reboot of n3 at any time.
+//! Rules F1, F2 and F7: three fencers, and two clients that each request the reboot of n3 at any time.
 
 mod fencers;
 mod world;
@@ -22,13 +22,17 @@ struct Setup {
     /// The devices of each level. `a` and `b` switch the two supplies, and `power` the machine; without levels it is alone.
     levels: &'static [&'static str],
     sbd: Option<SbdState>,
+    uses_leases: bool,
     is_target_cut_off: bool,
     requesters: [usize; 2],
 }
 
-const ONE_DEVICE: Setup = Setup { levels: &[], sbd: None, is_target_cut_off: true, requesters: [0, 1] };
+const ONE_DEVICE: Setup =
+    Setup { levels: &[], sbd: None, uses_leases: false, is_target_cut_off: true, requesters: [0, 1] };
 const TWO_SUPPLIES: Setup = Setup { levels: &["a,b", "power"], ..ONE_DEVICE };
 const WATCHDOG: Setup = Setup { levels: &["power", "watchdog"], sbd: ARMED, ..ONE_DEVICE };
+/// The wait for the watchdog runs beside a switch that never works.
+const BESIDE: Setup = Setup { uses_leases: true, requesters: [0, 0], ..WATCHDOG };
 const UNARMED: Setup = Setup { sbd: Some(SbdState::NoWatchdog), ..WATCHDOG };
 const MEMBER: Setup = Setup { levels: &["watchdog"], is_target_cut_off: false, ..WATCHDOG };
 const RELAYED: Setup = Setup { is_target_cut_off: false, requesters: [1, TARGET], ..ONE_DEVICE };
@@ -47,10 +51,11 @@ impl Setup {
             format!("<fencing-level id='l{index}' target='n3' index='{index}' devices='{ids}'/>")
         };
         let levels: String = (1..).zip(self.levels).map(level).collect();
-        let wait_s = self.sbd.map_or(0, |_| WATCHDOG_WAIT_S);
+        let (wait_s, uses_leases) = (self.sbd.map_or(0, |_| WATCHDOG_WAIT_S), self.uses_leases);
         xml::parse(&format!(
             "<configuration><crm_config><cluster_property_set id='o'>\
-             <nvpair id='w' name='stonith-watchdog-timeout' value='{wait_s}'/></cluster_property_set></crm_config>\
+             <nvpair id='w' name='stonith-watchdog-timeout' value='{wait_s}'/>\
+             <nvpair id='l' name='fencing-watchdog-lease' value='{uses_leases}'/></cluster_property_set></crm_config>\
              <resources>{devices}</resources><fencing-topology>{levels}</fencing-topology></configuration>")).unwrap()
     }
 }
@@ -101,6 +106,7 @@ impl Model for Fencing {
 fn check(setup: Setup, faults: u32) -> BTreeMap<&'static str, Vec<Step>> {
     let (mut fencers, started) = (Fencers::new(setup.configuration(), setup.sbd), std::time::Instant::now());
     let mut start = World::new(&mut fencers, setup.requesters, faults);
+    start.is_switch_dead = setup.uses_leases;
     if setup.is_target_cut_off {
         start.cut_off_target(
             &mut fencers,
@@ -121,7 +127,7 @@ fn check(setup: Setup, faults: u32) -> BTreeMap<&'static str, Vec<Step>> {
 fn requests_end_and_succeed_only_if_the_target_was_off() {
     let faults = std::env::var("SYSTOLE_MODEL_FAULTS")
         .map_or(if crate::IS_SAMPLE { 1 } else { 2 }, |text| text.parse().unwrap());
-    let setups = [ONE_DEVICE, TWO_SUPPLIES, WATCHDOG, UNARMED, MEMBER, RELAYED];
+    let setups = [ONE_DEVICE, TWO_SUPPLIES, WATCHDOG, BESIDE, UNARMED, MEMBER, RELAYED];
     let mut failures = Vec::from(setups.map(|setup| (setup, check(setup, faults))));
     failures.retain_mut(|(_, found)| found.remove(SUCCEEDS).is_none() || !found.is_empty());
     assert!(failures.is_empty(), "{failures:?}");
@@ -130,15 +136,18 @@ fn requests_end_and_succeed_only_if_the_target_was_off() {
 #[cfg(feature = "flaws")]
 #[test]
 fn mutants_report_a_running_target_as_fenced() {
-    use model::Flaw::{FailedFencingIsSuccess, MergesAfterReturn, WatchdogWithoutEvidence};
+    use model::Flaw::{
+        FailedFencingIsSuccess, MergesAfterReturn, WaitOutlivesReturn, WatchdogWithoutEvidence,
+    };
     crate::with_mutants(|| {
         for (flaw, setup) in [
             (FailedFencingIsSuccess, ONE_DEVICE),
             (MergesAfterReturn, ONE_DEVICE),
             (WatchdogWithoutEvidence, UNARMED),
+            (WaitOutlivesReturn, BESIDE),
         ] {
             model::flaw::put_back(Some(flaw));
-            let found = check(setup, 1);
+            let found = check(setup, if flaw == WaitOutlivesReturn { 2 } else { 1 });
             assert!(found.contains_key(SUCCESS_IS_TRUE), "{flaw:?}: {found:?}");
         }
     });

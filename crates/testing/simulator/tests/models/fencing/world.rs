@@ -33,6 +33,8 @@ pub enum Fault {
     /// The node that is first choice as owner and as delegate loses power.
     FirstNodeLost,
     TargetReturns,
+    /// The target is back for a moment, which feeds its watchdog.
+    TargetFlaps,
     /// The target's fencer hangs, or (below) is respawned. Its node and SBD run on.
     TargetHangs,
     TargetRespawns,
@@ -75,8 +77,10 @@ pub struct World {
     is_target_running: bool,
     /// Those of the target's two power supplies that are off.
     supplies_off: BTreeSet<String>,
-    /// The time on any node's clock at which the watchdog resets the target.
-    reset_at: Option<Duration>,
+    /// The time from a cut to the target's reset, and (below) the time on each other node's clock at which that is due.
+    reset_after: Option<Duration>,
+    reset_at: Option<[Duration; 2]>,
+    pub is_switch_dead: bool,
     faults_left: u32,
     pub violations: BTreeSet<Violation>,
 }
@@ -94,7 +98,9 @@ impl World {
             orders: BTreeSet::new(),
             is_target_running: true,
             supplies_off: BTreeSet::new(),
+            reset_after: None,
             reset_at: None,
+            is_switch_dead: false,
             faults_left: faults,
             violations: BTreeSet::new(),
         };
@@ -106,7 +112,10 @@ impl World {
     }
 
     pub fn cut_off_target(&mut self, fencers: &mut Fencers, reset_after: Option<Duration>) {
-        self.reset_at = reset_after.map(|after| fencers.clock(self.fencers[0].unwrap()) + after);
+        let clocks =
+            [0, 1].map(|node| self.fencers[node].map_or(Duration::ZERO, |state| fencers.clock(state)));
+        self.reset_after = reset_after;
+        self.reset_at = reset_after.map(|after| clocks.map(|clock| clock + after));
         self.lose(TARGET, Presence::Lost);
         self.deliver(fencers);
     }
@@ -144,6 +153,7 @@ impl World {
             faults.extend(
                 (!self.is_target_running && self.supplies_off.len() < 2).then_some(Fault::TargetReturns),
             );
+            faults.extend((self.is_switch_dead && self.reset_at.is_some()).then_some(Fault::TargetFlaps));
             faults.extend(self.fencers[TARGET].map(|_| Fault::TargetHangs));
             faults.extend((self.presence[TARGET] == Presence::Active).then_some(Fault::TargetRespawns));
         } else {
@@ -160,7 +170,7 @@ impl World {
                 self.feed(fencers, node, Stimulus::Request);
             }
             Step::Deliver => self.deliver(fencers),
-            Step::Agent(at) if !self.agents[at].has_acted => self.switch_power(at),
+            Step::Agent(at) if !self.agents[at].has_acted && !self.is_switch_dead => self.switch_power(at),
             Step::Agent(at) | Step::Fault(Fault::AgentFails(at)) => {
                 let Agent { node, effect, has_acted, .. } = self.agents.remove(at);
                 self.feed(fencers, node, Stimulus::Exited { effect, is_ok: has_acted });
@@ -171,6 +181,11 @@ impl World {
             Step::Fault(Fault::FirstNodeLost) => self.lose(0, Presence::Lost),
             Step::Fault(Fault::TargetReturns) => {
                 self.queue.push_back(Delivery::Membership(TARGET, Presence::Active))
+            }
+            Step::Fault(Fault::TargetFlaps) => {
+                self.queue.push_back(Delivery::Membership(TARGET, Presence::WithoutFencer));
+                self.deliver(fencers);
+                self.cut_off_target(fencers, self.reset_after);
             }
             Step::Fault(Fault::TargetHangs) => self.silence(TARGET),
             Step::Fault(Fault::TargetRespawns) => {
@@ -245,7 +260,7 @@ impl World {
         let Some(state) = self.fencers[node] else { return };
         let (state, reactions) = fencers.react(state, stimulus);
         self.fencers[node] = Some(state);
-        if self.reset_at.is_some_and(|at| fencers.clock(state) >= at) {
+        if self.reset_at.is_some_and(|at| at.get(node).is_some_and(|at| fencers.clock(state) >= *at)) {
             self.reset_target();
         }
         for reaction in reactions {

@@ -8,7 +8,7 @@ use arbiter::core::Aim;
 use arbiter::core::Concession::Nothing;
 use stateright::{Checker, HasDiscoveries, Model, Property};
 use std::collections::BTreeMap;
-use world::Step::{Concede, GiveUp, LetGo, Merge, MoveTo, Split, Write};
+use world::Step::{Answer, Concede, GiveUp, Land, LetGo, Merge, MoveTo, Split, Write};
 use world::{Start, Step, World};
 
 const NO_RIVAL: &str = "the peer of a winner has not gone on since their last meeting";
@@ -24,7 +24,16 @@ const LETTING_GO: Opening = (Start::Returned, &[LetGo(0)]);
 const LATE_FREE: Opening = (Start::Returned, &[LetGo(0), Write(0, Aim::Free), GiveUp(0)]);
 const LATE_CLAIM: Opening = (Start::Ready, &[Split(false), Write(1, Aim::Take), GiveUp(1), Merge]);
 const MOVING: Opening = (Start::Contesting, &[MoveTo(1, Some(1)), Concede(0, Nothing), Concede(1, Nothing)]);
-const OPENINGS: [Opening; 10] = [
+/// The record is two generations ahead of the nodes' snapshots. In that of node 0 it holds the record, and (below) it has conceded nothing.
+const FREED: Opening = (
+    Start::Returned,
+    &[LetGo(0), Write(0, Aim::Free), Land(0), Answer(0), Write(1, Aim::Free), Land(1), Answer(1)],
+);
+const RENEWED: Opening =
+    (Start::Ready, &[Write(0, Aim::Free), Land(0), Answer(0), Write(0, Aim::Free), Land(0), Answer(0)]);
+const OPENINGS: [Opening; 12] = [
+    FREED,
+    RENEWED,
     (Start::Ready, &[]),
     (Start::Ready, &[Split(false)]),
     (Start::Contesting, &[]),
@@ -94,6 +103,8 @@ fn mutants_of_the_witness_are_caught() {
             (WitnessTrustsOldRecord, RETURNED),
             (WitnessFreesFirst, LETTING_GO),
             (WitnessPlacesDiffer, MOVING),
+            (WitnessTrustsDisk, FREED),
+            (WitnessTrustsSnapshot, RENEWED),
         ] {
             model::flaw::put_back(Some(flaw));
             let found = check(vec![opening], 3);

@@ -2,7 +2,7 @@
 //! Two real `Protocol`s with their disks, Corosync's order between them, and two witnesses that may apply a write at any later time.
 
 use arbiter::core::{Access, Aim, Concession, Pact, Protocol, Record, Sight, Statement, Swap};
-use model::witness::{Place, Verdict};
+use model::witness::{Place, Ruling, Verdict};
 use std::collections::{BTreeMap, VecDeque};
 
 const URLS: [&str; 2] = ["a", "b"];
@@ -42,6 +42,8 @@ pub enum Step {
     /// The arbiter is respawned, and (below) its machine reboots out of its peer's reach.
     Respawn(usize),
     Reboot(usize),
+    /// The machine reboots with the disk that it had at the start, if the record has been written twice since.
+    Restore(usize),
     /// A witness is emptied, or restored from a backup that is older than the nodes' last common generation.
     Damage(usize, bool),
 }
@@ -66,6 +68,7 @@ struct Node {
     protocol: Protocol,
     lives: u64,
     disk: Option<Pact>,
+    snapshot: Option<Pact>,
     saving: Option<Option<Pact>>,
     inbox: VecDeque<Event>,
     request: Option<Request>,
@@ -120,11 +123,18 @@ impl World {
                 granted: bounds[1 - index],
                 holds: has_won && index == 0,
                 meeting: 0,
+                is_peer_slow: false,
             };
             let disk = (start != Start::Reinstalled || index == 0).then_some(pact);
             let ran_in = (index == 0 && (has_won || start == Start::Yielded)).then_some(0);
             Node {
-                protocol: Protocol::new(index as u32, 0, disk.clone()),
+                protocol: Protocol::new(
+                    index as u32,
+                    0,
+                    disk.clone(),
+                    Some(Ruling { is_confirmed: true, ..Ruling::default() }),
+                ),
+                snapshot: disk.clone(),
                 lives: 0,
                 disk,
                 saving: None,
@@ -183,7 +193,7 @@ impl World {
             steps.extend([Step::Split(false), Step::Split(true), Step::Merge]);
             for node in 0..2 {
                 steps.extend(
-                    [Step::Read, Step::LetGo, Step::GiveUp, Step::Respawn, Step::Reboot]
+                    [Step::Read, Step::LetGo, Step::GiveUp, Step::Respawn, Step::Reboot, Step::Restore]
                         .map(|step| step(node)),
                 );
                 steps.extend(
@@ -262,11 +272,22 @@ impl World {
             }
             Step::Split(loses) => self.split(loses),
             Step::Merge => self.is_split.then(|| self.meet())?,
-            Step::Respawn(node) => self.respawn(node),
-            Step::Reboot(node) => {
-                self.split(false);
-                self.respawn(node);
-                self.nodes[node].has_seen_peer = false;
+            Step::Respawn(node) => {
+                let protocol = &self.nodes[node].protocol;
+                let is_confirmed = protocol.is_confirmed();
+                let last = protocol.pact().map(|pact| Ruling {
+                    meeting: pact.meeting,
+                    is_confirmed,
+                    ..Ruling::default()
+                });
+                self.respawn(node, last);
+            }
+            Step::Reboot(node) => self.reboot(node),
+            Step::Restore(node) => {
+                let (snapshot, record) = (self.nodes[node].snapshot.clone()?, self.records[0]?);
+                (record.generation > snapshot.generation + 1).then_some(())?;
+                self.nodes[node].disk = Some(snapshot);
+                self.reboot(node);
             }
             Step::Damage(place, is_emptied) => {
                 let is_newer = |pact: &Pact| pact.generation > 0;
@@ -314,11 +335,17 @@ impl World {
         }
     }
 
-    fn respawn(&mut self, index: usize) {
+    fn reboot(&mut self, node: usize) {
+        self.split(false);
+        self.respawn(node, None);
+        self.nodes[node].has_seen_peer = false;
+    }
+
+    fn respawn(&mut self, index: usize, last: Option<Ruling>) {
         self.give_up(index);
         let node = &mut self.nodes[index];
         node.lives += 1;
-        node.protocol = Protocol::new(index as u32, 100 * node.lives, node.disk.clone());
+        node.protocol = Protocol::new(index as u32, 100 * node.lives, node.disk.clone(), last);
         (node.saving, node.alone_in) = (None, self.is_split.then_some(self.meeting));
         node.inbox.clear();
         if !self.is_split {
@@ -333,6 +360,10 @@ impl World {
         peer.inbox.extend(node.protocol.statement(Access::Good).filter(|_| !self.is_split).map(Event::Hear));
         let counted_in =
             node.protocol.pact().map(|pact| *node.counted_in.entry(pact.meeting).or_insert(node.met_in));
+        // A mutant may break them before it does harm.
+        if !model::Flaw::ALL.iter().copied().any(model::flaw::has) {
+            node.protocol.check_invariants().unwrap();
+        }
         let Some(split) = node.alone_in else { return };
         match node.protocol.verdict() {
             Some(Verdict::Won) => {

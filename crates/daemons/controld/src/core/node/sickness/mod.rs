@@ -31,6 +31,8 @@ pub struct Checkup {
     pub sbd_settings_problem: Option<String>,
     /// Whether SBD runs without a disk beside `two_node`; `None` if that cannot be read.
     pub is_diskless_pair: Option<bool>,
+    /// Whether SBD is ClusterLabs'.
+    pub has_foreign_sbd: bool,
     /// The node that ClusterLabs' sbd was told to watch.
     pub foreign_sbd_name: Option<String>,
     /// Why the timeouts are too short for this machine's cloud.

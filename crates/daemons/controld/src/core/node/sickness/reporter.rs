@@ -7,8 +7,9 @@ use crate::core::daemons::Attribute;
 use messages::core::Level;
 use model::lease::{STANDING_ATTRIBUTE, Standing};
 use model::sickness::{
-    CLOUD_PROBLEM, DISK_PROBLEM, HYPERVISOR_PROBLEM, MEMORY_PROBLEM, QUORUM_DEVICE_PROBLEM, SBD_PAIR_PROBLEM,
-    SBD_PROBLEM, SBD_SETTINGS_PROBLEM, SOFTDOG_PROBLEM, TOKEN_PROBLEM,
+    CLOUD_PROBLEM, DISK_PROBLEM, FOREIGN_SBD_PAIR_PROBLEM, HYPERVISOR_PROBLEM, MEMORY_PROBLEM,
+    QUORUM_DEVICE_PROBLEM, SBD_PAIR_PROBLEM, SBD_PROBLEM, SBD_SETTINGS_PROBLEM, SOFTDOG_PROBLEM,
+    TOKEN_PROBLEM,
 };
 
 impl SicknessReporter<'_> {
@@ -56,6 +57,12 @@ impl SicknessReporter<'_> {
             self.set(
                 SBD_PAIR_PROBLEM,
                 is_pair.then(|| "SBD has no disk, and Corosync has two_node".to_owned()),
+            );
+            // It has that rule whenever Corosync has `two_node` (its `sbd-cluster.c`).
+            let problem = "the distribution's sbd runs without a disk, and resets one of two nodes that loses the other";
+            self.publish(
+                FOREIGN_SBD_PAIR_PROBLEM,
+                (is_pair && checkup.has_foreign_sbd).then(|| problem.to_owned()),
             );
         }
         self.publish(CLOUD_PROBLEM, checkup.cloud_problem);
