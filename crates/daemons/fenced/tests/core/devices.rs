@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Device registration, host checks and queries.
 
-use crate::world::{World, all_and, configuration, device, failed};
+use crate::world::{World, all_and, configuration, device, failed, off_by};
 use messages::core::{ClientId, ClusterNode, Input};
 use messages::fencer::{
     ActionResult, Command, Device, OpState, QueryReply, Request, SupportFlags, Topic, options,
 };
-use model::{ExecStatus, ExitCode};
+use model::{ExecStatus, ExitCode, OffEvidence};
 
 const ALL: &[(&str, &str)] = &[("pcmk_host_list", "n1 n2")];
 
@@ -144,7 +144,7 @@ fn a_query_waits_for_agents_that_have_not_described_themselves() {
     world.pass(2_900);
     assert!(world.agent_actions().is_empty());
     world.pass(1_100);
-    assert_eq!(world.answer("n1", client, call), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", client, call), off_by(OffEvidence::Device));
 }
 
 #[test]
@@ -178,7 +178,7 @@ fn devices_that_list_their_targets_are_asked_and_believed_for_a_minute() {
     world.kill("n2");
     let call = world.fence("n1", client, "n2", "off");
     world.pass(1_000);
-    assert_eq!(world.answer("n1", client, call), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", client, call), off_by(OffEvidence::Device));
     world.fence("n1", client, "n2", "reboot");
     world.pass(1_000);
     assert_eq!(world.agent_actions(), ["n1 list - fence_a", "n1 off n2 fence_a", "n1 reboot n2 fence_a"]);
@@ -202,7 +202,10 @@ fn one_list_is_enough_for_all_who_wait_for_it() {
     world.kill("n3");
     let calls = ["n2", "n3"].map(|node| world.fence("n1", client, node, "off"));
     world.pass(5_000);
-    assert_eq!(calls.map(|call| world.answer("n1", client, call)), [const { Some(ActionResult::ok()) }; 2]);
+    assert_eq!(
+        calls.map(|call| world.answer("n1", client, call)),
+        [off_by(OffEvidence::Device), off_by(OffEvidence::Device)]
+    );
     assert_eq!(world.agent_actions(), ["n1 list - fence_a", "n1 off n2 fence_a", "n1 off n3 fence_a"]);
 }
 
@@ -221,7 +224,7 @@ fn devices_that_cannot_list_after_all_are_asked_for_a_status() {
     for _ in 0..2 {
         let call = world.fence("n1", client, "n2", "off");
         world.pass(5_000);
-        assert_eq!(world.answer("n1", client, call), Some(ActionResult::ok()));
+        assert_eq!(world.answer("n1", client, call), off_by(OffEvidence::Device));
         world.change_cib(configuration(&device("a", &[]), ""));
     }
     let lists = world.agent_actions().iter().filter(|agent_action| agent_action.contains("list")).count();
@@ -240,7 +243,7 @@ fn devices_that_know_a_status_are_asked_for_it() {
     world.kill("n2");
     let call = world.fence("n1", client, "n2", "off");
     world.pass(1_000);
-    assert_eq!(world.answer("n1", client, call), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", client, call), off_by(OffEvidence::Device));
     let call = world.fence("n1", client, "n9", "off");
     world.pass(10_000);
     assert_eq!(world.answer("n1", client, call).unwrap().status, ExecStatus::NoFenceDevice);
@@ -309,7 +312,7 @@ fn a_fencing_goes_on_though_others_have_missed_who_asked() {
     world.overlook("n2", "n1");
     assert!(world.history("n1", client)[0].state.is_pending());
     world.pass(10_000);
-    assert_eq!(world.answer("n1", client, call), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", client, call), off_by(OffEvidence::Device));
     assert_eq!(world.history("n1", client)[0].state, OpState::Done);
 }
 

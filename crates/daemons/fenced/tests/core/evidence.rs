@@ -3,7 +3,7 @@
 
 use crate::world::World;
 use messages::fencer::{ActionResult, Command, Fence, RemoteReport, Request, SbdState, options};
-use model::ExitCode;
+use model::{ExitCode, OffEvidence};
 
 const ARMED: SbdState = SbdState::Armed { timeout_s: 5 };
 
@@ -221,6 +221,57 @@ fn a_node_that_goes_back_to_pacemaker_is_trusted_as_by_pacemaker() {
     world.pass(11_000);
     world.kill("n3");
     assert!(fence(&mut world, "n3").is_ok());
+}
+
+/// Has n3's controller ask for its admission. Returns the result after this time.
+fn admission_after(world: &mut World, ring: u64, ms: u64) -> impl Fn(&World) -> Option<bool> + use<> {
+    let client = world.connect("n3", 7, true);
+    assert!(world.call("n3", client, Command::new(Request::Admit { ring }, 7, 0, 0)).is_none());
+    world.pass(ms);
+    move |world| world.answer("n3", client, 7).map(|result| result.is_ok())
+}
+
+/// n3 has stopped with nothing active, and is back with an SBD that does not guard it yet.
+fn rejoined() -> World {
+    let mut world = world("n1");
+    world.stop("n3");
+    world.machine("n3").sbd = Some(SbdState::Starting);
+    world.join("n3");
+    world
+}
+
+#[test]
+fn a_node_is_admitted_when_its_peers_know_that_it_is_armed() {
+    let mut world = rejoined();
+    let answer = admission_after(&mut world, 0, 5000);
+    assert_eq!(answer(&world), None);
+    world.machine("n3").sbd = Some(ARMED);
+    world.pass(30);
+    assert_eq!(answer(&world), Some(true));
+    world.kill("n3");
+    assert_eq!(fence(&mut world, "n3").evidence, Some(OffEvidence::WatchdogWaited));
+}
+
+#[test]
+fn a_node_that_is_lost_before_its_admission_blocks_nothing() {
+    let mut world = rejoined();
+    assert_eq!(admission_after(&mut world, 0, 5000)(&world), None);
+    world.kill("n3");
+    assert_eq!(fence(&mut world, "n3").evidence, Some(OffEvidence::StoppedIdle));
+}
+
+#[test]
+fn a_node_whose_sbd_never_arms_is_admitted_as_unguarded() {
+    let mut world = rejoined();
+    assert_eq!(admission_after(&mut world, 0, 10_100)(&world), Some(true));
+    world.kill("n3");
+    assert_refused(&fence(&mut world, "n3"), "has not seen it online");
+}
+
+#[test]
+fn no_node_is_admitted_in_another_ring() {
+    let mut world = world("n1");
+    assert_eq!(admission_after(&mut world, 4, 10_100)(&world), Some(false));
 }
 
 #[test]

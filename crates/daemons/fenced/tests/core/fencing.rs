@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Fencing operations on three fencers, with mock agents and virtual time.
 
-use crate::world::{World, all_and, all_but, configuration, device, failed};
+use crate::world::{World, all_and, all_but, configuration, device, failed, off_by};
 use fenced::core::Run;
 use messages::fencer::{
     ActionResult, Command, Fence, Level, LevelTarget, OpState, Request, SupportFlags, options,
 };
-use model::ExecStatus;
+use model::{ExecStatus, OffEvidence};
 
 const ALL: &[(&str, &str)] = &[("pcmk_host_list", "n1 n2 n3")];
 
@@ -29,7 +29,7 @@ fn a_dead_node_is_fenced_once_and_everybody_is_told() {
     world.pass(999);
     assert_eq!(world.answer("n1", asker, call), None, "not before the agent has confirmed it");
     world.pass(1);
-    assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", asker, call), off_by(OffEvidence::Device));
     assert_eq!(world.agent_actions(), ["n1 reboot n3 fence_power"]);
     for (name, client) in [("n1", asker), ("n2", other)] {
         let notices = world.notices(name, client);
@@ -69,7 +69,7 @@ fn an_agent_that_fails_is_tried_again_then_another_node() {
         world.agent_actions(),
         ["n1 off n3 fence_power", "n1 off n3 fence_power", "n2 off n3 fence_power"]
     );
-    assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", asker, call), off_by(OffEvidence::Device));
     assert_eq!(world.notices("n1", asker)[0].delegate.as_deref(), Some("n2"));
     assert!(world.has_logged(
         "n1: Operation 'off' [9] targeting n3 using power returned 1 (relay of n3 is stuck) | call"
@@ -105,7 +105,7 @@ fn the_next_device_of_a_node_is_tried_before_the_next_node() {
         world.agent_actions(),
         ["n1 reboot n2 fence_a", "n1 reboot n2 fence_a", "n1 reboot n2 fence_b"]
     );
-    assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", asker, call), off_by(OffEvidence::Device));
 }
 
 #[test]
@@ -163,8 +163,8 @@ fn identical_requests_are_merged() {
     let second = world.fence("n2", two, "n3", "reboot");
     world.pass(500);
     assert_eq!(world.agent_actions().len(), 1);
-    assert_eq!(world.answer("n1", one, first), Some(ActionResult::ok()));
-    assert_eq!(world.answer("n2", two, second), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", one, first), off_by(OffEvidence::Device));
+    assert_eq!(world.answer("n2", two, second), off_by(OffEvidence::Device));
     assert!(
         world.has_logged(
             "n2: Merging fencing action 'reboot' targeting n3 originating from client client2@n2"
@@ -186,10 +186,10 @@ fn a_rejoined_target_is_fenced_again_for_new_requests() {
         world.pass(3_000);
         let second = before.unwrap_or_else(|| world.fence("n2", two, "n3", "reboot"));
         world.pass(5_000);
-        assert_eq!(world.answer("n1", one, first), Some(ActionResult::ok()));
+        assert_eq!(world.answer("n1", one, first), off_by(OffEvidence::Device));
         assert_eq!(world.answer("n2", two, second), None);
         world.pass(10_000);
-        assert_eq!(world.answer("n2", two, second), Some(ActionResult::ok()));
+        assert_eq!(world.answer("n2", two, second), off_by(OffEvidence::Device));
         assert_eq!(world.agent_actions().len(), 2);
     }
 }
@@ -230,7 +230,7 @@ fn a_node_that_wants_itself_fenced_leaves_it_to_another() {
     let call = world.fence("n3", asker, "n3", "reboot");
     world.pass(1_000);
     assert_eq!(world.agent_actions(), ["n1 reboot n3 fence_power"]);
-    assert_eq!(world.answer("n3", asker, call), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n3", asker, call), off_by(OffEvidence::Device));
     assert_eq!(
         world.history("n3", asker).len(),
         1,
@@ -256,7 +256,7 @@ fn a_lost_delegate_is_replaced_at_once() {
     world.kill("n2");
     world.pass(2_000);
     assert_eq!(world.agent_actions(), ["n2 off n3 fence_power", "n4 off n3 fence_power"]);
-    assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", asker, call), off_by(OffEvidence::Device));
 }
 
 #[test]
@@ -274,7 +274,7 @@ fn if_the_owner_dies_what_was_merged_with_its_operation_goes_on() {
     world.pass(1_000);
     world.kill("n1");
     world.pass(5_000);
-    assert_eq!(world.answer("n2", two, call), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n2", two, call), off_by(OffEvidence::Device));
     assert_eq!(world.agent_actions(), ["n1 off n4 fence_power", "n2 off n4 fence_power"]);
     let third = world.connect("n3", 3, true);
     let states: Vec<OpState> = world.history("n3", third).iter().map(|entry| entry.state).collect();
@@ -293,7 +293,7 @@ fn if_a_node_dies_before_it_answers_who_can_fence_it_is_not_waited_for() {
     assert!(world.agent_actions().is_empty(), "without a device seen to work, all answers are awaited");
     world.kill("n3");
     world.pass(1_000);
-    assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", asker, call), off_by(OffEvidence::Device));
 }
 
 #[test]
@@ -304,7 +304,7 @@ fn a_human_can_say_that_a_node_is_off() {
     world.call("n1", asker, Command::new(Request::Fence(fence), 9, options::MANUAL_ACK, 20));
     world.pass(0);
     assert_eq!(world.notices("n2", other)[0].delegate.as_deref(), Some("a human"));
-    assert_eq!(world.answer("n1", asker, 9), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", asker, 9), off_by(OffEvidence::Confirmed));
     assert!(world.agent_actions().is_empty());
 }
 
@@ -318,11 +318,11 @@ fn delays_hold_up_the_first_shot_only() {
     world.pass(4_999);
     assert!(world.agent_actions().is_empty());
     world.pass(1_001);
-    assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", asker, call), off_by(OffEvidence::Device));
     let fence = Fence { target: "n3".into(), action: "off".into(), delay_s: -1, ..Fence::default() };
     world.call("n1", asker, Command::new(Request::Fence(fence), 90, 0, 20));
     world.pass(1_000);
-    assert_eq!(world.answer("n1", asker, 90), Some(ActionResult::ok()), "no delay is wanted");
+    assert_eq!(world.answer("n1", asker, 90), off_by(OffEvidence::Device), "no delay is wanted");
     assert!(world.has_logged(
         "Delaying 'off' action targeting n3 using power for 5s | timeout=20s requested_delay=0s"
     ));
@@ -338,7 +338,7 @@ fn an_agent_that_cannot_reboot_turns_off() {
     let call = world.fence("n1", asker, "n2", "reboot");
     world.pass(1_000);
     assert_eq!(world.agent_actions(), ["n1 off n2 fence_power"]);
-    assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", asker, call), off_by(OffEvidence::Device));
     assert_eq!(world.notices("n1", asker)[0].action, "reboot");
 }
 
@@ -361,7 +361,7 @@ fn a_reboot_by_two_power_supplies_turns_both_off_before_one_is_turned_on() {
     let done: Vec<String> =
         world.runs.iter().map(|(_, _, run)| format!("{} {}", run.action, run.agent)).collect();
     assert_eq!(done, ["off fence_a", "off fence_b", "on fence_a", "on fence_b"]);
-    assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", asker, call), off_by(OffEvidence::Device));
     assert_eq!(world.notices("n1", asker)[0].action, "reboot");
     assert!(world.has_logged("Remapping multiple-device reboot targeting n3 to 'off' | id="));
     assert!(world.has_logged("Undoing remap of reboot targeting n3 for client1@n1.1 | id="));
@@ -380,7 +380,7 @@ fn levels_for_all_nodes_that_a_pattern_matches_need_all_their_devices() {
         let call = world.fence("n1", asker, "n3", "off");
         world.pass(10_000);
         assert_eq!(world.agent_actions(), ["n1 off n3 fence_a", "n1 off n3 fence_b"], "{pattern}");
-        assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
+        assert_eq!(world.answer("n1", asker, call), off_by(OffEvidence::Device));
     }
 }
 
@@ -441,7 +441,7 @@ fn if_a_level_fails_the_next_is_tried() {
     let done: Vec<String> =
         world.runs.iter().map(|(_, _, run)| format!("{} {}", run.action, run.agent)).collect();
     assert_eq!(done, ["off fence_a", "off fence_b", "off fence_b", "off fence_c"]);
-    assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", asker, call), off_by(OffEvidence::Device));
 }
 
 #[test]
@@ -454,7 +454,7 @@ fn that_a_node_stays_off_is_no_failure() {
     let asker = world.connect("n1", 1, true);
     let call = world.fence("n1", asker, "n3", "reboot");
     world.pass(60_000);
-    assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", asker, call), off_by(OffEvidence::Device));
 }
 
 /// One device hangs in its host check, and the other needs no agent for it.
@@ -474,7 +474,7 @@ fn a_device_that_hangs_does_not_defeat_the_others() {
     let call = world.fence("n1", asker, "n2", "off");
     world.pass(21_000);
     assert_eq!(world.agent_actions(), ["n1 list - fence_hung", "n1 off n2 fence_good"]);
-    assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", asker, call), off_by(OffEvidence::Device));
 }
 
 #[test]

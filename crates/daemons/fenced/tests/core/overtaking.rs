@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Rules F1 and F11 to F13: the wait for a lost node's watchdog runs beside its devices, and only its lease or its return overtakes them.
 
-use crate::world::{World, device, failed};
+use crate::world::{World, device, failed, off_by};
 use messages::core::ClientId;
 use messages::fencer::{ActionResult, SbdState};
-use model::ExecStatus;
 use model::lease::LeaseReport;
+use model::{ExecStatus, OffEvidence};
 
 const ARMED: SbdState = SbdState::Armed { timeout_s: 5 };
-const OK: Option<ActionResult> = Some(ActionResult::ok());
 
 /// Returns a cluster in which n3 has these levels. Each agent takes 15 s, and fails.
 fn cluster(uses_leases: bool, levels: &[&str]) -> World {
@@ -79,7 +78,12 @@ fn the_wait_runs_beside_the_devices_and_counts_once_they_have_failed() {
         world.agents = Box::new(move |_, _| (takes_ms, failed("no answer")));
         let mut fencing = Fencing::new(world, "reboot");
         let answers = (fencing.answer_after(done_ms - 3_100), fencing.answer_after(200));
-        assert_eq!(answers, (None, OK), "{levels:?}: {:#?}", fencing.world.log);
+        assert_eq!(
+            answers,
+            (None, off_by(OffEvidence::WatchdogWaited)),
+            "{levels:?}: {:#?}",
+            fencing.world.log
+        );
         fencing.world.pass(200_000);
         assert_eq!(fencing.world.notices("n1", fencing.client).len(), 1, "{levels:?}");
         assert_eq!(fencing.world.history("n1", fencing.client)[0].delegate.as_deref(), Some("n3"));
@@ -96,7 +100,12 @@ fn without_levels_the_watchdog_follows_the_last_device() {
         world.agents = Box::new(move |_, run| (u64::from(run.timeout_s) * 900, result.clone()));
         let mut fencing = Fencing::new(world, "reboot");
         assert_eq!(fencing.answer_after(20_000), None);
-        assert_eq!(fencing.answer_after(1_000_000) == OK, counts, "{:#?}", fencing.world.log);
+        assert_eq!(
+            fencing.answer_after(1_000_000).is_some_and(|result| result.is_ok()),
+            counts,
+            "{:#?}",
+            fencing.world.log
+        );
     }
 }
 
@@ -107,7 +116,11 @@ fn a_slow_device_is_not_overtaken() {
         let mut world = cluster(true, levels);
         world.agents = Box::new(|_, _| (18_000, ActionResult::ok()));
         let mut fencing = Fencing::new(world, action);
-        assert_eq!((fencing.answer_after(14_900), fencing.answer_after(200)), (None, OK), "{levels:?}");
+        assert_eq!(
+            (fencing.answer_after(14_900), fencing.answer_after(200)),
+            (None, off_by(OffEvidence::Device)),
+            "{levels:?}"
+        );
         assert_ne!(fencing.world.history("n1", fencing.client)[0].delegate.as_deref(), Some("n3"));
     }
 }
@@ -118,7 +131,7 @@ fn a_loss_of_quorum_discards_a_wait_that_has_ended() {
     fencing.world.pass(10_000);
     fencing.world.set_cut("n1", true);
     fencing.world.set_cut("n1", false);
-    assert_ne!(fencing.answer_after(11_000), OK, "{:#?}", fencing.world.log);
+    assert!(!fencing.answer_after(11_000).is_some_and(|result| result.is_ok()), "{:#?}", fencing.world.log);
 }
 
 #[test]
@@ -126,7 +139,7 @@ fn a_faster_device_wins() {
     let mut world = cluster(true, &["a", "watchdog"]);
     world.agents = Box::new(|_, _| (1_000, ActionResult::ok()));
     let mut fencing = Fencing::new(world, "reboot");
-    assert_eq!(fencing.answer_after(0), OK);
+    assert_eq!(fencing.answer_after(0), off_by(OffEvidence::Device));
     assert_ne!(fencing.world.history("n1", fencing.client)[0].delegate.as_deref(), Some("n3"));
 }
 
@@ -141,7 +154,10 @@ fn the_end_of_the_devices_is_not_enough_where_the_wait_may_not_run_beside_them()
         ("the target is not armed", unarmed),
     ];
     for (case, world) in cases {
-        assert_ne!(Fencing::new(world, "reboot").answer_after(20_000), OK, "{case}");
+        assert!(
+            !Fencing::new(world, "reboot").answer_after(20_000).is_some_and(|result| result.is_ok()),
+            "{case}"
+        );
     }
 }
 
@@ -192,7 +208,12 @@ fn an_expired_lease_decides_before_a_silent_device() {
         let mut fencing = Fencing::new(cluster(true, levels), "reboot");
         assert_eq!(fencing.answer_after(0), None);
         fencing.expire_in(0);
-        assert_eq!(fencing.answer_after(50), OK, "{levels:?}: {:#?}", fencing.world.log);
+        assert_eq!(
+            fencing.answer_after(50),
+            off_by(OffEvidence::LeaseExpired),
+            "{levels:?}: {:#?}",
+            fencing.world.log
+        );
         fencing.world.pass(200_000);
         assert_eq!(fencing.world.notices("n1", fencing.client).len(), 1, "{levels:?}");
         assert_eq!(fencing.world.history("n1", fencing.client)[0].delegate.as_deref(), Some("n3"));

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The steps of a fencing operation: choice of peers, timeouts and fallback.
 
-use crate::world::{World, all_and, all_but, configuration, device, failed};
+use crate::world::{World, all_and, all_but, configuration, device, failed, off_by};
 use fenced::core::Run;
 use messages::core::{ClusterNode, Input};
 use messages::fencer::{ActionResult, Command, Fence, FenceNotice, OpState, Request, SupportFlags, options};
-use model::ExecStatus;
+use model::{ExecStatus, OffEvidence};
 
 const ALL: &[(&str, &str)] = &[("pcmk_host_list", "n1 n2 n3")];
 
@@ -49,7 +49,7 @@ fn a_late_peer_is_tried_after_the_first_fails() {
     world.pass(9_000);
     assert_eq!(world.answer("n1", asker, call), None);
     world.pass(3_000);
-    assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", asker, call), off_by(OffEvidence::Device));
     assert_eq!(world.agent_actions().last().unwrap(), "n2 off n3 fence_a");
 }
 
@@ -80,7 +80,7 @@ fn a_success_that_comes_late_is_one() {
     world.pass(29_000);
     assert_eq!(world.agent_actions(), ["n1 off n3 fence_a", "n2 off n3 fence_a"], "n1 had 24 seconds");
     world.pass(2_000);
-    assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", asker, call), off_by(OffEvidence::Device));
 }
 
 #[test]
@@ -96,7 +96,7 @@ fn the_requested_delay_is_for_the_first_device_only() {
     world.call("n1", asker, Command::new(Request::Fence(fence), 9, 0, 20));
     world.pass(20_000);
     assert_eq!(times(&world), ["7 off fence_a", "8 off fence_a", "10 off fence_b"]);
-    assert_eq!(world.answer("n1", asker, 9), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", asker, 9), off_by(OffEvidence::Device));
     // Two devices with 20 and 2 seconds each, the delay, and a margin.
     assert!(world.has_logged("Total timeout set to 58s for peer's fencing targeting n3"));
 }
@@ -141,7 +141,7 @@ fn a_reboot_by_two_devices_has_the_time_of_off_and_ignores_that_on_fails() {
     let call = world.fence("n1", asker, "n3", "reboot");
     world.pass(3_000);
     assert_eq!(world.agent_actions(), ["n1 off n3 fence_a", "n1 off n3 fence_b"]);
-    assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", asker, call), off_by(OffEvidence::Device));
     for text in [
         "Fencing device 'a' requires actions (on) to be executed on target",
         "Total timeout set to 3s for peer's fencing targeting n3",
@@ -166,7 +166,7 @@ fn no_time_is_too_long() {
         world.pass(20_000);
     }
     assert_eq!(world.answer("n1", asker, 7), None, "it waits as long as it was told");
-    assert_eq!(world.answer("n1", asker, 8), Some(ActionResult::ok()), "no delay is wanted");
+    assert_eq!(world.answer("n1", asker, 8), off_by(OffEvidence::Device), "no delay is wanted");
 }
 
 /// No fencer may ever have seen the node.
@@ -241,6 +241,6 @@ fn a_hung_target_does_not_delay_its_fencing() {
         let asker = world.connect("n1", 1, true);
         let call = world.fence("n1", asker, "n3", "off");
         world.pass(3_000);
-        assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
+        assert_eq!(world.answer("n1", asker, call), off_by(OffEvidence::Device));
     }
 }

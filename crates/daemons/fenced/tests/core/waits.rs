@@ -40,7 +40,7 @@ fn seconds_to_fence(mut world: World, meanwhile: impl FnOnce(&mut World)) -> u64
     for _ in 0..2000 {
         world.pass(100);
         if let Some(result) = world.answer("n1", client, call) {
-            assert_eq!(result, ActionResult::ok(), "{:#?}", world.log);
+            assert!(result.is_ok() && result.evidence.is_some(), "{:#?}", world.log);
             return world.now.instant.since(began).as_secs();
         }
     }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Nodes that are fenced by their own watchdogs: they are told, if they can be, and waited for.
 
-use crate::world::{World, device, failed};
+use crate::world::{World, device, failed, off_by};
 use messages::fencer::{ActionResult, Device, Request, SbdState};
-use model::{ExecStatus, ExitCode};
+use model::{ExecStatus, ExitCode, OffEvidence};
 use xml::Element;
 
 pub fn configuration(timeout: &str, resources: &str, topology: &str) -> Element {
@@ -28,7 +28,7 @@ fn who_is_gone_is_waited_for() {
     world.pass(9_900);
     assert_eq!(world.answer("n1", client, call), None, "it may still write");
     world.pass(200);
-    assert_eq!(world.answer("n1", client, call), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", client, call), off_by(OffEvidence::WatchdogWaited));
     assert!(world.has_logged("Waiting 10s for n3 to self-fence (reboot)"));
     let other = world.connect("n2", 2, true);
     assert_eq!(world.history("n2", other)[0].delegate.as_deref(), Some("n3"));
@@ -45,7 +45,7 @@ fn who_is_there_is_told_and_waited_for() {
     world.pass(9_000);
     assert_eq!(world.answer("n1", client, call), None);
     world.pass(1_000);
-    assert_eq!(world.answer("n1", client, call), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", client, call), off_by(OffEvidence::WatchdogWaited));
     assert!(world.runs.is_empty(), "there is no agent for this");
 }
 
@@ -55,7 +55,7 @@ fn devices_come_first_and_the_watchdog_when_they_fail() {
     let client = world.connect("n1", 1, true);
     let call = world.fence("n1", client, "n3", "reboot");
     world.pass(1_500);
-    assert_eq!(world.answer("n1", client, call), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", client, call), off_by(OffEvidence::Device));
     assert!(world.ends.is_empty());
     world.kill("n3");
     world.agents = Box::new(|_, _| (100, failed("no power there, either")));
@@ -63,7 +63,7 @@ fn devices_come_first_and_the_watchdog_when_they_fail() {
     world.pass(5_000);
     assert_eq!(world.answer("n1", client, call), None);
     world.pass(15_000);
-    assert_eq!(world.answer("n1", client, call), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", client, call), off_by(OffEvidence::WatchdogWaited));
 }
 
 #[test]
@@ -77,7 +77,7 @@ fn levels_name_it_among_others() {
     world.kill("n3");
     let call = world.fence("n1", client, "n3", "reboot");
     world.pass(20_000);
-    assert_eq!(world.answer("n1", client, call), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", client, call), off_by(OffEvidence::WatchdogWaited));
     // Where levels do not name it, it is not for the target.
     world.kill("n2");
     world.change_cib(configuration("10s", &ipmi, &topology.replace("n3", "n2").replace("watchdog", "ipmi")));
@@ -165,5 +165,5 @@ fn the_watchdog_level_follows_a_device_that_has_lost_power_with_its_node() {
     world.pass(39_900);
     assert_eq!(world.answer("n1", client, call), None);
     world.pass(200);
-    assert_eq!(world.answer("n1", client, call), Some(ActionResult::ok()));
+    assert_eq!(world.answer("n1", client, call), off_by(OffEvidence::WatchdogWaited));
 }

@@ -90,6 +90,11 @@ pub fn all_and(flag: SupportFlags) -> Capabilities {
     all
 }
 
+/// Returns the answer to a fencing that has succeeded.
+pub fn off_by(evidence: model::OffEvidence) -> Option<ActionResult> {
+    Some(ActionResult::fenced(evidence))
+}
+
 pub fn failed(reason: &str) -> ActionResult {
     ActionResult { exit: ExitCode::ERROR, reason: Some(reason.into()), ..ActionResult::ok() }
 }
@@ -298,10 +303,11 @@ impl World {
                 let message = xml::parse(&message.to_string()).unwrap();
                 for other in self.names() {
                     let is_legacy = self.machine(name).is_legacy || self.machine(&other).is_legacy;
-                    let is_lost =
-                        !self.reaches(name, &other) || (is_legacy && message.attr("st_op") == Some("poke"));
-                    if !is_lost && to.as_ref().is_none_or(|to| **to == *other) {
-                        let (from, message) = (node(name), message.clone());
+                    if self.reaches(name, &other) && to.as_ref().is_none_or(|to| **to == *other) {
+                        // Pacemaker's `poke` has no content.
+                        let is_bare = is_legacy && message.attr("st_op") == Some("poke");
+                        let (from, message) =
+                            (node(name), if is_bare { message.without_children() } else { message.clone() });
                         self.soon(0, &other, Input::ClusterMessage { from, message });
                     }
                 }

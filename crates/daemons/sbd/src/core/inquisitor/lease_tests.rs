@@ -73,7 +73,9 @@ impl Node {
     fn pass(&mut self, ms: u64) {
         for _ in 0..ms / 20 {
             self.ms += 20;
-            [Event::Healthy(0), Event::Healthy(1)].into_iter().for_each(|event| self.take(event));
+            [Event::Formed(0), Event::Healthy(0), Event::Healthy(1)]
+                .into_iter()
+                .for_each(|event| self.take(event));
         }
     }
 

@@ -42,6 +42,12 @@ fn pass(inquisitor: &mut Inquisitor, from: u64, to: u64, well: &[usize]) -> Vec<
     orders
 }
 
+/// Lets a node without disks be healthy, with quorum, for the first ten seconds.
+fn join(inquisitor: &mut Inquisitor) {
+    inquisitor.handle(seconds(0), Event::Formed(0));
+    pass(inquisitor, 0, 10, &[0, 1]);
+}
+
 fn end(orders: &[(u64, Action)]) -> Option<(u64, &Action)> {
     let last = orders.iter().find(|(_, order)| matches!(order, Action::Panic(_) | Action::End { .. }));
     last.map(|(second, order)| (*second, order))
@@ -158,9 +164,23 @@ fn it_counts_as_armed_only_while_a_lost_cluster_resets_the_node() {
     diskless.handle(seconds(5), Event::UnknownNode);
     assert_eq!(diskless.state(), SbdState::UnknownNode);
     pass(&mut diskless, 5, 10, &[0, 1]);
+    assert_eq!(
+        diskless.state(),
+        SbdState::UnknownNode,
+        "a node that has never had quorum is healthy without it"
+    );
+    diskless.handle(seconds(10), Event::Formed(0));
     assert_eq!(diskless.state(), SbdState::Armed { timeout_s: 5 });
     diskless.handle(seconds(10), Event::Ended(0, ServantExit::CleanStop));
     assert_eq!(diskless.state(), SbdState::Starting);
+    let mut half = inquisitor(0, true, true);
+    half.handle(seconds(0), Event::Formed(0));
+    pass(&mut half, 0, 5, &[0]);
+    assert_eq!(
+        half.state(),
+        SbdState::Starting,
+        "until both servants have been healthy, either one is enough"
+    );
     let mut with_disk = inquisitor(1, true, true);
     pass(&mut with_disk, 0, 5, &[0, 1, 2]);
     assert_eq!(with_disk.state(), SbdState::UsesDisks);
@@ -172,7 +192,7 @@ fn a_node_that_has_lost_the_cluster_does_not_disarm_with_active_resources() {
         [(true, &[1][..], Action::Panic(PanicAction::Timeout)), (false, &[1], Action::End { is_good: true })]
     {
         let mut diskless = inquisitor(0, true, true);
-        pass(&mut diskless, 0, 10, &[0, 1]);
+        join(&mut diskless);
         diskless.handle(seconds(9), Event::Active(has_resources));
         pass(&mut diskless, 10, 15, well);
         assert_eq!(diskless.handle(seconds(15), Event::Stop).last(), Some(&last));
@@ -211,7 +231,7 @@ fn quorum_loss_is_harmless_if_brief_or_after_a_clean_stop() {
 #[test]
 fn a_clean_stop_that_follows_the_stop_request_disarms() {
     let mut sbd = inquisitor(0, true, true);
-    pass(&mut sbd, 0, 10, &[0, 1]);
+    join(&mut sbd);
     sbd.handle(seconds(9), Event::Active(true));
     assert!(!sbd.handle(seconds(9), Event::Stop).contains(&Action::End { is_good: true }));
     let orders = sbd.handle(seconds(10), Event::Ended(0, ServantExit::CleanStop));
@@ -225,7 +245,7 @@ fn a_node_disarms_only_on_reports_that_follow_the_stop_request() {
         [(true, &[0, 1][..], (11, &exit)), (true, &[1], (18, &reset)), (false, &[1], (9, &exit))]
     {
         let mut sbd = inquisitor(0, true, true);
-        pass(&mut sbd, 0, 10, &[0, 1]);
+        join(&mut sbd);
         sbd.handle(seconds(9), Event::Active(has_resources));
         let mut orders: Vec<_> =
             sbd.handle(seconds(9), Event::Stop).into_iter().map(|order| (9, order)).collect();
@@ -265,7 +285,7 @@ fn a_short_watchdog_bears_with_the_daemons_as_long_as_the_default() {
         let terms = InquisitorConfig { watchdog: Duration::from_secs(1), ..inquisitor(0, true, true).terms };
         let mut short = Inquisitor::new(terms, seconds(0));
         short.handle(seconds(0), Event::UsesLeases(uses_leases));
-        pass(&mut short, 0, 10, &[0, 1]);
+        join(&mut short);
         assert_eq!(short.state(), SbdState::Armed { timeout_s });
         let orders = pass(&mut short, 10, 60, &[]);
         assert_eq!(end(&orders), Some((reset_at, &Action::Panic(PanicAction::Timeout))));
@@ -276,7 +296,7 @@ fn a_short_watchdog_bears_with_the_daemons_as_long_as_the_default() {
 fn only_an_idle_node_tests_its_watchdog() {
     for has_resources in [true, false] {
         let mut tested = inquisitor(0, true, true);
-        pass(&mut tested, 0, 10, &[0, 1]);
+        join(&mut tested);
         tested.handle(seconds(10), Event::Active(has_resources));
         tested.handle(seconds(10), Event::TestWatchdog);
         assert_eq!(pass(&mut tested, 10, 12, &[0, 1]).contains(&(11, Action::Feed)), has_resources);
@@ -286,7 +306,7 @@ fn only_an_idle_node_tests_its_watchdog() {
 #[test]
 fn a_test_reports_its_progress_and_feeds_a_broken_watchdog_again() {
     let mut tested = inquisitor(0, true, true);
-    pass(&mut tested, 0, 10, &[0, 1]);
+    join(&mut tested);
     let watchdog = ArmedWatchdog::unknown(Duration::from_secs(6));
     tested.handle(
         seconds(10),
