@@ -67,6 +67,42 @@ async fn a_unit_is_guarded_from_its_probe_until_the_configuration_releases_it() 
 }
 
 #[tokio::test]
+async fn an_umbrella_is_guarded_only_if_its_parts_are_resources() {
+    let Some(lab) = packaged().await else { return };
+    lab.guard(&["umbrella"]).await;
+    lab.unit("umbrella", "monitor").await;
+    assert_eq!(lab.guarded(), "");
+    for (names, guarded) in [(&["umbrella", "many@1"][..], "umbrella.service.d"), (&["umbrella"], "")] {
+        lab.guard(names).await;
+        assert_eq!(lab.guarded(), guarded);
+    }
+}
+
+#[tokio::test]
+async fn a_refused_umbrella_whose_part_runs_is_found_running() {
+    let Some(lab) = packaged().await else { return };
+    // The unit has got its part after its guard.
+    let drop_ins = lab.systemd.root().join("etc/systemd/system/umbrella.service.d");
+    let link = || {
+        fs::create_dir(&drop_ins).unwrap();
+        std::os::unix::fs::symlink("guard.conf", drop_ins.join("40-systole-guard.conf")).unwrap();
+    };
+    lab.guard(&["umbrella"]).await;
+    lab.set_state("many@1.service", "active").await;
+    link();
+    let probe = lab.unit("umbrella", "monitor").await;
+    assert_eq!((probe.rc, &*lab.guarded()), (OcfCode::NOT_RUNNING, ""), "the part was started by itself");
+
+    link();
+    lab.systemd.note_refusal();
+    for _ in 0..2 {
+        assert_eq!((lab.unit("umbrella", "monitor").await, &*lab.guarded()), (ok(), ""));
+    }
+    assert_eq!(lab.unit("umbrella", "stop").await, ok());
+    assert_eq!(lab.unit("umbrella", "monitor").await.rc, OcfCode::NOT_RUNNING);
+}
+
+#[tokio::test]
 async fn a_unit_is_permitted_while_the_cluster_runs_it() {
     let Some(lab) = packaged().await else { return };
     assert_eq!((lab.unit("good", "start").await, &*lab.permitted()), (ok(), "good.service"));

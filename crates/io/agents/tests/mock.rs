@@ -58,6 +58,8 @@ struct Faults {
     /// Whether `once.service` is referenced. Otherwise it is unloaded after each run, and its time is lost.
     is_held: AtomicBool,
     last_run_us: AtomicU64,
+    /// The last start of each unit has failed its assertions.
+    has_refused: AtomicBool,
 }
 
 impl Faults {
@@ -126,6 +128,10 @@ impl Systemd {
 
     pub fn drop_request(&self) {
         self.faults.drops_request.store(true, SeqCst);
+    }
+
+    pub fn note_refusal(&self) {
+        self.faults.has_refused.store(true, SeqCst);
     }
 
     pub fn is_held(&self) -> bool {
@@ -261,7 +267,10 @@ impl State {
 }
 
 fn known(name: &str) -> Option<&'static str> {
-    if matches!(name, "generated.service" | "limited.service" | "good.timer" | "stubborn.timer") {
+    let stem = name.strip_suffix(".service").or(name.strip_suffix(".timer")).unwrap_or_default();
+    if matches!(name, "generated.service" | "limited.service" | "good.timer" | "stubborn.timer")
+        || matches!(stem, "umbrella" | "protected")
+    {
         return Some("notify");
     }
     let template = name.split_once('@').map(|(stem, _)| format!("{stem}@.service"));
@@ -281,6 +290,8 @@ enum Refusal {
     Bus(zbus::Error),
     #[zbus(name = "systemd1.NoSuchUnit")]
     NoSuchUnit(String),
+    #[zbus(name = "systemd1.OnlyByDependency")]
+    OnlyByDependency(String),
     #[zbus(name = "DBus.Error.NoReply")]
     NoReply(String),
 }
@@ -426,6 +437,9 @@ impl Manager {
             self.faults.last_run_us.fetch_add(1, SeqCst);
         }
         self.log.lock().unwrap().push(format!("{action}:{name}"));
+        if (action, &*name) == ("stop", "protected.service") {
+            return Err(Refusal::OnlyByDependency("Operation refused".into()));
+        }
         let state = self.states.get(&name).filter(|_| known(&name).is_some()).cloned();
         let state = state.ok_or_else(|| Refusal::NoSuchUnit(format!("Unit {name} not found.")))?;
         self.queued.remove(&name);
@@ -459,7 +473,7 @@ impl Manager {
                 }
                 ("start", "once.service")
                 | ("stop", "good.service" | "slow.service" | "plain.service" | "many@1.service")
-                | ("stop", "good.timer" | "stubborn.timer") => {
+                | ("stop", "good.timer" | "stubborn.timer" | "protected.timer") => {
                     change("inactive", "success", 20).await;
                     "done"
                 }
@@ -550,6 +564,27 @@ impl Unit {
     #[zbus(property)]
     fn bound_by(&self) -> Vec<&str> {
         Vec::new()
+    }
+
+    #[zbus(property)]
+    fn before(&self) -> Vec<&str> {
+        self.required_by()
+    }
+
+    #[zbus(property)]
+    fn consists_of(&self) -> Vec<&str> {
+        Vec::from_iter((self.name == "umbrella.service").then_some("many@1.service"))
+    }
+
+    /// As in systemd, this is false before the first start.
+    #[zbus(property)]
+    fn assert_result(&self) -> bool {
+        false
+    }
+
+    #[zbus(property)]
+    fn assert_timestamp_monotonic(&self) -> u64 {
+        self.faults.has_refused.load(SeqCst).into()
     }
 
     #[zbus(property)]

@@ -9,7 +9,7 @@
 //! too, and would not hold at boot.
 
 use nix::time::ClockId;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, Permissions};
 use std::io;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -41,13 +41,24 @@ struct Openings {
     unchecked_since: Option<Duration>,
 }
 
-/// A unit gets its link once it is in both sets.
+/// A unit gets its link once it is configured and known, unless it has a part that is not configured.
 #[derive(Debug, Default)]
 struct Candidates {
     configured: BTreeSet<String>,
     /// The units whose state on this node is known, so that each has its permit if it runs. The cluster leaves a unit alone on a
-    /// node where it does not probe it (`resource-discovery`), and there it may serve another purpose.
-    known: BTreeSet<String>,
+    /// node where it does not probe it (`resource-discovery`), and there it may serve another purpose. Each has its parts.
+    known: BTreeMap<String, Vec<String>>,
+}
+
+impl Candidates {
+    /// Whether a refusal of the unit could leave something running that no probe would find.
+    fn has_loose_part(&self, unit: &str) -> bool {
+        self.known.get(unit).into_iter().flatten().any(|part| !self.configured.contains(part))
+    }
+
+    fn is_due(&self, unit: &str) -> bool {
+        self.configured.contains(unit) && self.known.contains_key(unit) && !self.has_loose_part(unit)
+    }
 }
 
 /// Permits all units for as long as it exists.
@@ -87,18 +98,28 @@ impl Guard {
         // An executor that has died during a start has left this permit.
         self.close(&self.openings.borrow());
         let mut candidates = locked(&self.candidates);
-        let mut changed = Vec::from_iter(self.linked().filter(|unit| !units.contains(unit)));
-        changed.retain(|unit| self.unlink(unit));
-        changed.extend(units.intersection(&candidates.known).filter(|unit| self.link(unit)).cloned());
         candidates.configured = units;
+        let units = &candidates.configured;
+        let mut changed = Vec::from_iter(self.linked());
+        changed
+            .retain(|unit| (!units.contains(unit) || candidates.has_loose_part(unit)) && self.unlink(unit));
+        changed.extend(units.iter().filter(|unit| candidates.is_due(unit) && self.link(unit)).cloned());
         changed
     }
 
-    /// Notes that a unit has its permit if it runs. Returns whether its drop-ins have changed.
-    pub fn adopt(&self, unit: &str) -> bool {
+    /// Notes a unit's parts, and that it has its permit if it runs. Returns whether its drop-ins have changed.
+    pub fn adopt(&self, unit: &str, parts: Vec<String>) -> bool {
         let mut candidates = locked(&self.candidates);
-        candidates.known.insert(unit.to_owned());
-        candidates.configured.contains(unit) && self.link(unit)
+        candidates.known.insert(unit.to_owned(), parts);
+        if candidates.has_loose_part(unit) {
+            self.unlink(unit)
+        } else {
+            candidates.is_due(unit) && self.link(unit)
+        }
+    }
+
+    pub fn is_configured(&self, unit: &str) -> bool {
+        locked(&self.candidates).configured.contains(unit)
     }
 
     pub fn covers(&self, unit: &str) -> bool {

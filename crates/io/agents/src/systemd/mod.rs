@@ -9,6 +9,7 @@ mod definition;
 mod drop_in;
 mod guard;
 mod operations;
+mod parts;
 mod permits;
 mod reload;
 mod signals;

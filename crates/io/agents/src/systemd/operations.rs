@@ -108,7 +108,11 @@ impl Units {
     /// A monitor that also brings the guard up to date, since anyone may have started or stopped the unit.
     async fn probe(&self, name: &str) -> zbus::Result<Verdict> {
         let unit = self.bus.unit(name).await?;
-        let verdict = self.monitor(&unit).await?;
+        let mut verdict = self.monitor(&unit).await?;
+        let parts = self.parts_of(&unit).await?;
+        if verdict.rc != OcfCode::OK && self.runs_despite_refusal(&unit, &parts).await? {
+            verdict = ok();
+        }
         if verdict.rc == OcfCode::OK {
             if !self.permit(&unit).await? {
                 return Ok(verdict);
@@ -119,7 +123,7 @@ impl Units {
         } else {
             self.revoke(&unit).await?;
         }
-        self.adopt(&unit);
+        self.adopt(&unit, parts);
         Ok(verdict)
     }
 
@@ -143,7 +147,7 @@ impl Units {
             return Ok(failed(reason));
         }
         if self.permit(&unit).await? {
-            self.adopt(&unit);
+            self.adopt(&unit, self.parts_of(&unit).await?);
         }
         self.apply_drop_in(&unit).await;
         self.job("start", &unit).await

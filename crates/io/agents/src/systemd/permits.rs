@@ -3,6 +3,7 @@
 
 use super::bus::Unit;
 use super::guard::Opening;
+use super::parts::Parts;
 use super::{Units, drop_in, full_name, is_name};
 use crate::Boxed;
 use model::unit::Presence;
@@ -62,18 +63,41 @@ impl Units {
         Ok(())
     }
 
-    /// Guards a unit whose permit is up to date, if the configuration wants that.
-    pub(super) fn adopt(&self, unit: &Unit) {
-        if self.guard.adopt(unit.name()) {
+    /// Only the guard needs them.
+    pub(super) async fn parts_of(&self, unit: &Unit) -> zbus::Result<Parts> {
+        if self.guard.is_installed() { Parts::of(unit).await } else { Ok(Parts::default()) }
+    }
+
+    /// Guards a unit whose permit is up to date, if the configuration wants that and its parts allow it.
+    pub(super) fn adopt(&self, unit: &Unit, parts: Parts) {
+        if self.guard.adopt(unit.name(), parts.names) {
             self.reload_later(unit.name());
         }
+    }
+
+    /// Whether an inactive unit would be active without the guard, and has a part that runs. It may have got that part after its
+    /// guard. The probe that finds this lifts the guard, so the next one goes by the permit.
+    pub(super) async fn runs_despite_refusal(&self, unit: &Unit, parts: &Parts) -> zbus::Result<bool> {
+        if !parts.was_refused
+            || !(self.guard.covers(unit.name()) || self.guard.is_permitted(&unit.get("Id").await?))
+        {
+            return Ok(false);
+        }
+        for part in parts.names.iter().filter(|part| !self.guard.is_configured(part)) {
+            if self.bus.state(part).await?.presence() != Presence::Stopped {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Returns the services of a trigger that are not stopped, except resources, which the cluster stops when it wants to.
     pub(super) async fn jobs_of(&self, unit: &Unit) -> zbus::Result<Vec<String>> {
         let mut jobs = Vec::new();
         for name in triggered(unit).await? {
-            let is_resource = self.guard.covers(&name) || drop_in::exists(&self.folder, &name);
+            let is_resource = self.guard.is_configured(&name)
+                || self.guard.covers(&name)
+                || drop_in::exists(&self.folder, &name);
             if !is_resource && self.bus.state(&name).await?.presence() != Presence::Stopped {
                 jobs.push(name);
             }

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Finds the *parts* of a unit: those that its stop takes down, but that can start although it is refused (rule T21). Debian's
+//! `postgresql.service` runs nothing itself, and its servers are its parts.
+
+use super::bus::Unit;
+
+#[derive(Debug, Default)]
+pub(super) struct Parts {
+    pub names: Vec<String>,
+    /// Whether the last start of the unit itself has failed an assertion.
+    pub was_refused: bool,
+}
+
+impl Parts {
+    /// By systemd.unit(5), a stop reaches the units with `PartOf=`, `Requires=` or `BindsTo=`, and those of `PropagatesStopTo=`, which
+    /// old versions lack. A failed start holds back only those that require the unit and are also ordered after it.
+    pub async fn of(unit: &Unit) -> zbus::Result<Parts> {
+        let all = unit.properties("Unit").await?;
+        let value = |name: &str| all.get(name)?.try_clone().ok();
+        let list = |name| value(name).and_then(|it| Vec::<String>::try_from(it).ok()).unwrap_or_default();
+        let later = list("Before");
+        let mut names = [list("RequiredBy"), list("BoundBy")].concat();
+        names.retain(|name| !later.contains(name));
+        names.extend([list("ConsistsOf"), list("PropagatesStopTo")].concat());
+        // The result is also false before the first start.
+        let was_tried = value("AssertTimestampMonotonic").and_then(|it| u64::try_from(it).ok()) > Some(0);
+        let has_passed = value("AssertResult").and_then(|it| bool::try_from(it).ok()).unwrap_or(true);
+        Ok(Parts { names, was_refused: was_tried && !has_passed })
+    }
+}
