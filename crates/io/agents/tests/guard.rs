@@ -176,8 +176,7 @@ async fn the_stop_of_a_timer_covers_its_job() {
     lab.systemd.asked();
     assert_eq!(lab.unit("good.timer", "stop").await, ok());
     assert_eq!(lab.systemd.asked(), "reload stop:good.timer stop:good.service");
-    assert_eq!(lab.in_vain(Standard::Systemd, "stubborn.timer", "stop").await.status, ExecStatus::Timeout);
-    assert_eq!(lab.permitted(), "stubborn.service stubborn.timer");
+    lab.set_state("stubborn.timer", "inactive").await;
     let probe = lab.unit("stubborn.timer", "monitor").await;
     let reason = "systemd unit stubborn.timer has stopped, but stubborn.service still runs";
     assert_eq!((probe.rc, probe.reason.as_deref()), (OcfCode::UNKNOWN_ERROR, Some(reason)));
@@ -185,6 +184,20 @@ async fn the_stop_of_a_timer_covers_its_job() {
     lab.set_state("good.service", "activating").await;
     let probe = lab.unit("good.timer", "monitor").await;
     assert_eq!(probe.rc, OcfCode::NOT_RUNNING, "a job that the cluster's timer has not started");
+}
+
+#[tokio::test]
+async fn a_job_that_outlasts_or_refuses_its_stop_does_not_fail_that_of_its_timer() {
+    let Some(lab) = packaged().await else { return };
+    for name in ["stubborn", "protected"] {
+        let timer = format!("{name}.timer");
+        assert_eq!(lab.unit(&timer, "start").await, ok());
+        lab.set_state(&format!("{name}.service"), "activating").await;
+        let reason = format!("systemd unit {timer} has stopped, but {name}.service still runs");
+        let stop = lab.act_within(8_000, Standard::Systemd, &timer, "stop").await;
+        assert_eq!((stop.rc, stop.status, stop.reason), (OcfCode::OK, ExecStatus::Done, Some(reason)));
+        assert_eq!(lab.unit(&timer, "monitor").await.rc, OcfCode::NOT_RUNNING);
+    }
 }
 
 #[tokio::test]

@@ -28,7 +28,13 @@ impl Lab {
         self.act_within(2_000, standard, agent, action).await
     }
 
-    async fn act_within(&self, timeout_ms: u64, standard: Standard, agent: &str, action: &str) -> Verdict {
+    pub async fn act_within(
+        &self,
+        timeout_ms: u64,
+        standard: Standard,
+        agent: &str,
+        action: &str,
+    ) -> Verdict {
         let (parameters, provider, resource) = (BTreeMap::new(), "", "r");
         let call = Call { provider, agent, resource, action, parameters: &parameters, timeout_ms };
         let surroundings = AgentEnvironment::with(Vec::new());

@@ -12,6 +12,8 @@ use model::{ExecStatus, Interval, OcfCode};
 use std::collections::BTreeSet;
 use std::future::Future;
 use std::time::Duration;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, timeout_at};
 
 /// The time for which a started service is watched for an early exit. systemd often reports a start as soon as the
 /// process exists. The executor finds a later exit without making the start wait (rule T17).
@@ -19,6 +21,15 @@ const EARLY_EXIT_WINDOW: Duration = Duration::from_millis(100);
 
 /// The wait for the list of jobs, in the stop of a resource that may not need systemd at all.
 const LIST_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The most of a stop's timeout that is kept back from the wait for a trigger's jobs, so that a busy node still reports in time.
+const STOP_RESERVE_MAX: Duration = Duration::from_secs(5);
+
+/// Returns the time at which a stop that begins now leaves a trigger's jobs to systemd; `None` if it has no timeout.
+fn end_of_wait(timeout_ms: u64) -> Option<Instant> {
+    let timeout = Some(Duration::from_millis(timeout_ms)).filter(|it| !it.is_zero())?;
+    Instant::now().checked_add(timeout.saturating_sub(STOP_RESERVE_MAX.min(timeout / 4)))
+}
 
 /// Whether a unit's state may be reported (rule T4).
 fn is_settled(presence: Presence) -> bool {
@@ -88,7 +99,7 @@ impl Units {
                 "monitor" if call.is_probe() => self.probe(&name).await,
                 "monitor" | "status" => async { self.monitor(&self.bus.unit(&name).await?).await }.await,
                 "start" => self.start(&name).await,
-                "stop" => self.stop(&name).await,
+                "stop" => self.stop(&name, end_of_wait(call.timeout_ms)).await,
                 "restart" => self.restart(&name).await,
                 action => {
                     let reason = format!("Action {action} not implemented for systemd resources");
@@ -118,8 +129,7 @@ impl Units {
                 return Ok(verdict);
             }
         } else if let Some(job) = self.job_left_by(&unit).await? {
-            let reason = format!("systemd unit {name} has stopped, but {job} still runs");
-            return Ok(Verdict { status: ExecStatus::Done, ..failed(reason) });
+            return Ok(Verdict { status: ExecStatus::Done, ..failed(outlasted(name, &job)) });
         } else {
             self.revoke(&unit).await?;
         }
@@ -153,31 +163,67 @@ impl Units {
         self.job("start", &unit).await
     }
 
-    async fn stop(&self, name: &str) -> zbus::Result<Verdict> {
+    async fn stop(&self, name: &str, end_of_wait: Option<Instant>) -> zbus::Result<Verdict> {
         if drop_in::remove(&self.folder, name) {
             self.release_drop_in(name).await;
         }
         let unit = self.bus.unit(name).await?;
-        let verdict = self.stop_with_jobs(&unit).await?;
+        let verdict = self.stop_with_jobs(&unit, end_of_wait).await?;
         if verdict.rc == OcfCode::OK {
             self.revoke(&unit).await?;
         }
         Ok(verdict)
     }
 
-    /// systemd leaves a trigger's services running, and the trigger would start them on the next node too.
-    pub(super) async fn stop_with_jobs(&self, unit: &Unit) -> zbus::Result<Verdict> {
+    /// systemd leaves a trigger's services running, and the trigger would start them on the next node too. Only the trigger decides the
+    /// result: a failed stop means fencing, and Pacemaker does not stop those services at all (rule T21).
+    pub(super) async fn stop_with_jobs(
+        &self,
+        unit: &Unit,
+        end_of_wait: Option<Instant>,
+    ) -> zbus::Result<Verdict> {
         let verdict = self.stop_unit(unit).await?;
         if verdict.rc != OcfCode::OK {
             return Ok(verdict);
         }
-        for job in self.jobs_of(unit).await? {
-            let verdict = self.stop_unit(&self.bus.unit(&job).await?).await?;
-            if verdict.rc != OcfCode::OK {
-                return Ok(verdict);
+        let mut left = BTreeSet::from_iter(self.jobs_of(unit).await?);
+        // All at once, so that a slow one keeps no other from being stopped.
+        let mut stops = JoinSet::from_iter(left.iter().map(|job| self.clone().stop_job(job.clone())));
+        let wait = async {
+            while let Some(stopped) = stops.join_next().await {
+                if let Ok(Some(job)) = stopped {
+                    left.remove(&job);
+                }
             }
+        };
+        match end_of_wait {
+            Some(end) => timeout_at(end, wait).await.unwrap_or_default(),
+            None => wait.await,
         }
-        Ok(verdict)
+        let Some(job) = left.first() else { return Ok(verdict) };
+        let reason = outlasted(unit.name(), job);
+        tracing::warn!(
+            "{reason}, and may now also start on another node; a longer stop timeout would wait for it"
+        );
+        Ok(Verdict { reason: Some(reason), ..verdict })
+    }
+
+    /// Stops a trigger's job, and returns its name once it has ended. One that refuses, as with `RefuseManualStop=`, may end by itself.
+    async fn stop_job(self, name: String) -> Option<String> {
+        let ended = async {
+            let job = self.bus.unit(&name).await?;
+            if let Err(error) = self.stop_unit(&job).await {
+                tracing::info!(
+                    "Waiting for the end of {name}, which cannot be stopped: {}",
+                    bus::error_text(&error)
+                );
+            }
+            job.until(|presence| presence == Presence::Stopped).await
+        };
+        let ended = ended.await.inspect_err(|error| {
+            tracing::warn!("Cannot tell whether {name} has ended: {}", bus::error_text(error));
+        });
+        ended.is_ok().then_some(name)
     }
 
     async fn stop_unit(&self, unit: &Unit) -> zbus::Result<Verdict> {
@@ -245,6 +291,10 @@ impl Units {
             }
         }
     }
+}
+
+fn outlasted(trigger: &str, job: &str) -> String {
+    format!("systemd unit {trigger} has stopped, but {job} still runs")
 }
 
 async fn run_once(action: &str, unit: &Unit) -> zbus::Result<JobEnd> {

@@ -74,7 +74,7 @@ impl Units {
         tracing::warn!(
             "Stopping systemd unit {name}: it was started on this node, where the cluster does not run it"
         );
-        let problem = match self.stop_with_jobs(&unit).await {
+        let problem = match self.stop_with_jobs(&unit, None).await {
             Ok(verdict) if verdict.rc == OcfCode::OK => return,
             Ok(verdict) => verdict.reason.unwrap_or_default(),
             Err(error) => bus::error_text(&error),
