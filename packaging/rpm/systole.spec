@@ -61,7 +61,7 @@ Requires(pre):  shadow-utils
 Requires(pre):  coreutils
 Requires(post): coreutils findutils sed
 Requires(preun): coreutils sed systemd
-Recommends:     curl
+Requires:       /usr/bin/curl
 Recommends:     logrotate
 
 # pcs requires pcmk-cluster-manager and pacemaker-cli, crmsh requires pacemaker, and booth requires pacemaker-ticket-support.

@@ -50,7 +50,7 @@ systemctl --no-reload disable pacemaker.service
 /usr/lib/systemd/system/pacemaker.service
 $config"
 provides='Provides: pacemaker-cli = 2.1.7, pcmk-cluster-manager = 2.1.7, pacemaker-ticket-support = 2.0'
-stand_in system "Provides: /bin/sh coreutils findutils sed shadow shadow-utils systemd procps procps-ng resource-agents corosync = 3.1.8
+stand_in system "Provides: /bin/sh /usr/bin/curl coreutils findutils sed shadow shadow-utils systemd procps procps-ng resource-agents corosync = 3.1.8
 Provides: $(rpm -qp --requires "$package" | grep -E '^(lib.*\.so|ld-|rtld)' | xargs)"
 schemas='%install
 install -D /dev/null %{buildroot}/usr/share/pacemaker/api/api-result.rng

@@ -12,6 +12,11 @@ const NOBODY: u32 = 65534;
 /// Limit on the output that an answer quotes.
 const QUOTED_CHARS_MAX: usize = 200;
 
+/// Returns the user and group of a check's process; `None` if it keeps ours.
+pub(crate) fn unprivileged() -> Option<(Uid, Gid)> {
+    geteuid().is_root().then_some((Uid::from_raw(NOBODY), Gid::from_raw(NOBODY)))
+}
+
 pub(crate) async fn run(line: &str, timeout: Duration, cancel: impl Future<Output = ()> + Send) -> Answer {
     let invocation = Invocation {
         program: "/bin/sh".into(),
@@ -21,7 +26,7 @@ pub(crate) async fn run(line: &str, timeout: Duration, cancel: impl Future<Outpu
         stdin: String::new(),
         timeout_ms: milliseconds(timeout),
         spares_process_group: false,
-        user: geteuid().is_root().then_some((Uid::from_raw(NOBODY), Gid::from_raw(NOBODY))),
+        user: unprivileged(),
     };
     let outcome = agents::run::run(&invocation, cancel).await;
     let result = match outcome.end {

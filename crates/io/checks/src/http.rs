@@ -21,8 +21,8 @@ pub(crate) struct Request<'a> {
 }
 
 impl Request<'_> {
-    /// Fails unless the status is from 200 to 399.
-    pub async fn send(&self, stream: TcpStream) -> io::Result<()> {
+    /// Returns the status of the final response.
+    pub async fn send(&self, stream: TcpStream) -> io::Result<u16> {
         match self.is_https {
             // The state of TLS is large, and would be part of each check's future.
             true => {
@@ -32,7 +32,7 @@ impl Request<'_> {
         }
     }
 
-    async fn exchange(&self, mut stream: impl AsyncRead + AsyncWrite + Unpin) -> io::Result<()> {
+    async fn exchange(&self, mut stream: impl AsyncRead + AsyncWrite + Unpin) -> io::Result<u16> {
         let has_default_port = self.server.port == if self.is_https { 443 } else { 80 };
         let host = if has_default_port { self.server.bracketed_host() } else { self.server.to_string() };
         let request = format!(
@@ -52,8 +52,12 @@ impl Request<'_> {
         };
         // The status alone decides.
         let _ = tokio::time::timeout(BODY_WAIT, response.read_to_end(&mut received)).await;
-        if (200..400).contains(&status) { Ok(()) } else { Err(invalid(format_args!("HTTP status {status}"))) }
+        Ok(status)
     }
+}
+
+pub(crate) fn judge(status: u16) -> io::Result<()> {
+    if (200..400).contains(&status) { Ok(()) } else { Err(invalid(format_args!("HTTP status {status}"))) }
 }
 
 /// Returns `None` until the head has arrived. Interim responses may precede it (RFC 9110, section 15.2).

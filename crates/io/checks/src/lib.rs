@@ -4,6 +4,7 @@
 //! An answer names neither the URL's path nor the command, since those may hold a secret.
 
 mod command;
+mod curl;
 mod http;
 #[cfg(test)]
 mod tests;
@@ -15,6 +16,7 @@ use model::check::{Endpoint, Target};
 use nix::errno::Errno;
 use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::pin::pin;
 use std::time::Duration;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout_at};
@@ -28,13 +30,22 @@ pub async fn ask(target: &Target, timeout: Duration, cancel: impl Future<Output 
             (server, Some(http::Request { is_https: *is_https, server, path }))
         }
     };
-    tokio::select! {
-        answer = ask_server(server, request, timeout) => answer,
-        () = cancel => Answer::Unknown("cancelled".to_owned()),
-    }
+    let (deadline, mut cancel) = (Instant::now() + timeout, pin!(cancel));
+    let (answer, unread) = tokio::select! {
+        asked = ask_server(server, request.as_ref(), timeout) => asked,
+        () = &mut cancel => return Answer::Unknown("cancelled".to_owned()),
+    };
+    let Some((request, peer)) = request.filter(|it| it.is_https).zip(unread) else { return answer };
+    let status = curl::status(&request, peer, deadline.saturating_duration_since(Instant::now()), cancel);
+    status.await.map_or(answer, |status| to_answer(server, http::judge(status)))
 }
 
-async fn ask_server(server: &Endpoint, request: Option<http::Request<'_>>, timeout: Duration) -> Answer {
+/// Also returns the server's address if it has accepted the connection, and has ended it without a status that we could read.
+async fn ask_server(
+    server: &Endpoint,
+    request: Option<&http::Request<'_>>,
+    timeout: Duration,
+) -> (Answer, Option<SocketAddr>) {
     let deadline = Instant::now() + timeout;
     let addresses: Vec<SocketAddr> = if &*server.host == "localhost" {
         // RFC 6761, section 6.3: that needs no name service, and a minimal root has none.
@@ -44,27 +55,32 @@ async fn ask_server(server: &Endpoint, request: Option<http::Request<'_>>, timeo
             Ok(Ok(addresses)) => addresses.collect(),
             // No restart of the service would cure the name service.
             Ok(Err(_)) | Err(_) => {
-                return Answer::Unknown(format!("the name {} cannot be resolved", server.host));
+                return (Answer::Unknown(format!("the name {} cannot be resolved", server.host)), None);
             }
         }
     };
+    let mut unread = None;
     let exchange = async {
         let stream = TcpStream::connect(&addresses[..]).await?;
-        match request {
-            Some(request) => request.send(stream).await,
-            None => Ok(()),
-        }
+        let Some(request) = request else { return Ok(()) };
+        let peer = stream.peer_addr().ok();
+        http::judge(request.send(stream).await.inspect_err(|_| unread = peer)?)
     };
-    match timeout_at(deadline, exchange).await {
-        Ok(Ok(())) => Answer::Passed,
-        Ok(Err(error)) => match error.raw_os_error().map(Errno::from_raw) {
-            Some(errno @ (Errno::EMFILE | Errno::ENFILE | Errno::ENOMEM | Errno::ENOBUFS)) => {
-                Answer::Unknown(errno.desc().to_owned())
-            }
-            Some(errno) => Answer::Failed(format!("{server}: {}", errno.desc())),
-            None => Answer::Failed(format!("{server}: {error}")),
-        },
+    let answer = match timeout_at(deadline, exchange).await {
+        Ok(result) => to_answer(server, result),
         Err(_) => Answer::Failed(format!("{server}: no answer within {}", readable(timeout))),
+    };
+    (answer, unread)
+}
+
+fn to_answer(server: &Endpoint, result: io::Result<()>) -> Answer {
+    let Err(error) = result else { return Answer::Passed };
+    match error.raw_os_error().map(Errno::from_raw) {
+        Some(errno @ (Errno::EMFILE | Errno::ENFILE | Errno::ENOMEM | Errno::ENOBUFS)) => {
+            Answer::Unknown(errno.desc().to_owned())
+        }
+        Some(errno) => Answer::Failed(format!("{server}: {}", errno.desc())),
+        None => Answer::Failed(format!("{server}: {error}")),
     }
 }
 

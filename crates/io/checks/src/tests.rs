@@ -75,6 +75,68 @@ async fn https_accepts_a_certificate_for_another_name() {
     assert_eq!(tokio::join!(answer(&url, LONG), server).0, Answer::Passed);
 }
 
+/// OpenSSL's test server. It answers `/NAME` with the file of that name, which has the whole response.
+struct Openssl {
+    server: std::process::Child,
+    address: SocketAddr,
+    _folder: tempfile::TempDir,
+}
+
+impl Openssl {
+    async fn serve(key: &str, options: &str) -> Openssl {
+        let folder = tempfile::tempdir().unwrap();
+        let openssl = |arguments: String| {
+            let mut command = std::process::Command::new("openssl");
+            command.args(arguments.split_whitespace()).current_dir(folder.path());
+            command
+        };
+        let request = format!("req -x509 -nodes -subj /CN=shop -keyout key -out certificate -newkey {key}");
+        dev_support::output(&mut openssl(request)).unwrap();
+        for (name, status) in [("up", 200), ("busy", 503)] {
+            std::fs::write(folder.path().join(name), format!("HTTP/1.0 {status} Any\r\n\r\nbody")).unwrap();
+        }
+        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, dev_support::reserve_port().unwrap()));
+        let serve = format!("s_server -quiet -HTTP -key key -cert certificate -accept {address} {options}");
+        let mut server = openssl(serve).stderr(std::process::Stdio::null()).spawn().unwrap();
+        while TcpStream::connect(address).await.is_err() {
+            assert!(server.try_wait().unwrap().is_none(), "openssl has ended at once");
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+        Openssl { server, address, _folder: folder }
+    }
+}
+
+impl Drop for Openssl {
+    fn drop(&mut self) {
+        let _ = self.server.kill();
+        let _ = self.server.wait();
+    }
+}
+
+#[tokio::test]
+async fn https_accepts_the_servers_that_curl_does() {
+    if !dev_support::all_installed(&[("openssl", "openssl"), ("curl", "curl")]) {
+        return;
+    }
+    for (key, options) in [
+        ("ec -pkeyopt ec_paramgen_curve:P-521", ""),
+        ("ec -pkeyopt ec_paramgen_curve:P-521", "-tls1_2"),
+        ("rsa-pss", ""),
+        ("rsa:2048", "-groups P-521"),
+        ("rsa:2048", "-tls1_2 -cipher ECDHE-RSA-AES128-SHA256"),
+        ("rsa:2048", "-tls1_2 -cipher AES128-GCM-SHA256"),
+    ] {
+        let server = Openssl::serve(key, options).await;
+        let address = server.address;
+        assert_eq!(answer(&format!("https://{address}/up"), LONG).await, Answer::Passed, "{key} {options}");
+        let busy = Answer::Failed(format!("{address}: HTTP status 503"));
+        assert_eq!(answer(&format!("https://{address}/busy"), LONG).await, busy, "{key} {options}");
+    }
+    let server = Openssl::serve("rsa:2048", "-Verify 1").await;
+    let found = answer(&format!("https://{}/up", server.address), LONG).await;
+    assert!(matches!(found, Answer::Failed(_)), "a server that demands a client's certificate: {found:?}");
+}
+
 #[tokio::test]
 async fn a_hung_server_passes_as_a_port_but_not_as_a_url() {
     let (listener, address) = listen().await;

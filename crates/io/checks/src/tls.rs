@@ -13,6 +13,10 @@ use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use tokio_rustls::rustls::{ClientConfig, DigitallySignedStruct, Error, SignatureScheme};
 
+/// No signature is verified, so we also offer those that the provider lacks: ECDSA on P-521, Ed448, and keys of the type RSASSA-PSS
+/// (RFC 8446, section 4.2.3).
+const FURTHER_SCHEMES: [u16; 5] = [0x0603, 0x0808, 0x0809, 0x080a, 0x080b];
+
 #[expect(deprecated, reason = "the provider with post-quantum key exchange is a large C library")]
 pub(crate) fn provider() -> CryptoProvider {
     ring::default_provider()
@@ -20,7 +24,9 @@ pub(crate) fn provider() -> CryptoProvider {
 
 pub(crate) async fn connect(host: &str, stream: TcpStream) -> io::Result<TlsStream<TcpStream>> {
     let provider = provider();
-    let verifier = AnyCertificate(provider.signature_verification_algorithms.supported_schemes());
+    let mut schemes = provider.signature_verification_algorithms.supported_schemes();
+    schemes.extend(FURTHER_SCHEMES.map(SignatureScheme::from));
+    let verifier = AnyCertificate(schemes);
     let config = ClientConfig::builder_with_provider(Arc::new(provider))
         .with_safe_default_protocol_versions()
         .map_err(invalid)?
