@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Reads and writes the files that the nodes share. A file appears whole, with its final owner and mode, or not at all.
+//! Reads and writes the files that the nodes share. A file appears whole, with its final owner, mode and attributes, or not at all.
 
-use super::{Fault, programs};
+use super::{Fault, attributes, programs};
 use crate::decide::request::{BUNDLE_BYTES_MAX, FILE_BYTES_MAX, File, Stamp};
 use crate::decide::sbd;
 use corosync_conf::{Conf, FILE};
@@ -57,14 +57,14 @@ pub fn sbd_file() -> &'static str {
 
 fn describe(path: &Path) -> Result<File, String> {
     let text = path.to_str().ok_or_else(|| format!("{} is not named in UTF-8", path.display()))?;
-    let about = fs::metadata(path).map_err(|error| format!("cannot read {text}: {error}"))?;
-    let owner = User::from_uid(Uid::from_raw(about.uid())).ok().flatten().map(|user| user.name);
-    let group = Group::from_gid(Gid::from_raw(about.gid())).ok().flatten().map(|group| group.name);
+    let unreadable = |error| format!("cannot read {text}: {error}");
+    let about = fs::metadata(path).map_err(unreadable)?;
     Ok(File {
         path: text.to_owned(),
         mode: about.mode() & 0o7777,
-        owner: owner.unwrap_or_else(|| about.uid().to_string()),
-        group: group.unwrap_or_else(|| about.gid().to_string()),
+        owner: user_name(about.uid()),
+        group: group_name(about.gid()),
+        attributes: attributes::read(path).map_err(unreadable)?,
         content: if about.is_dir() { None } else { Some(read(text, FILE_BYTES_MAX)?.unwrap_or_default()) },
     })
 }
@@ -112,10 +112,7 @@ pub fn write(file: &File) -> Result<(), String> {
     let path = Path::new(&file.path);
     let written = match &file.content {
         None if path.is_dir() => Ok(()),
-        None => ids(file).and_then(|ids| {
-            fs::DirBuilder::new().mode(0o700).create(path)?;
-            set_access(&fs::File::open(path)?, ids, file.mode)
-        }),
+        None => create_folder(file),
         Some(content) => beside(file, content).and_then(|copy| replace(copy, path)),
     };
     written.map_err(|error| format!("cannot write {}: {error}", file.path))
@@ -133,11 +130,18 @@ pub fn write_conf(text: &str) -> Result<(), Fault> {
     Ok(replace(copy, Path::new(FILE)).map_err(unwritable)?)
 }
 
+fn create_folder(folder: &File) -> io::Result<()> {
+    fs::DirBuilder::new().mode(0o700).create(&folder.path)?;
+    // The next run would leave an unfinished folder as it is.
+    let finished = fs::File::open(&folder.path).and_then(|new| set_access(&new, folder));
+    finished.or_else(|error| fs::remove_dir(&folder.path).and(Err(error)))
+}
+
 fn beside(file: &File, content: &[u8]) -> io::Result<NamedTempFile> {
     let mut copy =
         tempfile::Builder::new().prefix(".systole-").tempfile_in(folder_of(Path::new(&file.path)))?;
     copy.write_all(content)?;
-    set_access(copy.as_file(), ids(file)?, file.mode)?;
+    set_access(copy.as_file(), file)?;
     copy.as_file().sync_all().map(|()| copy)
 }
 
@@ -153,19 +157,32 @@ fn folder_of(path: &Path) -> &Path {
     path.parent().unwrap_or(path)
 }
 
-/// A change of the owner clears the set-user-ID bit, so the mode follows it.
-fn set_access(file: &fs::File, (user, group): (u32, u32), mode: u32) -> io::Result<()> {
-    std::os::unix::fs::fchown(file, Some(user), Some(group))?;
-    file.set_permissions(Permissions::from_mode(mode))
+/// A change of the owner clears the set-user-ID bit and the capabilities, so it comes first. The mode comes last: without the ACL, it
+/// would give that one's mask to the group.
+fn set_access(new: &fs::File, file: &File) -> io::Result<()> {
+    let (user, group) = user_id(&file.owner).zip(group_id(&file.group)).ok_or_else(|| {
+        io::Error::other(format!("its owner {}:{} is unknown here", file.owner, file.group))
+    })?;
+    std::os::unix::fs::fchown(new, Some(user), Some(group))?;
+    attributes::write(new, &file.attributes)?;
+    new.set_permissions(Permissions::from_mode(file.mode))
 }
 
-fn ids(file: &File) -> io::Result<(u32, u32)> {
-    let user =
-        User::from_name(&file.owner).ok().flatten().map(|it| it.uid.as_raw()).or(file.owner.parse().ok());
-    let group =
-        Group::from_name(&file.group).ok().flatten().map(|it| it.gid.as_raw()).or(file.group.parse().ok());
-    user.zip(group)
-        .ok_or_else(|| io::Error::other(format!("its owner {}:{} is unknown here", file.owner, file.group)))
+/// Returns the number if it has no name, as does [`group_name`].
+pub(super) fn user_name(id: u32) -> String {
+    User::from_uid(Uid::from_raw(id)).ok().flatten().map_or_else(|| id.to_string(), |user| user.name)
+}
+
+pub(super) fn group_name(id: u32) -> String {
+    Group::from_gid(Gid::from_raw(id)).ok().flatten().map_or_else(|| id.to_string(), |group| group.name)
+}
+
+pub(super) fn user_id(name: &str) -> Option<u32> {
+    User::from_name(name).ok().flatten().map(|it| it.uid.as_raw()).or(name.parse().ok())
+}
+
+pub(super) fn group_id(name: &str) -> Option<u32> {
+    Group::from_name(name).ok().flatten().map(|it| it.gid.as_raw()).or(name.parse().ok())
 }
 
 #[cfg(test)]
@@ -189,6 +206,87 @@ mod tests {
                 (bundle.clone(), 1)
             );
         }
+    }
+
+    const ACCESS: &str = "system.posix_acl_access";
+    const DEFAULT: &str = "system.posix_acl_default";
+
+    /// As after `setfacl -m u:USER:r` on a file with mode 700.
+    fn list_for(user: u32) -> Vec<u8> {
+        let entries =
+            [(1_u16, 7_u16, u32::MAX), (2, 4, user), (4, 0, u32::MAX), (16, 4, u32::MAX), (32, 0, u32::MAX)];
+        let bytes = entries.map(|(tag, rights, id)| {
+            [&tag.to_le_bytes()[..], &rights.to_le_bytes(), &id.to_le_bytes()].concat()
+        });
+        [2_u32.to_le_bytes().to_vec(), bytes.concat()].concat()
+    }
+
+    fn set(path: &Path, name: &str, value: &[u8]) {
+        rustix::fs::setxattr(path, name, value, rustix::fs::XattrFlags::empty()).unwrap();
+    }
+
+    fn get(path: &Path, name: &str) -> Option<Vec<u8>> {
+        let mut value = [0; 256];
+        rustix::fs::getxattr(path, name, &mut value[..]).ok().map(|length| value[..length].to_vec())
+    }
+
+    #[test]
+    fn a_file_and_its_missing_folder_keep_their_acls() {
+        let root = tempfile::tempdir().unwrap();
+        let (folder, path) = (root.path().join("keys"), root.path().join("keys/key"));
+        fs::create_dir(&folder).unwrap();
+        fs::write(&path, "secret").unwrap();
+        fs::set_permissions(&path, Permissions::from_mode(0o740)).unwrap();
+        let plain = stamp(path.to_str().unwrap());
+        let lists = [(&path, ACCESS, 0), (&folder, ACCESS, 54_321), (&folder, DEFAULT, 54_322)];
+        lists.iter().for_each(|(path, name, user)| set(path, name, &list_for(*user)));
+        assert_ne!(stamp(path.to_str().unwrap()), plain);
+        let bundle = with_folders(&path).unwrap();
+        fs::remove_dir_all(&folder).unwrap();
+        bundle.iter().try_for_each(write).unwrap();
+        lists.iter().for_each(|(path, name, user)| assert_eq!(get(path, name), Some(list_for(*user))));
+    }
+
+    #[test]
+    fn an_acl_travels_by_name_and_nothing_is_written_without_it() {
+        let root = tempfile::tempdir().unwrap();
+        let folder = root.path().join("keys");
+        fs::create_dir(&folder).unwrap();
+        fs::write(folder.join("key"), "secret").unwrap();
+        for path in [folder.join("key"), folder] {
+            set(&path, ACCESS, &list_for(0));
+            let mut file = describe(&path).unwrap();
+            let name = file.attributes.lists.get_mut(ACCESS).unwrap()[1].name.replace("no-such-user".into());
+            assert_eq!(name, Some(user_name(0)));
+            fs::remove_file(&path).or_else(|_| fs::remove_dir(&path)).unwrap();
+            assert!(write(&file).is_err_and(|text| text.contains("no-such-user, which is unknown here")));
+            assert_eq!(folder_of(&path).read_dir().unwrap().count(), 0);
+        }
+    }
+
+    #[test]
+    fn other_attributes_are_kept() {
+        let root = tempfile::tempdir().unwrap();
+        let path = root.path().join("key");
+        fs::write(&path, "secret").unwrap();
+        // tmpfs has such attributes only since Linux 6.6.
+        let is_set =
+            rustix::fs::setxattr(&path, "user.origin", b"ca", rustix::fs::XattrFlags::empty()).is_ok();
+        write(&describe(&path).unwrap()).unwrap();
+        assert_eq!(get(&path, "user.origin"), is_set.then(|| b"ca".to_vec()));
+    }
+
+    #[test]
+    fn a_copy_inherits_no_acl_from_its_folder() {
+        let root = tempfile::tempdir().unwrap();
+        let (folder, path) = (root.path().join("keys"), root.path().join("keys/key"));
+        fs::create_dir(&folder).unwrap();
+        fs::write(&path, "secret").unwrap();
+        let bundle = with_folders(&path).unwrap();
+        fs::remove_dir_all(&folder).unwrap();
+        set(root.path(), DEFAULT, &list_for(54_321));
+        bundle.iter().try_for_each(write).unwrap();
+        assert_eq!([get(&path, ACCESS), get(&folder, ACCESS), get(&folder, DEFAULT)], [None, None, None]);
     }
 
     #[test]

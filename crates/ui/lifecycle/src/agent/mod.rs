@@ -4,6 +4,7 @@
 //! The agent finishes the request that it has begun even if the command is killed, and holds the node's lock until then. A command that
 //! has lost its machine closes no connection, so the agent also ends when the command's heartbeats do.
 
+mod attributes;
 mod facts;
 pub(crate) mod files;
 mod join;

@@ -22,13 +22,20 @@ pub fn plan(bundles: &[Vec<File>], stamps: &BTreeMap<NodeName, Vec<Option<Stamp>
             {
                 *content = sbd::for_machine(&String::from_utf8_lossy(content), machine).into_bytes();
             }
-            if *present != Some(file.stamp()) {
+            if !present.as_ref().is_some_and(|stamp| stamp.is_of(file)) {
                 is_lossy |= present.is_some();
                 let title = format!(
                     "{} {} on {name}",
                     if present.is_some() { "replace" } else { "create" },
                     file.path
                 );
+                let guarded = bundle.iter().rfind(|it| it.attributes.are_needed());
+                if let Some(file) = guarded.filter(|_| drops_attributes(&machine.facts.version)) {
+                    plan.obstacles.push(format!(
+                        "{name} has Systole {}, which would drop the ACL or other attributes of {}: upgrade it first",
+                        machine.facts.version, file.path
+                    ));
+                }
                 plan.add(Step::new(title).ask([name], Request::Write(bundle)));
             }
         }
@@ -40,4 +47,9 @@ pub fn plan(bundles: &[Vec<File>], stamps: &BTreeMap<NodeName, Vec<Option<Stamp>
         plan.afterwards.push("To bring corosync.conf into effect, run: corosync-cfgtool -R".to_owned());
     }
     plan
+}
+
+/// Releases before 0.5 ignore that part of a request, and would give an ACL's mask to the file's group.
+fn drops_attributes(version: &str) -> bool {
+    version.split('.').map_while(|number| number.parse::<u32>().ok()).lt([0, 5])
 }

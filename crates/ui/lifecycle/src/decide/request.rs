@@ -7,6 +7,7 @@ use super::view::Purpose;
 use core::net::{IpAddr, SocketAddr};
 use model::NodeName;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// The largest file that is copied.
 pub const FILE_BYTES_MAX: u64 = 4 << 20;
@@ -105,16 +106,46 @@ pub struct File {
     pub group: String,
     /// `None` for a folder, which is left alone if it exists.
     pub content: Option<Vec<u8>>,
+    #[serde(default)]
+    pub attributes: Attributes,
+}
+
+/// The extended attributes of a file or folder.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Attributes {
+    /// The POSIX ACLs, by their attributes' names. With an ACL, the group's part of the mode is only a mask.
+    pub lists: BTreeMap<String, Vec<Grant>>,
+    /// SELinux's; `None` on a machine without it.
+    pub label: Option<Vec<u8>>,
+    pub others: BTreeMap<String, Vec<u8>>,
+}
+
+/// An entry of an ACL, with the kernel's numbers for its kind and its rights.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Grant {
+    pub tag: u16,
+    /// The user or group, if the kind names one.
+    pub name: Option<String>,
+    pub rights: u16,
+}
+
+impl Attributes {
+    /// Whether a copy would differ without them. A new file gets a label in any case.
+    pub fn are_needed(&self) -> bool {
+        !self.lists.is_empty() || !self.others.is_empty()
+    }
 }
 
 impl File {
     pub fn of_root(path: &str, group: &str, mode: u32, content: Option<Vec<u8>>) -> File {
-        File { path: path.to_owned(), mode, owner: "root".to_owned(), group: group.to_owned(), content }
+        let (owner, group) = ("root".to_owned(), group.to_owned());
+        File { path: path.to_owned(), mode, owner, group, content, attributes: Attributes::default() }
     }
 
     pub fn stamp(&self) -> Stamp {
         let digest = digest(self.content.as_deref().unwrap_or_default());
-        Stamp { mode: self.mode, owner: self.owner.clone(), group: self.group.clone(), digest }
+        let attributes = self.attributes.clone();
+        Stamp { mode: self.mode, owner: self.owner.clone(), group: self.group.clone(), digest, attributes }
     }
 }
 
@@ -131,6 +162,19 @@ pub struct Stamp {
     owner: String,
     group: String,
     digest: String,
+    #[serde(default)]
+    attributes: Attributes,
+}
+
+impl Stamp {
+    /// The labels count only if both machines have SELinux.
+    pub fn is_of(&self, file: &File) -> bool {
+        let mut other = file.stamp();
+        if self.attributes.label.is_none() || other.attributes.label.is_none() {
+            other.attributes.label.clone_from(&self.attributes.label);
+        }
+        *self == other
+    }
 }
 
 pub fn digest(content: &[u8]) -> String {

@@ -197,3 +197,18 @@ fn a_copy_skips_equal_files_and_keeps_each_nodes_name_in_sbds_settings() {
     let parts = Vec::from_iter(plan.steps.into_iter().flat_map(|step| step.parts));
     assert_eq!(parts, [(vec!["n3".into()], Action::Ask(Request::Write(vec![own("n3")])))]);
 }
+
+#[test]
+fn attributes_are_not_copied_to_a_release_that_drops_them() {
+    let mut file = File::of_root("/etc/key", "root", 0o640, Some(Vec::new()));
+    let stamps = [("n2".into(), vec![Some(file.stamp())])].into();
+    file.attributes.label = Some("cert_t".into());
+    let mut survey = three().survey();
+    assert!(copy::plan(&[vec![file.clone()]], &stamps, &survey).steps.is_empty(), "n2 has no SELinux");
+    file.attributes.others.insert("user.origin".into(), Vec::new());
+    for (version, obstacles) in [("0.4.0", 1), ("0.5.0", 0), ("0.10.0", 0), ("1.0.0", 0)] {
+        survey.machines.iter_mut().for_each(|it| it.facts.version = version.into());
+        let plan = copy::plan(&[vec![file.clone()]], &stamps, &survey);
+        assert_eq!((plan.steps.len(), plan.obstacles.len()), (1, obstacles), "{version}");
+    }
+}
