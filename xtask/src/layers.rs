@@ -40,7 +40,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("checks", "model messages agents"),
     ("triggers", "process-table model messages agents sys"),
     ("address", "process-table model sys agents"),
-    ("postgresql", "compat process-table model node-state sys agents messages ipc replication"),
+    ("postgresql", "compat process-table model xml merge node-state sys agents messages ipc replication"),
     ("ipc", "process-table model xml messages sys compat"),
     ("remote", "model xml messages sys"),
     ("cluster", "model xml messages ipc"),

@@ -128,7 +128,9 @@ pub fn without_primary(
 }
 
 fn without_vote(report: &Report) -> String {
-    if waits_without_vote(report) {
+    if waits_without_vote(report) && report.is_replaced {
+        "a restore or a forced promotion on another member has replaced its data".to_owned()
+    } else if waits_without_vote(report) {
         "its data may be incomplete".to_owned()
     } else if report.has_vote {
         "it is not among the newest members of this database".to_owned()

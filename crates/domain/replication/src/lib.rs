@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The core of `ocf:systole:postgresql`: rules D1 to D20 of `docs/internals/protocol.md`.
+//! The core of `ocf:systole:postgresql`: rules D1 to D21 of `docs/internals/protocol.md`.
 //!
 //! Each member keeps a [`Record`] on its disk, and publishes a [`Report`] as a node attribute. [`Member::decide`] turns those
 //! and the state of the local server into one [`Step`]. [`elect`] is the election, which `status`, `drill` and the operations

@@ -147,7 +147,7 @@ impl View {
 pub(crate) mod tests {
     use super::*;
     use crate::view::tests::standby;
-    use crate::{Member, Names, Step};
+    use crate::{Era, Member, Names, Step};
 
     /// Returns the view of `a`, which holds its mandate in a pair with `b`, and has no report of that.
     pub(crate) fn paired() -> View {
@@ -205,6 +205,30 @@ pub(crate) mod tests {
             view.pair = Pair { witness, session: Some(session), is_peer_down, ..view.pair };
             assert_eq!(is_promoted(view), expected, "{witness:?}, {session}, {is_peer_down}");
         }
+    }
+
+    #[test]
+    fn a_member_that_has_missed_a_new_era_is_promoted_only_with_consent() {
+        let mut view = paired();
+        view.pair.witness = ruled(Some(Verdict::Won), 7);
+        assert!(is_promoted(view.clone()));
+        assert!(!is_promoted(View { announced: None, ..view.clone() }));
+        view.announced = Some(Era::of(&"b".into(), 2, 5));
+        assert!(!is_promoted(view.clone()));
+        let reports = [("a".into(), Member::default().decide(&view).report)].into();
+        assert!(crate::score(&"a".into(), &reports, false).value() < 0);
+
+        (view.accepts_loss, view.goal) = (true, Goal::Primary);
+        let (mut member, era) = (Member::default(), Era::of(&"a".into(), 3, 6));
+        loop {
+            match member.decide(&view).step {
+                Some(Step::Store(record)) => view.record = Some(record),
+                Some(Step::Configure(settings)) => view.settings = Some(settings),
+                step => break assert_eq!(step, Some(Step::Announce(era))),
+            }
+        }
+        view.announced = Some(era);
+        assert_eq!(member.decide(&view).step, Some(Step::Promote(6)));
     }
 
     #[test]

@@ -251,6 +251,9 @@ pub struct Report {
     pub tenure: Option<Tenure>,
     #[serde(skip_serializing_if = "is_default")]
     pub proof: Proof,
+    /// Whether its data is from before a restore or a forced promotion.
+    #[serde(skip_serializing_if = "is_default")]
+    pub is_replaced: bool,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The input of a member's decision.
 
-use crate::{Log, Lsn, Members, Names, Pair, Position, Record, Report, Reports, Stamp, Timeline};
+use crate::{Era, Log, Lsn, Members, Names, Pair, Position, Record, Report, Reports, Stamp, Timeline};
 use model::NodeName;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -124,6 +124,8 @@ pub struct View {
     pub is_replica: bool,
     /// The node whose restored backup is to become the database.
     pub restorer: Option<NodeName>,
+    /// The newest era of this data's database that the CIB has, or else the first (rule D21). `None` if the CIB could not be read.
+    pub announced: Option<Era>,
     /// As it is on the disk.
     pub record: Option<Record>,
     pub stamp: Option<Stamp>,
@@ -171,6 +173,7 @@ impl View {
         let of_peers = reports.map(|it| it.reserved.max(it.log.as_ref().map_or(0, |log| log.end.timeline)));
         // An older disk has forgotten the timelines since, but the archive has them.
         let own = [
+            self.announced.map(|era| era.timeline),
             self.stamp.map(|stamp| stamp.timeline()),
             self.record.as_ref().map(|record| record.reserved),
             self.log().map(|log| log.end.timeline),
@@ -183,7 +186,19 @@ impl View {
         let of_peers = self.peers.values().filter_map(|report| Some(report.members.as_ref()?.era));
         // An older disk has forgotten the eras since.
         let own = [self.stamp.map(|stamp| stamp.era()), self.record.as_ref().map(|it| it.members.era)];
-        of_peers.chain(own.into_iter().flatten()).map(|era| era.number).max().unwrap_or_default()
+        let all = of_peers.chain(own.into_iter().flatten()).chain(self.announced);
+        all.map(|era| era.number).max().unwrap_or_default()
+    }
+
+    /// Whether a restore or a forced promotion has replaced the history that this member has (rule D21).
+    pub fn is_replaced(&self) -> bool {
+        self.record.as_ref().is_some_and(|record| self.announced > Some(record.members.era))
+    }
+
+    /// Returns the era that this member has begun, if the CIB lacks it (rule D21).
+    pub(crate) fn unannounced(&self) -> Option<Era> {
+        let members = &self.record.as_ref()?.members;
+        (members.version == 1 && self.announced? < members.era).then_some(members.era)
     }
 
     /// Whether no WAL can arrive, and none can be confirmed (rule D3).
@@ -223,6 +238,7 @@ pub(crate) mod tests {
             accepts_loss: false,
             is_replica: false,
             restorer: None,
+            announced: Some(Era::default()),
             settings: Some(Settings { source: None, quorum: Quorum::of(&"a".into(), &members, 0) }),
             record: Some(Record {
                 system: 1,

@@ -170,6 +170,18 @@ mod tests {
     }
 
     #[test]
+    fn a_database_that_begins_anew_takes_over_the_announced_era() {
+        let member = standby(&[(1, 10)]);
+        let peers =
+            ["b", "c"].map(|node| (node.into(), Report { state: State::Empty, ..Report::default() })).into();
+        let data = member.data.clone().map(|data| crate::Data { is_standby: false, ..data });
+        let announced = Some(Era::of(&"b".into(), 2, 5));
+        let view = View { record: None, data, peers, announced, server: crate::Server::Stopped, ..member };
+        let Some(Step::Store(record)) = Member::default().decide(&view).step else { panic!() };
+        assert!(has_vote(&View { record: Some(record), ..view }));
+    }
+
+    #[test]
     fn the_way_out_is_named_once_no_member_has_a_vote() {
         let superseded = Report { has_vote: false, state: State::Waiting, ..peer(&[(1, 10)]) };
         let wanted = crate::Names::from(["a".into(), "b".into(), "c".into()]);

@@ -294,11 +294,45 @@ fn the_replaced_database_does_not_return_if_the_restored_member_fails() {
         database.until("the copies", || database.log("n1").matches("no pg_hba.conf entry").count() > 4)?;
         fs::write(&hba, rules)?;
         database.set_standby("n1", true)?;
-        let waits = || database.systole("status").is_ok_and(|it| it.1.contains("may be incomplete"));
+        let waits = || {
+            database
+                .systole("status")
+                .is_ok_and(|it| it.1.contains("may be incomplete") || it.1.contains("has replaced its data"))
+        };
         database.until("an election's outcome", || database.primary().is_some() || waits())?;
         ensure!(database.primary().is_none(), "the database with the DELETE serves again");
         database.set_standby("n1", false)?;
         ensure!(database.whole()? == "n1");
         database.all_have("1")
+    });
+}
+
+#[test]
+fn members_that_have_missed_a_restore_are_promoted_only_with_consent() {
+    Archive::test(|database, archive| {
+        let primary = database.whole()?;
+        archive.write(primary, 1)?;
+        database.sql(primary, "SELECT pg_create_restore_point('before'); DELETE FROM t")?;
+        archive.until_it_has(&archive.write(primary, 2)?)?;
+        database.all_have("2")?;
+        archive.restore("recovery_target_name = 'before'\n")?;
+        ["n2", "n3"].into_iter().try_for_each(|node| database.set_standby(node, true))?;
+        database.expect("restore db-clone n1 --yes", 0, "is restored")?;
+        database.set_standby("n1", true)?;
+        database.set_standby("n2", false)?;
+        database.set_standby("n3", false)?;
+        let waits = || database.systole("status").is_ok_and(|it| it.1.contains("has replaced its data"));
+        database.until("an election's outcome", || database.primary().is_some() || waits())?;
+        ensure!(database.primary().is_none(), "the database with the DELETE serves again");
+        // The command refuses a member that is still starting, or has less WAL than the other.
+        database.until("a forced promotion", || {
+            ["n2", "n3"].iter().any(|node| {
+                database
+                    .systole(&format!("promote db-clone {node} --accept-loss --yes"))
+                    .is_ok_and(|it| it.0 == 0)
+            })
+        })?;
+        database.set_standby("n1", false)?;
+        database.all_have("2")
     });
 }

@@ -32,7 +32,9 @@ impl Member {
             return (waiting, Some(Step::Store(record.with_members(members))));
         }
         match (&view.server, view.log(), view.goal) {
-            (Server::Standby(standby), Some(log), Goal::Primary) => self.campaign(view, record, standby, log),
+            (Server::Standby(standby), Some(log), Goal::Primary) if view.announced.is_some() => {
+                self.campaign(view, record, standby, log)
+            }
             _ if may_stay_attached(view, record) => (waiting, None),
             _ => (waiting, configure(view, standby_settings(view, None))),
         }
@@ -54,6 +56,8 @@ impl Member {
         let is_alone = goes_alone(view, record, &expected);
         let is_possible = expected.is_possible() || is_alone;
         let is_forced = view.accepts_loss && !is_possible;
+        // The CIB may have been read only after the campaign had begun.
+        self.campaign.take_if(|_| view.is_replaced() && !is_forced);
         // The worker may have missed a whole promotion and demotion.
         let is_unused = |timeline| timeline > log.end.timeline;
         let timeline = self.campaign.filter(|&it| is_unused(it) && !is_outbid(view, record, it));
@@ -63,7 +67,7 @@ impl Member {
             let pledge = self.campaign.map(|timeline| Step::Store(record.pledged(timeline, &view.node)));
             return (once_started(view, State::Waiting), pledge);
         };
-        let won = match record.won(&view.node) {
+        let won = match record.won(&view.node).filter(|_| !view.is_replaced()) {
             Some(_) => record.members.clone(),
             None if is_forced => forced(view, timeline),
             None if is_alone => {
@@ -96,7 +100,7 @@ impl Member {
                     let record = Record { members: won, held: log.end, ..record };
                     Some(Step::Store(Record { condition: Condition::Complete, ..record }))
                 } else {
-                    Some(Step::Promote(timeline))
+                    Some(view.unannounced().map_or(Step::Promote(timeline), Step::Announce))
                 }
             });
         (State::Candidate, step)

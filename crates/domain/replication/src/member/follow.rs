@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Following a primary, after a rewind or a copy if need be (rules D7 and D9).
 
-use super::{Course, Member, Need, Step, configure, has_vote, once_started, standby_settings};
+use super::{Course, Member, Need, Step, configure, has_vote, is_complete, once_started, standby_settings};
 use crate::{
     Condition, Job, Log, Lsn, Members, Obstacle, Position, Primary, Record, Report, Server, Source, Stage,
     State, View,
@@ -212,7 +212,7 @@ fn stream(
     let settings = standby_settings(view, source.filter(|_| is_attached || view.is_frozen()));
     let state =
         if is_streaming && is_attached { State::Streaming } else { once_started(view, State::Connecting) };
-    let condition = if has_vote(view) { Condition::Complete } else { Condition::CatchingUp };
+    let condition = if is_complete(view) { Condition::Complete } else { Condition::CatchingUp };
     let following = leader.record(record, condition);
     let may_attach = record.is_some_and(|record| {
         record.members.era == leader.members.era
@@ -243,7 +243,7 @@ fn copy(view: &View, leader: &Leader<'_>, need: Need) -> Course {
     let keeps_vote =
         has_vote(view) && view.record.as_ref().is_some_and(|it| it.members.era == leader.members.era);
     // A later era has replaced this history, which must not be elected again if that primary fails (rule D16).
-    if let Some(record) = view.record.as_ref().filter(|_| has_vote(view) && !keeps_vote) {
+    if let Some(record) = view.record.as_ref().filter(|_| is_complete(view) && !keeps_vote) {
         let record = Record { condition: Condition::CatchingUp, ..record.clone() };
         return (State::Copying, Some(Step::Store(record)));
     }

@@ -40,8 +40,10 @@ fn founding_record(view: &View) -> Option<Record> {
     let is_recorded = view.peers.values().any(|it| it.system == Some(data.system) && it.members.is_some());
     let is_proved = !data.is_standby || wanted.iter().filter(has_data).count() > wanted.len() / 2;
     let all_yield = all_yield && is_proved && !is_recorded;
-    (wanted.contains(&view.node) && all_yield)
-        .then(|| first_record(&view.node, data.system, log.end.timeline))
+    let mut record = first_record(&view.node, data.system, log.end.timeline);
+    // A database that begins anew has not been replaced by a restore in its former life (rule D21).
+    record.members.era = view.announced?;
+    (wanted.contains(&view.node) && all_yield).then_some(record)
 }
 
 pub(super) fn first_record(node: &NodeName, system: u64, timeline: Timeline) -> Record {

@@ -8,8 +8,8 @@ mod lead;
 mod restore;
 
 use crate::{
-    Condition, Goal, Job, Log, Lsn, Mandate, Obstacle, Position, Primary, Quorum, Record, Recovery, Report,
-    Server, Settings, Source, Stage, State, Timeline, View,
+    Condition, Era, Goal, Job, Log, Lsn, Mandate, Obstacle, Position, Primary, Quorum, Record, Recovery,
+    Report, Server, Settings, Source, Stage, State, Timeline, View,
 };
 use model::{Flaw, NodeName, flaw};
 
@@ -23,6 +23,8 @@ pub enum Step {
     Stop,
     /// Changes the settings of the running server, and ends a WAL receiver that has others.
     Configure(Settings),
+    /// Stores a new era in the CIB.
+    Announce(Era),
     Promote(Timeline),
     Checkpoint,
     /// Asks a primary, over a replication connection, how far it has flushed its WAL.
@@ -102,6 +104,7 @@ impl Member {
             log,
             members: record.map(|record| record.members.clone()),
             has_vote: has_vote(view),
+            is_replaced: view.is_replaced(),
             held: record.map(|record| record.held).unwrap_or_default(),
             witnessed: record.map(|record| record.witnessed.clone()).unwrap_or_default(),
             was_primary: view.data.as_ref().is_some_and(|data| !data.is_standby),
@@ -185,8 +188,13 @@ fn primary(view: &View) -> Option<(&NodeName, &Report)> {
     primaries.max_by_key(|(_, report)| &report.members)
 }
 
-/// Rule D2.
+/// Rules D2 and D21.
 fn has_vote(view: &View) -> bool {
+    is_complete(view) && !view.is_replaced()
+}
+
+/// Whether the data has all that this member has confirmed in the era of its record.
+fn is_complete(view: &View) -> bool {
     is_current(view) && !is_in_recovery(view)
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A restored backup that the administrator makes the database (rule D16).
 
-use super::{Course, Step, found, has_vote};
+use super::{Course, Step, found, is_complete};
 use crate::{Archived, Era, Job, Obstacle, Record, Server, State, View};
 
 /// Returns `None` unless this member is asked to restore, and has something to do for that.
@@ -17,7 +17,13 @@ pub(super) fn course(view: &View) -> Option<Course> {
     if data.recovery.is_some() {
         return Some((State::Recovering, Some(Step::Recover)));
     }
-    if has_vote(view) {
+    if view.announced.is_none() {
+        return Some((State::Recovering, None));
+    }
+    if let Some(era) = view.unannounced().filter(|_| is_complete(view)) {
+        return Some((State::Recovering, Some(Step::Announce(era))));
+    }
+    if is_complete(view) {
         let is_restored =
             view.record.as_ref().is_some_and(|it| it.members.version == 1 && it.members.era.number > 1);
         return refusal.filter(|_| !is_restored);
@@ -55,7 +61,14 @@ mod tests {
         assert_eq!(decide(&View { data: unfinished, ..restored.clone() }).step, Some(Step::Recover));
         let Some(Step::Store(record)) = decide(&restored).step else { panic!() };
         assert_eq!(record.reserved, 7);
+        let era = record.members.era;
         restored.record = Some(record);
+        let announcing = decide(&restored);
+        assert_eq!(
+            (announcing.report.state, announcing.step),
+            (State::Recovering, Some(Step::Announce(era)))
+        );
+        restored.announced = Some(era);
         let report = decide(&restored).report;
         assert_eq!((&report.state, report.has_vote), (&State::Starting, true));
 

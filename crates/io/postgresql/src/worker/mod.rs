@@ -3,6 +3,7 @@
 //! publishes its report, and carries out the step. All that it must remember is on the disk, so it can be killed at any time.
 
 mod access;
+mod announcement;
 mod archive;
 mod checks;
 mod configuration;
@@ -46,6 +47,7 @@ use crate::resource::Resource;
 use crate::server;
 use access::Access;
 use agents::native::{Error, Parameters, Result};
+use announcement::Announcement;
 use archive::Archive;
 use data::Folder;
 use explanation::Explanation;
@@ -139,6 +141,8 @@ struct Worker<'r> {
     explanation: Explanation,
     /// The last step, if it has failed, with the time and the reason.
     failure: Option<(Step, Instant, String)>,
+    /// The reason why the announced era is not known, while that matters.
+    unread: Option<String>,
     /// The orders and the delay of the last decision.
     orders: Option<(Orders, Option<u32>)>,
     /// When those have changed, until the server's connection has followed.
@@ -183,6 +187,7 @@ impl<'r> Worker<'r> {
                 jobs: Jobs::new(resource, account),
                 upkeep: Upkeep::default(),
                 fetch: Fetch::default(),
+                announcement: Announcement::default(),
                 target: None,
             },
             access: Access::default(),
@@ -192,6 +197,7 @@ impl<'r> Worker<'r> {
             pruning: Pruning::default(),
             explanation: Explanation::default(),
             failure: None,
+            unread: None,
             orders: None,
             reordered_at: None,
             replay: Replay::default(),
@@ -346,7 +352,23 @@ impl<'r> Worker<'r> {
         if self.cold_since.is_some() && !has_primary {
             view.restorer = self.attributes.query(Attribute::Restore).unwrap_or_default().into_keys().next();
         }
+        self.learn_era(&mut view, has_primary);
         Some((view, seen))
+    }
+
+    /// Rule D21. An era begins only while this member is stopped or sees its primary, so a failover need not ask again. Call this after
+    /// reading the attribute of a restore, which is withdrawn after the announcement.
+    fn learn_era(&mut self, view: &mut View, has_primary: bool) {
+        let (announcement, system) =
+            (&mut self.parts.announcement, view.data.as_ref().map(|data| data.system));
+        view.announced = announcement.era_of(system);
+        self.unread = None;
+        // The administrator deletes the property to keep the earlier history.
+        if view.is_replaced() || !has_primary && (self.cold_since.is_some() || view.announced.is_none()) {
+            let result = announcement.read(self.resource);
+            view.announced = announcement.era_of(system);
+            self.unread = result.err().filter(|_| view.announced.is_none()).map(|error| error.reason);
+        }
     }
 
     fn view(
@@ -365,6 +387,7 @@ impl<'r> Worker<'r> {
             accepts_loss: false,
             is_replica: orders.options.replicas.host(node).is_some(),
             restorer: None,
+            announced: None,
             record: record.get().cloned(),
             stamp: record.stamp(),
             has_had_record: record.has_existed(),
@@ -451,6 +474,7 @@ impl<'r> Worker<'r> {
         let mistake = remote.orders.options.mistake.clone();
         let troubles = [
             record.write_error(),
+            self.unread.clone(),
             report.trouble.take(),
             mistake,
             upkeep.error(),

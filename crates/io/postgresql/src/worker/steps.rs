@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Carries out the steps that the core decides on.
 
+use super::announcement::Announcement;
 use super::archive::Archive;
 use super::data::Folder;
 use super::fetch::Fetch;
@@ -25,6 +26,7 @@ pub struct Parts<'r> {
     pub jobs: Jobs<'r>,
     pub upkeep: Upkeep,
     pub fetch: Fetch,
+    pub announcement: Announcement,
     /// As in the [`View`].
     pub target: Option<Position>,
 }
@@ -51,6 +53,9 @@ impl Parts<'_> {
                     unlogged::discard(remote.resource).map_err(Error::during("empty the unlogged tables"))?;
                 }
                 self.instance.configure(settings, remote)?;
+            }
+            Step::Announce(era) => {
+                self.announcement.write(self.resource, report.system.unwrap_or_default(), *era)?;
             }
             Step::Promote(timeline) => {
                 let end = view.log().map(|it| it.end).unwrap_or_default();

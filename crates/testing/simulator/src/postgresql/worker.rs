@@ -20,6 +20,8 @@ impl World {
             accepts_loss: node.consent == Some(node.end()),
             is_replica: false,
             restorer: None,
+            // This world has no CIB, so no member learns of another's era from it.
+            announced: Some(node.disk.record.as_ref().map(|it| it.members.era).unwrap_or_default()),
             record: node.disk.record.clone(),
             stamp: node.stamp,
             has_had_record: true,
@@ -97,6 +99,7 @@ impl World {
             Step::Copy(source, _) => node.worker.job = Some(Job::Copying(source)),
             Step::CancelCopy => node.worker.end_job(),
             Step::Recover => self.ledger.fail(Check::ValidSteps, format!("{} recovers unasked", name(id))),
+            Step::Announce(_) => self.ledger.fail(Check::ValidSteps, format!("{} announces again", name(id))),
             Step::Replace => {
                 let old = node.disk.folder.replace(node.worker.copy.take()?);
                 node.disk.set_aside.extend(old.filter(|old| !old.is_damaged).map(|old| old.wal));
