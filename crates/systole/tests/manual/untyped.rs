@@ -119,6 +119,7 @@ const UNTYPED: &[(&str, &[&str])] = &[
             "cargo xtask lab services paf/degraded/move",
             "cargo xtask lab storm --jobs 3 first-cluster two-servers postgresql",
             "cargo xtask lab storm --seed 7 --minutes 20 galera",
+            "cargo xtask lab storm --changes --minutes 30 created witness",
             "cargo xtask lab storm first-cluster --episode 'typo@idle cord@serving'",
             "cargo xtask lab twin --seed 7 --edits 100",
             "cargo xtask lab up debian debian debian --disk 200",

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `cargo xtask lab storm`: every recipe of the manual under every kind of fault.
 //!
-//! `recipe` and `fault` are tables that know nothing of each other. A seed draws `episode`s from the faults, and each is a cell
+//! `recipe`, `fault` and `change` are tables that know nothing of each other. A seed draws `episode`s from the faults, and each is a cell
 //! for each recipe. `course` takes a `cluster` through an episode and reports what was seen from outside; `judges` and `control`
 //! give the verdict on that.
 
+mod change;
 mod client;
 mod cluster;
 mod control;
@@ -27,6 +28,7 @@ use episode::Episode;
 use judges::Objection;
 use known::Known;
 use recipe::Recipe;
+use rng::Rng;
 use std::time::Duration;
 
 /// No episode is shorter than this, so `--minutes` never runs out of them.
@@ -34,7 +36,7 @@ const EPISODES_PER_MINUTE: u64 = 3;
 
 #[derive(clap::Args)]
 pub struct Options {
-    /// Selects the faults, their strengths and their targets
+    /// Selects the faults, their strengths, their targets and their instants
     #[arg(long, default_value_t = 1)]
     seed: u64,
     /// The time for each recipe; the episode that is running then is completed
@@ -43,11 +45,14 @@ pub struct Options {
     /// Draw at most this many episodes
     #[arg(long, value_name = "N")]
     episodes: Option<u64>,
-    /// Run this episode instead of drawn ones, such as 'slow-bmc:15@serving pause:12@serving'; may be repeated
-    #[arg(long, value_name = "FAULTS", conflicts_with_all = ["seed", "episodes"])]
+    /// Draw only faults that strike inside a change, such as a join
+    #[arg(long)]
+    changes: bool,
+    /// Run this episode instead of drawn ones, such as 'slow-bmc:15@serving pause:12@serving' or 'cut@serving during:join'; may be repeated
+    #[arg(long, value_name = "FAULTS", conflicts_with_all = ["changes", "episodes"])]
     episode: Vec<Episode>,
     /// Run the known faults instead; each must still fail
-    #[arg(long, conflicts_with_all = ["seed", "episodes", "episode"])]
+    #[arg(long, conflicts_with_all = ["seed", "episodes", "changes", "episode"])]
     known: bool,
 }
 
@@ -57,15 +62,24 @@ struct Storm<'a> {
     controls: Controls,
 }
 
+impl Options {
+    fn select_episodes(&self) -> Vec<Episode> {
+        let count = self.episodes.unwrap_or(self.minutes * EPISODES_PER_MINUTE);
+        if !self.episode.is_empty() {
+            let rng = &mut Rng::new(self.seed);
+            self.episode.iter().map(|episode| episode.clone().with_instant(rng)).collect()
+        } else if self.changes {
+            episode::draw_aimed(self.seed, count)
+        } else {
+            episode::draw(self.seed, count)
+        }
+    }
+}
+
 pub fn run(runner: &Runner, options: &Options) -> Result<Results> {
     ensure!(!runner.stack.is_debian(), "the storm runs Debian's Pacemaker by itself, as a control");
     let storm = Storm { stack: &runner.stack, known: known::all()?, controls: Controls::default() };
-    let episodes = match options.episode.is_empty() {
-        true => {
-            episode::draw(options.seed, options.episodes.unwrap_or(options.minutes * EPISODES_PER_MINUTE))
-        }
-        false => options.episode.clone(),
-    };
+    let episodes = options.select_episodes();
     let mut cells = Vec::new();
     for recipe in &recipe::ALL {
         if options.known {

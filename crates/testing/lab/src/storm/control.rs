@@ -105,8 +105,9 @@ pub fn compare(
     let silenced = Target::of(recipe.members).filter(|role| episode.takes(*role, &[Loss::Machine]));
     let least = Harm { resets: silenced.count(), ..Harm::default() };
     // Patroni fences no machine, so it is no control for resets.
-    let has_patroni =
-        recipe.under_patroni.is_some() && !episode.0.iter().any(|blow| blow.fault.needs_pacemaker);
+    let has_patroni = recipe.under_patroni.is_some()
+        && episode.aim.is_none()
+        && !episode.blows.iter().any(|blow| blow.fault.needs_pacemaker);
     let for_outage = if has_patroni { Manager::Patroni } else { Manager::Pacemaker };
     let (mut ours, mut theirs, mut objections) =
         (vec![first], BTreeMap::<Manager, Vec<Harm>>::new(), Vec::new());
@@ -114,6 +115,10 @@ pub fn compare(
         (Measure::Resets, Manager::Pacemaker, "more resets"),
         (Measure::Outage, for_outage, "a longer outage"),
     ] {
+        // Pacemaker cannot be disarmed, and recovers while ours was told not to.
+        if matches!(measure, Measure::Outage) && episode.suspends_recovery() {
+            continue;
+        }
         let runs = theirs.entry(manager).or_default();
         let is_worse = |ours: &[Harm], runs: &[Harm]| {
             ours.iter().all(|harm| runs.iter().chain([&least]).all(|other| harm.exceeds(*other, measure)))
@@ -167,6 +172,12 @@ mod tests {
         assert_eq!(objections("cut@serving", &[(1, 9)], &[]), 0);
         assert_eq!(objections("crash@serving", &[(1, 9)], &[(1, 9)]), 0);
         assert_eq!(objections("loss@idle", &[(1, 30)], &[(1, 21)]), 0);
+    }
+
+    #[test]
+    fn a_disarmed_cluster_is_compared_only_by_its_resets() {
+        assert_eq!(objections("crash@serving during:disarm", &[(0, 50)], &[]), 0);
+        assert_eq!(objections("crash@serving during:disarm", &[(2, 50); 3], &[(1, 9); 3]), 1);
     }
 
     #[test]

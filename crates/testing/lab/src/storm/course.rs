@@ -4,7 +4,7 @@
 
 use super::client::STEADY;
 use super::cluster::{Answer, Cluster, Manager};
-use super::episode::Episode;
+use super::episode::{Aim, Episode};
 use super::fault::{Loss, Target};
 use super::strike::Roles;
 use crate::tour::event::{self, Event};
@@ -58,16 +58,26 @@ pub fn run(cluster: &Cluster, episode: &Episode) -> Result<Report> {
     let (roles, mut report) = (Roles::of(cluster)?, Report::default());
     let (began, is_ours) = (now(), cluster.manager == Manager::Systole);
     let mut is_confident = false;
-    for (index, blow) in episode.0.iter().enumerate() {
+    for (index, blow) in episode.blows.iter().enumerate() {
         if index > 0 {
             std::thread::sleep(QUIET);
         }
         let node = roles.machine(blow.target);
-        is_confident = is_ours && blow.causes_failover() && has_no_doubt(cluster, node);
+        match episode.aim {
+            // The drill speaks only of a cluster at rest.
+            Some(aim) if index + 1 == episode.blows.len() => {
+                is_confident = false;
+                enter_change(cluster, &roles, aim)?;
+            }
+            _ => is_confident = is_ours && blow.causes_failover() && has_no_doubt(cluster, node),
+        }
         cluster.testbed.note(&["storm", "strikes", &blow.to_string(), node]);
         roles.carry_out(cluster, blow, blow.fault.strike)?;
     }
-    if episode.0.is_empty() {
+    if let (Some(aim), []) = (episode.aim, episode.blows.as_slice()) {
+        enter_change(cluster, &roles, aim)?;
+    }
+    if episode.is_sound() {
         report.false_alarms.extend(complaints(cluster));
     } else {
         let witnesses = Target::of(cluster.recipe.members).filter(|role| *role != Target::All);
@@ -83,7 +93,7 @@ pub fn run(cluster: &Cluster, episode: &Episode) -> Result<Report> {
         let is_served = hold(cluster, limit, &witnesses, &mut report)?;
         report.is_surprise = is_confident && !is_served;
     }
-    for (index, blow) in episode.0.iter().enumerate().rev() {
+    for (index, blow) in episode.blows.iter().enumerate().rev() {
         cluster.testbed.note(&["storm", "repairs", &blow.to_string()]);
         roles.carry_out(cluster, blow, blow.fault.repair)?;
         if index > 0 {
@@ -91,9 +101,17 @@ pub fn run(cluster: &Cluster, episode: &Episode) -> Result<Report> {
             wait::retry(HOLD * 2, INTERVAL, || ensure_complete(cluster)).ok();
         }
     }
+    if let Some(change) = episode.change() {
+        cluster.testbed.note(&["storm", "ends", change.name]);
+        roles.make(cluster, change, change.end)?;
+    }
     let repaired = now();
-    report.unhealed =
-        heal(cluster).and_then(|()| until_fresh(cluster)).err().map(|error| format!("{error:#}"));
+    let tidy = |()| episode.change().map_or(Ok(()), |change| roles.make(cluster, change, change.tidy));
+    report.unhealed = heal(cluster)
+        .and_then(tidy)
+        .and_then(|()| until_fresh(cluster))
+        .err()
+        .map(|error| format!("{error:#}"));
     let (acknowledged, ended) = (cluster.acknowledged()?, now());
     report.outage = acknowledged.longest_outage(began, ended);
     report.outage_when_repaired = acknowledged.longest_outage(repaired, ended);
@@ -106,6 +124,21 @@ pub fn run(cluster: &Cluster, episode: &Episode) -> Result<Report> {
             cluster.service.has_backup.then(|| find_missing(cluster, "restored", &rows, HOLD * 6)).flatten();
     }
     Ok(report)
+}
+
+/// Begins the change, and returns at the instant at which the fault is due.
+fn enter_change(cluster: &Cluster, roles: &Roles, aim: Aim) -> Result<()> {
+    let change = aim.change;
+    roles.make(cluster, change, change.prepare)?;
+    if !change.prepare.is_empty() {
+        // The client's last answers may be from before the preparation.
+        std::thread::sleep(STEADY);
+        wait::until("service before the change", cluster.recipe.bound, || cluster.is_served())?;
+    }
+    roles.make(cluster, change, change.begin)?;
+    cluster.testbed.note(&["storm", "begins", change.name, roles.machine(change.target)]);
+    std::thread::sleep(aim.instant());
+    Ok(())
 }
 
 /// Whether `status` is OK on all nodes, and the drill finds no obstacle to the loss of `node`.

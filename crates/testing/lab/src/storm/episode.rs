@@ -1,17 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! An episode: a fault, or a quiet fault and then the loss of the serving node. Its text is `FAULT[:ARGUMENT]@TARGET ...`.
+//! An episode: a fault, or a quiet fault and then the loss of the serving node. The last fault may be aimed at a change.
+//! Its text is `FAULT[:ARGUMENT]@TARGET ... [during:CHANGE[:MS]]`.
 
+use super::change::{self, Change};
 use super::fault::{self, Fault, Loss, Target};
 use super::recipe::Recipe;
 use anyhow::{Context, Error, Result, ensure};
 use rng::Rng;
 use std::fmt;
 use std::str::FromStr;
+use std::time::Duration;
 
 /// The text of the episode without a fault.
 const SOUND: &str = "sound";
 /// One episode in so many begins with a quiet fault.
 const QUIET_EVERY: u64 = 3;
+const DURING: &str = "during:";
 
 /// A fault with its strength and target.
 #[derive(Clone)]
@@ -22,25 +26,43 @@ pub struct Blow {
     pub target: Target,
 }
 
-#[derive(Clone)]
-pub struct Episode(pub Vec<Blow>);
-
-/// Deals each fault once before it deals any again.
-struct Deck {
-    all: Vec<&'static Fault>,
-    left: Vec<&'static Fault>,
+/// The change in which a fault strikes.
+#[derive(Clone, Copy)]
+pub struct Aim {
+    pub change: &'static Change,
+    /// The time since the change began; `None` if the text names none.
+    instant: Option<Duration>,
 }
 
-impl Deck {
-    fn of(is_in: fn(&Fault) -> bool) -> Deck {
+#[derive(Clone, Default)]
+pub struct Episode {
+    pub blows: Vec<Blow>,
+    /// `None` if the cluster is at rest when the last blow strikes.
+    pub aim: Option<Aim>,
+}
+
+/// Deals each card once before it deals any again.
+struct Deck<T: 'static> {
+    all: Vec<&'static T>,
+    left: Vec<&'static T>,
+}
+
+impl<T> Deck<T> {
+    fn next(&mut self, rng: &mut Rng) -> &'static T {
+        if self.left.is_empty() {
+            self.left.clone_from(&self.all);
+        }
+        self.left.swap_remove(rng.below(self.left.len()))
+    }
+}
+
+impl Deck<Fault> {
+    fn of(is_in: fn(&Fault) -> bool) -> Deck<Fault> {
         Deck { all: fault::ALL.iter().filter(|fault| is_in(fault)).collect(), left: Vec::new() }
     }
 
     fn deal(&mut self, rng: &mut Rng, target: impl FnOnce(&Fault) -> Option<Target>) -> Blow {
-        if self.left.is_empty() {
-            self.left.clone_from(&self.all);
-        }
-        let fault = self.left.swap_remove(rng.below(self.left.len()));
+        let fault = self.next(rng);
         let argument = rng.pick(fault.arguments).map(|argument| (*argument).to_owned());
         Blow { fault, argument, target: target(fault).unwrap_or_else(|| *rng.one_of(fault.targets)) }
     }
@@ -56,7 +78,32 @@ pub fn draw(seed: u64, count: u64) -> Vec<Episode> {
         0 => vec![quiet.deal(rng, |fault| fault.quiet_on), losses.deal(rng, |_| Some(Target::Serving))],
         _ => vec![any.deal(rng, |_| None)],
     });
-    [Vec::new()].into_iter().chain(drawn).map(Episode).collect()
+    [Vec::new()].into_iter().chain(drawn).map(|blows| Episode { blows, aim: None }).collect()
+}
+
+/// Returns `count` episodes, each a sudden fault inside a change. Every other one is the loss of a server.
+pub fn draw_aimed(seed: u64, count: u64) -> Vec<Episode> {
+    let rng = &mut Rng::new(seed);
+    let mut changes = Deck { all: change::ALL.iter().collect(), left: Vec::new() };
+    let mut losses = Deck::of(|fault| fault.causes_failover);
+    let mut others = Deck::of(|fault| fault.is_sudden() && !fault.causes_failover);
+    let draw_one = |number: u64| {
+        let blow = if number.is_multiple_of(2) {
+            others.deal(rng, |_| None)
+        } else {
+            let server = *rng.one_of(&[Target::Serving, Target::Idle]);
+            losses.deal(rng, |_| Some(server))
+        };
+        let aim = Aim { change: changes.next(rng), instant: None };
+        Episode { blows: vec![blow], aim: Some(aim) }.with_instant(rng)
+    };
+    (1..=count).map(draw_one).collect()
+}
+
+impl Aim {
+    pub fn instant(&self) -> Duration {
+        self.instant.unwrap_or(self.change.span / 2)
+    }
 }
 
 impl Blow {
@@ -77,27 +124,51 @@ impl Blow {
 }
 
 impl Episode {
+    /// Draws the instant inside the change, unless it has one.
+    pub fn with_instant(mut self, rng: &mut Rng) -> Episode {
+        if let Some(aim) = &mut self.aim {
+            aim.instant.get_or_insert_with(|| rng.span(aim.change.span));
+        }
+        self
+    }
+
+    pub fn change(&self) -> Option<&'static Change> {
+        self.aim.map(|aim| aim.change)
+    }
+
+    pub fn is_sound(&self) -> bool {
+        self.blows.is_empty() && self.aim.is_none()
+    }
+
+    pub fn suspends_recovery(&self) -> bool {
+        self.change().is_some_and(|change| change.suspends_recovery)
+    }
+
     pub fn name(&self) -> String {
-        let names = Vec::from_iter(self.0.iter().map(|blow| blow.fault.name));
+        let mut names = Vec::from_iter(self.blows.iter().map(|blow| blow.fault.name.to_owned()));
+        names.extend(self.change().map(|change| format!("during-{}", change.name)));
         if names.is_empty() { SOUND.to_owned() } else { names.join("/") }
     }
 
     pub fn applies_to(&self, recipe: &Recipe) -> bool {
         let has_target = |blow: &Blow| blow.target != Target::Third || recipe.voters() > 2;
-        self.0.iter().all(|blow| (blow.fault.applies_to)(recipe) && has_target(blow))
+        self.blows.iter().all(|blow| (blow.fault.applies_to)(recipe) && has_target(blow))
+            && self.change().is_none_or(|change| (change.applies_to)(recipe))
     }
 
-    /// Whether it has all faults of `pattern`. Only the sound episode matches the sound one.
+    /// Whether it has all faults of `pattern`, and its change at any instant. Only the sound episode matches the sound one.
     pub fn matches(&self, pattern: &Episode) -> bool {
-        self.0.is_empty() == pattern.0.is_empty()
-            && pattern.0.iter().all(|wanted| self.0.iter().any(|blow| blow.matches(wanted)))
+        self.is_sound() == pattern.is_sound()
+            && pattern.change().is_none_or(|wanted| self.change().is_some_and(|own| own.name == wanted.name))
+            && pattern.blows.iter().all(|wanted| self.blows.iter().any(|blow| blow.matches(wanted)))
     }
 
-    /// Whether a fault takes one of `losses` from the machine in this role.
+    /// Whether a fault or the change takes one of `losses` from the machine in this role.
     pub fn takes(&self, role: Target, losses: &[Loss]) -> bool {
-        self.0
-            .iter()
-            .any(|blow| [role, Target::All].contains(&blow.target) && losses.contains(&blow.fault.loss))
+        let of_faults = self.blows.iter().map(|blow| (blow.target, blow.fault.loss));
+        of_faults
+            .chain(self.change().map(|change| (change.target, change.loss)))
+            .any(|(target, loss)| [role, Target::All].contains(&target) && losses.contains(&loss))
     }
 
     /// Whether the machines that it spares have quorum and the data, so that clients must be served while it lasts.
@@ -105,7 +176,8 @@ impl Episode {
         let spared = |machines: usize, losses: &[Loss]| {
             Target::of(machines).filter(|role| !self.takes(*role, losses)).count()
         };
-        spared(recipe.voters(), &[Loss::Node, Loss::Machine]) >= recipe.quorum()
+        !self.suspends_recovery()
+            && spared(recipe.voters(), &[Loss::Node, Loss::Machine]) >= recipe.quorum()
             && spared(recipe.members, &[Loss::Service, Loss::Node, Loss::Machine]) >= recipe.service.copies
     }
 }
@@ -117,10 +189,17 @@ impl fmt::Display for Blow {
     }
 }
 
+impl fmt::Display for Aim {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "{DURING}{}:{}", self.change.name, self.instant().as_millis())
+    }
+}
+
 impl fmt::Display for Episode {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let blows = Vec::from_iter(self.0.iter().map(Blow::to_string));
-        if blows.is_empty() { out.write_str(SOUND) } else { out.write_str(&blows.join(" ")) }
+        let mut words = Vec::from_iter(self.blows.iter().map(Blow::to_string));
+        words.extend(self.aim.as_ref().map(Aim::to_string));
+        if words.is_empty() { out.write_str(SOUND) } else { out.write_str(&words.join(" ")) }
     }
 }
 
@@ -151,15 +230,34 @@ impl FromStr for Blow {
     }
 }
 
+impl FromStr for Aim {
+    type Err = Error;
+
+    /// Reads `CHANGE[:MS]`.
+    fn from_str(text: &str) -> Result<Aim> {
+        let (name, ms) = text.split_once(':').map_or((text, None), |(name, ms)| (name, Some(ms)));
+        let names = || change::ALL.each_ref().map(|change| change.name).join(", ");
+        let change = change::ALL.iter().find(|change| change.name == name);
+        let change = change.with_context(|| format!("'{DURING}{text}': the changes are {}", names()))?;
+        let ms = ms.map(str::parse::<u16>).transpose();
+        let ms = ms.with_context(|| format!("'{DURING}{text}': expected milliseconds after {name}"))?;
+        Ok(Aim { change, instant: ms.map(|ms| Duration::from_millis(ms.into())) })
+    }
+}
+
 impl FromStr for Episode {
     type Err = Error;
 
     fn from_str(text: &str) -> Result<Episode> {
-        text.split_whitespace()
-            .filter(|word| *word != SOUND)
-            .map(str::parse)
-            .collect::<Result<_>>()
-            .map(Episode)
+        let mut episode = Episode::default();
+        for word in text.split_whitespace().filter(|word| *word != SOUND) {
+            ensure!(episode.aim.is_none(), "'{word}': nothing may follow {DURING}CHANGE");
+            match word.strip_prefix(DURING) {
+                Some(aim) => episode.aim = Some(aim.parse()?),
+                None => episode.blows.push(word.parse()?),
+            }
+        }
+        Ok(episode)
     }
 }
 
@@ -167,6 +265,7 @@ impl FromStr for Episode {
 mod tests {
     use super::*;
     use crate::storm::recipe;
+    use std::collections::BTreeSet;
 
     #[test]
     fn a_seed_draws_every_fault_and_each_episode_can_be_typed() {
@@ -183,7 +282,42 @@ mod tests {
     }
 
     #[test]
+    fn a_seed_aims_each_sudden_fault_inside_a_change() {
+        let episodes = draw_aimed(7, 100);
+        assert_eq!(fault::ALL.iter().filter(|fault| fault.is_sudden()).count(), 17);
+        for fault in &fault::ALL {
+            let is_drawn = episodes.iter().any(|episode| episode.blows[0].fault.name == fault.name);
+            assert_eq!(is_drawn, fault.is_sudden(), "{}", fault.name);
+        }
+        for change in &change::ALL {
+            let aims = episodes.iter().map(|episode| episode.aim.unwrap());
+            let instants = BTreeSet::from_iter(
+                aims.filter(|aim| aim.change.name == change.name).map(|aim| aim.instant()),
+            );
+            assert!(instants.len() > 10 && instants.last() < Some(&change.span), "{}", change.name);
+        }
+        for (episode, again) in episodes.iter().zip(draw_aimed(7, 500)) {
+            let typed = episode.to_string().parse::<Episode>().unwrap().with_instant(&mut Rng::new(1));
+            assert_eq!(typed.to_string(), again.to_string());
+        }
+    }
+
+    #[test]
+    fn a_pattern_with_a_change_matches_only_inside_that_change() {
+        let matches =
+            |text: &str, pattern: &str| text.parse::<Episode>().unwrap().matches(&pattern.parse().unwrap());
+        assert!(matches("cut@idle during:join:70", "cut@idle during:join"));
+        assert!(matches("cut@idle during:join", "cut@idle"));
+        assert!(!matches("cut@idle during:stop", "cut@idle during:join"));
+        assert!(!matches("cut@idle", "cut@idle during:join"));
+        assert!(!matches("during:join", "sound"));
+    }
+
+    #[test]
     fn a_wrong_episode_is_refused() {
+        for text in ["during:lunch", "during:join:soon", "during:join cut@idle", "during:join during:stop"] {
+            assert!(text.parse::<Episode>().is_err(), "{text}");
+        }
         for text in ["cut", "burn@idle", "cut@all", "cut:3@idle", "loss:$(id)@idle", "one-way:3@idle"] {
             assert!(text.parse::<Episode>().is_err(), "{text}");
         }
@@ -205,5 +339,8 @@ mod tests {
         assert!(!is_due("first-cluster", "cord@idle cord@serving"));
         assert!(is_due("five-nodes", "cord@idle cord@serving"));
         assert!(!is_due("five-nodes", "blackout@all"));
+        assert!(is_due("witness", "cut@serving during:join"));
+        assert!(!is_due("created", "cut@idle during:stop"));
+        assert!(!is_due("created", "cord@serving during:disarm"));
     }
 }

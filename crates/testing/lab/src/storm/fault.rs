@@ -80,6 +80,22 @@ const DAEMONS: &[&str] = &[
     "pacemaker-schedulerd",
 ];
 
+/// The sudden faults that cause no failover by themselves.
+const SUDDEN: [&str; 12] = [
+    "blip",
+    "pair",
+    "one-way",
+    "blackout",
+    "lease-net",
+    "corosync-net",
+    "arbiter-net",
+    "witness-stopped",
+    "arbiter",
+    "kill-daemon",
+    "stop-daemon",
+    "sbd",
+];
+
 const fn fault(name: &'static str, loss: Loss, strike: &'static [Act], repair: &'static [Act]) -> Fault {
     Fault {
         name,
@@ -120,8 +136,8 @@ const fn of_witness(name: &'static str, strike: &'static [Act], repair: &'static
 }
 
 const RELOAD: Act = Inside("corosync-cfgtool -R");
-const BMC_OFF: Act = AtBmc("systemctl stop bmc@$node");
-const BMC_ON: Act = AtBmc("systemctl start bmc@$node");
+pub const BMC_OFF: Act = AtBmc("systemctl stop bmc@$node");
+pub const BMC_ON: Act = AtBmc("systemctl start bmc@$node");
 const MOVE_AND_CUT: &[Act] = &[
     BMC_OFF,
     Inside("set_maintenance true && crm_resource --wait"),
@@ -349,6 +365,13 @@ pub static ALL: [Fault; 48] = [
     },
     service("typo", &[Inside("echo typo >> $settings")], &[Inside("sed -i /^typo$/d $settings")]),
 ];
+
+impl Fault {
+    /// Whether it takes a machine, a link or a daemon away at one instant, so that it can be aimed at a change.
+    pub fn is_sudden(&self) -> bool {
+        self.causes_failover || SUDDEN.contains(&self.name)
+    }
+}
 
 impl Target {
     /// The roles of so many machines. Only a fault of all hits those after the third.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Carries out the acts of a fault on the machines that have its roles.
+//! Carries out the acts of a fault or a change on the machines that have its roles.
 
+use super::change::Change;
 use super::cluster::Cluster;
 use super::episode::Blow;
 use super::fault::{Act, Target};
@@ -16,6 +17,13 @@ const POWER_CYCLE: Duration = Duration::from_secs(30);
 
 /// The serving, the idle and the third machine.
 pub struct Roles([String; 3]);
+
+/// The fault or change to which an act belongs.
+struct Cause<'a> {
+    name: &'a str,
+    target: Target,
+    argument: &'a str,
+}
 
 impl Roles {
     pub fn of(cluster: &Cluster) -> Result<Roles> {
@@ -38,13 +46,20 @@ impl Roles {
     }
 
     pub fn carry_out(&self, cluster: &Cluster, blow: &Blow, acts: &[Act]) -> Result<()> {
-        acts.iter().try_for_each(|act| self.act(cluster, blow, act)).with_context(|| blow.to_string())
+        let cause = Cause { name: blow.fault.name, target: blow.target, argument: blow.argument() };
+        acts.iter().try_for_each(|act| self.act(cluster, &cause, act)).with_context(|| blow.to_string())
     }
 
-    fn act(&self, cluster: &Cluster, blow: &Blow, act: &Act) -> Result<()> {
-        let node = self.machine(blow.target);
-        let peer = self.machine(if blow.target == Target::Serving { Target::Idle } else { Target::Serving });
-        let variables = format!("fault={} node='{node}' peer={peer} n={}", blow.fault.name, blow.argument());
+    pub fn make(&self, cluster: &Cluster, change: &Change, acts: &[Act]) -> Result<()> {
+        let cause = Cause { name: change.name, target: change.target, argument: "" };
+        let done = acts.iter().try_for_each(|act| self.act(cluster, &cause, act));
+        done.with_context(|| format!("the change {}", change.name))
+    }
+
+    fn act(&self, cluster: &Cluster, cause: &Cause<'_>, act: &Act) -> Result<()> {
+        let node = self.machine(cause.target);
+        let peer = self.machine(if cause.target == Target::Serving { Target::Idle } else { Target::Serving });
+        let variables = format!("fault={} node='{node}' peer={peer} n={}", cause.name, cause.argument);
         let ask = |request: Request| cluster.testbed.ask(&request).map(drop);
         let call = |machine: &str, script: &str| {
             let attempt = || cluster.call(SCRIPT_TIMEOUT, machine, &format!("{variables}; {script}"));
@@ -84,7 +99,7 @@ impl Roles {
                 ask(Request::Thaw(node.to_owned()))
             }
             Act::Wait => {
-                std::thread::sleep(Duration::from_secs(blow.argument().parse()?));
+                std::thread::sleep(Duration::from_secs(cause.argument.parse()?));
                 Ok(())
             }
         }

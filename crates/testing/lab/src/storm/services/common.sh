@@ -31,6 +31,35 @@ accept_invitation() { sh -c "$(grep 'systole witness add ' /lab/invitation)"; }
 witness_service() { [ ! -d /var/lib/systole-witness ] || systemctl "$1" systole-witness; }
 empty_witness() { witness_service stop && rm -f /var/lib/systole-witness/clusters/*/records/* && witness_service start; }
 
+# The changes. One runs as a unit, so that the fault can strike meanwhile and the journal has its output.
+begin_change() { systemd-run --quiet --collect --unit lab-change sh -c ". /lab/service.sh; $1"; }
+await_change() { while systemctl --quiet is-active lab-change; do sleep 0.5; done; }
+start_cluster() {
+    if systemctl --quiet is-enabled corosync-qdevice 2> /dev/null; then systemctl start --no-block corosync-qdevice; fi
+    systemctl start pacemaker
+}
+stop_cluster() { systemctl stop pacemaker corosync; }
+reload_corosync() { corosync-cfgtool -R; }
+
+# A replicated service chooses its own primary.
+prefer_node() {
+    [ -n "${ports:-}" ] || cibadmin --modify --allow-create --scope constraints \
+        --xml-text "<rsc_location id='lab-preference' rsc-pattern='.*' node='$node' score='10000'/>"
+}
+end_preference() { cibadmin --delete --xml-text "<rsc_location id='lab-preference'/>"; }
+
+raise_token() {
+    sed -n 's/.*token: //p' /etc/corosync/corosync.conf > /root/token
+    set_token $(($(cat /root/token) + 300))
+}
+restore_token() { set_token "$(cat /root/token)"; }
+
+# The control has none of these, and meets the fault at rest.
+is_systole() { command -v systole > /dev/null; }
+disarm() { ! is_systole || systole disarm --for 10min; }
+arm() { ! is_systole || systole disarm --end; }
+replace_witness() { ! is_systole || sh -c "$(sed -n 's/systole witness add /systole witness replace /p' /lab/invitation)"; }
+
 prove_watchdog() {
     crm_standby --node "$node" --update on && crm_resource --wait
     systole rehearse --for-real --watchdog "$node"
