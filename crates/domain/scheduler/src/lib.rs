@@ -57,9 +57,9 @@ pub use action::{
     Action, ActionId, ActionMeta, FenceReason, Loss, MetaKey, Reason, Relation, RelationKind, Task, relation,
 };
 pub use cluster::{
-    Agent, Cluster, ClusterOptions, Discovery, FailedOperation, InstanceLimits, Location, MissingTicket,
-    Node, NodeId, NodeKind, NodeState, Parameters, PlacementStrategy, QuorumPolicy, Replica, Resource,
-    ResourceId, ResourceState, Ticket, Variant,
+    Agent, Cluster, ClusterOptions, CorosyncOnly, Discovery, FailedOperation, InstanceLimits, Location,
+    MissingTicket, Node, NodeId, NodeKind, NodeState, Parameters, PlacementStrategy, QuorumPolicy, Replica,
+    Resource, ResourceId, ResourceState, Ticket, Variant,
 };
 pub use correction::{Correction, Need, Precedence};
 pub use devices::{FenceDevice, FenceDevices, fence_devices, static_targets};

@@ -10,7 +10,7 @@ mod resource;
 mod tree;
 mod unprobed;
 
-pub use node::{Node, NodeId, NodeKind, NodeState};
+pub use node::{CorosyncOnly, Node, NodeId, NodeKind, NodeState};
 pub use options::{ClusterOptions, PlacementStrategy, QuorumPolicy};
 pub use resource::{
     Agent, InstanceLimits, MultiplyActive, Parameters, Replica, Resource, ResourceId, ResourceState, Variant,

@@ -53,6 +53,15 @@ pub struct Node {
     pub(crate) has_uname: bool,
 }
 
+/// What the cluster expects of a member on which only Corosync runs (rule L6).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CorosyncOnly {
+    /// Resources wait for their probes there, until it joins or is fenced.
+    Awaited,
+    /// A constraint keeps all resources and probes off it, so it is meant only to vote.
+    Voter,
+}
+
 /// A node's status. Scheduling revises its own copy, for example by marking the node unclean.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NodeState {
@@ -62,6 +71,8 @@ pub struct NodeState {
     pub pending: bool,
     /// Pending, and no DC has recorded that the node was down: any resource may be active on it.
     pub unaccounted: bool,
+    /// `None` unless the node is pending, and has no controller.
+    pub corosync_only: Option<CorosyncOnly>,
     /// Not allowed to run resources.
     pub standby: bool,
     /// In standby because an operation with `on-fail=standby` failed.

@@ -5,6 +5,7 @@ mod aimed;
 mod broken_premises;
 mod changes;
 mod clean_stops;
+mod corosync_only;
 mod crash_loops;
 mod disarming;
 mod failover;

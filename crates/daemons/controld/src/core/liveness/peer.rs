@@ -251,7 +251,11 @@ impl Peer {
                     *unrecorded = is_unclean;
                 }
             }
-            Event::ControllerLeft => self.set_member_since(Since::Yes),
+            Event::ControllerLeft if self.is_leaving() || self.expected == Some(Expected::Member) => {
+                self.set_member_since(Since::Yes);
+            }
+            // It had not joined, so the node is pending again, and `node-pending-timeout` still applies (rule L6).
+            Event::ControllerLeft => {}
             Event::LostUnaccounted { startup_fencing } => {
                 let is_trusted = !startup_fencing && self.controller_seen.is_none();
                 if is_trusted || flaw::has(Flaw::LostWithDc) {
@@ -400,6 +404,7 @@ impl Peer {
             self.sight = Sight::Kept;
         } else if went {
             self.lose_controller();
+            self.set_member_since(since);
         }
         // A replaced controller is two changes: the old one goes, then the new one comes.
         let online = if went { Some(false) } else { came.map(|_| true) };
@@ -586,7 +591,9 @@ impl Peer {
         // done that already for a node that was away, so it stays lost until it has joined (rule L7).
         let is_away = self.has_returned() && !quorate && self.expected == Some(Expected::Member);
         // A member without a controller reads as booting, and the scheduler would ignore its unmanaged resources.
-        let has_left = self.is_leaving() && !self.has_controller();
+        // A DC that only knows of the stop from a witness shows it as the DC that saw it did (rule L6).
+        let is_known_as_stopped = self.is_stopped() && self.expected == Some(Expected::Down);
+        let has_left = (self.is_leaving() || is_known_as_stopped) && !self.has_controller();
         let controller = match self.controller {
             Controller::Up { since, .. } if !is_away => since,
             _ => Since::No,

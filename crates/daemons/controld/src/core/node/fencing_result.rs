@@ -54,7 +54,10 @@ impl NodeRecorder<'_> {
         let never_seen = self.view.peers.by_name(target).is_none_or(|peer| !peer.is_known());
         let off = self.view.known_off(self.io);
         self.view.observe(self.io, target, Event::FencingRecorded(off));
-        let fields = Fields { member: never_seen, controller: false, ..Fields::ALL };
+        // Until Corosync misses the node, its old time of membership would get it fenced again (rule L6).
+        let would_time_out = self.view.options.has_pending_timeout
+            && self.view.peers.by_name(target).is_some_and(Peer::is_controller_down);
+        let fields = Fields { member: never_seen || would_time_out, controller: false, ..Fields::ALL };
         let state = self.view.node_state(target, fields, ORIGIN).unwrap_or_else(|| {
             // Only the configuration knows this node.
             let mut state = node_state::new(target_id).with_attr("uname", target);

@@ -14,7 +14,9 @@ use super::nodes::NodeReader;
 use super::resources::ResourceReader;
 use crate::handler::handler;
 use crate::parse::{integer, is_true, number, parse_bool, whole_seconds};
-use crate::{ConfigIssue, FenceReason, NodeId, NodeKind, QuorumPolicy, ResourceId, Ticket, Variant};
+use crate::{
+    ConfigIssue, CorosyncOnly, FenceReason, NodeId, NodeKind, QuorumPolicy, ResourceId, Ticket, Variant,
+};
 use model::Score;
 use model::options::meta;
 use model::status::{SETTLED, UNPROBED};
@@ -204,13 +206,16 @@ impl StatusReader<'_> {
             }
             self.factory().fence_node(node, FenceReason::Requested, false);
         } else if seen.expected.is_none_or(|expected| expected == "down") {
-            if self.is_pending_too_long(member, seen.online) {
+            let corosync_only =
+                (member > 0 && seen.online <= 0).then(|| self.purpose_without_controller(node));
+            if corosync_only == Some(CorosyncOnly::Awaited) && self.is_pending_too_long(member) {
                 self.factory().fence_node(node, FenceReason::PendingTooLong, false);
             } else if member > 0 || seen.online > 0 {
                 let state = self.status.node_mut(node);
                 state.standby = true;
                 state.pending = true;
                 state.unaccounted = seen.expected.is_none();
+                state.corosync_only = corosync_only;
             }
         } else if member <= 0 {
             self.factory().fence_node(node, FenceReason::Lost, true);
@@ -235,9 +240,29 @@ impl StatusReader<'_> {
         parse_bool(value).unwrap_or_else(|| integer(value).is_some_and(|when| when > 0))
     }
 
-    fn is_pending_too_long(&mut self, member: i64, online: i64) -> bool {
+    /// Reads the XML, because the constraints are unpacked after the status.
+    fn purpose_without_controller(&self, node: NodeId) -> CorosyncOnly {
+        let name = &self.cluster.node(node).name;
+        let excludes_all = |location: &Element| {
+            location.attr("node").is_some_and(|banned| *name == banned)
+                && location.attr("rsc-pattern") == Some(".*")
+                && location.attr("role").is_none()
+                && location.attr("resource-discovery") == Some("never")
+                && location
+                    .attr("score")
+                    .is_some_and(|score| score.parse().ok() == Some(Score::MINUS_INFINITY))
+        };
+        let constraints = self.cluster.cib.descend(&["configuration", "constraints"]);
+        if constraints.is_some_and(|all| all.elements_named("rsc_location").any(excludes_all)) {
+            CorosyncOnly::Voter
+        } else {
+            CorosyncOnly::Awaited
+        }
+    }
+
+    fn is_pending_too_long(&mut self, member: i64) -> bool {
         let limit_ms = self.cluster.options.node_pending_timeout_ms;
-        if limit_ms == 0 || member <= 0 || online > 0 {
+        if limit_ms == 0 {
             return false;
         }
         let deadline = member.saturating_add(whole_seconds(limit_ms));
