@@ -3,7 +3,7 @@
 
 use model::Interval;
 use model::status::base_name;
-use scheduler::{Cluster, Node, NodeKind, ResourceId};
+use scheduler::{Cluster, CorosyncOnly, Node, NodeId, NodeKind, ResourceId};
 use shell_quoting::quote;
 
 /// Describes a primitive's lock to a node that was shut down, and how the lock ends.
@@ -45,6 +45,36 @@ pub(crate) fn release_command(cluster: &Cluster, id: ResourceId) -> Option<Strin
 /// Returns the command that ends a standby that `on-fail=standby` has caused. `crm_standby` does not.
 pub(crate) fn end_standby_command(node: &Node) -> String {
     format!("crm_resource --cleanup --node {}", quote(&node.name))
+}
+
+/// Describes the wait for a node on which only Corosync runs, and how it ends.
+pub(crate) fn pending_node(cluster: &Cluster) -> String {
+    let end = match cluster.options.node_pending_timeout_ms {
+        0 => "without a time limit (node-pending-timeout)".to_owned(),
+        limit_ms => format!(
+            "or is fenced {} after it appeared (node-pending-timeout)",
+            Interval::from_secs(limit_ms / 1000).readable()
+        ),
+    };
+    format!("a stopped resource that has not been probed there starts nowhere until that node joins, {end}")
+}
+
+/// Names the node that a stopped primitive waits for, because only Corosync runs there.
+pub(crate) fn awaited_node(cluster: &Cluster, id: ResourceId) -> Option<String> {
+    let state = &cluster.resource(id).state;
+    if !state.active_on.is_empty() || !cluster.options.startup_probes {
+        return None;
+    }
+    let is_awaited = |node: &NodeId| {
+        cluster.node(*node).state.corosync_only == Some(CorosyncOnly::Awaited)
+            && !state.known_on.contains(node)
+    };
+    let node = cluster.node((0..cluster.nodes.len()).map(NodeId::new).find(is_awaited)?);
+    Some(format!("it cannot be probed on {}, where only Corosync runs", node.name))
+}
+
+pub(crate) fn start_cluster_command(node: &Node) -> String {
+    format!("ssh {} systemctl start pacemaker", quote(&node.name))
 }
 
 /// Says how a partition can get quorum.

@@ -30,7 +30,9 @@ impl View<'_> {
         let reason =
             self.dc_fence_reason(node).filter(|_| state.unclean).map(|reason| format!("reason: {reason}"));
         words.extend(reason.as_deref());
-        if state.pending {
+        if state.corosync_only.is_some() {
+            words.push("only Corosync runs there");
+        } else if state.pending {
             words.push("it is still joining");
         }
         let unverified = state.watchdog_problem.as_ref();

@@ -15,7 +15,7 @@ pub use instances::{Instances, instances};
 use model::Role;
 use model::options::meta;
 use model::status::base_name;
-use scheduler::{Cluster, Node, NodeKind, QuorumPolicy, ResourceId};
+use scheduler::{Cluster, CorosyncOnly, Node, NodeKind, QuorumPolicy, ResourceId};
 use std::fmt;
 use tickets::{Step, Withheld};
 
@@ -129,6 +129,8 @@ fn judge_node(node: &Node, absent: &[&str]) -> Option<Finding> {
         // A remote node is judged by its connection resource, which may be disabled.
         () if node.kind != NodeKind::Cluster || is_absent(node, absent) => return None,
         () if state.parked.is_some() => (ProblemKind::Unavailable, "parked"),
+        () if state.corosync_only == Some(CorosyncOnly::Voter) => return None,
+        () if state.corosync_only.is_some() => (ProblemKind::Unavailable, "running only Corosync"),
         () if state.pending => (ProblemKind::Unavailable, "still joining"),
         () if !state.online => (ProblemKind::Unavailable, "offline"),
         () if state.shutdown => (ProblemKind::Unavailable, "shutting down"),

@@ -17,7 +17,7 @@ pub(super) fn concerns(cluster: &Cluster, health: &Health) -> Vec<Concern> {
     }));
     found.extend(super::tickets::concerns(cluster));
     for node in cluster.nodes.iter().filter(|node| bundle_of(cluster, node).is_none()) {
-        found.extend(membership(node, health));
+        found.extend(membership(cluster, node, health));
         found.extend(restrictions(node));
     }
     found
@@ -71,7 +71,7 @@ fn about(node: &Node, kind: Kind, predicate: &str) -> Concern {
     Concern::new(kind, Subject::Node(node.name.to_string()), format!("{} {predicate}", node.name))
 }
 
-fn membership(node: &Node, health: &Health) -> Option<Concern> {
+fn membership(cluster: &Cluster, node: &Node, health: &Health) -> Option<Concern> {
     let problem = health.of_node(&node.name)?;
     Some(match problem.kind {
         ProblemKind::Unclean if node.state.online => about(node, Kind::Unclean, "must be fenced")
@@ -82,6 +82,11 @@ fn membership(node: &Node, health: &Health) -> Option<Concern> {
         ProblemKind::Unclean => about(node, Kind::Lost, "is lost")
             .with_detail("a lost node is fenced before its resources are recovered elsewhere, so that none runs twice"),
         _ if node.state.parked.is_some() => return None,
+        _ if node.state.corosync_only.is_some() => Concern {
+            detail: Some(blocked::pending_node(cluster)),
+            command: Some(blocked::start_cluster_command(node)),
+            ..Concern::new(Kind::Unavailable, problem.subject.clone(), problem.to_string())
+        },
         _ => Concern::new(Kind::Unavailable, problem.subject.clone(), problem.to_string()),
     })
 }

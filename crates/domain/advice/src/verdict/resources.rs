@@ -80,7 +80,9 @@ impl Judged<'_> {
         let command = self.parts.iter().find_map(|&part| blocked::release_command(self.cluster, part));
         let election =
             || missing_for_election(self.cluster, self.id, Voters::All).filter(|_| kind == Kind::Unpromoted);
-        let detail = lock.filter(|_| kind == Kind::Stopped).or_else(election).or(detail);
+        let awaited = || self.parts.iter().find_map(|&part| blocked::awaited_node(self.cluster, part));
+        let wait = if kind == Kind::Stopped { lock.or_else(awaited) } else { None };
+        let detail = wait.or_else(election).or(detail);
         Some(Concern { detail, command, ..concern })
     }
 

@@ -39,6 +39,41 @@ fn a_node_that_has_never_joined_is_not_called_lost() {
     assert_eq!(unclean.title, "n1 has not joined yet");
 }
 
+/// The database's cluster before anything was started, with only Corosync on n3.
+fn beside_corosync(constraints: &str) -> Verdict {
+    let text = database("x", SOUND).to_string();
+    let text = text.replace("<constraints/>", &format!("<constraints>{constraints}</constraints>"));
+    let mut cib = xml::parse(&text).unwrap();
+    for state in cib.child_or_insert("status").elements_mut() {
+        state.clear();
+    }
+    let pending = "<node_state id='3' uname='n3' in_ccm='true' crmd='offline' join='down'/>";
+    *node_state::find_mut(&mut cib, "3").unwrap() = xml::parse(pending).unwrap();
+    verdict(&cib, Sight::Whole)
+}
+
+#[test]
+fn a_node_with_only_corosync_is_named_with_the_command() {
+    let verdict = beside_corosync("");
+    let of = |kind| verdict.concerns().iter().find(|concern| concern.kind == kind).unwrap();
+    assert_eq!(of(Kind::Unavailable).title, "n3 is running only Corosync");
+    assert_eq!(of(Kind::Unavailable).command.as_deref(), Some("ssh n3 systemctl start pacemaker"));
+    assert_eq!(
+        of(Kind::Stopped).detail.as_deref(),
+        Some("it cannot be probed on n3, where only Corosync runs")
+    );
+}
+
+#[test]
+fn a_node_that_is_meant_only_to_vote_is_no_concern() {
+    let ban =
+        "<rsc_location id='v' rsc-pattern='.*' node='n3' score='-INFINITY' resource-discovery='never'/>";
+    assert!(!kinds(&beside_corosync(ban)).contains(&Kind::Unavailable));
+    for partial in [ban.replace("never", "always"), ban.replace(".*", "^c"), ban.replace("n3", "n2")] {
+        assert!(kinds(&beside_corosync(&partial)).contains(&Kind::Unavailable), "{partial}");
+    }
+}
+
 #[test]
 fn a_negative_or_missing_score_marks_a_replica() {
     assert_eq!(of("pgsqlms", SOUND), []);

@@ -7,7 +7,7 @@ use messages::fencer::{HistoryEntry, OpState};
 use model::options::cluster::FENCING_MAX_ATTEMPTS;
 use model::{ExecStatus, WallTime};
 use node_state::OpRecord;
-use scheduler::{Cluster, NodeId, NodeKind, QuorumPolicy, Schedule};
+use scheduler::{Cluster, CorosyncOnly, NodeId, NodeKind, QuorumPolicy, Schedule};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use xml::Element;
@@ -52,7 +52,7 @@ impl Evidence {
             let pending = entry.filter(|_| state.online).map(|entry| pending(&node.name, entry));
             let evidence = NodeEvidence {
                 needs_fencing,
-                is_unaccounted: state.unaccounted,
+                is_unaccounted: state.unaccounted && state.corosync_only != Some(CorosyncOnly::Voter),
                 pending: pending.unwrap_or_default(),
             };
             nodes.insert(node.name.to_string(), evidence);

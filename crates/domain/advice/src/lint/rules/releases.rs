@@ -4,6 +4,7 @@
 
 use crate::lint::facts::{Facts, at, ms, name};
 use crate::lint::{Found, Rule, Severity};
+use model::options::cluster::NODE_PENDING_TIMEOUT;
 use model::options::{CLUSTER_OPTIONS, Kind, OptionInfo, cluster_option, meta};
 use model::{CompatLevel, lenient};
 use scheduler::{Cluster, Variant};
@@ -50,7 +51,9 @@ pub struct ReleaseChange<'a> {
 }
 
 fn read_differently(facts: &Facts<'_>, found: &mut Vec<Found>) {
-    let changes = changes_since(cib::compat::level_of(facts.cib).unwrap_or_default(), &facts.cluster);
+    let mut changes = changes_since(cib::compat::level_of(facts.cib).unwrap_or_default(), &facts.cluster);
+    // `systole cluster create` sets it at every level. A Pacemaker that ignores it only waits as it always has.
+    changes.retain(|change| change.element.attr("name") != Some(NODE_PENDING_TIMEOUT.name()));
     found.extend(
         changes.iter().map(|change| at(change.element, format!("{}. {}", change.fact, change.remedy))),
     );
