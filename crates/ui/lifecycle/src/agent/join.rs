@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Ends a join whose command has died. Quorum counts the vote of a node that is listed, so two others would not survive a loss without
-//! it. And while it runs only Corosync, the cluster starts no resource anywhere (rule L9).
+//! it. And while it runs only Corosync, the cluster starts no resource anywhere (rule L6).
 
 use super::{Fault, facts, orders, ring, units};
 use crate::decide::request::Join;

@@ -14,6 +14,7 @@ use super::spec::Spec;
 use super::timeouts::{Platform, Timeouts, detection_s, watchdog_wait_s};
 use corosync_conf::{Conf, Entry};
 use model::NodeName;
+use model::options::cluster::NODE_PENDING_TIMEOUT;
 
 pub struct Wish {
     pub name: String,
@@ -80,6 +81,9 @@ pub fn plan(wish: &Wish, survey: &Survey) -> Result<Plan, Obstacles> {
             .until(&names, Goal::InRing(design.conf.entries().iter().map(|entry| entry.id).collect()))
             .ask(&names, Request::StartPacemaker { at_boot: true });
         plan.add(step.until(&names, Goal::Online(names.clone())));
+    }
+    if !view.is_some_and(|it| it.has_pending_timeout) {
+        plan.add(pending_timeout(&names[0]));
     }
     let is_hardware =
         platform == Platform::Hardware && machines.iter().all(|it| !it.facts.watchdog.is_software);
@@ -222,6 +226,13 @@ fn describe(wish: &Wish, design: &Design, platform: Platform, plan: &mut Plan) {
             "without --witness, two nodes need a fencing delay, and do not recover from a server's loss of all power".to_owned(),
         );
     }
+}
+
+/// The time outlasts systemd's default of 90 s for a unit that `pacemaker` has to wait for at boot.
+fn pending_timeout(node: &NodeName) -> Step {
+    let option =
+        Request::SetOption { name: NODE_PENDING_TIMEOUT.name().to_owned(), value: "2min".to_owned() };
+    Step::new("have a node fenced that runs only Corosync for 2 min").ask([node], option)
 }
 
 /// The second option shows that the step is done, so it comes last. Every compatibility level knows that name.

@@ -35,6 +35,9 @@ pub struct View {
     pub has_resources: bool,
     pub is_fencing_enabled: bool,
     pub waits_for_watchdogs: bool,
+    /// A member on which only Corosync runs is fenced after a time. Release 0.4.0 does not report this.
+    #[serde(default)]
+    pub has_pending_timeout: bool,
     pub has_witness: bool,
     pub nodes: BTreeMap<NodeName, Node>,
     /// The ways to fence each node, and each machine that was asked for.
@@ -92,6 +95,7 @@ impl View {
             has_resources: has_resources(cib),
             is_fencing_enabled: FENCING_ENABLED.get(&cluster.options),
             waits_for_watchdogs: cluster.watchdog_timeout().is_some(),
+            has_pending_timeout: cluster.options.node_pending_timeout_ms > 0,
             has_witness: !WITNESS.text(&cluster.options).trim().is_empty(),
             nodes,
             means: plans.iter().map(|plan| ((&plan.target).into(), Means::of(plan))).collect(),

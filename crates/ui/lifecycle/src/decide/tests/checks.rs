@@ -77,7 +77,7 @@ fn only_hardware_watchdogs_count_as_fencing() {
     assert_has(&cloud.summary, "Microsoft Azure: Corosync's token is 30000 ms");
     let counts = [creation_with(|_| {}), cloud, creation_with(|it| it.watchdog.is_software = true)]
         .map(|it| it.steps.len());
-    assert_eq!(counts, [3, 2, 2]);
+    assert_eq!(counts, [4, 3, 3]);
     assert_has(&World::new().plan(&|survey| create::plan(&creation("n1 n2"), survey)).summary, "no SBD");
 }
 

@@ -55,6 +55,7 @@ fn removal(node: &str) -> remove::Wish {
 #[test]
 fn creation_of_three_nodes_and_of_two_with_a_witness() {
     let world = resumed_and_done(&World::new(), &|survey| create::plan(&creation("n1 n2 n3"), survey));
+    assert!(world.cib.has_pending_timeout);
     assert!(world.cib.waits_for_watchdogs && !world.conf("n3").has_quorum_flag("two_node"));
     let wish =
         create::Wish { witness: invitation(), ..creation("n1=10.0.0.1,10.0.1.1 n2=10.0.0.2,10.0.1.2") };

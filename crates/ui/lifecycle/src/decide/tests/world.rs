@@ -261,7 +261,8 @@ impl World {
             }
             Request::Forget(name) => drop(self.cib.nodes.remove(name)),
             Request::SetOption { name, .. } => {
-                self.cib.waits_for_watchdogs |= name == "stonith-watchdog-timeout"
+                self.cib.waits_for_watchdogs |= name == "stonith-watchdog-timeout";
+                self.cib.has_pending_timeout |= name == "node-pending-timeout";
             }
             Request::AddWitness(_) => self.cib.has_witness = true,
             Request::ReplaceWitness(_) => self.is_witness_dead = false,
