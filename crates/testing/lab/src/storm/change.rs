@@ -42,17 +42,28 @@ const fn change(name: &'static str, target: Target, span_s: u64, begin: &'static
     }
 }
 
+/// A working BMC would reset the node before it can stand down.
+const fn stand_down(name: &'static str, target: Target) -> Change {
+    Change {
+        loss: Loss::Machine,
+        prepare: &[BMC_OFF],
+        end: &[Outside("pass_all"), BMC_ON],
+        applies_to: |recipe| recipe.is_physical,
+        ..change(name, target, 8, &[Outside("drop_both 'udp dport { 5404, 5405 }'")])
+    }
+}
+
 const START: Act = Inside("await_change; start_cluster");
 const ARM: Act = Inside("await_change; arm");
 
-pub static ALL: [Change; 7] = [
+pub static ALL: [Change; 8] = [
     // The service returns with its node, so that the node has something to lose from its first moment.
     Change {
         loss: Loss::Node,
         prepare: &[Inside("prefer_node; stop_cluster")],
         end: &[START],
         tidy: &[Inside("end_preference")],
-        ..change("join", Target::Serving, 6, &[Inside("begin_change start_cluster")])
+        ..change("join", Target::Serving, 7, &[Inside("begin_change start_cluster")])
     },
     Change {
         loss: Loss::Node,
@@ -62,16 +73,14 @@ pub static ALL: [Change; 7] = [
     Change {
         prepare: &[Everywhere("raise_token")],
         tidy: &[Everywhere("restore_token"), Inside("reload_corosync")],
-        ..change("reload", Target::Idle, 2, &[Inside("begin_change reload_corosync")])
+        ..change("reload", Target::Idle, 1, &[Inside("begin_change reload_corosync")])
     },
-    // A working BMC would reset the node before it can stand down.
+    // Of two servers, the serving one wins a split.
     Change {
-        loss: Loss::Machine,
-        prepare: &[BMC_OFF],
-        end: &[Outside("pass_all"), BMC_ON],
-        applies_to: |recipe| recipe.is_physical,
-        ..change("stand-down", Target::Serving, 8, &[Outside("drop_both 'udp dport { 5404, 5405 }'")])
+        applies_to: |recipe| recipe.is_physical && recipe.members > 2,
+        ..stand_down("stand-down", Target::Serving)
     },
+    stand_down("idle-stand-down", Target::Idle),
     Change {
         suspends_recovery: true,
         end: &[ARM],
@@ -86,6 +95,6 @@ pub static ALL: [Change; 7] = [
     Change {
         end: &[Inside("await_change")],
         applies_to: |recipe| recipe.without_witness.is_some(),
-        ..change("witness", Target::Idle, 5, &[Inside("begin_change replace_witness")])
+        ..change("witness", Target::Idle, 3, &[Inside("begin_change replace_witness")])
     },
 ];

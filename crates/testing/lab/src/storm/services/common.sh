@@ -44,7 +44,7 @@ reload_corosync() { corosync-cfgtool -R; }
 # A replicated service chooses its own primary.
 prefer_node() {
     [ -n "${ports:-}" ] || cibadmin --modify --allow-create --scope constraints \
-        --xml-text "<rsc_location id='lab-preference' rsc-pattern='.*' node='$node' score='10000'/>"
+        --xml-text "<rsc_location id='lab-preference' rsc-pattern='!^(power|watchdog)' node='$node' score='10000'/>"
 }
 end_preference() { cibadmin --delete --xml-text "<rsc_location id='lab-preference'/>"; }
 
