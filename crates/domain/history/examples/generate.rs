@@ -47,6 +47,7 @@ fn incident(number: usize, names: &[String]) -> Vec<Fact<'_>> {
             delegate: "n2",
             reason,
             error: "",
+            evidence: None,
         })
     };
     if number == 0 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The facts that a journal records. An empty text stands for a missing value.
 
-use model::{ExecStatus, OcfCode};
+use model::{ExecStatus, OcfCode, OffEvidence};
 
 /// The content of an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -174,6 +174,8 @@ pub struct Fencing<'a> {
     pub reason: &'a str,
     /// The description of a failure.
     pub error: &'a str,
+    /// Why the target counts as off. Pacemaker's fencer and that of release 0.4.0 do not say.
+    pub evidence: Option<OffEvidence>,
 }
 
 impl Fencing<'_> {

@@ -8,7 +8,7 @@ use crate::{
     Active, Attribute, Change, ChangeKind, Fact, Fencing, FencingStage, Intent, Loss, NodeChange, Operation,
     Resource,
 };
-use model::{ExecStatus, OcfCode, fnv};
+use model::{ExecStatus, OcfCode, OffEvidence, fnv};
 use std::fmt::Write;
 
 /// The limit on a line, in bytes. No written line reaches it.
@@ -133,6 +133,7 @@ impl<'a> Line<'a> {
                 delegate: next(),
                 reason: next(),
                 error: next(),
+                evidence: OffEvidence::parse(next()),
             }),
             "change" => {
                 let (user, client, origin, version) = (next(), next(), next(), next());
@@ -210,9 +211,23 @@ fn body(fact: &Fact<'_>) -> String {
         Fact::Switched { device, target } => fields(&["switched", device, target]),
         Fact::Gap { since_ms } => fields(&["gap", &since_ms.to_string()]),
         Fact::Attribute(it) => fields(&["attribute", it.node, &pair(it.name, it.value)]),
-        Fact::Fencing(Fencing { target, action, stage, client, origin, delegate, reason, error }) => {
+        Fact::Fencing(Fencing {
+            target,
+            action,
+            stage,
+            client,
+            origin,
+            delegate,
+            reason,
+            error,
+            evidence,
+        }) => {
             let stage = name_of(&STAGES, stage);
-            fields(&["fencing", target, action, stage, client, origin, delegate, reason, error])
+            let body = fields(&["fencing", target, action, stage, client, origin, delegate, reason, error]);
+            match evidence {
+                Some(evidence) => format!("{body}\t{}", evidence.word()),
+                None => body,
+            }
         }
         Fact::Change(Change { user, client, origin, version, kind, path, name, old, new, is_by_agent }) => {
             let body = fields(&[

@@ -53,6 +53,11 @@ impl OffEvidence {
     pub fn parse(word: &str) -> Option<OffEvidence> {
         OffEvidence::ALL.into_iter().find(|evidence| evidence.word() == word)
     }
+
+    /// Whether the node has ended its resources by itself, so that no device or person has switched it off.
+    pub const fn is_self_fencing(self) -> bool {
+        !matches!(self, OffEvidence::Device | OffEvidence::SbdDisk | OffEvidence::Confirmed)
+    }
 }
 
 /// Writes a clause about the node, such as "its lease has expired".

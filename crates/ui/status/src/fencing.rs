@@ -79,17 +79,22 @@ pub struct EventStyle {
     pub details: bool,
 }
 
+/// Whether the target counts as off by its own doing. A fencer that gives no evidence then names it as the delegate.
+pub(crate) fn is_self_fencing(entry: &HistoryEntry) -> bool {
+    match entry.result.evidence {
+        Some(evidence) => evidence.is_self_fencing(),
+        None => {
+            entry.state == OpState::Done && entry.delegate.as_deref().is_some_and(|by| entry.target == by)
+        }
+    }
+}
+
 /// Formats an event as one line.
 pub fn describe(entry: &HistoryEntry, style: EventStyle, later: Option<&str>) -> String {
     let action = match entry.action.as_str() {
         "on" => "unfencing",
         // A watchdog resets its node, whatever was asked for.
-        "off"
-            if entry.state == OpState::Done
-                && entry.delegate.as_deref().is_some_and(|by| entry.target == by) =>
-        {
-            "self-fencing (instead of turning off)"
-        }
+        "off" if is_self_fencing(entry) => "self-fencing (instead of turning off)",
         "off" => "turning off",
         other => other,
     };

@@ -72,6 +72,13 @@ pub fn other_entries(
     fencing: Option<Vec<HistoryEntry>>,
 ) -> Vec<((String, String), Entry)> {
     let daemons = Daemons { node_name: node.map(str::to_owned), ..Daemons::default() };
+    let self_fenced = fencing.iter().flatten().filter(|event| crate::fencing::is_self_fencing(event));
+    let self_fenced = Vec::from_iter(self_fenced.map(crate::fencing::event_entry));
+    // The schema of `crm_mon` has no room for this.
+    let annotated = |entry: &Entry| match self_fenced.contains(entry) {
+        true => entry.clone().attr("self-fencing", true),
+        false => entry.clone(),
+    };
     let fencing = fencing.map(|history| FencingHistory::new(Ok(history)));
     // The operation history would double the size; clients request it per resource.
     let sections = Sections { nodes: false, resources: false, operations: false, ..Sections::ALL };
@@ -80,7 +87,7 @@ pub fn other_entries(
         (View { sections, daemons: &daemons, fencing: fencing.as_ref(), ..view(cluster) }).entries()
     {
         all.extend(
-            section.entries().filter_map(|entry| Some((place(section.name(), entry)?, entry.clone()))),
+            section.entries().filter_map(|entry| Some((place(section.name(), entry)?, annotated(entry)))),
         );
     }
     all

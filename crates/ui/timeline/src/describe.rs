@@ -107,7 +107,17 @@ pub fn fencing(fencing: &Fencing<'_>) -> String {
             let client = if fencing.is_scheduled() { "the DC" } else { client };
             format!("{noun} requested by {client} on {origin}{}", optional(": ", fencing.reason, ""))
         }
-        // The other nodes cannot tell which of the two has happened (rule F14).
+        FencingStage::Succeeded if let Some(evidence) = fencing.evidence => {
+            if evidence.is_self_fencing() {
+                let caveat = if *action == "off" { ", and nothing keeps it off" } else { "" };
+                format!("{noun} succeeded as self-fencing: {evidence}{caveat}")
+            } else if evidence == model::OffEvidence::Confirmed {
+                format!("{noun} succeeded: {evidence}")
+            } else {
+                format!("{noun} succeeded{}: {evidence}", optional(", by ", fencing.delegate, ""))
+            }
+        }
+        // A fencer that gives no evidence names the target as the delegate, whichever of the two has happened (rule F14).
         FencingStage::Succeeded if *action != "on" && model::NodeName::same(fencing.delegate, target) => {
             let caveat = if *action == "off" { ", and nothing keeps it off" } else { "" };
             format!("{noun} succeeded as self-fencing: it was reset or has stopped everything{caveat}")
@@ -317,4 +327,36 @@ pub fn summary<'t, 'a>(selection: &Selection<'t, 'a>, incident: &'t Incident<'a>
 /// Formats thousandths of a percent.
 pub fn percent(millipercent: i64) -> String {
     format!("{}.{:03}", millipercent / 1000, millipercent % 1000)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use model::OffEvidence;
+
+    #[test]
+    fn a_fencing_is_described_by_its_evidence_and_else_by_its_delegate() {
+        let text = |evidence, delegate| {
+            let (stage, client, origin) = (FencingStage::Succeeded, "crmd", "n1");
+            let (target, action) = ("n2", "reboot");
+            fencing(&Fencing {
+                target,
+                action,
+                stage,
+                client,
+                origin,
+                delegate,
+                reason: "",
+                error: "",
+                evidence,
+            })
+        };
+        assert!(
+            text(Some(OffEvidence::LeaseExpired), "n1").ends_with("as self-fencing: its lease has expired")
+        );
+        assert!(
+            text(Some(OffEvidence::Device), "n2").ends_with(", by n2: its fence device has reported success")
+        );
+        assert!(text(None, "n2").ends_with("as self-fencing: it was reset or has stopped everything"));
+    }
 }

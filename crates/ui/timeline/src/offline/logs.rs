@@ -78,6 +78,7 @@ fn fencing_request(message: &Message) -> Option<Fencing<'_>> {
         delegate: "",
         reason: "",
         error: "",
+        evidence: None,
     })
 }
 
@@ -95,7 +96,17 @@ fn fencing_result(text: &str) -> Option<Fencing<'_>> {
     } else {
         (FencingStage::Failed, outcome)
     };
-    Some(Fencing { target, action, stage, client: without_pid(client), origin, delegate, reason: "", error })
+    Some(Fencing {
+        target,
+        action,
+        stage,
+        client: without_pid(client),
+        origin,
+        delegate,
+        reason: "",
+        error,
+        evidence: None,
+    })
 }
 
 impl Log {

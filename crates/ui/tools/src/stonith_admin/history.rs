@@ -100,6 +100,19 @@ mod tests {
     }
 
     #[test]
+    fn evidence_counts_more_than_the_name_of_the_delegate() {
+        let is_self_fencing = |evidence, delegate| {
+            let done = HistoryEntry {
+                result: ActionResult::fenced(evidence),
+                ..entry(OpState::Done, 0, Some(delegate))
+            };
+            line(&done, false, None).starts_with("self-fencing")
+        };
+        assert!(is_self_fencing(model::OffEvidence::LeaseExpired, "n1"));
+        assert!(!is_self_fencing(model::OffEvidence::Device, "n3"));
+    }
+
+    #[test]
     fn history_reads_as_in_pacemaker() {
         let mut history = [
             entry(OpState::Failed, 86_400, None),

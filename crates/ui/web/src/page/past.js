@@ -64,7 +64,7 @@ function drawPast() {
       const at = event.completed ? moment(event.completed) : Date.now();
       if (!(at >= oldest)) continue;
       const done = { success: "was fenced", failed: "could not be fenced", pending: "is being fenced" }[event.status] || event.status;
-      entries.push({ at, tone: "bad", lines: [["bad", `${event.target} ${done} (${event.status === "success" && event.action === "off" && event.delegate === event.target ? "self-fencing instead of off" : event.action})${event.delegate ? `, by ${event.delegate}` : ""}${event["exit-reason"] ? `: ${event["exit-reason"]}` : ""}`]] });
+      entries.push({ at, tone: "bad", lines: [["bad", `${event.target} ${done} (${event.action === "off" && event["self-fencing"] ? "self-fencing instead of off" : event.action})${event.delegate ? `, by ${event.delegate}` : ""}${event["exit-reason"] ? `: ${event["exit-reason"]}` : ""}`]] });
     }
     if (past.log) for (const line of past.lines) entries.push({ at: line.at, tone: "log", lines: [["log", `${line.node} ${line.program.replace("pacemaker-", "")}: ${line.text}`]] });
     entries.sort((a, b) => b.at - a.at);

@@ -122,6 +122,7 @@ impl Operation {
             delegate: self.delegate().unwrap_or_default(),
             reason: order.reason.as_deref().unwrap_or_default(),
             error,
+            evidence: self.record().and_then(|record| record.result.evidence),
         })
     }
 
