@@ -53,7 +53,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("probes", "advice cluster ipc model scheduler"),
     (
         "inspect",
-        "advice agents checks cib cib-client history ipc messages model probes process-table scheduler \
+        "advice agents checks cib cib-client compat history ipc messages model probes process-table scheduler \
          shell-quoting sys triggers xml",
     ),
     // daemons: none depends on another

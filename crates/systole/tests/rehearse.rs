@@ -35,6 +35,10 @@ fn fencing_is_rehearsed() {
     let proof =
         cluster.tool_stdout("n1", "crm_attribute", &["-N", "n3", "-n", "fencing-proof", "-G", "-q"]).unwrap();
     assert!(proof.trim().parse::<u64>().unwrap() > 1_700_000_000);
+    let record =
+        cluster.tool_stdout("n1", "crm_attribute", &["-N", "n3", "-n", "fencing-proof-record", "-Gq"]);
+    let record = record.unwrap();
+    assert!(record.starts_with("passed ") && !record.contains("settings=-"), "{record}");
 
     cluster.tool_stdout("n1", "crm_resource", &["-r", "power", "-p", "switch", "-v", "/nowhere"]).unwrap();
     let broken = wait_for("the fencers know", Duration::from_secs(20), || {
@@ -90,6 +94,8 @@ esac
     assert!(cluster.tool_stdout("n3", "crm_attribute", &["-N", "n3", "-n", "standby", "-G"]).is_ok());
     let proof = cluster.tool_stdout("n1", "crm_attribute", &["-N", "n3", "-n", "fencing-proof", "-Gq"]);
     assert_eq!(proof.unwrap().trim(), "0");
+    let status = String::from_utf8(cluster.tool("n1", "systole", &["status"]).unwrap().stdout).unwrap();
+    assert!(status.contains("the fencing of n3 has failed its last test"), "{status}");
 }
 
 /// Replaces the fence agent, and puts n3 in standby.

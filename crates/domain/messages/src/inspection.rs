@@ -48,6 +48,9 @@ impl Request {
     }
 }
 
+/// The things of a request that asks only which machine the node is, for the record of a fencing test.
+pub const IDENTITY: &str = "identity\n";
+
 /// The first word of a thing that asks for one try of a check instead. The ID of a primitive and the name of its node follow.
 const TRIAL: &str = "trial ";
 
@@ -127,7 +130,11 @@ pub struct Kept([Option<Element>; 2]);
 impl Kept {
     /// Keeps the agent's report without the attributes `private`, or completes a reader's with the one that is kept.
     pub fn pass(&mut self, request: &Request, mut report: Element) -> Element {
-        if request.things.as_deref().and_then(Trial::from_things).is_some() {
+        if request
+            .things
+            .as_deref()
+            .is_some_and(|things| things == IDENTITY || Trial::from_things(things).is_some())
+        {
             return report;
         }
         let kept = &mut self.0[usize::from(request.things.is_some())];

@@ -40,6 +40,7 @@ mod op;
 pub mod options;
 pub mod platform;
 pub mod printable;
+pub mod proof;
 mod quorum_record;
 pub mod reset_time;
 mod revision;

@@ -104,6 +104,13 @@ pub fn host_name() -> String {
     nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned()
 }
 
+/// Returns a digest that tells this machine from its replacement; `None` if it has no ID. Only root can read the firmware's.
+pub fn machine_digest() -> Option<u64> {
+    let files = ["/etc/machine-id", "/sys/class/dmi/id/product_uuid"];
+    let ids = Vec::from_iter(files.into_iter().filter_map(|path| std::fs::read(path).ok()).flatten());
+    (!ids.is_empty()).then(|| model::fnv::hash_64(model::fnv::BASIS_64, ids))
+}
+
 /// Reads the first `limit` bytes of a regular file.
 fn read(path: &Path, limit: u64) -> Option<Vec<u8>> {
     let length = path.metadata().ok().filter(|it| it.is_file())?.len().min(limit);

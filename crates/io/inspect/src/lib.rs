@@ -92,6 +92,9 @@ fn inspect() -> Result<xml::Element, String> {
     {
         return trial::run(&cluster, &trial).map(|answer| answer.to_xml());
     }
+    if things.concat() == messages::inspection::IDENTITY {
+        return Ok(Inspection { machine: compat::machine_digest(), ..Inspection::default() }.to_xml());
+    }
     let mut report = if things.is_empty() { links(&cluster, node) } else { Inspection::default() };
     if is_for_reader {
         return Ok(Inspection { is_for_reader, ..report }.to_xml());
@@ -111,6 +114,7 @@ fn inspect() -> Result<xml::Element, String> {
     }
     Ok(Inspection {
         at_s: Some(cluster.now.secs),
+        machine: compat::machine_digest(),
         version: Some(cib::Version::of(&cluster.cib).revision().to_string()),
         ..report
     }

@@ -7,4 +7,5 @@ mod crmsh_files;
 mod debian_dates;
 mod debian_digests;
 mod faults;
+mod proofs;
 mod reports;

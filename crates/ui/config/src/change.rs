@@ -8,7 +8,7 @@ use super::lineage::Lineage;
 use super::log;
 use super::revisions::{CURRENT, Revisions, UNDO_CLIENT, revision_of, unknown};
 use super::set_aside::{self, Lost};
-use super::state::{Keep, kept_note, labels};
+use super::state::{Keep, kept_note, labels, set_aside_proofs};
 use cib_client::masked_values;
 use diagnostics::Failure;
 use merge::Conflict;
@@ -46,9 +46,11 @@ impl Change {
     fn new(
         revisions: &mut Revisions,
         client: String,
-        base: Document,
-        proposed: Document,
+        mut base: Document,
+        mut proposed: Document,
     ) -> Result<Change, Failure> {
+        // An old file would bring back a test of other machines, or erase a failure.
+        set_aside_proofs(&mut base, &mut proposed);
         let (mut masked, known) = (masked_values(&proposed.configuration), masked_values(&revisions.current));
         masked.retain(|id| !known.contains(id));
         if !masked.is_empty() {
@@ -250,10 +252,7 @@ impl Change {
                 || it.attr("promoted-max").is_some()
         });
         if is_rebuilt && has_roles {
-            // The date of a rehearsal is state, but no agent reads it.
-            let state = labels(&keeper.touched(&self.base, &self.proposed), |it| {
-                it.nature.is_state() && it.name != ::advice::rehearse::LAST_TEST_ATTRIBUTE
-            });
+            let state = labels(&keeper.touched(&self.base, &self.proposed), |it| it.nature.is_state());
             self.doubts.extend(state.map(|state| {
                 format!("the file's {state} may be outdated state, which can get stale data promoted")
             }));

@@ -66,6 +66,13 @@ impl Keeper {
     }
 }
 
+/// Takes the records of fencing tests out of both sides of a change, whatever `--include` says.
+pub(super) fn set_aside_proofs(base: &mut Document, proposed: &mut Document) {
+    state::set_aside(&mut base.configuration, &mut proposed.configuration, &Authors::default(), |it| {
+        it.is_proof
+    });
+}
+
 /// Lists the settings that pass `filter`; `None` if there are none.
 pub(super) fn labels(settings: &[Changed], filter: impl Fn(&Changed) -> bool) -> Option<String> {
     let labels: BTreeSet<&String> = settings.iter().filter(|it| filter(it)).map(|it| &it.label).collect();
@@ -78,7 +85,8 @@ pub(super) fn kept_note(kept: &[Changed]) -> Option<String> {
         (Nature::PresumedState, "author unknown, so it may be an agent's state"),
         (Nature::Mode, "standby or maintenance"),
     ];
-    let part = |(nature, why)| Some(format!("{} ({why})", labels(kept, |it| it.nature == nature)?));
+    let part =
+        |(nature, why)| Some(format!("{} ({why})", labels(kept, |it| it.nature == nature && !it.is_proof)?));
     let parts: Vec<String> = reasons.into_iter().filter_map(part).collect();
     (!parts.is_empty())
         .then(|| format!("left as it is: {}; --include NAME changes such a setting", parts.join("; ")))

@@ -4,9 +4,11 @@
 use super::{Drill, Finding, Readiness, day};
 use crate::leases;
 use crate::lint::{self, Severity};
+use crate::rehearse::proof::last_test;
 use crate::rehearse::{self, Device, Outcome, Step, TargetPlan, Trial, WATCHDOG};
 use crate::risks::{self, plugs};
 use model::lenient::parse_interval;
+use model::proof::{FenceTest, Pass};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The time by which a node may start before its fencing is recorded, if the device is slow or the clocks differ.
@@ -115,6 +117,7 @@ pub(super) fn proofs(drill: &Drill<'_>, target: &str) -> Vec<Finding> {
         steps.flat_map(|step| &step.devices).filter(|it| it.id != WATCHDOG && it.agent != "fence_watchdog");
     let booted_s =
         drill.evidence.inspections.iter().find_map(|all| all.0.get(target)?.as_ref().ok()?.booted_s);
+    let is_other_machine = was_tested_on_other_machine(drill, target);
     let note = |Device { id, unfences, .. }: &Device| {
         if let Some(&(at_s, false)) = past.fenced.get(&(id.clone(), target.to_owned()))
             && booted_s.is_some_and(|booted_s| booted_s + REPORT_DELAY_MAX_S < at_s)
@@ -127,6 +130,9 @@ pub(super) fn proofs(drill: &Drill<'_>, target: &str) -> Vec<Finding> {
         let remedy = Some("test it with 'systole rehearse --for-real NODE'".to_owned());
         let (text, remedy) = match past.fenced.get(&(id.clone(), target.to_owned())) {
             None => (format!("may never have been fenced by {id}: the history has no such event"), remedy),
+            Some(_) if is_other_machine => {
+                (format!("was another machine when its fencing by {id} was last tested"), remedy)
+            }
             Some(&(at_s, true)) => (
                 format!("had been fenced by {id} on {}, but its settings have changed since", day(at_s)),
                 remedy,
@@ -138,6 +144,15 @@ pub(super) fn proofs(drill: &Drill<'_>, target: &str) -> Vec<Finding> {
         Finding { remedy, ..Finding::note(text).about(target) }
     };
     devices.map(note).collect()
+}
+
+fn was_tested_on_other_machine(drill: &Drill<'_>, target: &str) -> bool {
+    let test = drill.cluster.node_named(target).and_then(|id| last_test(drill.cluster.node(id)));
+    let present = drill.evidence.inspections.iter().find_map(|all| all.0.get(target)?.as_ref().ok()?.machine);
+    match (test, present) {
+        (Some(FenceTest::Passed(Pass { machine: Some(tested), .. })), Some(present)) => tested != present,
+        _ => false,
+    }
 }
 
 fn duration_ms(drill: &Drill<'_>, step: &Step, trials: &[Trial]) -> u64 {

@@ -3,6 +3,7 @@
 //! them work. The fencers run the tests.
 
 mod evaluate;
+pub mod proof;
 
 use crate::drill::Votes;
 use crate::lint;
@@ -16,8 +17,6 @@ use xml::Element;
 
 /// The device ID for watchdog self-fencing.
 pub const WATCHDOG: &str = "watchdog";
-/// The node attribute with the time of the last real fencing test, in seconds since the epoch; 0 if that has not passed.
-pub const LAST_TEST_ATTRIBUTE: &str = "fencing-proof";
 
 /// All ways to fence one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -151,6 +150,13 @@ pub fn target_plans(cib: &Element, now: WallTime, only: Option<&str>) -> Vec<Tar
         TargetPlan { target: node.name.to_string(), steps }
     };
     wanted.map(part).collect()
+}
+
+/// Whether the real test of these nodes is that of their watchdogs, because they hold leases and have no fence device.
+pub fn is_tested_by_watchdog(cluster: &scheduler::Cluster, plans: &[TargetPlan]) -> bool {
+    let has_only_watchdog =
+        |plan: &TargetPlan| plan.steps.iter().all(Step::is_watchdog) && plan.is_for_cluster_node(cluster);
+    cluster.uses_leases() && plans.iter().all(has_only_watchdog)
 }
 
 pub(crate) fn topology(cib: &Element, now: WallTime) -> Topology {

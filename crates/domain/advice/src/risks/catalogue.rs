@@ -123,6 +123,10 @@ catalogue! {
         lint: [Danger, "SL019", "fence-plug-shared",
             "fencing switches off the wrong node, while the lost one may still run its resources",
             "give each node its own plug or BMC address, and test each with 'systole rehearse --for-real NODE'"] }
+    FenceTestFailed { status: Some(Kind::Unfenceable), drill: Defeats(Fencing), migration: Note, proof: Presence,
+        lint: [Danger, "SL189", "fencing-failed-test",
+            "if this node is lost, its resources are not recovered, or are recovered while it still runs them",
+            "correct the device, put the node in standby, and repeat 'systole rehearse --for-real NODE'"] }
     FailedStop { status: Some(Kind::Danger), drill: Simulated, migration: Note, proof: Presence,
         lint: [Danger, "SL039", "failed-stop-without-fencing",
             "the resource may still be active on the node, so it is not started elsewhere, regardless of the monitor's on-fail",

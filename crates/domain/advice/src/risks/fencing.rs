@@ -2,8 +2,12 @@
 //! Finds the settings with which a lost node is not fenced, or not safely.
 
 use super::{Hazard, Risk, Subject, plugs, unfenceable};
+use crate::failure::one_line;
+use crate::lint::Found;
 use crate::lint::facts::{Facts, at, overall};
+use crate::rehearse::{self, proof::last_test};
 use model::options::cluster as option;
+use model::proof::FenceTest;
 use model::status::base_name;
 use std::collections::BTreeSet;
 use xml::Element;
@@ -20,7 +24,7 @@ pub(super) fn find(facts: &Facts<'_>, found: &mut Vec<Hazard>) {
         found.push(no_device(facts));
     }
     found.extend(plugs::shared(&facts.cluster).into_iter().map(plugs::SharedPlug::into_hazard));
-    for find in [dead_levels, no_startup_fencing, quorum_ignored, failed_stops] {
+    for find in [failed_tests, dead_levels, no_startup_fencing, quorum_ignored, failed_stops] {
         find(facts, found);
     }
 }
@@ -31,6 +35,28 @@ fn no_device(facts: &Facts<'_>) -> Hazard {
     match facts.cluster.has_fencing() {
         true => hazard,
         false => hazard.with_detail("fencing is enabled, so nothing is started, stopped or moved"),
+    }
+}
+
+/// A failure lasts until a test passes, whatever has been changed since.
+fn failed_tests(facts: &Facts<'_>, found: &mut Vec<Hazard>) {
+    let cluster = &*facts.cluster;
+    for node in &cluster.nodes {
+        let Some(FenceTest::Failed { why }) = last_test(node) else { continue };
+        let name = &node.name;
+        // Without a device, the watchdog's own test has taken the place of this one.
+        let plans = rehearse::target_plans(&cluster.cib, cluster.now, Some(name));
+        if rehearse::is_tested_by_watchdog(cluster, &plans) {
+            continue;
+        }
+        let title = format!("the fencing of {name} has failed its last test");
+        let why = why.map(|why| format!("{}; ", one_line(&why))).unwrap_or_default();
+        let detail = format!(
+            "{why}correct the device, put the node in standby, and run systole rehearse --for-real {name}"
+        );
+        // It depends on the devices too, so its subject is not the node.
+        let hazard = Risk::FenceTestFailed.at(Subject::Cluster, Found::at_node(name, title));
+        found.push(hazard.on([name.clone()]).with_detail(detail));
     }
 }
 

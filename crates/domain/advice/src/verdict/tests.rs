@@ -134,6 +134,8 @@ fn node_attributes_that_hinder_recovery_are_warnings() {
         ("x", "#sbd-problem=short", &[Kind::SbdTimeouts]),
         ("x", "#softdog-problem=soft", &[Kind::Softdog]),
         ("x", "watchdog-proof=0", &[Kind::Unfenceable]),
+        ("x", "fencing-proof=0", &[Kind::Unfenceable]),
+        ("x", "fencing-proof=1699999999", &[]),
         ("x", "#watchdog-lease=unanswered", &[]),
         ("x", "#node-list-problem=differs", &[Kind::SplitQuorum]),
         ("x", "#quorum-device-problem=dead", &[Kind::QuorumDevice]),

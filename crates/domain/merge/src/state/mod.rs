@@ -13,6 +13,7 @@ pub use authors::{AUTHOR_ATTRIBUTE, Author, Authors};
 
 use crate::{is_nvset, is_resource, is_same};
 use model::options::cluster_option;
+use model::proof;
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
@@ -73,6 +74,12 @@ impl<'c> Setting<'c> {
         Some(self.element.attr("value").and_then(model::parse_bool) == Some(*active))
     }
 
+    /// Whether it records a real test of a node's fencing.
+    fn is_proof(&self) -> bool {
+        self.place.is_some_and(|(owner, _)| owner.name() == "node")
+            && proof::ATTRIBUTES.contains(&self.name())
+    }
+
     fn nature(&self, author: Option<Author>) -> Nature {
         let is_in_place_for_state = || match self.place {
             Some((owner, set)) if owner.name() == "node" => set.name() == "instance_attributes",
@@ -81,6 +88,7 @@ impl<'c> Setting<'c> {
         };
         match author {
             Some(Author::Agent) => Nature::State,
+            _ if self.is_proof() => Nature::State,
             _ if self.place.is_none() && is_drbd_constraint(self.id) => Nature::State,
             _ if self.mode().is_some() => Nature::Mode,
             None if is_in_place_for_state() => Nature::PresumedState,
@@ -148,6 +156,8 @@ pub struct Changed {
     pub nature: Nature,
     /// Standby or maintenance is on in the old configuration, and not in the new.
     pub ends_mode: bool,
+    /// It records a real test of a node's fencing, so that only another test may change it.
+    pub is_proof: bool,
 }
 
 /// Lists the state and the modes that differ between two `<configuration>`s.
@@ -157,7 +167,14 @@ pub fn changed(old: &Element, new: &Element, authors: &Authors) -> Vec<Changed> 
         let (setting, nature) = versions.find(|(_, nature)| *nature != Nature::Intent)?;
         let [was_on, is_on] = [old, new].map(|version| version.and_then(|it| it.mode()) == Some(true));
         let (id, name) = (setting.id.to_owned(), setting.name().to_owned());
-        Some(Changed { id, name, label: setting.label(), nature, ends_mode: was_on && !is_on })
+        Some(Changed {
+            id,
+            name,
+            label: setting.label(),
+            nature,
+            ends_mode: was_on && !is_on,
+            is_proof: setting.is_proof(),
+        })
     };
     differing([old, new], |_| true).into_iter().filter_map(describe).collect()
 }

@@ -78,6 +78,14 @@ fn unchanged(cluster: &Cluster, ring: Ring) -> Result<Ring, String> {
     }
 }
 
+/// Asks a node for the digest of its machine; `None` if it does not say, as under Pacemaker or release 0.4.0.
+pub(crate) fn machine_of(cluster: &Cluster, node: &str, timeout_s: u32) -> Option<u64> {
+    let mut client = Client::connect("crmd", &ClientOptions::from_environment()).ok()?;
+    let node = cluster.node(cluster.node_named(node)?);
+    let answers = ask(&mut client, cluster, &[node], timeout_s, Some(inspection::IDENTITY)).ok()?;
+    answers.inspections.reports().find_map(|(_, report)| report.machine)
+}
+
 /// Asks for the needs of all resources, and then for the facts.
 fn ask_nodes(cluster: &Cluster, timeout_s: u32) -> Result<Answers, String> {
     let mut client =

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Command line of `systole drill`. `advice::drill` predicts, from the evidence that is gathered here.
 
-mod evidence;
+pub(crate) mod evidence;
 mod past;
 
 use ::advice::drill::{Evidence, Fault};

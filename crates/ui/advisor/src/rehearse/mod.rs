@@ -38,8 +38,8 @@ const RULES: [&str; 7] = ["SL001", "SL002", "SL005", "SL007", "SL008", "SL009", 
 /// node is fenced.
 ///
 /// With --for-real, one node is fenced. It must be in standby with no active resources. The other nodes verify that it
-/// is off, and it is then powered on again. The date is recorded in the node's CIB entry, and 'systole lint' reports
-/// when the last test is too old.
+/// is off, and it is then powered on again. The result is recorded in the node's CIB entry. 'systole status' reports
+/// a failure until a test passes, and 'systole lint' a test that is too old.
 ///
 /// With --for-real --watchdog, the node's SBD stops feeding the watchdog instead, and the time until the reset is measured
 /// and recorded. That needs SBD without a disk. It is the default with fencing-watchdog-lease if the node has no fence device.
@@ -97,12 +97,12 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     if options.for_real {
         let node = options.node.as_ref();
         let node = node.ok_or_else(|| Failure::usage("--for-real requires NODE"))?;
-        let target = real::check_target(&cib, now, node)?;
-        let has_only_watchdog = parts.iter().flat_map(|part| &part.steps).all(rehearse::Step::is_watchdog);
-        if options.watchdog || has_only_watchdog && watchdog::is_default(&cib, now, &parts) {
+        let (cluster, _) = scheduler::unpack(&cib, now);
+        let target = real::check_target(&cluster, node, options.timeout)?;
+        if options.watchdog || rehearse::is_tested_by_watchdog(&cluster, &parts) {
             return watchdog::test(&cib, now, &target, out);
         }
-        return real::fence(options.timeout, &cib, now, &target, &parts, out);
+        return real::fence(options.timeout, &cluster, &target, &parts, out);
     }
     let trials = try_all(&mut Stage::open(options.timeout)?, &parts, &rehearse::hosts(&cib, now))?;
     let report = judged(&cib, now, parts, trials, style(out, options.common.is_to_file()));

@@ -4,13 +4,16 @@
 
 use super::report::count;
 use super::stage::{Stage, is_fabric};
-use ::advice::rehearse::{self, LAST_TEST_ATTRIBUTE, TargetPlan, seconds};
+use crate::drill::evidence::machine_of;
+use ::advice::rehearse::{self, TargetPlan, proof, seconds};
 use cib_client::CibSession;
 use cib_client::live;
 use diagnostics::Failure;
 use messages::fencer::POWER_TEST_CLIENT;
-use model::{ExitCode, NodeName, WallTime};
+use model::proof::{FenceTest, Pass};
+use model::{ExitCode, NodeName, OffEvidence, WallTime};
 use output::{Entry, Message, Output};
+use scheduler::Cluster;
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 use xml::Element;
@@ -23,6 +26,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 struct Proof {
     node: NodeName,
     took_ms: u64,
+    /// `None` if the fencer does not say.
+    evidence: Option<OffEvidence>,
     /// The source that confirmed the power-off.
     witness: String,
     /// The error from powering the node on again, if any.
@@ -34,34 +39,49 @@ pub(super) struct Target<'n> {
     pub node: &'n NodeName,
     /// The time within which the CIB shows its loss.
     pub noticed: Duration,
+    /// The digest of its machine; `None` if it does not say.
+    pub machine: Option<u64>,
 }
 
 pub(super) fn check_target<'n>(
-    cib: &Element,
-    now: WallTime,
+    cluster: &Cluster,
     node: &'n NodeName,
+    timeout_s: u32,
 ) -> Result<Target<'n>, Failure> {
     let refusal = |why: String| Failure::new(ExitCode::UNSAFE, format_args!("not fencing {node}: {why}"));
-    let (cluster, _) = scheduler::unpack(cib, now);
-    let ring = reports::probe::local_ring(&cluster)
+    let ring = reports::probe::local_ring(cluster)
         .map_err(|why| refusal(format!("cannot read Corosync's votes: {why}")))?;
-    if let Some(why) = rehearse::real_test_blocker(&cluster, &ring.votes, node) {
+    if let Some(why) = rehearse::real_test_blocker(cluster, &ring.votes, node) {
         return Err(refusal(why));
     }
-    let local = live::query_daemons(now).node_name;
+    let local = live::query_daemons(cluster.now).node_name;
     if local.is_some_and(|local| *node == local) {
         return Err(Failure::new(
             ExitCode::UNSAFE,
             format_args!("{node} is the local node; run this command on another node"),
         ));
     }
-    Ok(Target { node, noticed: Duration::from_millis(ring.detection_ms) + NOTICE_MARGIN })
+    let noticed = Duration::from_millis(ring.detection_ms) + NOTICE_MARGIN;
+    Ok(Target { node, noticed, machine: machine_of(cluster, node, timeout_s) })
+}
+
+/// The end of a test that has not passed.
+enum Setback {
+    /// The fencing cannot be relied on, for this reason.
+    Failed(String),
+    /// The test has lost the cluster, which says nothing of the fencing.
+    Interrupted(Failure),
+}
+
+impl From<Failure> for Setback {
+    fn from(failure: Failure) -> Setback {
+        Setback::Interrupted(failure)
+    }
 }
 
 pub(super) fn fence(
     timeout_s: u32,
-    cib: &Element,
-    now: WallTime,
+    cluster: &Cluster,
     target: &Target<'_>,
     parts: &[TargetPlan],
     out: &mut Output<'_>,
@@ -72,17 +92,48 @@ pub(super) fn fence(
         true => Stage::open_as(POWER_TEST_CLIENT, timeout_s)?,
         false => Stage::open(timeout_s)?,
     };
-    // An earlier success must not outlast a failure.
-    keep(cib, node, &[(LAST_TEST_ATTRIBUTE, 0)])?;
+    let record = |test: FenceTest| keep(&cluster.cib, node, &test.to_attributes());
+    // If this test is interrupted, an earlier success must not outlast it, and an earlier failure must.
+    let earlier = cluster.node_named(node).and_then(|id| proof::last_test(cluster.node(id)));
+    if matches!(earlier, Some(FenceTest::Passed(_))) {
+        record(FenceTest::Unfinished)?;
+    }
+    match switch_off_and_on(stage, cluster, target, parts) {
+        Ok(passed) => {
+            let settings = parts.first().map(|plan| proof::settings_digest(cluster, plan));
+            let (at_s, by, machine) = (cluster.now.secs, passed.evidence, target.machine);
+            record(FenceTest::Passed(Pass { at_s, by, machine, settings }))?;
+            out.emit(&passed)?;
+            Ok(ExitCode::OK)
+        }
+        Err(Setback::Failed(why)) => {
+            let failure = Failure::new(ExitCode::ERROR, &why);
+            Err(match record(FenceTest::Failed { why: Some(why) }) {
+                Ok(()) => failure,
+                Err(error) => failure
+                    .with_detail(format!("This failure is not recorded: {}", error.text.unwrap_or_default())),
+            })
+        }
+        Err(Setback::Interrupted(failure)) => Err(failure),
+    }
+}
+
+fn switch_off_and_on(
+    stage: &mut Stage,
+    cluster: &Cluster,
+    target: &Target<'_>,
+    parts: &[TargetPlan],
+) -> Result<Proof, Setback> {
+    let node = target.node;
     let (reboots, begin) = (stage.reboots(node)?, Instant::now());
     let (result, was_lost) = watch_for_loss(node, || stage.fence(node, "off"));
     let result = result?;
     let took_ms = u64::try_from(begin.elapsed().as_millis()).unwrap_or(u64::MAX);
     if !result.is_ok() {
         let why = result.reason.unwrap_or_else(|| result.status.as_str().to_owned());
-        return Err(Failure::new(ExitCode::ERROR, format_args!("{node} could not be fenced: {why}")));
+        return Err(Setback::Failed(format!("{node} could not be fenced: {why}")));
     }
-    let witness = match witness(stage, cib, now, target, parts) {
+    let witness = match witness(stage, &cluster.cib, cluster.now, target, parts) {
         // The device was slower than the cluster layer, so the DC has fenced the node too, which turns it on.
         Err(_) if was_lost && stage.reboots(node)? > reboots => Ok("the cluster layer".to_owned()),
         witness => witness,
@@ -90,16 +141,22 @@ pub(super) fn fence(
     // After a failure too, since the device may have switched another machine off.
     let on = stage.fence(node, "on");
     let has_device = parts.iter().flat_map(|part| &part.steps).any(|step| !step.is_watchdog());
-    if has_device && stage.was_self_fenced(node)? {
-        let text =
-            format!("no device has fenced {node}, only its watchdog; see: stonith_admin --history {node}");
-        return Err(Failure::new(ExitCode::ERROR, text));
+    let substitute = match result.evidence {
+        Some(OffEvidence::Confirmed) => Some("an administrator's confirmation".to_owned()),
+        Some(evidence) if has_device && evidence.is_self_fencing() => {
+            Some(format!("its watchdog ({evidence})"))
+        }
+        None if has_device && stage.was_own_delegate(node)? => Some("its watchdog".to_owned()),
+        _ => None,
+    };
+    if let Some(substitute) = substitute {
+        return Err(Setback::Failed(format!(
+            "no device has fenced {node}, only {substitute}; see: stonith_admin --history {node}"
+        )));
     }
     let (witness, on) = (witness?, on?);
     let stays_off = (!on.is_ok()).then(|| on.reason.unwrap_or_else(|| on.status.as_str().to_owned()));
-    keep(cib, node, &[(LAST_TEST_ATTRIBUTE, now.secs)])?;
-    out.emit(&Proof { node: node.clone(), took_ms, witness, stays_off })?;
-    Ok(ExitCode::OK)
+    Ok(Proof { node: node.clone(), took_ms, evidence: result.evidence, witness, stays_off })
 }
 
 /// Whether all of the node's devices do, as opposed to cutting it off.
@@ -134,13 +191,13 @@ fn witness(
     stage: &mut Stage,
     cib: &Element,
     now: WallTime,
-    &Target { node, noticed }: &Target<'_>,
+    &Target { node, noticed, .. }: &Target<'_>,
     parts: &[TargetPlan],
-) -> Result<String, Failure> {
+) -> Result<String, Setback> {
     let lied = |who: &str| {
         let text =
             format!("the fence device reports that {node} is off, but {who}: do not rely on this device");
-        Err(Failure::new(ExitCode::ERROR, text))
+        Err(Setback::Failed(text))
     };
     let mut others = rehearse::hosts(cib, now);
     others.retain(|host| node != host);
@@ -174,14 +231,14 @@ pub(super) fn is_member(node: &NodeName) -> Result<bool, Failure> {
 }
 
 /// Records the results of a test in permanent node attributes.
-pub(super) fn keep(cib: &Element, node: &NodeName, values: &[(&str, i64)]) -> Result<(), Failure> {
+pub(super) fn keep(cib: &Element, node: &NodeName, values: &[(&str, String)]) -> Result<(), Failure> {
     let nodes = cib.descend(&["configuration", "nodes"]);
     let is_it = |known: &&Element| node_state::is_named(known, node);
     let Some(known) = nodes.and_then(|nodes| nodes.elements_named("node").find(is_it)) else { return Ok(()) };
     let id = known.id().unwrap_or(node);
     let set = known.child("instance_attributes").and_then(Element::id);
     let set = set.map_or_else(|| format!("nodes-{id}"), str::to_owned);
-    let pair = |&(name, value): &(&str, i64)| {
+    let pair = |&(name, ref value): &(&str, String)| {
         let pairs =
             known.child("instance_attributes").into_iter().flat_map(|set| set.elements_named("nvpair"));
         let old = pairs.filter(|pair| pair.attr("name") == Some(name)).find_map(Element::id);
@@ -209,6 +266,7 @@ impl Message for Proof {
 
     fn entry(&self) -> Option<Entry> {
         let entry = Entry::new("proof").attr("node", self.node.as_str()).attr("ms", count(self.took_ms));
+        let entry = entry.attr_opt("evidence", self.evidence.map(OffEvidence::word));
         Some(entry.attr("witness", &self.witness).attr("on", self.stays_off.is_none()))
     }
 }

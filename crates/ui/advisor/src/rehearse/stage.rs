@@ -115,8 +115,9 @@ impl Stage {
         Ok(list.as_ref().map(history_from_xml).unwrap_or_default().0)
     }
 
-    /// Whether the latest successful `off` names its target as the delegate, as fencing by watchdog does.
-    pub fn was_self_fenced(&mut self, target: &NodeName) -> Result<bool, Failure> {
+    /// Whether the latest successful `off` names its target as the delegate, which is all that a fencer without evidence
+    /// shows of fencing by watchdog.
+    pub fn was_own_delegate(&mut self, target: &NodeName) -> Result<bool, Failure> {
         let offs =
             self.history(target)?.into_iter().filter(|it| it.state == OpState::Done && it.action == "off");
         Ok(offs.max_by_key(|it| it.completed).and_then(|it| it.delegate).is_some_and(|name| *target == name))

@@ -4,11 +4,12 @@
 
 use super::real::{Target, is_member, keep};
 use super::report::count;
-use ::advice::rehearse::{TargetPlan, seconds};
+use ::advice::rehearse::seconds;
 use cib_client::attributes;
 use diagnostics::Failure;
 use messages::attrd::{AttrdError, Body, QueryReply, Update};
 use model::lease;
+use model::proof::WATCHDOG_MACHINE_ATTRIBUTE;
 use model::sbd::{TEST_ATTRIBUTE, TEST_PROGRESS_ATTRIBUTE, WatchdogTest};
 use model::{ExitCode, NodeName, WallTime};
 use output::{Entry, Message, Output};
@@ -39,12 +40,6 @@ enum Outcome {
     Interrupted,
 }
 
-/// Whether this is the test for a node that has no fence device.
-pub(super) fn is_default(cib: &Element, now: WallTime, plans: &[TargetPlan]) -> bool {
-    let (cluster, _) = scheduler::unpack(cib, now);
-    cluster.uses_leases() && plans.iter().all(|plan| plan.is_for_cluster_node(&cluster))
-}
-
 fn update(node: &NodeName, update: Update) -> Result<(), Failure> {
     attributes::ask(PROGRAM, Body::Update(vec![update.on(node)])).map(drop)
 }
@@ -59,7 +54,10 @@ fn progress(node: &NodeName) -> Result<Option<WatchdogTest>, Failure> {
 }
 
 /// Follows the node's reports. `earlier` is the last one of a former test.
-fn follow(&Target { node, noticed }: &Target<'_>, earlier: Option<WatchdogTest>) -> Result<Outcome, Failure> {
+fn follow(
+    &Target { node, noticed, .. }: &Target<'_>,
+    earlier: Option<WatchdogTest>,
+) -> Result<Outcome, Failure> {
     let (mut last, mut heard_at) = (None, Instant::now());
     loop {
         std::thread::sleep(POLL_INTERVAL);
@@ -95,7 +93,7 @@ pub(super) fn test(
     let untimed =
         |why: &str| Failure::new(ExitCode::UNAVAILABLE, format!("cannot time the watchdog of {node}: {why}"));
     let unreliable = |fact: String| {
-        if let Err(failure) = keep(cib, node, &[(lease::Proof::DATE_ATTRIBUTE, 0)]) {
+        if let Err(failure) = keep(cib, node, &[(lease::Proof::DATE_ATTRIBUTE, "0".to_owned())]) {
             return failure;
         }
         let text = format!(
@@ -125,9 +123,10 @@ pub(super) fn test(
         )));
     }
     let record = [
-        (lease::Proof::DATE_ATTRIBUTE, now.secs),
-        (lease::Proof::FIRED_ATTRIBUTE, test.unfed_ms.into()),
-        (lease::Proof::SETUP_ATTRIBUTE, i64::try_from(test.setup).unwrap_or(0)),
+        (lease::Proof::DATE_ATTRIBUTE, now.secs.to_string()),
+        (lease::Proof::FIRED_ATTRIBUTE, test.unfed_ms.to_string()),
+        (lease::Proof::SETUP_ATTRIBUTE, test.setup.to_string()),
+        (WATCHDOG_MACHINE_ATTRIBUTE, target.machine.unwrap_or(0).to_string()),
     ];
     keep(cib, node, &record)?;
     out.emit(&Proof { node: node.clone(), test })?;

@@ -30,6 +30,7 @@ pub fn all(nodes: &[NodeName], hosts: &[String], paths: &[String]) -> Result<Fac
     let has_sbd = running.is_some() || units::is_sbd_enabled();
     Ok(Facts {
         host_name: compat::host_name(),
+        machine: compat::machine_digest(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
         // It prints: Corosync Cluster Engine, version '3.1.7'
         corosync_version: programs::run(&["corosync", "-v"])

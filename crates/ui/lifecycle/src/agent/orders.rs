@@ -7,8 +7,6 @@ use crate::decide::invitation::Invitation;
 use crate::decide::plan::Step;
 use crate::decide::prove::UNIT;
 use crate::decide::view::{Node, Presence, Purpose, STANDBY_MARK};
-use advice::rehearse::LAST_TEST_ATTRIBUTE;
-use model::lease::Proof;
 use model::{ExitCode, NodeName};
 use std::time::{Duration, Instant};
 
@@ -78,8 +76,7 @@ pub fn release(node: &NodeName) -> Result<String, Fault> {
 }
 
 pub fn forget_proofs(node: &NodeName) -> Result<(), Fault> {
-    let names = [LAST_TEST_ATTRIBUTE, Proof::DATE_ATTRIBUTE, Proof::FIRED_ATTRIBUTE, Proof::SETUP_ATTRIBUTE];
-    names.into_iter().try_for_each(|name| attribute(node, name, None))
+    model::proof::ATTRIBUTES.into_iter().try_for_each(|name| attribute(node, name, None))
 }
 
 pub fn settle() -> Result<(), Fault> {

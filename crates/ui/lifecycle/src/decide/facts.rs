@@ -14,6 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Facts {
     pub host_name: String,
+    /// The digest that tells it from another machine of the same name.
+    pub machine: Option<u64>,
     pub version: String,
     /// `None` if Corosync is not installed.
     pub corosync_version: Option<String>,

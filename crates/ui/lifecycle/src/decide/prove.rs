@@ -6,10 +6,10 @@ use super::members::Members;
 use super::plan::{Goal, Obstacles, Plan, Step};
 use super::request::Request;
 use super::sbd;
-use super::view::{Purpose, View};
+use super::view::{Proof, Purpose, View};
 use model::NodeName;
 
-/// A test that has passed within this time is not repeated, so that an interrupted run goes on.
+/// A test that has passed within this time, on the same machine and with the same settings, is not repeated, so that an interrupted run goes on.
 const RECENT_S: i64 = 24 * 3600;
 /// The unit in which another node tests the one that the command runs on.
 pub const UNIT: &str = "systole-prove";
@@ -94,15 +94,17 @@ fn due(machine: &Machine, skips_recent: bool, members: &Members<'_>, plan: &mut 
             "{device} is only asked for the state of {name}, since the cluster tries another device first"
         ));
     }
-    let is_recent = |date: Option<i64>| {
-        skips_recent && date.is_some_and(|secs| members.survey.now_s.abs_diff(secs) < RECENT_S.unsigned_abs())
+    let is_recent = |proof: Option<Proof>| {
+        let age_s =
+            proof.filter(|it| it.machine == facts.machine).map(|it| members.survey.now_s.abs_diff(it.at_s));
+        skips_recent && age_s.is_some_and(|age_s| age_s < RECENT_S.unsigned_abs())
     };
     let node = view.nodes.get(name)?;
-    if tests.watchdog && is_recent(node.watchdog_proved_s) {
+    if tests.watchdog && is_recent(node.watchdog_proof) {
         tests.watchdog = false;
         plan.summary.push(format!("the watchdog of {name} has passed its test within the last day"));
     }
-    if tests.device.take_if(|_| is_recent(node.device_proved_s)).is_some() {
+    if tests.device.take_if(|_| is_recent(node.device_proof)).is_some() {
         plan.summary.push(format!("the fence device of {name} has passed its test within the last day"));
     }
     if !tests.is_empty() && !facts.starts_at_boot {

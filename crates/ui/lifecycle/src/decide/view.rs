@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The part of the CIB that the plans depend on.
 
-use advice::rehearse::{self, LAST_TEST_ATTRIBUTE};
+use advice::rehearse::{self, proof};
+use model::lease::{self, Standing};
 use model::options::cluster::{FENCING_ENABLED, WITNESS};
+use model::proof::WATCHDOG_MACHINE_ATTRIBUTE;
 use model::witness::{Condition, REPORT_ATTRIBUTE, Report};
-use model::{NodeName, WallTime, lease};
+use model::{NodeName, WallTime};
 use scheduler::NodeKind;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -66,9 +68,16 @@ pub struct Node {
     /// The resources that are active on it, and that the cluster will not stop.
     pub left_running: Vec<String>,
     pub is_witness_ready: bool,
-    /// When its fence device and its watchdog have last passed their tests.
-    pub device_proved_s: Option<i64>,
-    pub watchdog_proved_s: Option<i64>,
+    /// The last tests of its fence device and its watchdog, if they have passed and the settings are still the same.
+    pub device_proof: Option<Proof>,
+    pub watchdog_proof: Option<Proof>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Proof {
+    pub at_s: i64,
+    /// The digest of the machine that was tested; `None` if it did not say.
+    pub machine: Option<u64>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -83,13 +92,20 @@ impl View {
     pub fn read(cib: &Element, now: WallTime, strangers: &[NodeName]) -> View {
         let (cluster, _) = scheduler::unpack(cib, now);
         let members = cluster.nodes.iter().filter(|node| node.kind == NodeKind::Cluster);
-        let nodes = BTreeMap::from_iter(members.map(|node| (node.name.clone(), Node::of(node, &cluster))));
+        let mut nodes =
+            BTreeMap::from_iter(members.map(|node| (node.name.clone(), Node::of(node, &cluster))));
         let mut widened = cib.clone();
         for name in strangers.iter().filter(|name| !nodes.contains_key(name)) {
             let entry = Element::new("node").with_attr("id", format!("new-{name}")).with_attr("uname", name);
             widened.child_or_insert("configuration").child_or_insert("nodes").push(entry);
         }
         let plans = rehearse::target_plans(&widened, now, None);
+        for plan in &plans {
+            if let Some(node) = nodes.get_mut(&NodeName::from(&plan.target)) {
+                let pass = proof::current_pass(&cluster, plan);
+                node.device_proof = pass.map(|pass| Proof { at_s: pass.at_s, machine: pass.machine });
+            }
+        }
         View {
             is_quorate: cluster.quorate && cluster.dc.is_some(),
             has_resources: has_resources(cib),
@@ -134,8 +150,6 @@ impl View {
 impl Node {
     fn of(node: &scheduler::Node, cluster: &scheduler::Cluster) -> Node {
         let attribute = |name: &str| node.attributes.get(name).map(|value| &**value);
-        // A failed test leaves a 0.
-        let date = |name| attribute(name)?.parse().ok().filter(|secs| *secs > 0);
         let presence = match &node.state {
             state if state.unclean => Presence::Unclean,
             state if state.pending => Presence::Pending,
@@ -156,9 +170,23 @@ impl Node {
             held_for: [Purpose::Proof, Purpose::Restart]
                 .into_iter()
                 .find(|it| attribute(STANDBY_MARK) == Some(it.word())),
-            device_proved_s: date(LAST_TEST_ATTRIBUTE),
-            watchdog_proved_s: date(lease::Proof::DATE_ATTRIBUTE),
+            device_proof: None,
+            watchdog_proof: Proof::of_watchdog(node),
         }
+    }
+}
+
+impl Proof {
+    fn of_watchdog(node: &scheduler::Node) -> Option<Proof> {
+        let attribute = |name: &str| node.attributes.get(name).map(|value| &**value);
+        // Only SBD knows the present driver and timeout.
+        if attribute(lease::STANDING_ATTRIBUTE).and_then(Standing::parse) == Some(Standing::OtherSetup) {
+            return None;
+        }
+        // A 0 stands for a failed test, and for a machine that did not say.
+        let at_s = attribute(lease::Proof::DATE_ATTRIBUTE)?.parse().ok().filter(|secs| *secs > 0)?;
+        let machine = attribute(WATCHDOG_MACHINE_ATTRIBUTE).and_then(|it| it.parse().ok());
+        Some(Proof { at_s, machine: machine.filter(|digest| *digest != 0) })
     }
 }
 
@@ -231,6 +259,31 @@ mod tests {
         assert_eq!([&view.means[&b].devices, &view.references[&b]], [&["power"]; 2]);
         assert!(view.means[&c] == Means::default() && view.references[&c].is_empty());
         assert!(view.is_held(&a, Purpose::Proof) && view.presence(&b).is_none() && !view.is_quorate);
-        assert_eq!((view.nodes[&a].device_proved_s, view.nodes[&a].watchdog_proved_s), (Some(9), None));
+        // A date alone, as release 0.4.0 has stored it, does not say what was tested.
+        assert_eq!((view.nodes[&a].device_proof, view.nodes[&a].watchdog_proof), (None, None));
+    }
+
+    #[test]
+    fn a_proof_ends_with_a_change_of_what_the_device_would_switch() {
+        let text = "<cib><configuration><crm_config/><nodes><node id='1' uname='a'><instance_attributes id='s'>\
+             <nvpair id='f' name='fencing-proof' value='9'/>\
+             <nvpair id='r' name='fencing-proof-record' value='passed at=9 by=device machine=5 settings=DIGEST'/>\
+             </instance_attributes></node></nodes>\
+             <resources><primitive id='power' class='stonith' type='fence_x'><instance_attributes id='i'>\
+             <nvpair id='h' name='pcmk_host_map' value='a:1;b:2'/><nvpair id='ip' name='ip' value='pdu1'/>\
+             <nvpair id='p' name='password' value='sesame'/></instance_attributes></primitive></resources>\
+             <constraints/></configuration><status/></cib>";
+        // Stored records have digests like this one, so it must not change.
+        let text = text.replace("DIGEST", "8202454047960443631");
+        let proof_after = |from: &str, to: &str| {
+            let cib = xml::parse(&text.replace(from, to)).unwrap();
+            View::read(&cib, WallTime::from_secs(10), &[]).nodes[&"a".into()].device_proof
+        };
+        for (from, to) in [("", ""), ("b:2", "b:3;c:2"), ("sesame", "other")] {
+            assert_eq!(proof_after(from, to), Some(Proof { at_s: 9, machine: Some(5) }), "{to}");
+        }
+        for (from, to) in [("a:1", "a:4"), ("pdu1", "pdu2"), ("fence_x", "fence_y")] {
+            assert_eq!(proof_after(from, to), None, "{to}");
+        }
     }
 }

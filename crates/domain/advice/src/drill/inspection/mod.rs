@@ -38,6 +38,8 @@ pub struct Inspection {
     pub version: Option<String>,
     /// When the node has started, in seconds since the epoch.
     pub booted_s: Option<i64>,
+    /// The digest that tells this machine from another of the same name.
+    pub machine: Option<u64>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -146,6 +148,7 @@ impl Inspection {
         xml.set_attr_opt("reader", self.is_for_reader.then_some(true));
         xml.set_attr_opt("at", self.at_s);
         xml.set_attr_opt("booted", self.booted_s);
+        xml.set_attr_opt("machine", self.machine);
         xml.set_attr_opt("version", self.version.as_ref());
         xml.with_children(self.ring.iter().map(Ring::to_xml))
             .with_children(self.later.iter().map(|path| Element::new("later").with_attr("path", path)))
@@ -166,6 +169,7 @@ impl Inspection {
             is_for_reader: xml.attr("reader").is_some(),
             at_s: xml.attr("at").and_then(|it| it.parse().ok()),
             booted_s: xml.attr("booted").and_then(|it| it.parse().ok()),
+            machine: xml.attr("machine").and_then(|it| it.parse().ok()),
             version: xml.attr("version").map(str::to_owned),
         }
     }

@@ -3,8 +3,9 @@
 
 use crate::lint::facts::{Facts, at, ms, name};
 use crate::lint::{Found, Rule, Severity};
-use crate::rehearse::LAST_TEST_ATTRIBUTE;
+use crate::rehearse::proof::last_test;
 use model::options::fencing as parameter;
+use model::proof::FenceTest;
 use std::collections::BTreeSet;
 use xml::Element;
 
@@ -154,13 +155,9 @@ const DAYS_MAX: i64 = 182;
 
 fn old_proof(facts: &Facts<'_>, found: &mut Vec<Found>) {
     for node in &facts.cluster.nodes {
-        let proven = node
-            .attributes
-            .get(LAST_TEST_ATTRIBUTE)
-            .and_then(|when| when.parse::<i64>().ok())
-            .filter(|when| *when > 0);
-        let days = proven.map(|proven| facts.now.secs.saturating_sub(proven) / DAY_S);
-        if let Some(days) = days.filter(|days| *days > DAYS_MAX) {
+        let Some(FenceTest::Passed(pass)) = last_test(node) else { continue };
+        let days = facts.now.secs.saturating_sub(pass.at_s) / DAY_S;
+        if days > DAYS_MAX {
             found.push(Found::at_node(
                 &node.name,
                 format!("fencing of {} was last tested {days} days ago", node.name),

@@ -70,7 +70,7 @@ fn a_third_node_is_added_and_proved() {
     for start in [pair.clone(), in_other_style(pair)] {
         let mut world = resumed_and_done(&start, &|survey| join::add(&joining("n3"), survey));
         let node = world.cib.nodes[&"n3".into()].clone();
-        assert!(node.device_proved_s.is_some() && node.watchdog_proved_s.is_some() && !node.is_standby);
+        assert!(node.device_proof.is_some() && node.watchdog_proof.is_some() && !node.is_standby);
         assert!(!world.conf("n1").has_quorum_flag("two_node"));
         assert!(world.host("n3").facts.sbd.as_ref().unwrap().contains("\"-n n3\""));
     }
@@ -152,8 +152,11 @@ fn a_proof_goes_on_and_then_only_drills() {
             .cib
             .nodes
             .values()
-            .all(|node| node.device_proved_s.and(node.watchdog_proved_s).is_some() && !node.is_standby)
+            .all(|node| node.device_proof.and(node.watchdog_proof).is_some() && !node.is_standby)
     );
     assert_eq!(world.plan(&|survey| prove::plan(&[], survey)).steps.len(), 1);
     assert_eq!(world.plan(&|survey| prove::plan(&["n2".into()], survey)).steps.len(), 5);
+    let mut replaced = world.clone();
+    replaced.host("n2").facts.machine = Some(7);
+    assert_eq!(replaced.plan(&|survey| prove::plan(&[], survey)).steps.len(), 5);
 }

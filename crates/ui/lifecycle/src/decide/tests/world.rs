@@ -6,7 +6,7 @@ use crate::decide::invitation::Invitation;
 use crate::decide::plan::{Action, Obstacles, Plan};
 use crate::decide::request::Request;
 use crate::decide::spec::Spec;
-use crate::decide::view::{Means, Node, Presence, View};
+use crate::decide::view::{Means, Node, Presence, Proof, View};
 use crate::decide::{create, join, listed};
 use corosync_conf::{Conf, sections};
 use model::NodeName;
@@ -251,14 +251,14 @@ impl World {
             }
             Request::Release(name) => edit(name, &|node| (node.is_standby, node.held_for) = (false, None)),
             Request::ForgetProofs(name) => {
-                edit(name, &|node| (node.device_proved_s, node.watchdog_proved_s) = (None, None))
+                edit(name, &|node| (node.device_proof, node.watchdog_proof) = (None, None))
             }
-            Request::TestWatchdog(name) => {
-                edit(name, &|node| node.watchdog_proved_s = node.is_standby.then_some(NOW_S))
-            }
-            Request::TestDevice(name) => {
-                edit(name, &|node| node.device_proved_s = node.is_standby.then_some(NOW_S))
-            }
+            Request::TestWatchdog(name) => edit(name, &|node| {
+                node.watchdog_proof = node.is_standby.then_some(Proof { at_s: NOW_S, machine: None })
+            }),
+            Request::TestDevice(name) => edit(name, &|node| {
+                node.device_proof = node.is_standby.then_some(Proof { at_s: NOW_S, machine: None })
+            }),
             Request::Forget(name) => drop(self.cib.nodes.remove(name)),
             Request::SetOption { name, .. } => {
                 self.cib.waits_for_watchdogs |= name == "stonith-watchdog-timeout";
