@@ -180,6 +180,8 @@ impl Script {
         for (resource, _) in wanted.into_iter().filter(|(_, allowed)| allowed.copies == 1) {
             self.now(Fault::Place(resource, subject.to_owned(), true));
         }
+        // As `systole cluster create` does. Otherwise a node that is stopped at the wrong moment blocks the others (rule L6).
+        self.now(Fault::SetOption("node-pending-timeout".to_owned(), "2min".to_owned()));
         // Then nothing but a reset ends the services of a node that is cut off.
         if self.planner.rng.one_in(2) {
             self.now(Fault::SetOption("no-quorum-policy".to_owned(), "freeze".to_owned()));
