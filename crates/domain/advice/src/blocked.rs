@@ -51,12 +51,32 @@ pub(crate) fn end_standby_command(node: &Node) -> String {
 pub(crate) fn pending_node(cluster: &Cluster) -> String {
     let end = match cluster.options.node_pending_timeout_ms {
         0 => "without a time limit (node-pending-timeout)".to_owned(),
-        limit_ms => format!(
-            "or is fenced {} after it appeared (node-pending-timeout)",
-            Interval::from_secs(limit_ms / 1000).readable()
+        _ if cluster.options.maintenance_mode => {
+            format!(
+                "or a device fences it {} after the maintenance (node-pending-timeout)",
+                pending_timeout(cluster)
+            )
+        }
+        _ => format!(
+            "or a device fences it {} after it appeared (node-pending-timeout)",
+            pending_timeout(cluster)
         ),
     };
     format!("a stopped resource that has not been probed there starts nowhere until that node joins, {end}")
+}
+
+pub(crate) fn pending_timeout(cluster: &Cluster) -> String {
+    Interval::from_secs(cluster.options.node_pending_timeout_ms / 1000).readable().to_string()
+}
+
+/// Returns the nodes for which `node-pending-timeout` is running.
+pub(crate) fn timing_out(cluster: &Cluster) -> impl Iterator<Item = &Node> {
+    let options = &cluster.options;
+    let is_running = options.node_pending_timeout_ms > 0 && !options.maintenance_mode;
+    cluster
+        .nodes
+        .iter()
+        .filter(move |node| is_running && node.state.corosync_only == Some(CorosyncOnly::Awaited))
 }
 
 /// Names the node that a stopped primitive waits for, because only Corosync runs there.

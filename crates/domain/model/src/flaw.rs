@@ -103,7 +103,6 @@ flaws! {
     WitnessRetractsAlone, "witness-retracts-alone", "a node takes back a concession without its peer's answer";
     WitnessClaimsWhileBound, "witness-claims-while-bound", "a node claims the witness although it has conceded";
     WitnessTrustsOldRecord, "witness-trusts-old-record", "a node claims a record that is older than one it has seen";
-    WitnessFreesFirst, "witness-frees-first", "a node frees the witness before its disk has that";
     WitnessPlacesDiffer, "witness-places-differ", "two nodes rely on different witnesses";
     WaitOutlivesReturn, "wait-outlives-return", "the wait beside the devices goes on although the target has been back";
     GuardsBeforeHealth, "guards-before-health", "SBD is announced as armed before it would reset its node";

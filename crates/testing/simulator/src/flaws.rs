@@ -58,13 +58,8 @@ fn search_for(flaw: Flaw) -> Option<&'static str> {
         HoldsEndByDate | PlanEndsWithHolds | DoneUnobserved | FailedUpdateUndrains => {
             "--operations --nodes 3"
         }
-        GuardsBeforeHealth
-        | StartsUnadmitted
-        | WitnessTrustsDisk
-        | WitnessTrustsSnapshot
-        | WitnessContestForOne
-        | WitnessNeverSlow
-        | WitnessSlowUnheard => "--aimed",
+        GuardsBeforeHealth | StartsUnadmitted | WitnessTrustsDisk | WitnessContestForOne
+        | WitnessNeverSlow | WitnessSlowUnheard => "--aimed",
         PgAloneUnproven | PgSurvivorUnproven => "--postgresql",
         FencingGivesUp
         | StopFollowsEdit
@@ -88,7 +83,7 @@ fn search_for(flaw: Flaw) -> Option<&'static str> {
         | WitnessRetractsAlone
         | WitnessClaimsWhileBound
         | WitnessTrustsOldRecord
-        | WitnessFreesFirst
+        | WitnessTrustsSnapshot
         | WitnessPlacesDiffer
         | LeaseNeedsDatagrams => return None,
         _ => "--topology plain",

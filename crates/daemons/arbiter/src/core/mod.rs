@@ -315,7 +315,12 @@ impl Arbiter {
             self.protocol.peer().filter(|peer| peer.place == place && wanted.map(Place::id) == place);
         // A node that alone lacks the witness cannot claim it, and so loses a split (rule W4).
         let shared = if flaw::has(Flaw::WitnessContestForOne) { Access::max } else { Access::min };
-        match partner.map_or(Access::Bad, |peer| shared(peer.access, self.access)) {
+        // A peer that has conceded a contest claims nothing either, so neither could go on unless this node follows.
+        let access = |peer: &Statement| match peer.concession {
+            Concession::Contest if self.access == Access::Bad => Access::Bad,
+            _ => shared(peer.access, self.access),
+        };
+        match partner.map_or(Access::Bad, access) {
             Access::Good => Concession::Nothing,
             Access::Bad if !self.is_disk_failing && !partner.is_some_and(|peer| self.is_mute(peer)) => {
                 Concession::Contest
@@ -380,10 +385,15 @@ impl Arbiter {
             if self.protocol.pact()?.place.is_bucket() { BUCKET_RENEWAL_INTERVAL } else { RENEWAL_INTERVAL };
         let is_due = now.since(self.written_at) >= interval || self.contact.has_failed_write();
         let holder = self.protocol.record().map(|record| record.holder);
-        let is_settled =
-            holder == Some(Some(self.local)) && self.protocol.verdict() == Some(Verdict::Won) && !is_due;
+        // A holder whose disk missed its own renewals would look restored after a boot (rule W2).
+        let is_settled = holder == Some(Some(self.local))
+            && self.protocol.verdict() == Some(Verdict::Won)
+            && !(is_due && self.protocol.is_saved());
         match self.company {
             _ if self.stops_at.is_some() => None,
+            Company::Alone { since, .. } if self.protocol.is_contesting() => {
+                (self.written_at <= since).then_some(Aim::Expose)
+            }
             Company::Alone { since, .. } => {
                 (!is_settled && now.since(since) >= self.head_start()).then_some(Aim::Take)
             }

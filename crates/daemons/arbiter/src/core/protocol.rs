@@ -17,6 +17,8 @@ pub enum Aim {
     Take,
     /// Make the record free and current.
     Free,
+    /// Leave the holder as it is, and outdate every snapshot of the peer's disk.
+    Expose,
 }
 
 /// The time for which two arbiters are in one membership.
@@ -51,7 +53,7 @@ pub struct Protocol {
     meeting: Option<Meeting>,
     sight: Option<Sight>,
     /// The write in progress; `None` also if its result no longer matters.
-    writing: Option<Record>,
+    writing: Option<(Aim, Record)>,
 }
 
 impl Protocol {
@@ -292,9 +294,11 @@ impl Protocol {
 
     /// Takes the success of the last [`Protocol::write`]. Only that wins: an earlier write may still be on its way (rule W3).
     pub fn wrote(&mut self, version: String) {
-        let Some(record) = self.writing.take() else { return };
+        let Some((aim, record)) = self.writing.take() else { return };
         self.is_confirmed = true;
-        if let Some(pact) = self.pact.as_mut().filter(|pact| pact.bound != Concession::Yield) {
+        if let Some(pact) =
+            self.pact.as_mut().filter(|pact| pact.bound != Concession::Yield && aim != Aim::Expose)
+        {
             pact.holds = record.holder.is_some();
         }
         self.saw(Some(Sight { record: Some(record), version: Some(version) }));
@@ -306,13 +310,20 @@ impl Protocol {
         let holder = match aim {
             Aim::Take => self.may_take(pact).then_some(Some(self.local))?,
             Aim::Free => self.may_free(pact).then_some(None)?,
+            Aim::Expose => self.record().filter(|_| self.is_contesting())?.holder,
         };
-        let generation = pact.generation.max(sight.record.map_or(0, |record| record.generation)) + 1;
+        // A disk may miss one generation.
+        let step = if aim == Aim::Expose { 2 } else { 1 };
+        let generation = pact.generation.max(sight.record.map_or(0, |record| record.generation)) + step;
         let swap = Swap { expected: sight.version.clone(), record: Record { generation, holder } };
         // The peer's word on damage is good for one repair.
         self.serial.number += u64::from(aim == Aim::Free && self.sees_damage());
-        self.writing = Some(swap.record);
+        self.writing = Some((aim, swap.record));
         Some(swap)
+    }
+
+    pub fn is_contesting(&self) -> bool {
+        self.meeting.is_none() && self.verdict() == Some(Verdict::Contested)
     }
 
     fn is_open(&self, pact: &Pact) -> bool {
@@ -326,9 +337,8 @@ impl Protocol {
     }
 
     fn may_free(&self, pact: &Pact) -> bool {
-        let is_stored = self.is_saved() || flaw::has(Flaw::WitnessFreesFirst);
         let is_partner = |peer: &&Statement| peer.place == Some(pact.place.id());
-        let is_released = self.peer().filter(is_partner).is_some() && is_stored && !pact.holds;
+        let is_released = self.peer().filter(is_partner).is_some() && self.is_saved() && !pact.holds;
         let may_repair = |peer: &Statement| peer.sees_damage && !peer.holds && self.local < pact.peer;
         is_released && (self.is_open(pact) || self.sees_damage() && self.answer().is_some_and(may_repair))
     }

@@ -295,6 +295,23 @@ fn a_restored_disk_wins_nothing_even_if_the_peer_cannot_write_the_record() {
 }
 
 #[test]
+fn a_node_that_goes_on_without_the_witness_exposes_snapshots_when_that_returns() {
+    let mut pair = Pair::ready();
+    let snapshot = pair.disks[1].clone();
+    pair.is_reachable = [false; 2];
+    pair.after(30);
+    pair.crash(1);
+    pair.after(10);
+    pair.is_reachable = [true; 2];
+    pair.after(3);
+    (pair.disks[1], pair.is_cut) = (snapshot, true);
+    pair.boot(1);
+    assert_eq!(pair.verdicts_after(30), [Some(Verdict::Contested), Some(Verdict::Lost)]);
+    pair.cut(false);
+    assert_eq!(pair.after(10), [Some(Condition::Ready); 2]);
+}
+
+#[test]
 fn a_node_that_alone_lacks_the_witness_loses_a_split() {
     for lacking in [0, 1] {
         let mut pair = Pair::ready();
@@ -308,6 +325,29 @@ fn a_node_that_alone_lacks_the_witness_loses_a_split() {
         let verdicts = pair.verdicts_after(5);
         assert_eq!([verdicts[lacking], verdicts[1 - lacking]], [Some(Verdict::Lost), Some(Verdict::Won)]);
     }
+}
+
+#[test]
+fn a_node_without_the_witness_follows_a_peer_that_concedes_a_contest() {
+    let mut pair = Pair::ready();
+    pair.is_reachable[0] = false;
+    pair.after(60);
+    let heard = pair.nodes[0].as_ref().unwrap().protocol.peer().unwrap().clone();
+    pair.tell(0, Input::Statement(2, Statement { concession: Concession::Contest, ..heard }));
+    assert_eq!(pair.disks[0].as_ref().unwrap().bound, Concession::Contest);
+}
+
+#[test]
+fn a_survivor_whose_disk_was_full_goes_on_after_a_boot() {
+    let mut pair = Pair::ready();
+    pair.crash(1);
+    pair.after(30);
+    pair.is_disk_full[0] = true;
+    pair.after(90);
+    pair.crash(0);
+    pair.is_disk_full[0] = false;
+    pair.boot(0);
+    assert_eq!(pair.verdicts_after(30)[0], Some(Verdict::Won));
 }
 
 #[test]

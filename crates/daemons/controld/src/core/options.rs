@@ -27,6 +27,8 @@ pub(super) struct Options {
     pub fencing_retry_interval: Option<Duration>,
     /// `no-quorum-policy=freeze`.
     pub freezes_without_quorum: bool,
+    /// `maintenance-mode`, or the cluster is disarmed.
+    pub is_in_maintenance: bool,
     /// `fencing-disarmed`.
     pub is_disarmed: bool,
     /// `no-quorum-policy=ignore`, or the cluster is disarmed.
@@ -108,6 +110,7 @@ impl Options {
             ))
             .filter(|span| !span.is_zero()),
             freezes_without_quorum: value(option::NO_QUORUM_POLICY.name()) == Some("freeze"),
+            is_in_maintenance: cluster.options.maintenance_mode,
             is_disarmed: cluster.options.disarmed.is_some(),
             ignores_quorum: value(option::NO_QUORUM_POLICY.name()) == Some("ignore")
                 || cluster.options.disarmed.is_some(),

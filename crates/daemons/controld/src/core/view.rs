@@ -8,7 +8,7 @@ use super::remote::RemoteTable;
 use super::signal::StateName;
 use super::{Config, Io, NodeId};
 use messages::core::{ClusterNode, Level};
-use model::{CompatLevel, FeatureSet, NodeName};
+use model::{CompatLevel, FeatureSet, NodeName, WallTime};
 use xml::Element;
 
 /// The DC that this node follows, possibly itself.
@@ -21,6 +21,8 @@ pub(super) struct KnownDc {
 pub(super) struct View {
     pub config: Config,
     pub options: Options,
+    /// The last time at which the cluster was known to be in maintenance.
+    pub maintained_until: Option<WallTime>,
     /// The time zone of date rules.
     pub rule_time: rules::LocalTime,
     /// This node; `None` until it has joined the cluster layer.
@@ -49,6 +51,7 @@ impl View {
         View {
             config,
             options: Options::default(),
+            maintained_until: None,
             rule_time: rules::LocalTime::default(),
             local: None,
             cluster_name: None,
@@ -63,6 +66,15 @@ impl View {
             join_id: 0,
             park_due: ParkDue::default(),
         }
+    }
+
+    /// Reads the section `<crm_config>`.
+    pub fn read_options(&mut self, section: Option<&Element>, now: WallTime) {
+        let new = Options::read(section, self.compat(), now, &self.rule_time);
+        if self.options.is_in_maintenance || new.is_in_maintenance {
+            self.maintained_until = Some(now);
+        }
+        self.options = new;
     }
 
     pub fn compat(&self) -> CompatLevel {

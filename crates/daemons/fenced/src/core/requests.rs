@@ -90,8 +90,11 @@ impl Fencer {
                 self.io.reply(&reply_to, &command, result);
             }
             Request::Admit { ring } if privileged => self.announcer().admit(reply_to, command, ring),
-            Request::Admit { .. } => {
-                let result = ActionResult::not_permitted("Only the controller asks for its node's admission");
+            Request::AwaitAdmission { ref node } if privileged => {
+                self.announcer().await_admission(node.as_str().into(), reply_to, command);
+            }
+            Request::Admit { .. } | Request::AwaitAdmission { .. } => {
+                let result = ActionResult::not_permitted("Only the controller asks for a node's admission");
                 self.io.reply(&reply_to, &command, result);
             }
             // Nothing is kept of nodes that the cluster layer does not report any more.

@@ -253,6 +253,24 @@ fn a_node_is_admitted_when_its_peers_know_that_it_is_armed() {
 }
 
 #[test]
+fn a_migration_waits_until_its_target_is_armed_in_this_life() {
+    let mut crashed = world("n1");
+    crashed.kill("n3");
+    crashed.machine("n3").sbd = Some(SbdState::Starting);
+    crashed.join("n3");
+    for mut world in [rejoined(), crashed] {
+        let client = world.connect("n1", 7, true);
+        let request = Command::new(Request::AwaitAdmission { node: "n3".into() }, 7, 0, 0);
+        assert!(world.call("n1", client, request).is_none());
+        world.pass(5000);
+        assert!(world.answer("n1", client, 7).is_none());
+        world.machine("n3").sbd = Some(ARMED);
+        world.pass(1100);
+        assert!(world.answer("n1", client, 7).unwrap().is_ok());
+    }
+}
+
+#[test]
 fn a_node_that_is_lost_before_its_admission_blocks_nothing() {
     let mut world = rejoined();
     assert_eq!(admission_after(&mut world, 0, 5000)(&world), None);

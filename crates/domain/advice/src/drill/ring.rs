@@ -3,6 +3,7 @@
 
 use super::Finding;
 use super::inspection::Inspections;
+use crate::risks::witness;
 use model::NodeName;
 use scheduler::{Cluster, Node, NodeId, NodeKind};
 use std::collections::BTreeMap;
@@ -42,6 +43,12 @@ impl Votes {
 
     /// `None` if quorum is kept without these nodes.
     pub(crate) fn without_nodes(&self, cluster: &Cluster, lost: &[NodeId]) -> Option<Finding> {
+        if let Some((survivor, remedy)) =
+            lost.iter().find_map(|&id| witness::loser(cluster, cluster.node(id)))
+        {
+            let text = format!("quorum is lost: {} cannot claim the witness", survivor.name);
+            return Some(Finding::not_ready(text, remedy));
+        }
         let voters = lost.iter().map(|&id| cluster.node(id)).filter(|node| node.kind == NodeKind::Cluster);
         let is_aided = |(id, node): (NodeId, &Node)| {
             node.kind == NodeKind::Cluster

@@ -18,12 +18,12 @@ pub use proposal::{combined, has_status, restore_members, without_status_changes
 
 use crate::explain::{View, blockers, fencing};
 use crate::replicated::Service;
-use crate::sites;
+use crate::{blocked, sites};
 use graph::TransitionGraph;
 use merge::secrets::SecretNames;
 use model::WallTime;
 use outcome::{node_roles, outcomes};
-use scheduler::{Cluster, Options, Reason, Schedule};
+use scheduler::{Cluster, Node, Options, Reason, Schedule};
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
@@ -139,6 +139,7 @@ pub fn plan_masking(
     for fenced in &mut plan.fenced {
         fenced.in_baseline = without.fenced.iter().any(|known| known.node == fenced.node);
     }
+    plan.fenced.extend(fenced_later(&otherwise, &after));
     plan.outcomes = baseline::split_by_baseline(with.outcomes, &without.outcomes);
     name_consequences(&mut plan, &first);
     if let Some(withdrawn) = uncertainty::Withdrawn::of(&plan, &otherwise, new) {
@@ -152,6 +153,19 @@ pub fn plan_masking(
         sites::unguarded(&after).difference(&sites::unguarded(&otherwise)).map(ToString::to_string).collect();
     plan.avoided = baseline::avoided(&plan.outcomes, without.outcomes);
     plan
+}
+
+/// Returns the nodes whose `node-pending-timeout` a change sets going. No simulated transition waits that long.
+fn fenced_later(before: &Cluster, after: &Cluster) -> Vec<Fenced> {
+    let earlier = BTreeSet::from_iter(blocked::timing_out(before).map(|node| &node.name));
+    let limit = blocked::pending_timeout(after);
+    let fenced = |node: &Node| Fenced {
+        node: node.name.to_string(),
+        reason: format!("only Corosync runs there, unless it joins within {limit} (node-pending-timeout)"),
+        causes: Vec::new(),
+        in_baseline: false,
+    };
+    blocked::timing_out(after).filter(|node| !earlier.contains(&node.name)).map(fenced).collect()
 }
 
 /// Fills in missing causes. Attribution covers only the first transition; later ones are its consequences.

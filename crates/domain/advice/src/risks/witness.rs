@@ -53,6 +53,28 @@ pub(crate) fn decides_loss(cluster: &Cluster) -> bool {
     place(cluster).is_some() && matches!(Vec::from_iter(members)[..], [survivor] if is_ready(survivor))
 }
 
+fn has_access(report: &Report) -> bool {
+    !matches!(report.condition, Condition::Unreachable | Condition::Damaged)
+}
+
+/// Returns the node of a pair that would not go on without the other, and the remedy (rule W4).
+pub(crate) fn loser<'c>(cluster: &'c Cluster, lost: &Node) -> Option<(&'c Node, &'static str)> {
+    place(cluster).filter(|_| lost.kind == NodeKind::Cluster && lost.state.online)?;
+    let is_peer = |node: &&Node| node.kind == NodeKind::Cluster && node.name != lost.name;
+    let survivor = cluster.nodes.iter().find(is_peer).filter(|node| node.state.online)?;
+    let remedy = match report(survivor) {
+        None => "start systole-arbiter.service there",
+        Some(Report { condition: Condition::Unsaved, .. }) => {
+            "repair the disk of /var/lib/systole-arbiter there"
+        }
+        Some(own) if !has_access(&own) && report(lost).is_some_and(|peer| has_access(&peer)) => {
+            "repair its way to the witness; 'systole witness' shows the error"
+        }
+        Some(_) => return None,
+    };
+    Some((survivor, remedy))
+}
+
 /// Says why a lone node has no quorum, and the way out; `None` without a witness.
 pub(crate) fn quorum_remedy(cluster: &Cluster, alone: &Node, peer: &NodeName) -> Option<String> {
     place(cluster)?;
@@ -123,8 +145,7 @@ fn trouble(
     place: &Place,
     peer: Option<&Node>,
 ) -> Option<(&'static str, String)> {
-    let has_access = |it: Report| !matches!(it.condition, Condition::Unreachable | Condition::Damaged);
-    let consequence = if peer.and_then(report).is_some_and(has_access) { ALONE } else { WITHOUT };
+    let consequence = if peer.and_then(report).is_some_and(|it| has_access(&it)) { ALONE } else { WITHOUT };
     Some(match condition {
         Condition::Ready if id == place.id() => return None,
         Condition::Holding => return None,

@@ -5,6 +5,7 @@ use crate::drill::Votes;
 use crate::lint::Severity;
 use crate::rehearse::{Outcome, Problem, TargetPlan, Targeting, Trial, real_test_blocker, target_plans};
 use model::WallTime;
+use model::witness::{Condition, REPORT_ATTRIBUTE, Report};
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
@@ -138,5 +139,32 @@ fn a_node_whose_votes_are_needed_is_not_fenced_for_real() {
     let device_is_dead = Votes { device: Some(0), ..third_is_absent.clone() };
     for votes in [third_is_absent, has_two, device_is_dead] {
         assert!(real_test_blocker(&cluster, &votes, "n2").unwrap().starts_with("without it, quorum is lost"));
+    }
+}
+
+#[test]
+fn no_node_is_fenced_for_real_if_the_other_could_not_claim_the_witness() {
+    let blocker = |conditions: [Option<Condition>; 2]| {
+        let mut cib = cib("", "");
+        let options = "<cluster_property_set id='o'><nvpair id='w' name='witness' value='systole://w/a/b'/>\
+                       <nvpair id='k' name='witness-secret' value='k'/></cluster_property_set>";
+        cib.child_or_insert("configuration").child_or_insert("crm_config").push(xml::parse(options).unwrap());
+        for (state, condition) in cib.child_or_insert("status").elements_mut().zip(conditions) {
+            let Some(condition) = condition else { continue };
+            let report = Report { condition, place: 1, error: String::new() };
+            let set = format!(
+                "<instance_attributes id='s'><nvpair id='r' name='{REPORT_ATTRIBUTE}' value='{report}'/></instance_attributes>"
+            );
+            state.child_or_insert("transient_attributes").push(xml::parse(&set).unwrap());
+        }
+        let votes = Votes { present: 2, needed: 1, ..Votes::default() };
+        real_test_blocker(&scheduler::unpack(&cib, NOW).0, &votes, "n2")
+    };
+    let (ready, cut_off) = (Some(Condition::Ready), Some(Condition::Unreachable));
+    for sound in [[ready, ready], [ready, cut_off], [cut_off, cut_off]] {
+        assert_eq!(blocker(sound), None, "{sound:?}");
+    }
+    for survivor in [cut_off, Some(Condition::Unsaved), None] {
+        assert!(blocker([survivor, ready]).unwrap().contains("n1 cannot claim the witness"), "{survivor:?}");
     }
 }

@@ -40,7 +40,7 @@ fn a_node_that_has_never_joined_is_not_called_lost() {
 }
 
 /// The database's cluster before anything was started, with only Corosync on n3.
-fn beside_corosync(constraints: &str) -> Verdict {
+fn corosync_only(constraints: &str) -> Element {
     let text = database("x", SOUND).to_string();
     let text = text.replace("<constraints/>", &format!("<constraints>{constraints}</constraints>"));
     let mut cib = xml::parse(&text).unwrap();
@@ -49,7 +49,11 @@ fn beside_corosync(constraints: &str) -> Verdict {
     }
     let pending = "<node_state id='3' uname='n3' in_ccm='true' crmd='offline' join='down'/>";
     *node_state::find_mut(&mut cib, "3").unwrap() = xml::parse(pending).unwrap();
-    verdict(&cib, Sight::Whole)
+    cib
+}
+
+fn beside_corosync(constraints: &str) -> Verdict {
+    verdict(&corosync_only(constraints), Sight::Whole)
 }
 
 #[test]
@@ -62,6 +66,23 @@ fn a_node_with_only_corosync_is_named_with_the_command() {
         of(Kind::Stopped).detail.as_deref(),
         Some("it cannot be probed on n3, where only Corosync runs")
     );
+}
+
+#[test]
+fn a_plan_names_the_node_whose_timeout_begins_with_the_end_of_maintenance() {
+    let with = |maintenance: bool| {
+        let mut cib = corosync_only("");
+        let options = format!(
+            "<cluster_property_set id='o'><nvpair id='t' name='node-pending-timeout' value='2min'/>\
+             <nvpair id='m' name='maintenance-mode' value='{maintenance}'/></cluster_property_set>"
+        );
+        cib.child_or_insert("configuration")
+            .child_or_insert("crm_config")
+            .push(xml::parse(&options).unwrap());
+        cib
+    };
+    let fenced = |old, new| crate::plan::plan(&with(old), &with(new), NOW, &mut |_, _, _| None).fences();
+    assert_eq!([fenced(true, false), fenced(true, true), fenced(false, false)], [true, false, false]);
 }
 
 #[test]

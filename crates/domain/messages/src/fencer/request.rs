@@ -99,6 +99,10 @@ pub enum Request {
     Admit {
         ring: u64,
     },
+    /// The controller's request for a reply as soon as another node has made the state of its SBD known (rule F4).
+    AwaitAdmission {
+        node: String,
+    },
     /// An unrecognized request.
     Other {
         op: String,
@@ -124,7 +128,7 @@ impl Request {
             Request::TimeoutUpdate => "st_timeout_update",
             Request::Watchdogs(_) => "poke",
             Request::RemoteWatchdog { .. } => "systole_remote_watchdog",
-            Request::Admit { .. } => "systole_admit",
+            Request::Admit { .. } | Request::AwaitAdmission { .. } => "systole_admit",
             Request::Other { op } => op,
         }
     }
@@ -172,6 +176,7 @@ impl Request {
             Request::Watchdogs(bulletin) => Some(bulletin.to_xml()),
             Request::RemoteWatchdog { node, report } => Some(report.to_xml(node)),
             Request::Admit { ring } => Some(Element::new("admit").with_attr("ring", ring)),
+            Request::AwaitAdmission { node } => Some(Element::new("admit").with_attr("node", node)),
             Request::RemoveDevice { id } => Some(Element::new("st_device_id").with_attr("id", id)),
             Request::AddLevel(level) | Request::RemoveLevel(level) => Some(level.to_xml()),
             Request::History { target, known } => {
@@ -297,6 +302,9 @@ impl Request {
                 let data = with("node").ok_or_else(|| missing("node"))?;
                 let node = text(data, "node").unwrap_or_default();
                 Request::RemoteWatchdog { node, report: RemoteReport::from_xml(data) }
+            }
+            "systole_admit" if let Some(node) = with("node").and_then(|data| text(data, "node")) => {
+                Request::AwaitAdmission { node }
             }
             "systole_admit" => {
                 let ring = with("ring").and_then(|data| data.attr("ring")?.parse().ok());

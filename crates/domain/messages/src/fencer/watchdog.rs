@@ -166,6 +166,8 @@ pub struct Bulletin {
     pub boot: Option<u64>,
     /// The sender has started after its node stood down, so nothing ran there `uptime_ms` ago (rule F14).
     pub has_stood_down: bool,
+    /// The last announcement of the sender's node does not hold for resources that it would get now (rule F4).
+    pub is_outdated: bool,
 }
 
 impl Bulletin {
@@ -177,6 +179,7 @@ impl Bulletin {
             .with_attr("receipt", self.is_receipt)
             .with_attr("aborts", self.can_abort)
             .with_attr("stood-down", self.has_stood_down)
+            .with_attr("outdated", self.is_outdated)
     }
 
     pub(super) fn from_xml(list: &Element) -> Bulletin {
@@ -188,6 +191,7 @@ impl Bulletin {
             boot: list.attr("boot").and_then(|id| id.parse().ok()),
             can_abort: list.attr("aborts") == Some("true"),
             has_stood_down: list.attr("stood-down") == Some("true"),
+            is_outdated: list.attr("outdated") == Some("true"),
         }
     }
 }
@@ -242,9 +246,11 @@ mod tests {
                 can_abort: true,
                 boot: Some(7),
                 has_stood_down: true,
+                is_outdated: true,
             };
             let remote = Request::RemoteWatchdog { node: "r1".into(), report: RemoteReport::State(state) };
-            for request in [Request::Watchdogs(bulletin), remote] {
+            let admissions = [Request::Admit { ring: 4 }, Request::AwaitAdmission { node: "n1".into() }];
+            for request in [Request::Watchdogs(bulletin), remote].into_iter().chain(admissions) {
                 let command = Command::new(request, 0, 0, 0);
                 assert_eq!(Command::from_xml(&command.to_xml()), Ok(command));
             }

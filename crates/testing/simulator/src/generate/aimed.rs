@@ -11,8 +11,9 @@ use rng::Rng;
 use std::time::Duration;
 
 /// The set-ups, with their numbers of nodes.
-const SET_UPS: [(&[Feature], usize); 9] = [
+const SET_UPS: [(&[Feature], usize); 10] = [
     (&[Feature::Watchdog], 3),
+    (&[Feature::Watchdog, Feature::Migration], 3),
     (&[Feature::Watchdog, Feature::Lease, Feature::Levels], 3),
     (&[Feature::Watchdog, Feature::NodeList], 4),
     (&[Feature::Watchdog, Feature::QuorumDevice], 2),
@@ -37,6 +38,8 @@ enum Change {
     None,
     JoinAfterStop,
     JoinAfterCrash,
+    /// The subject has started, and was probed, without quorum.
+    JoinAfterCut,
     /// Another node's join gives the subject quorum.
     QuorumGained,
     Stop,
@@ -65,7 +68,7 @@ impl Change {
         } else if topology.has(Feature::Witness) {
             all.extend([None, None, Restore, WitnessReplaced, WitnessLost, WitnessBack]);
         } else if !topology.has_small_quorums() {
-            all.push(QuorumGained);
+            all.extend([QuorumGained, JoinAfterCut, JoinAfterCut]);
         }
         all
     }
@@ -133,9 +136,9 @@ fn strikes(topology: &Topology, node: &str, is_subject: bool) -> Vec<Vec<Fault>>
         (3, vec![dead_switch.clone(), Fault::Crash(node())]),
         (2, vec![cut.clone()]),
         (3, vec![dead_switch.clone(), cut.clone()]),
-        (1, vec![dead_switch, Fault::Deaf(node())]),
+        (1, vec![dead_switch.clone(), Fault::Deaf(node())]),
         (1, vec![Fault::Freeze(node())]),
-        (1, vec![Fault::Starve(node()), cut]),
+        (1, vec![Fault::Starve(node()), cut.clone()]),
         (1, vec![Fault::Stop(node())]),
         (1, vec![Fault::Heal]),
     ];
@@ -145,6 +148,8 @@ fn strikes(topology: &Topology, node: &str, is_subject: bool) -> Vec<Vec<Fault>>
     }
     if topology.has(Feature::Witness) {
         kinds.push((1, vec![Fault::Witness(WitnessFault::KillArbiter(node()))]));
+        let unplugged = Fault::Witness(WitnessFault::Away(vec![node()]));
+        kinds.push((3, vec![dead_switch, unplugged, cut]));
     }
     let factor = if is_subject { 2 } else { 1 };
     kinds.into_iter().flat_map(|(weight, faults)| std::iter::repeat_n(faults, weight * factor)).collect()
@@ -218,6 +223,9 @@ impl Script {
             Change::None => vec![Fault::Heal],
             Change::JoinAfterStop => vec![Fault::Stop(node()), Fault::Start(node())],
             Change::JoinAfterCrash => vec![Fault::Crash(node()), Fault::Heal, Fault::Start(node())],
+            Change::JoinAfterCut => {
+                vec![Fault::Stop(node()), Fault::Split(vec![node()]), Fault::Start(node()), Fault::Heal]
+            }
             Change::QuorumGained => {
                 // Corosync outlives a stop of the daemons.
                 names.iter().cloned().map(Fault::Stop).for_each(|fault| self.later(fault));

@@ -50,6 +50,19 @@ fn the_timeout_ends_the_wait_by_fencing() {
 }
 
 #[test]
+fn the_timeout_does_not_run_in_maintenance() {
+    let mut world = restarted_without_n3(&cib(&[TIMEOUT[0], ("maintenance-mode", "true")]));
+    world.run_for(10 * MINUTE);
+    let query = Command::new("cib_replace", 1, option::SYNC).section("crm_config");
+    let options = cib(&TIMEOUT).descend(&["configuration", "crm_config"]).unwrap().clone();
+    stage::ask(&mut world, "n1", &query.data(options));
+    world.run_for(MINUTE * 3 / 2);
+    assert_eq!(outcome(&world), (0, 0), "{}", tail(&world));
+    world.run_for(MINUTE);
+    assert_eq!(outcome(&world), (1, 1), "{}", tail(&world));
+}
+
+#[test]
 fn a_node_that_only_votes_is_neither_awaited_nor_fenced() {
     let ban = "<rsc_location id='quorum-only' rsc-pattern='.*' node='n3' score='-INFINITY' resource-discovery='never'/>";
     let mut cib = cib(&TIMEOUT);

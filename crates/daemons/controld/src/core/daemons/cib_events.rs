@@ -6,7 +6,6 @@ use crate::core::Controld;
 use crate::core::dc::correct_quorum;
 use crate::core::liveness::Fields;
 use crate::core::node::witness;
-use crate::core::options::Options;
 use crate::core::signal::Signal;
 use crate::core::state::State;
 use messages::cib::{SAFE_CLIENTS, changes_level};
@@ -185,8 +184,7 @@ impl Controld {
             "cib" => data.descend(&["configuration", "crm_config"]),
             _ => data.child("crm_config"),
         });
-        self.cx.view.options =
-            Options::read(section, self.cx.view.compat(), self.cx.io.now.wall, &self.cx.view.rule_time);
+        self.cx.view.read_options(section, self.cx.io.now.wall);
         self.cx.operations().repeat_watch_query();
         self.cx.remote_watchdogs().write_due_problems();
         if self.cx.cib.options_read() {

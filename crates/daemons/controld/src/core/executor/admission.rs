@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Holds a node's probes, starts and promotions back until its SBD guards it, and the members of its ring know so (rule F4).
+//! Holds a node's probes, starts and promotions back until its SBD guards it, and the members of its ring know so (rule F4). A migration
+//! waits for the same of its target, where it runs the resource before that node's controller is asked.
 
 use crate::core::context::Operations;
 use crate::core::timer::ADMISSION_TIMEOUT;
@@ -17,30 +18,35 @@ struct Held {
     action: Element,
 }
 
-#[derive(Clone, Debug, Default)]
-enum Stage {
-    #[default]
-    Unasked,
-    Asked {
-        ring: u64,
-        call: i32,
-        deadline: Instant,
-        held: Vec<Held>,
-    },
-    Granted {
-        ring: u64,
-    },
+/// The node that an operation brings a resource to.
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Host {
+    Local,
+    Target(String),
+}
+
+/// An open request to the fencer.
+#[derive(Clone, Debug)]
+struct Asked {
+    host: Host,
+    ring: u64,
+    call: i32,
+    deadline: Instant,
+    held: Vec<Held>,
 }
 
 #[derive(Clone, Debug, Default)]
 pub(in crate::core) struct Admission {
-    stage: Stage,
+    /// At most one for each host.
+    open: Vec<Asked>,
+    /// The ring in which this node is admitted.
+    granted_in: Option<u64>,
     was_granted: bool,
 }
 
 impl Admission {
     pub fn deadline(&self) -> Option<Instant> {
-        if let Stage::Asked { deadline, .. } = self.stage { Some(deadline) } else { None }
+        self.open.iter().map(|asked| asked.deadline).min()
     }
 }
 
@@ -53,65 +59,74 @@ impl Operations<'_> {
             && !self.executor.admission.was_granted
     }
 
-    /// Without quorum, SBD guards nothing. What may start then is declared to need no fencing.
-    fn needs_admission(&self, op: &OpResult) -> bool {
-        let is_probe = op.action == "monitor" && op.interval.is_zero();
-        (is_probe || matches!(op.action.as_str(), "start" | "promote"))
-            && self.view.config.have_watchdog
-            && !self.executor.site.is_remote()
-            && self.view.peers.is_quorate()
-            && !self.view.options.is_disarmed
-            && !matches!(self.executor.admission.stage, Stage::Granted { ring } if ring == self.view.ring)
-            && !flaw::has(Flaw::StartsUnadmitted)
+    /// Returns the node whose admission an operation has to wait for. That of a target is not kept, since its daemons can restart within a ring.
+    fn unadmitted_host(&self, op: &OpResult) -> Option<Host> {
+        // Without quorum, SBD guards nothing. What may start then is declared to need no fencing.
+        if !self.view.config.have_watchdog
+            || self.executor.site.is_remote()
+            || !self.view.peers.is_quorate()
+            || self.view.options.is_disarmed
+            || flaw::has(Flaw::StartsUnadmitted)
+        {
+            return None;
+        }
+        match op.action.as_str() {
+            "migrate_to" => op.parameters.get("CRM_meta_migrate_target").cloned().map(Host::Target),
+            "start" | "promote" | "monitor" if op.interval.is_zero() => {
+                (self.executor.admission.granted_in != Some(self.view.ring)).then_some(Host::Local)
+            }
+            _ => None,
+        }
     }
 
     /// Returns whether the operation has to wait. It then runs or is refused later.
     pub(super) fn hold_for_admission(&mut self, op: &OpResult, agent: &Agent, action: &Element) -> bool {
-        if let Stage::Asked { held, .. } = &self.executor.admission.stage
-            && held.iter().any(|earlier| earlier.op.resource == op.resource)
-        {
-            self.refuse_held("A later action has overtaken it");
-        }
-        if !self.needs_admission(op) {
-            return false;
-        }
+        self.refuse_held("A later action has overtaken it", |asked| {
+            asked.held.iter().any(|earlier| earlier.op.resource == op.resource)
+        });
+        let Some(host) = self.unadmitted_host(op) else { return false };
         let new = Held { op: op.clone(), agent: agent.clone(), action: action.clone() };
-        if let Stage::Asked { held, .. } = &mut self.executor.admission.stage {
-            held.push(new);
+        if let Some(asked) = self.executor.admission.open.iter_mut().find(|asked| asked.host == host) {
+            asked.held.push(new);
         } else {
             let (call, deadline) = (self.io.next_call(), self.io.now.instant + ADMISSION_TIMEOUT);
-            self.executor.admission.stage =
-                Stage::Asked { ring: self.view.ring, call, deadline, held: vec![new] };
-            self.ask_for_admission();
+            let asked = Asked { host, ring: self.view.ring, call, deadline, held: vec![new] };
+            self.ask(&asked);
+            self.executor.admission.open.push(asked);
         }
         true
     }
 
-    /// Sends the open request, also to a fencer that has been respawned.
+    /// Repeats the open requests to a fencer that has been respawned.
     pub fn ask_for_admission(&mut self) {
-        if let Stage::Asked { ring, call, .. } = self.executor.admission.stage
-            && self.fencer.is_connected()
-        {
-            let request = Command::new(Request::Admit { ring }, call, 0, 0);
-            self.io.call_numbered(Service::Fenced, call, false, request.to_xml());
+        self.executor.admission.open.clone().iter().for_each(|asked| self.ask(asked));
+    }
+
+    fn ask(&mut self, &Asked { ref host, ring, call, .. }: &Asked) {
+        let request = match host {
+            Host::Local => Request::Admit { ring },
+            Host::Target(node) => Request::AwaitAdmission { node: node.clone() },
+        };
+        if self.fencer.is_connected() {
+            self.io.call_numbered(Service::Fenced, call, false, Command::new(request, call, 0, 0).to_xml());
         }
     }
 
-    /// Returns whether the fencer's reply is that to the open request.
+    /// Returns whether the fencer's reply is that to an open request.
     pub fn admission_answered(&mut self, reply: &Reply) -> bool {
-        let admission = &mut self.executor.admission;
-        let Stage::Asked { ring, call, held, .. } = &mut admission.stage else { return false };
-        if *call != reply.call_id {
-            return false;
+        let is_answered = |asked: &Asked| asked.call == reply.call_id;
+        if !reply.result.is_ok() {
+            return self.refuse_held("The fencer cannot announce the state of SBD", is_answered);
         }
-        if reply.result.is_ok() {
-            let held = std::mem::take(held);
-            *admission = Admission { stage: Stage::Granted { ring: *ring }, was_granted: true };
-            for Held { op, agent, action } in held {
-                self.run_operation(&op.resource, agent, &op.action, &action);
-            }
-        } else {
-            self.refuse_held("The fencer cannot announce the state of SBD");
+        let admission = &mut self.executor.admission;
+        let Some(asked) = admission.open.extract_if(.., |asked| is_answered(asked)).next() else {
+            return false;
+        };
+        if asked.host == Host::Local {
+            (admission.granted_in, admission.was_granted) = (Some(asked.ring), true);
+        }
+        for Held { op, agent, action } in asked.held {
+            self.run_admitted(op, agent, &action);
         }
         true
     }
@@ -119,33 +134,24 @@ impl Operations<'_> {
     /// Ends what the last input has outdated. A new DC knows nothing of the held actions, and may plan them elsewhere.
     /// Returns whether any was refused.
     pub fn review_admission(&mut self) -> bool {
-        let view = &*self.view;
-        let reason = match self.executor.admission.stage {
-            Stage::Unasked => return false,
-            Stage::Granted { .. } => {
-                if view.options.is_disarmed {
-                    self.executor.admission.stage = Stage::Unasked;
-                }
-                return false;
-            }
-            Stage::Asked { ring, .. } if ring != view.ring || !view.peers.is_quorate() => {
-                "The membership has changed"
-            }
-            Stage::Asked { .. } if !view.state.allows_operations() => {
-                "Controller cannot attempt actions at this time"
-            }
-            Stage::Asked { deadline, .. } if deadline <= self.io.now.instant => {
-                "The fencer has not announced the state of SBD"
-            }
-            Stage::Asked { .. } => return false,
-        };
-        self.refuse_held(reason);
-        true
+        if self.view.options.is_disarmed {
+            self.executor.admission.granted_in = None;
+        }
+        let (ring, is_quorate, now) = (self.view.ring, self.view.peers.is_quorate(), self.io.now.instant);
+        let is_idle = !self.view.state.allows_operations();
+        self.refuse_held("The membership has changed", |asked| asked.ring != ring || !is_quorate)
+            | self.refuse_held("Controller cannot attempt actions at this time", |_| is_idle)
+            | self.refuse_held("The fencer has not announced the state of SBD", |asked| asked.deadline <= now)
     }
 
-    fn refuse_held(&mut self, reason: &str) {
-        if let Stage::Asked { held, .. } = std::mem::take(&mut self.executor.admission.stage) {
-            held.into_iter().for_each(|Held { op, .. }| self.refuse_operation(op, reason));
-        }
+    /// Ends the selected requests, and returns whether there was any.
+    fn refuse_held(&mut self, reason: &str, selects: impl Fn(&Asked) -> bool) -> bool {
+        let ended = Vec::from_iter(self.executor.admission.open.extract_if(.., |asked| selects(asked)));
+        let was_any = !ended.is_empty();
+        ended
+            .into_iter()
+            .flat_map(|asked| asked.held)
+            .for_each(|held| self.refuse_operation(held.op, reason));
+        was_any
     }
 }

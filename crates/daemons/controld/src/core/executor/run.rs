@@ -14,10 +14,16 @@ use xml::Element;
 impl Operations<'_> {
     pub(super) fn run_operation(&mut self, id: &str, agent: Agent, operation: &str, action: &Element) {
         let operation = if operation == "reload" { "reload-agent" } else { operation };
-        let mut op = self.new_operation(action, id, operation);
-        if self.reason_to_refuse(id, operation).is_none() && self.hold_for_admission(&op, &agent, action) {
-            return;
+        let op = self.new_operation(action, id, operation);
+        if self.reason_to_refuse(id, operation).is_some() || !self.hold_for_admission(&op, &agent, action) {
+            self.run_admitted(op, agent, action);
         }
+    }
+
+    pub(super) fn run_admitted(&mut self, op: OpResult, agent: Agent, action: &Element) {
+        let (id, operation) = (&*op.resource, &*op.action);
+        // The history may have changed while the operation was held.
+        let mut op = self.new_operation(action, id, operation);
         let agent = self.executor.agent_for(&op, agent);
         // A connection's monitor must still notice a loss during the migration.
         let keeps_monitors =

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The fencer's part in admitting its node to resources (rule F4): it waits for SBD to guard the node, announces that, and answers the
-//! controller when Corosync has delivered the announcement.
+//! controller when Corosync has delivered the announcement. Before a migration, it waits for that announcement from the target.
 
 use super::Announcer;
+use crate::core::evidence::Presence;
 use crate::core::io::ReplyTo;
 use messages::core::Level;
 use messages::fencer::{ActionResult, Announcement, Bulletin, Command, SbdState};
-use model::{ExecStatus, Instant};
+use model::{ExecStatus, Instant, NodeName};
 use std::time::Duration;
 
 /// The wait for an SBD that is about to arm; it needs a second or two. After that, the peers are told that it has not.
@@ -49,8 +50,7 @@ impl Announcer<'_> {
                 self.io.log(Level::Warning, format!("No watchdog can fence this node yet: {problem}"));
             }
             self.announce_own(state, false);
-            let announcements = Vec::from_iter(self.current_announcement().cloned());
-            self.send_bulletin(None, Bulletin { announcements, ..Bulletin::default() });
+            self.repeat_own();
             self.watchdog.admitting = Some(Admitting { is_announced: true, ..open });
         } else if is_overdue {
             let result = ActionResult::not_done(ExecStatus::Timeout, "The state of SBD cannot be announced");
@@ -60,8 +60,34 @@ impl Announcer<'_> {
         }
     }
 
+    /// Broadcasts this node's announcement, also if that has not changed since its last life.
+    pub(super) fn repeat_own(&mut self) {
+        let announcements = Vec::from_iter(self.current_announcement().cloned());
+        self.send_bulletin(None, Bulletin { announcements, ..Bulletin::default() });
+    }
+
+    /// Replaces any earlier request for that node, which the controller has given up.
+    pub fn await_admission(&mut self, node: NodeName, reply_to: ReplyTo, command: Command) {
+        self.watchdog.awaited.insert(node, (reply_to, command));
+        self.answer_awaited();
+    }
+
+    /// Pacemaker announces nothing, and a remote node has no fencer to wait for.
+    pub(super) fn answer_awaited(&mut self) {
+        for (node, (reply_to, command)) in std::mem::take(&mut self.watchdog.awaited) {
+            if self.watchdog.exchange.is_current(&node)
+                || !self.watchdog.is_announced(&node)
+                || self.nodes.presence(&node) == Presence::Remote
+            {
+                self.io.reply(&reply_to, &command, ActionResult::ok());
+            } else {
+                self.watchdog.awaited.insert(node, (reply_to, command));
+            }
+        }
+    }
+
     /// Returns this node's announcement if it has the present state of SBD, and does not call the node idle.
-    fn current_announcement(&self) -> Option<&Announcement> {
+    pub(super) fn current_announcement(&self) -> Option<&Announcement> {
         let own = self.watchdog.exchange.announcements.get(self.nodes.local_name())?;
         (own.state == self.watchdog.sbd && !own.is_idle).then_some(own)
     }

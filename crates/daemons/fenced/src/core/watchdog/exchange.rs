@@ -47,6 +47,9 @@ pub(super) struct Exchange {
     announcers: BTreeSet<NodeName>,
     /// Those of them that follow rule F11.
     aborters: BTreeSet<NodeName>,
+    /// Those of them whose last bulletin has not called their own announcement outdated, and (below) whether this fencer's last broadcast has.
+    current: BTreeSet<NodeName>,
+    was_outdated: bool,
     /// Peers that get a receipt when the evidence is on disk.
     owed_receipts: BTreeSet<String>,
     saving: Saving,
@@ -66,6 +69,10 @@ impl Exchange {
 
     pub fn can_abort(&self, peer: &NodeName) -> bool {
         self.aborters.contains(peer)
+    }
+
+    pub fn is_current(&self, peer: &NodeName) -> bool {
+        self.current.contains(peer)
     }
 
     pub fn is_saved(&self) -> bool {
@@ -139,8 +146,16 @@ impl Announcer<'_> {
         let uptime = self.io.now.instant.since(self.watchdog.exchange.started_at);
         (bulletin.can_abort, bulletin.boot) = (true, self.watchdog.exchange.boot);
         bulletin.has_stood_down = self.watchdog.exchange.has_stood_down;
+        bulletin.is_outdated = self.is_outdated();
+        if to.is_none() {
+            self.watchdog.exchange.was_outdated = bulletin.is_outdated;
+        }
         bulletin.uptime_ms = u64::try_from(uptime.as_millis()).unwrap_or(u64::MAX);
         self.io.send(to, Command::new(Request::Watchdogs(bulletin), 0, options::DISCARD_REPLY, 0).to_xml());
+    }
+
+    fn is_outdated(&self) -> bool {
+        self.announces_itself() && self.current_announcement().is_none()
     }
 
     pub(super) fn broadcast_evidence(&mut self, wants_receipt: bool) {
@@ -159,6 +174,7 @@ impl Announcer<'_> {
         }
         self.watchdog.exchange.announcers.retain(|peer| self.nodes.peers().contains(peer));
         self.watchdog.exchange.aborters.retain(|peer| self.nodes.peers().contains(peer));
+        self.watchdog.exchange.current.retain(|peer| self.nodes.peers().contains(peer));
         if !new.is_empty() && (self.announces_itself() || !self.watchdog.exchange.announcements.is_empty()) {
             self.announce_local();
             self.broadcast_evidence(false);
@@ -174,6 +190,11 @@ impl Announcer<'_> {
             return self.own_bulletin_delivered(&bulletin);
         }
         self.watchdog.exchange.boots.extend(bulletin.boot.map(|id| (from.into(), id)));
+        if bulletin.is_outdated {
+            self.watchdog.exchange.current.remove(&from.into());
+        } else {
+            self.watchdog.exchange.current.insert(from.into());
+        }
         let mut is_changed = false;
         for announcement in bulletin.announcements {
             let is_warning = matches!(announcement.state, SbdState::Unobserved | SbdState::Stopped)
@@ -196,6 +217,7 @@ impl Announcer<'_> {
         if bulletin.is_receipt {
             self.receipt_received(from);
         }
+        self.answer_awaited();
     }
 
     /// Notes any message of a peer. Silence shows nothing, since a fencer of ours may hang. Pacemaker's sends a `poke` whenever it sees a
@@ -213,6 +235,7 @@ impl Announcer<'_> {
     pub fn bulletin_timed_out(&mut self, peer: &str) {
         if self.nodes.is_active(peer) && !self.watchdog.exchange.announcers.contains(&peer.into()) {
             self.announce(peer, SbdState::Unannounced, false);
+            self.answer_awaited();
         }
     }
 
@@ -258,6 +281,9 @@ impl Announcer<'_> {
         self.watchdog.sbd = state;
         self.announce_local();
         self.continue_admitting();
+        if self.watchdog.exchange.was_outdated && !self.is_outdated() {
+            self.repeat_own();
+        }
         let interval = if self.awaits_sbd() { URGENT_INSPECTION_INTERVAL } else { INSPECTION_INTERVAL };
         self.io.set_timer(Timer::InspectSbd, interval);
     }

@@ -16,15 +16,15 @@ mod witnesses;
 
 use super::cib::Link;
 use super::evidence::TargetWatchdog;
-use super::io::Io;
+use super::io::{Io, ReplyTo};
 use super::nodes::{NO_NODE_NAME, Nodes};
 use exchange::Exchange;
 use messages::core::Level;
-use messages::fencer::{ActionResult, Device, SbdState, WATCHDOG_ID};
+use messages::fencer::{ActionResult, Command, Device, SbdState, WATCHDOG_ID};
 use model::options::fencing as parameter;
 use model::reset_time::Timeouts;
 use model::{ExecStatus, ExitCode, Instant, NodeName, lenient};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use timing::Timeout;
 use withdrawal::Withdrawal;
@@ -51,6 +51,8 @@ pub(super) struct Watchdog {
     failed: BTreeSet<NodeName>,
     exchange: Exchange,
     admitting: Option<admitting::Admitting>,
+    /// The open requests for the admission of other nodes.
+    awaited: BTreeMap<NodeName, (ReplyTo, Command)>,
     disarming: disarming::Disarming,
     withdrawal: Withdrawal,
     witnesses: witnesses::Witnesses,
@@ -77,6 +79,7 @@ impl Watchdog {
             failed: BTreeSet::new(),
             exchange: Exchange::new(now),
             admitting: None,
+            awaited: BTreeMap::new(),
             disarming: disarming::Disarming::default(),
             withdrawal: Withdrawal::default(),
             witnesses: witnesses::Witnesses::default(),

@@ -34,6 +34,8 @@ pub enum Stimulus {
     },
     /// The node's clock advances to the next timer that has an effect.
     Timeout,
+    /// The node's clock advances by this time.
+    Pause(Duration),
 }
 
 /// What a message means to the properties. Operations are named by the hashes of their IDs.
@@ -141,6 +143,9 @@ impl Fencers {
             return known.clone();
         }
         let mut process = self.processes[&state].clone();
+        if let Stimulus::Pause(time) = stimulus {
+            (process.now.instant, process.now.wall) = (process.now.instant + time, process.now.wall + time);
+        }
         let mut reactions = self.feed(&mut process, self.input(stimulus));
         while let Some(due) =
             process.core.next_timeout().filter(|_| stimulus == Stimulus::Timeout && reactions.is_empty())
@@ -184,7 +189,7 @@ impl Fencers {
                 };
                 Input::Done { effect, event: Event::Exited { pid: None, result } }
             }
-            Stimulus::Timeout => Input::Tick,
+            Stimulus::Timeout | Stimulus::Pause(_) => Input::Tick,
         }
     }
 

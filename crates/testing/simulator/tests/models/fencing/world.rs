@@ -33,7 +33,7 @@ pub enum Fault {
     /// The node that is first choice as owner and as delegate loses power.
     FirstNodeLost,
     TargetReturns,
-    /// The target is back for a moment, which feeds its watchdog.
+    /// Shortly before its reset, the target is back for a moment, which feeds its watchdog.
     TargetFlaps,
     /// The target's fencer hangs, or (below) is respawned. Its node and SBD run on.
     TargetHangs,
@@ -183,6 +183,11 @@ impl World {
                 self.queue.push_back(Delivery::Membership(TARGET, Presence::Active))
             }
             Step::Fault(Fault::TargetFlaps) => {
+                let pause = Stimulus::Pause(self.reset_after.unwrap_or_default() * 9 / 10);
+                (0..TARGET).for_each(|node| self.feed(fencers, node, pause));
+                if !self.is_target_running {
+                    return;
+                }
                 self.queue.push_back(Delivery::Membership(TARGET, Presence::WithoutFencer));
                 self.deliver(fencers);
                 self.cut_off_target(fencers, self.reset_after);

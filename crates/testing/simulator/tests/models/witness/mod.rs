@@ -101,7 +101,6 @@ fn mutants_of_the_witness_are_caught() {
             (WitnessRetractsAlone, YIELDED),
             (WitnessClaimsWhileBound, YIELDED),
             (WitnessTrustsOldRecord, RETURNED),
-            (WitnessFreesFirst, LETTING_GO),
             (WitnessPlacesDiffer, MOVING),
             (WitnessTrustsDisk, FREED),
             (WitnessTrustsSnapshot, RENEWED),

@@ -201,7 +201,7 @@ impl World {
                         .map(|it| Step::Concede(node, it)),
                 );
                 steps.extend([None, Some(0), Some(1)].map(|place| Step::MoveTo(node, place)));
-                steps.extend([Step::Write(node, Aim::Take), Step::Write(node, Aim::Free)]);
+                steps.extend([Aim::Take, Aim::Free, Aim::Expose].map(|aim| Step::Write(node, aim)));
                 steps.extend([Step::Damage(node, false), Step::Damage(node, true)]);
             }
         }

@@ -58,13 +58,11 @@ pub(super) fn prepare(
     cib: &mut Element,
 ) {
     let peers = &view.peers;
-    // `node-pending-timeout` needs the time of membership, for which the status format of older levels has no room.
-    let needs_times = view.options.has_pending_timeout && !view.has_state_timestamps();
     for peer in peers.iter() {
         let Some(state) = node_state::find_mut(cib, &peer.id().to_string()) else { continue };
         apply_verdict(view, peer, reasons.get(peer.id()).copied(), state);
-        if needs_times && peer.member_since() != Since::No && Entry::read(state).member == Some(Since::Yes) {
-            Entry { member: Some(peer.member_since()), ..Entry::default() }.write(state, true);
+        if view.options.has_pending_timeout {
+            date_membership(view, peer, state);
         }
     }
     unresolved::keep_failures_current(cib, view.options.fencing_enabled, now);
@@ -93,6 +91,18 @@ fn apply_verdict(view: &View, peer: &Peer, reason: Option<FenceReason>, state: &
         state.remove_elements(|element| element.name() == "transient_attributes");
     }
     state.set_attr_opt(FENCE_REASON, reason);
+}
+
+/// Writes the time from which `node-pending-timeout` counts (rule L6). The status format of older levels has no room for it.
+fn date_membership(view: &View, peer: &Peer, state: &mut Element) {
+    let since = match Entry::read(state).member {
+        Some(Since::Yes) => peer.member_since(),
+        recorded => recorded.unwrap_or(Since::No),
+    };
+    let Since::At(since) = since else { return };
+    let maintenance = view.maintained_until.filter(|_| !peer.has_controller());
+    let since = Since::At(maintenance.map_or(since, |end| since.max(end.secs)));
+    Entry { member: Some(since), ..Entry::default() }.write(state, true);
 }
 
 /// Sets `have-watchdog` to this node's value, whatever the configuration says.

@@ -184,7 +184,7 @@ fn reconcile(cx: &mut Planner<'_>, cib: &mut Element) {
     }
     // Rules may select other property sets by now.
     let section = cib.descend(&["configuration", "crm_config"]);
-    cx.view.options = Options::read(section, cx.view.compat(), cx.io.now.wall, &cx.view.rule_time);
+    cx.view.read_options(section, cx.io.now.wall);
     cx.fencer.plan_with(cib);
 }
 
