@@ -119,7 +119,6 @@ fn keep_watchdogs_safe(wish: &Wish, target: &Conf, members: &Members<'_>, plan: 
         plan.obstacles.push("a witness is for two nodes without a quorum device".to_owned());
     }
     let has_witness = view.has_witness || wish.witness.is_some();
-    let is_unsafe = left == 1 || is_pair && !has_witness;
     if is_pair {
         plan.summary.push(format!(
             "two nodes remain, with two_node{}",
@@ -136,14 +135,17 @@ fn keep_watchdogs_safe(wish: &Wish, target: &Conf, members: &Members<'_>, plan: 
         let asked = members.machines().iter().map(|it| &it.name).find(|it| *it != name).unwrap_or(&wish.node);
         let is_diskless =
             machine.facts.sbd.as_deref().is_some_and(|settings| sbd::disks(settings).is_empty());
+        // The distribution's sbd knows no witness.
+        let is_unsafe = left == 1 || is_pair && !(has_witness && machine.facts.runs_own_sbd);
         if is_unsafe && is_diskless && view.waits_for_watchdogs {
             return plan.obstacles.push(format!(
                 "the cluster fences by watchdog, which the remaining nodes cannot do by themselves: {}remove \
                  stonith-watchdog-timeout and the watchdog's device and levels from the configuration",
-                if is_pair {
-                    "use --witness with the line that systole witness invite prints, or "
-                } else {
-                    ""
+                match (is_pair, machine.facts.runs_own_sbd) {
+                    (true, true) => "use --witness with the line that systole witness invite prints, or ",
+                    (true, false) =>
+                        "use systole-sbd.service in place of the distribution's sbd, and --witness, or ",
+                    (false, _) => "",
                 }
             ));
         } else if is_unsafe && is_diskless {

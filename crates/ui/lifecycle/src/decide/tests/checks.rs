@@ -212,3 +212,14 @@ fn attributes_are_not_copied_to_a_release_that_drops_them() {
         assert_eq!((plan.steps.len(), plan.obstacles.len()), (1, obstacles), "{version}");
     }
 }
+
+#[test]
+fn a_witness_is_no_cure_for_the_distributions_sbd() {
+    let wish = remove::Wish { node: "n3".into(), witness: invitation() };
+    let plan = three().plan(&|survey| {
+        let mut survey = survey.clone();
+        survey.machines.iter_mut().for_each(|machine| machine.facts.runs_own_sbd = false);
+        remove::plan(&wish, &survey)
+    });
+    assert_has(&plan.obstacles, "use systole-sbd.service");
+}
