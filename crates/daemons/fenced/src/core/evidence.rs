@@ -172,7 +172,7 @@ impl Observations {
         let TargetWatchdog { state, is_idle, wait_beyond_msgwait, .. } = self.watchdog;
         if self.has_booted {
             Ok(OffEvidence::NewBoot)
-        } else if is_idle {
+        } else if is_idle && !self.is_armed() {
             Ok(OffEvidence::SbdDisk)
         } else if state.is_suspended() {
             Err(Missing::Unarmed(state))
@@ -195,7 +195,14 @@ impl Observations {
             return Err(missing);
         }
         // It may have been stopped cleanly while this node was cut off.
-        if turn.has_target_stayed && self.is_armed() { Err(Missing::Departure) } else { Ok(evidence) }
+        if !(turn.has_target_stayed && self.is_armed()) {
+            Ok(evidence)
+        } else if self.watchdog.is_idle && self.requester == Requester::Controller {
+            // It was fenced, and has not been admitted since. SBD resets no node whose daemons hang while they start.
+            Ok(OffEvidence::StoppedIdle)
+        } else {
+            Err(Missing::Departure)
+        }
     }
 
     /// Returns what a long enough wait would show.

@@ -152,7 +152,7 @@ impl Run {
         let mut sides: Vec<Vec<String>> = sound.iter().map(side_of).collect();
         sides.sort();
         sides.dedup();
-        sides.retain(|side| self.has_votes(side) && self.lost(side).all(|node| self.can_fence(node)));
+        sides.retain(|side| self.has_votes(side) && self.lost(side).all(|node| self.can_fence(side, node)));
         sides
     }
 
@@ -191,11 +191,13 @@ impl Run {
         is_configured && physics.stuck.get(node).is_none_or(|failures| *failures == 0)
     }
 
-    fn can_fence(&self, node: &str) -> bool {
-        // A machine on which only the daemons are stopped needs no fencing.
+    fn can_fence(&self, side: &[String], node: &str) -> bool {
+        // A machine on which only the daemons are stopped needs no fencing, unless it was cut off before it could say so.
         let has_left = self.circumstances.leaving.contains(node) && !self.world.runs(node, Service::Controld);
         self.has_switch(node)
             || self.world.physics.topology.has_sbd()
-            || has_left && self.world.physics.has_power(node)
+            || has_left
+                && self.world.physics.has_power(node)
+                && side.iter().all(|it| self.world.can_hear(it, node))
     }
 }

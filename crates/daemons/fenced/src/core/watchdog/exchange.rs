@@ -7,6 +7,7 @@
 use super::Announcer;
 use super::announcements::Announcements;
 use crate::core::Effect;
+use crate::core::evidence::Presence;
 use crate::core::io::Purpose;
 use crate::core::nodes::Names;
 use crate::core::timers::Timer;
@@ -246,14 +247,15 @@ impl Announcer<'_> {
         }
     }
 
-    /// Records that a device or an administrator has ended whatever an unarmed node had left active.
+    /// Records that a fencing has ended whatever a node had active. An armed node that is back announces itself.
     pub fn record_fenced(&mut self, node: &str) {
-        let state = self.watchdog.exchange.announcements.get(node).map(|last| last.state);
-        if let Some(
-            state @ (SbdState::Stopped | SbdState::Unobserved | SbdState::Disarming | SbdState::Disarmed),
-        ) = state
-        {
-            self.announce(node, state, true);
+        use SbdState::{Armed, Disarmed, Disarming, Stopped, Unobserved};
+        match self.watchdog.exchange.announcements.get(node).map(|last| last.state) {
+            Some(state @ (Stopped | Unobserved | Disarming | Disarmed)) => self.announce(node, state, true),
+            Some(state @ Armed { .. }) if self.nodes.presence(node) == Presence::Absent => {
+                self.announce(node, state, true);
+            }
+            _ => {}
         }
     }
 
