@@ -90,6 +90,9 @@ impl Node {
             None if !self.is_online => "is offline",
             None if place.is_none() => "uses no witness",
             None => "has not reported on the witness; start systole-arbiter.service there",
+            Some(Condition::Ready | Condition::Slow) if self.has_foreign_sbd => {
+                "reaches the witness, but the distribution's sbd would reset it in a split"
+            }
             Some(Condition::Ready) => "is ready: the witness would decide a split",
             Some(Condition::Slow) => {
                 "gets slow answers from the witness, so a split would take longer to decide"

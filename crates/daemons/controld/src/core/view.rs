@@ -8,8 +8,12 @@ use super::remote::RemoteTable;
 use super::signal::StateName;
 use super::{Config, Io, NodeId};
 use messages::core::{ClusterNode, Level};
-use model::{CompatLevel, FeatureSet, NodeName, WallTime};
+use model::{CompatLevel, FeatureSet, NodeName, Now, WallTime};
+use std::time::Duration;
 use xml::Element;
+
+/// More than the wall clock gains between two scheduler runs when it is only slewed.
+const CLOCK_STEP_MIN: Duration = Duration::from_secs(5);
 
 /// The DC that this node follows, possibly itself.
 #[derive(Clone, Debug)]
@@ -21,8 +25,9 @@ pub(super) struct KnownDc {
 pub(super) struct View {
     pub config: Config,
     pub options: Options,
-    /// The last time at which the cluster was known to be in maintenance.
-    pub maintained_until: Option<WallTime>,
+    options_read_at: Option<Now>,
+    /// The earliest time from which `node-pending-timeout` counts: the end of maintenance, or a step of the clock (rule L6).
+    pub pending_from: Option<WallTime>,
     /// The time zone of date rules.
     pub rule_time: rules::LocalTime,
     /// This node; `None` until it has joined the cluster layer.
@@ -51,7 +56,8 @@ impl View {
         View {
             config,
             options: Options::default(),
-            maintained_until: None,
+            options_read_at: None,
+            pending_from: None,
             rule_time: rules::LocalTime::default(),
             local: None,
             cluster_name: None,
@@ -69,10 +75,15 @@ impl View {
     }
 
     /// Reads the section `<crm_config>`.
-    pub fn read_options(&mut self, section: Option<&Element>, now: WallTime) {
-        let new = Options::read(section, self.compat(), now, &self.rule_time);
-        if self.options.is_in_maintenance || new.is_in_maintenance {
-            self.maintained_until = Some(now);
+    pub fn read_options(&mut self, section: Option<&Element>, now: Now) {
+        let new = Options::read(section, self.compat(), now.wall, &self.rule_time);
+        let has_stepped =
+            |last: Now| now.wall > last.wall + (now.instant.since(last.instant) + CLOCK_STEP_MIN);
+        if self.options_read_at.replace(now).is_some_and(has_stepped)
+            || self.options.is_in_maintenance
+            || new.is_in_maintenance
+        {
+            self.pending_from = Some(now.wall);
         }
         self.options = new;
     }

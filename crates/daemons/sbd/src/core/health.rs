@@ -102,6 +102,12 @@ pub fn active_resources(cluster: &Cluster, node: &str) -> ActiveResources {
     }
 }
 
+/// Whether the cluster may start a resource on the node at any moment.
+pub fn takes_resources(cluster: &Cluster, node: &str) -> bool {
+    let state = cluster.node_named(node).map(|id| &cluster.node(id).state);
+    !cluster.options.maintenance_mode && state.is_some_and(|it| it.online && !it.standby && !it.maintenance)
+}
+
 /// Whether the loss of Pacemaker is a clean stop: the node is shutting down and only unmanaged resources are active, or
 /// it is an idle remote node whose connection's host is shutting down.
 pub fn has_stopped_cleanly(cluster: &Cluster, node: &str, past: Past) -> bool {

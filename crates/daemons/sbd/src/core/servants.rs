@@ -54,7 +54,7 @@ pub struct Findings {
     pub is_unknown_node: bool,
     /// The node is a remote node.
     pub is_remote_node: bool,
-    /// Resources are active on the node.
+    /// Resources are active on the node, or may be by now.
     pub has_resources: bool,
     /// See [`scheduler::Cluster::uses_leases`].
     pub uses_leases: bool,
@@ -118,12 +118,19 @@ impl PacemakerServant {
         let attributes = cluster.node_named(node).map(|id| &cluster.node(id).attributes);
         let is_online = opinion.0 == Health::Healthy;
         let is_test_asked = attributes.is_some_and(|all| all.contains_key(model::sbd::TEST_ATTRIBUTE));
+        let is_remote_node = cluster.node_named(node).is_some_and(|id| cluster.node(id).connection.is_some());
+        // systemd stops its SBD beside its executor, whose last start may be missing from this CIB (rule F5).
+        let may_get_resources = is_remote_node
+            && !self.terms.has_disks
+            && !self.stopped_cleanly
+            && health::takes_resources(&cluster, node);
         Findings {
             disarming: Order::of(&cluster, node),
             is_formed: self.past.had_quorum,
             is_unknown_node: opinion == health::UNKNOWN_NODE,
-            is_remote_node: cluster.node_named(node).is_some_and(|id| cluster.node(id).connection.is_some()),
-            has_resources: health::active_resources(&cluster, node) != ActiveResources::None,
+            is_remote_node,
+            has_resources: may_get_resources
+                || health::active_resources(&cluster, node) != ActiveResources::None,
             uses_leases: self.uses_leases,
             proof: Proof::read(|name| attributes?.get(name).map(|value| &**value)),
             condemned: health::condemned(&cluster),

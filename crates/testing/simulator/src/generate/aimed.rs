@@ -66,7 +66,7 @@ impl Change {
         if topology.has(Feature::NodeList) {
             all.extend([NodeAdded, NodeRemoved].repeat(4));
         } else if topology.has(Feature::Witness) {
-            all.extend([None, None, Restore, WitnessReplaced, WitnessLost, WitnessBack]);
+            all.extend([None, None, Restore, Restore, Restore, WitnessReplaced, WitnessLost, WitnessBack]);
         } else if !topology.has_small_quorums() {
             all.extend([QuorumGained, JoinAfterCut, JoinAfterCut]);
         }

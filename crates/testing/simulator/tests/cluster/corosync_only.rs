@@ -63,6 +63,13 @@ fn the_timeout_does_not_run_in_maintenance() {
 }
 
 #[test]
+fn a_step_of_the_clock_does_not_end_the_timeout() {
+    let plan = "nodes 3\nseed 2\n20 option node-pending-timeout 2min\n40 stop n1\n40 stop n2\n40 stop n3\n100 start n1\n100 start n2\n\
+                110 calendar n1 300\n110 calendar n2 300\n111 change n1\n115 start n3\n300 heal";
+    assert!(!simulator::watch(&plan.parse().unwrap()).record.join("\n").contains("Requesting fencing"));
+}
+
+#[test]
 fn a_node_that_only_votes_is_neither_awaited_nor_fenced() {
     let ban = "<rsc_location id='quorum-only' rsc-pattern='.*' node='n3' score='-INFINITY' resource-discovery='never'/>";
     let mut cib = cib(&TIMEOUT);

@@ -130,7 +130,11 @@ fn switch_off_and_on(
     let result = result?;
     let took_ms = u64::try_from(begin.elapsed().as_millis()).unwrap_or(u64::MAX);
     if !result.is_ok() {
-        let why = result.reason.unwrap_or_else(|| result.status.as_str().to_owned());
+        let status = match result.status {
+            model::ExecStatus::Done => "the fence agent has failed, and gave no reason",
+            status => status.as_str(),
+        };
+        let why = result.reason.as_deref().unwrap_or(status);
         return Err(Setback::Failed(format!("{node} could not be fenced: {why}")));
     }
     let witness = match witness(stage, &cluster.cib, cluster.now, target, parts) {

@@ -184,7 +184,7 @@ impl Controld {
             "cib" => data.descend(&["configuration", "crm_config"]),
             _ => data.child("crm_config"),
         });
-        self.cx.view.read_options(section, self.cx.io.now.wall);
+        self.cx.view.read_options(section, self.cx.io.now);
         self.cx.operations().repeat_watch_query();
         self.cx.remote_watchdogs().write_due_problems();
         if self.cx.cib.options_read() {

@@ -100,8 +100,8 @@ fn date_membership(view: &View, peer: &Peer, state: &mut Element) {
         recorded => recorded.unwrap_or(Since::No),
     };
     let Since::At(since) = since else { return };
-    let maintenance = view.maintained_until.filter(|_| !peer.has_controller());
-    let since = Since::At(maintenance.map_or(since, |end| since.max(end.secs)));
+    let earliest = view.pending_from.filter(|_| !peer.has_controller());
+    let since = Since::At(earliest.map_or(since, |from| since.max(from.secs)));
     Entry { member: Some(since), ..Entry::default() }.write(state, true);
 }
 

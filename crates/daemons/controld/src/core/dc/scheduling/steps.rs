@@ -184,7 +184,7 @@ fn reconcile(cx: &mut Planner<'_>, cib: &mut Element) {
     }
     // Rules may select other property sets by now.
     let section = cib.descend(&["configuration", "crm_config"]);
-    cx.view.read_options(section, cx.io.now.wall);
+    cx.view.read_options(section, cx.io.now);
     cx.fencer.plan_with(cib);
 }
 

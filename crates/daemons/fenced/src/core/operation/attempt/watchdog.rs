@@ -22,6 +22,8 @@ pub(super) struct Wait {
     was_target_asked: bool,
     /// The target, for as long as the membership shows that it has not been reset since the wait began.
     lingering: Option<Sighting>,
+    /// The target has become a member during the wait, which may have fed its watchdog.
+    is_back: bool,
 }
 
 impl Wait {
@@ -76,6 +78,7 @@ impl Driver<'_> {
             since: self.around.io.now.instant,
             was_target_asked: reachable_as.is_some(),
             lingering: self.around.nodes.sighting(&self.order.target),
+            is_back: false,
         };
         let left = match self.judge_turn(wait) {
             Ok(evidence) => return self.complete_by_watchdog(evidence),
@@ -108,6 +111,10 @@ impl Driver<'_> {
         let sighting = self.around.nodes.sighting(&self.order.target);
         wait.lingering =
             wait.lingering.and_then(|before| sighting.filter(|now| !now.may_follow_boot(before)));
+        if wait.is_back && sighting.is_none() {
+            wait.since = self.around.io.now.instant;
+        }
+        wait.is_back = sighting.is_some() && wait.lingering.is_none();
         self.attempt.step = Step::Watchdog(wait);
         Continue(())
     }
