@@ -58,8 +58,7 @@ fn search_for(flaw: Flaw) -> Option<&'static str> {
         HoldsEndByDate | PlanEndsWithHolds | DoneUnobserved | FailedUpdateUndrains => {
             "--operations --nodes 3"
         }
-        GuardsBeforeHealth | StartsUnadmitted | WitnessTrustsDisk | WitnessContestForOne
-        | WitnessNeverSlow | WitnessSlowUnheard => "--aimed",
+        StartsUnadmitted | WitnessTrustsDisk | WitnessContestForOne | WitnessNeverSlow => "--aimed",
         PgAloneUnproven | PgSurvivorUnproven => "--postgresql",
         FencingGivesUp
         | StopFollowsEdit
@@ -70,6 +69,8 @@ fn search_for(flaw: Flaw) -> Option<&'static str> {
         | OverlapStarvesShutdown
         | MergesAfterReturn
         | WaitOutlivesReturn
+        | GuardsBeforeHealth
+        | WitnessSlowUnheard
         | RingOutranksEpoch
         | CyclicRank
         | MutualLoss

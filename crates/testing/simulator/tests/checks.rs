@@ -35,7 +35,17 @@ const SEES_IN: [(&str, Flaw, u64, &str); 7] = [
 ];
 
 /// The same for checks that only a scenario reaches.
-const SEES_WITH: [(&str, Flaw, &str); 8] = [
+const SEES_WITH: [(&str, Flaw, &str); 10] = [
+    (
+        "active twice",
+        Flaw::GuardsBeforeHealth,
+        include_str!("../scenarios/cut-off-before-sbd-has-seen-quorum.scenario"),
+    ),
+    (
+        "active twice",
+        Flaw::WitnessSlowUnheard,
+        include_str!("../scenarios/slow-witness-and-a-pulled-network.scenario"),
+    ),
     (
         "invariants",
         Flaw::LeaseByMinority,
@@ -121,6 +131,22 @@ fn operations_catch_their_mutants() {
     crate::with_mutants(|| {
         for mutant in mutants {
             assert!(catches(mutant, |seed| generate::operations(seed, 3)), "{mutant:?}");
+        }
+    });
+}
+
+#[test]
+fn aimed_faults_catch_their_mutants() {
+    let mutants = [
+        ("active twice", Flaw::StartsUnadmitted, 43),
+        ("active twice", Flaw::StartsUnadmitted, 281),
+        ("active twice", Flaw::WitnessTrustsDisk, 41),
+        ("serves if it can", Flaw::WitnessContestForOne, 31),
+        ("serves if it can", Flaw::WitnessNeverSlow, 327),
+    ];
+    crate::with_mutants(|| {
+        for mutant in mutants {
+            assert!(catches(mutant, |seed| generate::Aim::new(seed).any()), "{mutant:?}");
         }
     });
 }

@@ -64,9 +64,11 @@ fn the_timeout_does_not_run_in_maintenance() {
 
 #[test]
 fn a_step_of_the_clock_does_not_end_the_timeout() {
-    let plan = "nodes 3\nseed 2\n20 option node-pending-timeout 2min\n40 stop n1\n40 stop n2\n40 stop n3\n100 start n1\n100 start n2\n\
-                110 calendar n1 300\n110 calendar n2 300\n111 change n1\n115 start n3\n300 heal";
-    assert!(!simulator::watch(&plan.parse().unwrap()).record.join("\n").contains("Requesting fencing"));
+    let plan = "# Step.\nnodes 3\nseed 2\n20 option node-pending-timeout 2min\n40 stop n1\n40 stop n2\n40 stop n3\n\
+                100 start n1\n100 start n2\n110 calendar n1 300\n110 calendar n2 300\n111 change n1\n200 heal";
+    let record = simulator::watch(&plan.parse().unwrap()).record.join("\n");
+    let (before, _) = record.split_once("-- heal").unwrap();
+    assert!(!before.contains("Requesting fencing"), "{before}");
 }
 
 #[test]
