@@ -93,7 +93,10 @@ impl Aim {
         let guards = format!("Seed {seed}: a fault aimed at {change:?}. Topology: {topology}.");
         let base = Scenario { topology, ..Scenario::new(guards, nodes, seed) };
         let mut script = Script { planner: Planner::new(&base, rng), at: Duration::ZERO, base };
-        let subject = script.planner.node();
+        let mut subject = script.planner.node();
+        while subject == crate::run::FIXED_NODE && matches!(change, Change::NodeAdded | Change::NodeRemoved) {
+            subject = script.planner.node();
+        }
         script.prepare(&subject);
         script.change(change, &subject);
         let Script { planner, at, base } = script;

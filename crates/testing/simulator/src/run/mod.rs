@@ -24,6 +24,7 @@ use crate::world::SYNC_TIMEOUT_S;
 use differential::Additions;
 use messages::core::Service;
 use model::WallTime;
+pub(crate) use procedures::FIXED_NODE;
 use procedures::Procedure;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -6,7 +6,7 @@ use crate::machines::boot;
 use crate::topology::Feature;
 
 /// The operator's changes are attributes of this node, so it is never removed or renamed.
-const FIXED_NODE: &str = "n1";
+pub(crate) const FIXED_NODE: &str = "n1";
 
 /// With fewer, the loss of one node is the loss of quorum.
 const LISTED_MIN: usize = 3;
